@@ -70,6 +70,7 @@ struct ctm_lost_copy {
  * @marked: 1 + the epoch of the last checkpoint on this node. It needs no lock.
  * @spent: bytes of old contents that have been saved since then
  * @unlisted: 1 + the size of the largest file that was read and is not in @files
+ * @restoring: the last such event was a restore, which writes to the files. It needs no lock.
  * @full: a change is missing from @files and from the journal
  * @closed: the process has ended
  */
@@ -77,7 +78,7 @@ struct ctm_changes {
 	struct list_head files;
 	u32 count, marks, valid_marks, valid_epoch, marked, spent;
 	loff_t unlisted;
-	bool full, closed;
+	bool restoring, full, closed;
 };
 
 /* One process. @lock protects all fields unless noted otherwise. */

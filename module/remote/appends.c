@@ -209,7 +209,7 @@ static void add_entry(struct journal *j, const struct ctm_append *a)
 	list_add_tail(&e->link, &j->entries);
 	j->bytes += size;
 	if (a->mark)
-		ctm_changes_expire(j->gpid, j->uid);
+		ctm_changes_expire(j->gpid, j->uid, false);
 	if (a->mark && !j->outgoing)
 		drop_old_marks(j);
 	while (j->bytes > CTM_APPENDS_MAX) {
@@ -308,9 +308,9 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 	return ret;
 }
 
-u32 ctm_journal_device(const struct super_block *sb)
+u32 ctm_journal_device(const struct inode *inode)
 {
-	return ctm_fs_shared(sb) ? 0 : sb->s_dev;
+	return ctm_fs_shared(inode->i_sb) ? 0 : ctm_inode_origin(inode) ?: 1;
 }
 
 /* The lock is held. */
@@ -383,7 +383,8 @@ static void note_append(struct ctm_writer *w, const struct kiocb *iocb, const st
 	size_t len = iov_iter_count(from), some = min_t(size_t, len, CTM_APPEND_SAMPLE);
 	const struct path *path = file_user_path(iocb->ki_filp);
 	struct ctm_append entry = {
-		.ino = d_inode(path->dentry)->i_ino, .dev = ctm_journal_device(path->dentry->d_sb),
+		.ino = d_inode(path->dentry)->i_ino,
+		.dev = ctm_journal_device(d_inode(path->dentry)),
 		.pos = iocb->ki_pos, .len = len, .last_len = len,
 		.flags = iocb->ki_filp->f_mode & FMODE_CREATED ? CTM_APPEND_CREATED : 0,
 	};
@@ -627,7 +628,7 @@ static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_
 
 	*serial = 0;
 	if (call->mark)		/* a restore, whose own writes are not another program's */
-		ctm_changes_expire(call->gpid, call->uid);
+		ctm_changes_expire(call->gpid, call->uid, true);
 	list_for_each_entry(j, &journals, link) {
 		if (!is_selected(j, call))
 			continue;

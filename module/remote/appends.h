@@ -3,6 +3,9 @@
 #ifndef CTM_APPENDS_H
 #define CTM_APPENDS_H
 
+#include <linux/fs.h>
+#include <linux/hash.h>
+
 #include "net/transport.h"
 #include "process/registry.h"
 
@@ -67,8 +70,15 @@ void ctm_journal_add(struct ctm_writer *w, struct ctm_append *a);
  * Return: 0, -ENOMEM, or -EINTR after a fatal signal.
  */
 int ctm_journal_wait(struct ctm_writer *w);
+
+/* The subvolumes of btrfs have one device and the same inode numbers, but other generations. */
+static inline u32 ctm_inode_origin(const struct inode *inode)
+{
+	return inode->i_sb->s_dev + __hash_32(inode->i_generation);
+}
+
 /* Return the value for ctm_append.dev. */
-u32 ctm_journal_device(const struct super_block *sb);
+u32 ctm_journal_device(const struct inode *inode);
 
 /**
  * ctm_appends_mark() - put a mark into the journal, and keep the journal from now on

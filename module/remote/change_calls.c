@@ -187,6 +187,7 @@ static int note_link(struct ctm_writer *w, const struct path *file, const struct
 	if (!IS_ERR_OR_NULL(a)) {
 		a->kind = CTM_CHANGE_LINK;
 		a->ino = inode->i_ino;
+		a->dev = ctm_journal_device(inode);
 		a->mode = inode->i_mode;
 		a->nlink = inode->i_nlink;
 	}
@@ -333,7 +334,8 @@ static long note_and_want_write(struct vfsmount *mnt)
 
 	OPTIMIZER_HIDE_VAR(want_write);
 	if (ctm_writer_find(mnt->mnt_root, &w) && is_visible(mnt) && !__mnt_is_readonly(mnt))
-		err = note_request(&w, &r, mnt) ?: ctm_journal_wait(&w);
+		err = (ctm_changes_check_paths(&w) ? note_request(&w, &r, mnt) : 0) ?:
+		      ctm_journal_wait(&w);
 	return ctm_redirect_end(err ?: want_write(mnt, CTM_PASS));
 }
 

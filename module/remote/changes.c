@@ -13,7 +13,9 @@
 #include <linux/hash.h>
 #include <linux/highmem.h>
 #include <linux/magic.h>
+#include <linux/nsproxy.h>
 #include <linux/pagemap.h>
+#include <linux/pid_namespace.h>
 #include <linux/sched/signal.h>
 #include <linux/shmem_fs.h>
 #include <linux/slab.h>
@@ -21,10 +23,12 @@
 
 #include "compat/compat.h"
 #include "dump/file_id.h"
+#include "process/origin.h"
 #include "remote/changes.h"
 
 #define BUDGET		(6u << 20)	/* bytes that are saved after one checkpoint */
 #define ZERO_COST	256		/* of a page of zeros */
+#define RANGE_MAX	((u64)BUDGET / ZERO_COST * PAGE_SIZE)
 #define SMALL_FILE	(64u << 10)	/* is saved whole: a copy of the journal may lack its end */
 #define LARGE_FILE	(1u << 20)	/* is saved whole only if it has been read */
 #define PIECE		3072		/* an entry with that many bytes fits into a page */
@@ -37,8 +41,9 @@ struct known {
 	struct list_head link;		/* in ctm_changes.files */
 	struct ctm_process *p;
 	u64 ino;
-	dev_t dev;
+	u32 dev;			/* from ctm_inode_origin() */
 	bool read;
+	bool changed;			/* it has a SIZE entry after one of the last two marks */
 	bool sized;			/* it has a SIZE entry; the rest is valid only then */
 	bool done;			/* it needs no more entries */
 	bool lost_part;			/* it has a LOST entry for a part, without READ */
@@ -49,17 +54,17 @@ struct known {
 
 struct file_key {
 	u64 ino;
-	dev_t dev;
+	u32 dev;
 	u64 gpid;			/* 0 matches any */
 };
 
 /* The lock protects the tree and each struct ctm_changes. It nests inside that of the journals. */
 static DEFINE_SPINLOCK(lock);
 static struct rb_root tree = RB_ROOT;
-static unsigned int sized_by_ino[1 << FILTER_BITS];	/* spares most writers the lock */
+static unsigned int changed_by_ino[1 << FILTER_BITS];	/* spares most writers the lock */
 
 #define known_of(n)	rb_entry_safe(n, struct known, node)
-#define KEY(inode, id)	(&(struct file_key){ (inode)->i_ino, (inode)->i_sb->s_dev, id })
+#define KEY(inode, id)	(&(struct file_key){ (inode)->i_ino, ctm_inode_origin(inode), id })
 
 /* ---- the tree; the lock is held ---- */
 
@@ -84,12 +89,17 @@ static bool is_less(struct rb_node *a, const struct rb_node *b)
 
 static unsigned int *filter_of(u64 ino)
 {
-	return &sized_by_ino[hash_64(ino, FILTER_BITS)];
+	return &changed_by_ino[hash_64(ino, FILTER_BITS)];
+}
+
+static void set_changed(struct known *k, bool changed)
+{
+	*filter_of(k->ino) += changed - k->changed;
+	k->changed = changed;
 }
 
 static void forget_entries(struct known *k)
 {
-	*filter_of(k->ino) -= k->sized;
 	k->sized = false;
 	k->done = false;
 	k->foreign = false;
@@ -98,6 +108,7 @@ static void forget_entries(struct known *k)
 
 static void drop_known(struct known *k)
 {
+	set_changed(k, false);
 	forget_entries(k);
 	k->p->changes.count--;
 	rb_erase(&k->node, &tree);
@@ -125,7 +136,7 @@ static struct known *add_known(struct ctm_process *p, const struct inode *inode,
 	k = kmalloc(sizeof(*k), GFP_ATOMIC | __GFP_ACCOUNT | __GFP_NOWARN);
 	if (!k)
 		return NULL;
-	*k = (struct known){ .p = p, .ino = inode->i_ino, .dev = inode->i_sb->s_dev };
+	*k = (struct known){ .p = p, .ino = inode->i_ino, .dev = ctm_inode_origin(inode) };
 	xa_init_flags(&k->saved, XA_FLAGS_ACCOUNT);
 	rb_add(&k->node, &tree, is_less);
 	list_add(&k->link, &p->changes.files);
@@ -140,17 +151,20 @@ static bool is_current(const struct ctm_process *p)
 	       (p->changes.valid_epoch == READ_ONCE(p->epoch) || ctm_process_is_home(p));
 }
 
-/* What has been read stays known, because an earlier checkpoint may be restored. */
+/* What has been read or just changed stays known, because an earlier checkpoint may be restored. */
 static void renew(struct ctm_process *p)
 {
 	struct ctm_changes *c = &p->changes;
 	struct known *k, *next;
 
-	list_for_each_entry_safe(k, next, &c->files, link)
-		if (k->read || k->lost_part)
+	list_for_each_entry_safe(k, next, &c->files, link) {
+		set_changed(k, k->sized && !READ_ONCE(c->restoring));
+		if (k->read || k->lost_part || k->changed)
 			forget_entries(k);
 		else
 			drop_known(k);
+	}
+	WRITE_ONCE(c->restoring, false);
 	c->valid_marks = READ_ONCE(c->marks);
 	c->valid_epoch = READ_ONCE(p->epoch);
 	c->spent = 0;
@@ -178,14 +192,17 @@ static void unlock_process(void)
 	rcu_read_unlock();
 }
 
-void ctm_changes_expire(u64 gpid, u32 uid)
+void ctm_changes_expire(u64 gpid, u32 uid, bool restoring)
 {
 	struct ctm_process *p;
 
 	rcu_read_lock();
 	p = ctm_process_peek(gpid);
-	if (p && READ_ONCE(p->uid) == uid)
+	if (p && READ_ONCE(p->uid) == uid) {
+		if (restoring)
+			WRITE_ONCE(p->changes.restoring, true);
 		WRITE_ONCE(p->changes.marks, p->changes.marks + 1);
+	}
 	rcu_read_unlock();
 }
 
@@ -214,14 +231,15 @@ void ctm_changes_end(struct ctm_process *p)
 
 bool ctm_changes_concern(const struct ctm_writer *w, const struct super_block *sb)
 {
-	return w->outgoing ? ctm_fs_shared(sb) : ctm_fs_holds_files(sb);
+	return w->outgoing ? ctm_fs_shared(sb) :
+			     ctm_fs_holds_files(sb) && sb->s_user_ns == &init_user_ns;
 }
 
 static void add_fact(struct ctm_writer *w, const struct inode *inode, enum ctm_change kind)
 {
 	struct ctm_append a = {
 		.kind = kind, .flags = kind == CTM_CHANGE_LOST ? CTM_APPEND_READ : 0,
-		.ino = inode->i_ino, .dev = ctm_journal_device(inode->i_sb),
+		.ino = inode->i_ino, .dev = ctm_journal_device(inode),
 	};
 
 	ctm_journal_add(w, &a);
@@ -254,7 +272,8 @@ static bool find_rival(const struct inode *inode, u64 gpid, struct ctm_writer *w
 	rb_for_each(node, KEY(inode, 0), &tree, compare) {
 		struct known *k = known_of(node);
 
-		if (k->sized && !k->foreign && k->p->gpid != gpid && is_current(k->p)) {
+		if (k->changed && !k->foreign && k->p->gpid != gpid &&
+		    !READ_ONCE(k->p->changes.restoring)) {
 			k->foreign = true;
 			ctm_writer_init(w, k->p);
 			break;
@@ -347,7 +366,7 @@ struct ctm_append *ctm_changes_describe(const struct path *path, enum ctm_change
 	memmove(a->path, name, a->path_len);
 	a->kind = kind;
 	a->ino = d_inode(path->dentry)->i_ino;
-	a->dev = ctm_journal_device(path->dentry->d_sb);
+	a->dev = ctm_journal_device(d_inode(path->dentry));
 	a->pos = st.size;
 	a->mode = st.mode;
 	a->time_ns = timespec64_to_ns(&st.mtime);
@@ -431,7 +450,8 @@ static void save_range(struct saving *s)
 	bool fits = may_copy(s) && (s->f || !must_open(d_inode(s->path->dentry))) &&
 		    (!s->bulk || ((s->read || len <= LARGE_FILE) && spend(s, len, 0)));
 
-	for (; pos < s->to; pos += PAGE_SIZE) {
+	/* Each page counts as saved if the file is removed meanwhile, so the budget is no bound. */
+	for (; pos < min(s->to, s->from + RANGE_MAX); pos += PAGE_SIZE) {
 		if (!ctm_changes_saved(s->w, s->path->dentry, pos, 1) &&
 		    (!fits || fatal_signal_pending(current) || !save_page(s, pos)))
 			break;
@@ -470,8 +490,9 @@ static bool mark_saved(struct known *k, const struct saving *s)
 
 	if (!k->sized) {
 		k->sized = true;
+		k->foreign = false;
 		k->size = s->size;
-		++*filter_of(k->ino);
+		set_changed(k, true);
 	}
 	k->done |= s->lost || !s->a || (!s->from && s->to >= k->size);
 	k->lost_part |= s->lost && !s->whole && !s->read;
@@ -482,23 +503,65 @@ static bool mark_saved(struct known *k, const struct saving *s)
 	return true;
 }
 
+static void give_up(struct ctm_writer *w)
+{
+	struct ctm_process *p = lock_process(w);
+
+	if (p)
+		p->changes.full = true;
+	unlock_process();
+	if (p)
+		ctm_journal_add(w, NULL);
+}
+
+/* Return the keeper of the current task's capsule, with a reference, or NULL. */
+static struct task_struct *get_keeper(void)
+{
+	struct pid_namespace *ns = task_active_pid_ns(current);
+	struct task_struct *keeper = NULL;
+	const struct ctm_process *p;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	while (p && ns && ns != READ_ONCE(p->pid_ns))
+		ns = ns->parent;
+	if (p && ns)
+		keeper = get_task_struct(READ_ONCE(ns->child_reaper));
+	rcu_read_unlock();
+	return keeper;
+}
+
+bool ctm_changes_check_paths(struct ctm_writer *w)
+{
+	struct task_struct *keeper = get_keeper();
+	struct nsproxy ns;
+	bool same = !keeper || !ctm_ns_of(keeper, &ns) ||
+		    (ns.mnt_ns == current->nsproxy->mnt_ns && ctm_same_root(current, keeper));
+
+	if (keeper)
+		put_task_struct(keeper);
+	if (!same)
+		give_up(w);
+	return same;
+}
+
 static void end_saving(const struct saving *s)
 {
 	struct ctm_process *p = lock_process(s->w);
 	struct known *k = p ? add_known(p, d_inode(s->path->dentry), FILES_MAX) : NULL;
 	bool full = p && (!k || !mark_saved(k, s));
 
-	if (full)
-		p->changes.full = true;
 	unlock_process();
 	if (full)
-		ctm_journal_add(s->w, NULL);
+		give_up(s->w);
 }
 
 static int save(struct saving *s)
 {
 	int err;
 
+	if (!ctm_changes_check_paths(s->w))
+		return ctm_journal_wait(s->w);
 	s->a = ctm_changes_describe(s->path, CTM_CHANGE_SIZE);
 	if (IS_ERR(s->a))
 		return PTR_ERR(s->a);

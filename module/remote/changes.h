@@ -12,6 +12,17 @@
 bool ctm_changes_concern(const struct ctm_writer *w, const struct super_block *sb);
 
 /**
+ * ctm_changes_check_paths() - do paths mean the same for the current task as for a restore?
+ * @w: the process
+ *
+ * They do not in a chroot or another mount namespace. The journal then loses its marks.
+ *
+ * Context: May sleep.
+ * Return: True if they do.
+ */
+bool ctm_changes_check_paths(struct ctm_writer *w);
+
+/**
  * ctm_changes_describe() - begin an entry
  * @path: a file or directory
  * @kind: enum ctm_change
@@ -54,7 +65,7 @@ int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos
 void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode);
 void ctm_changes_note_writer(const struct inode *inode, u64 gpid);
 /* After a mark or a restore, the next change to each file needs an entry again. */
-void ctm_changes_expire(u64 gpid, u32 uid);
+void ctm_changes_expire(u64 gpid, u32 uid, bool restoring);
 /* At home, put the end of @p into its journal. */
 void ctm_changes_end(struct ctm_process *p);
 /* Free what is known about the files of @p, for good. */

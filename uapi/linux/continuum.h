@@ -1010,7 +1010,7 @@ enum ctm_change {
  * @kind: enum ctm_change
  * @prior_len: length of @prior
  * @fsuid: of the writer. Only that user's rights may take the change back.
- * @dev: the file system's number on its node, or 0 for a shared one
+ * @dev: tells files with the same @ino apart; 0 on a shared file system
  * @mode: the file's type and permissions; not for an append
  * @head: the first bytes of the first write
  * @tail: the last bytes of the last write

@@ -116,6 +116,20 @@ def linked():
         yield
 
 
+def link_lock():
+    write("link_lock.count", b"0")
+    while True:
+        write("link_lock.new", b"me", "xb")
+        os.link("link_lock.new", "link_lock")
+        os.unlink("link_lock.new")
+        with open("link_lock.count", "r+b", 0) as f:
+            os.pwrite(f.fileno(), b"%d" % (int(f.read()) + 1), 0)
+        os.link("link_lock.count", "link_lock.other")
+        os.unlink("link_lock.other")
+        os.unlink("link_lock")
+        yield
+
+
 def modes():
     write("modes", b"")
     os.chmod("modes", 0o600)
@@ -237,7 +251,7 @@ def large_read():
 
 
 PORTABLE = [replaced, rewritten, extended, spool, published, rotated, linked, cut, large_in_place,
-            shell]
+            shell, link_lock]
 ALL = PORTABLE + [tree, modes, database, database_wal, mapped, mapped_later, exchanged, locked]
 
 

@@ -111,6 +111,18 @@ test_changes_other_lock() {
 		ends_with_7 && on n1 test -e "$DIR/lock"
 }
 
+# A member of root's job makes a name in a chroot. The same path outside is not the job's.
+test_changes_chroot() {
+	local USER=root
+
+	changes_dirs disk && as n1 mkdir -p "$DIR/same" "$DIR/root$DIR" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e "$0.2" ]; do sleep 0.2; done
+			[ -e "$0.3" ] || perl -e "chroot q($1/root) and mkdir q($1/same) or die" && exit 7' \
+			"$STEP" "$DIR") && IMAGE=$DIR.image && as n1 "$ctl" checkpoint "$GPID" "$IMAGE" &&
+		allow_step 2 && ends_with_7 && allow_step 3 && bring_back n1 && ends_with_7 &&
+		restore_said 'no node knows' && on n1 test -d "$DIR/same"
+}
+
 # On the other node, another program of the user has semaphores with the same id.
 test_changes_other_semaphores() {
 	local make='$| = 1; $id = semget(0, 1, 0600); semop($id, pack("s!3", 0, $ARGV[0], 0)); print "$id\n"' id
@@ -138,5 +150,6 @@ changes_tests() {
 	add -     "changes: another program writes afterwards" test_changes_of_others after
 	add -     "changes: the journal has nothing that the user cannot read" test_changes_secret
 	add -     "changes: the lock file of another program stays" test_changes_other_lock
+	add debug "changes: in a chroot" test_changes_chroot
 	add -     "changes: the semaphores of another program stay" test_changes_other_semaphores
 }

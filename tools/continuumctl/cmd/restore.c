@@ -178,16 +178,22 @@ static void hand_over_log(struct restoring *r, struct ctm_rec *rec)
 		turn_into_stream(rec, fd);
 }
 
+/* Was this node the home of the process? */
+static bool is_at_home(const struct restoring *r)
+{
+	struct ctm_forward forward;
+
+	return !r->saved.has_mark || r->saved.mark.home == continuum_where(r->call.gpid, &forward);
+}
+
 /* Can the process have left System V objects in this kernel? */
 static bool is_same_boot(const struct restoring *r)
 {
 	struct timespec now, up;
-	struct ctm_forward forward;
 
 	clock_gettime(CLOCK_REALTIME, &now);
 	clock_gettime(CLOCK_BOOTTIME, &up);
-	return (now.tv_sec - up.tv_sec) <= r->source.reader.head.made_ns / 1000000000 &&
-	       (!r->saved.has_mark || r->saved.mark.home == continuum_where(r->call.gpid, &forward));
+	return now.tv_sec - up.tv_sec <= r->source.reader.head.made_ns / 1000000000 && is_at_home(r);
 }
 
 /* The restorer would take an object with the same id for the original, and overwrite it. */
@@ -368,7 +374,6 @@ static int scan_files_again(struct restoring *r)
 
 static int undo_changes(struct restoring *r)
 {
-	struct ctm_forward forward;
 	int changed;
 
 	look_for_rival(r);
@@ -378,12 +383,11 @@ static int undo_changes(struct restoring *r)
 	if (r->changes.count < 0)
 		return DONE;
 	r->saved.ended_ns = r->changes.ended_ns;
-	changed = saved_undo(&r->saved, &r->changes,
-			     r->saved.mark.home == continuum_where(r->call.gpid, &forward));
+	changed = saved_undo(&r->saved, &r->changes, is_at_home(r));
 	if (changed < 0 || (changed && scan_files_again(r)))
 		return RUN_FAILED;
 	r->saved.ended_ns = r->changes.ended_ns;
-	r->saved.rewinds = true;
+	r->saved.rewinds = is_at_home(r);
 	return DONE;
 }
 
@@ -394,7 +398,7 @@ static int cut_output(struct restoring *r)
 	r->saved.made_ns = head->made_ns;
 	if (r->has_rival)
 		return saved_files_cut(&r->saved, OUTPUT_KEEP) ? RUN_FAILED : DONE;
-	if (r->output == OUTPUT_CUT && !r->saved.rewinds)
+	if (r->output == OUTPUT_CUT && r->changes.count < 0)
 		saved_changes_find(&r->saved, r->path, r->journal);
 	if (saved_files_cut(&r->saved, r->output))
 		return RUN_FAILED;

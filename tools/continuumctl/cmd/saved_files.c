@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
@@ -44,6 +45,7 @@ struct saved_file {
 	uint64_t compared;		/* bytes from the start */
 	bool made;			/* @fd is a new file, or else @refilled */
 	bool refilled;
+	bool maps_writable;		/* a member can change it through a mapping */
 };
 
 static char piece[PIECE];
@@ -313,6 +315,17 @@ static void compare(struct saved_file *f, const struct ctm_rec_filedata *data)
 	f->compared = data->off + data->len;
 }
 
+static void note_mapping(struct saved_files *s, const struct ctm_rec_vma *vma)
+{
+	const struct saved_file *mapped = vma->id ? s->file[vma->id - 1] : NULL;
+
+	if (!mapped || vma->kind != CTM_VMA_FILE_SHARED || !(vma->prot & PROT_WRITE))
+		return;
+	for (uint32_t i = 0; i < s->count; i++)
+		if (s->file[i] && !strcmp(s->file[i]->rec->path, mapped->rec->path))
+			s->file[i]->maps_writable = true;
+}
+
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
 {
 	const void *body = rec + 1;
@@ -342,6 +355,9 @@ int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
 		return add_file(s, body);
 	case CTM_REC_FILEDATA:
 		compare(s->file[((const struct ctm_rec_filedata *)body)->id - 1], body);
+		break;
+	case CTM_REC_VMA:
+		note_mapping(s, body);
 		break;
 	case CTM_REC_END:
 		close_last(s);
@@ -406,13 +422,13 @@ static int refill(const struct saved_files *s, struct saved_file *f)
 
 	if (directory >= 0 && !saved_files_has_writer(directory, slash + 1))
 		f->fd = open_file(f, O_RDWR, &st);
-	f->made = f->fd >= 0 && !saved_files_is_later(s, &st.st_mtim, false) && saved_files_may_cut();
+	f->made = f->fd >= 0 && !saved_files_is_later(s, &st.st_mtim, false) &&
+		  saved_files_may_cut() && !saved_files_set_aside(f->fd, 0, copy);
 	f->refilled = f->made;
 	if (f->made) {
-		bool kept = st.st_size <= SAVED_CUT_COPY_MAX && !saved_files_set_aside(f->fd, 0, copy);
-
-		fprintf(stderr, "continuumctl: %s is put back as it was at the checkpoint%s%s\n", f->name,
-			kept ? "; what it had is in " : "", kept ? copy : "");
+		fprintf(stderr,
+			"continuumctl: %s is put back as it was at the checkpoint; what it had is in %s\n",
+			f->name, copy);
 		if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
 			error = refuse(f, -errno, "it cannot be put back");
 	} else {
@@ -450,7 +466,7 @@ int saved_files_decide(struct saved_files *s)
 			continue;
 		else if (f->gone)
 			error = as_process(make_again, f, OUTPUT_KEEP);
-		else if (s->rewinds)
+		else if (s->rewinds && f->maps_writable)
 			error = refill(s, f);
 		else
 			say_changed(f);

@@ -33,7 +33,7 @@ struct saved_files {
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
 	int64_t made_ns;		/* of the checkpoint; set before saved_files_cut() */
 	char cwd[CTM_PATH_MAX];		/* of the first member */
-	bool rewinds;			/* the journal is known, and later changes are taken back */
+	bool rewinds;			/* later changes to this node's files are taken back */
 	int64_t ended_ns;		/* as in struct saved_journal */
 	bool has_mark;
 	struct ctm_rec_mark mark;

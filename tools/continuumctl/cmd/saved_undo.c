@@ -184,6 +184,7 @@ static void note_contents(struct file *f, const struct ctm_append *a, size_t ind
 		f->sized = a;
 		f->sized_at = index;
 		f->size = f->created ? 0 : a->pos;
+		f->foreign |= f->created && !f->link && a->pos > f->appended;
 	}
 	matters = f->sized && a->pos < f->size;
 	f->read |= !!(a->flags & CTM_APPEND_READ);
@@ -265,17 +266,18 @@ static void leave_place(struct place *p)
 #define PLACE(name, path) \
 	struct place name __attribute__((cleanup(leave_place))) = find_place(path)
 
+/* A name that is made again may be a copy of a file that still has other names. */
 static bool has_file(const struct place *p, const struct file *f)
 {
-	return p->exists && p->st.st_ino == f->now;
+	return p->exists && (p->st.st_ino == f->now || (!f->removed && p->st.st_ino == f->ino));
 }
 
-static int open_place(const struct place *p, const struct file *f)
+static int open_place(const struct place *p, int flags)
 {
-	int fd = openat(p->directory, p->base, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	int fd = openat(p->directory, p->base, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct stat st;
 
-	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == f->now))
+	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == p->st.st_ino))
 		return fd;
 	close(fd);
 	errno = ESTALE;
@@ -365,7 +367,7 @@ static int undo_link(struct undo *u, const struct ctm_append *a, struct file *f)
 {
 	PLACE(p, a->path);
 
-	if (!p.exists || p.st.st_ino != f->ino || (a->nlink && p.st.st_nlink == 1 && !f->remade))
+	if (!has_file(&p, f) || (a->nlink && p.st.st_nlink == 1 && !f->remade))
 		return 0;
 	f->gone = !a->nlink;
 	return note_result(u, NULL, unlinkat(p.directory, p.base, 0));
@@ -380,25 +382,63 @@ static void set_time(const struct place *p, const struct ctm_append *a)
 	utimensat(p->directory, p->base, times, AT_SYMLINK_NOFOLLOW);
 }
 
-/* A regular file gets its mode with its SIZE entry, after its contents. */
-static int make_file(const struct place *p, const struct ctm_append *a)
+/* The directory's owner may swap names meanwhile, so rights are given only through descriptors. */
+static int set_mode(const struct place *p, const struct ctm_append *a)
 {
-	int result = S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, S_IRWXU) :
-		     S_ISLNK(a->mode) ? symlinkat(second_part(a), p->directory, p->base) :
-		     mknodat(p->directory, p->base, (a->mode & S_IFMT) | S_IRUSR | S_IWUSR, 0);
+	int fd = open_place(p, O_PATH), result;
+	mode_t mode = a->mode & ALLPERMS;
+	char link[32];
 
-	if (result || (fchownat(p->directory, p->base, a->uid, a->gid, AT_SYMLINK_NOFOLLOW) &&
-		       errno != EPERM))
+	if (fd < 0)
 		return -1;
-	if (S_ISDIR(a->mode) || S_ISFIFO(a->mode))
-		fchmodat(p->directory, p->base, a->mode & ALLPERMS, AT_SYMLINK_NOFOLLOW);
-	set_time(p, a);
-	return 0;
+	if (!S_ISDIR(a->mode) && (p->st.st_uid != a->uid || p->st.st_gid != a->gid))
+		mode &= ~(mode_t)(S_ISUID | S_ISGID);
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	result = chmod(link, mode);
+	close(fd);
+	return result;
 }
 
-static bool link_again(const struct place *p, const struct file *f)
+/* Return a descriptor for the new file. It has no permissions, by which it is recognized. */
+static int create_file(struct place *p, const struct ctm_append *a)
 {
-	PLACE(other, f->link ?: "");
+	int fd;
+
+	if (S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, 0) :
+	    S_ISLNK(a->mode) ? symlinkat(second_part(a), p->directory, p->base) :
+			       mknodat(p->directory, p->base, a->mode & S_IFMT, 0))
+		return -1;
+	fd = openat(p->directory, p->base, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0 || (!fstat(fd, &p->st) && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
+		       (S_ISLNK(a->mode) || !(p->st.st_mode & ACCESSPERMS)) &&
+		       (!S_ISREG(a->mode) || !p->st.st_size)))
+		return fd;
+	close(fd);
+	errno = EEXIST;
+	return -1;
+}
+
+/* A regular file gets its mode with its SIZE entry, after its contents. */
+static int make_file(struct place *p, const struct ctm_append *a)
+{
+	const struct ctm_append writable = { .mode = S_IRUSR | S_IWUSR };
+	int fd = create_file(p, a), result = fd < 0 ? -1 : 0;
+
+	if (!result && fchownat(fd, "", a->uid, a->gid, AT_EMPTY_PATH) && errno != EPERM)
+		result = -1;
+	result = result ?: fstat(fd, &p->st);
+	if (!result && !S_ISLNK(a->mode))
+		result = set_mode(p, S_ISREG(a->mode) ? &writable : a);
+	if (!result)
+		set_time(p, a);
+	if (fd >= 0)
+		close(fd);
+	return result;
+}
+
+static bool link_again(const struct place *p, const struct file *f, const char *path)
+{
+	PLACE(other, path ?: "");
 
 	return has_file(&other, f) && !linkat(other.directory, other.base, p->directory, p->base, 0);
 }
@@ -427,11 +467,11 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	name_of(u, a->path)->taken = p.exists;
 	if (p.exists || p.directory < 0)
 		return f->created || f->lost ? 0 : p.exists ? -EEXIST : -ENOENT;
-	if (a->nlink > 1 && link_again(&p, f))
+	if (a->nlink > 1 && (link_again(&p, f, f->link) || link_again(&p, f, f->first)))
 		return note_result(u, f, 0);
 	if (S_ISREG(a->mode) && (f->lost || !f->sized))
 		return 0;
-	if (make_file(&p, a) || fstatat(p.directory, p.base, &p.st, AT_SYMLINK_NOFOLLOW))
+	if (make_file(&p, a))
 		return -errno;
 	f->now = p.st.st_ino;
 	f->remade = true;
@@ -466,8 +506,7 @@ static int undo_attributes(struct undo *u, const struct ctm_append *a, struct fi
 		set_time(&p, a);
 	if (p.st.st_mode == a->mode || (f->remade && S_ISREG(a->mode)))
 		return 0;
-	return note_result(u, f, fchmodat(p.directory, p.base, a->mode & ALLPERMS,
-					  AT_SYMLINK_NOFOLLOW));
+	return note_result(u, f, set_mode(&p, a));
 }
 
 /* On a shared file system, another node may have written to the file unseen. */
@@ -491,7 +530,7 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
 
 	if (!has_file(&p, f))
 		return 0;
-	fd = open_place(&p, f);
+	fd = open_place(&p, O_RDWR);
 	if (fd < 0)
 		return -errno;
 	if (pread(fd, now, length, (off_t)a->pos) != (ssize_t)length || memcmp(now, old, length)) {
@@ -499,6 +538,8 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
 		errno = ENOSPC;		/* for a short write */
 		error = note_result(u, f, pwrite(fd, old, length, (off_t)a->pos) ==
 					  (ssize_t)length ? 0 : -1);
+		/* After an interruption, this must not look like another program's write. */
+		futimens(fd, (struct timespec[]){ p.st.st_atim, p.st.st_mtim });
 	}
 	close(fd);
 	return error;
@@ -512,12 +553,12 @@ static int undo_size(struct undo *u, const struct ctm_append *a, struct file *f)
 	if (!has_file(&p, f))
 		return 0;
 	if ((uint64_t)p.st.st_size != f->size || f->changed) {
-		fd = open_place(&p, f);
+		fd = open_place(&p, O_RDWR);
 		error = note_result(u, f, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size) ?: fdatasync(fd));
 		close(fd);
 	}
 	if (f->remade)
-		fchmodat(p.directory, p.base, a->mode & ALLPERMS, AT_SYMLINK_NOFOLLOW);
+		set_mode(&p, a);
 	set_time(&p, a);
 	return error;
 }
