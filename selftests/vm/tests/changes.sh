@@ -5,12 +5,13 @@
 
 changes=$top/selftests/vm/guest/changes.py
 
-# changes_dirs disk|tmp|shared: sets DIR for the job, and makes one for an undisturbed run.
+# changes_dirs disk|tmp|shared|DIRECTORY: sets DIR for the job, and makes one for an undisturbed run.
 changes_dirs() {
 	step_dirs || return
 	case $1 in
 	tmp) DIR=/tmp/changes.$count ;;
 	shared) DIR=$SHARED/changes.$count ;;
+	/*) DIR=$1/changes.$count ;;
 	esac
 	as n1 mkdir -p "$DIR" && on n1 install -d -o "$USER" "/local/plain.$count"
 }
