@@ -1,28 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Kinds of file systems, as far as they decide how a file is identified on another node.
+ * Finds files without waiting for a file system that a user controls.
  */
 #ifndef CTM_DUMP_FILE_ID_H
 #define CTM_DUMP_FILE_ID_H
 
-#include <linux/types.h>
+#include "base/fs_kind.h"
 
 struct path;
-struct super_block;
-
-bool ctm_fs_shared(const struct super_block *sb);
-/* Does the file system hold files, and not the state of this node's kernel? */
-bool ctm_fs_holds_files(const struct super_block *sb);
-bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by the kernel */
-/**
- * ctm_fs_users() - check whether a user may control a file system
- * @sb: super block
- *
- * Such a file system may never answer, and a wait for it in this module could not be killed.
- *
- * Return: true for FUSE and for file systems that were mounted in a user namespace.
- */
-bool ctm_fs_users(const struct super_block *sb);
 
 /**
  * ctm_may_wait_for() - check whether the current task may send a request to a file system

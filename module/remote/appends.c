@@ -19,9 +19,9 @@
 #include <linux/uaccess.h>
 #include <linux/uio.h>
 
+#include "base/fs_kind.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
-#include "dump/file_id.h"
 #include "remote/appends.h"
 #include "remote/changes.h"
 #include "remote/homefs.h"

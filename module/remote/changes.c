@@ -21,8 +21,8 @@
 #include <linux/slab.h>
 #include <linux/workqueue.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
-#include "dump/file_id.h"
 #include "process/origin.h"
 #include "remote/changes.h"
 

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Kinds of file systems. */
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <linux/user_namespace.h>
+
+#include "base/fs_kind.h"
+
+/* Is this a network or cluster file system that several machines can mount? */
+bool ctm_fs_shared(const struct super_block *sb)
+{
+	switch (sb->s_magic) {
+	case V9FS_MAGIC: case NFS_SUPER_MAGIC: case AFS_SUPER_MAGIC: case CODA_SUPER_MAGIC:
+	case CEPH_SUPER_MAGIC: case OCFS2_SUPER_MAGIC:
+	case 0xff534d42:	/* cifs */
+	case 0xfe534d42:	/* smb2 */
+	case 0x0bd00bd0:	/* lustre */
+	case 0x01161970:	/* gfs2 */
+	case 0x19830326:	/* beegfs */
+	case 0x47504653:	/* gpfs */
+		return true;
+	}
+	return false;
+}
+
+bool ctm_fs_holds_files(const struct super_block *sb)
+{
+	switch (sb->s_magic) {
+	case DEBUGFS_MAGIC: case TRACEFS_MAGIC: case SECURITYFS_MAGIC: case HUGETLBFS_MAGIC:
+	case BPF_FS_MAGIC: case DEVPTS_SUPER_MAGIC: case EFIVARFS_MAGIC: case PSTOREFS_MAGIC:
+		return false;
+	}
+	return !(sb->s_iflags & SB_I_NOEXEC) && !(sb->s_flags & (SB_KERNMOUNT | SB_NOUSER)) &&
+	       strcmp(sb->s_type->name, "devtmpfs");
+}
+
+bool ctm_fs_local(const struct super_block *sb)
+{
+	return !ctm_fs_shared(sb) &&
+	       (sb->s_type->fs_flags & FS_REQUIRES_DEV || sb->s_magic == TMPFS_MAGIC ||
+		(sb->s_magic == OVERLAYFS_SUPER_MAGIC && !ctm_fs_users(sb)));
+}
+
+bool ctm_fs_users(const struct super_block *sb)
+{
+	return sb->s_magic == FUSE_SUPER_MAGIC || sb->s_user_ns != &init_user_ns;
+}

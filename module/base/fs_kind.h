@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Kinds of file systems, as far as they decide where a file can be reached. */
+#ifndef CTM_BASE_FS_KIND_H
+#define CTM_BASE_FS_KIND_H
+
+#include <linux/types.h>
+
+struct super_block;
+
+bool ctm_fs_shared(const struct super_block *sb);
+/* Does the file system hold files, and not the state of this node's kernel? */
+bool ctm_fs_holds_files(const struct super_block *sb);
+bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by the kernel */
+/**
+ * ctm_fs_users() - check whether a user may control a file system
+ * @sb: super block
+ *
+ * Such a file system may never answer, and a wait for it in this module could not be killed.
+ *
+ * Return: true for FUSE and for file systems that were mounted in a user namespace.
+ */
+bool ctm_fs_users(const struct super_block *sb);
+
+#endif /* CTM_BASE_FS_KIND_H */
