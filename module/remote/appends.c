@@ -29,7 +29,7 @@
 /* All journals of a user on this node. */
 #define USER_BYTES	max_t(size_t, 2 * CTM_APPENDS_MAX, totalram_pages() / 64 * PAGE_SIZE)
 #define OLD_BYTES	(2u << 20)	/* beyond this, a journal has only MARKS_KEPT marks */
-#define MARKS_KEPT	3		/* the new one, the last good one, and one to fall back to */
+#define MARKS_KEPT	3		/* the new one, the last good one, and a reserve */
 #define APPENDER_BITS	10
 #define USER_ENDED	64		/* journals of a user whose processes have ended */
 #define MERGE_DEPTH	64		/* entries that are searched for one to extend */

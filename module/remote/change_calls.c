@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Catches the system calls that change files, other than writes, for the journal (remote/appends.c).
+ * Catches the system calls that change files, except writes, for the journal (remote/appends.c).
  *
  * A call that takes a path asks for write access to the mount before it takes any lock. That is
  * redirected (base/redirect.h), and the replacement looks the call's paths up by itself. It has the
@@ -399,7 +399,8 @@ static struct file *find_unsaved(const struct pt_regs *a, struct ctm_writer *w, 
 		*pos = READ_ONCE(f->f_pos);
 	if (f->f_mode & FMODE_WRITE && d_is_reg(f->f_path.dentry) &&
 	    (a->orig_ax != __NR_copy_file_range || !(f->f_flags & O_APPEND)) &&
-	    ctm_writer_find(f->f_path.dentry, w) && !ctm_changes_saved(w, f->f_path.dentry, *pos, *len))
+	    ctm_writer_find(f->f_path.dentry, w) &&
+	    !ctm_changes_saved(w, f->f_path.dentry, *pos, *len))
 		return f;
 	fput(f);
 	return NULL;
@@ -448,7 +449,7 @@ static int on_open(struct kprobe *kp, struct pt_regs *regs)
 NOKPROBE_SYMBOL(on_open);
 
 #define CALL(name) \
-	&(struct kprobe){ .symbol_name = "__x64_sys_" name, .pre_handler = on_descriptor_call }
+	(&(struct kprobe){ .symbol_name = "__x64_sys_" name, .pre_handler = on_descriptor_call })
 
 static struct kprobe *probes[] = {
 	&(struct kprobe){ .symbol_name = "mnt_want_write", .pre_handler = on_want_write },

@@ -2,7 +2,7 @@
 /*
  * Saves the old contents of the files that a process changes after a checkpoint.
  *
- * This is an undo log (Gray and Reuter, Transaction Processing, section 10.3), with one copy of each
+ * This is an undo log (Gray and Reuter, Transaction Processing, chapter 10), with one copy of each
  * page for each checkpoint. The log is in memory, so it has a budget. A process that has not read
  * the old contents does not depend on them, so the log also says whether it has.
  *

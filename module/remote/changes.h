@@ -6,7 +6,7 @@
 #include "remote/appends.h"
 
 /* The flags with which the module opens a file to save it. No program has a use for them. */
-#define CTM_CHANGES_OPEN	(O_RDONLY | O_EXCL | O_NOCTTY | O_NONBLOCK | O_NOATIME | O_LARGEFILE)
+#define CTM_CHANGES_OPEN (O_RDONLY | O_EXCL | O_NOCTTY | O_NONBLOCK | O_NOATIME | O_LARGEFILE)
 
 /* Are changes on this file system put into the journal of @w? */
 bool ctm_changes_concern(const struct ctm_writer *w, const struct super_block *sb);

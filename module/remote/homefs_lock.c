@@ -364,8 +364,7 @@ int ctm_hlock_serve_list(u32 from, const void *req, size_t len, void *resp, size
 {
 	const struct ctm_locks_call *call = req;
 	struct ctm_process *p = ctm_process_find(call->gpid);
-	/* Pairs with the release in ctm_rfiles_of(). */
-	struct ctm_rfiles *rf = p && ctm_process_is_home(p) ? smp_load_acquire(&p->rfiles) : NULL;
+	struct ctm_rfiles *rf = p && ctm_process_is_home(p) ? ctm_rfiles_of(p) : NULL;
 	struct ctm_hfile *hf = rf ? ctm_hfile_find(rf, call->handle) : NULL;
 	size_t room = *resp_len / sizeof(struct ctm_rec_lock);
 	size_t n = hf ? list_locks(hf, resp, room) : 0;
