@@ -719,4 +719,16 @@ static inline struct dentry *ctm_lookup_locked(const char *name, struct dentry *
 }
 #endif
 
+/* "fs: rename current get acl method" (6.2) */
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 2, 0)
+#define get_inode_acl(inode, type)	get_acl(inode, type)
+#endif
+
+/* "fs: new accessor methods for atime and mtime" (6.7) */
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 7, 0)
+#define ctm_inode_mtime(inode)	((inode)->i_mtime)
+#else
+#define ctm_inode_mtime(inode)	inode_get_mtime(inode)
+#endif
+
 #endif /* CTM_COMPAT_H */

@@ -286,6 +286,15 @@ static bool find_served(const struct dentry *file, struct ctm_writer *w)
 	return false;
 }
 
+/* A set-group-ID program, or one with file capabilities, reaches names that its user cannot. */
+static bool has_more_rights(void)
+{
+	const struct cred *c = current_real_cred();
+
+	return !gid_eq(c->fsgid, c->gid) ||
+	       (c->user_ns == &init_user_ns && !cap_isclear(c->cap_effective));
+}
+
 bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 {
 	const struct ctm_process *p;
@@ -300,7 +309,8 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 			ctm_writer_init(w, p);
 		spin_lock(&lock);
 		/* An entry has some of the data, and the process's owner can read it. */
-		ret = (p || find_served(file, w)) && (!w->uid || w->fsuid == w->uid) &&
+		ret = (p || find_served(file, w)) &&
+		      (!w->uid || (w->fsuid == w->uid && !(p && has_more_rights()))) &&
 		      (w->outgoing || find_journal(w->gpid, w->uid, false, false));
 		spin_unlock(&lock);
 	}
@@ -382,10 +392,12 @@ static void note_append(struct ctm_writer *w, const struct kiocb *iocb, const st
 {
 	size_t len = iov_iter_count(from), some = min_t(size_t, len, CTM_APPEND_SAMPLE);
 	const struct path *path = file_user_path(iocb->ki_filp);
+	const struct timespec64 before = ctm_inode_mtime(file_inode(iocb->ki_filp));
 	struct ctm_append entry = {
 		.ino = d_inode(path->dentry)->i_ino,
 		.dev = ctm_journal_device(d_inode(path->dentry)),
 		.pos = iocb->ki_pos, .len = len, .last_len = len,
+		.time_ns = timespec64_to_ns(&before),
 		.flags = iocb->ki_filp->f_mode & FMODE_CREATED ? CTM_APPEND_CREATED : 0,
 	};
 	struct ctm_append *a = &newest.a;

@@ -15,6 +15,7 @@
 #include <linux/mman.h>
 #include <linux/mount.h>
 #include <linux/namei.h>
+#include <linux/posix_acl.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
@@ -181,16 +182,20 @@ static int note_new(struct ctm_writer *w, const struct name *name, unsigned int 
 
 static int note_link(struct ctm_writer *w, const struct path *file, const struct name *name)
 {
-	struct ctm_append *a = describe_missing(name);
-	const struct inode *inode = d_inode(file->dentry);
+	struct ctm_append *a = ctm_changes_describe(file, CTM_CHANGE_LINK), *to;
+	size_t len;
 
-	if (!IS_ERR_OR_NULL(a)) {
-		a->kind = CTM_CHANGE_LINK;
-		a->ino = inode->i_ino;
-		a->dev = ctm_journal_device(inode);
-		a->mode = inode->i_mode;
-		a->nlink = inode->i_nlink;
+	to = IS_ERR_OR_NULL(a) ? NULL : describe_missing(name);
+	if (IS_ERR_OR_NULL(to)) {
+		if (!IS_ERR(a))
+			kvfree(a);
+		return IS_ERR(a) ? PTR_ERR(a) : PTR_ERR_OR_ZERO(to);
 	}
+	len = min_t(size_t, to->path_len, PATH_MAX);
+	memmove(a->path + len, a->path, a->path_len);
+	strscpy(a->path, to->path, len);
+	a->path_len += len;
+	kvfree(to);
 	return add(w, a);
 }
 
@@ -202,6 +207,17 @@ static bool may_remove(const struct path *path)
 
 	dput(parent);
 	return ret;
+}
+
+static bool has_acl(struct inode *inode)
+{
+	struct posix_acl *acl = S_ISLNK(inode->i_mode) ? NULL :
+				get_inode_acl(inode, ACL_TYPE_ACCESS);
+
+	if (IS_ERR_OR_NULL(acl))
+		return false;
+	posix_acl_release(acl);
+	return true;
 }
 
 static int note_removal(struct ctm_writer *w, const struct path *path)
@@ -217,6 +233,8 @@ static int note_removal(struct ctm_writer *w, const struct path *path)
 	if (err)
 		return err;
 	a = ctm_changes_describe(path, CTM_CHANGE_REMOVE);
+	if (!IS_ERR_OR_NULL(a) && has_acl(d_inode(path->dentry)))
+		a->flags |= CTM_APPEND_ACL;
 	if (!IS_ERR_OR_NULL(a) && d_is_symlink(path->dentry)) {
 		target = vfs_get_link(path->dentry, &done);
 		add_text(a, IS_ERR_OR_NULL(target) ? "" : target);
@@ -398,10 +416,13 @@ static struct file *find_unsaved(const struct pt_regs *a, struct ctm_writer *w, 
 	if (a->orig_ax == __NR_copy_file_range && !a->r10)
 		*pos = READ_ONCE(f->f_pos);
 	if (f->f_mode & FMODE_WRITE && d_is_reg(f->f_path.dentry) &&
-	    (a->orig_ax != __NR_copy_file_range || !(f->f_flags & O_APPEND)) &&
-	    ctm_writer_find(f->f_path.dentry, w) &&
-	    !ctm_changes_saved(w, f->f_path.dentry, *pos, *len))
-		return f;
+	    (a->orig_ax != __NR_copy_file_range || !(f->f_flags & O_APPEND))) {
+		bool found = ctm_writer_find(f->f_path.dentry, w);
+
+		ctm_changes_note_writer(d_inode(f->f_path.dentry), found ? w->gpid : 0);
+		if (found && !ctm_changes_saved(w, f->f_path.dentry, *pos, *len))
+			return f;
+	}
 	fput(f);
 	return NULL;
 }

@@ -350,6 +350,7 @@ bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u6
 struct ctm_append *ctm_changes_describe(const struct path *path, enum ctm_change kind)
 {
 	struct ctm_append *a = kvmalloc(sizeof(*a) + CTM_APPEND_PATH_MAX, GFP_KERNEL_ACCOUNT);
+	struct dentry *parent;
 	const char *name;
 	struct kstat st;
 
@@ -373,6 +374,10 @@ struct ctm_append *ctm_changes_describe(const struct path *path, enum ctm_change
 	a->uid = from_kuid(&init_user_ns, st.uid);
 	a->gid = from_kgid(&init_user_ns, st.gid);
 	a->nlink = st.nlink;
+	parent = dget_parent(path->dentry);
+	a->parent_uid = i_uid_read(d_inode(parent));
+	a->parent_mode = d_inode(parent)->i_mode;
+	dput(parent);
 	return a;
 }
 

@@ -958,6 +958,7 @@ struct ctm_increment {
 #define CTM_APPEND_REMOTE	(1u << 1)	/* a remote host has reported the entry */
 #define CTM_APPEND_READ		(1u << 2)	/* the process may have read the file */
 #define CTM_APPEND_WHOLE	(1u << 3)	/* the change concerns all of the file */
+#define CTM_APPEND_ACL		(1u << 4)	/* the file has an access control list */
 #define CTM_APPENDS_PIECE	(64u << 10)
 #define CTM_APPENDS_MAX		(16u << 20)	/* bytes of one journal; old entries give way */
 #define CTM_APPEND_PATH_MAX	8192
@@ -966,7 +967,7 @@ struct ctm_increment {
  * enum ctm_change - the kinds of entries in a journal
  * @CTM_CHANGE_APPEND: a write with O_APPEND, or a mark
  * @CTM_CHANGE_CREATE: The path is about to be created, with the type in the mode.
- * @CTM_CHANGE_LINK: The file is about to get the path as another name.
+ * @CTM_CHANGE_LINK: The file is about to get the path as another name. Its present one follows.
  * @CTM_CHANGE_REMOVE: The path is about to be removed. A symbolic link's target follows it.
  * @CTM_CHANGE_RENAME: The path is about to get the name that follows it.
  * @CTM_CHANGE_EXCHANGE: The path and the one that follows it are about to be exchanged.
@@ -1001,6 +1002,7 @@ enum ctm_change {
  * @ino: the file's inode number
  * @pos: the offset of the bytes
  * @len: their number
+ * @time_ns: the file's mtime before the change
  * @last_len: how many of them the last write had. That write may have failed.
  * @epoch: of the process. An entry with a lower one than a mark belongs before that mark.
  * @path_len: length of @path, at most CTM_APPEND_PATH_MAX
@@ -1015,10 +1017,11 @@ enum ctm_change {
  * @head: the first bytes of the first write
  * @tail: the last bytes of the last write
  * @prior: the last bytes of the write before that, if there is one
- * @time_ns: instead of these three, except for an append: the file's mtime
- * @uid: its owner
+ * @uid: instead of these three, except for an append: the file's owner
  * @gid: its group
  * @nlink: the number of its names
+ * @parent_uid: the owner of its directory
+ * @parent_mode: the mode of that
  * @path: the file. Except for an append, a NUL follows, and then whatever @kind says. The next
  *	entry begins at a multiple of 8 bytes.
  */
@@ -1027,6 +1030,7 @@ struct ctm_append {
 	__u64 ino;
 	__u64 pos;
 	__u64 len;
+	__s64 time_ns;
 	__u64 last_len;
 	__u32 epoch;
 	__u16 path_len;
@@ -1045,10 +1049,11 @@ struct ctm_append {
 			__u8 prior[CTM_APPEND_SAMPLE];
 		};
 		struct {
-			__s64 time_ns;
 			__u32 uid;
 			__u32 gid;
 			__u32 nlink;
+			__u32 parent_uid;
+			__u32 parent_mode;
 		};
 	};
 	char path[];

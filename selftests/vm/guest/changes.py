@@ -130,6 +130,45 @@ def link_lock():
         yield
 
 
+def other_names():
+    """Appends through a renamed directory, a new link, and a mode that lasts only for a moment."""
+    os.mkdir("other_names.0")
+    for name in ("other_names.0/log", "other_names.linked", "other_names.closed"):
+        write(name, b"start\n")
+    for i in range(5):
+        os.rename(f"other_names.{i}", f"other_names.{i + 1}")
+        write(f"other_names.{i + 1}/log", b"%d\n" % i, "ab")
+        os.link("other_names.linked", f"other_names.link{i}")
+        write(f"other_names.link{i}", b"%d\n" % i, "ab")
+        os.chmod("other_names.closed", 0o644)
+        write("other_names.closed", b"%d\n" % i, "ab")
+        os.chmod("other_names.closed", 0o444)
+        yield
+
+
+def stamp():
+    """Like make, it appends only while the file is old."""
+    write("stamp", b"start\n")
+    os.utime("stamp", (0, 1000))
+    for i in range(5):
+        if i >= 2 and os.stat("stamp").st_mtime == 1000:
+            write("stamp", b"made\n", "ab")
+        yield
+
+
+def repository():
+    git = "git -C repository -c user.name=a -c user.email=a@b"
+    subprocess.run("git init -q repository 2>&1", shell=True, check=True)
+    for i in range(5):
+        write("repository/file", b"%d\n" % i, "ab")
+        subprocess.run(f"{git} add file && {git} commit -qm {i} && {git} gc -q",
+                       shell=True, check=True)
+        if i == 4:
+            log = subprocess.check_output(f"{git} fsck && {git} log --format=%s", shell=True)
+            write("repository.log", log)
+        yield
+
+
 def modes():
     write("modes", b"")
     os.chmod("modes", 0o600)
@@ -251,7 +290,7 @@ def large_read():
 
 
 PORTABLE = [replaced, rewritten, extended, spool, published, rotated, linked, cut, large_in_place,
-            shell, link_lock]
+            shell, link_lock, other_names, stamp]
 ALL = PORTABLE + [tree, modes, database, database_wal, mapped, mapped_later, exchanged, locked]
 
 
@@ -270,6 +309,8 @@ def work(step, names):
 
 def list_files():
     for top, directories, files in sorted(os.walk(".")):
+        if "/.git" in top:      # it has times; its log is beside it
+            continue
         for path in sorted(os.path.join(top, name) for name in directories + files):
             what = (os.readlink(path) if os.path.islink(path) else
                     "" if path.endswith(".db") else     # it has counters; its rows are beside it

@@ -124,6 +124,17 @@ test_changes_chroot() {
 		restore_said 'no node knows' && on n1 test -d "$DIR/same"
 }
 
+# The job has removed its private directory, and another user has made one of that name.
+test_changes_other_directory() {
+	local private=/tmp/private.$count
+
+	step_dirs && as n1 sh -c 'mkdir -m 700 "$0" && echo secret >"$0/file"' "$private" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e "$0.2" ]; do sleep 0.2; done
+			rm -r "$1"; exit 7' "$STEP" "$private") && keep && allow_step 2 && ends_with_7 &&
+		USER=daemon as n1 mkdir -m 777 "$private" &&
+		refused n1 "$private cannot be put back" "$IMAGE" && on n1 rmdir "$private"
+}
+
 # On the other node, another program of the user has semaphores with the same id.
 test_changes_other_semaphores() {
 	local make='$| = 1; $id = semget(0, 1, 0600); semop($id, pack("s!3", 0, $ARGV[0], 0)); print "$id\n"' id
@@ -151,6 +162,8 @@ changes_tests() {
 	add -     "changes: another program writes afterwards" test_changes_of_others after
 	add -     "changes: the journal has nothing that the user cannot read" test_changes_secret
 	add -     "changes: the lock file of another program stays" test_changes_other_lock
+	add -     "changes: nothing is put into the directory of another user" test_changes_other_directory
+	add slow  "changes: git commit and gc" test_changes disk n1 repository
 	add debug "changes: in a chroot" test_changes_chroot
 	add -     "changes: the semaphores of another program stay" test_changes_other_semaphores
 }

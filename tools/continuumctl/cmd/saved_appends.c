@@ -209,6 +209,7 @@ static bool has_entry(const struct saved_journal *j, size_t at)
 		return a->path_len && !a->path[a->path_len - 1] &&
 		       (a->path_len > name + 1 ||
 			(a->kind != CTM_CHANGE_RENAME && a->kind != CTM_CHANGE_EXCHANGE &&
+			 a->kind != CTM_CHANGE_LINK &&
 			 (a->kind != CTM_CHANGE_REMOVE || !S_ISLNK(a->mode))));
 	}
 }
@@ -275,7 +276,8 @@ void saved_appends_load(struct saved_journal *j, const struct saved_files *s,
 {
 	struct ctm_appends call = { .uid = head->uid, .gpid = gpid, .mark = s->mark.mark };
 
-	*j = (struct saved_journal){ .bytes = malloc(JOURNAL_ROOM), .count = -1 };
+	*j = (struct saved_journal){ .bytes = malloc(JOURNAL_ROOM), .count = -1, .head = head,
+				     .gpid = gpid };
 	j->entry = calloc(JOURNAL_ROOM / sizeof(**j->entry), sizeof(*j->entry));
 	if (!j->entry || !j->bytes || !call.mark)
 		return;
@@ -480,9 +482,14 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 		size = -EAGAIN;
 	if (size >= 0 && others && !f->torn)
 		size = close_gaps(f);
-	if (size < 0 || ftruncate(f->fd, size))
+	if (size < 0 || ftruncate(f->fd, size)) {
 		say_left(f, strerror(size < 0 ? (int)-size : errno));
-	else if (others || f->torn)
+		return;
+	}
+	if (!others)		/* make(1) must not take the file for a new one */
+		futimens(f->fd, (struct timespec[]){ { .tv_nsec = UTIME_OMIT },
+						     saved_journal_time(f->entry[0]) });
+	if (others || f->torn)
 		fprintf(stderr,
 			"continuumctl: %s loses the %" PRIu64 " bytes that the process has appended since the checkpoint; %" PRIu64 " other bytes stay, and its old end is in %s\n",
 			f->name, total, others, copy);
@@ -568,9 +575,8 @@ static void undo_as_writer(const struct saved_files *s, struct appended *f)
 	saved_files_return_rights();
 }
 
-/* Return 0 or -ESTALE. */
-static int undo_all(const struct saved_files *s, struct ctm_append **entry, size_t count,
-		    const struct image_head *head, uint64_t gpid)
+int saved_appends_take_back(const struct saved_files *s, const struct saved_journal *j,
+			    struct ctm_append **entry, size_t count)
 {
 	void (*before)(int) = signal(SIGIO, SIG_IGN);	/* somebody waits for a lease */
 	static struct appended f;
@@ -580,7 +586,8 @@ static int undo_all(const struct saved_files *s, struct ctm_append **entry, size
 	for (size_t i = 0, n; i < count && !f.replaced; i += n) {
 		for (n = 1; i + n < count && !compare_paths(entry[i], entry[i + n]); n++)
 			;
-		f = (struct appended){ .entry = entry + i, .count = n, .head = head, .gpid = gpid };
+		f = (struct appended){ .entry = entry + i, .count = n, .head = j->head,
+				       .gpid = j->gpid };
 		memcpy(f.path, entry[i]->path, entry[i]->path_len);
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, f.path);
@@ -599,7 +606,7 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 {
 	uint32_t old_home = old_home_of(s, gpid);
 	int error = how != OUTPUT_CUT || !s->has_mark ? 0 : j->count < 0 ? -ENOENT :
-		    undo_all(s, j->entry, (size_t)j->count, head, gpid);
+		    saved_appends_take_back(s, j, j->entry, (size_t)j->count);
 
 	if (error == -ESTALE)
 		return error;

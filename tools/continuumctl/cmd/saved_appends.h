@@ -6,6 +6,8 @@
 #ifndef CONTINUUMCTL_SAVED_APPENDS_H
 #define CONTINUUMCTL_SAVED_APPENDS_H
 
+#include <time.h>
+
 #include "saved_files.h"
 
 /**
@@ -16,6 +18,8 @@
  * @entry: the entries behind the checkpoint's mark, in order
  * @count: their number, or -1 if no journal has the mark
  * @ended_ns: when the process ended, or 0 if that is unknown
+ * @head: of the checkpoint
+ * @gpid: that the process will have
  */
 struct saved_journal {
 	char *bytes;
@@ -24,7 +28,14 @@ struct saved_journal {
 	struct ctm_append **entry;
 	ssize_t count;
 	int64_t ended_ns;
+	const struct image_head *head;
+	uint64_t gpid;
 };
+
+static inline struct timespec saved_journal_time(const struct ctm_append *a)
+{
+	return (struct timespec){ a->time_ns / 1000000000, a->time_ns % 1000000000 };
+}
 
 /**
  * saved_appends_load() - fetch the journal for a restore
@@ -40,6 +51,10 @@ void saved_appends_load(struct saved_journal *j, const struct saved_files *s,
 struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
 				      const char *path, size_t length);
 void saved_journal_free(struct saved_journal *j);
+
+/* Take back some appends of @j, and sort @entry. Return 0, or -ESTALE after printing an error. */
+int saved_appends_take_back(const struct saved_files *s, const struct saved_journal *j,
+			    struct ctm_append **entry, size_t count);
 
 /**
  * saved_appends_undo() - prepare the files and the journal for a restore

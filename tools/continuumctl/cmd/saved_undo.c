@@ -36,16 +36,20 @@ struct file {
 	uint64_t now;			/* its inode number, which changes if it is made again */
 	const char *first, *last;	/* its paths in the first and the last entry */
 	const char *link;		/* another name that the process has given it */
+	const char *other;		/* the last path that differs from @first */
+	struct ctm_append **later;	/* its appends that the second pass has come by */
+	size_t later_count, appends;
 	const struct ctm_append *sized;	/* the first SIZE entry */
 	size_t sized_at;		/* the index of that */
 	uint64_t size;			/* from that entry, or NOT_SIZED */
 	uint64_t appended;
-	bool created, removed, renamed;
+	bool created, removed;
 	bool read, overwritten;
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
 	bool foreign;			/* another program has written to it */
 	bool touched_later;		/* somebody has changed its attributes since the end */
 	bool left;			/* its contents are not put back */
+	bool lost_acl;			/* it is made again without that, so it stays private */
 	bool remade, gone, changed;	/* by the second pass */
 	char *copy;			/* where its latest contents are set aside, or NULL */
 };
@@ -142,7 +146,7 @@ static struct file *file_of(struct undo *u, const struct ctm_append *a, const ch
 {
 	struct file key = {
 		.ino = a->ino, .dev = a->dev, .fsuid = a->fsuid, .now = a->ino, .size = NOT_SIZED,
-		.first = path,
+		.first = a->kind == CTM_CHANGE_LINK && a->nlink ? second_part(a) : path,
 	};
 	struct file **found = tfind(&key, &u->by_inode, compare_inodes), *f;
 	struct name *name;
@@ -219,16 +223,18 @@ static void study_entry(struct undo *u, size_t index)
 	if (!f)
 		return;
 	f->last = path ?: f->last;
+	if (path && a->kind != CTM_CHANGE_REMOVE && strcmp(path, f->first))
+		f->other = path;
 	note_contents(f, a, index);
 	if (a->kind == CTM_CHANGE_APPEND) {
 		f->appended += a->len;
+		f->appends++;
 	} else if (a->kind == CTM_CHANGE_LINK) {
 		f->link = path;
 	} else if (a->kind == CTM_CHANGE_REMOVE) {
 		note_removal(u, f, index);
 	} else if (a->kind == CTM_CHANGE_RENAME || a->kind == CTM_CHANGE_EXCHANGE) {
 		f->last = second_part(a);
-		f->renamed = true;
 		name_of(u, f->last)->created_at = 0;
 		if (S_ISDIR(a->mode))
 			u->moved_at = index + 1;
@@ -350,7 +356,7 @@ static int undo_creation(struct undo *u, const struct ctm_append *a, struct file
 	if (!p.exists || (p.st.st_mode ^ a->mode) & S_IFMT || name_of(u, a->path)->taken ||
 	    replaces_lost(u, a->path, index))
 		return 0;
-	if (f ? !has_file(&p, f) || f->foreign :
+	if (f ? !has_file(&p, f) || (f->foreign && !f->remade) :
 		(S_ISREG(a->mode) && p.st.st_size) ||
 		(!S_ISDIR(a->mode) && saved_files_is_later(u->saved, &p.st.st_mtim, !a->dev)))
 		return 0;
@@ -375,15 +381,13 @@ static int undo_link(struct undo *u, const struct ctm_append *a, struct file *f)
 
 static void set_time(const struct place *p, const struct ctm_append *a)
 {
-	const struct timespec times[2] = {
-		{ .tv_nsec = UTIME_OMIT }, { a->time_ns / 1000000000, a->time_ns % 1000000000 },
-	};
+	const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, saved_journal_time(a) };
 
 	utimensat(p->directory, p->base, times, AT_SYMLINK_NOFOLLOW);
 }
 
 /* The directory's owner may swap names meanwhile, so rights are given only through descriptors. */
-static int set_mode(const struct place *p, const struct ctm_append *a)
+static int set_mode(const struct place *p, const struct ctm_append *a, bool private)
 {
 	int fd = open_place(p, O_PATH), result;
 	mode_t mode = a->mode & ALLPERMS;
@@ -393,6 +397,10 @@ static int set_mode(const struct place *p, const struct ctm_append *a)
 		return -1;
 	if (!S_ISDIR(a->mode) && (p->st.st_uid != a->uid || p->st.st_gid != a->gid))
 		mode &= ~(mode_t)(S_ISUID | S_ISGID);
+	if (p->st.st_gid != a->gid)
+		mode &= ~(mode_t)S_IRWXG | (mode & S_IRWXO) << 3;
+	if (private)
+		mode &= S_IRWXU;
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
 	result = chmod(link, mode);
 	close(fd);
@@ -428,7 +436,7 @@ static int make_file(struct place *p, const struct ctm_append *a)
 		result = -1;
 	result = result ?: fstat(fd, &p->st);
 	if (!result && !S_ISLNK(a->mode))
-		result = set_mode(p, S_ISREG(a->mode) ? &writable : a);
+		result = set_mode(p, S_ISREG(a->mode) ? &writable : a, a->flags & CTM_APPEND_ACL);
 	if (!result)
 		set_time(p, a);
 	if (fd >= 0)
@@ -447,9 +455,20 @@ static bool link_again(const struct place *p, const struct file *f, const char *
 static bool looks_like(const struct place *p, const struct ctm_append *a)
 {
 	return p->exists && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
+	       p->st.st_uid == a->uid &&
 	       (S_ISDIR(a->mode) ||
 		((uint64_t)p->st.st_size == a->pos &&
 		 p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns));
+}
+
+/* Another user may have made a directory of that name, to get the file. */
+static bool is_safe_directory(const struct undo *u, const struct place *p,
+			      const struct ctm_append *a)
+{
+	struct stat st;
+
+	return !fstat(p->directory, &st) && (st.st_uid == a->parent_uid || st.st_uid == u->fsuid) &&
+	       !(st.st_mode & ~a->parent_mode & (S_IRWXG | S_IRWXO));
 }
 
 /* The restorer binds sockets again by itself. */
@@ -457,7 +476,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 {
 	PLACE(p, a->path);
 
-	if (S_ISSOCK(a->mode) || S_ISCHR(a->mode) || S_ISBLK(a->mode))
+	if (S_ISSOCK(a->mode))
 		return 0;
 	/* The removal has failed, or an earlier restore has come this far. */
 	if ((has_file(&p, f) && looks_like(&p, a)) || (!f->created && looks_like(&p, f->sized ?: a))) {
@@ -467,14 +486,25 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	name_of(u, a->path)->taken = p.exists;
 	if (p.exists || p.directory < 0)
 		return f->created || f->lost ? 0 : p.exists ? -EEXIST : -ENOENT;
-	if (a->nlink > 1 && (link_again(&p, f, f->link) || link_again(&p, f, f->first)))
+	if (!is_safe_directory(u, &p, a))
+		return -EXDEV;
+	if (a->nlink > 1 && (link_again(&p, f, f->link) || link_again(&p, f, f->first) ||
+			     link_again(&p, f, f->other)))
 		return note_result(u, f, 0);
+	if (a->nlink > 1 && S_ISREG(a->mode) && !f->created && !f->link &&
+	    (f->appended || (f->sized && f->sized->time_ns != a->time_ns)))
+		return -EMLINK;
+	if (S_ISCHR(a->mode) || S_ISBLK(a->mode))
+		return f->created ? 0 : -EOPNOTSUPP;
 	if (S_ISREG(a->mode) && (f->lost || !f->sized))
 		return 0;
 	if (make_file(&p, a))
 		return -errno;
 	f->now = p.st.st_ino;
 	f->remade = true;
+	f->lost_acl = a->flags & CTM_APPEND_ACL;
+	if (f->lost_acl && !f->created)
+		say(u, a->path, "has lost its access control list, so only its owner has access", "");
 	f->left = false;
 	return note_result(u, f, 0);
 }
@@ -485,10 +515,15 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 	PLACE(from, second_part(a));
 	PLACE(to, a->path);
 
+	/* The restore of a later checkpoint has made it again. */
+	if (!has_file(&from, f) && !to.exists && !S_ISDIR(a->mode) && looks_like(&from, a))
+		f->now = from.st.st_ino;
 	if (!has_file(&from, f))	/* another program has taken or replaced it */
 		return has_file(&to, f) || f->created || f->lost ? 0 : -ENOENT;
 	if (f->created && !exchange && replaces_lost(u, second_part(a), index))
 		return 0;
+	if (to.directory >= 0 && !is_safe_directory(u, &to, a))
+		return -EXDEV;
 	if (to.exists && !exchange)
 		return f->created ? note_result(u, NULL, unlinkat(from.directory, from.base, 0)) :
 				    -EEXIST;
@@ -506,7 +541,7 @@ static int undo_attributes(struct undo *u, const struct ctm_append *a, struct fi
 		set_time(&p, a);
 	if (p.st.st_mode == a->mode || (f->remade && S_ISREG(a->mode)))
 		return 0;
-	return note_result(u, f, set_mode(&p, a));
+	return note_result(u, f, set_mode(&p, a, f->lost_acl));
 }
 
 /* On a shared file system, another node may have written to the file unseen. */
@@ -558,7 +593,7 @@ static int undo_size(struct undo *u, const struct ctm_append *a, struct file *f)
 		close(fd);
 	}
 	if (f->remade)
-		set_mode(&p, a);
+		set_mode(&p, a, f->lost_acl);
 	set_time(&p, a);
 	return error;
 }
@@ -588,6 +623,39 @@ static int undo_entry(struct undo *u, size_t index)
 	return 0;
 }
 
+/*
+ * The appends to a file are taken back together, at the first one, where the file has that name and
+ * mode. Those after a SIZE entry have been cut off with the rest. Return 0 or -ESTALE.
+ */
+static int undo_append(struct undo *u, size_t index)
+{
+	struct ctm_append *a = u->journal->entry[index];
+	struct file *f = u->file[index];
+
+	if (f->created && (!f->foreign || f->removed))
+		return 0;
+	f->later = f->later ?: must(calloc(f->appends, sizeof(*f->later)));
+	if (!f->sized || f->left || index < f->sized_at)
+		f->later[f->later_count++] = a;
+	if (--f->appends || !f->later_count)
+		return 0;
+	for (size_t i = 0; i < f->later_count; i++) {
+		f->later[i] = must(saved_journal_copy(u->journal, f->later[i], a->path, a->path_len));
+		f->later[i]->ino = f->now;
+	}
+	saved_files_return_rights();
+	u->acting = false;
+	u->changed = true;
+	return saved_appends_take_back(u->saved, u->journal, f->later, f->later_count);
+}
+
+static const char *describe(int error)
+{
+	return error == -EEXIST ? "another file has its name" :
+	       error == -EXDEV ? "its directory has another owner or wider permissions now" :
+	       error == -EMLINK ? "it has another name, which keeps the changes" : strerror(-error);
+}
+
 static int go_backwards(struct undo *u)
 {
 	size_t count = (size_t)u->journal->count;
@@ -598,6 +666,8 @@ static int go_backwards(struct undo *u)
 
 		if (!((count - 1 - i) % GUARD_STEP) && !saved_files_may_cut())
 			return -EAGAIN;
+		if (a->kind == CTM_CHANGE_APPEND && undo_append(u, i))
+			return -ESTALE;
 		if (a->kind == CTM_CHANGE_APPEND || !a->path_len)
 			continue;
 		if (act_as(u, a->fsuid))
@@ -606,8 +676,7 @@ static int go_backwards(struct undo *u)
 			return refuse(a->path,
 				      "it was changed by a user that the checkpoint does not have");
 		if (error)
-			return refuse(a->path, error == -EEXIST ? "another file has its name" :
-								  strerror(-error));
+			return refuse(a->path, describe(error));
 	}
 	return 0;
 }
@@ -634,27 +703,6 @@ static void tell_changes(struct undo *u)
 	if (u->said > NAMED_MAX)
 		fprintf(stderr, "continuumctl: %u more files are put back or removed\n",
 			u->said - NAMED_MAX);
-}
-
-/* What was appended after a SIZE entry has been cut off with the rest. */
-static void keep_appends(struct undo *u)
-{
-	struct saved_journal *j = u->journal;
-	ssize_t kept = 0;
-
-	for (size_t i = 0; i < (size_t)j->count; i++) {
-		struct ctm_append *a = j->entry[i];
-		const struct file *f = u->file[i];
-
-		if (a->kind != CTM_CHANGE_APPEND || f->gone || (f->created && f->removed) ||
-		    (f->sized && !f->left && i > f->sized_at))
-			continue;
-		if (f->renamed && f->changed)
-			a = must(saved_journal_copy(j, a, f->first, strlen(f->first)));
-		a->ino = f->now;
-		j->entry[kept++] = a;
-	}
-	j->count = kept;
 }
 
 /* The paths of another node's disk mean other files here. An append is checked by its bytes. */
@@ -693,16 +741,16 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	for (struct file *f = u.files; f && !error; f = f->next)
 		error = decide(&u, f);
 	error = error ?: go_backwards(&u);
-	if (!error) {
+	if (!error)
 		tell_changes(&u);
-		keep_appends(&u);
-	}
+	j->count = 0;
 	saved_files_return_rights();
 	tdestroy(u.by_inode, keep_file);
 	tdestroy(u.by_path, free);
 	for (struct file *f = u.files, *next; f; f = next) {
 		next = f->next;
 		free(f->copy);
+		free(f->later);
 		free(f);
 	}
 	free(u.file);

@@ -9,10 +9,10 @@
 #include "saved_appends.h"
 
 /**
- * saved_undo() - put the files back as they were at the checkpoint, except for appends
+ * saved_undo() - put the files back as they were at the checkpoint
  * @s: the files of the checkpoint, after the first pass
- * @j: from saved_appends_load(), with the mark. Afterwards it has only the appends that are still
- *	to be taken back, with the names that their files have now.
+ * @j: from saved_appends_load(), with the mark. If it has only appends, they are left to
+ *	saved_appends_undo(). Otherwise it is empty afterwards.
  * @at_home: the process had this node's disks
  *
  * It refuses if the process has read a file that cannot be put back, because the process would then
