@@ -29,7 +29,7 @@
 #include "saved_files.h"
 
 #define LATE_NS		50000000	/* a last write may take that long, */
-#define SKEW_NS		2000000000	/* and the clock of a file server may be ahead */
+#define SKEW_NS		2000000000	/* and a file server's time is inexact */
 #define MEMFD_NAME_MAX	249
 #define PIECE		(128 << 10)	/* the most that a FILEDATA record has */
 

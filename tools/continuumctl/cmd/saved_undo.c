@@ -292,15 +292,45 @@ static int open_place(const struct place *p, int flags)
 
 /* ---- the decision ---- */
 
+/* Return by how many seconds the clock of a file server is ahead, as a new file shows it. */
+static time_t server_lead(const struct place *p)
+{
+	static struct { dev_t device; time_t lead; } known;
+	time_t now = time(NULL);
+	char name[48];
+	struct stat st;
+	int fd;
+
+	if (known.device == p->st.st_dev)
+		return known.lead;
+	snprintf(name, sizeof(name), ".continuum-clock.%d", getpid());
+	fd = openat(p->directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0);
+	if (fd < 0)
+		return 0;
+	known.device = p->st.st_dev;
+	known.lead = !fstat(fd, &st) && st.st_mtime > now ? st.st_mtime - now : 0;
+	close(fd);
+	unlinkat(p->directory, name, 0);
+	return known.lead;
+}
+
+/* Is @t, which is a time of the file at @p, after the end of the process? */
+static bool is_later(const struct undo *u, const struct place *p, struct timespec t, bool shared)
+{
+	if (shared && saved_files_is_later(u->saved, &t, true))
+		t.tv_sec -= server_lead(p);
+	return saved_files_is_later(u->saved, &t, shared);
+}
+
 static void look_at_file(struct undo *u, struct file *f)
 {
 	PLACE(p, f->last);
 
 	if (!has_file(&p, f))
 		return;
-	f->touched_later = saved_files_is_later(u->saved, &p.st.st_ctim, !f->dev);
+	f->touched_later = is_later(u, &p, p.st.st_ctim, !f->dev);
 	f->foreign |= f->touched_later && S_ISREG(p.st.st_mode) &&
-		      saved_files_is_later(u->saved, &p.st.st_mtim, !f->dev);
+		      is_later(u, &p, p.st.st_mtim, !f->dev);
 	if (!f->sized && S_ISREG(p.st.st_mode) && f->created)
 		f->foreign |= (uint64_t)p.st.st_size > f->appended ||
 			      saved_files_has_writer(p.directory, p.base);
@@ -358,7 +388,7 @@ static int undo_creation(struct undo *u, const struct ctm_append *a, struct file
 		return 0;
 	if (f ? !has_file(&p, f) || (f->foreign && !f->remade) :
 		(S_ISREG(a->mode) && p.st.st_size) ||
-		(!S_ISDIR(a->mode) && saved_files_is_later(u->saved, &p.st.st_mtim, !a->dev)))
+		(!S_ISDIR(a->mode) && is_later(u, &p, p.st.st_mtim, !a->dev)))
 		return 0;
 	if (unlinkat(p.directory, p.base, S_ISDIR(a->mode) ? AT_REMOVEDIR : 0))
 		return errno == ENOTEMPTY ? 0 : -errno;
