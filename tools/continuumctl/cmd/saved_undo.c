@@ -390,8 +390,12 @@ static int undo_creation(struct undo *u, const struct ctm_append *a, struct file
 		(S_ISREG(a->mode) && p.st.st_size) ||
 		(!S_ISDIR(a->mode) && is_later(u, &p, p.st.st_mtim, !a->dev)))
 		return 0;
-	if (unlinkat(p.directory, p.base, S_ISDIR(a->mode) ? AT_REMOVEDIR : 0))
-		return errno == ENOTEMPTY ? 0 : -errno;
+	if (unlinkat(p.directory, p.base, S_ISDIR(a->mode) ? AT_REMOVEDIR : 0)) {
+		if (errno != ENOTEMPTY)
+			return -errno;
+		say(u, a->path, "is new since the checkpoint, but stays: it has other files", "");
+		return 0;
+	}
 	if (f)
 		f->gone = true;
 	else
@@ -527,7 +531,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	if (S_ISCHR(a->mode) || S_ISBLK(a->mode))
 		return f->created ? 0 : -EOPNOTSUPP;
 	if (S_ISREG(a->mode) && (f->lost || !f->sized))
-		return 0;
+		return f->lost || f->created ? 0 : -ENODATA;
 	if (make_file(&p, a))
 		return -errno;
 	f->now = p.st.st_ino;
