@@ -340,6 +340,8 @@ static int decide(struct undo *u, struct file *f)
 {
 	if (!f->removed && act_as(u, f->fsuid))
 		look_at_file(u, f);
+	else if (!f->removed && !f->sized)
+		f->foreign = true;	/* so that its appends are reported */
 	f->read |= !f->created && saved_files_reads(u->saved, f->first);
 	/* The process's caller may write to its output too. */
 	f->left = f->sized && !f->created && !f->overwritten && !f->lost &&
