@@ -383,6 +383,19 @@ static int set_next_period(struct k_itimer *tmr, const struct ctm_land_timer *ar
 	return 0;
 }
 
+static int complete_timer(struct k_itimer *tmr, const struct ctm_land_timer *arg,
+			  s64 mono, s64 boot)
+{
+	int err;
+
+	if (!spin_trylock(&tmr->it_lock))
+		return -EAGAIN;
+	tmr->it_overrun_last = arg->last;
+	err = arg->due ? set_next_period(tmr, arg, mono, boot) : 0;
+	spin_unlock(&tmr->it_lock);
+	return err;
+}
+
 int ctm_timer_complete(const struct ctm_land_timer *arg)
 {
 	struct sighand_struct *h;
@@ -398,12 +411,7 @@ int ctm_timer_complete(const struct ctm_land_timer *arg)
 	ctm_for_each_timer(tmr, current->signal) {
 		if (tmr->it_id != arg->id || clock_type(tmr->it_clock) == CLOCK_OTHER)
 			continue;
-		err = -EAGAIN;
-		if (spin_trylock(&tmr->it_lock)) {
-			tmr->it_overrun_last = arg->last;
-			err = arg->due ? set_next_period(tmr, arg, mono, boot) : 0;
-			spin_unlock(&tmr->it_lock);
-		}
+		err = complete_timer(tmr, arg, mono, boot);
 		break;
 	}
 	ctm_unlock_sighand(h, &flags);

@@ -173,6 +173,7 @@ static void renew(struct ctm_process *p)
 
 /* Take the lock. Return the process, or NULL if its changes need no entries. */
 static struct ctm_process *lock_process(const struct ctm_writer *w)
+	__acquires(RCU) __acquires(&lock)
 {
 	struct ctm_process *p;
 
@@ -187,6 +188,7 @@ static struct ctm_process *lock_process(const struct ctm_writer *w)
 }
 
 static void unlock_process(void)
+	__releases(&lock) __releases(RCU)
 {
 	spin_unlock(&lock);
 	rcu_read_unlock();
