@@ -54,6 +54,7 @@ static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *w
 {
 	struct task_struct *g, *t;
 	unsigned int n = 0;
+	bool stopped;
 	int ret = 1;
 
 	rcu_read_lock();
@@ -62,12 +63,10 @@ static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *w
 		if (!in_capsule(t, p) || (!is_live(t) && !READ_ONCE(t->mm)))
 			continue;
 		n++;
-		/*
-		 * A parent in vfork(2) counts as frozen until it runs again, and has no result yet.
-		 * The acquire of on_cpu pairs with finish_task() in the scheduler.
-		 */
-		if ((t == caller || (t->frozen && !task_is_running(t))) &&
-		    !smp_load_acquire(&t->on_cpu))
+		/* A parent in vfork(2) counts as frozen until it runs, and has no result yet. */
+		stopped = t == caller || (t->frozen && !task_is_running(t));
+		/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
+		if (stopped && !smp_load_acquire(&t->on_cpu))
 			continue;
 		snprintf(why, CTM_REASON_MAX,
 			 "thread %d (%.16s) does not stop: it waits for a file system, a device or its deputy",

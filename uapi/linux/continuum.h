@@ -1586,7 +1586,7 @@ struct ctm_usage {
 };
 #define CTM_USAGE_GONE		0u	/* exited threads; told_* cover the whole process */
 #define CTM_USAGE_CHILDREN	1u	/* reaped children and their descendants */
-#define CTM_USAGE_ZOMBIE	(1u << 31)	/* plus twice a child's pid, plus one of the above */
+#define CTM_USAGE_ZOMBIE	(1u << 31)	/* + twice a child's pid + one of the above */
 #define CTM_USAGE_MAX		(1ull << 61)	/* bound for each value and for total CPU time */
 
 /**
