@@ -34,9 +34,9 @@
 #include "process/route.h"
 #include "process/timeouts.h"
 #include "process/times.h"
-#include "remote/appends.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/journal.h"
 #include "remote/lock_check.h"
 #include "remote/nfs.h"
 #include "remote/sock_probe.h"
@@ -50,7 +50,7 @@
 
 static const struct ctm_rpc_handler *const rpc_tables[] = {
 	ctm_process_rpcs,
-	ctm_appends_rpcs,
+	ctm_journal_rpcs,
 	ctm_nfs_rpcs,
 	ctm_remote_rpcs,
 	ctm_lifecycle_rpcs,
@@ -102,7 +102,7 @@ static const struct part parts[] = {
 	{ "locks",	ctm_locks_selftest,	no_exit },
 	{ "nfs",	no_init,		ctm_nfs_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
-	{ "appends",	ctm_appends_init,	ctm_appends_exit },
+	{ "journal",	ctm_journal_init,	ctm_journal_exit },
 	{ "permit",	ctm_permit_init,	ctm_permit_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },
 	{ "times",	ctm_times_init,		ctm_times_exit },

@@ -40,10 +40,10 @@
 #include "process/origin.h"
 #include "process/pids.h"
 #include "process/route.h"
-#include "remote/appends.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/journal.h"
 #include "remote/nfs.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
@@ -503,7 +503,7 @@ static int hold_saved(struct ctm_file *cf, struct ctm_image_file *s)
 
 static int call_appends(struct ctm_file *cf, void *arg)
 {
-	return ctm_appends_ioctl(arg);
+	return ctm_journal_ioctl(arg);
 }
 
 static int call_checkpoint(struct ctm_file *cf, void *arg)

@@ -33,7 +33,7 @@ enum ctm_rpc_type {
 	CTM_RPC_EVENT		= 22,	/* host <-> home: deputy events (stop, continue, ...) */
 	CTM_RPC_SET		= 30,	/* lifecycle/property.c */
 	CTM_RPC_TREE		= 31,	/* lifecycle/members.c */
-	CTM_RPC_APPENDS		= 35,	/* remote/appends.c */
+	CTM_RPC_APPENDS		= 35,	/* remote/journal.c */
 	CTM_RPC_NFS_LEASE	= 36,	/* host -> home: remote/nfs.c */
 	CTM_RPC_NFS_RECALL	= 37,	/* home -> host */
 	CTM_RPC_LOCKS		= 38,	/* host -> home: which locks does an open file have? */

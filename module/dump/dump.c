@@ -17,7 +17,7 @@
 #include "process/capsule.h"
 #include "process/clock.h"
 #include "process/freeze.h"
-#include "remote/appends.h"
+#include "remote/journal.h"
 #include "remote/nfs.h"
 #include "signal/deliver.h"
 
@@ -318,7 +318,7 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 static int put_head_and_mark(struct ctm_dump *c, struct ctm_dump_state *s)
 {
 	struct ctm_rec_mark m = {
-		.mark = ctm_appends_mark(c->p), .home = ctm_home_of(c->p->gpid),
+		.mark = ctm_journal_mark(c->p), .home = ctm_home_of(c->p->gpid),
 		.suspended = READ_ONCE(c->p->state) == CTM_STATE_SUSPENDED,
 	};
 

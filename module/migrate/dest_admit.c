@@ -14,8 +14,8 @@
 #include "net/peers.h"
 #include "process/permit.h"
 #include "process/pids.h"
-#include "remote/appends.h"
 #include "remote/file.h"
+#include "remote/journal.h"
 #include "remote/nfs.h"
 #include "remote/sock_probe.h"
 #include "remote/tty.h"
@@ -147,7 +147,7 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 	l->next_keeper = ctm_keeper_new(p);
 	if (!l->next_keeper || ctm_signals_load(p, NULL, 0))
 		return -ENOMEM;
-	if (p->flags & CTM_ADOPT_SAVED && ctm_appends_watch())
+	if (p->flags & CTM_ADOPT_SAVED && ctm_journal_watch())
 		return -EOPNOTSUPP;
 	return p->flags & CTM_ADOPT_TTY && !p->term ? ctm_term_create(p) : 0;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Catches the system calls that change files, except writes, for the journal (remote/appends.c).
+ * Catches the system calls that change files, except writes, for the journal (remote/journal.c).
  *
  * A call that takes a path asks for write access to the mount before it takes any lock. That is
  * redirected (base/redirect.h), and the replacement looks the call's paths up by itself. It has the

@@ -3,7 +3,7 @@
 #ifndef CTM_CHANGES_H
 #define CTM_CHANGES_H
 
-#include "remote/appends.h"
+#include "remote/journal.h"
 
 /* The flags with which the module opens a file to save it. No program has a use for them. */
 #define CTM_CHANGES_OPEN (O_RDONLY | O_EXCL | O_NOCTTY | O_NONBLOCK | O_NOATIME | O_LARGEFILE)

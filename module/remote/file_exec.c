@@ -21,8 +21,8 @@
 #include <linux/uio.h>
 
 #include "compat/compat.h"
-#include "remote/appends.h"
 #include "remote/file_internal.h"
+#include "remote/journal.h"
 #include "remote/sock.h"
 
 /* PIPE_BUF: a pipe that is writable accepts this many bytes without blocking. */

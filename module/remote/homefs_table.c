@@ -18,9 +18,9 @@
 #include "core/image.h"
 #include "process/sysv.h"
 #include "process/temporary.h"
-#include "remote/appends.h"
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
+#include "remote/journal.h"
 
 /**
  * struct table - an open table descriptor

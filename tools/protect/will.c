@@ -18,7 +18,7 @@
 #include "common/call.h"
 #include "common/io.h"
 #include "common/rehome.h"
-#include "continuumctl/cmd/saved_appends.h"
+#include "continuumctl/cmd/saved_journal.h"
 #include "job.h"
 #include "will.h"
 
@@ -279,7 +279,7 @@ static void copy_journal(void)
 
 	snprintf(path, sizeof(path), "/proc/self/fd/%d/" WILL_APPENDS, watched.directory);
 	if (watched.at_home)
-		saved_appends_keep(job.gpid, watched.uid, path, &watched.journal_serial);
+		saved_journal_keep(job.gpid, watched.uid, path, &watched.journal_serial);
 }
 
 static int write_will(struct storage *s)

@@ -26,7 +26,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 #include "restore.h"
-#include "saved_appends.h"
+#include "saved_journal.h"
 
 /* The files in the state directory. */
 #define LOCK		"lock"
@@ -327,7 +327,7 @@ static void handle_signal(struct batch *b)
 static void keep_journal(struct batch *b)
 {
 	if (b->gpid)
-		saved_appends_keep(b->gpid, getuid(), b->journal, &b->journal_serial);
+		saved_journal_keep(b->gpid, getuid(), b->journal, &b->journal_serial);
 }
 
 /* The interval counts from the end of a checkpoint, so that a slow one leaves time for work. */

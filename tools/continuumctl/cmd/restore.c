@@ -349,7 +349,7 @@ static void look_for_rival(struct restoring *r)
 	const char *rival = NULL;
 	struct ctm_info info;
 
-	if (saved_appends_has_copy(head, r->call.gpid, by_hand && r->output == OUTPUT_CUT) && by_hand)
+	if (saved_journal_has_copy(head, r->call.gpid, by_hand && r->output == OUTPUT_CUT) && by_hand)
 		rival = "another copy";
 	if (r->as_new && by_hand && !continuum_info(r->device, head->gpid, &info) &&
 	    info.state != CTM_STATE_ENDED)
@@ -379,7 +379,7 @@ static int undo_changes(struct restoring *r)
 	look_for_rival(r);
 	if (r->has_rival || r->output != OUTPUT_CUT)
 		return DONE;
-	saved_appends_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
+	saved_journal_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
 	if (r->changes.count < 0)
 		return DONE;
 	r->saved.ended_ns = r->changes.ended_ns;
@@ -403,7 +403,7 @@ static int cut_output(struct restoring *r)
 	if (saved_files_cut(&r->saved, r->output))
 		return RUN_FAILED;
 	if (r->streams)
-		saved_appends_doubt(head);
+		saved_journal_doubt(head);
 	if (saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal))
 		return RUN_FAILED;
 	saved_changes_tell(&r->saved);

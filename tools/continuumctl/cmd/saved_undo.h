@@ -11,7 +11,7 @@
 /**
  * saved_undo() - put the files back as they were at the checkpoint
  * @s: the files of the checkpoint, after the first pass
- * @j: from saved_appends_load(), with the mark. If it has only appends, they are left to
+ * @j: from saved_journal_load(), with the mark. If it has only appends, they are left to
  *	saved_appends_undo(). Otherwise it is empty afterwards.
  * @at_home: the process had this node's disks
  *

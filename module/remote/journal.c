@@ -22,9 +22,9 @@
 #include "base/fs_kind.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
-#include "remote/appends.h"
 #include "remote/changes.h"
 #include "remote/homefs.h"
+#include "remote/journal.h"
 
 /* All journals of a user on this node. */
 #define USER_BYTES	max_t(size_t, 2 * CTM_APPENDS_MAX, totalram_pages() / 64 * PAGE_SIZE)
@@ -72,7 +72,7 @@ static union {
 
 static DEFINE_MUTEX(send_lock);		/* keeps the entries in order */
 static DECLARE_WAIT_QUEUE_HEAD(sent_wait);
-static bool armed;			/* see ctm_appends_watch() */
+static bool armed;			/* see ctm_journal_watch() */
 
 static void send_all(struct work_struct *work);
 static DECLARE_DELAYED_WORK(sender, send_all);
@@ -456,7 +456,7 @@ NOKPROBE_SYMBOL(on_write);
 static struct kprobe probe = { .symbol_name = "generic_write_checks", .pre_handler = on_write };
 static struct kprobe *probes[] = { &probe };
 
-int ctm_appends_watch(void)
+int ctm_journal_watch(void)
 {
 	static DEFINE_MUTEX(arm_lock);
 	int err = 0;
@@ -579,14 +579,14 @@ static void send_all(struct work_struct *work)
 		queue_delayed_work(wq, &sender, waits || send_queue(gpid, uid) ? HZ / 4 : 0);
 }
 
-u64 ctm_appends_mark(struct ctm_process *p)
+u64 ctm_journal_mark(struct ctm_process *p)
 {
 	struct ctm_append mark = { .mark = get_random_u64() | 1, .epoch = READ_ONCE(p->epoch) };
 	bool outgoing = !ctm_process_is_home(p);
 	u32 uid = READ_ONCE(p->uid);
 	struct journal *j;
 
-	if (ctm_appends_watch())
+	if (ctm_journal_watch())
 		return 0;
 	spin_lock(&p->lock);
 	p->flags |= CTM_ADOPT_SAVED;
@@ -712,7 +712,7 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 	*resp_len = 0;
 	if (len < sizeof(*call))
 		return -EBADMSG;
-	err = call->op == OP_ADD || call->op == CTM_APPENDS_REWIND ? ctm_appends_watch() : 0;
+	err = call->op == OP_ADD || call->op == CTM_APPENDS_REWIND ? ctm_journal_watch() : 0;
 	if (err)
 		return err;
 	spin_lock(&lock);
@@ -732,12 +732,12 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 	return err;
 }
 
-const struct ctm_rpc_handler ctm_appends_rpcs[] = {
+const struct ctm_rpc_handler ctm_journal_rpcs[] = {
 	{ CTM_RPC_APPENDS, CTM_RPC_ANY_SIZE, serve_appends },
 	{ }
 };
 
-int ctm_appends_ioctl(struct ctm_appends *arg)
+int ctm_journal_ioctl(struct ctm_appends *arg)
 {
 	struct ctm_appends_call call = {
 		.op = arg->op, .uid = arg->uid, .gpid = arg->gpid, .mark = arg->mark,
@@ -765,13 +765,13 @@ int ctm_appends_ioctl(struct ctm_appends *arg)
 	return err;
 }
 
-int ctm_appends_init(void)
+int ctm_journal_init(void)
 {
-	wq = alloc_workqueue("ctm_appends", WQ_UNBOUND | WQ_HIGHPRI, 1);
+	wq = alloc_workqueue("ctm_journal", WQ_UNBOUND | WQ_HIGHPRI, 1);
 	return wq ? 0 : -ENOMEM;
 }
 
-void ctm_appends_exit(void)
+void ctm_journal_exit(void)
 {
 	if (armed) {
 		ctm_change_calls_exit();

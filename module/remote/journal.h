@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The journal of what a process has done to files since its checkpoints. */
-#ifndef CTM_APPENDS_H
-#define CTM_APPENDS_H
+#ifndef CTM_JOURNAL_H
+#define CTM_JOURNAL_H
 
 #include <linux/fs.h>
 #include <linux/hash.h>
@@ -81,22 +81,22 @@ static inline u32 ctm_inode_origin(const struct inode *inode)
 u32 ctm_journal_device(const struct inode *inode);
 
 /**
- * ctm_appends_mark() - put a mark into the journal, and keep the journal from now on
+ * ctm_journal_mark() - put a mark into the journal, and keep the journal from now on
  * @p: a frozen process
  *
  * Context: Waits for its home, with a deadline.
  * Return: The mark, or 0 if the journal cannot be kept.
  */
-u64 ctm_appends_mark(struct ctm_process *p);
+u64 ctm_journal_mark(struct ctm_process *p);
 /**
- * ctm_appends_watch() - begin to look at the appends on this node
+ * ctm_journal_watch() - begin to look at the appends on this node
  *
  * Call it before a process with CTM_ADOPT_SAVED runs here.
  *
  * Context: May sleep.
  * Return: 0 or -errno.
  */
-int ctm_appends_watch(void);
+int ctm_journal_watch(void);
 /**
  * ctm_appender_begin() - count the appends of the current thread group as those of a process
  * @a: the registration. If it is in use, nothing happens.
@@ -107,10 +107,10 @@ int ctm_appends_watch(void);
 void ctm_appender_begin(struct ctm_appender *a, struct ctm_process *p);
 void ctm_appender_end(struct ctm_appender *a);
 
-int ctm_appends_ioctl(struct ctm_appends *arg);
-int ctm_appends_init(void);
-void ctm_appends_exit(void);
+int ctm_journal_ioctl(struct ctm_appends *arg);
+int ctm_journal_init(void);
+void ctm_journal_exit(void);
 
-extern const struct ctm_rpc_handler ctm_appends_rpcs[];
+extern const struct ctm_rpc_handler ctm_journal_rpcs[];
 
-#endif /* CTM_APPENDS_H */
+#endif /* CTM_JOURNAL_H */

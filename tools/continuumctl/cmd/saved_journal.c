@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reads the module's journal of changes to files, and keeps copies of it; see saved_journal.h.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+
+#include "continuumctl/util/ctl.h"
+#include "lib/cluster.h"
+#include "saved_journal.h"
+
+#define JOURNAL_ROOM	(6 * CTM_APPENDS_MAX)
+#define EXTEND_MIN	(256u << 10)	/* a smaller copy of the journal is replaced whole */
+
+/* Add what @call selects to @j. Return: 0 or -errno */
+static int fetch(struct saved_journal *j, struct ctm_appends call)
+{
+	int device = continuum_open(), error = 0;
+	size_t start = j->length;
+
+	call.size = sizeof(call);
+	call.op = CTM_APPENDS_READ;
+	do {
+		call.offset = j->length - start;
+		call.buf = (uintptr_t)(j->bytes + j->length);
+		if (j->length + CTM_APPENDS_PIECE > JOURNAL_ROOM)
+			error = -EFBIG;
+		else if (ioctl(device, CTM_IOC_APPENDS, &call))
+			error = -errno;
+		else if (!call.offset && call.serial == j->serial && !call.mark)
+			error = -EALREADY;
+		else if (!call.offset)
+			j->serial = call.serial;
+		j->length = error ? start : j->length + call.len;
+	} while (!error && call.len);
+	close(device);
+	return error;
+}
+
+/* Return: 0 or -errno */
+static int ask(struct ctm_appends call)
+{
+	int device = continuum_open(), error;
+
+	call.size = sizeof(call);
+	error = ioctl(device, CTM_IOC_APPENDS, &call) ? -errno : 0;
+	close(device);
+	return error;
+}
+
+static void rewind_to(uint64_t mark, uint32_t uid, uint32_t node, uint64_t gpid)
+{
+	ask((struct ctm_appends){ .op = CTM_APPENDS_REWIND, .node = node, .uid = uid, .gpid = gpid,
+				  .mark = mark });
+}
+
+bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers)
+{
+	struct ctm_appends call = {
+		.op = CTM_APPENDS_COPY, .uid = head->uid, .gpid = gpid, .mark = head->gpid,
+	};
+	bool found = ask(call) == -EBUSY;
+	struct list peers = { 0 };
+	struct netlink nl;
+
+	if (found || !ask_peers || netlink_open(&nl))
+		return found;
+	cluster_peers(&nl, &peers);
+	netlink_close(&nl);
+	call.gpid = 0;
+	for (size_t i = 0; !found && i < peers.count; i++) {
+		const struct peer *p = (struct peer *)peers.items + i;
+
+		call.node = p->id;
+		found = p->state == CTM_NL_PEER_ALIVE && ask(call) == -EBUSY;
+	}
+	free(peers.items);
+	return found;
+}
+
+void saved_journal_doubt(const struct image_head *head)
+{
+	struct saved_journal j = { .bytes = malloc(JOURNAL_ROOM) };
+	const struct ctm_append *a = NULL;
+	size_t at = 0;
+
+	if (j.bytes)
+		fetch(&j, (struct ctm_appends){ .uid = head->uid, .gpid = head->gpid });
+	for (; at < j.length; at += ctm_append_size(a)) {
+		a = (void *)(j.bytes + at);
+		if (a->flags & CTM_APPEND_REMOTE)
+			break;
+	}
+	if (at < j.length)
+		fprintf(stderr,
+			"continuumctl: what the process has done to shared file systems while its host was cut off, if it was, is unknown and may be repeated\n");
+	free(j.bytes);
+}
+
+/* Return how much of @j the file has already. Mostly the journal only grows. */
+static size_t common_start(int fd, const struct saved_journal *j)
+{
+	char piece[CTM_PAGE];
+	size_t at = 0;
+
+	while (at + sizeof(piece) <= j->length &&
+	       pread(fd, piece, sizeof(piece), (off_t)at) == sizeof(piece) &&
+	       !memcmp(piece, j->bytes + at, sizeof(piece)))
+		at += sizeof(piece);
+	return at;
+}
+
+static bool extend_copy(const char *path, const struct saved_journal *j)
+{
+	int fd = open(path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	size_t at = fd < 0 ? 0 : common_start(fd, j);
+	struct stat st;
+	bool done = at >= EXTEND_MIN && !fstat(fd, &st) && (size_t)st.st_size <= j->length &&
+		    (size_t)st.st_size - at <= EXTEND_MIN && lseek(fd, (off_t)at, SEEK_SET) >= 0 &&
+		    !write_full(fd, j->bytes + at, j->length - at) && !fdatasync(fd);
+
+	if (fd >= 0)
+		close(fd);
+	return done;
+}
+
+static bool replace_copy(const char *path, const struct saved_journal *j)
+{
+	char temporary[PATH_MAX + 8];
+	bool done;
+	int fd;
+
+	snprintf(temporary, sizeof(temporary), "%s.new", path);
+	fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return false;
+	done = !write_full(fd, j->bytes, j->length) && !fsync(fd) && !rename(temporary, path);
+	close(fd);
+	return done;
+}
+
+void saved_journal_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial)
+{
+	struct saved_journal j = { .bytes = malloc(JOURNAL_ROOM), .serial = *serial };
+
+	if (j.bytes && !fetch(&j, (struct ctm_appends){ .uid = uid, .gpid = gpid }) &&
+	    (extend_copy(path, &j) || replace_copy(path, &j)))
+		*serial = j.serial;
+	free(j.bytes);
+}
+
+/* Is there a whole and valid entry at @at? */
+static bool has_entry(const struct saved_journal *j, size_t at)
+{
+	const struct ctm_append *a = (const void *)(j->bytes + at);
+	size_t name;
+
+	if (j->length - at < sizeof(*a) || j->length - at < ctm_append_size(a) ||
+	    (a->pos | a->len) >> 63 || a->kind > CTM_CHANGE_END)
+		return false;
+	name = strnlen(a->path, a->path_len);
+	if (name >= PATH_MAX)
+		return false;
+	switch (a->kind) {
+	case CTM_CHANGE_APPEND:
+		return name == a->path_len && (name || a->mark) && a->head_len <= sizeof(a->head) &&
+		       a->tail_len <= sizeof(a->tail) && a->last_len <= a->len &&
+		       a->tail_len <= a->len && a->prior_len <= sizeof(a->prior) &&
+		       a->prior_len <= a->len - a->last_len;
+	case CTM_CHANGE_DATA:
+		return name < a->path_len && a->len <= CTM_PAGE &&
+		       (a->path_len == name + 1 || a->path_len == name + 1 + a->len);
+	case CTM_CHANGE_LOST:
+	case CTM_CHANGE_FOREIGN:
+	case CTM_CHANGE_END:
+		return !a->path_len || name < a->path_len;
+	default:
+		return a->path_len && !a->path[a->path_len - 1] &&
+		       (a->path_len > name + 1 ||
+			(a->kind != CTM_CHANGE_RENAME && a->kind != CTM_CHANGE_EXCHANGE &&
+			 a->kind != CTM_CHANGE_LINK &&
+			 (a->kind != CTM_CHANGE_REMOVE || !S_ISLNK(a->mode))));
+	}
+}
+
+/* A crash may have cut the last entry short. */
+static void load_copy(struct saved_journal *j, const char *path)
+{
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	struct stat st;
+	ssize_t got = fd < 0 || fstat(fd, &st) || st.st_uid != geteuid() ? 0 :
+		      read_full(fd, j->bytes, CTM_APPENDS_MAX);
+	size_t at = 0;
+
+	j->length = got < 0 ? 0 : (size_t)got;
+	while (has_entry(j, at))
+		at += ctm_append_size((struct ctm_append *)(j->bytes + at));
+	j->length = at;
+	if (fd >= 0)
+		close(fd);
+}
+
+/*
+ * Collect the entries behind @mark, unless @j lacks it. Each journal and each copy of one has a run
+ * of them. An append may be listed twice, but not another change, so then the longest run counts.
+ */
+static void select_entries(struct saved_journal *j, uint64_t mark)
+{
+	ssize_t count = -1, start = 0, best = 0, best_end = 0;
+	bool only_appends = true;
+	struct ctm_append *a;
+	uint32_t epoch = 0;
+
+	for (size_t at = 0; at < j->length; at += ctm_append_size(a)) {
+		if (!has_entry(j, at))
+			return;
+		a = (void *)(j->bytes + at);
+		if (a->mark == mark) {
+			count = count < 0 ? 0 : count;
+			start = count;
+			epoch = a->epoch;
+		} else if (!a->mark && count >= 0 && a->epoch >= epoch) {
+			j->entry[count++] = a;	/* a former host may have reported late */
+			only_appends &= a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_END;
+			if (a->kind == CTM_CHANGE_END)
+				j->ended_ns = a->time_ns;
+		}
+		if (count - start >= best_end - best) {
+			best = start;
+			best_end = count;
+		}
+	}
+	j->count = only_appends ? count : best_end - best;
+	if (!only_appends)
+		memmove(j->entry, j->entry + best, (size_t)j->count * sizeof(*j->entry));
+}
+
+static uint32_t old_home_of(const struct saved_files *s, uint64_t gpid)
+{
+	return s->mark.home == CTM_GPID_NODE(gpid) ? 0 : s->mark.home;
+}
+
+void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
+			const struct image_head *head, uint64_t gpid, const char *copy)
+{
+	struct ctm_appends call = { .uid = head->uid, .gpid = gpid, .mark = s->mark.mark };
+
+	*j = (struct saved_journal){ .bytes = malloc(JOURNAL_ROOM), .count = -1, .head = head,
+				     .gpid = gpid };
+	j->entry = calloc(JOURNAL_ROOM / sizeof(**j->entry), sizeof(*j->entry));
+	if (!j->entry || !j->bytes || !call.mark)
+		return;
+	if (copy)		/* first, because only it has entries before the mark */
+		load_copy(j, copy);
+	fetch(j, call);
+	call.node = old_home_of(s, gpid);
+	if (call.node)
+		fetch(j, call);
+	select_entries(j, call.mark);
+}
+
+struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
+				      const char *path, size_t length)
+{
+	struct ctm_append *copy = (void *)(j->bytes + j->length);
+
+	if (JOURNAL_ROOM - j->length < sizeof(*a) + length + 16)
+		return NULL;
+	*copy = *a;
+	copy->path_len = (uint16_t)length;
+	memcpy(copy->path, path, length);
+	copy->path[length] = '\0';
+	j->length += ctm_append_size(copy) + 8;
+	return copy;
+}
+
+void saved_journal_free(struct saved_journal *j)
+{
+	free(j->bytes);
+	free(j->entry);
+	*j = (struct saved_journal){ .count = -1 };
+}
+
+bool saved_journal_is_shared(const struct image_head *head, uint64_t gpid,
+			     const struct ctm_append *a)
+{
+	return ask((struct ctm_appends){ .op = CTM_APPENDS_SHARED, .uid = head->uid, .gpid = gpid,
+					 .mark = a->ino, .offset = a->path_len }) == -EBUSY;
+}
+
+void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid)
+{
+	uint32_t old_home = old_home_of(s, gpid);
+
+	if (!s->mark.mark)
+		return;
+	if (old_home)
+		rewind_to(s->mark.mark, head->uid, old_home, 0);
+	rewind_to(s->mark.mark, head->uid, 0, gpid);
+}

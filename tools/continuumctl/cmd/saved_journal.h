@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The module's journal of what a process has done to files (CTM_IOC_APPENDS), for a restore. */
+#ifndef CONTINUUMCTL_SAVED_JOURNAL_H
+#define CONTINUUMCTL_SAVED_JOURNAL_H
+
+#include <time.h>
+
+#include "saved_files.h"
+
+/**
+ * struct saved_journal - what a process has done since a checkpoint
+ * @bytes: the entries as they were read, and room for more
+ * @length: the bytes that are in use
+ * @serial: see struct ctm_appends
+ * @entry: the entries behind the checkpoint's mark, in order
+ * @count: their number, or -1 if no journal has the mark
+ * @ended_ns: when the process ended, or 0 if that is unknown
+ * @head: of the checkpoint
+ * @gpid: that the process will have
+ */
+struct saved_journal {
+	char *bytes;
+	size_t length;
+	uint64_t serial;
+	struct ctm_append **entry;
+	ssize_t count;
+	int64_t ended_ns;
+	const struct image_head *head;
+	uint64_t gpid;
+};
+
+static inline struct timespec saved_journal_time(const struct ctm_append *a)
+{
+	return (struct timespec){ a->time_ns / 1000000000, a->time_ns % 1000000000 };
+}
+
+/**
+ * saved_journal_load() - fetch the journal for a restore
+ * @j: receives it; free it with saved_journal_free()
+ * @s: the files of the checkpoint, after the first pass
+ * @head: its header
+ * @gpid: the GPID that the process will have
+ * @copy: a file from saved_journal_keep() for the case that the journal is gone, or NULL
+ */
+void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
+			const struct image_head *head, uint64_t gpid, const char *copy);
+/* Return a copy of @a with another path and a NUL behind that, or NULL. It lasts as long as @j. */
+struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
+				      const char *path, size_t length);
+void saved_journal_free(struct saved_journal *j);
+
+/* Before a restart: warn if the lost host may have made appends that the journal lacks. */
+void saved_journal_doubt(const struct image_head *head);
+
+/* Note that @gpid is restored from @head. Return true if another such copy runs on some node. */
+bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers);
+
+/* Copy the journal of a process of this node to @path, unless its number is still *@serial. */
+void saved_journal_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial);
+
+/* Does another job that runs, and has checkpoints, append to the file of @a? */
+bool saved_journal_is_shared(const struct image_head *head, uint64_t gpid,
+			     const struct ctm_append *a);
+
+/* Drop the entries behind the checkpoint's mark, and go on from there as @gpid. */
+void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid);
+
+#endif /* CONTINUUMCTL_SAVED_JOURNAL_H */
