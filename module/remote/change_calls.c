@@ -128,32 +128,47 @@ static char *spell_name(const struct name *name, char *room)
 	return IS_ERR(start) ? NULL : start;
 }
 
-/* Return an entry with the path of a name that the caller may create, NULL, or an ERR_PTR(). */
-static struct ctm_append *describe_missing(const struct name *name)
+/* Find the directory of @name, and point @last into @room, as for spell_name(). */
+static int find_parent(const struct name *name, char *room, struct path *parent, char **last)
 {
-	char *room = kvmalloc(2 * PATH_MAX, GFP_KERNEL_ACCOUNT), *text, *last;
-	struct ctm_append *a = room ? NULL : ERR_PTR(-ENOMEM);
-	struct path parent;
+	char *text = spell_name(name, room);
 
-	text = room ? spell_name(name, room) : NULL;
-	last = text ? strrchr(text, '/') : NULL;
-	if (last) {
-		*last++ = '\0';
-		if (!kern_path(text[0] ? text : "/", LOOKUP_FOLLOW | LOOKUP_DIRECTORY, &parent)) {
-			if (!inode_permission(ctm_mnt_idmap(parent.mnt), d_inode(parent.dentry),
-					      MAY_WRITE))
-				a = ctm_changes_describe(&parent, CTM_CHANGE_CREATE);
-			path_put(&parent);
-		}
+	if (!text)
+		return -ENAMETOOLONG;
+	*last = strrchr(text, '/');
+	*(*last)++ = '\0';
+	return kern_path(text[0] ? text : "/", LOOKUP_FOLLOW | LOOKUP_DIRECTORY, parent);
+}
+
+/* Return an entry with the path of a name that the caller may create, NULL, or an ERR_PTR(). */
+static struct ctm_append *describe_missing(struct ctm_writer *w, const struct name *name)
+{
+	char *room = kvmalloc(2 * PATH_MAX, GFP_KERNEL_ACCOUNT), *last;
+	struct ctm_append *a = NULL;
+	struct path parent;
+	int err = room ? find_parent(name, room, &parent, &last) : -ENOMEM;
+
+	if (!err) {
+		if (!inode_permission(ctm_mnt_idmap(parent.mnt), d_inode(parent.dentry), MAY_WRITE))
+			a = ctm_changes_describe(w, &parent, CTM_CHANGE_CREATE);
+		path_put(&parent);
 	}
 	if (!IS_ERR_OR_NULL(a)) {
 		a->path_len = a->path[1] ? a->path_len - 1 : 0;
 		a->path_len += scnprintf(a->path + a->path_len, NAME_MAX + 2, "/%s", last) + 1;
 		a->ino = 0;
 		a->pos = 0;
+		if (a->path_len > PATH_MAX) {
+			err = -ENAMETOOLONG;
+			kvfree(a);
+			a = NULL;
+		}
 	}
 	kvfree(room);
-	return a;
+	/* The call itself has found the directory, maybe through a descriptor. */
+	if (err == -ENAMETOOLONG || err == -EACCES)
+		ctm_changes_give_up(w, CTM_GAP_PATH);
+	return err == -ENOMEM ? ERR_PTR(err) : a;
 }
 
 /* Add @a, which may be NULL or an error, and free it. */
@@ -173,7 +188,7 @@ static void add_text(struct ctm_append *a, const char *text)
 
 static int note_new(struct ctm_writer *w, const struct name *name, unsigned int type)
 {
-	struct ctm_append *a = describe_missing(name);
+	struct ctm_append *a = describe_missing(w, name);
 
 	if (!IS_ERR_OR_NULL(a))
 		a->mode = type ?: S_IFREG;
@@ -182,10 +197,10 @@ static int note_new(struct ctm_writer *w, const struct name *name, unsigned int 
 
 static int note_link(struct ctm_writer *w, const struct path *file, const struct name *name)
 {
-	struct ctm_append *a = ctm_changes_describe(file, CTM_CHANGE_LINK), *to;
+	struct ctm_append *a = ctm_changes_describe(w, file, CTM_CHANGE_LINK), *to;
 	size_t len;
 
-	to = IS_ERR_OR_NULL(a) ? NULL : describe_missing(name);
+	to = IS_ERR_OR_NULL(a) ? NULL : describe_missing(w, name);
 	if (IS_ERR_OR_NULL(to)) {
 		if (!IS_ERR(a))
 			kvfree(a);
@@ -232,7 +247,7 @@ static int note_removal(struct ctm_writer *w, const struct path *path)
 	err = d_is_reg(path->dentry) ? ctm_changes_save_path(w, path, 0, true) : 0;
 	if (err)
 		return err;
-	a = ctm_changes_describe(path, CTM_CHANGE_REMOVE);
+	a = ctm_changes_describe(w, path, CTM_CHANGE_REMOVE);
 	if (!IS_ERR_OR_NULL(a) && has_acl(d_inode(path->dentry)))
 		a->flags |= CTM_APPEND_ACL;
 	if (!IS_ERR_OR_NULL(a) && d_is_symlink(path->dentry)) {
@@ -252,10 +267,10 @@ static struct ctm_append *note_target(struct ctm_writer *w, const struct request
 	int err = find_name(&r->other, false, &path);
 
 	if (err)
-		return err == -ENOENT ? describe_missing(&r->other) : NULL;
+		return err == -ENOENT ? describe_missing(w, &r->other) : NULL;
 	if (!(r->flags & RENAME_NOREPLACE) && d_inode(path.dentry) != d_inode(from->dentry)) {
 		err = r->flags & RENAME_EXCHANGE ? 0 : note_removal(w, &path);
-		to = err ? ERR_PTR(err) : ctm_changes_describe(&path, CTM_CHANGE_RENAME);
+		to = err ? ERR_PTR(err) : ctm_changes_describe(w, &path, CTM_CHANGE_RENAME);
 	}
 	path_put(&path);
 	return to;
@@ -267,8 +282,8 @@ static int note_rename(struct ctm_writer *w, const struct request *r, const stru
 
 	if (IS_ERR_OR_NULL(to))
 		return PTR_ERR_OR_ZERO(to);
-	a = ctm_changes_describe(from, r->flags & RENAME_EXCHANGE ? CTM_CHANGE_EXCHANGE :
-								   CTM_CHANGE_RENAME);
+	a = ctm_changes_describe(w, from, r->flags & RENAME_EXCHANGE ? CTM_CHANGE_EXCHANGE :
+								      CTM_CHANGE_RENAME);
 	if (!IS_ERR_OR_NULL(a))
 		add_text(a, to->path);
 	kvfree(to);
@@ -303,7 +318,7 @@ static int note_existing(struct ctm_writer *w, const struct request *r, const st
 		return note_rename(w, r, path);
 	case ATTRIBUTES:
 		return d_unlinked(path->dentry) ? 0 :
-		       add(w, ctm_changes_describe(path, CTM_CHANGE_ATTRIBUTES));
+		       add(w, ctm_changes_describe(w, path, CTM_CHANGE_ATTRIBUTES));
 	default:
 		return 0;
 	}
@@ -363,13 +378,21 @@ static int on_want_write(struct kprobe *kp, struct pt_regs *regs)
 	struct ctm_writer w;
 	struct request r;
 
-	if (ctm_passes(regs->si) || in_ia32_syscall() ||
-	    current->flags & (PF_KTHREAD | PF_IO_WORKER | PF_EXITING) ||
-	    !ctm_writer_find(mnt->mnt_root, &w) || !ctm_changes_concern(&w, mnt->mnt_sb))
+	if (ctm_passes(regs->si) || current->flags & (PF_KTHREAD | PF_EXITING) ||
+	    !(ctm_writer_find(mnt->mnt_root, &w) || w.more_rights) ||
+	    !ctm_changes_concern(&w, mnt->mnt_sb))
 		return 0;
+	if (in_ia32_syscall() || current->flags & PF_IO_WORKER) {
+		ctm_changes_give_up(&w, CTM_GAP_CALL);
+		return 0;
+	}
 	r = decode(task_pt_regs(current));
-	return r.op != NOTHING && (r.op != OPEN || r.flags & (O_CREAT | O_TRUNC)) &&
-	       ctm_redirect(regs, note_and_want_write);
+	if (r.op == NOTHING || (r.op == OPEN && !(r.flags & (O_CREAT | O_TRUNC))))
+		return 0;
+	if (!w.more_rights)
+		return ctm_redirect(regs, note_and_want_write);
+	ctm_journal_add_gap(&w, CTM_GAP_RIGHTS);
+	return 0;
 }
 NOKPROBE_SYMBOL(on_want_write);
 
@@ -452,6 +475,25 @@ static int on_descriptor_call(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_descriptor_call);
 
+/* The caller holds the lock of the address space, so the old bytes cannot be saved here. */
+static int on_mprotect(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct vm_area_struct *vma = (const struct vm_area_struct *)regs->di;
+	const struct dentry *file;
+	struct ctm_writer w;
+
+	if (!(regs->dx & PROT_WRITE) || !vma->vm_file ||
+	    (vma->vm_flags & (VM_SHARED | VM_WRITE)) != VM_SHARED)
+		return 0;
+	file = file_user_path(vma->vm_file)->dentry;
+	if (d_is_reg(file) && ctm_writer_find(file, &w) &&
+	    !ctm_changes_saved(&w, file, (u64)vma->vm_pgoff << PAGE_SHIFT,
+			       vma->vm_end - vma->vm_start))
+		ctm_changes_give_up(&w, CTM_GAP_CALL);
+	return 0;
+}
+NOKPROBE_SYMBOL(on_mprotect);
+
 /* A file that the process cannot change does not matter. */
 static int on_open(struct kprobe *kp, struct pt_regs *regs)
 {
@@ -475,6 +517,7 @@ NOKPROBE_SYMBOL(on_open);
 static struct kprobe *probes[] = {
 	&(struct kprobe){ .symbol_name = "mnt_want_write", .pre_handler = on_want_write },
 	&(struct kprobe){ .symbol_name = "security_file_open", .pre_handler = on_open },
+	&(struct kprobe){ .symbol_name = "security_file_mprotect", .pre_handler = on_mprotect },
 	CALL("ftruncate"), CALL("fallocate"), CALL("copy_file_range"), CALL("ioctl"), CALL("mmap"),
 };
 

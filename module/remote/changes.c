@@ -349,7 +349,8 @@ bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u6
 	return pos >= end;
 }
 
-struct ctm_append *ctm_changes_describe(const struct path *path, enum ctm_change kind)
+struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path *path,
+					enum ctm_change kind)
 {
 	struct ctm_append *a = kvmalloc(sizeof(*a) + CTM_APPEND_PATH_MAX, GFP_KERNEL_ACCOUNT);
 	struct dentry *parent;
@@ -362,6 +363,7 @@ struct ctm_append *ctm_changes_describe(const struct path *path, enum ctm_change
 	if (IS_ERR(name) || name[0] != '/' ||
 	    vfs_getattr(path, &st, STATX_BASIC_STATS, AT_STATX_DONT_SYNC)) {
 		kvfree(a);
+		ctm_changes_give_up(w, CTM_GAP_PATH);
 		return NULL;
 	}
 	memset(a, 0, sizeof(*a));
@@ -482,13 +484,13 @@ static bool begin_saving(struct saving *s)
 	const struct known *k = p ? find_known(p, inode) : NULL;
 
 	s->sized = k && k->sized;
-	s->size = s->sized ? k->size : s->a ? s->a->pos : 0;
+	s->size = s->sized ? k->size : s->a->pos;
 	/* Another node would have seen the reads since a checkpoint that was not made here. */
 	s->read |= (k && k->read) || (p && s->size < p->changes.unlisted) ||
 		   (p && ctm_fs_shared(inode->i_sb) &&
 		    READ_ONCE(p->changes.marked) != READ_ONCE(p->epoch) + 1);
 	unlock_process();
-	return p && s->a;
+	return p;
 }
 
 static bool mark_saved(struct known *k, const struct saving *s)
@@ -501,7 +503,7 @@ static bool mark_saved(struct known *k, const struct saving *s)
 		k->size = s->size;
 		set_changed(k, true);
 	}
-	k->done |= s->lost || !s->a || (!s->from && s->to >= k->size);
+	k->done |= s->lost || (!s->from && s->to >= k->size);
 	k->lost_part |= s->lost && !s->whole && !s->read;
 	k->read &= !s->empties;
 	for (pos = s->from & PAGE_MASK; !k->done && pos < s->to; pos += PAGE_SIZE)
@@ -510,7 +512,7 @@ static bool mark_saved(struct known *k, const struct saving *s)
 	return true;
 }
 
-static void give_up(struct ctm_writer *w)
+void ctm_changes_give_up(struct ctm_writer *w, u32 gap)
 {
 	struct ctm_process *p = lock_process(w);
 
@@ -518,7 +520,7 @@ static void give_up(struct ctm_writer *w)
 		p->changes.full = true;
 	unlock_process();
 	if (p)
-		ctm_journal_add(w, NULL);
+		ctm_journal_add_gap(w, gap);
 }
 
 /* Return the keeper of the current task's capsule, with a reference, or NULL. */
@@ -548,7 +550,7 @@ bool ctm_changes_check_paths(struct ctm_writer *w)
 	if (keeper)
 		put_task_struct(keeper);
 	if (!same)
-		give_up(w);
+		ctm_changes_give_up(w, CTM_GAP_ROOT);
 	return same;
 }
 
@@ -560,7 +562,7 @@ static void end_saving(const struct saving *s)
 
 	unlock_process();
 	if (full)
-		give_up(s->w);
+		ctm_changes_give_up(s->w, CTM_GAP_FULL);
 }
 
 static int save(struct saving *s)
@@ -569,9 +571,9 @@ static int save(struct saving *s)
 
 	if (!ctm_changes_check_paths(s->w))
 		return ctm_journal_wait(s->w);
-	s->a = ctm_changes_describe(s->path, CTM_CHANGE_SIZE);
-	if (IS_ERR(s->a))
-		return PTR_ERR(s->a);
+	s->a = ctm_changes_describe(s->w, s->path, CTM_CHANGE_SIZE);
+	if (IS_ERR_OR_NULL(s->a))
+		return PTR_ERR_OR_ZERO(s->a) ?: ctm_journal_wait(s->w);
 	if (begin_saving(s)) {
 		s->a->flags = s->read ? CTM_APPEND_READ : 0;
 		if (!s->sized)

@@ -11,11 +11,14 @@
 /* Are changes on this file system put into the journal of @w? */
 bool ctm_changes_concern(const struct ctm_writer *w, const struct super_block *sb);
 
+/* A change gets no entry, so none is saved until the next mark. It does not sleep. */
+void ctm_changes_give_up(struct ctm_writer *w, u32 gap);
+
 /**
  * ctm_changes_check_paths() - do paths mean the same for the current task as for a restore?
  * @w: the process
  *
- * They do not in a chroot or another mount namespace. The journal then loses its marks.
+ * They do not in a chroot or another mount namespace. The journal then gets a gap.
  *
  * Context: May sleep.
  * Return: True if they do.
@@ -24,14 +27,16 @@ bool ctm_changes_check_paths(struct ctm_writer *w);
 
 /**
  * ctm_changes_describe() - begin an entry
+ * @w: the process
  * @path: a file or directory
  * @kind: enum ctm_change
  *
  * Context: May sleep. The inode may be locked.
  * Return: An entry with the attributes, the path and a NUL, with room for PATH_MAX more bytes; free
- * it with kvfree(). NULL if the file has no path, or an ERR_PTR().
+ * it with kvfree(). NULL if the file has no path, and then the journal has a gap. Or an ERR_PTR().
  */
-struct ctm_append *ctm_changes_describe(const struct path *path, enum ctm_change kind);
+struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path *path,
+					enum ctm_change kind);
 
 /**
  * ctm_changes_saved() - can a range of a regular file be changed without ctm_changes_save()?

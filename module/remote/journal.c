@@ -9,7 +9,7 @@
  *
  * The journal is at home, so that it outlives the host. The view's server and the deputy append
  * there, and are seen there. A host sends the other entries, and lets the write go on when home has
- * its entry or does not answer. A journal that is not whole loses its marks, so a restore notices.
+ * its entry or does not answer. If a change gets no entry, the marks before it say so (CTM_GAP_*).
  */
 #include <linux/file.h>
 #include <linux/hash.h>
@@ -30,11 +30,12 @@
 #define USER_BYTES	max_t(size_t, 2 * CTM_APPENDS_MAX, totalram_pages() / 64 * PAGE_SIZE)
 #define OLD_BYTES	(2u << 20)	/* beyond this, a journal has only MARKS_KEPT marks */
 #define MARKS_KEPT	3		/* the new one, the last good one, and a reserve */
+#define MARKS_LEFT	16		/* that stay when their entries go */
 #define APPENDER_BITS	10
 #define USER_ENDED	64		/* journals of a user whose processes have ended */
 #define MERGE_DEPTH	64		/* entries that are searched for one to extend */
 #define CALL_MS		2000
-#define RETRIES		600		/* a second apart */
+#define RETRIES		600		/* a second apart; more while the process is here */
 #define BATCH_BYTES	(CTM_RPC_MAX - sizeof(struct ctm_appends_call))
 #define OP_ADD		0		/* only from a host */
 
@@ -49,7 +50,10 @@ struct journal {
 	u64 gpid;
 	u32 uid;
 	bool outgoing;
-	bool gap;			/* @outgoing: entries have been lost */
+	u32 gaps;			/* that all marks have; @outgoing: that home has yet to hear of */
+	u64 batch;			/* the number of the last batch from a host */
+	struct ctm_appends_call *again;	/* @outgoing: a batch that may not have arrived */
+	size_t again_len;
 	unsigned int failures;
 	unsigned long retry;		/* after a failure: when to try again */
 	u64 queued, sent;		/* @outgoing: tickets of the last entries */
@@ -88,34 +92,74 @@ static void drop_entry(struct journal *j, struct entry *e)
 	kfree(e);
 }
 
-static void drop_all(struct journal *j)
+static void note_gaps(struct journal *j, u32 gaps)
 {
-	while (!list_empty(&j->entries))
-		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
-	j->gap = true;
+	struct entry *e;
+
+	if (!(gaps & ~j->gaps))
+		return;
+	j->gaps |= gaps;
+	j->serial++;
+	list_for_each_entry(e, &j->entries, link)
+		if (e->a.mark)
+			e->a.mode |= gaps;
+}
+
+/* Drop what precedes @end, which may be the head of the list. The last marks stay, with a gap. */
+static void drop_before(struct journal *j, struct list_head *end)
+{
+	struct entry *e = list_entry(end->prev, struct entry, link), *before;
+	unsigned int marks = 0;
+	u32 gaps = 0;
+
+	for (; !list_entry_is_head(e, &j->entries, link); e = before) {
+		before = list_prev_entry(e, link);
+		if (!e->a.mark && e->a.kind != CTM_CHANGE_END)
+			gaps = CTM_GAP_FULL;
+		if (e->a.mark && marks++ < MARKS_LEFT)
+			e->a.mode |= gaps;
+		else
+			drop_entry(j, e);
+	}
+	if (j->outgoing)
+		j->gaps |= gaps;
+}
+
+/* Without its first change, the other changes before the next mark are of no use. */
+static void drop_oldest(struct journal *j)
+{
+	bool changed = false;
+	struct entry *e;
+
+	list_for_each_entry(e, &j->entries, link) {
+		if (e->a.mark && changed)
+			break;
+		changed |= !e->a.mark;
+	}
+	drop_before(j, &e->link);
 }
 
 static void free_journal(struct journal *j)
 {
-	drop_all(j);
+	while (!list_empty(&j->entries))
+		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
 	list_del(&j->link);
+	kfree(j->again);
 	kfree(j);
 }
 
 /* Make room for the first journal, at the cost of the older ones of its user. */
 static void enforce_quota(struct journal *first)
 {
-	struct journal *j, *next;
+	struct journal *j;
 	size_t bytes = 0;
 
-	list_for_each_entry_safe(j, next, &journals, link) {
-		bytes += j->uid == first->uid ? sizeof(*j) + j->bytes : 0;
-		if (j->uid != first->uid || bytes <= USER_BYTES)
+	list_for_each_entry(j, &journals, link) {
+		if (j->uid != first->uid)
 			continue;
-		if (j->outgoing)
-			drop_all(j);
-		else
-			free_journal(j);
+		if (bytes + j->bytes > USER_BYTES)
+			drop_before(j, &j->entries);
+		bytes += j->bytes;
 	}
 }
 
@@ -179,16 +223,18 @@ static bool merge(struct journal *j, const struct ctm_append *a)
 
 static void drop_old_marks(struct journal *j)
 {
+	size_t bytes = j->bytes;
 	unsigned int marks = 0;
-	struct entry *e, *next;
+	struct entry *e;
 
 	list_for_each_entry(e, &j->entries, link)
 		marks += !!e->a.mark;
-	list_for_each_entry_safe(e, next, &j->entries, link) {
-		if (e->a.mark && (j->bytes <= OLD_BYTES || marks-- <= MARKS_KEPT))
+	list_for_each_entry(e, &j->entries, link) {
+		if (e->a.mark && (bytes <= OLD_BYTES || marks-- <= MARKS_KEPT))
 			break;
-		drop_entry(j, e);
+		bytes -= ctm_append_size(&e->a);
 	}
+	drop_before(j, &e->link);
 }
 
 static void add_entry(struct journal *j, const struct ctm_append *a)
@@ -202,7 +248,7 @@ static void add_entry(struct journal *j, const struct ctm_append *a)
 		return;
 	e = kmalloc(offsetof(struct entry, a) + size, GFP_ATOMIC | __GFP_NOWARN);
 	if (!e) {
-		drop_all(j);
+		note_gaps(j, CTM_GAP_FULL);
 		return;
 	}
 	unsafe_memcpy(&e->a, a, size, "the path follows");
@@ -210,12 +256,12 @@ static void add_entry(struct journal *j, const struct ctm_append *a)
 	j->bytes += size;
 	if (a->mark)
 		ctm_changes_expire(j->gpid, j->uid, false);
-	if (a->mark && !j->outgoing)
+	if (a->mark && !j->outgoing) {
+		j->gaps = 0;
 		drop_old_marks(j);
-	while (j->bytes > CTM_APPENDS_MAX) {
-		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
-		j->gap = true;
 	}
+	while (j->bytes > CTM_APPENDS_MAX)
+		drop_oldest(j);
 	enforce_quota(j);
 }
 
@@ -242,7 +288,6 @@ static size_t copy_entries(const struct journal *j, const struct entry *e, u64 *
 	return n;
 }
 
-/* A batch that was sent twice has left its mark twice. */
 static struct entry *find_mark(const struct journal *j, u64 mark)
 {
 	struct entry *e;
@@ -300,6 +345,7 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 	const struct ctm_process *p;
 	bool ret;
 
+	w->more_rights = false;
 	rcu_read_lock();
 	p = ctm_process_under(current);
 	ret = p ? READ_ONCE(p->flags) & CTM_ADOPT_SAVED && !ctm_fs_view(file->d_sb) :
@@ -308,14 +354,14 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 		if (p)
 			ctm_writer_init(w, p);
 		spin_lock(&lock);
-		/* An entry has some of the data, and the process's owner can read it. */
 		ret = (p || find_served(file, w)) &&
-		      (!w->uid || (w->fsuid == w->uid && !(p && has_more_rights()))) &&
 		      (w->outgoing || find_journal(w->gpid, w->uid, false, false));
 		spin_unlock(&lock);
+		/* An entry has some of the data, and the process's owner can read it. */
+		w->more_rights = ret && w->uid && (w->fsuid != w->uid || (p && has_more_rights()));
 	}
 	rcu_read_unlock();
-	return ret;
+	return ret && !w->more_rights;
 }
 
 u32 ctm_journal_device(const struct inode *inode)
@@ -323,21 +369,27 @@ u32 ctm_journal_device(const struct inode *inode)
 	return ctm_fs_shared(inode->i_sb) ? 0 : ctm_inode_origin(inode) ?: 1;
 }
 
-/* The lock is held. */
-static void add_for(struct ctm_writer *w, struct ctm_append *a)
+/* Return the journal that is about to get something from @w, or NULL. The lock is held. */
+static struct journal *journal_for(struct ctm_writer *w)
 {
 	struct journal *j = find_journal(w->gpid, w->uid, w->outgoing, w->outgoing);
 
 	if (!j) {
 		w->failed |= w->outgoing;
-		return;
+		return NULL;
 	}
 	j->queued = ++tickets;
 	w->ticket = w->outgoing && !j->failures ? j->queued : 0;
-	if (!a) {
-		drop_all(j);
+	return j;
+}
+
+/* The lock is held. */
+static void add_for(struct ctm_writer *w, struct ctm_append *a)
+{
+	struct journal *j = journal_for(w);
+
+	if (!j)
 		return;
-	}
 	a->epoch = w->epoch;
 	a->fsuid = w->fsuid;
 	a->flags |= w->outgoing ? CTM_APPEND_REMOTE : 0;
@@ -349,6 +401,19 @@ void ctm_journal_add(struct ctm_writer *w, struct ctm_append *a)
 {
 	spin_lock(&lock);
 	add_for(w, a);
+	spin_unlock(&lock);
+	if (w->outgoing)
+		queue_delayed_work(wq, &sender, 1);
+}
+
+void ctm_journal_add_gap(struct ctm_writer *w, u32 gap)
+{
+	struct journal *j;
+
+	spin_lock(&lock);
+	j = journal_for(w);
+	if (j)
+		note_gaps(j, gap);
 	spin_unlock(&lock);
 	if (w->outgoing)
 		queue_delayed_work(wq, &sender, 1);
@@ -414,6 +479,8 @@ static void note_append(struct ctm_writer *w, const struct kiocb *iocb, const st
 		add_for(w, a);
 	}
 	spin_unlock(&lock);
+	if (IS_ERR(name))
+		ctm_journal_add_gap(w, CTM_GAP_PATH);
 }
 
 /* If the host crashed between the write and its entry, a restart would repeat the bytes. */
@@ -446,6 +513,10 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 		return 0;
 	found = ctm_writer_find(file, &w);
 	ctm_changes_note_writer(d_inode(file), found ? w.gpid : 0);
+	/* A file that the member has not opened itself is its caller's output. */
+	if (w.more_rights && iocb->ki_filp->f_cred == current_cred() && !d_unlinked(file) &&
+	    ctm_changes_concern(&w, file->d_sb))
+		ctm_journal_add_gap(&w, CTM_GAP_RIGHTS);
 	return found &&
 	       (iocb->ki_flags & IOCB_APPEND ||
 		!ctm_changes_saved(&w, file, iocb->ki_pos, iov_iter_count((void *)regs->si))) &&
@@ -505,49 +576,63 @@ void ctm_appender_end(struct ctm_appender *a)
 
 /* ---- from the host to the home ---- */
 
-/* Move the first entries of @j into @call. Returns their size. */
+static bool is_sent(const struct journal *j)
+{
+	return !j->bytes && !j->gaps && !j->again;
+}
+
+/* Move the first entries of @j into @call. Returns the size of the call. */
 static size_t take_batch(struct journal *j, struct ctm_appends_call *call)
 {
 	size_t n, left, room = BATCH_BYTES;
 	u64 skip = 0;
 
+	if (j->again) {
+		unsafe_memcpy(call, j->again, j->again_len, "the entries follow");
+		kfree(j->again);
+		j->again = NULL;
+		return j->again_len;
+	}
 	*call = (struct ctm_appends_call){ .op = OP_ADD, .uid = j->uid, .gpid = j->gpid,
-					   .offset = j->gap };
+					   .mark = get_random_u64() | 1, .offset = j->gaps };
 	n = copy_entries(j, list_first_entry(&j->entries, struct entry, link), &skip, call + 1,
 			 &room);
 	for (left = j->bytes - n; j->bytes > left; )
 		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
-	j->gap = false;
-	return n;
+	j->gaps = 0;
+	return sizeof(*call) + n;
 }
 
-/* Send the queue of one process. An entry that may not have arrived leaves a gap. */
+/* Send the queue of one process. Home knows a repeated batch by its number. */
 static int send_queue(u64 gpid, u32 uid)
 {
-	struct ctm_appends_call *call = kvmalloc(CTM_RPC_MAX, GFP_KERNEL);
-	unsigned int batches = CTM_APPENDS_MAX / BATCH_BYTES + 2;
+	struct ctm_appends_call *call = kvmalloc(CTM_RPC_MAX, GFP_KERNEL), *again;
+	unsigned int batches = CTM_APPENDS_MAX / BATCH_BYTES + 3;
 	struct journal *j;
 	int err = call ? 0 : -ENOMEM;
-	size_t n = 0;
+	size_t len;
 	u64 last;
 
 	mutex_lock(&send_lock);
 	spin_lock(&lock);
 	j = find_journal(gpid, uid, true, false);	/* only this function frees it */
-	while (j && !err && (j->bytes || j->gap) && batches--) {
-		n = take_batch(j, call);
-		last = j->bytes ? j->sent : j->queued;
+	while (j && !err && !is_sent(j) && batches--) {
+		len = take_batch(j, call);
+		last = is_sent(j) ? j->queued : j->sent;
 		spin_unlock(&lock);
-		err = ctm_rpc(ctm_home_of(gpid), CTM_RPC_APPENDS, call, sizeof(*call) + n, NULL,
-			      NULL, CALL_MS);
+		err = ctm_rpc(ctm_home_of(gpid), CTM_RPC_APPENDS, call, len, NULL, NULL, CALL_MS);
+		again = err ? kmemdup(call, len, GFP_KERNEL | __GFP_NOWARN) : NULL;
 		spin_lock(&lock);
-		j->gap |= err;
+		j->again = again;
+		j->again_len = len;
+		if (err && !again)
+			note_gaps(j, CTM_GAP_FULL | call->offset);
 		j->failures = err ? j->failures + 1 : 0;
 		j->retry = jiffies + HZ;
 		j->sent = last;
 		wake_up_all(&sent_wait);
 	}
-	if (j && ((!j->bytes && !j->gap) || j->failures > RETRIES))
+	if (j && (is_sent(j) || (j->failures > RETRIES && !ctm_process_lives(gpid, uid))))
 		free_journal(j);
 	else if (j)
 		list_move(&j->link, &journals);
@@ -610,8 +695,10 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 	const struct ctm_append *a = (const void *)(call + 1);
 	struct journal *j = find_journal(call->gpid, call->uid, false, false);
 
-	if (j && call->offset)
-		drop_all(j);
+	if (j && call->mark && call->mark == j->batch)
+		return 0;
+	if (j)
+		note_gaps(j, call->offset);
 	for (; len; len -= ctm_append_size(a), a = (const void *)a + ctm_append_size(a)) {
 		if (len < sizeof(*a) || a->path_len > CTM_APPEND_PATH_MAX ||
 		    len < ctm_append_size(a))
@@ -620,6 +707,8 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 		if (j)
 			add_entry(j, a);
 	}
+	if (j)
+		j->batch = call->mark;
 	return 0;
 }
 
@@ -664,8 +753,13 @@ static int rewind_journals(const struct ctm_appends_call *call)
 
 	list_for_each_entry(j, &journals, link) {
 		e = is_selected(j, call) ? find_mark(j, call->mark) : NULL;
-		while (e && !list_is_last(&e->link, &j->entries))
+		if (!e)
+			continue;
+		while (!list_is_last(&e->link, &j->entries))
 			drop_entry(j, list_next_entry(e, link));
+		e->a.mode = 0;
+		j->gaps = 0;
+		j->serial++;
 	}
 	if (!call->gpid)
 		return 0;

@@ -34,13 +34,14 @@ struct ctm_appender {
  * @fsuid: of the member
  * @epoch: for its entries
  * @outgoing: this node is not its home
+ * @more_rights: the task has rights that the owner lacks, so its changes get no entries
  * @failed: an entry has found no memory
  * @ticket: the last entry, if ctm_journal_wait() has to wait for it
  */
 struct ctm_writer {
 	u64 gpid;
 	u32 uid, fsuid, epoch;
-	bool outgoing, failed;
+	bool outgoing, more_rights, failed;
 	u64 ticket;
 };
 
@@ -51,18 +52,19 @@ void ctm_writer_init(struct ctm_writer *w, const struct ctm_process *p);
  * @w: receives the process
  *
  * Context: Does not sleep.
- * Return: False if there is none.
+ * Return: False if there is none, or if @w has &ctm_writer.more_rights.
  */
 bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w);
 /**
  * ctm_journal_add() - add an entry to a journal
  * @w: the process
- * @a: the entry, with room for its padding. NULL stands for one that is missing, and makes the
- *	journal lose its marks.
+ * @a: the entry, with room for its padding
  *
  * Context: Does not sleep.
  */
 void ctm_journal_add(struct ctm_writer *w, struct ctm_append *a);
+/* The same for a change that gets no entry. @gap is one of CTM_GAP_*. */
+void ctm_journal_add_gap(struct ctm_writer *w, u32 gap);
 /**
  * ctm_journal_wait() - wait until the home has the entries, or does not answer
  * @w: as for ctm_journal_add()

@@ -394,10 +394,17 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 	return work_end(w, work_as(&copier, read_files, w, job->gpid), lost);
 }
 
+char *temporary_journal(__u64 gpid, char path[80])
+{
+	return store_path(gpid, ".journal", path);
+}
+
 void temporary_forget(__u64 gpid)
 {
 	char path[80];
 
 	unlink(store_path(gpid, "", path));
 	unlink(store_path(gpid, ".new", path));
+	unlink(temporary_journal(gpid, path));
+	unlink(store_path(gpid, ".journal.new", path));
 }

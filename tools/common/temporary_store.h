@@ -99,7 +99,10 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX]);
 int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *path, bool saved),
 		     char lost[PATH_MAX]);
 
-/* Remove the store of a protected job that has ended. */
+/* Return the path beside the store at which the job's journal of changes outlives a crash. */
+char *temporary_journal(__u64 gpid, char path[80]);
+
+/* Remove the store of a protected job that has ended, and the copy of its journal. */
 void temporary_forget(__u64 gpid);
 
 #endif /* COMMON_TEMPORARY_STORE_H */

@@ -30,7 +30,7 @@ static struct storage store;
 static struct state state;
 static char path[PATH_MAX];			/* the assembled checkpoint, or "" */
 static int streams[CTM_STREAMS] = { -1, -1, -1 };
-static char journal[64];			/* the copy of the journal, or "" */
+static char journal[80];			/* the copy of the journal, or "" */
 static char notes[8192];			/* what the restore has printed */
 
 static int write_file(void)
@@ -65,6 +65,8 @@ static int assemble(void)
 		return error == -ENODATA ? error : -EINPROGRESS;
 	if (!faccessat(store.dir, WILL_APPENDS, F_OK, 0))
 		snprintf(journal, sizeof(journal), "/proc/self/fd/%d/" WILL_APPENDS, store.dir);
+	else if (access(temporary_journal(job.gpid, journal), F_OK))
+		journal[0] = '\0';
 	snprintf(path, sizeof(path), STATE_DIR "/%s.restart", job.name);
 	error = write_file();
 	if (error == -ENOSPC && store.dir >= 0) {
@@ -183,7 +185,7 @@ static void tell_restart(void)
 		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
 	if (journal[0])
 		job_tell(CTM_PROTECT_NOTE,
-			 "files may get the appends of its last 0.2 s twice (of arbiter_timeout, if continuumd died first)");
+			 "it may repeat its last 0.2 s of changes to files (of arbiter_timeout, if continuumd died first)");
 	job_tell(CTM_PROTECT_RESTARTED,
 		 "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
 		 host, measured ? "up to" : "about", lost > made ? (double)(lost - made) / 1e9 : 0,

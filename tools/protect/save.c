@@ -445,7 +445,7 @@ static int make_checkpoint(void)
 	end.home_ns = job.known.home_ns;
 	end.suspended = info.state == CTM_STATE_SUSPENDED;
 	series.pause_ns = 0;
-	will_begin();
+	will_begin(info.home == info.host);
 	error = converge(info.rss, &end) ?: sync_home(&info);
 	if (error)
 		return error;
@@ -554,5 +554,6 @@ int save_regularly(void)
 		(error ? rest_ms : await_change)(wait > 2 * took ? wait - 2 * took : 0);
 	}
 	end_series();
+	will_stop_watching();
 	return 0;
 }

@@ -18,6 +18,7 @@
 #include "common/call.h"
 #include "common/io.h"
 #include "common/rehome.h"
+#include "common/temporary_store.h"
 #include "continuumctl/cmd/saved_journal.h"
 #include "job.h"
 #include "will.h"
@@ -190,19 +191,22 @@ static int copy_log(struct storage *s)
 
 /* ---- one checkpoint ---- */
 
-static void start_watching(void)
+static void start_watching(bool at_home)
 {
 	pthread_mutex_lock(&lock);
-	watched.directory = claim_open(&job.config, &job.known.entry);
 	watched.uid = job.known.entry.uid;
-	watched.at_home = will.forward.home == job.known.entry.host;
-	if (!watched.at_home)
+	watched.at_home = at_home;
+	if (claim_is_needed(&job.known.entry))
+		watched.directory = claim_open(&job.config, &job.known.entry);
+	if (!at_home && watched.directory >= 0)
 		unlinkat(watched.directory, WILL_APPENDS, 0);
 	pthread_mutex_unlock(&lock);
 }
 
-void will_begin(void)
+void will_begin(bool at_home)
 {
+	if (watched.directory < 0)
+		start_watching(at_home);
 	close(estate);
 	estate = -1;
 	tie[0] = '\0';
@@ -211,8 +215,6 @@ void will_begin(void)
 	estate = rehome_draft(&job.config, job.gpid, &will, tie);
 	if (estate >= 0)
 		tie[0] = '\0';
-	if (watched.directory < 0)
-		start_watching();
 }
 
 static void check_path(const char *how, const char *text, uint32_t length)
@@ -275,9 +277,12 @@ static bool has_lasting_tie(void)
 
 static void copy_journal(void)
 {
-	char path[64];
+	char path[80];
 
-	snprintf(path, sizeof(path), "/proc/self/fd/%d/" WILL_APPENDS, watched.directory);
+	if (watched.directory >= 0)
+		snprintf(path, sizeof(path), "/proc/self/fd/%d/" WILL_APPENDS, watched.directory);
+	else
+		temporary_journal(job.gpid, path);
 	if (watched.at_home)
 		saved_journal_keep(job.gpid, watched.uid, path, &watched.journal_serial);
 }
@@ -306,8 +311,10 @@ void will_leave(struct storage *s)
 	static bool told;
 	int error = 0;
 
-	if (estate < 0 && !tie[0])
+	if (estate < 0 && !tie[0]) {
+		will_watch();
 		return;
+	}
 	if (!tie[0] && has_lasting_tie())
 		strcpy(tie, "it has used its home's own disk or services");
 	if (!tie[0])
@@ -335,7 +342,17 @@ void will_watch(void)
 		if (watched.revoked)
 			will_revoke(watched.directory);
 	}
-	if (watched.directory >= 0)
-		copy_journal();
+	copy_journal();
+	pthread_mutex_unlock(&lock);
+}
+
+/* A copy that nobody keeps up would pass for the whole journal. */
+void will_stop_watching(void)
+{
+	char path[80];
+
+	pthread_mutex_lock(&lock);
+	watched.at_home = false;
+	unlink(temporary_journal(job.gpid, path));
 	pthread_mutex_unlock(&lock);
 }

@@ -3,6 +3,7 @@
  * Leaves in the job's directory what a survivor needs to adopt the job; see common/rehome.h.
  *
  * This is done only with an arbiter. A failure costs the job its will, and not its checkpoint.
+ * Without an arbiter, a job at home leaves only its journal of changes, on the home's disk.
  */
 #ifndef PROTECT_WILL_H
 #define PROTECT_WILL_H
@@ -10,18 +11,19 @@
 #include "store.h"
 
 /* Call these before an image, for each of its records, and when its piece is committed. */
-void will_begin(void);
+void will_begin(bool at_home);
 void will_take(const struct ctm_rec *rec);
 void will_leave(struct storage *s);
 
 /* Keep up with what the job does between checkpoints. Another thread calls this regularly. */
 #define WILL_WATCH_MS	200
 void will_watch(void);
+void will_stop_watching(void);
 
 /* Remove the wills of this epoch and earlier ones from a job's directory. */
 void will_revoke(int directory);
 
-/* The copy of the home's journal of appends, in the job's directory. */
+/* The copy of the home's journal of changes, in the job's directory. */
 #define WILL_APPENDS	"appends"
 
 #endif /* PROTECT_WILL_H */

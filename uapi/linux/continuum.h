@@ -959,6 +959,11 @@ struct ctm_increment {
 #define CTM_APPEND_READ		(1u << 2)	/* the process may have read the file */
 #define CTM_APPEND_WHOLE	(1u << 3)	/* the change concerns all of the file */
 #define CTM_APPEND_ACL		(1u << 4)	/* the file has an access control list */
+#define CTM_GAP_FULL		(1u << 0)	/* the journal had no room */
+#define CTM_GAP_ROOT		(1u << 1)	/* in a chroot, or another mount namespace */
+#define CTM_GAP_PATH		(1u << 2)	/* the path is too long, or cannot be searched */
+#define CTM_GAP_CALL		(1u << 3)	/* by io_uring, 32-bit code or mprotect(2) */
+#define CTM_GAP_RIGHTS		(1u << 4)	/* by a member with rights that the user lacks */
 #define CTM_APPENDS_PIECE	(64u << 10)
 #define CTM_APPENDS_MAX		(16u << 20)	/* bytes of one journal; old entries give way */
 #define CTM_APPEND_PATH_MAX	8192
@@ -998,7 +1003,7 @@ enum ctm_change {
 
 /**
  * struct ctm_append - an entry of a journal: a mark, or a change that a process has made to a file
- * @mark: the number of a checkpoint, or 0. A mark has no other field but @epoch.
+ * @mark: the number of a checkpoint, or 0. A mark has only @epoch and @mode besides.
  * @ino: the file's inode number
  * @pos: the offset of the bytes
  * @len: their number
@@ -1013,7 +1018,8 @@ enum ctm_change {
  * @prior_len: length of @prior
  * @fsuid: of the writer. Only that user's rights may take the change back.
  * @dev: tells files with the same @ino apart; 0 on a shared file system
- * @mode: the file's type and permissions; not for an append
+ * @mode: the file's type and permissions; not for an append. For a mark: CTM_GAP_*, for the
+ *	changes after it that have no entry.
  * @head: the first bytes of the first write
  * @tail: the last bytes of the last write
  * @prior: the last bytes of the write before that, if there is one
@@ -1064,8 +1070,8 @@ struct ctm_append {
  * enum ctm_appends_op - what CTM_IOC_APPENDS does
  * @CTM_APPENDS_READ: Read all journals that have the mark, from there on. Without a mark, read the
  *	whole journal of the GPID. It fails with ENOENT if there is none.
- * @CTM_APPENDS_REWIND: Drop the entries behind the mark. With a GPID, also put the mark into its
- *	journal, which is created if necessary.
+ * @CTM_APPENDS_REWIND: Drop the entries behind the mark, and its gaps. With a GPID, also put the
+ *	mark into its journal, which is created if necessary.
  * @CTM_APPENDS_COPY: Fail with EBUSY if another process that has not ended was restored from a
  *	checkpoint of the GPID in the mark. With a GPID, also note that this one is such a copy.
  * @CTM_APPENDS_SHARED: Fail with EBUSY if the journal of another process that has not ended has

@@ -289,6 +289,58 @@ def large_read():
         yield
 
 
+# The journal cannot follow these four.
+
+def deep():
+    fd = os.open(".", os.O_RDONLY)
+    for _ in range(20):
+        os.mkdir("deep" * 60, dir_fd=fd)
+        fd = os.open("deep" * 60, os.O_RDONLY, dir_fd=fd)
+    while True:
+        count = os.open("count", os.O_RDWR | os.O_CREAT, dir_fd=fd)
+        os.write(count, os.read(count, 100) + b"+")
+        os.close(count)
+        yield
+
+
+def many():
+    path = "/".join(["many" * 60] * 15)
+    os.makedirs(path)
+    for i in range(5):
+        for _ in range(5000 if i == 2 else 0):
+            os.utime(path)
+        yield
+
+
+def unprotected():
+    libc = ctypes.CDLL(None)
+    libc.mmap.restype = ctypes.c_void_p
+    write("unprotected", bytes(100))
+    while True:
+        with open("unprotected", "r+b") as f:
+            at = ctypes.c_void_p(libc.mmap(0, 100, mmap.PROT_READ, mmap.MAP_SHARED, f.fileno(), 0))
+        libc.mprotect(at, 100, mmap.PROT_READ | mmap.PROT_WRITE)
+        ctypes.c_byte.from_address(at.value).value += 1
+        libc.munmap(at, 100)
+        yield
+
+
+def ring():
+    setup, enter, mkdirat, entries = 425, 426, 37, 0x10000000
+    call = ctypes.CDLL(None).syscall
+    for i in range(5):
+        params = ctypes.create_string_buffer(120)
+        name = ctypes.create_string_buffer(b"ring.%d" % i)
+        fd = call(setup, 1, params)
+        with mmap.mmap(fd, 4096) as queue, mmap.mmap(fd, 64, offset=entries) as entry:
+            struct.pack_into("B3xi8xQI", entry, 0, mkdirat, -100, ctypes.addressof(name), 0o755)
+            struct.pack_into("I", queue, struct.unpack_from("I", params, 44)[0], 1)
+            call(enter, fd, 1, 1, 1, None, 0)
+        os.close(fd)
+        os.stat(name.value)
+        yield
+
+
 PORTABLE = [replaced, rewritten, extended, spool, published, rotated, linked, cut, large_in_place,
             shell, link_lock, other_names, stamp]
 ALL = PORTABLE + [tree, modes, database, database_wal, mapped, mapped_later, exchanged, locked]

@@ -120,8 +120,40 @@ test_changes_chroot() {
 		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e "$0.2" ]; do sleep 0.2; done
 			[ -e "$0.3" ] || perl -e "chroot q($1/root) and mkdir q($1/same) or die" && exit 7' \
 			"$STEP" "$DIR") && IMAGE=$DIR.image && as n1 "$ctl" checkpoint "$GPID" "$IMAGE" &&
-		allow_step 2 && ends_with_7 && allow_step 3 && bring_back n1 && ends_with_7 &&
-		restore_said 'no node knows' && on n1 test -d "$DIR/same"
+		allow_step 2 && ends_with_7 && allow_step 3 && refused n1 'in a chroot' "$IMAGE" &&
+		on n1 test -d "$DIR/same"
+}
+
+# test_changes_gap PLACE NODE CASE PATTERN: the journal lacks a change, so nothing is put back.
+test_changes_gap() {
+	changed_on "$1" "$2" replaced "$3" && put_down && refused n1 "$4.*--keep-output" "$IMAGE" &&
+		has_lines "$DIR/replaced" 12 && bring_back n1 --keep-output && put_down &&
+		bring_back n1 && put_down
+}
+
+test_changes_privileged() {
+	changes_dirs disk && on n1 install -g daemon -m 2755 /usr/bin/touch "/local/touch.$count" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e "$0.2" ]; do sleep 0.2; done
+			"$2" "$1"; exit 7' "$STEP" "$DIR/file" "/local/touch.$count") &&
+		keep && allow_step 2 && ends_with_7 && bring_back n1 && ends_with_7 &&
+		restore_said 'a member with other rights'
+}
+
+# A protected job runs at home, which loses power. Suspending and resuming cause checkpoints.
+test_changes_home_crash() {
+	local begin what
+
+	needs_disks && changes_dirs disk || return
+	GPID=$(as n1 "$ctl" run -d --protect 1h -- "$changes" work "$DIR" "$STEP" PORTABLE) &&
+		reached_step 1 || return
+	for what in suspend resume; do
+		begin=${EPOCHREALTIME/./}
+		ctl n1 "$what" "$GPID" && poll 90 saved_since "$begin" || return
+	done
+	allow_step 2 && reached_step 3 &&
+		poll 60 on n1 sh -c 'grep -aqs "$0" /var/lib/continuum/protected/*.journal' "$STEP.3" &&
+		lab crash n1 && allow_step 4 && boots n1 && : >"$work/restore" && changes_end &&
+		has_plain_result PORTABLE && becomes 20 '' on n1 ls /var/lib/continuum/protected
 }
 
 # The job has removed its private directory, and another user has made one of that name.
@@ -165,5 +197,12 @@ changes_tests() {
 	add -     "changes: nothing is put into the directory of another user" test_changes_other_directory
 	add slow  "changes: git commit and gc" test_changes disk n1 repository
 	add debug "changes: in a chroot" test_changes_chroot
+	add debug "changes: a path that is too long" test_changes_gap disk n1 deep 'path is too long'
+	add debug "changes: too many" test_changes_gap disk n1 many 'more changes than'
+	add debug "changes: through io_uring" test_changes_gap disk n1 ring io_uring
+	add debug "changes: of a guest through io_uring" test_changes_gap shared n2 ring io_uring
+	add debug "changes: after mprotect" test_changes_gap disk n1 unprotected mprotect
+	add -     "changes: by a set-group-ID member" test_changes_privileged
+	add slow  "changes: the home crashes" test_changes_home_crash
 	add -     "changes: the semaphores of another program stay" test_changes_other_semaphores
 }

@@ -380,6 +380,9 @@ static int undo_changes(struct restoring *r)
 	if (r->has_rival || r->output != OUTPUT_CUT)
 		return DONE;
 	saved_journal_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
+	r->saved.made_ns = r->source.reader.head.made_ns;
+	if (r->changes.count < 0 || r->changes.lags)
+		saved_changes_find(&r->saved, r->path, r->journal);
 	if (r->changes.count < 0)
 		return DONE;
 	r->saved.ended_ns = r->changes.ended_ns;
@@ -398,8 +401,6 @@ static int cut_output(struct restoring *r)
 	r->saved.made_ns = head->made_ns;
 	if (r->has_rival)
 		return saved_files_cut(&r->saved, OUTPUT_KEEP) ? RUN_FAILED : DONE;
-	if (r->output == OUTPUT_CUT && r->changes.count < 0)
-		saved_changes_find(&r->saved, r->path, r->journal);
 	if (saved_files_cut(&r->saved, r->output))
 		return RUN_FAILED;
 	if (r->streams)

@@ -2,8 +2,8 @@
 /*
  * Reports the changes near a restored process that the restore does not take back.
  *
- * A checkpoint knows only the files that were open, and the journal only appends. The process may
- * also have replaced, rewritten or removed files since, and will then work on them a second time.
+ * A crash of the home takes the journal with it, or the end of its copy. The process may have
+ * replaced, rewritten or removed files meanwhile, and will then work on them a second time.
  * Such files are looked for in its working directory, by their time stamps.
  */
 #ifndef CONTINUUMCTL_SAVED_CHANGES_H
@@ -12,7 +12,7 @@
 #include "saved_files.h"
 
 /**
- * saved_changes_find() - look for changes, before any output is cut back
+ * saved_changes_find() - look for changes, before the restore makes any
  * @s: the files of the checkpoint
  * @image: the file of the checkpoint, or NULL
  * @journal: the copy of the journal, or NULL. Its directory is left out.

@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
+#include "common/io.h"
 #include "continuumctl/util/ctl.h"
 #include "lib/cluster.h"
 #include "saved_journal.h"
@@ -224,6 +225,7 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 			count = count < 0 ? 0 : count;
 			start = count;
 			epoch = a->epoch;
+			j->gaps |= a->mode;
 		} else if (!a->mark && count >= 0 && a->epoch >= epoch) {
 			j->entry[count++] = a;	/* a former host may have reported late */
 			only_appends &= a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_END;
@@ -249,6 +251,7 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 			const struct image_head *head, uint64_t gpid, const char *copy)
 {
 	struct ctm_appends call = { .uid = head->uid, .gpid = gpid, .mark = s->mark.mark };
+	size_t copied;
 
 	*j = (struct saved_journal){ .bytes = malloc(JOURNAL_ROOM), .count = -1, .head = head,
 				     .gpid = gpid };
@@ -257,11 +260,13 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 		return;
 	if (copy)		/* first, because only it has entries before the mark */
 		load_copy(j, copy);
+	copied = j->length;
 	fetch(j, call);
 	call.node = old_home_of(s, gpid);
 	if (call.node)
 		fetch(j, call);
 	select_entries(j, call.mark);
+	j->lags = j->length == copied && !j->ended_ns;
 }
 
 struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,

@@ -15,6 +15,8 @@
  * @entry: the entries behind the checkpoint's mark, in order
  * @count: their number, or -1 if no journal has the mark
  * @ended_ns: when the process ended, or 0 if that is unknown
+ * @gaps: CTM_GAP_* of the mark
+ * @lags: it is a copy that was made before the process ended
  * @head: of the checkpoint
  * @gpid: that the process will have
  */
@@ -25,6 +27,8 @@ struct saved_journal {
 	struct ctm_append **entry;
 	ssize_t count;
 	int64_t ended_ns;
+	uint32_t gaps;
+	bool lags;
 	const struct image_head *head;
 	uint64_t gpid;
 };

@@ -764,13 +764,29 @@ static void keep_file(void *file)
 	(void)file;
 }
 
+/* What a privileged program has done for the process is like what a server has done for it. */
+static int check_gaps(uint32_t gaps)
+{
+	if (gaps & CTM_GAP_RIGHTS)
+		fprintf(stderr,
+			"continuumctl: a member with other rights than its user's has changed files since the checkpoint; that is not undone\n");
+	if (!(gaps & ~CTM_GAP_RIGHTS))
+		return 0;
+	fail(-ESTALE, "its files cannot be put back as they were at the checkpoint: %s" ADVICE,
+	     gaps & CTM_GAP_ROOT ? "it has changed some in a chroot or another mount namespace" :
+	     gaps & CTM_GAP_PATH ? "it has changed one whose path is too long or cannot be searched" :
+	     gaps & CTM_GAP_CALL ? "it has changed some by io_uring, 32-bit code or mprotect(2)" :
+				   "it has made more changes than the journal holds");
+	return -ESTALE;
+}
+
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
 {
 	struct undo u = { .saved = s, .journal = j, .end = &u.files };
-	int error = 0;
+	int error = check_gaps(j->gaps);
 
-	if (!drop_others(j, at_home))
-		return 0;
+	if (error || !drop_others(j, at_home))
+		return error;
 	u.file = must(calloc((size_t)j->count, sizeof(*u.file)));
 	for (size_t i = 0; i < (size_t)j->count; i++)
 		study_entry(&u, i);

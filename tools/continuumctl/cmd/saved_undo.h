@@ -15,8 +15,8 @@
  *	saved_appends_undo(). Otherwise it is empty afterwards.
  * @at_home: the process had this node's disks
  *
- * It refuses if the process has read a file that cannot be put back, because the process would then
- * work on its own results. After an interruption it can be called again.
+ * It refuses if the journal has gaps, or if the process has read a file that cannot be put back. The
+ * process would then work on its own results. After an interruption it can be called again.
  *
  * Return: 1 if it has changed a file, otherwise 0, or -errno after printing an error.
  */
