@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Whole reads and writes.
+ * Whole reads and writes, and directories that users cannot lock.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "config.h"
 #include "io.h"
 
 ssize_t read_full(int fd, void *to, size_t length)
@@ -53,6 +55,21 @@ int copy_full(int to, int from, uint64_t length)
 		n = length < sizeof(buffer) ? length : sizeof(buffer);
 		error = read_full(from, buffer, n) == (ssize_t)n ? write_full(to, buffer, n) : -EIO;
 	}
+	return error;
+}
+
+int make_directory(const char *path)
+{
+	return access(path, F_OK) && mkdir(path, UNLISTED_MODE) && errno != EEXIST ? -errno : 0;
+}
+
+int make_unlisted(const char *path)
+{
+	int error = make_directory(path);
+	struct stat st;
+
+	if (!error && !stat(path, &st) && st.st_mode & S_IROTH)
+		chmod(path, st.st_mode & ~(st.st_gid ? S_IROTH : S_IROTH | S_IRGRP));
 	return error;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Whole reads and writes.
+ * Whole reads and writes, and directories that users cannot lock.
  */
 #ifndef COMMON_IO_H
 #define COMMON_IO_H
@@ -30,6 +30,19 @@ int write_full(int fd, const void *from, size_t length);
 
 /* Copy exactly @length bytes between two descriptors. Return 0 or -errno. */
 int copy_full(int to, int from, uint64_t length);
+
+/**
+ * make_directory() - make a directory that users cannot list, unless it exists
+ * @path: the directory
+ *
+ * mkdir(2) takes the lock of the parent even if @path exists, and a user can keep that locked.
+ *
+ * Return: 0 or -errno.
+ */
+int make_directory(const char *path);
+
+/* The same, but also take the right to list it away if it exists. */
+int make_unlisted(const char *path);
 
 /* Return a number, not 0, that identifies this boot of the machine. */
 uint64_t read_boot_id(void);

@@ -7,6 +7,7 @@
 #include <mntent.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -157,11 +158,13 @@ static bool is_place(const struct search *s, unsigned long long device, unsigned
 /* Collect the directories in which the user's jobs were started. */
 static void find_places(struct search *s)
 {
+	int user = setfsuid(0);		/* only root may list the marks */
 	DIR *marks = opendir(STARTED_DIR);
 	unsigned long long device, inode;
 	struct dirent *e;
 	struct stat st;
 
+	setfsuid((uid_t)user);
 	while (marks && s->place_count < PLACES_MAX && (e = readdir(marks))) {
 		char text[64] = "";
 
@@ -290,7 +293,7 @@ void temporary_note_back(__u64 family)
 	char path[64];
 
 	/* A file server looks for it with the rights of its user. */
-	if (!mkdir(BACK_DIR, 0755))
-		chmod(BACK_DIR, 0755);
+	if (!mkdir(BACK_DIR, UNLISTED_MODE))
+		chmod(BACK_DIR, UNLISTED_MODE);
 	mknod(back_path(family, path), S_IFREG | 0644, 0);
 }

@@ -133,7 +133,7 @@ static int take_log(const struct config *config, const struct will *will)
 	bool gap = false;
 	int fd, error;
 
-	mkdir(config->log_dir, UNLISTED_MODE);
+	make_directory(config->log_dir);
 	snprintf(path, sizeof(path), "%s/%s.%u", config->log_dir, will->forward.issuer,
 		 CTM_GPID_SEQ(will->forward.gpid));
 	snprintf(fresh, sizeof(fresh), "%s/.adopt-XXXXXX", config->log_dir);

@@ -25,6 +25,7 @@
 #include "arbiter.h"
 #include "capsule.h"
 #include "client.h"
+#include "common/io.h"
 #include "confine.h"
 #include "detach.h"
 #include "keeper.h"
@@ -646,15 +647,6 @@ static int serve(void)
 	return daemon_state.status;
 }
 
-static void make_unlisted(const char *path)
-{
-	struct stat st;
-
-	mkdir(path, UNLISTED_MODE);
-	if (!stat(path, &st) && st.st_mode & S_IROTH)
-		chmod(path, st.st_mode & ~(st.st_gid ? S_IROTH : S_IROTH | S_IRGRP));
-}
-
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -699,7 +691,7 @@ int main(int argc, char **argv)
 	make_unlisted(STATE_DIR);	/* the module reserves sequence numbers there */
 	make_unlisted(RUN_DIR);
 	if (strcmp(daemon_state.config.log_dir, LOG_DIR))	/* it may have other uses */
-		mkdir(daemon_state.config.log_dir, UNLISTED_MODE);
+		make_directory(daemon_state.config.log_dir);
 	else
 		make_unlisted(LOG_DIR);
 	if (background && notify_daemonize(daemon_state.config.log_dir))

@@ -19,6 +19,7 @@
 #include "cgroup.h"
 #include "common/deputy.h"
 #include "common/homefs.h"
+#include "common/io.h"
 #include "confine.h"
 #include "detach.h"
 #include "lib/continuum.h"
@@ -50,10 +51,11 @@ unsigned long long process_number(const struct config *config, __u64 gpid)
 /* Root creates the logs, so no quota of inodes applies, and no file system reserves any for root. */
 static int prepare_log_dir(const struct config *config, const struct ucred *peer)
 {
+	int result = make_directory(config->log_dir);
 	struct statvfs fs;
 
-	if (mkdir(config->log_dir, UNLISTED_MODE) && errno != EEXIST)
-		return -errno;
+	if (result)
+		return result;
 	return peer->uid && !statvfs(config->log_dir, &fs) && fs.f_favail < fs.f_files / 32 &&
 	       fs.f_favail < INODES_KEPT ? -ENOSPC : 0;
 }

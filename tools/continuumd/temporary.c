@@ -371,7 +371,7 @@ void temporary_restore(const struct config *config)
 	char *end;
 
 	daemon_pid = getpid();
-	mkdir(STARTED_DIR, 0755);
+	make_unlisted(STARTED_DIR);
 	restore_users();
 	while (lists && (e = readdir(lists))) {
 		__u64 family = strtoull(e->d_name, &end, 10);

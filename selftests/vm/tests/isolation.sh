@@ -231,10 +231,18 @@ down_names_server() {
 test_unlisted_directories() {
 	local dir
 
-	for dir in /var/log/continuum /var/lib/continuum /run/continuum; do
+	for dir in /var/log/continuum /var/lib/continuum /run/continuum{,/started}; do
 		says_and_fails 'Permission denied' as n1 ls $dir || return
 	done
 }
+
+# locks_directory NODE PATH: the user keeps that directory locked, and a writer waits for it.
+locks_directory() {
+	jams "$1" directory "$2" && says "$server" '^holds' &&
+		poll 30 waits_in "$1" "$(cut -d ' ' -f 2 "$work/jam")" 83
+}
+
+serves_beside_locked_logs() { locks_directory n1 /var/log && serves_others; }
 
 # The job is root's, but has become $USER, who can therefore reach its root directory in /proc.
 test_outsider_in_view() {
@@ -484,6 +492,8 @@ isolation_tests() {
 		with_stalled_fuse n3 open down_names_server
 	add -          "security: a user cannot lock the directories of continuumd" \
 		test_unlisted_directories
+	add -          "security: a locked /var/log does not hold up continuumd" \
+		with_stalled_fuse n1 read serves_beside_locked_logs
 	add -          "security: root's job has only its own capabilities in the view" \
 		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \
