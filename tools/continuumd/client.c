@@ -10,6 +10,7 @@
  * process receives the descriptors, and counts against its user's quota until it has exited.
  */
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
@@ -25,6 +27,7 @@
 #include "common/descriptors.h"
 #include "common/message.h"
 #include "client.h"
+#include "helper.h"
 #include "log.h"
 
 #define CLIENTS_MAX	1024	/* a start holds its connection until the exec */
@@ -38,35 +41,6 @@ static struct {
 	struct client *clients[CLIENTS_MAX];
 	unsigned int count;
 } server;
-
-static struct {
-	pid_t pid;
-	uid_t uid;
-} helpers[CLIENTS_MAX];
-
-/* Like fork(2), but the child has only the descriptors in @keep, and counts against @uid. */
-static pid_t fork_helper(uid_t uid, const int *keep, unsigned int count)
-{
-	pid_t pid = fork();
-
-	if (!pid)
-		close_all_but(keep, count);
-	for (unsigned int i = 0; pid > 0 && i < CLIENTS_MAX; i++) {
-		if (!helpers[i].pid) {
-			helpers[i].pid = pid;
-			helpers[i].uid = uid;
-			break;
-		}
-	}
-	return pid;
-}
-
-void client_helper_reaped(pid_t pid)
-{
-	for (unsigned int i = 0; i < CLIENTS_MAX; i++)
-		if (helpers[i].pid == pid)
-			helpers[i].pid = 0;
-}
 
 enum packet { NO_PACKET, PLAIN, WITH_DESCRIPTORS };
 
@@ -105,9 +79,9 @@ static void interrupt_only(int sig)
 /*
  * Descriptors that are not received are released.  A pending signal keeps a socket from lingering.
  */
-static _Noreturn void discard_packets(int fd)
+static void discard_packets(int fd)
 {
-	const struct itimerval often = { { 0, 10000 }, { 0, 10000 } };
+	const struct itimerval often = { { 0, 10000 }, { 0, 10000 } }, never = { 0 };
 	struct daemon_request head;
 	bool whole;
 
@@ -115,6 +89,88 @@ static _Noreturn void discard_packets(int fd)
 	setitimer(ITIMER_REAL, &often, NULL);
 	while (peek(fd, &head, &whole) != NO_PACKET)
 		recv(fd, NULL, 0, MSG_DONTWAIT);
+	setitimer(ITIMER_REAL, &never, NULL);
+}
+
+static void take_descriptors(struct msghdr *packet, struct request *request)
+{
+	struct cmsghdr *header;
+
+	for (header = CMSG_FIRSTHDR(packet); header; header = CMSG_NXTHDR(packet, header)) {
+		size_t bytes = header->cmsg_len - CMSG_LEN(0);
+
+		if (header->cmsg_level != SOL_SOCKET || header->cmsg_type != SCM_RIGHTS)
+			continue;
+		memcpy(request->fds, CMSG_DATA(header), bytes);
+		request->count = (unsigned int)(bytes / sizeof(int));
+	}
+}
+
+/* Return: 0 or -errno */
+static int receive(int fd, struct request *request, int flags)
+{
+	union {
+		struct cmsghdr align;
+		char space[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(CLIENT_FDS_MAX * sizeof(int))];
+	} control;
+	struct msghdr packet = { .msg_control = &control, .msg_controllen = sizeof(control.space) };
+
+	if (recvmsg(fd, &packet, flags | MSG_CMSG_CLOEXEC) < 0)
+		return -errno;
+	take_descriptors(&packet, request);
+	return packet.msg_flags & MSG_CTRUNC ? -EMFILE : 0;
+}
+
+static _Noreturn void empty_bin(int bin)
+{
+	prctl(PR_SET_NAME, "continuum-bin");
+	close_all_but(&bin, 1);
+	for (;;) {
+		struct request request = { 0 };
+
+		if (receive(bin, &request, 0) || !request.count)
+			_exit(0);
+		discard_packets(request.fds[0]);
+		close(request.fds[0]);
+	}
+}
+
+/*
+ * One child empties the connections of all users who may have no more helpers.  While it is stuck,
+ * the kernel counts the descriptors in them against RLIMIT_NOFILE of their senders.
+ */
+static int throw_in_bin(int fd)
+{
+	static int bin = -1;
+	int pair[2], result;
+
+	if (bin < 0) {
+		if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
+			return -errno;
+		if (!fork())
+			empty_bin(pair[1]);
+		close(pair[1]);
+		bin = pair[0];
+		setsockopt(bin, SOL_SOCKET, SO_SNDBUFFORCE, &(int){ INT_MAX / 2 }, sizeof(int));
+	}
+	result = message_send(bin, "", 1, &fd, 1, MSG_DONTWAIT);
+	if (result == -EPIPE || result == -ECONNRESET) {
+		close(bin);
+		bin = -1;
+	}
+	return result;
+}
+
+static int have_emptied(int fd, uid_t uid)
+{
+	pid_t pid;
+
+	if (helper_count(HELPER_DESCRIPTORS, uid) >= CLIENTS_PER_USER)
+		return throw_in_bin(fd);
+	pid = helper_fork(HELPER_DESCRIPTORS, uid, &fd, 1);
+	if (pid)
+		return pid < 0 ? -errno : 0;
+	discard_packets(fd);
 	_exit(0);
 }
 
@@ -128,21 +184,16 @@ static void close_connection(int fd, uid_t uid, bool shared)
 	struct daemon_request head;
 	enum packet next;
 	bool whole;
+	int result;
 
 	shutdown(fd, SHUT_RD);
 	while ((next = peek(fd, &head, &whole)) == PLAIN && !shared)
 		recv(fd, NULL, 0, MSG_DONTWAIT);
-	if (next != NO_PACKET) {
-		pid_t pid = fork_helper(uid, &fd, 1);
-
-		if (!pid)
-			discard_packets(fd);
-		if (pid < 0) {
-			log_error("a connection of uid %u stays open: %s", uid, strerror(errno));
-			return;
-		}
-	}
-	close(fd);
+	result = next == NO_PACKET ? 0 : have_emptied(fd, uid);
+	if (result)
+		log_error("a connection of uid %u stays open: %s", uid, strerror(-result));
+	else
+		close(fd);
 }
 
 static void client_end(struct client *client)
@@ -186,48 +237,20 @@ void client_refuse(struct client *client, int error, const char *format, ...)
 	client_answer(client, &reply, -1);
 }
 
-static void take_descriptors(struct msghdr *packet, struct request *request)
-{
-	struct cmsghdr *header;
-
-	for (header = CMSG_FIRSTHDR(packet); header; header = CMSG_NXTHDR(packet, header)) {
-		size_t bytes = header->cmsg_len - CMSG_LEN(0);
-
-		if (header->cmsg_level != SOL_SOCKET || header->cmsg_type != SCM_RIGHTS)
-			continue;
-		memcpy(request->fds, CMSG_DATA(header), bytes);
-		request->count = (unsigned int)(bytes / sizeof(int));
-	}
-}
-
-/* Return: 0 or -errno */
-static int receive(int fd, struct request *request)
-{
-	union {
-		struct cmsghdr align;
-		char space[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(CLIENT_FDS_MAX * sizeof(int))];
-	} control;
-	struct msghdr packet = { .msg_control = &control, .msg_controllen = sizeof(control.space) };
-
-	if (recvmsg(fd, &packet, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) < 0)
-		return -errno;
-	take_descriptors(&packet, request);
-	return packet.msg_flags & MSG_CTRUNC ? -EMFILE : 0;
-}
-
 int client_delegate(struct client *client, const int keep[CLIENT_KEEP_FDS],
 		    void (*work)(struct client *client, struct request *request))
 {
 	const int fds[] = { client->source.fd, keep[0], keep[1] };
 	struct request request = { 0 };
-	pid_t pid = fork_helper(client->peer.uid, fds, sizeof(fds) / sizeof(*fds));
+	pid_t pid = helper_fork(HELPER_DESCRIPTORS, client->peer.uid, fds,
+				sizeof(fds) / sizeof(*fds));
 	int result;
 
 	client->delegated = true;
 	if (pid)
 		return pid < 0 ? -errno : 0;
 	client->in_helper = true;
-	result = receive(client->source.fd, &request);
+	result = receive(client->source.fd, &request, MSG_DONTWAIT);
 	if (result)
 		client_refuse(client, -result, "cannot receive the request: %s", strerror(-result));
 	else
@@ -292,12 +315,10 @@ static int identify(struct client *client)
 
 static bool has_room(uid_t uid)
 {
-	unsigned int own = 0;
+	unsigned int own = helper_count(HELPER_DESCRIPTORS, uid);
 
 	for (unsigned int i = 0; i < server.count; i++)
 		own += server.clients[i]->peer.uid == uid;
-	for (unsigned int i = 0; i < CLIENTS_MAX; i++)
-		own += helpers[i].pid && helpers[i].uid == uid;
 	return server.count < CLIENTS_MAX - (uid ? CLIENTS_OF_ROOT : 0) && (!uid || own < CLIENTS_PER_USER);
 }
 

@@ -49,12 +49,6 @@ int client_delegate(struct client *client, const int keep[CLIENT_KEEP_FDS],
 		    void (*work)(struct client *client, struct request *request));
 
 /**
- * client_helper_reaped() - account for the end of a child
- * @pid: the child, which may have been a helper
- */
-void client_helper_reaped(pid_t pid);
-
-/**
  * client_in_group() - check a client's groups
  * @client: the client
  * @gid: the group

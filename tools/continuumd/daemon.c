@@ -28,6 +28,7 @@
 #include "common/io.h"
 #include "confine.h"
 #include "detach.h"
+#include "helper.h"
 #include "keeper.h"
 #include "log.h"
 #include "lsm.h"
@@ -283,7 +284,7 @@ static void reap_children(void)
 		keeper_reaped(pid);
 		park_reaped(pid);
 		arbiter_reaped(pid);
-		client_helper_reaped(pid);
+		helper_reaped(pid);
 	}
 	finish_if_quiet();
 }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "detach.h"
+#include "helper.h"
 #include "keeper.h"
 #include "log.h"
 #include "record.h"
@@ -45,10 +46,18 @@ static void start_end(struct start *start, const struct daemon_reply *reply, int
 	free(start);
 }
 
+/* The keeper may wait for as long as the client likes when it closes the client's descriptors. */
+static void charge_keeper(struct start *start)
+{
+	if (start->keeper && start->client)
+		helper_charge(HELPER_DESCRIPTORS, start->client->peer.uid, start->keeper->pid);
+}
+
 static void start_fail(struct start *start, int error, unsigned int stage, const char *text)
 {
 	struct daemon_reply reply = { .error = (__u32)error, .stage = stage };
 
+	charge_keeper(start);
 	snprintf(reply.text, sizeof(reply.text), "%s", text);
 	start_end(start, &reply, -1);
 }
@@ -57,6 +66,7 @@ static void client_gone(void *waiting)
 {
 	struct start *start = waiting;
 
+	charge_keeper(start);
 	start->client = NULL;
 	/* No one would learn that the process exists. */
 	keeper_kill(start->keeper);

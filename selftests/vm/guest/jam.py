@@ -5,6 +5,7 @@
     jam.py FUSE_FILE directory PATH     the lock of a directory
     jam.py FUSE_FILE epoll|memfd PID    that of a job's file, once the job is being dumped
     jam.py FUSE_FILE file PATH          that of a file, as soon as it can be opened
+    jam.py FUSE_FILE pipes UID          that of a pipe, and send continuumd 300 of its ends (root)
     jam.py STOP job                     be that job
 """
 
@@ -12,6 +13,8 @@ import ctypes
 import glob
 import os
 import select
+import signal
+import socket
 import sys
 import time
 
@@ -53,12 +56,45 @@ def open_when_allowed(path):
     return os.open(path, os.O_WRONLY | os.O_APPEND)
 
 
+def send_to_daemon(uid, fds):
+    connection = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    os.seteuid(uid)
+    connection.connect("/run/continuum/continuumd.sock")
+    os.seteuid(0)
+    socket.send_fds(connection, [b"x"], fds)
+    return connection
+
+
+def send_locked_pipes(page, uid):
+    """continuumd is stopped meanwhile, so that each packet has the last reference."""
+    daemon = int(open("/run/continuum/continuumd.pid").read())
+    reader, writer = os.pipe()
+    ends = [os.open(f"/proc/self/fd/{reader}", os.O_RDONLY) for _ in range(300)]
+    locker = os.fork()
+    if not locker:
+        os.closerange(ends[0], ends[-1] + 1)
+        os._exit(libc.write(writer, page, 1))
+    while not open(f"/proc/{locker}/syscall").read().startswith("1 "):
+        time.sleep(.05)
+    while ends:
+        os.kill(daemon, signal.SIGSTOP)
+        for _ in range(50):
+            send_to_daemon(uid, ends[-1:]).close()
+            os.close(ends.pop())
+        os.kill(daemon, signal.SIGCONT)
+        send_to_daemon(0, []).recv(1)
+    print("ready", flush=True)
+    os.wait()
+
+
 def jam(kind, what):
     page = ctypes.c_void_p(libc.mmap(None, 4096, 3, 2, os.open(sys.argv[1], os.O_RDONLY), 0))
     if kind == "epoll":
         libc.epoll_wait(take_during_dump(int(what), DESCRIPTORS[kind]), page, 1, 0)
     elif kind == "memfd":
         libc.write(take_during_dump(int(what), DESCRIPTORS[kind]), page, 1)
+    elif kind == "pipes":
+        send_locked_pipes(page, int(what))
     elif kind == "file":
         libc.write(open_when_allowed(what), page, 1)
     elif os.fork():

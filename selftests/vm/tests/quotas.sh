@@ -40,6 +40,16 @@ test_connection_quota() {
 		as_other n1 "$ctl" run true
 }
 
+# Closing each descriptor takes for ever. The user has 256 helpers, and all users share one more.
+sends_stuck_descriptors() {
+	local stuck='pgrep -c -r D -P "$(cat /run/continuum/continuumd.pid)"'
+
+	USER=root jams n1 pipes "$(id -u "$USER")" && serves_others &&
+		becomes 30 257 on n1 sh -c "$stuck" || return
+	end_fuse n1
+	poll 60 as n1 "$ctl" run true
+}
+
 # A job makes one fork at a time. Of 65 jobs, one is refused; the others fail with the server.
 forks_beside_stalled_ones() {
 	local said=$SHARED/forks.$count
@@ -138,6 +148,8 @@ quotas_tests() {
 	add debug "security: a user gets a share of the calls to another node" test_call_quota
 	add -     "security: a user gets a share of the connections to continuumd" \
 		test_connection_quota
+	add slow  "security: a user gets a share of the helpers of continuumd" \
+		with_stalled_fuse n1 read sends_stuck_descriptors
 	add slow  "security: a user gets a share of the forks" \
 		with_stalled_fuse n1 read forks_beside_stalled_ones
 	add -     "security: a user gets a share of the guards of mapped files" test_guard_quota
