@@ -215,21 +215,31 @@ static char *log_entry(const struct config *config, __u64 gpid, char entry[LOG_E
 	return entry;
 }
 
-/* The owner can trace the deputy, so the deputy gets all of the owner's restrictions. */
+/*
+ * The deputy changes its uid after the exec, which leaves it undumpable.  Its owner could otherwise
+ * take this daemon's standard error from it, and forge, lock or fill the daemon's log.
+ */
+static _Noreturn void exec_deputy(uid_t uid, char *log)
+{
+	char option[32];
+	char *const arguments[] = { (char *)"continuumd", option, NULL };
+	char *const environment[] = { log, NULL };
+
+	snprintf(option, sizeof(option), "--deputy=%u", uid);
+	execve("/proc/self/exe", arguments, environment);
+	_exit(125);
+}
+
 static void become_deputy(const struct client *client, int device, char *log)
 {
 	const struct ucred *peer = &client->peer;
-	char *const arguments[] = { (char *)"continuumd", (char *)"--deputy", NULL };
-	char *const environment[] = { log, NULL };
 
 	enter_deputy_session(device);
-	if (confine_limits(&client->origin) || confine_capabilities(&client->origin))
+	if (confine_limits(&client->origin) || setgroups(client->group_count, client->groups) ||
+	    setresgid(peer->gid, peer->gid, peer->gid) ||
+	    (!peer->uid && confine_capabilities(&client->origin)))
 		_exit(125);
-	if (setgroups(client->group_count, client->groups) || setresgid(peer->gid, peer->gid, peer->gid) ||
-	    setresuid(peer->uid, peer->uid, peer->uid))
-		_exit(125);
-	execve("/proc/self/exe", arguments, environment);
-	_exit(125);
+	exec_deputy(peer->uid, log);
 }
 
 int detach_deputy(const struct config *config, const struct client *client, __u64 gpid, int device)
@@ -242,19 +252,12 @@ int detach_deputy(const struct config *config, const struct client *client, __u6
 	return pid < 0 ? -errno : 0;
 }
 
-/*
- * The owner's cgroup has gone with the last boot, so the owner must not trace this deputy.  It
- * changes its uid after the exec, which leaves it undumpable.
- */
+/* The owner's cgroup has gone with the last boot. */
 static void become_deputy_again(const struct owner *owner, int device, char *log)
 {
-	char option[32];
-	char *const arguments[] = { (char *)"continuumd", option, NULL };
-	char *const environment[] = { log, NULL };
 	struct ctm_entry job = { 0 };
 	int error = home_describe(-1, owner->gpid, &job);
 
-	snprintf(option, sizeof(option), "--deputy=%u", owner->uid);
 	enter_deputy_session(device);
 	if ((error && error != -ESRCH) ||
 	    placement_enter(owner->gpid, owner->uid, 0, &job.confinement))
@@ -264,8 +267,7 @@ static void become_deputy_again(const struct owner *owner, int device, char *log
 	if (owner->has_origin &&
 	    (confine_task(&owner->origin) || (!owner->uid && confine_capabilities(&owner->origin))))
 		_exit(125);
-	execve("/proc/self/exe", arguments, environment);
-	_exit(125);
+	exec_deputy(owner->uid, log);
 }
 
 int detach_deputy_as(const struct config *config, const struct owner *owner, int device)

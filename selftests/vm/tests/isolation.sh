@@ -327,6 +327,14 @@ test_own_size_limit() {
 	wait "$deputy" || { cat "$(here "$OUT")"; return 1; }
 }
 
+# The deputy of a detached job has continuumd's log as its standard error.
+test_deputy_is_closed() {
+	local deputy
+
+	start counter && deputy=$(poll 30 on n1 pgrep -n -u "$USER" -f '^continuumd --deputy') &&
+		says_and_fails 'Permission denied' as n1 readlink -v "/proc/$deputy/fd/2" && stop
+}
+
 # relay_has FIELD: print a size from the status of the newest relay on n2, in MiB.
 relay_has() { on n2 sh -c 'awk "/^$0:/ { print int(\$2 / 1024) }" "/proc/$(pgrep -nx continuum-relay)/status"' "$1"; }
 relay_is_full() { (($(relay_has RssAnon) + $(relay_has RssShmem) >= 38)); }
@@ -502,6 +510,8 @@ isolation_tests() {
 		test_drain_of_blocked_writer
 	add debug      "security: drain moves a job whose log waits for its stopped deputy" \
 		test_drain_of_blocked_logger
+	add -          "security: a user cannot take continuumd's log from a deputy" \
+		test_deputy_is_closed
 	add slow       "security: a job pays for the backlog in its relay" test_relay_backlog
 	add -          "security: writes at home obey the program's limit of file size" test_own_size_limit
 	add -          "security: a user cannot push others' events out of the history" test_event_share
