@@ -4,6 +4,9 @@
  *
  * A cgroup can be removed only some time after its last task has exited, so removal is retried
  * until it succeeds.
+ *
+ * A user can keep each cgroup locked that the user can list.  Those of the capsules are therefore
+ * unlisted, and only helpers touch the cgroups that jobs have elsewhere.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -15,11 +18,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include "capsule.h"
 #include "cgroup.h"
+#include "common/io.h"
+#include "helper.h"
 #include "log.h"
 #include "loop.h"
 #include "placement.h"
@@ -40,11 +46,19 @@ static struct {
 /* A pending removal.  It frees itself when it is done. */
 struct removal {
 	struct timer timer;
+	struct removal *next;	/* in @delegated */
+	pid_t helper;
+	uid_t uid;
 	unsigned int number;
 	unsigned int wait_ms;
 	bool keeper_lives;	/* left by an earlier daemon; keep it while it has a process */
 	unsigned int patience;	/* remaining retries before its keeper is killed */
 };
+
+static struct removal *delegated;	/* the removals that wait for their helpers */
+
+/* The result of one attempt, and the exit status of a helper. */
+enum attempt { STAYS, IS_GONE, HAS_PROCESS, HAS_KEEPER };
 
 static void capsule_path(unsigned int number, const char *below, char path[PATH_ROOM])
 {
@@ -144,39 +158,89 @@ static int remove_placed(unsigned int number)
 	return result;
 }
 
-static void try_removal(struct timer *timer)
+static enum attempt attempt_removal(const struct removal *removal)
 {
-	struct removal *removal = container_of(timer, struct removal, timer);
 	char path[PATH_ROOM];
 
 	if (removal->keeper_lives) {
-		if (has_process(removal->number)) {
-			removal->patience = EXIT_RETRIES;
-			timer_set(timer, LAST_TRY_MS);
-			return;
-		}
-		if (removal->patience && has_keeper(removal->number)) {
-			removal->patience--;
-			timer_set(timer, LAST_TRY_MS);
-			return;
-		}
+		if (has_process(removal->number))
+			return HAS_PROCESS;
+		if (removal->patience && has_keeper(removal->number))
+			return HAS_KEEPER;
 		kill_all(removal->number);
-		removal->keeper_lives = false;
 	}
 	/* Walk the whole tree if the capsule has other cgroups, its own or an earlier daemon's. */
 	capsule_path(removal->number, "", path);
 	if (!remove_placed(removal->number) &&
-	    (!remove_groups(removal->number) || (removal->wait_ms > FIRST_TRY_MS && !remove_tree(path)))) {
-		free(removal);
-		return;
-	}
+	    (!remove_groups(removal->number) || (removal->wait_ms > FIRST_TRY_MS && !remove_tree(path))))
+		return IS_GONE;
 	kill_all(removal->number);
-	timer_set(timer, removal->wait_ms);
-	if (removal->wait_ms < LAST_TRY_MS)
-		removal->wait_ms *= 2;
+	return STAYS;
 }
 
-static void begin_removal(unsigned int number, bool keeper_lives)
+static void continue_removal(struct removal *removal, enum attempt result)
+{
+	switch (result) {
+	case IS_GONE:
+		free(removal);
+		return;
+	case HAS_PROCESS:
+	case HAS_KEEPER:
+		removal->patience = result == HAS_PROCESS ? EXIT_RETRIES : removal->patience - 1;
+		timer_set(&removal->timer, LAST_TRY_MS);
+		return;
+	default:
+		removal->keeper_lives = false;
+		timer_set(&removal->timer, removal->wait_ms);
+		if (removal->wait_ms < LAST_TRY_MS)
+			removal->wait_ms *= 2;
+	}
+}
+
+static bool is_placed(unsigned int number)
+{
+	char path[PATH_ROOM];
+
+	capsule_path(number, "", path);
+	return getxattr(path, PLACED_XATTR, NULL, 0) > 0;
+}
+
+static void try_removal(struct timer *timer)
+{
+	struct removal *removal = container_of(timer, struct removal, timer);
+
+	if (!is_placed(removal->number)) {
+		continue_removal(removal, attempt_removal(removal));
+		return;
+	}
+	removal->helper = helper_fork(HELPER_CGROUP, removal->uid, NULL, 0);
+	if (!removal->helper)
+		_exit(attempt_removal(removal));
+	if (removal->helper < 0) {
+		timer_set(timer, LAST_TRY_MS);
+		return;
+	}
+	removal->next = delegated;
+	delegated = removal;
+}
+
+void capsule_reaped(pid_t pid, int status)
+{
+	struct removal **link = &delegated, *removal;
+
+	while (*link && (*link)->helper != pid)
+		link = &(*link)->next;
+	removal = *link;
+	if (!removal)
+		return;
+	*link = removal->next;
+	if (WIFEXITED(status))
+		continue_removal(removal, WEXITSTATUS(status));
+	else
+		timer_set(&removal->timer, LAST_TRY_MS);
+}
+
+static void begin_removal(unsigned int number, uid_t uid, bool keeper_lives)
 {
 	struct removal *removal = calloc(1, sizeof(*removal));
 
@@ -186,18 +250,20 @@ static void begin_removal(unsigned int number, bool keeper_lives)
 	}
 	removal->timer.expired = try_removal;
 	removal->number = number;
+	removal->uid = uid;
 	removal->wait_ms = FIRST_TRY_MS;
 	removal->keeper_lives = keeper_lives;
-	removal->patience = keeper_lives && has_process(number) ? EXIT_RETRIES : 0;
+	removal->patience = keeper_lives && (is_placed(number) || has_process(number)) ?
+			    EXIT_RETRIES : 0;
 	if (keeper_lives)
 		timer_set(&removal->timer, LEFTOVER_MS);
 	else
 		try_removal(&removal->timer);
 }
 
-void capsule_remove(unsigned int number)
+void capsule_remove(unsigned int number, uid_t uid)
 {
-	begin_removal(number, false);
+	begin_removal(number, uid, false);
 }
 
 static void find_leftovers(void)
@@ -211,7 +277,7 @@ static void find_leftovers(void)
 	while ((entry = readdir(directory))) {
 		if (sscanf(entry->d_name, "cap-%u", &number) != 1)
 			continue;
-		begin_removal(number, true);
+		begin_removal(number, 0, true);
 		if (number >= root.next)
 			root.next = number + 1;
 	}
@@ -242,11 +308,12 @@ int capsules_init(char *error, size_t room)
 		return -ENOENT;
 	}
 	snprintf(root.path, sizeof(root.path), "%s/continuum", cgroup_mount());
-	if (mkdir(root.path, 0755) && errno != EEXIST) {
-		result = -errno;
-		snprintf(error, room, "%s: %s", root.path, strerror(errno));
+	result = make_unlisted(root.path) ?: placement_init();
+	if (result) {
+		snprintf(error, room, "cannot make cgroups in %s: %s", cgroup_mount(), strerror(-result));
 		return result;
 	}
+	cgroup_keep_name("/continuum");
 	enable_budgets();
 	find_leftovers();
 	return 0;
@@ -259,7 +326,7 @@ static int make_group(unsigned int number, const char *below)
 	int fd;
 
 	capsule_path(number, below, path);
-	if (mkdir(path, 0755))
+	if (mkdir(path, UNLISTED_MODE))
 		return -errno;
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	return fd < 0 ? -errno : fd;
@@ -287,7 +354,7 @@ int capsule_create(struct capsule *capsule, unsigned int budget)
 	do {
 		capsule->number = root.next++;
 		capsule_path(capsule->number, "", path);
-		result = mkdir(path, 0755) ? -errno : 0;
+		result = mkdir(path, UNLISTED_MODE) ? -errno : 0;
 	} while (result == -EEXIST);
 	if (result)
 		return result;
@@ -307,7 +374,7 @@ int capsule_create(struct capsule *capsule, unsigned int budget)
 err_close:
 	close(capsule->keeper_fd);
 err_remove:
-	capsule_remove(capsule->number);
+	capsule_remove(capsule->number, 0);
 	return result;
 }
 
@@ -336,6 +403,16 @@ int capsule_place(const struct config *config, unsigned int number, struct keepe
 	rmdir(path);
 	placement_prune(path);
 	return result;
+}
+
+void capsule_unplace(int fd)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	/* A cgroup's id is its inode number. */
+	if (!fstat(fd, &st) && !cgroup_find(st.st_ino, path) && !rmdir(path))
+		placement_prune(path);
 }
 
 void capsule_close(struct capsule *capsule)

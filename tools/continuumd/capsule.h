@@ -9,6 +9,7 @@
 #define CONTINUUMD_CAPSULE_H
 
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "common/config.h"
 #include "common/keeper_proto.h"
@@ -50,10 +51,19 @@ int capsule_create(struct capsule *capsule, unsigned int budget);
 int capsule_place(const struct config *config, unsigned int number, struct keeper_place *job, int *fd,
 		  char *error, size_t room);
 
+/* Undo capsule_place() if the keeper has ended meanwhile.  @fd is the new cgroup. */
+void capsule_unplace(int fd);
+
 /* Close the descriptors.  The keeper has its own copies. */
 void capsule_close(struct capsule *capsule);
 
-/* After its keeper has exited, kill what remains in a capsule and remove it, now or later. */
-void capsule_remove(unsigned int number);
+/*
+ * After its keeper has exited, kill what remains in a capsule and remove it, now or later.  @uid is
+ * the user for whom capsule_place() was called, or 0.
+ */
+void capsule_remove(unsigned int number, uid_t uid);
+
+/* Handle the exit of child @pid, which may have worked on a removal. */
+void capsule_reaped(pid_t pid, int status);
 
 #endif /* CONTINUUMD_CAPSULE_H */

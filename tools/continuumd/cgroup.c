@@ -29,6 +29,14 @@ const char *cgroup_mount(void)
 	return path;
 }
 
+void cgroup_keep_name(const char *name)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s%s", cgroup_mount(), name);
+	open(path, O_PATH | O_CLOEXEC);
+}
+
 int cgroup_open(uint64_t id)
 {
 	union {

@@ -11,6 +11,14 @@
 const char *cgroup_mount(void);
 
 /**
+ * cgroup_keep_name() - keep a name of the root cgroup in the kernel's cache until this process ends
+ * @name: a file or a cgroup, after a slash
+ *
+ * Looking up any other name needs the lock of the root's directory, which a user can keep.
+ */
+void cgroup_keep_name(const char *name);
+
+/**
  * cgroup_open() - open a cgroup by its id
  * @id: as the kernel's cgroup_id() returns it
  *

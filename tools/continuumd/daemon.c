@@ -282,6 +282,7 @@ static void reap_children(void)
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
 		protect_reaped(pid, status);
 		keeper_reaped(pid);
+		capsule_reaped(pid, status);
 		park_reaped(pid);
 		arbiter_reaped(pid);
 		helper_reaped(pid);

@@ -27,10 +27,13 @@
 
 #include "common/message.h"
 #include "capsule.h"
+#include "helper.h"
 #include "keeper.h"
 #include "log.h"
+#include "placement.h"
 
 #define FIRST_FREE_FD	16	/* above every descriptor that a keeper receives */
+#define PLACERS_MAX	256	/* helpers of one user that wait for cgroups */
 
 static struct keeper *keepers;
 
@@ -224,9 +227,35 @@ static void place_job(struct keeper *keeper, struct keeper_msg *message)
 	message->type = KEEPER_PLACED;
 	message->error = (__u32)-capsule_place(keeper->config, keeper->capsule, &message->place, &fd,
 					       message->text, sizeof(message->text));
-	keeper_send(keeper, message, &fd, fd >= 0);
+	if (keeper_send(keeper, message, &fd, fd >= 0) && fd >= 0)
+		capsule_unplace(fd);
 	if (fd >= 0)
 		close(fd);
+}
+
+static void have_job_placed(struct keeper *keeper, struct keeper_msg *message)
+{
+	bool over;
+	pid_t pid;
+
+	keeper->uid = message->place.uid;
+	if (!placement_may_wait(&message->place)) {
+		place_job(keeper, message);
+		return;
+	}
+	over = helper_count(HELPER_CGROUP, keeper->uid) >= PLACERS_MAX;
+	pid = over ? -1 : helper_fork(HELPER_CGROUP, keeper->uid, &keeper->source.fd, 1);
+	if (!pid) {
+		place_job(keeper, message);
+		_exit(0);
+	}
+	if (pid > 0)
+		return;
+	message->type = KEEPER_PLACED;
+	message->error = over ? EDQUOT : (__u32)errno;
+	snprintf(message->text, sizeof(message->text), "cannot make the job's cgroup%s",
+		 over ? " while so many jobs of its user wait for a locked one" : "");
+	keeper_send(keeper, message, NULL, 0);
 }
 
 static void receive_message(struct source *source, uint32_t events)
@@ -244,7 +273,7 @@ static void receive_message(struct source *source, uint32_t events)
 	}
 	message.text[sizeof(message.text) - 1] = '\0';
 	if (message.type == KEEPER_PLACE)
-		place_job(keeper, &message);
+		have_job_placed(keeper, &message);
 	else if (keeper->owner)
 		keeper->owner->heard(keeper, &message);
 }
@@ -318,7 +347,7 @@ err_loop:
 err_setup:
 	close(keeper->source.fd);
 	close_setup(&setup);
-	capsule_remove(setup.capsule.number);
+	capsule_remove(setup.capsule.number, 0);
 err_free:
 	free(keeper);
 	errno = -result;
@@ -389,7 +418,7 @@ bool keeper_reaped(pid_t pid)
 	*at = keeper->next;
 	keeper_read_messages(keeper);
 	hang_up(keeper);
-	capsule_remove(keeper->capsule);
+	capsule_remove(keeper->capsule, keeper->uid);
 	if (keeper->owner)
 		keeper->owner->ended(keeper);
 	free(keeper);

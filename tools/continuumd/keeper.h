@@ -27,6 +27,7 @@ struct keeper {
 	struct keeper *next;
 	pid_t pid;
 	unsigned int capsule;
+	uid_t uid;			/* of its job, if that has been placed */
 	const struct config *config;
 	const struct keeper_owner *owner;	/* NULL: no callbacks */
 	void *data;			/* private to the owner */

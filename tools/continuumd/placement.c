@@ -17,6 +17,9 @@
  *
  * A controller is enabled only where a limit needs it.  A job without any limit stays in the
  * cgroup that its keeper was started with.
+ *
+ * Users cannot list this tree, and so cannot lock it.  They can lock the root, so its top
+ * is never removed.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -33,6 +36,7 @@
 
 #include "cgroup.h"
 #include "common/descriptors.h"
+#include "common/io.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "placement.h"
@@ -214,7 +218,7 @@ static int make_levels(const struct level *level, unsigned int count, char path[
 			return -EOPNOTSUPP;
 		}
 		strcat(path, level[i].name);
-		result = mkdir(path, 0755) && errno != EEXIST ? -errno : 0;
+		result = make_directory(path);
 		if (!result && i)
 			result = write_limits(path, &level[i].limits, level[i].seed);
 		if (result) {
@@ -271,7 +275,7 @@ static int make_limited(const struct keeper_place *job, __u64 user_memory_max,
 	lock = lock_tree();
 	result = make_levels(levels, count, path, error, room);
 	close(lock);
-	if (result && strstr(path, LIMITED_TREE)) {
+	if (result && strstr(path, LIMITED_TREE "/")) {
 		rmdir(path);
 		placement_prune(path);
 	}
@@ -306,7 +310,7 @@ void placement_prune(const char *path)
 	lock = lock_tree();
 	do
 		*strrchr(above, '/') = '\0';
-	while (strlen(above) > mount && !rmdir(above));
+	while (strlen(above) > mount + strlen(LIMITED_TREE) && !rmdir(above));
 	close(lock);
 }
 
@@ -366,6 +370,11 @@ int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup, const struct ctm_confin
 
 /* ---- choosing the place ---- */
 
+bool placement_may_wait(const struct keeper_place *job)
+{
+	return job->at_home && job->caller.cgroup != CGROUP_ROOT_ID;
+}
+
 int placement_make(const struct config *config, unsigned int number, struct keeper_place *job,
 		   char path[PATH_MAX], char *error, size_t room)
 {
@@ -373,7 +382,7 @@ int placement_make(const struct config *config, unsigned int number, struct keep
 	int result;
 
 	path[0] = '\0';
-	if (!job->at_home || caller->cgroup == CGROUP_ROOT_ID)
+	if (!placement_may_wait(job))
 		return place_limited(config, number, job, path, error, room);
 
 	result = cgroup_find(caller->cgroup, path);
@@ -390,6 +399,18 @@ int placement_make(const struct config *config, unsigned int number, struct keep
 		return 0;
 	result = -errno;
 	snprintf(error, room, "cannot create the cgroup %.150s below the caller's", path);
+	return result;
+}
+
+int placement_init(void)
+{
+	char path[PATH_MAX];
+	int result;
+
+	snprintf(path, sizeof(path), "%s" LIMITED_TREE, cgroup_mount());
+	result = make_unlisted(path);
+	cgroup_keep_name(LIMITED_TREE);
+	cgroup_keep_name("/cgroup.subtree_control");
 	return result;
 }
 

@@ -11,6 +11,21 @@
 #include "common/keeper_proto.h"
 
 /**
+ * placement_init() - make the top of the tree of limited jobs
+ *
+ * Return: 0 or -errno.
+ */
+int placement_init(void);
+
+/**
+ * placement_may_wait() - tell whether a user can make placement_make() wait without end
+ * @job: the job
+ *
+ * Return: true if it uses the caller's cgroup, which users can list and so keep locked.
+ */
+bool placement_may_wait(const struct keeper_place *job);
+
+/**
  * placement_configure() - tell keepers whether this node has limits of its own
  * @config: the new configuration
  *

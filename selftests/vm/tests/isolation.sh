@@ -231,8 +231,9 @@ down_names_server() {
 test_unlisted_directories() {
 	local dir
 
-	for dir in /var/log/continuum /var/lib/continuum /run/continuum{,/started}; do
-		says_and_fails 'Permission denied' as n1 ls $dir || return
+	for dir in /var/log/continuum /var/lib/continuum /run/continuum{,/started} \
+		/sys/fs/cgroup/continuum{,-limited}; do
+		says_and_fails 'Permission denied' as n1 ls "$dir" || return
 	done
 }
 
@@ -243,6 +244,34 @@ locks_directory() {
 }
 
 serves_beside_locked_logs() { locks_directory n1 /var/log && serves_others; }
+
+# One job of the locked cgroup ends, and another starts. Both go on when the lock is free.
+serves_beside_locked_cgroup() {
+	local starter
+
+	limited_cgroup memory.max=100M && start_limited eat 1 || return
+	# Entering the cgroup needs its lock too.
+	in_cgroup sh -c 'echo inside >>"$0"; until [ -e "$0.locked" ]; do sleep 0.2; done
+		exec "$1" run true' "$OUT" "$ctl" &
+	starter=$!
+	says "$OUT" ^inside && locks_directory n1 "$CGROUP"
+	touch "$(here "$OUT.locked")"
+	put_down && poll 30 children_wait 2 && serves_others || return
+	end_fuse n1
+	wait $starter && leaves_no_cgroup
+}
+
+children_wait() { (($(on n1 sh -c 'pgrep -c -r D -P "$(cat /run/continuum/continuumd.pid)"') >= $1)); }
+
+# The kernel's cache of names is emptied first, so that each lookup would need the lock.
+arrives_beside_locked_root() {
+	limited_cgroup memory.max=100M && start_limited eat 1 &&
+		on n2 sh -c 'echo 2 >/proc/sys/vm/drop_caches' && locks_directory n2 /sys/fs/cgroup &&
+		LIMIT=$((60 * SLOW)) move n2 && put_down &&
+		USER=daemon LIMIT=$((20 * SLOW)) as n2 "$ctl" run true || return
+	end_fuse n2
+	leaves_no_cgroup
+}
 
 # The job is root's, but has become $USER, who can therefore reach its root directory in /proc.
 test_outsider_in_view() {
@@ -502,6 +531,10 @@ isolation_tests() {
 		test_unlisted_directories
 	add -          "security: a locked /var/log does not hold up continuumd" \
 		with_stalled_fuse n1 read serves_beside_locked_logs
+	add -          "security: a locked cgroup of a caller does not hold up continuumd" \
+		with_stalled_fuse n1 read serves_beside_locked_cgroup
+	add -          "security: a locked root cgroup does not hold up a job's arrival" \
+		with_stalled_fuse n2 read arrives_beside_locked_root
 	add -          "security: root's job has only its own capabilities in the view" \
 		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \

@@ -104,7 +104,7 @@ leaves_no_cgroup() {
 	local n
 
 	for n in "${NODES[@]}"; do
-		LIMIT=$((60 * SLOW)) on "$n" sh -c 'while [ -e /sys/fs/cgroup/continuum-limited ] ||
+		LIMIT=$((60 * SLOW)) on "$n" sh -c 'while ls -d /sys/fs/cgroup/continuum-limited/*/ >/dev/null 2>&1 ||
 			{ [ -e "$0" ] && ! rmdir "$0" 2>/dev/null; }; do sleep 0.2; done' "${CGROUP:-/none}" ||
 			{ on "$n" find /sys/fs/cgroup -mindepth 1 -type d; return 1; }
 	done
