@@ -39,6 +39,7 @@
 #define CPU_WEIGHT	5	/* samples over which a process's CPU use is averaged */
 #define MEMORY_SHORT	90000	/* thousandths of a percent; pre-copy would free memory too late */
 #define DRAIN_IDLE	50	/* samples without a migration before a drain counts as done */
+#define DRAIN_MORE_NS	(30 * NSEC_PER_SEC)	/* for further attempts and new processes */
 
 /* A machine is one node, so this state has file scope. */
 static DEFINE_MUTEX(balance_mutex);
@@ -48,6 +49,8 @@ static struct ctm_migration_order order;
 static bool started;
 static unsigned int idle;		/* samples of a drain without a migration */
 static bool drained;
+static u64 drain_began;
+static u64 drain_due_seen;		/* when a process was last due; 0 during its attempt */
 static u64 last_sample;
 
 static struct ctm_process *armed;	/* equals leaving until the start; holds no reference */
@@ -243,6 +246,51 @@ static int view_processes(struct policy_view *v)
 
 /* ---- every 100 ms ---- */
 
+/* Was the process here when the drain began, and is its attempt still to come? */
+static bool is_due(const struct policy_view *v, unsigned int i)
+{
+	return v->owners[i]->here_since <= drain_began && !ctm_po_left(&policy, &v->procs[i], 1);
+}
+
+/* Move the processes that are due to the front, and return their number. */
+static unsigned int gather_due(struct policy_view *v)
+{
+	unsigned int i, due = 0;
+
+	for (i = 0; i < v->nprocs; i++) {
+		if (!is_due(v, i))
+			continue;
+		swap(v->procs[i], v->procs[due]);
+		swap(v->owners[i], v->owners[due]);
+		due++;
+	}
+	return due;
+}
+
+/*
+ * A user can start new processes for ever, or make the same ones fail again and again. Those go
+ * last, and after a while the drain counts as done although they still migrate.
+ */
+static bool choose_for_drain(const struct ctm_po_load *self, struct policy_view *v,
+			     struct ctm_po_move *m)
+{
+	u64 now = ktime_get_ns();
+
+	if (!drain_due_seen || !v->nprocs)
+		drain_due_seen = now;
+	if (ctm_po_choose(&policy, now, self, v->peers, v->npeers, v->procs, gather_due(v), m)) {
+		drain_due_seen = 0;
+	} else if (!ctm_po_choose(&policy, now, self, v->peers, v->npeers, v->procs, v->nprocs,
+				  m)) {
+		drained = drained || ctm_po_left(&policy, v->procs, v->nprocs) == v->nprocs ||
+			  ++idle >= DRAIN_IDLE;
+		return false;
+	}
+	drained = drain_due_seen && now - drain_due_seen > DRAIN_MORE_NS;
+	idle = 0;
+	return true;
+}
+
 static void choose_migration(const struct ctm_po_load *self)
 {
 	bool draining = ctm_po_mode(&policy) == CTM_PO_DRAINING;
@@ -252,7 +300,8 @@ static void choose_migration(const struct ctm_po_load *self)
 	lockdep_assert_held(&balance_mutex);
 	if (view_peers(&v) || view_processes(&v))
 		goto out;
-	if (ctm_po_choose(&policy, ktime_get_ns(), self, v.peers, v.npeers, v.procs, v.nprocs,
+	if (draining ? choose_for_drain(self, &v, &m) :
+	    ctm_po_choose(&policy, ktime_get_ns(), self, v.peers, v.npeers, v.procs, v.nprocs,
 			  &m)) {
 		leaving = v.owners[m.process];
 		ctm_process_get(leaving);
@@ -268,16 +317,11 @@ static void choose_migration(const struct ctm_po_load *self)
 			.ended = on_migration_end,
 		};
 		started = false;
-		drained = false;
-		idle = 0;
 		if (m.cause == CTM_PO_DRAIN)
 			start_locked();
 		else
 			WRITE_ONCE(armed, leaving);
 	}
-	if (draining && !leaving)
-		drained = ctm_po_left(&policy, v.procs, v.nprocs) == v.nprocs ||
-			  ++idle >= DRAIN_IDLE;
 out:
 	view_free(&v);
 }
@@ -502,10 +546,11 @@ int ctm_balance_up(const struct ctm_po_config *cfg, char *why)
 	return 0;
 }
 
-/* Earlier refusals by peers should not hold up a new drain. */
+/* Earlier failures and refusals by peers should not hold up a new drain. */
 static bool clear_refusals(struct ctm_process *p, void *arg)
 {
 	p->cooling.refused = 0;
+	p->cooling.failed = 0;
 	return true;
 }
 
@@ -517,6 +562,8 @@ void ctm_balance_drain(bool on, bool force)
 		ctm_process_each_here(clear_refusals, NULL);
 	idle = 0;
 	drained = false;
+	drain_began = ktime_get_ns();
+	drain_due_seen = 0;
 	mutex_unlock(&balance_mutex);
 	ctm_node_set_draining(on);
 	ctm_node_refresh();

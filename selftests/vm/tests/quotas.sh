@@ -108,6 +108,30 @@ test_relay_queue() {
 	put_down && on n1 sh -c 'rm "$0".*' "/var/tmp/queue.$count" && return $status
 }
 
+# The peers refuse each of root's jobs several times, so the drain always has one to try.
+drains_beside_new_jobs() {
+	local over=$SHARED/flood.$count flood status=0
+
+	USER=daemon start ballast 8 || return
+	on n1 sh -c 'until [ -e "$1" ]; do "$0" run -d sleep 10 && sleep 0.5; done' "$ctl" "$over" >/dev/null &
+	flood=$!
+	poll 30 fails runs_at_most 3 && LIMIT=$((120 * SLOW)) says_and_fails \
+		'is left: it has started during the drain' ctl n1 drain --force &&
+		grep "^$GPID .* moved to" "$work/said" || status=1
+	touch "$(here "$over")"
+	wait $flood
+	ctl n1 drain off && USER=daemon stop && poll 60 nothing_runs && return $status
+}
+
+test_drain_beside_new_jobs() {
+	local n status=0
+
+	for n in "${NODES[@]:1}"; do ctl "$n" set allow_root off || return; done
+	drains_beside_new_jobs || status=1
+	for n in "${NODES[@]:1}"; do ctl "$n" set allow_root on; done
+	return $status
+}
+
 # ---- the disk ----
 
 # leaves_free MIB: fill the disk of n1, with the blocks that ext4 reserves for root.
@@ -154,6 +178,7 @@ quotas_tests() {
 		with_stalled_fuse n1 read forks_beside_stalled_ones
 	add -     "security: a user gets a share of the guards of mapped files" test_guard_quota
 	add slow  "security: the relay queues only so much for a stopped server" test_relay_queue
+	add slow  "security: drain ends although new jobs keep starting" test_drain_beside_new_jobs
 	add slow  "security: the home's record is written on a full disk" on_full_disk records_on_full_disk
 	add -     "security: users' logs leave inodes for root" test_log_inodes
 }

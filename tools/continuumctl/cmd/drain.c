@@ -427,6 +427,10 @@ static int report_result(int device, const struct list *before, const struct lis
 			pinned = true;
 		else if (p[i].state == CTM_STATE_WAITING)
 			report_process(&p[i], "left", "is left: ", "its home does not answer");
+		else if (p[i].state == CTM_STATE_SUSPENDED)
+			report_process(&p[i], "left", "is left: ", "it is suspended");
+		else if (!find_process(before, p[i].gpid))
+			report_process(&p[i], "left", "is left: ", "it has started during the drain");
 		else if (p[i].state == CTM_STATE_MOVING)
 			report_process(&p[i], "left", "is left: ", "its migration makes no progress");
 		else
