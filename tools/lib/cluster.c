@@ -94,8 +94,7 @@ int cluster_node(struct netlink *nl, struct node *node)
 	return netlink_send(nl, netlink_begin(nl, CTM_CMD_NODE_GET, false), take_node, node);
 }
 
-/* Append a zeroed element. Return: the element, or NULL. */
-static void *list_grow(struct list *list, size_t size)
+void *list_grow(struct list *list, size_t size)
 {
 	char *items = list->items;
 

@@ -117,6 +117,9 @@ struct list {
 	size_t count;
 };
 
+/* Append a zeroed element of @size bytes. Return: the element, or NULL. */
+void *list_grow(struct list *list, size_t size);
+
 int cluster_node(struct netlink *nl, struct node *node);
 
 /**

@@ -273,6 +273,17 @@ arrives_beside_locked_root() {
 	leaves_no_cgroup
 }
 
+# drain looks through the user's directories in /tmp for files that a reboot would remove.
+drains_beside_locked_directory() {
+	local dir=/tmp/searched.$count status=0
+
+	as n1 mkdir "$dir" && start_after "echo >$dir/file" && locks_directory n1 "$dir" || return
+	LIMIT=$((90 * SLOW)) says_and_fails "^$GPID .* a directory is locked" ctl n1 drain --force ||
+		status=1
+	end_fuse n1
+	ctl n1 drain off && stop && on n1 rm -r "$dir" && return $status
+}
+
 # The job is root's, but has become $USER, who can therefore reach its root directory in /proc.
 test_outsider_in_view() {
 	local dir=/var/tmp/outsider.$count root
@@ -535,6 +546,8 @@ isolation_tests() {
 		with_stalled_fuse n1 read serves_beside_locked_cgroup
 	add -          "security: a locked root cgroup does not hold up a job's arrival" \
 		with_stalled_fuse n2 read arrives_beside_locked_root
+	add slow       "security: a locked directory in /tmp does not hold up drain" \
+		with_stalled_fuse n1 read drains_beside_locked_directory
 	add -          "security: root's job has only its own capabilities in the view" \
 		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \

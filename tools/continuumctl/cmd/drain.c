@@ -16,13 +16,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <time.h>
 
 #include "common/call.h"
 #include "common/homefs.h"
+#include "common/io.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
 #include "common/temporary.h"
+#include "common/temporary_store.h"
 #include "common/trusted_path.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
@@ -107,12 +110,19 @@ static void report_loss(const struct ctm_info *p, const char *what)
 	report_process(p, "lost", "would lose in a reboot: ", what);
 }
 
+/* The child of loses_files() writes its findings here, each with a NUL. */
+static int findings;
+
+static void note_loss(const char *what)
+{
+	write_full(findings, what, strlen(what) + 1);
+}
+
 /*
  * The temporary files of one process. It needs those in @needed: its own, and large open ones. The
  * stop would save those in @saved. Both are trees of tsearch(3).
  */
 static struct {
-	const struct ctm_info *p;
 	void *needed, *saved;
 	unsigned int needed_count, unsaved;
 } temporaries;
@@ -144,7 +154,7 @@ static void report_unsaved(const char *path)
 		return;
 	snprintf(text, sizeof(text), "a temporary file of its user that cannot be saved: %s", path);
 	text_clean(text);
-	report_loss(temporaries.p, text);
+	note_loss(text);
 }
 
 static bool note_own(const char *path, const struct stat *st, void *unused)
@@ -186,9 +196,9 @@ static void check_needed(const void *node, VISIT visit, int depth)
 		report_unsaved(path);
 }
 
-/* The copy of a temporary file has another inode number. SQLite notices, and stops writing. */
 static unsigned int databases;
 
+/* The copy of a temporary file has another inode number. SQLite notices, and stops writing. */
 static void report_database(const struct ctm_info *p, const char *path)
 {
 	static const char magic[] = "SQLite format 3";
@@ -202,7 +212,7 @@ static void report_database(const struct ctm_info *p, const char *path)
 				       O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0);
 	if (pread(fd, head, sizeof(head), 0) == sizeof(head) && !memcmp(head, magic, sizeof(head))) {
 		snprintf(text, sizeof(text), "an open SQLite database that a boot removes: %s", path);
-		report_loss(p, text);
+		note_loss(text);
 		databases++;
 	}
 	close(fd);
@@ -224,7 +234,6 @@ static bool loses_temporaries(int device, const struct ctm_info *p,
 	if (p->family != p->gpid || home_describe(device, p->gpid, &entry))
 		return false;
 	memset(&temporaries, 0, sizeof(temporaries));
-	temporaries.p = p;
 	table = homefs_table(&(struct ctm_homefs){ .gpid = p->gpid });
 	temporary_each_own(&entry, table, note_own, NULL);
 	close(table);
@@ -235,6 +244,62 @@ static bool loses_temporaries(int device, const struct ctm_info *p,
 	tdestroy(temporaries.needed, free);
 	tdestroy(temporaries.saved, free);
 	return temporaries.unsaved;
+}
+
+struct file_check {
+	const struct ctm_info *p;
+	const struct temporary_limits *limits;
+};
+
+/* This may never return, so it must not keep the reader of the command's output waiting. */
+static int check_files(void *data)
+{
+	const struct file_check *check = data;
+	int device = continuum_open(), null = open("/dev/null", O_RDWR);
+
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+		dup2(null, fd);
+	if (device >= 0 && !loses_databases(device, check->p))
+		loses_temporaries(device, check->p, check->limits);
+	return device < 0 ? device : 0;
+}
+
+/*
+ * A user can keep a directory locked, so a child with a time limit does the search. @stalled has
+ * the users for whom it has run out, so that each costs that time only once.
+ */
+static bool loses_files(const struct ctm_info *p, const struct temporary_limits *limits,
+			struct list *stalled)
+{
+	struct copier copier = { .store = memfd_create("findings", MFD_CLOEXEC), .table = -1 };
+	FILE *file = fdopen(copier.store, "r");
+	int error = file ? 0 : -errno;
+	char *text = NULL, why[128];
+	size_t room = 0;
+	bool any = false;
+	uint32_t *uid;
+
+	for (size_t i = 0; i < stalled->count; i++)
+		if (((uint32_t *)stalled->items)[i] == p->uid)
+			error = -ETIMEDOUT;
+	if (!error) {
+		findings = copier.store;
+		error = temporary_as_user(&copier, check_files, &(struct file_check){ p, limits });
+		uid = error == -ETIMEDOUT ? list_grow(stalled, sizeof(*uid)) : NULL;
+		if (uid)
+			*uid = p->uid;
+		for (rewind(file); getdelim(&text, &room, '\0', file) > 0; any = true)
+			report_loss(p, text);
+	}
+	if (error) {
+		snprintf(why, sizeof(why), "any temporary files, which cannot be listed: %s",
+			 error == -ETIMEDOUT ? "a directory is locked or too large" : strerror(-error));
+		report_loss(p, why);
+	}
+	free(text);
+	if (file)
+		fclose(file);
+	return any || error;
 }
 
 static bool lives_at(const struct ctm_info *p, uint32_t home)
@@ -261,6 +326,7 @@ int check_reboot(int device, const struct list *list, uint32_t node)
 {
 	struct temporary_limits limits = temporary_share(count_users(list, node));
 	const struct ctm_info *p = list->items;
+	struct list stalled = { 0 };
 	unsigned int count = 0;
 
 	/* Until the stop, the files may grow, and checkpoints may take some of the free space. */
@@ -268,8 +334,8 @@ int check_reboot(int device, const struct list *list, uint32_t node)
 	for (size_t i = 0; i < list->count; i++)
 		if (lives_at(&p[i], node))
 			count += reboot_losses(device, &p[i], report_loss) ||
-				 loses_databases(device, &p[i]) ||
-				 loses_temporaries(device, &p[i], &limits);
+				 loses_files(&p[i], &limits, &stalled);
+	free(stalled.items);
 	fflush(stdout);
 	if (!count)
 		return DONE;
