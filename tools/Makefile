@@ -31,7 +31,7 @@ common := config key deputy deputy_signals deputy_threads descriptors kept_file 
 common += call claim estate homefs io rehome stalled_fuse temporary temporary_store
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
-continuumd += database record park calls lsm trial helper
+continuumd += database record park calls lsm trial helper disk
 continuumd += protect
 continuumd += arbiter
 continuumd += rehome adopt orphans temporary

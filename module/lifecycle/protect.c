@@ -324,7 +324,9 @@ int ctm_protect_call(struct ctm_protect *arg)
 	if (arg->op == CTM_PROTECT_LIST)
 		return list_duties(arg);
 	p = ctm_process_find(arg->gpid);
-	err = p && ctm_process_is_protected(p) ? call_on_process(p, arg) : -ESRCH;
+	/* continuumd also tells by a note why it has suspended a process. */
+	err = p && (ctm_process_is_protected(p) || arg->op == CTM_PROTECT_NOTE) ?
+	      call_on_process(p, arg) : -ESRCH;
 	ctm_process_put(p);
 	return err;
 }

@@ -434,6 +434,24 @@ static const char *set_log_dir(struct config *config, const char *value)
 	return set_path(config->log_dir, value);
 }
 
+static const char *set_size_or_auto(uint64_t *bytes, const char *value)
+{
+	*bytes = 0;
+	if (strcmp(value, "auto") && set_size(bytes, value))
+		return "a size of at least 1M, such as 512M or 8G, or auto or max";
+	return NULL;
+}
+
+static const char *set_log_user_max(struct config *config, const char *value)
+{
+	return set_size_or_auto(&config->log_user_max, value);
+}
+
+static const char *set_park_reserve(struct config *config, const char *value)
+{
+	return set_size_or_auto(&config->park_reserve, value);
+}
+
 static const char *set_protect_dir(struct config *config, const char *value)
 {
 	if (*value)
@@ -507,6 +525,8 @@ static const struct {
 	{ "keeper", set_keeper },
 	{ "local_paths", set_local_paths },
 	{ "log_dir", set_log_dir },
+	{ "log_user_max", set_log_user_max },
+	{ "park_reserve", set_park_reserve },
 	{ "protect_dir", set_protect_dir },
 	{ "protect_user_max", set_protect_user_max },
 	{ "protect_user_jobs", set_protect_user_jobs },

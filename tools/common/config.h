@@ -60,6 +60,7 @@ struct config {
 	unsigned int arbiter_timeout;	/* seconds that a renewal lasts */
 	char keeper[PATH_MAX];		/* "": let continuumd find it */
 	char log_dir[PATH_MAX];
+	uint64_t log_user_max, park_reserve;	/* bytes or CTM_UNLIMITED; 0: automatic */
 	char protect_dir[PATH_MAX];	/* "": use the block store */
 	uint64_t protect_user_max;	/* bytes in @protect_dir, or CTM_UNLIMITED */
 	unsigned int protect_user_jobs;	/* on this node */

@@ -28,6 +28,7 @@
 #include "common/io.h"
 #include "confine.h"
 #include "detach.h"
+#include "disk.h"
 #include "helper.h"
 #include "keeper.h"
 #include "log.h"
@@ -142,6 +143,7 @@ static int reload(char *error, size_t room)
 	result = result ?: arbiter_configure(&daemon_state.config, error, room);
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
+	disk_configure(&daemon_state.config);
 	return result;
 }
 
@@ -155,6 +157,7 @@ static void finish_if_quiet(void)
 	finished = true;
 	protect_stop();
 	arbiter_stop();
+	disk_stop();
 	temporary_save(&daemon_state.config);
 	record_stop();		/* the client may now unload the module */
 	if (daemon_state.stopper)
@@ -167,6 +170,7 @@ static void stop_late(struct timer *timer)
 {
 	(void)timer;
 	log_warning("some standby keepers did not exit");
+	disk_stop();
 	temporary_save(&daemon_state.config);
 	loop_stop();
 }
@@ -195,6 +199,7 @@ static void finish_terminating(void)
 	unsigned int away = machine_stops() ? 0 : node_count_dependent(node_id(&daemon_state.config));
 	char error[256];
 
+	disk_release_reserve();
 	view_stop();
 	temporary_list(&daemon_state.config);
 	protect_finish();
@@ -224,6 +229,7 @@ static void look_at_gathering(struct timer *timer)
 		timer_set(timer, DRAIN_LOOK_MS);
 		return;
 	}
+	disk_release_reserve();
 	park_all(&daemon_state.config, machine_stops());
 	timer->expired = look_at_parking;
 	look_at_parking(timer);
@@ -284,6 +290,7 @@ static void reap_children(void)
 		keeper_reaped(pid);
 		capsule_reaped(pid, status);
 		park_reaped(pid);
+		disk_reaped(pid);
 		arbiter_reaped(pid);
 		helper_reaped(pid);
 	}
@@ -360,7 +367,8 @@ static void request_log(struct client *client)
 				  client->head.gpid);
 
 	if (fd < 0) {
-		client_refuse(client, -fd, "cannot open the log: %s", fd != -EPERM ? strerror(-fd) :
+		client_refuse(client, -fd, "cannot open the log: %s",
+			      fd == -EDQUOT ? LOGS_ARE_OVER : fd != -EPERM ? strerror(-fd) :
 			      "it belongs to another user (use --as-new)");
 		return;
 	}
@@ -631,6 +639,7 @@ static int serve(void)
 	lsm_watch();
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
+	disk_configure(&daemon_state.config);
 	record_start();
 	rehome_start(&daemon_state.config);
 	daemon_state.join_left_ms = JOIN_MS;

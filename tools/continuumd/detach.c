@@ -22,6 +22,7 @@
 #include "common/io.h"
 #include "confine.h"
 #include "detach.h"
+#include "disk.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
@@ -56,6 +57,8 @@ static int prepare_log_dir(const struct config *config, const struct ucred *peer
 
 	if (result)
 		return result;
+	if (disk_logs_are_over(peer->uid))
+		return -EDQUOT;
 	return peer->uid && !statvfs(config->log_dir, &fs) && fs.f_favail < fs.f_files / 32 &&
 	       fs.f_favail < INODES_KEPT ? -ENOSPC : 0;
 }

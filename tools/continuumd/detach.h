@@ -19,6 +19,9 @@ struct process_log {
 	char path[PATH_MAX + 32];	/* temporary name; empty after the rename */
 };
 
+/* What EDQUOT from process_log_create() and process_log_open() means. */
+#define LOGS_ARE_OVER	"your logs take more than your share of the disk (log_user_max); truncate some, or redirect the output"
+
 #define PROCESS_NAME_MAX	(CTM_NAME_MAX + 16)
 
 /* Return "NODE.SEQ" for a process whose home this node is or was.  Its log has this name. */

@@ -246,6 +246,7 @@ void start_begin(const struct config *config, struct client *client)
 	}
 	if (start->keeper)
 		keeper_kill(start->keeper);
-	snprintf(text, sizeof(text), "%s: %s", what, strerror(-result));
+	snprintf(text, sizeof(text), "%s: %s", what,
+		 result == -EDQUOT ? LOGS_ARE_OVER : strerror(-result));
 	start_fail(start, -result, DAEMON_STAGE_CONTINUUM, text);
 }

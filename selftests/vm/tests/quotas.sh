@@ -156,6 +156,24 @@ records_on_full_disk() {
 	home_cycles true && home_job && leaves_free 0 && move n2 && move n1 && move n2 && home_ends
 }
 
+state_is() { [ "$(state)" = "$1" ]; }
+gets_log() { as n1 "$ctl" run -d -- true; }
+
+# The log grows outside its job. Half of the disk is fine, and all but 150 MiB is not.
+limits_logs() {
+	local log lines
+
+	home_counter && log=/var/log/continuum/$GPID && as n1 fallocate -n -l 900M "$log" &&
+		lines=$(home_lines) && poll 60 home_counted $((lines + 6)) && gets_log &&
+		as n1 sh -c 'fallocate -n -l $((900 + $(stat -f -c "%a / 256" "$0") - 150))M "$0"' "$log" &&
+		poll 30 state_is suspended && says_and_fails 'your share of the disk' gets_log &&
+		USER=daemon gets_log || return
+	on n1 timeout $((3 * SLOW)) "$ctl" events --since 0 | grep "$GPID .*log_user_max" &&
+		as n1 sh -c 'truncate -r "$0" "$0"' "$log" && poll 30 gets_log &&
+		as n1 "$ctl" resume "$GPID" && home_ends &&
+		as n1 "$ctl" logs "$GPID" >"$work/all" && home_whole "$work/all"
+}
+
 test_log_inodes() {
 	local logs=/var/log/continuum status=0
 
@@ -180,5 +198,6 @@ quotas_tests() {
 	add slow  "security: the relay queues only so much for a stopped server" test_relay_queue
 	add slow  "security: drain ends although new jobs keep starting" test_drain_beside_new_jobs
 	add slow  "security: the home's record is written on a full disk" on_full_disk records_on_full_disk
+	add slow  "security: a user gets a share of the disk for logs" on_full_disk limits_logs
 	add -     "security: users' logs leave inodes for root" test_log_inodes
 }
