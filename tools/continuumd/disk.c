@@ -65,7 +65,7 @@ uint64_t disk_free_bytes(void)
 {
 	struct statvfs fs;
 
-	return statvfs(STATE_DIR, &fs) ? 0 : (uint64_t)fs.f_bavail * fs.f_frsize;
+	return statvfs(STATE_DIR, &fs) ? 0 : (uint64_t)fs.f_bfree * fs.f_frsize;
 }
 
 /* ---- the reserve ---- */
@@ -89,7 +89,7 @@ static void keep_reserve(void)
 	held = (uint64_t)st.st_size;
 	if (held > wanted && ftruncate(disk.reserve, (off_t)wanted))
 		return;
-	room = (disk_free_bytes() + held) / 2;
+	room = ((uint64_t)fs.f_bavail * (uint64_t)fs.f_frsize + held) / 2;
 	wanted = wanted < room ? wanted : room;
 	if (st.st_nlink && wanted >= held + RESERVE_STEP)
 		fallocate(disk.reserve, 0, 0, (off_t)wanted);

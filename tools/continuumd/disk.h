@@ -26,7 +26,7 @@ void disk_reaped(pid_t pid);
 /* Did the logs of @uid exceed that user's share at the last look? */
 bool disk_logs_are_over(uid_t uid);
 
-/* Return the bytes that users can still write to the file system of STATE_DIR. */
+/* Return the bytes that root can still write to the file system of STATE_DIR. */
 uint64_t disk_free_bytes(void);
 
 #endif /* CONTINUUMD_DISK_H */

@@ -28,6 +28,7 @@
 #include "common/temporary_store.h"
 #include "database.h"
 #include "detach.h"
+#include "disk.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
@@ -223,7 +224,25 @@ static bool reserve(int device, __u64 gpid, bool parked)
 	       (!claim_is_needed(&entry) || !claim_as_home(configuration, &entry, parked));
 }
 
-static void park_one(int device, const struct ctm_info *p)
+static uint64_t saved_bytes(__u64 gpid)
+{
+	struct stat image = { 0 }, files = { 0 };
+	char path[PATH_ROOM];
+
+	stat(image_path(gpid, "", path), &image);
+	stat(image_path(gpid, FILES, path), &files);
+	return (uint64_t)(image.st_blocks + files.st_blocks) * 512;
+}
+
+static bool fits(__u64 gpid, uint64_t room, char reason[CTM_REASON_MAX])
+{
+	if (saved_bytes(gpid) <= room)
+		return true;
+	strcpy(reason, "It needs more than its user's share of " STATE_DIR);
+	return false;
+}
+
+static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], mark[PATH_ROOM], reason[CTM_REASON_MAX] = "";
 	bool suspended = p->state == CTM_STATE_SUSPENDED, stopped;
@@ -237,10 +256,10 @@ static void park_one(int device, const struct ctm_info *p)
 	if (stopped)
 		save_files(device, p);
 	if (stopped && temporary_list_job(p->gpid) &&
-	    run_ctl(p->uid, "checkpoint", name, path, NULL) &&
+	    run_ctl(p->uid, "checkpoint", name, path, NULL) && fits(p->gpid, room, reason) &&
 	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
-		return;
+		return true;
 	}
 	log_error("process %s cannot be saved to disk, and runs on.  %s", name, reason);
 	unlink(path);
@@ -251,6 +270,7 @@ static void park_one(int device, const struct ctm_info *p)
 		reserve(device, p->gpid, false);
 	if (!suspended)
 		continuum_resume(device, p->gpid, reason);
+	return false;
 }
 
 /* A checkpoint has one process of a family, and cannot bring a child back under its GPID. */
@@ -328,6 +348,45 @@ void park_gather(const struct config *config)
 	free(list.items);
 }
 
+static uint64_t less(uint64_t a, uint64_t b)
+{
+	return a > b ? a - b : 0;
+}
+
+/*
+ * First each user gets an equal share of the free space.  One more share is for the dump, which is
+ * larger than the image.  The processes that do not fit then get the rest, except for an eighth:
+ * the temporary files of all users are saved later.
+ */
+static void park_fairly(int device, const struct list *list, bool *chosen)
+{
+	struct { size_t first; uint64_t taken; } *user = calloc(list->count, sizeof(*user));
+	const struct ctm_info *p = list->items;
+	uint64_t all = disk_free_bytes(), room;
+	unsigned int users = 0;
+	size_t first;
+
+	/* The first process of each user has that user's sum. */
+	for (size_t i = 0; user && i < list->count; i++) {
+		for (first = 0; first < i && !(chosen[first] && p[first].uid == p[i].uid); first++)
+			;
+		user[i].first = first;
+		users += chosen[i] && first == i;
+	}
+	for (size_t i = 0; users > 1 && i < list->count; i++) {
+		room = less(all / (users + 1), user[user[i].first].taken);
+		if (!chosen[i] || p[i].rss >= room)
+			continue;
+		chosen[i] = !park_one(device, &p[i], room);
+		user[user[i].first].taken += saved_bytes(p[i].gpid);
+	}
+	for (size_t i = 0; i < list->count; i++)
+		if (chosen[i])
+			park_one(device, &p[i],
+				 users > 1 ? less(disk_free_bytes(), all / 8) : UINT64_MAX);
+	free(user);
+}
+
 void park_all(const struct config *config, bool shutdown)
 {
 	uint32_t node = node_id(config);
@@ -349,8 +408,8 @@ void park_all(const struct config *config, bool shutdown)
 	if (count && (device = start_worker()) >= 0) {
 		mkdir(PARK_DIR, 0700);
 		for (size_t i = 0; i < list.count; i++)
-			if (chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL)))
-				park_one(device, &p[i]);
+			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));
+		park_fairly(device, &list, chosen);
 		_exit(0);
 	}
 	free(owners);

@@ -158,6 +158,10 @@ records_on_full_disk() {
 
 state_is() { [ "$(state)" = "$1" ]; }
 gets_log() { as n1 "$ctl" run -d -- true; }
+gets_no_log() {
+	gets_log 2>"$work/said"
+	[ $? = 125 ] && grep 'your share of the disk' "$work/said"
+}
 
 # The log grows outside its job. Half of the disk is fine, and all but 150 MiB is not.
 limits_logs() {
@@ -166,12 +170,32 @@ limits_logs() {
 	home_counter && log=/var/log/continuum/$GPID && as n1 fallocate -n -l 900M "$log" &&
 		lines=$(home_lines) && poll 60 home_counted $((lines + 6)) && gets_log &&
 		as n1 sh -c 'fallocate -n -l $((900 + $(stat -f -c "%a / 256" "$0") - 150))M "$0"' "$log" &&
-		poll 30 state_is suspended && says_and_fails 'your share of the disk' gets_log &&
+		poll 30 state_is suspended && gets_no_log &&
 		USER=daemon gets_log || return
 	on n1 timeout $((3 * SLOW)) "$ctl" events --since 0 | grep "$GPID .*log_user_max" &&
 		as n1 sh -c 'truncate -r "$0" "$0"' "$log" && poll 30 gets_log &&
 		as n1 "$ctl" resume "$GPID" && home_ends &&
 		as n1 "$ctl" logs "$GPID" >"$work/all" && home_whole "$work/all"
+}
+
+# The greedy user comes first. Only the reserve is left, and its jobs would take all of that.
+parks_beside_greedy_user() {
+	local run_options=(--pin) greedy=() i
+
+	on n1 sh -c 'echo "park_reserve = 40M" >>/etc/continuum/continuum.conf' && ctl n1 reload &&
+		becomes 30 $((40 << 20)) on n1 stat -c %s /var/lib/continuum/reserve || return
+	for i in 1 2 3 4; do start ballast 8 && greedy+=("$GPID") || return; done
+	USER=daemon start ballast 8 && leaves_free 0 && home_stops || return
+	on n1 sh -c 'rm /local/room /local/filler.*' && ctl n1 up && all_alive &&
+		poll 60 home_logged "process $GPID is restored" && USER=daemon stop || return
+	for GPID in "${greedy[@]}"; do poll 60 state_is running && put_down || return; done
+}
+
+test_parking_share() {
+	local status=0
+
+	on_full_disk parks_beside_greedy_user || status=$?
+	ctl n1 up && edit_configuration /^park_reserve/d n1 && return $status
 }
 
 test_log_inodes() {
@@ -199,5 +223,6 @@ quotas_tests() {
 	add slow  "security: drain ends although new jobs keep starting" test_drain_beside_new_jobs
 	add slow  "security: the home's record is written on a full disk" on_full_disk records_on_full_disk
 	add slow  "security: a user gets a share of the disk for logs" on_full_disk limits_logs
+	add slow  "security: a user gets a share of the disk for parking" test_parking_share
 	add -     "security: users' logs leave inodes for root" test_log_inodes
 }
