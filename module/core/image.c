@@ -455,17 +455,18 @@ static bool socket_ok(const struct ctm_rec_file *f)
 	bool saved = f->kind == CTM_FILE_SOCKET && f->u[4] & CTM_SOCKET_SAVED;
 	u64 peer_len = saved ? f->handle : 0, len = f->path_len - peer_len;
 	bool datagrams = f->u[0] == 2, has_path = len && f->path_len && f->path[0];
+	u64 flags = f->u[4] & ~(u64)CTM_SOCKET_OOBINLINE;
 
-	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] > 0x7fffffff ||
+	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] & (1ull << 63 | 1ull << 31) ||
 	    (f->u[2] | f->u[3]) >= TIME_LIMIT)
 		return false;
 	if (len > CTM_SOCKET_NAME_MAX || peer_len > CTM_SOCKET_NAME_MAX || (f->size && !len))
 		return false;
 	if (f->kind == CTM_FILE_SOCKPAIR)
-		return f->peer && f->size <= 1 && f->u[4] < CTM_SOCKET_SAVED &&
+		return f->peer && f->size <= 1 && flags < CTM_SOCKET_SAVED &&
 		       f->ino <= CTM_TID_MAX && f->isize <= CTM_TID_MAX &&
 		       (!has_path || (!datagrams && no_nul(f->path, len)));
-	if (f->u[4] > (saved ? 2 * CTM_SOCKET_SAVED - 1 : CTM_SOCKET_SHUTDOWN) ||
+	if (flags > (saved ? 2 * CTM_SOCKET_SAVED - 1 : CTM_SOCKET_SHUTDOWN) ||
 	    (f->size && datagrams) || (has_path && !path_ok(f->path, len)))
 		return false;
 	return f->size <= 0x80000000 && f->peer <= (datagrams || saved ? CTM_FILES_MAX : 0);

@@ -426,7 +426,8 @@ struct ctm_rec_mark {
  *      u[4] the shutdown state (1 reading, 2 writing). Unread data is in FILEDATA, one record for
  *      each message. u[4] may also have CTM_SOCKET_* flags. path is the name of this end if size is
  *      1, otherwise that of the other end, if any. ino is the PID for SO_PEERCRED and isize that
- *      of the sender of the unread data, or 0.
+ *      of the sender of the unread data, or 0. If the program has set SO_RCVBUF, the upper half of
+ *      u[1] has that. In a stream, off in a FILEDATA may have a CTM_DATA_* flag.
  * @CTM_FILE_SOCKET: Any other unix socket; u[] as for CTM_FILE_SOCKPAIR. path is its name, if any,
  *      and begins with NUL if abstract. mode is that of the socket file, or 0 if it was unlinked.
  *      For a listening socket, size is the backlog plus 1. For a datagram socket, peer is the
@@ -487,6 +488,9 @@ enum ctm_file_kind {
 #define CTM_SOCKET_RESET	8u	/* likewise: the other end was closed with unread data */
 #define CTM_SOCKET_OUTSIDE	16u	/* a checkpoint has lost a connection to another process */
 #define CTM_SOCKET_SAVED	32u	/* in u[4] of a SOCKET: it is of a checkpoint */
+#define CTM_SOCKET_OOBINLINE	64u	/* in u[4] of a SOCKPAIR or SOCKET: SO_OOBINLINE */
+#define CTM_DATA_URGENT		(1ull << 61)	/* the byte was sent with MSG_OOB */
+#define CTM_DATA_TAKEN		(1ull << 60)	/* and was received so; only its mark is left */
 #define CTM_MEMFD_FILE		2	/* a value of u[1] for CTM_FILE_MEMFD */
 
 /*

@@ -10,8 +10,9 @@
  *
  * Queued stream data is read with MSG_PEEK and the socket's peek offset, which the process must not
  * be using. Peeking reports an empty message only once, and it delivers descriptors only to a user
- * process. Messages and descriptors are therefore read from the receive queue, under its lock. For
- * descriptors iolock is held too, which keeps receivers from dequeuing.
+ * process. How it treats out-of-band data depends on the kernel. All these are therefore read from
+ * the receive queue, under its lock. For descriptors iolock is held too, which keeps receivers from
+ * dequeuing.
  */
 #include <linux/cred.h>
 #include <linux/file.h>
@@ -79,23 +80,20 @@ static bool fill_rights(struct ctm_files *t, const struct scm_fp_list *fp, struc
 	return true;
 }
 
-/* Write a RIGHTS record if skb @nr needs one. Returns its unread bytes, 0 at the end, or -errno. */
+/* Write a RIGHTS record if skb @nr needs one. */
 static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
 		      unsigned int nr)
 {
 	struct ctm_rec_rights *r = c->buf + sizeof(struct ctm_rec);
 	bool known = take_iolock(sk);
 	const struct sk_buff *skb;
-	int len = 0;
 
 	r->n = 0;
 	if (known) {
 		spin_lock(&sk->sk_receive_queue.lock);
 		skb = ctm_nth_skb(sk, nr);
-		if (skb) {
-			len = skb->len - ctm_unix_parms(skb)->consumed;
+		if (skb)
 			known = fill_rights(&ctm_state(c)->files, ctm_unix_parms(skb)->fp, r);
-		}
 		spin_unlock(&sk->sk_receive_queue.lock);
 		mutex_unlock(&unix_sk(sk)->iolock);
 	}
@@ -103,7 +101,7 @@ static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock 
 		return ctm_fail(c, -EOPNOTSUPP,
 				"fd %d: a unix socket with descriptors in it that cannot be read: cannot move",
 				o->fd);
-	return (r->n ? ctm_put_buf(c, CTM_REC_RIGHTS, struct_size(r, id, r->n)) : 0) ?: len;
+	return r->n ? ctm_put_buf(c, CTM_REC_RIGHTS, struct_size(r, id, r->n)) : 0;
 }
 
 /* ---- names ---- */
@@ -167,7 +165,7 @@ static bool has_plain_options(struct sock *sk)
 {
 	return !(ctm_sock_passes(sk) & CTM_PASSES_OTHER) && READ_ONCE(sk->sk_peek_off) < 0 &&
 	       READ_ONCE(sk->sk_rcvlowat) == 1 && ctm_sock_filter_moves(sk) &&
-	       !sock_flag(sk, SOCK_RCVTSTAMP) && !sock_flag(sk, SOCK_URGINLINE);
+	       !sock_flag(sk, SOCK_RCVTSTAMP);
 }
 
 static bool is_members_only(struct ctm_files *t, const struct ctm_open *o)
@@ -346,6 +344,10 @@ int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 	r->u[2] = ctm_sock_timeout_us(READ_ONCE(sk->sk_rcvtimeo));
 	r->u[3] = ctm_sock_timeout_us(READ_ONCE(sk->sk_sndtimeo));
 	r->u[4] = sk->sk_shutdown & SHUTDOWN_MASK;
+	if (sock_flag(sk, SOCK_URGINLINE))
+		r->u[4] |= CTM_SOCKET_OOBINLINE;
+	if (sk->sk_userlocks & SOCK_RCVBUF_LOCK)
+		r->u[1] |= (u64)READ_ONCE(sk->sk_rcvbuf) << 32;
 	if (o->kind == CTM_FILE_SOCKPAIR)
 		return fill_pair(c, o, sk, r);
 	if (sk->sk_state == TCP_LISTEN)
@@ -358,13 +360,13 @@ int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 }
 
 /* Peek at the next bytes of the stream. Returns their number, 0 at the end, or -errno. */
-static int peek_stream(struct ctm_dump *c, const struct ctm_open *o, size_t room)
+static int peek_stream(struct ctm_dump *c, const struct ctm_open *o)
 {
-	struct kvec v = { .iov_base = ctm_filedata_buf(c), .iov_len = room };
+	struct kvec v = { .iov_base = ctm_filedata_buf(c), .iov_len = CTM_FILEDATA_MAX };
 	struct msghdr msg = {};
 	struct socket *sock = sock_from_file(o->file);
 	int pending = xchg(&sock->sk->sk_err, 0);	/* the peek would consume it */
-	int n = kernel_recvmsg(sock, &msg, &v, 1, room, MSG_PEEK | MSG_DONTWAIT);
+	int n = kernel_recvmsg(sock, &msg, &v, 1, CTM_FILEDATA_MAX, MSG_PEEK | MSG_DONTWAIT);
 
 	cmpxchg(&sock->sk->sk_err, 0, pending);
 	if (n == -EAGAIN)
@@ -372,54 +374,67 @@ static int peek_stream(struct ctm_dump *c, const struct ctm_open *o, size_t room
 	return n < 0 ? ctm_fail(c, n, "fd %d: its socket cannot be read", o->fd) : n;
 }
 
-/* Keep descriptors with exactly the bytes that they were sent with. Returns as peek_stream(). */
-static int read_next_chunk(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
-			   unsigned int nr)
-{
-	int len = o->carries ? put_rights(c, o, sk, nr) : CTM_FILEDATA_MAX;
-
-	if (len > (int)CTM_FILEDATA_MAX)
-		return ctm_fail(c, -EOPNOTSUPP,
-				"fd %d: a unix socket with descriptors and a single write of %d bytes in it: cannot move",
-				o->fd, len);
-	return len <= 0 ? len : peek_stream(c, o, len);
-}
-
 static int put_stream(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk)
 {
-	unsigned int nr = 0;
 	int n, err = 0;
 	u64 pos;
 
-#if IS_ENABLED(CONFIG_AF_UNIX_OOB)
-	if (READ_ONCE(unix_sk(sk)->oob_skb))
-		return ctm_fail(c, -EOPNOTSUPP,
-				"fd %d: a unix socket with out-of-band data in it: cannot move",
-				o->fd);
-#endif
 	WRITE_ONCE(sk->sk_peek_off, 0);
-	for (pos = 0; !err && (n = read_next_chunk(c, o, sk, nr++)) > 0; pos += n)
+	for (pos = 0; !err && (n = peek_stream(c, o)) > 0; pos += n)
 		err = ctm_put_filedata(c, o->id, pos, n);
 	WRITE_ONCE(sk->sk_peek_off, -1);	/* has_plain_options() saw it disabled */
 	return err ?: n;
 }
 
+/*
+ * Return CTM_DATA_URGENT, CTM_DATA_TAKEN or 0 for an skb in the locked queue. An out-of-band byte
+ * stays there after it has been received, and a read still ends at it.
+ */
+static u64 urgency_of(struct sock *sk, const struct sk_buff *skb)
+{
+#if IS_ENABLED(CONFIG_AF_UNIX_OOB)
+	if (skb == READ_ONCE(unix_sk(sk)->oob_skb))
+		return CTM_DATA_URGENT;
+#endif
+	return CTM_LAYOUTS_KNOWN && sk->sk_type == SOCK_STREAM && skb->len == 1 &&
+	       ctm_unix_parms(skb)->consumed ? CTM_DATA_TAKEN : 0;
+}
+
+static bool has_urgent_data(struct sock *sk)
+{
+	const struct sk_buff *skb;
+	bool ret = false;
+
+	spin_lock(&sk->sk_receive_queue.lock);
+	skb_queue_walk(&sk->sk_receive_queue, skb)
+		ret |= !!urgency_of(sk, skb);
+	spin_unlock(&sk->sk_receive_queue.lock);
+	return ret;
+}
+
+/* Write skb @nr. In a stream, that keeps descriptors with the bytes that they were sent with. */
 static int put_message(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
 		       unsigned int nr)
 {
-	int len = o->carries ? put_rights(c, o, sk, nr) : 0;
+	int err = o->carries ? put_rights(c, o, sk, nr) : 0;
+	bool stream = sk->sk_type == SOCK_STREAM;
 	const struct ctm_open *from = NULL;
 	const struct sk_buff *skb;
 	const char *why = NULL;
+	u32 len, done = 0;
+	u64 urgency;
 
-	if (len < 0)
-		return len;
+	if (err)
+		return err;
 	spin_lock(&sk->sk_receive_queue.lock);
-	skb = ctm_nth_skb(sk, nr);
-	len = skb ? skb->len : 0;
+	skb = stream && !CTM_LAYOUTS_KNOWN ? NULL : ctm_nth_skb(sk, nr);
+	urgency = skb ? urgency_of(sk, skb) : 0;
+	if (skb && stream && !urgency)
+		done = READ_ONCE(ctm_unix_parms(skb)->consumed);
+	len = skb ? skb->len - done : 0;
 	if (len > CTM_FILEDATA_MAX) {
 		why = "of more than 128 KiB";
-	} else if (!skb || skb_copy_bits(skb, 0, ctm_filedata_buf(c), len)) {
+	} else if (!skb || skb_copy_bits(skb, done, ctm_filedata_buf(c), len)) {
 		why = "that cannot be read";
 	} else if (o->kind == CTM_FILE_SOCKET && ctm_unix_address(skb->sk)) {
 		/* The skb holds a reference to its sender. */
@@ -432,7 +447,7 @@ static int put_message(struct ctm_dump *c, const struct ctm_open *o, struct sock
 		return ctm_fail(c, -EOPNOTSUPP,
 				"fd %d: a unix socket with a message %s in it: cannot move", o->fd,
 				why);
-	return ctm_put_filedata(c, o->id, from ? from->id : 0, len);
+	return ctm_put_filedata(c, o->id, from ? from->id : urgency, len);
 }
 
 /*
@@ -448,7 +463,7 @@ int ctm_sock_data(struct ctm_dump *c, const struct ctm_open *o)
 
 	if (o->kind == CTM_FILE_SOCKET && sk->sk_type != SOCK_DGRAM)
 		return 0;
-	if (sk->sk_type == SOCK_STREAM)
+	if (sk->sk_type == SOCK_STREAM && !o->carries && !has_urgent_data(sk))
 		return put_stream(c, o, sk);
 	for (nr = 0; !err && nr < n; nr++)
 		err = put_message(c, o, sk, nr);

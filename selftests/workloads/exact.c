@@ -401,10 +401,72 @@ static void itself(__attribute__((unused)) int number)
 	mode_idle();
 }
 
+/* ---- out-of-band data ---- */
+
+#define URGENT_CASES	32
+
+/* The bits of @how select what happens to the pair. Return the end that has the data. */
+static int urgent_pair(int how)
+{
+	int pair[2], on = 1, rcvbuf = 5000 + how;
+	char byte;
+
+	SURE(!socketpair(AF_UNIX, SOCK_STREAM, 0, pair));
+	SURE(!setsockopt(pair[0], SOL_SOCKET, SO_RCVBUF, &rcvbuf, sizeof(rcvbuf)));
+	SURE(!setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &rcvbuf, sizeof(rcvbuf)));
+	SURE(send(pair[1], "abc!", 4, MSG_OOB) == 4 && write(pair[1], "de", 2) == 2);
+	SURE(read(pair[0], &byte, 1) == 1);
+	SURE(!(how & 1) || recv(pair[0], &byte, 1, MSG_OOB) == 1);
+	SURE(!(how & 2) || (send(pair[1], "?", 1, MSG_OOB) == 1 && write(pair[1], "f", 1) == 1));
+	SURE(!(how & 4) || !setsockopt(pair[0], SOL_SOCKET, SO_OOBINLINE, &on, sizeof(on)));
+	SURE(!(how & 8) || (read(pair[0], &byte, 1) == 1 && read(pair[0], &byte, 1) == 1));
+	SURE(!(how & 16) || !close(pair[1]));
+	return pair[0];
+}
+
+static void urgent_story(int fd, char *text)
+{
+	static const int options[] = { SO_RCVBUF, SO_SNDBUF, SO_OOBINLINE };
+	socklen_t len = sizeof(int);
+	char got[16] = "";
+	int value, n;
+
+	for (int i = 0; i < 3; i++) {
+		SURE(!getsockopt(fd, SOL_SOCKET, options[i], &value, &len));
+		text += sprintf(text, "%d ", value);
+	}
+	recv(fd, got, 1, MSG_OOB | MSG_PEEK);
+	text += sprintf(text, "(%s)", got);
+	do {
+		value = sockatmark(fd);
+		n = recv(fd, got, sizeof(got), MSG_DONTWAIT);
+		text += sprintf(text, " %d:%.*s", value, n > 0 ? n : 0, got);
+	} while (n > 0);
+}
+
+/* Kernels differ in the details, so compare each pair with a new one. */
+static void urgent(__attribute__((unused)) int number)
+{
+	char got[256], want[256];
+	int fd[URGENT_CASES], how;
+
+	for (how = 0; how < URGENT_CASES; how++)
+		fd[how] = urgent_pair(how);
+	mode_idle();
+	for (how = 0; how < URGENT_CASES; how++) {
+		urgent_story(fd[how], got);
+		urgent_story(urgent_pair(how), want);
+		if (strcmp(got, want))
+			fail("pair %d: %s, not %s", how, got, want);
+	}
+	SURE(!work_failures);
+}
+
 static const struct mode modes[] = {
 	{ "mapping", mapping }, { "removed", removed }, { "closed", closed }, { "timer", timer },
 	{ "netlink", netlink }, { "filter", filter }, { "pty", pty }, { "many", many },
-	{ "pool", pool }, { "users", users }, { "itself", itself }, { "locked", locked }, {}
+	{ "pool", pool }, { "users", users }, { "itself", itself }, { "locked", locked },
+	{ "urgent", urgent }, {}
 };
 
 int main(int argc, char **argv)

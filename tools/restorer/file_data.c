@@ -8,6 +8,7 @@
 
 #define SNDBUF_MOST		(1 << 30)	/* the kernel caps this at its limit */
 #define PAGE_BITS		12
+#define MSG_OOB			1
 
 /* Fill a pipe without blocking: no reader exists to make room.  @how has extra O_* flags. */
 static void data_write(struct restore *r, int fd, const struct ctm_rec_filedata *rec, unsigned int how)
@@ -45,6 +46,7 @@ static void send_message(struct restore *r, int fd, struct unix_name *to, const 
 		.name = to ? &to->addr : NULL, .namelen = to ? to->len : 0, .iov = &data, .iovlen = 1,
 		.control = &control, .controllen = n ? control.head.len : 0,
 	};
+	int urgent = rec->off & (CTM_DATA_URGENT | CTM_DATA_TAKEN) ? MSG_OOB : 0;
 	long sent;
 
 	for (unsigned int i = 0; i < n; i++) {
@@ -54,7 +56,7 @@ static void send_message(struct restore *r, int fd, struct unix_name *to, const 
 	}
 	if (n)
 		r->rights->n = 0;
-	sent = SYS(sendmsg, fd, &msg, MSG_DONTWAIT | MSG_NOSIGNAL);
+	sent = SYS(sendmsg, fd, &msg, urgent | MSG_DONTWAIT | MSG_NOSIGNAL);
 	restore_must(r, sent >= 0 && sent != rec->len ? -ENOBUFS : sent, "unix socket: %s",
 		     n ? "descriptors in flight" : "contents");
 }
@@ -65,11 +67,21 @@ static void send_message(struct restore *r, int fd, struct unix_name *to, const 
  */
 static void sock_write(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
 {
-	int bytes = sndbuf_get(r, fd);
+	int bytes = buffer_get(r, fd, SO_SNDBUF);
 
-	sndbuf_set(r, fd, SNDBUF_MOST);
+	buffer_set(r, fd, SO_SNDBUF, SNDBUF_MOST);
 	send_message(r, fd, to, rec);
-	sndbuf_set(r, fd, bytes);
+	buffer_set(r, fd, SO_SNDBUF, bytes);
+}
+
+static void pair_write(struct restore *r, const struct file_obj *f, const struct ctm_rec_filedata *rec)
+{
+	char byte;
+
+	sock_write(r, f->other, NULL, rec);
+	if (rec->off & CTM_DATA_TAKEN)
+		restore_must(r, SYS(recvfrom, f->fd, &byte, 1, MSG_OOB | MSG_DONTWAIT, 0, 0),
+			     "unix socket: out-of-band data");
 }
 
 static void datagram_write(struct restore *r, const struct ctm_rec_filedata *rec)
@@ -124,7 +136,7 @@ void files_data(struct restore *r, const struct ctm_rec_filedata *rec)
 		data_write(r, f->other, rec, f->packets ? O_DIRECT : 0);
 		break;
 	case CTM_FILE_SOCKPAIR:
-		sock_write(r, f->other, NULL, rec);
+		pair_write(r, f, rec);
 		break;
 	case CTM_FILE_SOCKET:
 		sock_listen(r);

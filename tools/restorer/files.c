@@ -34,6 +34,7 @@ struct file_owner {
 struct sock_later {
 	struct sock_later *next;
 	__u32 id, to, shut;
+	int oob_inline;
 	bool outside;		/* connect to @name instead */
 	__u32 name_len;
 	const char *name;
@@ -403,11 +404,12 @@ static void pipe_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	}
 }
 
-int sndbuf_get(struct restore *r, int fd)
+/* @option is SO_SNDBUF or SO_RCVBUF. */
+int buffer_get(struct restore *r, int fd, int option)
 {
 	int bytes = 0, len = sizeof(bytes);
 
-	restore_must(r, SYS(getsockopt, fd, SOL_SOCKET, SO_SNDBUF, &bytes, &len), "socket pair: SO_SNDBUF");
+	restore_must(r, SYS(getsockopt, fd, SOL_SOCKET, option, &bytes, &len), "socket: buffer size");
 	return bytes;
 }
 
@@ -415,16 +417,16 @@ int sndbuf_get(struct restore *r, int fd)
  * @bytes is the value that getsockopt(2) reports, which is twice the value set.  Return false if
  * the program may not have that much on this node.
  */
-bool sndbuf_set(struct restore *r, int fd, int bytes)
+bool buffer_set(struct restore *r, int fd, int option, int bytes)
 {
-	int half = bytes / 2;
+	int half = bytes / 2, force = option == SO_SNDBUF ? SO_SNDBUFFORCE : SO_RCVBUFFORCE;
 
-	if (sndbuf_get(r, fd) == bytes)
+	if (buffer_get(r, fd, option) == bytes)
 		return true;
-	restore_must(r, SYS(setsockopt, fd, SOL_SOCKET, SO_SNDBUF, &half, sizeof(half)),
-		     "socket pair: SO_SNDBUF");
-	return sndbuf_get(r, fd) / 2 >= half ||
-	       !SYS(setsockopt, fd, SOL_SOCKET, SO_SNDBUFFORCE, &half, sizeof(half));
+	restore_must(r, SYS(setsockopt, fd, SOL_SOCKET, option, &half, sizeof(half)),
+		     "socket: buffer size");
+	return buffer_get(r, fd, option) / 2 >= half ||
+	       !SYS(setsockopt, fd, SOL_SOCKET, force, &half, sizeof(half));
 }
 
 static void timeout_set(struct restore *r, int fd, int option, __u64 us)
@@ -439,18 +441,22 @@ static void timeout_set(struct restore *r, int fd, int option, __u64 us)
 static void sock_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec, __u32 to)
 {
 	bool outside = rec->kind == CTM_FILE_SOCKET && rec->u[4] & CTM_SOCKET_RESET;
+	bool oob_inline = rec->u[4] & CTM_SOCKET_OOBINLINE;
+	__u32 sndbuf = rec->u[1], rcvbuf = rec->u[1] >> 32;
 
-	if (rec->u[1] && !sndbuf_set(r, f->fd, rec->u[1]))
-		restore_fail(r, ENOBUFS, "unix socket: SO_SNDBUF of %llu (see net.core.wmem_max)",
-			     rec->u[1]);
+	if (sndbuf && !buffer_set(r, f->fd, SO_SNDBUF, sndbuf))
+		restore_fail(r, ENOBUFS, "unix socket: SO_SNDBUF of %u (see net.core.wmem_max)", sndbuf);
+	if (rcvbuf && !buffer_set(r, f->fd, SO_RCVBUF, rcvbuf))
+		restore_fail(r, ENOBUFS, "unix socket: SO_RCVBUF of %u (see net.core.rmem_max)", rcvbuf);
 	timeout_set(r, f->fd, SO_RCVTIMEO_NEW, rec->u[2]);
 	timeout_set(r, f->fd, SO_SNDTIMEO_NEW, rec->u[3]);
-	if (to || outside || rec->u[4] & CTM_SOCKET_SHUTDOWN) {
+	if (to || outside || oob_inline || rec->u[4] & CTM_SOCKET_SHUTDOWN) {
 		struct sock_later *s = restore_alloc(r, sizeof(*s));
 		__u32 len = outside ? rec->handle : 0;
 
-		*s = (struct sock_later){ r->socks, rec->id, to, rec->u[4] & CTM_SOCKET_SHUTDOWN, outside,
-					  len, restore_keep(r, rec->path + rec->path_len, len) };
+		*s = (struct sock_later){ r->socks, rec->id, to, rec->u[4] & CTM_SOCKET_SHUTDOWN,
+					  oob_inline, outside, len,
+					  restore_keep(r, rec->path + rec->path_len, len) };
 		r->socks = s;
 	}
 }
@@ -544,6 +550,9 @@ void files_sockets(struct restore *r)
 			unix_connect(r, fd, socket_named(r, s->to));
 		if (s->outside)
 			unix_connect_outside(r, fd, s->name, s->name_len);
+		if (s->oob_inline)
+			restore_must(r, SYS(setsockopt, fd, SOL_SOCKET, SO_OOBINLINE, &s->oob_inline,
+					    sizeof(s->oob_inline)), "unix socket: SO_OOBINLINE");
 		if (s->shut)
 			restore_must(r, SYS(shutdown, fd, s->shut - 1), "unix socket: shutdown");
 	}

@@ -53,8 +53,8 @@ int temp_move(struct restore *r, long fd);
 void ends_make(struct restore *r, struct file_obj *f, const int *fds, int end);
 void end_claim(struct file_obj *f, struct file_obj *first);
 void other_close(struct file_obj *f);
-int sndbuf_get(struct restore *r, int fd);
-bool sndbuf_set(struct restore *r, int fd, int bytes);
+int buffer_get(struct restore *r, int fd, int option);
+bool buffer_set(struct restore *r, int fd, int option, int bytes);
 int socket_named(struct restore *r, __u64 id);
 
 /* A descriptor number that refers to another file for a moment. */

@@ -393,12 +393,12 @@ static void datagram_send(struct restore *r, int fd, const struct ctm_rec_fileda
 static long send_with_room(struct restore *r, int fd, const void *data, __u32 len)
 {
 	struct ctm_land_socket arg = { .size = sizeof(arg), .flags = CTM_LAND_SOCKET_ROOM, .fd = fd };
-	int bytes = sndbuf_get(r, fd);
+	int bytes = buffer_get(r, fd, SO_SNDBUF);
 	long sent;
 
 	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_SOCKET, &arg), "connection: buffer");
 	sent = SYS(sendto, fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL, 0, 0);
-	sndbuf_set(r, fd, bytes);
+	buffer_set(r, fd, SO_SNDBUF, bytes);
 	restore_must(r, set_int(fd, SOL_SOCKET, SO_BUF_LOCK, 0), "connection: buffer");
 	return sent;
 }

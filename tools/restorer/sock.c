@@ -16,14 +16,6 @@ static void option_set(struct restore *r, int fd, int level, int name, int value
 		     "socket: option %d of level %d", name, level);
 }
 
-static void buffer_set(struct restore *r, int fd, int name, int bytes)
-{
-	int now = 0, len = sizeof(now);
-
-	if (SYS(getsockopt, fd, SOL_SOCKET, name, &now, &len) || now != bytes)
-		option_set(r, fd, SOL_SOCKET, name, bytes / 2);	/* the kernel doubles it */
-}
-
 int netlink_open(struct restore *r, const struct ctm_rec_file *rec)
 {
 	struct sockaddr_nl name = { .nl_family = AF_NETLINK, .nl_pid = rec->handle };

@@ -105,13 +105,15 @@ test_explain_asks() {
 test_stressor() {
 	local out=$SHARED/stress.$count.out
 
-	GPID=$(as n1 "$ctl" run -d -- \
+	GPID=$(as n1 "$ctl" run -d -- ${files:+prlimit --nofile=$files} \
 		sh -c 'cd "${0%/*}"; exec stress-ng -v --verify -t 20 "$@" >"$0" 2>&1' \
 		"$out" "$@") &&
 		says "$out" 'started' && poll 15 has_worked && move n2 &&
 		as n1 "$ctl" wait "$GPID" && grep -q ' successful run' "$(here "$out")" ||
 		{ cat "$(here "$out")"; return 1; }
 }
+# With 1,024 descriptors, this stressor fills the memory of a node, also without Continuum.
+test_sockpair_stressor() { files=256 test_stressor --sockpair 1; }
 has_worked() { (($(field cpu_ms) >= 2000)); }
 
 # The numbers are clocks.
@@ -136,10 +138,13 @@ test_main_thread() {
 test_parent_death() { start events doomed && fails_as_explained "parent-death signal" && stop; }
 
 state_tests() {
+	local unread=urgent
+
 	add gate             "state: removed files, epoll, timerfd, netlink, filters" \
 		exact_abroad mapping,removed,closed,timer,netlink,filter
 	add -                "state: the same in a checkpoint" \
-		test_exact_restored mapping,removed,closed,timer,netlink
+		test_exact_restored mapping,removed,closed,timer,netlink,$unread
+	add debug            "state: unread input, children" exact_abroad $unread
 	add debug            "state: channels" test_channels
 	add -                "state: channels in a checkpoint" test_channels_restored
 	add -                "state: channels that cannot be copied" test_channels_refused
@@ -156,5 +161,5 @@ state_tests() {
 	add -                "state: events for the main thread" test_main_thread
 	add -                "state: events that a restore would cause" test_parent_death
 	add slow             "state: stress-ng timerfd" test_stressor --timerfd 1
-	add slow             "state: stress-ng sockpair" test_stressor --sockpair 1
+	add slow             "state: stress-ng sockpair" test_sockpair_stressor
 }
