@@ -30,6 +30,7 @@
 #include "process/partial.h"
 #include "process/permit.h"
 #include "process/pids.h"
+#include "process/raw_clock.h"
 #include "process/recall.h"
 #include "process/route.h"
 #include "process/timeouts.h"
@@ -106,6 +107,7 @@ static const struct part parts[] = {
 	{ "permit",	ctm_permit_init,	ctm_permit_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },
 	{ "times",	ctm_times_init,		ctm_times_exit },
+	{ "raw clock",	ctm_raw_clock_init,	ctm_raw_clock_exit },
 	{ "load",	ctm_load_init,		ctm_load_exit },
 	{ "tick",	ctm_tick_init,		ctm_tick_exit },
 	{ "ttl",	ctm_expiry_init,	ctm_expiry_exit },

@@ -11,7 +11,7 @@
  * come in this order ("?" means optional, "*" means any number):
  *
  *   { ROUND, { WINDOW, EARLY }*, SYNC? }* (only in a pre-copy migration),
- *   HEAD, MARK?, TREE?, CREDS, OTHER_CREDS*,
+ *   HEAD, RAW_CLOCK?, MARK?, TREE?, CREDS, OTHER_CREDS*,
  *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES }*,
  *   { COMMON, JOIN }*, PAGES*,
@@ -129,6 +129,8 @@ enum ctm_rec_type {
 	CTM_REC_JOIN		= 60,	/* struct ctm_rec_range: a future VMA in a window */
 	CTM_REC_COPY		= 61,	/* struct ctm_rec_range: early pages to copy into place */
 	CTM_REC_DIGEST		= 62,	/* optional; read by the module */
+	/* optional; read by the module; __s64: CLOCK_MONOTONIC_RAW minus CLOCK_MONOTONIC, in ns */
+	CTM_REC_RAW_CLOCK	= 63,
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 

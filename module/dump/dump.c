@@ -17,6 +17,7 @@
 #include "process/capsule.h"
 #include "process/clock.h"
 #include "process/freeze.h"
+#include "process/raw_clock.h"
 #include "remote/journal.h"
 #include "remote/nfs.h"
 #include "signal/deliver.h"
@@ -292,7 +293,7 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 		.threads = ctm_tgroup_threads(s->now), .hole = c->hole, .hole_len = c->hole_len,
 	};
 	const struct ctm_abi abi = ctm_abi_self();
-	s64 mono, boot;
+	s64 mono, boot, lead = ctm_raw_clock_lead(c->leader);
 	void *xstate;
 	u32 len;
 	int err = ctm_xstate_get(c->leader, &xstate, &len);
@@ -311,7 +312,8 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	h.mono_ns = s->head_ns + mono;
 	h.boot_ns = ktime_get_boottime_ns() + boot;
 	memcpy(h.vdso_id, abi.vdso_id, sizeof(h.vdso_id));
-	return ctm_put(c, CTM_REC_HEAD, &h, sizeof(h));
+	return ctm_put(c, CTM_REC_HEAD, &h, sizeof(h)) ?:
+	       ctm_put_spare(c, CTM_REC_RAW_CLOCK, &lead, sizeof(lead));
 }
 
 /* The mark comes first, because it changes the flags in the HEAD record. */

@@ -23,6 +23,7 @@
 #include "dump/file_id.h"
 #include "migrate/dest_internal.h"
 #include "migrate/image_buf.h"
+#include "process/raw_clock.h"
 #include "remote/file.h"
 #include "remote/nfs.h"
 #include "signal/deliver.h"
@@ -459,6 +460,10 @@ static int handle_record(struct ctm_mig_dst *l)
 	switch (rec->type) {
 	case CTM_REC_HEAD:
 		return handle_head(l);
+	case CTM_REC_RAW_CLOCK:		/* any value concerns only the process itself */
+		if (rec->len == sizeof(s64))
+			ctm_raw_clock_set(*(const s64 *)p);
+		return 0;
 	case CTM_REC_WINDOW:
 		return handle_window(l, p);
 	case CTM_REC_EARLY:

@@ -354,10 +354,36 @@ static void doomed(__attribute__((unused)) int number)
 	syscall(SYS_exit, 0);
 }
 
+/* ---- raw: CLOCK_MONOTONIC_RAW keeps its distance to CLOCK_MONOTONIC ---- */
+
+static void raw(__attribute__((unused)) int number)
+{
+	int64_t least = INT64_MIN, most = INT64_MAX, before, after, by_vdso, by_call;
+	struct timespec t;
+
+	mode_ready();
+	for (bool more = true; more; pause_ms(20)) {
+		more = working();
+		before = clock_ns(CLOCK_MONOTONIC);
+		by_vdso = clock_ns(CLOCK_MONOTONIC_RAW);
+		SURE(!syscall(SYS_clock_gettime, CLOCK_MONOTONIC_RAW, &t));
+		by_call = t.tv_sec * SEC + t.tv_nsec;
+		after = clock_ns(CLOCK_MONOTONIC);
+		SURE(by_vdso <= by_call);
+		if (by_call - after > least)
+			least = by_call - after;
+		if (by_vdso - before < most)
+			most = by_vdso - before;
+		SURE(least < most + (int64_t)(100 * MS));
+	}
+	mode_end();
+}
+
 static const struct mode modes[] = {
 	{ "blocked", blocked }, { "eager", eager }, { "queue", queue }, { "wall", wall },
 	{ "tick", tick }, { "faults", faults }, { "stopped", stopped }, { "zombies", zombies },
-	{ "main", main_thread }, { "doomed", doomed }, {}
+	{ "main", main_thread }, { "doomed", doomed },
+	{ "raw", raw }, {}
 };
 
 int main(int argc, char **argv)

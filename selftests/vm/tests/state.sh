@@ -116,12 +116,17 @@ test_stressor() {
 test_sockpair_stressor() { files=256 test_stressor --sockpair 1; }
 has_worked() { (($(field cpu_ms) >= 2000)); }
 
+slew() { on "$1" python3 "$top/selftests/vm/guest/slew.py" "$2"; }
+
 # The numbers are clocks.
 test_on_their_way() {
-	local timers=blocked=0,blocked=1,blocked=7,eager=0,eager=1,queue,wall,tick
+	local timers=blocked=0,blocked=1,blocked=7,eager=0,eager=1,queue,wall,tick status
 
-	start events $timers,faults,stopped,zombies &&
+	slew n2 300 || return
+	start events $timers,raw,faults,stopped,zombies &&
 		move n2 && move n1 && keep && put_down && bring_back n1 && move n2 && stop
+	status=$?
+	slew n2 -300 && return $status
 }
 
 # The signal is pending in the image. Which thread resumes first is a race, so run it three times.

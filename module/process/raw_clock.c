@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * An offset of its own for CLOCK_MONOTONIC_RAW.
+ *
+ * A time namespace applies one offset to this clock and to CLOCK_MONOTONIC. But NTP corrects only
+ * the latter, so their distance differs between nodes, by minutes after a long uptime. One offset
+ * cannot keep both continuous.
+ *
+ * The vDSO takes the offset of each clock from a page of the namespace, so the raw clock's entry
+ * is changed there. The system call is redirected to use that entry too.
+ */
+#include <linux/mm.h>
+
+#include "base/redirect.h"
+#include "base/strerror.h"
+#include "compat/vdso.h"
+#include "process/clock.h"
+#include "process/raw_clock.h"
+
+static bool probed;
+
+/* Return the entry of @ns, or NULL if it has none. The initial namespace has no page. */
+static struct timens_offset *entry_of(const struct time_namespace *ns)
+{
+	struct vdso_clock *raw;
+
+	if (!ns->vvar_page)
+		return NULL;
+	raw = ctm_vdso_clocks(page_address(ns->vvar_page)) + CS_RAW;
+	return raw->clock_mode == VDSO_CLOCKMODE_TIMENS ? &raw->offset[CLOCK_MONOTONIC_RAW] : NULL;
+}
+
+/* Return by how much the raw clock's offset exceeds the one that the kernel would apply. */
+static s64 excess_of(const struct time_namespace *ns)
+{
+	const struct timens_offset *e = entry_of(ns);
+
+	return e ? e->sec * NSEC_PER_SEC + e->nsec - timespec64_to_ns(&ns->offsets.monotonic) : 0;
+}
+
+/* Here and below, the clocks are read in the order in which a delay moves the raw clock forward. */
+s64 ctm_raw_clock_lead(struct task_struct *t)
+{
+	s64 mono = ktime_get_ns();
+	s64 lead = ktime_get_raw_ns() - mono;
+
+	task_lock(t);
+	if (t->nsproxy)
+		lead += excess_of(t->nsproxy->time_ns);
+	task_unlock(t);
+	return lead;
+}
+
+void ctm_raw_clock_set(s64 lead)
+{
+	const struct time_namespace *ns = current->nsproxy->time_ns;
+	struct timens_offset *e = entry_of(ns);
+	s64 raw = ktime_get_raw_ns();
+	struct timespec64 offset = ns_to_timespec64(ktime_get_ns() - raw + lead +
+						    timespec64_to_ns(&ns->offsets.monotonic));
+
+	if (e && probed)
+		*e = (struct timens_offset){ .sec = offset.tv_sec, .nsec = offset.tv_nsec };
+}
+
+static int get_raw_time(clockid_t clock, struct timespec64 *now)
+{
+	*now = ns_to_timespec64(ktime_get_raw_ns() + excess_of(current->nsproxy->time_ns));
+	timens_add_monotonic(now);
+	return ctm_redirect_end(0);
+}
+
+static int on_raw_time(struct kprobe *kp, struct pt_regs *regs)
+{
+	return current->nsproxy && excess_of(current->nsproxy->time_ns) ?
+	       ctm_redirect(regs, get_raw_time) : 0;
+}
+
+static struct kprobe probe = {
+	.symbol_name = "posix_get_monotonic_raw", .pre_handler = on_raw_time,
+};
+
+static struct kprobe *probes[] = { &probe };
+
+int ctm_raw_clock_init(void)
+{
+	int err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
+
+	probed = !err;
+	if (err)
+		pr_notice("continuum: cannot probe CLOCK_MONOTONIC_RAW (%s): it jumps when a process migrates\n",
+			  ctm_error_string(err));
+	return 0;
+}
+
+void ctm_raw_clock_exit(void)
+{
+	if (probed)
+		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+}
