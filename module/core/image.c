@@ -644,7 +644,9 @@ static int check_epoll(struct ctm_image_state *st, const void *data, u32 len, co
 
 static bool tty_ok(const struct ctm_tty_state *t)
 {
-	return t->fg_pgrp >= 0 && t->fg_pgrp <= (s32)CTM_TID_MAX && !t->pad;
+	return t->fg_pgrp >= 0 && t->fg_pgrp <= (s32)CTM_TID_MAX &&
+	       (!t->marked ||
+		(t->marked <= CTM_PTY_COOKED && CTM_TTY_ENDS + t->marked <= t->in_len));
 }
 
 static int check_tty(struct ctm_image_state *st, const void *data, u32 len, const char **why)
@@ -670,7 +672,9 @@ static int check_pty(struct ctm_image_state *st, const void *data, u32 len, cons
 	if (p->index < st->next_pty || p->index >= CTM_PTYS_MAX)
 		return reject(why, "pty: number out of order");
 	if (p->flags & ~PTY_FLAGS_KNOWN || p->session > CTM_TID_MAX || p->mode > 0777 ||
-	    p->cooked > p->tty.in_len || p->cooked > CTM_PTY_COOKED || p->pad || !tty_ok(&p->tty) ||
+	    p->cooked > p->tty.in_len || p->pad || !tty_ok(&p->tty) ||
+	    (p->tty.marked ? p->cooked != CTM_TTY_ENDS + p->tty.marked :
+			     p->cooked > CTM_PTY_COOKED) ||
 	    (p->tty.fg_pgrp && !p->session))
 		return reject(why, "pty: value out of range");
 	if (p->flags & CTM_PTY_FRESH && (p->session || len != sizeof(*p)))

@@ -635,7 +635,8 @@ struct ctm_rec_semaphores {
  * @mode: permissions of the slave's device node
  * @xpixel: window width in pixels
  * @ypixel: window height in pixels
- * @cooked: number of input bytes that have already passed the line discipline
+ * @cooked: number of input bytes that have already passed the line discipline, including the
+ *          CTM_TTY_ENDS that they may begin with
  * @out_len: number of output bytes that the master has not read; they follow the input
  * @pad: must be 0
  * @uid: owner of the slave's device node

@@ -3,10 +3,11 @@
  * Pseudoterminals whose master and slave are both held only by members of the capsule.
  *
  * Unread data is in two places: the port's flip buffer and, after that, the line discipline's
- * private buffer. The flip buffer is copied in place. The line discipline is read in raw mode, as a
- * user would read it, and the data is immediately pushed back. The port is held meanwhile, so no
- * data moves between the two and the line discipline still has room for its data. Pushing it back
- * therefore cannot fail, and an aborted migration has nothing to undo.
+ * private buffer. The flip buffer is copied in place. The line discipline is read as a user would
+ * read it, complete lines first and the rest in raw mode, and the data is immediately pushed back.
+ * The port is held meanwhile, so no data moves between the two and the line discipline still has
+ * room for its data. Pushing it back therefore cannot fail, and an aborted migration has nothing to
+ * undo.
  *
  * All users of the terminal are frozen during the dump.
  */
@@ -132,15 +133,19 @@ static void port_release(struct tty_port *port)
 	tty_buffer_unlock_exclusive(port);
 }
 
-/* Drain the line discipline. It must not be empty, or the read would block. */
-static size_t ldisc_drain(struct tty_struct *tty, struct tty_ldisc *ld, struct file *f, u8 *to)
+/*
+ * Drain the line discipline, or read one line, to @to + @from. There must be data, or the read
+ * would block. Returns the number of bytes that are then in @to.
+ */
+static size_t ldisc_drain(struct tty_struct *tty, struct tty_ldisc *ld, struct file *f, u8 *to,
+			  size_t from)
 {
 	void *cookie = NULL;
-	size_t have = 0;
+	size_t have = from;
 	ssize_t n;
 
 	do {
-		n = ld->ops->read(tty, f, to + have, CTM_PTY_COOKED - have, &cookie, have);
+		n = ld->ops->read(tty, f, to + have, CTM_PTY_COOKED - have, &cookie, have - from);
 		if (n > 0)
 			have += n;
 	} while (cookie);
@@ -198,7 +203,7 @@ static int output_copy(struct tty_struct *master, struct file *f, u8 *to)
 		return -EOPNOTSUPP;
 	if (ldisc_has_data(master, ld, f)) {
 		port_hold(master->port);
-		have = ldisc_drain(master, ld, f, to);
+		have = ldisc_drain(master, ld, f, to, 0);
 		tty_ldisc_receive_buf(ld, to, NULL, have);
 		n = port_copy(master->port, to + have, BYTES_MAX - have);
 		port_release(master->port);
@@ -221,65 +226,104 @@ static struct ktermios settings_raw(const struct ktermios *own)
 	return raw;
 }
 
-/* Raw settings that keep line boundaries. N_TTY stores end-of-file as NUL; @eof re-enters it. */
-static struct ktermios settings_quiet(const struct ktermios *own, u8 eof)
+/* Raw settings that keep the lines: changing ICANON would make N_TTY forget where they end. */
+static struct ktermios settings_quiet(const struct ktermios *own)
 {
 	struct ktermios quiet = settings_raw(own);
 
-	quiet.c_lflag |= own->c_lflag & (ICANON | IEXTEN | EXTPROC);
-	quiet.c_cc[VEOL] = own->c_cc[VEOL];
-	quiet.c_cc[VEOL2] = own->c_cc[VEOL2];
-	quiet.c_cc[VEOF] = eof;
+	quiet.c_lflag |= (own->c_lflag & (ICANON | EXTPROC)) | IEXTEN;
 	return quiet;
 }
 
-/* Return a byte value that does not occur in @bytes, or 0 if there is none. */
-static u8 unused_byte(const u8 *bytes, size_t len)
+/* N_TTY publishes its free space whenever it is offered data. */
+static int ldisc_room(struct tty_struct *tty, struct tty_ldisc *ld)
 {
-	int c;
-
-	for (c = 255; c > 0 && memchr(bytes, c, len); c--)
-		;
-	return c;
+	tty_ldisc_receive_buf(ld, (const u8 *)"", NULL, 0);
+	return tty->receive_room;
 }
 
-static void ldisc_refill(struct tty_struct *slave, struct tty_ldisc *ld, const struct ktermios *own,
-			 const u8 *bytes, size_t len)
+/* Read the complete lines, and set their bits in @ends. A read hides the NUL of an end of file. */
+static size_t ldisc_drain_lines(struct tty_struct *slave, struct tty_ldisc *ld, struct file *f,
+				u8 *ends, u8 *to)
 {
-	bool lines = own->c_lflag & ICANON;
-	u8 eof = lines ? unused_byte(bytes, len) : 0, c;
-	struct ktermios quiet = settings_quiet(own, eof);
-	size_t i;
+	size_t have = 0, from;
+	int room;
 
-	tty_set_termios(slave, &quiet);
-	for (i = 0; i < len; i++) {
-		c = bytes[i] || !lines ? bytes[i] : eof;
-		tty_ldisc_receive_buf(ld, &c, NULL, 1);
+	while (have < CTM_PTY_COOKED && ldisc_has_data(slave, ld, f)) {
+		from = have;
+		room = ldisc_room(slave, ld);
+		have = ldisc_drain(slave, ld, f, to, from);
+		if (have < CTM_PTY_COOKED &&
+		    (have == from || ldisc_room(slave, ld) - room > (int)(have - from)))
+			to[have++] = 0;
+		ends[(have - 1) / 8] |= BIT((have - 1) % 8);
 	}
+	return have;
+}
+
+/* Enter @c in canonical mode, so that it is the @end of a line or not. */
+static void ldisc_put(struct tty_struct *slave, struct tty_ldisc *ld, u8 c, bool end)
+{
+	struct ktermios quiet = slave->termios, special = quiet;
+	u8 key = end && c ? c : 1;
+
+	if (end == (c == '\n')) {
+		tty_ldisc_receive_buf(ld, &c, NULL, 1);
+		return;
+	}
+	special.c_cc[!end ? VLNEXT : c ? VEOL : VEOF] = key;
+	tty_set_termios(slave, &special);
+	tty_ldisc_receive_buf(ld, &key, NULL, 1);
+	if (!end)
+		tty_ldisc_receive_buf(ld, &c, NULL, 1);
+	tty_set_termios(slave, &quiet);
+}
+
+/* Copy what has passed the line discipline, and set r->cooked. The port is held. */
+static void cooked_copy(struct tty_struct *slave, struct tty_ldisc *ld, struct file *f,
+			struct ctm_rec_pty *r)
+{
+	struct ktermios own = slave->termios, raw = settings_raw(&own);
+	struct ktermios quiet = settings_quiet(&own);
+	bool lines = (own.c_lflag & (ICANON | EXTPROC)) == ICANON;
+	u8 *ends = r->tty.in, *to = ends + (lines ? CTM_TTY_ENDS : 0);
+	size_t i, have = 0;
+
+	if (lines) {
+		memset(ends, 0, CTM_TTY_ENDS);
+		tty_set_termios(slave, &quiet);
+		have = ldisc_drain_lines(slave, ld, f, ends, to);
+	}
+	tty_set_termios(slave, &raw);
+	if (ldisc_has_data(slave, ld, f))
+		have = ldisc_drain(slave, ld, f, to, have);
+	tty_set_termios(slave, &quiet);
+	for (i = 0; i < have; i++) {
+		if (lines)
+			ldisc_put(slave, ld, to[i], ends[i / 8] & BIT(i % 8));
+		else
+			tty_ldisc_receive_buf(ld, to + i, NULL, 1);
+	}
+	tty_set_termios(slave, &own);
+	r->tty.marked = lines ? have : 0;
+	r->cooked = have ? to + have - ends : 0;
 }
 
 /* Copy the data that the slave can read, and any incomplete line. Returns as output_copy(). */
-static int input_copy(struct tty_struct *slave, struct file *f, u8 *to, u32 *cooked)
+static int input_copy(struct tty_struct *slave, struct file *f, struct ctm_rec_pty *r)
 {
-	struct ktermios own = slave->termios, raw = settings_raw(&own);
 	struct tty_ldisc *ld = ldisc_get(slave);
-	bool some;
 	int n;
 
 	if (!ld)
 		return -EOPNOTSUPP;
 	flush_work(&slave->port->buf.work);	/* process input with the original settings */
-	tty_set_termios(slave, &raw);
-	some = ldisc_has_data(slave, ld, f);
 	port_hold(slave->port);
-	*cooked = some ? ldisc_drain(slave, ld, f, to) : 0;
-	if (some)
-		ldisc_refill(slave, ld, &own, to, *cooked);
-	tty_set_termios(slave, &own);
-	n = port_copy(slave->port, to + *cooked, BYTES_MAX - *cooked);
+	cooked_copy(slave, ld, f, r);
+	n = port_copy(slave->port, r->tty.in + r->cooked, BYTES_MAX - r->cooked);
 	port_release(slave->port);
 	tty_ldisc_deref(ld);
-	return n < 0 ? n : *cooked + n;
+	return n < 0 ? n : r->cooked + n;
 }
 
 /* ---- records ---- */
@@ -328,7 +372,7 @@ static const char *check_pty_state(const struct tty_struct *master)
 
 static int fill_bytes(struct tty_struct *master, struct file *f, struct ctm_rec_pty *r)
 {
-	int n = input_copy(master->link, f, r->tty.in, &r->cooked);
+	int n = input_copy(master->link, f, r);
 
 	if (n < 0)
 		return n;

@@ -329,7 +329,8 @@ static const char *pty(struct seen *s, const void *data, u32 len)
 
 	PROMISED(!s->member);
 	PROMISED(sizeof(*p) + (u64)p->tty.in_len + p->out_len == len);
-	PROMISED(p->cooked <= p->tty.in_len && p->cooked <= CTM_PTY_COOKED);
+	PROMISED(p->cooked <= p->tty.in_len && p->cooked <= CTM_TTY_ENDS + CTM_PTY_COOKED);
+	PROMISED(!p->tty.marked || p->cooked == (u64)CTM_TTY_ENDS + p->tty.marked);
 	PROMISED(p->index >= s->next_pty && p->index < CTM_PTYS_MAX);
 	PROMISED(!(p->flags & CTM_PTY_FRESH) || len == sizeof(*p));
 	s->next_pty = p->index + 1;
@@ -434,6 +435,7 @@ static const char *tty(struct seen *s, const void *data, u32 len)
 
 	PROMISED(!s->member);
 	PROMISED(sizeof(*t) + (u64)t->in_len == len);
+	PROMISED(!t->marked || (u64)CTM_TTY_ENDS + t->marked <= t->in_len);
 	return NULL;
 }
 

@@ -288,7 +288,7 @@ static void files(void)
 	PTY(tty.in_len, 1);
 	PTY(tty.in_len, -3);
 	PTY(tty.fg_pgrp, 2);		/* the terminal has no session */
-	PTY(tty.pad, 1);
+	PTY(tty.marked, 1);
 	OK(struct ctm_rec_pty, CTM_REC_PTY, 0, session, 43);
 	OK(struct ctm_rec_pty, CTM_REC_PTY, 0, flags, CTM_PTY_PACKET | CTM_PTY_LOCKED);
 #define FD(expr, val) SET(struct ctm_rec_filedata, CTM_REC_FILEDATA, 0, expr, val)

@@ -21,6 +21,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
+#include <termios.h>
 
 #define PAGE	4096ul
 
@@ -462,11 +463,63 @@ static void urgent(__attribute__((unused)) int number)
 	SURE(!work_failures);
 }
 
+/* ---- unread input of a terminal ---- */
+
+static void canonical(int slave, bool on)
+{
+	struct termios t;
+
+	SURE(!tcgetattr(slave, &t));
+	t.c_lflag = (t.c_lflag & ~(ICANON | ECHO)) | (on ? ICANON : 0);
+	SURE(!tcsetattr(slave, TCSANOW, &t));
+}
+
+static bool has_unread(int slave, int bytes)
+{
+	int n;
+
+	return !ioctl(slave, FIONREAD, &n) && n == bytes;
+}
+
+static int typed_pty(void)
+{
+	static const char keys[] = "a\0b\nc\4\4d\26\ne\nrest";
+	int master = posix_openpt(O_RDWR | O_NOCTTY), slave;
+
+	SURE(master >= 0 && !unlockpt(master));
+	SURE((slave = open(ptsname(master), O_RDWR | O_NOCTTY | O_NONBLOCK)) >= 0);
+	canonical(slave, false);
+	SURE(write(master, "x\ny", 3) == 3);
+	SOON(has_unread(slave, 3));
+	canonical(slave, true);
+	SURE(write(master, keys, sizeof(keys) - 1) == sizeof(keys) - 1);
+	SOON(has_unread(slave, 12));
+	return slave;
+}
+
+#define READS(fd, text) ({							\
+	char got_[64];								\
+	read(fd, got_, sizeof(got_)) == sizeof(text) - 1 && !memcmp(got_, text, sizeof(text) - 1); })
+
+static void typed(__attribute__((unused)) int number)
+{
+	int lines = typed_pty(), bytes = typed_pty();
+	char byte;
+
+	mode_idle();
+	SURE(READS(lines, "x\ny") && READS(lines, "a\0b\n") && READS(lines, "c"));
+	SURE(READS(lines, "") && READS(lines, "d\ne\n") && read(lines, &byte, 1) < 0);
+	canonical(lines, false);
+	canonical(bytes, false);
+	SURE(READS(lines, "rest") && READS(bytes, "x\nya\0b\nc\0\0d\ne\nrest"));
+}
+
 static const struct mode modes[] = {
 	{ "mapping", mapping }, { "removed", removed }, { "closed", closed }, { "timer", timer },
 	{ "netlink", netlink }, { "filter", filter }, { "pty", pty }, { "many", many },
 	{ "pool", pool }, { "users", users }, { "itself", itself }, { "locked", locked },
-	{ "urgent", urgent }, {}
+	{ "urgent", urgent },
+	{ "typed", typed }, {}
 };
 
 int main(int argc, char **argv)

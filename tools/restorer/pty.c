@@ -3,8 +3,9 @@
  * Creates a pseudoterminal, and saves and restores its state.
  *
  * The line discipline holds input as cooked bytes: complete lines, the line being edited, and a
- * NUL for each end of file.  The input is read in raw mode.  It is put back byte by byte with
- * TIOCSTI, under settings that keep line boundaries but translate and echo nothing.
+ * NUL for each end of file.  A flag on each byte tells whether it ends a line.  Complete lines are
+ * read one by one, and the rest in raw mode.  The input is put back byte by byte with TIOCSTI,
+ * under settings that translate and echo nothing.
  */
 #include "pty.h"
 #include "str.h"
@@ -78,29 +79,86 @@ long pty_termios(int slave, const void *bytes)
 	return SYS(ioctl, slave, TCSETS2, &t);
 }
 
+static bool has_lines(const struct termios2 *t)
+{
+	return (t->c_lflag & (ICANON | EXTPROC)) == ICANON;
+}
+
+static bool is_delimiter(const struct termios2 *t, __u8 c)
+{
+	return c == '\n' || c == t->c_cc[VEOL] || (c == t->c_cc[VEOL2] && t->c_lflag & IEXTEN);
+}
+
+/* Settings under which only a newline is special.  Changing ICANON would clear the flags. */
+static struct termios2 settings_quiet(const struct termios2 *own)
+{
+	struct termios2 quiet = *own;
+
+	quiet.c_iflag &= ~IFLAG_CHANGES;
+	quiet.c_lflag = (own->c_lflag & ~LFLAG_SHOWS) | IEXTEN;
+	memset(quiet.c_cc, 0, sizeof(quiet.c_cc));
+	return quiet;
+}
+
 /* ---- saving ------------------------------------------------------------------ */
 
-/* Read all pending input.  The caller must be in the foreground process group. */
-static long input_take(int slave, __u8 *buf, size_t max)
+/*
+ * Read the complete lines, and set their bits in @ends.  Return the number of bytes.
+ *
+ * A read hides the NUL of an end-of-file key.  So a line without a delimiter had one, unless it
+ * dates from before the switch to canonical mode.  That is assumed for the first line; the two
+ * cases differ only for a reader that leaves this mode.
+ */
+static size_t lines_take(int slave, const struct termios2 *own, __u8 *ends, __u8 *buf, size_t max)
 {
 	size_t have = 0;
-	long n = 1;
-	long flags = SYS(fcntl, slave, F_GETFL);
+	long n;
 
-	SYS(fcntl, slave, F_SETFL, flags | O_NONBLOCK);
-	while (have < max && n > 0) {
-		n = SYS(read, slave, buf + have, max - have);
-		if (n > 0)
-			have += n;
+	while (have < COOKED_MAX && (n = SYS(read, slave, buf + have, max - have)) >= 0) {
+		bool first = !have;
+
+		have += n;
+		if (!n || (!first && have < COOKED_MAX && !is_delimiter(own, buf[have - 1])))
+			buf[have++] = 0;
+		if (have <= COOKED_MAX)
+			ends[(have - 1) / 8] |= 1 << (have - 1) % 8;
 	}
+	return have;
+}
+
+/* Read all pending input.  The caller must be in the foreground process group. */
+static long input_take(int slave, const struct termios2 *own, struct ctm_tty_state *state, size_t max)
+{
+	size_t ends = has_lines(own) ? CTM_TTY_ENDS : 0, have = ends;
+	struct termios2 t = settings_quiet(own);
+	long n, flags = SYS(fcntl, slave, F_GETFL);
+
+	/* Input that waits before a full line discipline follows, and must not overflow a line. */
+	t.c_cc[VEOL] = '\r';
+	t.c_cc[VEOL2] = own->c_cc[VEOF];
+	t.c_cc[VMIN] = 1;
+	n = SYS(ioctl, slave, TCSETS2, &t);
+	if (n)
+		return n;
+	SYS(fcntl, slave, F_SETFL, flags | O_NONBLOCK);
+	memset(state->in, 0, ends);
+	if (ends)
+		have += lines_take(slave, own, state->in, state->in + ends, max - ends);
+	t.c_lflag &= ~(ICANON | IEXTEN | EXTPROC);
+	n = SYS(ioctl, slave, TCSETS2, &t);
+	while (n >= 0 && have < max && (n = SYS(read, slave, state->in + have, max - have)) > 0)
+		have += n;
 	SYS(fcntl, slave, F_SETFL, flags);
-	return n < 0 && n != -EAGAIN ? n : (long)have;
+	if (ends)
+		state->marked = have - ends < COOKED_MAX ? have - ends : COOKED_MAX;
+	state->in_len = have > ends ? have : 0;
+	return n == -EAGAIN || n > 0 ? 0 : n;
 }
 
 long pty_save(int slave, struct ctm_tty_state *state, size_t max)
 {
 	struct sys_pollfd settle = { .fd = slave, .events = POLLIN };
-	struct termios2 t, raw;
+	struct termios2 t;
 	struct winsize w = { 0 };
 	int pgrp = 0;
 	long ret, n;
@@ -121,63 +179,50 @@ long pty_save(int slave, struct ctm_tty_state *state, size_t max)
 	state->cols = w.ws_col;
 	state->fg_pgrp = pgrp;
 
-	raw = t;
-	raw.c_iflag &= ~IFLAG_CHANGES;
-	raw.c_lflag &= ~(LFLAG_SHOWS | ICANON | IEXTEN | EXTPROC);
-	raw.c_cc[VMIN] = 1;
-	raw.c_cc[VTIME] = 0;
-	ret = SYS(ioctl, slave, TCSETS2, &raw);
-	if (ret)
-		return ret;
 	pty_foreground(slave, SYS(getpgid, 0));
-	n = input_take(slave, state->in, max);
+	n = input_take(slave, &t, state, max);
 	if (pgrp > 0)
 		pty_foreground(slave, pgrp);
 	ret = SYS(ioctl, slave, TCSETS2, &t);
-	if (n < 0)
-		return n;
-	state->in_len = n;
-	return ret;
+	return n ?: ret;
 }
 
 /* ---- restoring --------------------------------------------------------------- */
 
-/* Find a byte that the input does not contain, to use as the end-of-file character. */
-static int unused_byte(const struct ctm_tty_state *state, __u32 len)
+/* Enter @c, so that it is the @end of a line or not.  The terminal has the settings @quiet. */
+static long byte_put(int slave, const struct termios2 *quiet, __u8 c, bool end)
 {
-	bool used[256] = { false };
-	int c;
+	struct termios2 t = *quiet;
+	__u8 key = end && c ? c : 1;
+	long ret;
 
-	for (__u32 i = 0; i < len; i++)
-		used[state->in[i]] = true;
-	for (c = 255; c > 0 && used[c]; c--)
-		;
-	return c;
+	if (!has_lines(quiet) || end == (c == '\n'))
+		return SYS(ioctl, slave, TIOCSTI, &c);
+	t.c_cc[!end ? VLNEXT : c ? VEOL : VEOF] = key;
+	ret = SYS(ioctl, slave, TCSETS2, &t) ?: SYS(ioctl, slave, TIOCSTI, &key);
+	if (!ret && !end)
+		ret = SYS(ioctl, slave, TIOCSTI, &c);
+	return ret ?: SYS(ioctl, slave, TCSETS2, quiet);
 }
 
 long pty_refill(int master, int slave, const struct ctm_tty_state *state)
 {
-	__u32 len = state->in_len < COOKED_MAX ? state->in_len : COOKED_MAX, i;
+	__u32 ends = state->marked ? CTM_TTY_ENDS : 0, i;
+	__u32 len = ends ? ends + state->marked : state->in_len < COOKED_MAX ? state->in_len : COOKED_MAX;
 	struct termios2 t, quiet;
-	int eof = unused_byte(state, len);
 	long ret;
 
 	if (!state->in_len)
 		return 0;
 	memcpy(&t, state->termios, sizeof(t));
-	quiet = t;
-	quiet.c_iflag &= ~IFLAG_CHANGES;
-	quiet.c_lflag &= ~LFLAG_SHOWS;
-	quiet.c_cc[VERASE] = quiet.c_cc[VKILL] = quiet.c_cc[VWERASE] = 0;
-	quiet.c_cc[VREPRINT] = quiet.c_cc[VLNEXT] = quiet.c_cc[VDISCARD] = 0;
-	quiet.c_cc[VEOF] = t.c_lflag & ICANON ? eof : t.c_cc[VEOF];
+	quiet = settings_quiet(&t);
 	ret = SYS(ioctl, slave, TCSETS2, &quiet);
-	for (i = 0; !ret && i < len; i++) {
-		char c = state->in[i];
+	for (i = ends; !ret && i < len; i++) {
+		__u8 c = state->in[i];
 
-		if (!c && (t.c_lflag & ICANON) && eof)
-			c = eof;
-		ret = SYS(ioctl, slave, TIOCSTI, &c);
+		/* Older images do not have the flags. */
+		ret = byte_put(slave, &quiet, c, ends ? state->in[(i - ends) / 8] >> (i - ends) % 8 & 1 :
+							!c || is_delimiter(&t, c));
 	}
 	if (!ret)
 		ret = SYS(ioctl, slave, TCSETS2, &t);

@@ -103,7 +103,7 @@ static void input_fill(struct restore *r, const struct pty_obj *p, const struct 
 {
 	union {
 		struct ctm_tty_state tty;
-		__u8 room[sizeof(rec->tty) + CTM_PTY_COOKED];
+		__u8 room[sizeof(rec->tty) + CTM_TTY_ENDS + CTM_PTY_COOKED];
 	} cooked;
 
 	memcpy(&cooked, &rec->tty, sizeof(rec->tty) + rec->cooked);

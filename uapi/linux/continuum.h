@@ -1905,7 +1905,9 @@ struct ctm_event {
  * @cols: window width
  * @fg_pgrp: foreground process group, in the capsule's PID namespace
  * @in_len: size of @in
- * @pad: must be 0
+ * @marked: 0, or in canonical mode the number of bytes that have passed the line discipline. @in
+ *          then begins with CTM_TTY_ENDS bytes that have a bit for each of those, low bit first.
+ *          It is set if the byte ends a line. A NUL that ends a line is an end of file.
  * @in: input that the program has not read yet
  *
  * This is the payload of the image record CTM_REC_TTY.
@@ -1916,9 +1918,10 @@ struct ctm_tty_state {
 	__u16 cols;
 	__s32 fg_pgrp;
 	__u32 in_len;
-	__u32 pad;
+	__u32 marked;
 	__u8 in[];
 };
+#define CTM_TTY_ENDS	512u
 
 /**
  * struct ctm_deputy - CTM_IOC_DEPUTY: become the deputy of a process on its home node

@@ -140,16 +140,22 @@ test_main_thread() {
 	done
 }
 
+# The job's own terminal has lines that no newline ends, and one with a NUL.
+test_unread_lines() {
+	as n1 python3 "$top/selftests/vm/guest/unread_lines.py" "$ctl" n2 n1 n2
+}
+
 test_parent_death() { start events doomed && fails_as_explained "parent-death signal" && stop; }
 
 state_tests() {
-	local unread=urgent
+	local unread=urgent,typed
 
 	add gate             "state: removed files, epoll, timerfd, netlink, filters" \
 		exact_abroad mapping,removed,closed,timer,netlink,filter
 	add -                "state: the same in a checkpoint" \
 		test_exact_restored mapping,removed,closed,timer,netlink,$unread
 	add debug            "state: unread input, children" exact_abroad $unread
+	add -                "state: unread lines of the job's terminal" test_unread_lines
 	add debug            "state: channels" test_channels
 	add -                "state: channels in a checkpoint" test_channels_restored
 	add -                "state: channels that cannot be copied" test_channels_refused
