@@ -206,48 +206,33 @@ static u64 *timeout_reg(struct ctm_regs *r, enum ctm_timeout_reg reg)
 }
 
 /* Store nanosleep's remaining time, as the kernel does in case a signal handler ends the call. */
-static void store_remaining(const struct ctm_land_thread *t, const struct __kernel_timespec *left)
+static void store_remaining(const struct ctm_land_thread *t, s64 ns)
 {
 	u64 to = t->regs.orig_ax == __NR_nanosleep ? t->regs.si : t->regs.r10;
+	struct timespec64 ts = ns_to_timespec64(max(ns, 1ll));
+	struct __kernel_timespec left = { ts.tv_sec, ts.tv_nsec };
 
-	if (to && copy_to_user((void __user *)to, left, sizeof(*left)))
+	if (to && copy_to_user((void __user *)to, &left, sizeof(left)))
 		return;			/* the program passed a bad pointer; ignore it */
 }
 
-/*
- * Make an interrupted system call restart with its remaining time. The new timeout is stored below
- * the stack's red zone. A signal frame may overwrite it, but only after the call has read it.
- */
-static int rewrite_timeout(struct ctm_land_thread *t)
+/* Install the registers, so that an interrupted system call restarts with its remaining time. */
+static void set_regs_and_timeout(struct ctm_land_thread *t, bool stops)
 {
 	s64 left = time_left(t->restart_clock, t->deadline_ns);
-	struct __kernel_timespec ts;
-	u64 at = (t->regs.sp - 128 - sizeof(ts)) & ~15ull;
-	const struct ctm_timeout *to;
+	const struct ctm_timeout *to = ctm_call_timeout(t->regs.orig_ax);
 
-	if (t->restart == CTM_RESTART_CALL) {
-		to = ctm_call_timeout(t->regs.orig_ax);
-		return to ? ctm_timeout_set(current, to, timeout_reg(&t->regs, to->reg),
-					    t->regs.sp, left) : -EINVAL;
-	}
-	left = max_t(s64, left, 1);
-	if (t->restart == CTM_RESTART_POLL) {
-		t->regs.dx = min_t(u64, DIV_ROUND_UP_ULL(left, NSEC_PER_MSEC), INT_MAX);
-		return 0;
-	}
-	ts.tv_sec = div_s64_rem(left, NSEC_PER_SEC, &(s32){ 0 });
-	ts.tv_nsec = left - ts.tv_sec * NSEC_PER_SEC;
+	/* Without a usable stack, the full timeout restarts. */
+	if (t->restart == CTM_RESTART_CALL && to)
+		ctm_timeout_set(current, to, timeout_reg(&t->regs, to->reg), t->regs.sp, left);
+	set_regs(&t->regs);
 	if (t->restart == CTM_RESTART_NANOSLEEP)
-		store_remaining(t, &ts);
-	if (copy_to_user((void __user *)at, &ts, sizeof(ts)))
-		return -EFAULT;
-	if (t->restart == CTM_RESTART_FUTEX)
-		t->regs.r10 = at;
-	else if (t->regs.orig_ax == __NR_nanosleep)
-		t->regs.di = at;
-	else
-		t->regs.dx = at;
-	return 0;
+		store_remaining(t, left);
+	else if (t->restart != CTM_RESTART_POLL && t->restart != CTM_RESTART_FUTEX)
+		return;
+	ctm_sleep_set(t->regs.orig_ax, left);
+	if (stops)		/* the time runs on until the thread is continued */
+		t->restart = CTM_RESTART_PARTIAL;
 }
 
 static long resume_partial(const struct ctm_land_thread *t)
@@ -256,7 +241,7 @@ static long resume_partial(const struct ctm_land_thread *t)
 
 	if (t->deadline_ns)
 		call.deadline = ktime_get_ns() +
-				max(time_left(CLOCK_MONOTONIC, t->deadline_ns), 0ll);
+				max(time_left(t->restart_clock, t->deadline_ns), 0ll);
 	return ctm_partial_resume(&call);
 }
 
@@ -438,10 +423,7 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	    copy_to_user(u64_to_user_ptr(l->order->index_at), &l->index,
 			 sizeof(l->index)))
 		l->index = 0;
-	if (t->restart != CTM_RESTART_NONE && t->restart != CTM_RESTART_PARTIAL &&
-	    rewrite_timeout(t))
-		t->restart = CTM_RESTART_NONE;	/* no usable stack: the full timeout restarts */
-	set_regs(&t->regs);
+	set_regs_and_timeout(t, g->stops);
 	if (t->restart == CTM_RESTART_PARTIAL)
 		t->regs.ax = resume_partial(t);
 	if (!thread_group_leader(current) && !g->stops)

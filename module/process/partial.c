@@ -10,6 +10,8 @@
  * A call on a socket with a timeout takes the same path, even if it has transferred nothing. Its
  * timeout starts again at the first freeze, but not at later ones.
  *
+ * So does a sleep of a thread that is restored as a stopped one. Its time runs during the stop.
+ *
  * All state is in the restart block, which belongs to the thread unless that is frozen.
  */
 #include <linux/file.h>
@@ -29,6 +31,7 @@
 #include "compat/compat.h"
 #include "compat/seccomp.h"
 #include "process/partial.h"
+#include "process/timeouts.h"
 
 #define SYSCALL_SIZE	2	/* of the instruction */
 
@@ -430,6 +433,21 @@ static long complete_call(struct ctm_partial *c, struct pt_regs *regs)
 	return restart_syscall();
 }
 
+/* The calls for which the kernel keeps a deadline in a restart block of its own. */
+static bool is_sleep(u32 nr)
+{
+	return nr == __NR_nanosleep || nr == __NR_clock_nanosleep || nr == __NR_poll ||
+	       nr == __NR_futex;
+}
+
+static long restart_sleep(const struct ctm_partial *c, struct pt_regs *regs)
+{
+	ctm_sleep_set(c->nr, c->deadline - (s64)ktime_get_ns());
+	regs->orig_ax = c->nr;
+	set_thread_flag(TIF_SIGPENDING);
+	return -ERESTARTNOHAND;
+}
+
 static long go_on(struct restart_block *rb)
 {
 	struct pt_regs *regs = task_pt_regs(current);
@@ -442,7 +460,8 @@ static long go_on(struct restart_block *rb)
 		ret = s->instead(regs, s->call.nr);
 		regs->orig_ax = s->call.nr;
 	} else if (is_pending(current)) {
-		ret = complete_call(&s->call, regs);
+		ret = is_sleep(s->call.nr) ? restart_sleep(&s->call, regs) :
+					     complete_call(&s->call, regs);
 	}
 	if (ret != -ERESTART_RESTARTBLOCK)
 		forget(current);
@@ -521,7 +540,7 @@ bool ctm_partial_get(struct task_struct *t, struct ctm_partial *call)
 
 long ctm_partial_resume(const struct ctm_partial *call)
 {
-	if (begin(current, call))
+	if (is_sleep(call->nr) ? set_state(current, call) : begin(current, call))
 		return -ERESTART_RESTARTBLOCK;
 	return call->done ?: (long)-ERESTARTNOHAND;
 }

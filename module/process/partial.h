@@ -17,7 +17,8 @@ struct task_struct;
  * struct ctm_partial - a call that is not complete; its arguments are still in the registers
  * @nr: the system call
  * @done: bytes that it has transferred
- * @deadline: when the timeout of its socket ends, on this host's CLOCK_MONOTONIC, or 0
+ * @deadline: when the timeout of its socket or its sleep ends, on this host's CLOCK_MONOTONIC,
+ *            or 0
  */
 struct ctm_partial {
 	u32 nr;

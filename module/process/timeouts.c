@@ -44,6 +44,7 @@
 #include <linux/sched/task.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
+#include <linux/uaccess.h>
 #include <linux/workqueue.h>
 #include <asm/ptrace.h>
 #include <asm/syscall.h>
@@ -308,6 +309,28 @@ int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *re
 	if (!ctm_access_memory(t, at, v, sizeof(v), FOLL_WRITE))
 		return -EFAULT;
 	*reg = at;
+	return 0;
+}
+
+int ctm_sleep_set(u32 nr, s64 ns)
+{
+	struct pt_regs *regs = task_pt_regs(current);
+	struct timespec64 left = ns_to_timespec64(max(ns, 1ll));
+	struct __kernel_timespec ts = { left.tv_sec, left.tv_nsec };
+	unsigned long at = (regs->sp - RED_ZONE - sizeof(ts)) & ~15ul;
+
+	if (nr == __NR_poll) {
+		regs->dx = min_t(u64, DIV_ROUND_UP_ULL(max(ns, 1ll), NSEC_PER_MSEC), INT_MAX);
+		return 0;
+	}
+	if (copy_to_user((void __user *)at, &ts, sizeof(ts)))
+		return -EFAULT;
+	if (nr == __NR_futex)
+		regs->r10 = at;
+	else if (nr == __NR_nanosleep)
+		regs->di = at;
+	else
+		regs->dx = at;
 	return 0;
 }
 

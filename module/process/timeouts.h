@@ -67,6 +67,15 @@ void ctm_waits_free(struct ctm_waits *w);
 int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *reg, u64 sp, s64 ns);
 
 /**
+ * ctm_sleep_set() - set the timeout of a call that the current thread will restart
+ * @nr: nanosleep, clock_nanosleep, poll or futex
+ * @ns: the new timeout. A struct timespec goes below the red zone.
+ *
+ * Return: 0, or -EFAULT if the stack is not writable. The full timeout then starts again.
+ */
+int ctm_sleep_set(u32 nr, s64 ns);
+
+/**
  * ctm_timeouts_selftest() - check that the running kernel keeps timeouts as this file assumes
  *
  * Return: 0, or -EOPNOTSUPP after logging the difference.

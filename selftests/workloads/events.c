@@ -7,6 +7,8 @@
  * See tree.h. The mode "main" must get SIGUSR1 from outside, and "doomed" cannot be migrated.
  */
 #include "tree.h"
+#include <linux/futex.h>
+#include <poll.h>
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -379,11 +381,60 @@ static void raw(__attribute__((unused)) int number)
 	mode_end();
 }
 
+/* ---- overdue: the time of a sleep runs on while the process is stopped ---- */
+
+#define SLEEPS		4
+
+static bool sleeps_well(int how, int seconds)
+{
+	struct timespec t = { seconds, 0 };
+	int word = 0;
+
+	switch (how) {
+	case 0:
+		return !syscall(SYS_nanosleep, &t, NULL);
+	case 1:
+		return !clock_nanosleep(CLOCK_MONOTONIC, 0, &t, NULL);
+	case 2:
+		return !poll(NULL, 0, seconds * 1000);
+	}
+	return syscall(SYS_futex, &word, FUTEX_WAIT, 0, &t) && errno == ETIMEDOUT;
+}
+
+/* Only a sleep that outlasts the last migration can show the difference. */
+static void overdue(int seconds)
+{
+	uint64_t due, continued;
+	pid_t pids[SLEEPS];
+	int i;
+
+	for (i = 0; i < SLEEPS; i++) {
+		pids[i] = member();
+		if (!pids[i]) {
+			close(modes_ready);
+			_exit(!sleeps_well(i, seconds));
+		}
+		SOON(reads(pids[i]));
+		SURE(!kill(pids[i], SIGSTOP) && waitpid(pids[i], NULL, WUNTRACED) == pids[i]);
+	}
+	due = clock_ns(CLOCK_MONOTONIC) + seconds * SEC;
+	mode_idle();
+	SOON(clock_ns(CLOCK_MONOTONIC) > due);
+	for (i = 0; i < SLEEPS; i++)
+		SURE(!kill(pids[i], SIGCONT));
+	continued = clock_ns(CLOCK_MONOTONIC);
+	for (i = 0; i < SLEEPS; i++)
+		VERIFY(!status_of(pids[i]));
+	VERIFY(clock_ns(CLOCK_MONOTONIC) < continued + seconds * SEC / 4);
+	mode_end();
+}
+
 static const struct mode modes[] = {
 	{ "blocked", blocked }, { "eager", eager }, { "queue", queue }, { "wall", wall },
 	{ "tick", tick }, { "faults", faults }, { "stopped", stopped }, { "zombies", zombies },
 	{ "main", main_thread }, { "doomed", doomed },
-	{ "raw", raw }, {}
+	{ "raw", raw },
+	{ "overdue", overdue }, {}
 };
 
 int main(int argc, char **argv)

@@ -1770,7 +1770,7 @@ struct ctm_regs {
  * @CTM_RESTART_FUTEX: futex wait with a relative timeout; rewrite the timeout
  * @CTM_RESTART_CALL: another call with a relative timeout; rewrite the timeout
  * @CTM_RESTART_PARTIAL: a transfer that was cut short; go on with the rest. The deadline is that
- *	of its socket, or 0.
+ *	of its socket, or 0. Or the sleep of a stopped thread; rewrite its timeout when it goes on.
  */
 enum ctm_restart {
 	CTM_RESTART_NONE	= 0,

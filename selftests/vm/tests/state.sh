@@ -145,6 +145,8 @@ test_unread_lines() {
 	as n1 python3 "$top/selftests/vm/guest/unread_lines.py" "$ctl" n2 n1 n2
 }
 
+test_overdue() { start events overdue=20 && move n2 && move n1 && stop; }
+
 test_parent_death() { start events doomed && fails_as_explained "parent-death signal" && stop; }
 
 state_tests() {
@@ -169,6 +171,7 @@ state_tests() {
 	add debug            "state: a thread of a child moves the job" test_moves_with_others
 	add -                "state: explain asks the destination" test_explain_asks
 	add debug            "state: events on their way" test_on_their_way
+	add -                "state: events that fall due during a stop" test_overdue
 	add -                "state: events for the main thread" test_main_thread
 	add -                "state: events that a restore would cause" test_parent_death
 	add slow             "state: stress-ng timerfd" test_stressor --timerfd 1
