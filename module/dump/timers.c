@@ -12,6 +12,7 @@
 #include <linux/alarmtimer.h>
 #include <linux/delay.h>
 #include <linux/hrtimer.h>
+#include <linux/kallsyms.h>
 #include <linux/posix-timers.h>
 #include <linux/sched/cputime.h>
 #include <linux/sched/signal.h>
@@ -183,6 +184,36 @@ static void read_itimers(struct task_struct *l, struct ctm_rec_itimers *r, u64 u
 	r->it[2].value = cpu_left(sig->it[CPUCLOCK_PROF].expires, all);
 }
 
+/* The start of the kernel's private struct k_clock. */
+struct k_clock_start {
+	void *others[9];
+	void (*timer_get)(struct k_itimer *tmr, struct itimerspec64 *setting);
+};
+
+/*
+ * A one-shot SIGEV_NONE timer keeps its expiry when it is disarmed. Some kernels mark it as armed
+ * while it runs. Others never do, and report the old expiry. Stable releases of one version differ
+ * in this, so ask the function behind timer_gettime(2).
+ */
+static bool is_disarmed(struct k_itimer *tmr)
+{
+	const struct k_clock_start *clock = (const void *)tmr->kclock;
+	static const void *checked;	/* looking a name up is slow */
+	struct itimerspec64 setting = {};
+	char name[KSYM_SYMBOL_LEN];
+
+	if (ctm_timer_armed(tmr) || !CTM_LAYOUTS_KNOWN)
+		return false;
+	if (READ_ONCE(checked) != clock->timer_get) {
+		snprintf(name, sizeof(name), "%ps", clock->timer_get);
+		if (strcmp(name, "common_timer_get"))
+			return false;
+		WRITE_ONCE(checked, clock->timer_get);
+	}
+	clock->timer_get(tmr, &setting);
+	return !setting.it_value.tv_sec && !setting.it_value.tv_nsec;
+}
+
 static u64 hr_left(struct k_itimer *tmr, s32 *missed)
 {
 	struct hrtimer *t = &tmr->it.real.timer;
@@ -192,7 +223,7 @@ static u64 hr_left(struct k_itimer *tmr, s32 *missed)
 	if (tmr->it_sigev_notify == SIGEV_NONE && !hrtimer_active(t)) {
 		if (tmr->it_interval)
 			return next_period(expires, now, tmr->it_interval, missed);
-		return expires > now ? expires - now : 0;
+		return expires > now && !is_disarmed(tmr) ? expires - now : 0;
 	}
 	if (tmr->it_interval && ctm_timer_queued(tmr))
 		return next_period(expires, now, tmr->it_interval, missed);

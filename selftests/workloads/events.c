@@ -429,12 +429,40 @@ static void overdue(int seconds)
 	mode_end();
 }
 
+/* ---- silent: timers without a signal that run, are disarmed or have expired ---- */
+
+static bool runs(timer_t timer)
+{
+	struct itimerspec left;
+
+	SURE(!timer_gettime(timer, &left));
+	return left.it_value.tv_sec || left.it_value.tv_nsec;
+}
+
+static void silent(__attribute__((unused)) int number)
+{
+	struct sigevent ev = { .sigev_notify = SIGEV_NONE };
+	struct itimerspec far = { .it_value.tv_sec = 5000 }, near = { .it_value.tv_nsec = 1 };
+	timer_t timers[3];
+	bool ran;
+
+	for (int i = 0; i < 3; i++)
+		SURE(!timer_create(CLOCK_MONOTONIC, &ev, &timers[i]) &&
+		     !timer_settime(timers[i], 0, i == 2 ? &near : &far, NULL));
+	SURE(!timer_settime(timers[1], 0, &(struct itimerspec){}, NULL));
+	ran = runs(timers[1]);		/* older kernels go on reporting its time */
+	mode_idle();
+	VERIFY(runs(timers[0]) && runs(timers[1]) == ran && !runs(timers[2]));
+	mode_end();
+}
+
 static const struct mode modes[] = {
 	{ "blocked", blocked }, { "eager", eager }, { "queue", queue }, { "wall", wall },
 	{ "tick", tick }, { "faults", faults }, { "stopped", stopped }, { "zombies", zombies },
 	{ "main", main_thread }, { "doomed", doomed },
 	{ "raw", raw },
-	{ "overdue", overdue }, {}
+	{ "overdue", overdue },
+	{ "silent", silent }, {}
 };
 
 int main(int argc, char **argv)

@@ -123,7 +123,7 @@ test_on_their_way() {
 	local timers=blocked=0,blocked=1,blocked=7,eager=0,eager=1,queue,wall,tick status
 
 	slew n2 300 || return
-	start events $timers,raw,faults,stopped,zombies &&
+	start events $timers,raw,silent,faults,stopped,zombies &&
 		move n2 && move n1 && keep && put_down && bring_back n1 && move n2 && stop
 	status=$?
 	slew n2 -300 && return $status
