@@ -14,6 +14,7 @@
 #include <linux/sort.h>
 #include <linux/timekeeping.h>
 #include <linux/timerfd.h>
+#include <linux/uaccess.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -427,8 +428,86 @@ static bool is_spent(const struct ctm_open *to, __poll_t events)
 		(to->kind == CTM_FILE_SOCKPAIR && !to->sock)) && vfs_poll(to->file, NULL) & events;
 }
 
+/* The kernel's private struct eppoll_entry. */
+struct epoll_hook {
+	void *next, *item;
+	wait_queue_entry_t wait;
+	wait_queue_head_t *queue;
+};
+
+/*
+ * The entry of a signalfd waits for the signals of the process that has added it. Return that
+ * member, or NULL if it is gone.
+ */
+static const struct ctm_tgroup *find_adder(struct ctm_files *t, struct file *f,
+					   const struct file *epoll, int fd)
+{
+	struct epoll_hook hook = {};
+	const struct epitem_end *e;
+	struct ctm_tgroup *m;
+
+	spin_lock(&f->f_lock);
+	if (CTM_LAYOUTS_KNOWN && f->f_ep)
+		hlist_for_each_entry(e, f->f_ep, fllink)
+			if (e->file == f && e->ep == epoll->private_data && e->fd == fd)
+				copy_from_kernel_nofault(&hook, e->pwqlist, sizeof(hook));
+	spin_unlock(&f->f_lock);
+	ctm_each_tgroup(m, t->tree)
+		if ((void *)rcu_access_pointer(m->leader->sighand) +
+		    offsetof(struct sighand_struct, signalfd_wqh) == hook.queue)
+			return m;
+	return NULL;
+}
+
+struct late_entry {
+	struct hlist_node node;
+	const struct ctm_tgroup *adder;
+	struct ctm_rec_epoll r;
+};
+
+/* Leave @r to the records of @adder, so that the same process adds it again. */
+static int put_off_entry(struct ctm_dump *c, const struct ctm_open *o,
+			 const struct ctm_rec_epoll *r, const struct ctm_tgroup *adder)
+{
+	struct late_entry *late;
+
+	if (adder < ctm_present(c) || !adder->nfds)
+		return ctm_fail(c, -EOPNOTSUPP,
+				"fd %d: epoll watches a signalfd for process %u, which has closed the epoll or shares its descriptors: cannot move",
+				o->fd, adder->e.pid);
+	late = kmalloc(sizeof(*late), GFP_KERNEL_ACCOUNT);
+	if (!late)
+		return -ENOMEM;
+	late->adder = adder;
+	late->r = *r;
+	hlist_add_head(&late->node, &ctm_state(c)->files.late_entries);
+	return 0;
+}
+
+int ctm_epoll_late_entries(struct ctm_dump *c)
+{
+	const struct late_entry *late;
+	int err = 0;
+
+	hlist_for_each_entry(late, &ctm_state(c)->files.late_entries, node)
+		if (!err && late->adder == ctm_present(c))
+			err = ctm_put(c, CTM_REC_EPOLL, &late->r, sizeof(late->r));
+	return err;
+}
+
+void ctm_epoll_late_free(struct ctm_files *t)
+{
+	struct hlist_node *next;
+	struct late_entry *late;
+
+	hlist_for_each_entry_safe(late, next, &t->late_entries, node)
+		kfree(late);
+	INIT_HLIST_HEAD(&t->late_entries);
+}
+
 struct epoll_entry {
 	struct ctm_rec_epoll r;
+	const struct ctm_tgroup *adder;	/* if another member must add it */
 	long rank;		/* its place in the queue from 1, 0 if it has none, -1 if spent */
 };
 
@@ -448,6 +527,12 @@ static int parse_entry(struct ctm_dump *c, const struct ctm_open *o, const char 
 		return ctm_fail(c, -EOPNOTSUPP,
 				"fd %d: epoll watches a file that was fd %u and that only another process has open: cannot move",
 				o->fd, e->r.fd);
+	if (to->kind == CTM_FILE_SIGNALFD)
+		e->adder = find_adder(&ctm_state(c)->files, to->file, o->file, e->r.fd);
+	if (e->adder == ctm_present(c))
+		e->adder = NULL;
+	if (e->adder)
+		e->r.file = to->id;
 	e->rank = xa_to_value(xa_load(ranks, e->r.fd));
 	e->r.events &= ~CTM_EPOLL_SPENT;
 	if (!e->rank && is_spent(to, (__force __poll_t)e->r.events)) {
@@ -522,7 +607,8 @@ static int put_entries(struct ctm_dump *c, const struct ctm_open *o, const char 
 		err = parse_entry(c, o, line, ranks, &all[i]);
 	sort(all, n, sizeof(*all), compare_ranks, NULL);
 	for (i = 0; !err && i < n; i++)
-		err = ctm_put(c, CTM_REC_EPOLL, &all[i].r, sizeof(all[i].r));
+		err = all[i].adder ? put_off_entry(c, o, &all[i].r, all[i].adder) :
+				     ctm_put(c, CTM_REC_EPOLL, &all[i].r, sizeof(all[i].r));
 	kvfree(all);
 	return err;
 }

@@ -223,6 +223,7 @@ void ctm_files_put(struct ctm_files *t)
 {
 	files_clear(t);
 	ctm_segments_put(t);
+	ctm_epoll_late_free(t);
 }
 
 void ctm_dump_left(struct ctm_dump *c)

@@ -484,7 +484,7 @@ static int put_fds(struct ctm_dump *c, struct ctm_files *t)
 		if (o->relock)
 			err = ctm_put_locks(c, o, e);
 	}
-	return err;
+	return err ?: ctm_epoll_late_entries(c);
 }
 
 /* Classify the files with the destination's answer, which can reveal new refusals. */

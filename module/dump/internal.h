@@ -439,6 +439,7 @@ struct ctm_files {
 	unsigned int hash_bits;
 	struct ctm_fdent *fd;
 	unsigned int nfds, fd_room;
+	struct hlist_head late_entries;	/* of epolls; see ctm_epoll_late_entries() */
 	struct ctm_segment *segment;
 	unsigned int nsegments, segments_at;	/* index in @o of the first segment */
 };
@@ -656,6 +657,9 @@ int ctm_pipe_data(struct ctm_dump *c, const struct ctm_open *o);
 int ctm_sock_data(struct ctm_dump *c, const struct ctm_open *o);	/* unread data of one end */
 int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from);
 int ctm_epoll_entries(struct ctm_dump *c, const struct ctm_open *o);
+/* Write the entries that ctm_epoll_entries() has left to the present member. */
+int ctm_epoll_late_entries(struct ctm_dump *c);
+void ctm_epoll_late_free(struct ctm_files *t);
 /**
  * ctm_inotify_classify() - decide how an inotify instance migrates
  * @t: file table

@@ -19,6 +19,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <termios.h>
@@ -514,12 +515,38 @@ static void typed(__attribute__((unused)) int number)
 	SURE(READS(lines, "rest") && READS(bytes, "x\nya\0b\nc\0\0d\ne\nrest"));
 }
 
+/* An inherited epoll reports the signals of the child that has added a signalfd to it. */
+static void inherited(__attribute__((unused)) int number)
+{
+	int epoll = epoll_create1(0);
+	struct epoll_event got;
+	sigset_t set;
+	pid_t pid;
+
+	gather_begin();
+	pid = member();
+	if (!pid) {
+		SURE(!sigemptyset(&set) && !sigaddset(&set, SIGUSR1));
+		SURE(!sigprocmask(SIG_BLOCK, &set, NULL));
+		watch(epoll, signalfd(-1, &set, 0), 7);
+		gathered();
+		work_idle();
+		SURE(!epoll_wait(epoll, &got, 1, 0) && !kill(getpid(), SIGUSR1));
+		SURE(epoll_wait(epoll, &got, 1, 0) == 1 && got.data.u64 == 7);
+		_exit(0);
+	}
+	gather(1);
+	mode_idle();
+	SURE(!status_of(pid));
+}
+
 static const struct mode modes[] = {
 	{ "mapping", mapping }, { "removed", removed }, { "closed", closed }, { "timer", timer },
 	{ "netlink", netlink }, { "filter", filter }, { "pty", pty }, { "many", many },
 	{ "pool", pool }, { "users", users }, { "itself", itself }, { "locked", locked },
 	{ "urgent", urgent },
-	{ "typed", typed }, {}
+	{ "typed", typed },
+	{ "inherited", inherited }, {}
 };
 
 int main(int argc, char **argv)
