@@ -891,7 +891,7 @@ static bool wait_ok(const struct ctm_land_thread *w)
 {
 	return w->restart <= CTM_RESTART_PARTIAL && w->restart_clock <= 15 &&
 	       w->deadline_ns >= 0 && (u64)w->deadline_ns < TIME_LIMIT &&
-	       !(w->flags & ~CTM_LAND_WAITMASK) &&
+	       !(w->flags & ~(CTM_LAND_WAITMASK | CTM_LAND_EXECED)) &&
 	       !(w->restart == CTM_RESTART_PARTIAL ? w->done >> 31 : w->done) &&
 	       (w->flags & CTM_LAND_WAITMASK || !w->waitmask);
 }

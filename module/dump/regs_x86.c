@@ -328,6 +328,8 @@ int ctm_dump_regs(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thr
 
 	memset(w, 0, sizeof(*w));
 	copy_regs(t, c->self, &w->regs);
+	if (!c->fork && !(t->flags & PF_FORKNOEXEC))
+		w->flags = CTM_LAND_EXECED;
 	w->sigmask = test_tsk_restore_sigmask(t) ? t->saved_sigmask.sig[0] : t->blocked.sig[0];
 	if (c->self || c->fork || t == c->caller) {
 		w->regs.ax = 0;		/* the call's result on the destination, or in the child */

@@ -588,6 +588,9 @@ loff_t ctm_mig_dst_seek(struct ctm_mig_dst *l, struct file *file, loff_t arg)
 		return ret;
 	get_file(file);			/* resume_thread() closes the caller's descriptor */
 	if (READ_ONCE(l->verdict) == UNDECIDED && admit_thread(l)) {
+		/* This makes setpgid(2) fail for the parent, which may resume first. */
+		if (w.arg.thread.flags & CTM_LAND_EXECED)
+			current->flags &= ~PF_FORKNOEXEC;
 		g = enter_last_wait(l);
 	} else {			/* back from queueing a signal, or too late */
 		mutex_lock(&l->todo.lock);

@@ -393,7 +393,7 @@ static void threads(void)
 	TH(wait.restart, 1);		/* not in a call */
 	TH(wait.restart, 6);
 	TH(wait.flags, 1);
-	TH(wait.flags, 2);
+	TH(wait.flags, 4);
 	TH(wait.waitmask, 1);
 	TH(wait.done, 1);
 	TH(wait.restart_clock, 16);

@@ -460,9 +460,7 @@ static const struct mode modes[] = {
 	{ "blocked", blocked }, { "eager", eager }, { "queue", queue }, { "wall", wall },
 	{ "tick", tick }, { "faults", faults }, { "stopped", stopped }, { "zombies", zombies },
 	{ "main", main_thread }, { "doomed", doomed },
-	{ "raw", raw },
-	{ "overdue", overdue },
-	{ "silent", silent }, {}
+	{ "raw", raw }, { "overdue", overdue }, { "silent", silent }, {}
 };
 
 int main(int argc, char **argv)

@@ -540,13 +540,47 @@ static void inherited(__attribute__((unused)) int number)
 	SURE(!status_of(pid));
 }
 
+/* A parent can change the group of a child only until that calls execve(2). */
+static void execed(__attribute__((unused)) int number)
+{
+	char text[PAGE];
+	pid_t pid[2];
+
+	for (int i = 0; i < 2; i++) {
+		pid[i] = member();
+		if (!pid[i] && i)
+			execlp("sleep", "sleep", "1000", NULL);
+		if (!pid[i])
+			_exit(pause());
+	}
+	SOON(strstr(text_of(text, "/proc/%d/stat", pid[1]), "(sleep) S"));
+	mode_idle();
+	SURE(!setpgid(pid[0], 0) && setpgid(pid[1], 0) && errno == EACCES);
+	for (int i = 0; i < 2; i++)
+		SURE(!kill(pid[i], SIGKILL) && status_of(pid[i]));
+}
+
+/* The time of the boot agrees with the job's clocks. */
+static void booted(__attribute__((unused)) int number)
+{
+	long long btime = 0, want;
+	char line[PAGE];
+	FILE *f;
+
+	mode_idle();
+	SURE((f = fopen("/proc/stat", "r")));
+	while (fgets(line, sizeof(line), f))
+		sscanf(line, "btime %lld", &btime);
+	want = (clock_ns(CLOCK_REALTIME) - clock_ns(CLOCK_BOOTTIME)) / SEC;
+	SURE(llabs(btime - want) <= 2);
+}
+
 static const struct mode modes[] = {
 	{ "mapping", mapping }, { "removed", removed }, { "closed", closed }, { "timer", timer },
 	{ "netlink", netlink }, { "filter", filter }, { "pty", pty }, { "many", many },
 	{ "pool", pool }, { "users", users }, { "itself", itself }, { "locked", locked },
-	{ "urgent", urgent },
-	{ "typed", typed },
-	{ "inherited", inherited }, {}
+	{ "urgent", urgent }, { "typed", typed }, { "inherited", inherited },
+	{ "execed", execed }, { "booted", booted }, {}
 };
 
 int main(int argc, char **argv)

@@ -1790,7 +1790,7 @@ enum ctm_restart {
  * @deadline_ns: absolute end of the timeout, in the process's time namespace
  * @waitmask: with CTM_LAND_WAITMASK: the temporary signal mask of the interrupted call
  *            (sigsuspend, pselect, ...); @sigmask applies again when that call returns
- * @flags: 0 or CTM_LAND_WAITMASK
+ * @flags: CTM_LAND_WAITMASK, and CTM_LAND_EXECED if the thread has called execve(2)
  * @done: with CTM_RESTART_PARTIAL: bytes that the call has transferred; otherwise 0
  */
 struct ctm_land_thread {
@@ -1804,6 +1804,7 @@ struct ctm_land_thread {
 	__u32 done;
 };
 #define CTM_LAND_WAITMASK	(1u << 0)
+#define CTM_LAND_EXECED		(1u << 1)
 
 /**
  * struct ctm_last_wait - the argument of the last wait

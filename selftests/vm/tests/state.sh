@@ -150,7 +150,7 @@ test_overdue() { start events overdue=20 && move n2 && move n1 && stop; }
 test_parent_death() { start events doomed && fails_as_explained "parent-death signal" && stop; }
 
 state_tests() {
-	local unread=urgent,typed,inherited
+	local unread=urgent,typed,inherited,execed,booted
 
 	add gate             "state: removed files, epoll, timerfd, netlink, filters" \
 		exact_abroad mapping,removed,closed,timer,netlink,filter
