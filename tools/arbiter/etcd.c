@@ -63,6 +63,16 @@ bool etcd_open(char *const *urls, unsigned int count, unsigned int first, char *
 	return true;
 }
 
+/* In TLS 1.3 a server judges the client after the handshake, and a reset may overtake its alert. */
+static bool was_dropped_at_once(CURLcode code)
+{
+	long connections = 0;
+
+	curl_easy_getinfo(curl, CURLINFO_NUM_CONNECTS, &connections);
+	return (code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR) && connections &&
+	       !strncmp(members[current].url, "https:", 6);
+}
+
 static const char *explain_transport(CURLcode code)
 {
 	switch (code) {
@@ -80,6 +90,8 @@ static const char *explain_transport(CURLcode code)
 		if (strstr(curl_error, "alert") &&
 		    (strstr(curl_error, "certificate") || strstr(curl_error, "unknown ca")))
 			return "it rejects this node's certificate (arbiter_cert)";
+		if (was_dropped_at_once(code))
+			return "it drops a new connection; most likely it rejects this node's certificate (arbiter_cert)";
 		return *curl_error ? curl_error : curl_easy_strerror(code);
 	}
 }
