@@ -34,6 +34,7 @@ struct appended {
 	uint64_t gpid;			/* that the process will have */
 	int64_t open_size;		/* from saved_files_size() */
 	bool replaced;			/* see was_replaced() */
+	bool crashed;			/* the disk may lack what the process has written */
 	bool torn;			/* the file ends inside the process's bytes */
 };
 
@@ -73,12 +74,31 @@ static bool has_bytes(int fd, uint64_t at, const uint8_t *bytes, size_t length)
 	       !memcmp(now, bytes, length);
 }
 
+/* After a crash, a file may have its new size, but zeros in place of the new bytes. */
+static bool has_remains(int fd, uint64_t at, const uint8_t *bytes, size_t length)
+{
+	uint8_t now[CTM_APPEND_SAMPLE] = { 0 };
+
+	if (!length || pread(fd, now, length, (off_t)at) < 0)
+		return false;
+	while (length && (!now[length - 1] || now[length - 1] == bytes[length - 1]))
+		length--;
+	return !length;
+}
+
 /* Return how many bytes of @a the file has. The last write may have been cut short by a kill. */
 static uint64_t length_in_file(struct appended *f, const struct ctm_append *a)
 {
 	uint64_t room = f->st.stx_size - a->pos, before = a->len - a->last_len;
 
-	if (a->ino != f->st.stx_ino || !has_bytes(f->fd, a->pos, a->head, a->head_len))
+	if (a->ino != f->st.stx_ino)
+		return 0;
+	if (f->crashed && has_remains(f->fd, a->pos, a->head, a->head_len) &&
+	    has_remains(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len)) {
+		f->torn |= a->len > room;
+		return a->len < room ? a->len : room;
+	}
+	if (!has_bytes(f->fd, a->pos, a->head, a->head_len))
 		return 0;
 	if (a->len <= room &&
 	    has_bytes(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len))
@@ -308,7 +328,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 		for (n = 1; i + n < count && !compare_paths(entry[i], entry[i + n]); n++)
 			;
 		f = (struct appended){ .entry = entry + i, .count = n, .head = j->head,
-				       .gpid = j->gpid };
+				       .gpid = j->gpid, .crashed = j->lags };
 		memcpy(f.path, entry[i]->path, entry[i]->path_len);
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, f.path);

@@ -41,6 +41,7 @@ struct file {
 	size_t later_count, appends;
 	const struct ctm_append *sized;	/* the first SIZE entry */
 	size_t sized_at;		/* the index of that */
+	size_t renamed_at;		/* 1 + the index of its first rename, or 0 */
 	uint64_t size;			/* from that entry, or NOT_SIZED */
 	uint64_t appended;
 	bool created, removed;
@@ -235,6 +236,7 @@ static void study_entry(struct undo *u, size_t index)
 		note_removal(u, f, index);
 	} else if (a->kind == CTM_CHANGE_RENAME || a->kind == CTM_CHANGE_EXCHANGE) {
 		f->last = second_part(a);
+		f->renamed_at = f->renamed_at ?: index + 1;
 		name_of(u, f->last)->created_at = 0;
 		if (S_ISDIR(a->mode))
 			u->moved_at = index + 1;
@@ -554,8 +556,13 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 	/* The restore of a later checkpoint has made it again. */
 	if (!has_file(&from, f) && !to.exists && !S_ISDIR(a->mode) && looks_like(&from, a))
 		f->now = from.st.st_ino;
-	if (!has_file(&from, f))	/* another program has taken or replaced it */
-		return has_file(&to, f) || f->created || f->lost ? 0 : -ENOENT;
+	/*
+	 * Another program has taken or replaced it. Or a crash has lost the renames, and then the
+	 * first of them finds it.
+	 */
+	if (!has_file(&from, f))
+		return has_file(&to, f) || f->created || f->lost ||
+		       (f->renamed_at <= index && u->journal->lags) ? 0 : -ENOENT;
 	if (f->created && !exchange && replaces_lost(u, second_part(a), index))
 		return 0;
 	if (to.directory >= 0 && !is_safe_directory(u, &to, a))
