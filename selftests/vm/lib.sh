@@ -144,6 +144,9 @@ log_clean() {
 	[ -n "$now" ] || { : >"$work/logs"; return 0; }
 	echo "the kernel's log:"
 	diff "$work/logs" - <<<"$now" 2>/dev/null | sed -n 's/^> //p' | head -n 20
+	for n in "${NODES[@]}"; do
+		grep -a -B 3 -A 25 'Call Trace' "$lab_dir/console.$n" | tail -n 29 | sed "s/^/$n: /"
+	done
 	printf '%s\n' "$now" >"$work/logs"
 	return 1
 }
