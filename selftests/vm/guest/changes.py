@@ -292,14 +292,17 @@ def large_read():
 # The journal cannot follow these four.
 
 def deep():
-    fd = os.open(".", os.O_RDONLY)
-    for _ in range(20):
-        os.mkdir("deep" * 60, dir_fd=fd)
-        fd = os.open("deep" * 60, os.O_RDONLY, dir_fd=fd)
     while True:
+        fd = os.open(".", os.O_RDONLY)
+        for _ in range(20):
+            if not os.listdir(fd).count("deep" * 60):
+                os.mkdir("deep" * 60, dir_fd=fd)
+            above, fd = fd, os.open("deep" * 60, os.O_RDONLY, dir_fd=fd)
+            os.close(above)
         count = os.open("count", os.O_RDWR | os.O_CREAT, dir_fd=fd)
         os.write(count, os.read(count, 100) + b"+")
         os.close(count)
+        os.close(fd)
         yield
 
 
@@ -325,19 +328,26 @@ def unprotected():
         yield
 
 
-def ring():
+def mkdir_by_ring(path):
     setup, enter, mkdirat, entries = 425, 426, 37, 0x10000000
     call = ctypes.CDLL(None).syscall
+    params = ctypes.create_string_buffer(120)
+    name = ctypes.create_string_buffer(path)
+    fd = call(setup, 1, params)
+    with mmap.mmap(fd, 4096) as queue, mmap.mmap(fd, 64, offset=entries) as entry:
+        struct.pack_into("B3xi8xQI", entry, 0, mkdirat, -100, ctypes.addressof(name), 0o755)
+        struct.pack_into("I", queue, struct.unpack_from("I", params, 44)[0], 1)
+        call(enter, fd, 1, 1, 1, None, 0)
+
+
+def ring():
+    """A process keeps its io_uring worker, and cannot be saved then. So a child has the ring."""
     for i in range(5):
-        params = ctypes.create_string_buffer(120)
-        name = ctypes.create_string_buffer(b"ring.%d" % i)
-        fd = call(setup, 1, params)
-        with mmap.mmap(fd, 4096) as queue, mmap.mmap(fd, 64, offset=entries) as entry:
-            struct.pack_into("B3xi8xQI", entry, 0, mkdirat, -100, ctypes.addressof(name), 0o755)
-            struct.pack_into("I", queue, struct.unpack_from("I", params, 44)[0], 1)
-            call(enter, fd, 1, 1, 1, None, 0)
-        os.close(fd)
-        os.stat(name.value)
+        if not os.fork():
+            mkdir_by_ring(b"ring.%d" % i)
+            os._exit(0)
+        os.wait()
+        os.stat(f"ring.{i}")
         yield
 
 

@@ -32,7 +32,9 @@ has_plain_result() {
 		{ cat "$work/restore"; return 1; }
 }
 
-changes_end() { ends_with_7 || { cat "$work/restore"; as n1 "$ctl" logs "$GPID"; return 1; }; }
+changes_end() {
+	ends_with_7 || { cat "$work/restore"; protect_problem; as n1 "$ctl" logs "$GPID"; return 1; }
+}
 
 # test_changes PLACE NODE CASE...: it is restored after a kill, and again after its end.
 test_changes() {
@@ -125,10 +127,11 @@ test_changes_chroot() {
 }
 
 # test_changes_gap PLACE NODE CASE PATTERN: the journal lacks a change, so nothing is put back.
+# After --keep-output the job makes no change, and the gap is gone.
 test_changes_gap() {
 	changed_on "$1" "$2" replaced "$3" && put_down && refused n1 "$4.*--keep-output" "$IMAGE" &&
-		has_lines "$DIR/replaced" 12 && bring_back n1 --keep-output && put_down &&
-		bring_back n1 && put_down
+		has_lines "$DIR/replaced" 12 && rm "$(here "$STEP.2")" && bring_back n1 --keep-output &&
+		put_down && bring_back n1 && put_down
 }
 
 test_changes_privileged() {
@@ -151,7 +154,8 @@ test_changes_home_crash() {
 		ctl n1 "$what" "$GPID" && poll 90 saved_since "$begin" || return
 	done
 	allow_step 2 && reached_step 3 &&
-		poll 60 on n1 sh -c 'grep -aqs "$0" /var/lib/continuum/protected/*.journal' "$STEP.3" &&
+		poll 60 on n1 sh -c 'cd /var/lib/continuum/protected && grep -aqs "$0" *.journal &&
+			sync *.journal' "$STEP.3" &&
 		lab crash n1 && allow_step 4 && boots n1 && : >"$work/restore" && changes_end &&
 		has_plain_result PORTABLE && becomes 20 '' on n1 ls /var/lib/continuum/protected
 }
