@@ -137,7 +137,7 @@ static int pump_pipes(struct filter *f, struct ends *e)
 
 	if (!f->input_bytes)
 		close_end(&e->in);
-	while (!error && (e->out >= 0 || e->err >= 0)) {
+	while (!error && (e->in >= 0 || e->out >= 0 || e->err >= 0)) {
 		/* poll(2) ignores negative descriptors. */
 		struct pollfd fds[] = {
 			{ e->in, POLLOUT, 0 }, { e->out, POLLIN, 0 }, { e->err, POLLIN, 0 },

@@ -154,6 +154,13 @@ test_map() {
 	all_gone
 }
 
+# The command closes both of its outputs, and has more input than a pipe holds.
+test_map_redirected() {
+	text_file text 400000 || return
+	as n1 "$ctl" map --command "exec >$SHARED/copy.$count 2>&1; cat" "$FILE" &&
+		cmp "$(here "$SHARED/copy.$count")" "$(here "$FILE")" && all_gone
+}
+
 # A node crashes during the count.
 test_wordcount_crash() {
 	local last=${NODES[-1]} runner status=0
@@ -176,6 +183,7 @@ wordcount_tests() {
 	add -                "words of a file that changes" test_wordcount_changes
 	add -                "map interrupted" test_wordcount_interrupted
 	add slow             "map" test_map
+	add -                "map whose command redirects its output" test_map_redirected
 	add -                "map whose workers are killed" test_map_killed
 	add -                "map whose worker hangs" test_map_hangs
 	add slow             "words counted while a node dies" test_wordcount_crash
