@@ -55,6 +55,18 @@ test_wordcount() {
 	all_gone
 }
 
+# Standard input by name: a pipe, and a file of which the shell has read a line and reads on.
+test_wordcount_stdin() {
+	FILE=$SHARED/lines.$count
+	printf 'one two\nthree\n' >"$(here "$FILE")"
+	lists "a pipe" "3 /dev/stdin" as n1 sh -c 'cat "$1" | "$0" wordcount /dev/stdin' "$ctl" "$FILE" &&
+		lists "map" $'one two\nthree' \
+			as n1 sh -c 'cat "$1" | "$0" map --command cat /dev/fd/0' "$ctl" "$FILE" &&
+		lists "a file" $'3 /dev/stdin\nthree' \
+			as n1 sh -c 'exec <"$1"; read -r line; "$0" wordcount /dev/stdin; cat' "$ctl" "$FILE" &&
+		all_gone
+}
+
 test_wordcount_bad() {
 	local c
 
@@ -180,6 +192,7 @@ test_wordcount_crash() {
 wordcount_tests() {
 	add gate,debug,slow  "words counted" test_wordcount
 	add -                "words counted with bad input" test_wordcount_bad
+	add -                "words of standard input by name" test_wordcount_stdin
 	add -                "words of a file that changes" test_wordcount_changes
 	add -                "map interrupted" test_wordcount_interrupted
 	add slow             "map" test_map

@@ -88,14 +88,35 @@ static int parse_job(struct job *job, int argc, char **argv, bool map)
 	return DONE;
 }
 
+/* Is @file our standard input, under any name such as /dev/stdin? */
+static bool is_stdin(const char *file)
+{
+	struct stat named, own;
+
+	return !strcmp(file, "-") || (!stat(file, &named) && !fstat(STDIN_FILENO, &own) &&
+				      named.st_dev == own.st_dev && named.st_ino == own.st_ino);
+}
+
+/* A regular file that is given by name is read from its start, and our own offset stays. */
+static int open_stdin(const char *file)
+{
+	struct stat st;
+
+	if (strcmp(file, "-") && !fstat(STDIN_FILENO, &st) && S_ISREG(st.st_mode))
+		return open(file, O_RDONLY | O_CLOEXEC);
+	return fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
+}
+
 /* Check the input file before starting anything. Return: DONE or an exit status. */
 static int check_file(const char *file)
 {
 	struct stat st;
 	int fd;
 
+	if (is_stdin(file) && isatty(STDIN_FILENO))
+		return usage_error("standard input is a terminal; give a file or use a pipe");
 	if (!strcmp(file, "-"))
-		return isatty(STDIN_FILENO) ? usage_error("standard input is a terminal; give a file or use a pipe") : DONE;
+		return DONE;
 	if (!stat(file, &st) && S_ISFIFO(st.st_mode))
 		return DONE;		/* opening and closing it would disconnect its writer */
 	fd = open(file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -310,8 +331,10 @@ static int run_with(struct job *job, char **argv, const int fds[3])
 static int run_job(struct job *job)
 {
 	char numbers[4][24], path[PATH_MAX];
+	bool from_stdin = is_stdin(job->file);
 	char *argv[] = {
-		path, numbers[0], numbers[1], numbers[2], numbers[3], (char *)job->file, (char *)job->what, NULL,
+		path, numbers[0], numbers[1], numbers[2], numbers[3],
+		(char *)(from_stdin ? "-" : job->file), (char *)job->what, NULL,
 	};
 	int status = find_program(job->program, path);
 	int pipes[2], fds[3];
@@ -326,8 +349,7 @@ static int run_job(struct job *job)
 		return fail(-errno, "%s", strerror(errno)), RUN_FAILED;
 	job->pipe = pipes[0];
 	/* Use descriptors above 2, because run_process() passes them on and closes them. */
-	fds[0] = strcmp(job->file, "-") ? open("/dev/null", O_RDONLY | O_CLOEXEC) :
-		 fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
+	fds[0] = from_stdin ? open_stdin(job->file) : open("/dev/null", O_RDONLY | O_CLOEXEC);
 	fds[1] = pipes[1];
 	fds[2] = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	if (fds[0] < 0 || fds[2] < 0)
