@@ -397,7 +397,7 @@ static void clean_families(struct work_struct *work)
 			 */
 			if (!ctm_peer_by_id(READ_ONCE(p->host), &host) &&
 			    (host.state == CTM_PEER_ALIVE || host.state == CTM_PEER_SUSPECT))
-				ctm_signals_destroy(p->gpid, CLEAN_MS);
+				ctm_signals_destroy(p, CLEAN_MS);
 			left++;		/* retry until the host reports the exit */
 		}
 	}

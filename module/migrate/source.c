@@ -712,7 +712,7 @@ static void source_do_action(struct ctm_mig_src *j, enum ctm_ho_action a)
 		do_query(j);
 		break;
 	case CTM_HO_FORWARD_KILL:
-		ctm_signals_send(j->p->gpid, SIGKILL);
+		ctm_signals_send(j->p, SIGKILL);
 		break;
 	case CTM_HO_GIVE_BACK:
 		request_consent(j, 0);

@@ -30,7 +30,7 @@ static int forward_signal(struct ctm_mig_src *j, const struct ctm_rec_pending *r
 
 	do {
 		left = ktime_ms_delta(deadline, ktime_get());
-		err = left > 0 ? ctm_signals_forward(j->p->gpid, r, left) : -ETIMEDOUT;
+		err = left > 0 ? ctm_signals_forward(j->p, r, left) : -ETIMEDOUT;
 		if (err == -EAGAIN)	/* too many signals are in flight */
 			msleep(20);
 	} while (err == -EAGAIN);

@@ -152,9 +152,9 @@ void ctm_deputy_unbind(struct ctm_deputy_file *d)
 		p->protection.flags |= CTM_PROTECTION_KILLED;
 	spin_unlock(&p->lock);
 	if (!ended && d->foreground)
-		ctm_signals_send(p->gpid, SIGKILL);
+		ctm_signals_send(p, SIGKILL);
 	else if (!ended && p->flags & CTM_ADOPT_TTY)
-		ctm_signals_send(p->gpid, SIGHUP);
+		ctm_signals_send(p, SIGHUP);
 out:
 	kfree(d);
 	ctm_process_put(p);

@@ -11,6 +11,9 @@
  *   which is quick, and queues suspend, resume and destroy as work.
  * - A work item relays gossip, one round at a time.
  *
+ * One unanswered request holds back the window of its origin. Each sender on a node is therefore an
+ * origin of its own: each user, and the module on behalf of each user.
+ *
  * signals.lock protects the requests and the gossip table. The mutex p->signal_lock protects the
  * record of signals applied to a process, and makes checking, applying and recording one atomic
  * step. The lock order is p->op_lock, p->signal_lock, then signals.lock or p->lock.
@@ -37,8 +40,8 @@
 #include "signal/probe.h"
 
 #define HEARD		512u		/* gossip messages and answers remembered */
-#define REQUESTS_MAX	512u		/* outstanding from this node; below CTM_SIG_WINDOW */
-#define REQUESTS_USER	128u		/* outstanding per user */
+#define REQUESTS_MAX	512u		/* outstanding from this node, without root's */
+#define REQUESTS_USER	128u		/* of these, per sender */
 #define CONTROL_MAX	256		/* queued suspends, resumes and destroys */
 #define CONTROL_USER	64		/* of these, per sender */
 #define DIRECT_HOPS	3u		/* origin, home, host, and a new host after a migration */
@@ -48,6 +51,10 @@
 /* A signal from this node that is not yet acknowledged. The sending thread owns it. */
 struct signal_request {
 	struct list_head list;
+	struct ctm_slot slot;
+	u32 user;			/* who is charged */
+	bool by_module;			/* the user has not sent it */
+	u64 next;			/* the sender's next sequence number */
 	struct ctm_sig sig;
 	struct ctm_sig_out out;
 	struct ctm_sig_ack ack;		/* the latest acknowledgement */
@@ -65,9 +72,8 @@ struct control_work {
 /* A machine is one node, so this state has file scope. */
 static struct {
 	spinlock_t lock;
-	struct list_head requests;	/* sorted by sequence number */
-	unsigned int nrequests;
-	u64 next;
+	struct list_head requests;	/* oldest first */
+	u64 next;			/* above all sequence numbers so far */
 	struct ctm_sig_relay heard;
 } signals = {
 	.lock = __SPIN_LOCK_UNLOCKED(signals.lock),
@@ -79,6 +85,18 @@ static struct workqueue_struct *workers;
 static void next_round(struct work_struct *work);
 static DECLARE_DELAYED_WORK(round_work, next_round);
 static CTM_DEFINE_POOL(control_works, CONTROL_MAX, CONTROL_USER);
+static CTM_DEFINE_POOL(user_requests, REQUESTS_MAX, REQUESTS_USER);
+
+/* Unlike p->uid, this does not follow a set-user-ID program. */
+static u32 user_of(const struct ctm_process *p)
+{
+	return READ_ONCE(p->confinement.uid) ?: READ_ONCE(p->uid);
+}
+
+static bool is_fatal(const struct ctm_sig *s)
+{
+	return s->what == SIGKILL || s->what == CTM_SIG_DESTROY;
+}
 
 /* ---- applying signals ---- */
 
@@ -285,7 +303,10 @@ static enum ctm_sig_outcome classify_signal(struct ctm_process *p, const struct 
 	case CTM_SIG_DONE:
 		return CTM_SIG_DELIVERED;
 	case CTM_SIG_CROWDED:
-		*why = "too many nodes are signalling it";
+		/* The owner can fill the record. A kill needs no entry, as it may be repeated. */
+		if (is_fatal(s) && s->caller & CTM_CALLER_KILL)
+			return CTM_SIG_OUTCOME_MAX;
+		*why = "too many senders are signalling it";
 		return CTM_SIG_HELD;
 	case CTM_SIG_SETTLED:
 		return CTM_SIG_OPEN;
@@ -432,10 +453,10 @@ static void complete_request(const struct ctm_sig_ack *a)
 	struct signal_request *p;
 
 	lockdep_assert_held(&signals.lock);
-	if (a->id.node != ctm_node_id() || a->id.boot != ctm_node_boot())
+	if (a->id.node != ctm_node_id())
 		return;
 	list_for_each_entry(p, &signals.requests, list) {
-		if (p->sig.id.seq != a->id.seq)
+		if (!ctm_sig_id_equal(&p->sig.id, &a->id))
 			continue;
 		if (!ctm_sig_final(p->out.outcome))
 			p->ack = *a;
@@ -636,7 +657,7 @@ static enum ctm_sig_outcome locate_process(struct ctm_process *p, u32 *host, u32
 /* The signal may never reach a host that is lost, and the process must not come back then. */
 static void forbid_restart(struct ctm_process *p, const struct ctm_sig *s)
 {
-	if (!ctm_process_is_protected(p) || (s->what != SIGKILL && s->what != CTM_SIG_DESTROY))
+	if (!ctm_process_is_protected(p) || !is_fatal(s))
 		return;
 	spin_lock(&p->lock);
 	if (s->uid == p->uid || s->euid == p->uid ||
@@ -751,47 +772,61 @@ static void next_round(struct work_struct *work)
 
 /* ---- sending ---- */
 
-static bool has_room(u32 uid)
+static struct signal_request *oldest_request(u64 origin)
 {
-	unsigned int same = 0;
 	struct signal_request *p;
 
 	lockdep_assert_held(&signals.lock);
 	list_for_each_entry(p, &signals.requests, list)
-		same += p->sig.uid == uid;
-	if (signals.nrequests >= REQUESTS_MAX || (uid && same >= REQUESTS_USER))
-		return false;
-	/*
-	 * Every message carries the lowest outstanding sequence number, and a process remembers
-	 * only a window above it.
-	 */
-	p = list_first_entry_or_null(&signals.requests, struct signal_request, list);
-	return !p || signals.next - p->sig.id.seq < CTM_SIG_WINDOW - 1;
+		if (p->sig.id.boot == origin)
+			return p;
+	return NULL;
 }
 
-static int add_request(struct signal_request *p)
+/*
+ * Every message carries its sender's lowest outstanding sequence number, and a process remembers
+ * only a window above it. A sender without requests needs no state: it resumes at signals.next.
+ */
+static bool number_request(struct signal_request *p)
 {
-	int err = -EAGAIN;
+	u64 origin = ctm_node_boot() ^ ((u64)p->by_module << 32 | p->user);
+	struct signal_request *other = oldest_request(origin);
+	u64 seq = other ? other->next : signals.next;
 
+	if (other && seq - other->sig.id.seq >= CTM_SIG_WINDOW - 1)
+		return false;
+	signals.next++;
+	p->sig.id = (struct ctm_sig_id){ .node = ctm_node_id(), .boot = origin, .seq = seq };
+	list_add_tail(&p->list, &signals.requests);
+	list_for_each_entry(other, &signals.requests, list)
+		if (other->sig.id.boot == origin)
+			other->next = seq + 1;
+	return true;
+}
+
+/* Only its window limits root. */
+static int add_request(struct signal_request *p, unsigned int timeout_ms)
+{
+	bool added;
+
+	if (p->user && !ctm_slot_take(&user_requests, &p->slot, p->by_module, p->user))
+		return -EAGAIN;
+	init_waitqueue_head(&p->wait);
+	ctm_sig_out_init(&p->out, ktime_get_ns(), timeout_ms);
 	spin_lock(&signals.lock);
-	if (has_room(p->sig.uid)) {
-		p->sig.id.node = ctm_node_id();
-		p->sig.id.boot = ctm_node_boot();
-		p->sig.id.seq = signals.next++;
-		list_add_tail(&p->list, &signals.requests);
-		signals.nrequests++;
-		err = 0;
-	}
+	added = number_request(p);
 	spin_unlock(&signals.lock);
-	return err;
+	if (!added)
+		ctm_slot_put(&p->slot);
+	return added ? 0 : -EAGAIN;
 }
 
 static void del_request(struct signal_request *p)
 {
 	spin_lock(&signals.lock);
 	list_del(&p->list);
-	signals.nrequests--;
 	spin_unlock(&signals.lock);
+	ctm_slot_put(&p->slot);
 }
 
 static void send_direct(const struct ctm_sig *s)
@@ -814,7 +849,7 @@ static bool step_request(struct signal_request *p)
 
 	spin_lock(&signals.lock);
 	todo = ctm_sig_out_step(&p->out, ktime_get_ns());
-	p->sig.floor = list_first_entry(&signals.requests, struct signal_request, list)->sig.id.seq;
+	p->sig.floor = oldest_request(p->sig.id.boot)->sig.id.seq;
 	p->sig.left_ms = ctm_sig_left(p->out.until, ktime_get_ns());
 	s = p->sig;
 	spin_unlock(&signals.lock);
@@ -841,10 +876,7 @@ static int send_and_wait(struct signal_request *p, unsigned int timeout_ms)
 	long ret;
 	int err;
 
-	INIT_LIST_HEAD(&p->list);
-	init_waitqueue_head(&p->wait);
-	ctm_sig_out_init(&p->out, ktime_get_ns(), timeout_ms);
-	err = add_request(p);
+	err = add_request(p, timeout_ms);
 	if (err)
 		return err;
 	while (!is_confirmed(p)) {
@@ -951,7 +983,20 @@ static void emit_sent_event(const struct ctm_sig *s, int err)
 	ctm_event_process(CTM_NL_EV_PROCESS_SIGNALLED, s->gpid, ctm_node_id(), text);
 }
 
-static int send_request(struct ctm_sig *s, unsigned int timeout_ms, char *reason)
+/*
+ * @target is NULL for a user's own signal. A user can also make the module send signals, so these
+ * count against the user of @target.
+ */
+static void init_request(struct signal_request *r, const struct ctm_sig *s,
+			 const struct ctm_process *target)
+{
+	r->sig = *s;
+	r->by_module = target;
+	r->user = target ? user_of(target) : s->uid;
+}
+
+static int send_request(struct ctm_sig *s, const struct ctm_process *target,
+			unsigned int timeout_ms, char *reason)
 {
 	u64 began = ktime_get_ns();
 	struct signal_request *p;
@@ -962,7 +1007,7 @@ static int send_request(struct ctm_sig *s, unsigned int timeout_ms, char *reason
 	p = kzalloc(sizeof(*p), GFP_KERNEL_ACCOUNT);
 	if (!p)
 		return -ENOMEM;
-	p->sig = *s;
+	init_request(p, s, target);
 	if (s->what <= _NSIG)
 		p->out.outcome = apply_local(s->gpid, s);
 	err = is_confirmed(p) ? 0 : send_and_wait(p, timeout_ms);
@@ -996,7 +1041,7 @@ int ctm_signal(struct ctm_signal *arg)
 	if (arg->sig > _NSIG || !arg->gpid || timeout > CTM_SIG_LIFE_MAX_MS)
 		return -EINVAL;
 	set_sender(&s);
-	err = send_request(&s, timeout, arg->reason);
+	err = send_request(&s, NULL, timeout, arg->reason);
 	if (err == -ESRCH)
 		ctm_count(CTM_CNT_SIGNALS_NOBODY);
 	return err;
@@ -1013,38 +1058,39 @@ int ctm_target(unsigned int nr, struct ctm_target *arg)
 	if (!arg->gpid)
 		return -EINVAL;
 	set_sender(&s);
-	return send_request(&s, DEFAULT_MS, arg->reason);
+	return send_request(&s, NULL, DEFAULT_MS, arg->reason);
 }
 
-int ctm_signals_send(u64 gpid, int sig)
+int ctm_signals_send(struct ctm_process *p, int sig)
 {
 	struct ctm_sig s = {
-		.gpid = gpid, .what = sig, .caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
+		.gpid = p->gpid, .what = sig, .caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
 	};
 
-	return send_request(&s, DEFAULT_MS, NULL);
+	return send_request(&s, p, DEFAULT_MS, NULL);
 }
 
-int ctm_signals_destroy(u64 gpid, unsigned int timeout_ms)
+int ctm_signals_destroy(struct ctm_process *p, unsigned int timeout_ms)
 {
 	struct ctm_sig s = {
-		.gpid = gpid, .what = CTM_SIG_DESTROY,
+		.gpid = p->gpid, .what = CTM_SIG_DESTROY,
 		.caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
 	};
 
-	return send_request(&s, timeout_ms, NULL);
+	return send_request(&s, p, timeout_ms, NULL);
 }
 
-int ctm_signals_forward(u64 gpid, const struct ctm_rec_pending *r, unsigned int timeout_ms)
+int ctm_signals_forward(struct ctm_process *p, const struct ctm_rec_pending *r,
+			unsigned int timeout_ms)
 {
 	struct ctm_sig s = {
-		.gpid = gpid, .what = r->signo, .caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
+		.gpid = p->gpid, .what = r->signo, .caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
 		/* SIGKILL needs no siginfo, unless it has to carry the target's ID. */
 		.has_info = r->signo != SIGKILL || r->tid, .info.tid = r->tid,
 	};
 
 	memcpy(s.info.siginfo, r->siginfo, sizeof(s.info.siginfo));
-	return send_request(&s, timeout_ms, NULL);
+	return send_request(&s, p, timeout_ms, NULL);
 }
 
 /* ---- init and exit ---- */

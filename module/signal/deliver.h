@@ -31,31 +31,32 @@ int ctm_target(unsigned int nr, struct ctm_target *arg);
 
 /**
  * ctm_signals_send() - send a signal on behalf of the module, without permission checks
- * @gpid: the process
+ * @p: the process
  * @sig: the signal number
  *
  * Return: As for ctm_signal().
  */
-int ctm_signals_send(u64 gpid, int sig);
+int ctm_signals_send(struct ctm_process *p, int sig);
 
 /**
  * ctm_signals_destroy() - destroy a process on behalf of the module
- * @gpid: the process
+ * @p: the process
  * @timeout_ms: how long to wait for the acknowledgement
  *
  * Return: As for ctm_signal().
  */
-int ctm_signals_destroy(u64 gpid, unsigned int timeout_ms);
+int ctm_signals_destroy(struct ctm_process *p, unsigned int timeout_ms);
 
 /**
  * ctm_signals_forward() - forward a signal that reached an old copy of a process
- * @gpid: the process
+ * @p: the process
  * @r: the signal, with its siginfo and target thread, which are preserved
  * @timeout_ms: how long to wait for the acknowledgement
  *
  * Return: As for ctm_signal().
  */
-int ctm_signals_forward(u64 gpid, const struct ctm_rec_pending *r, unsigned int timeout_ms);
+int ctm_signals_forward(struct ctm_process *p, const struct ctm_rec_pending *r,
+			unsigned int timeout_ms);
 
 /*
  * The record of applied signals migrates with the process. The image carries the record as of the

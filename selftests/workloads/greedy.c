@@ -117,6 +117,35 @@ static void start_threads(int count, void *(*run)(void *))
 		MUST(!pthread_create(&thread, &small, run, (void *)i));
 }
 
+static int signal_device;
+
+static int probe(uint64_t gpid)
+{
+	struct ctm_signal arg = { .size = sizeof(arg), .gpid = gpid, .timeout_ms = 60000 };
+
+	return ioctl(signal_device, CTM_IOC_SIGNAL, &arg) ? errno : 0;
+}
+
+static void *probe_unknown_node(void *unused)
+{
+	probe(CTM_GPID(1, 1));
+	return unused;
+}
+
+/* One signal gets no answer for a minute, and those that follow it use up the window. */
+static void signals(const char *gpid)
+{
+	uint64_t never = CTM_GPID(CTM_GPID_NODE(parse_gpid(gpid)), INT32_MAX);
+	int n = 0, error;
+
+	signal_device = open_device();
+	start_threads(1, probe_unknown_node);
+	while ((error = probe(never)) == ESRCH && n < 10000)
+		n++;
+	report_got(n, error);
+	work_ready();
+}
+
 /* The fork stays under way, because it reports to a page of @path that never comes. */
 static void forks(const char *path)
 {
@@ -186,6 +215,7 @@ static const struct {
 	{ "restores", restores },
 	{ "calls", calls },
 	{ "connections", connections },
+	{ "signals", signals },
 	{ "forks", forks },
 	{ "files", files },
 	{ "appends", appends },

@@ -33,6 +33,14 @@ test_call_quota() {
 		USER=daemon stop
 }
 
+test_signal_quota() {
+	USER=daemon start counter && USER=daemon move n2 &&
+		while_greedy n1 signals "$GPID" '[0-9]+: Resource temporarily' others_can_signal &&
+		USER=daemon stop
+}
+
+others_can_signal() { ctl n1 kill -s CONT "$GPID" && as_other n1 "$ctl" kill -s CONT "$GPID"; }
+
 as_other() { USER=daemon as "$@"; }
 
 test_connection_quota() {
@@ -212,6 +220,7 @@ quotas_tests() {
 	add debug "security: a user gets a share of the images and of their memory" \
 		test_image_quotas
 	add debug "security: a user gets a share of the calls to another node" test_call_quota
+	add debug "security: a user gets a share of the signals in flight" test_signal_quota
 	add -     "security: a user gets a share of the connections to continuumd" \
 		test_connection_quota
 	add slow  "security: a user gets a share of the helpers of continuumd" \
