@@ -9,6 +9,7 @@
 #include "lifecycle/init.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/keeper.h"
+#include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "net/peers.h"
 #include "process/mock.h"
@@ -16,6 +17,7 @@
 #include "remote/changes.h"
 #include "remote/file.h"
 #include "remote/tty.h"
+#include "signal/deliver.h"
 
 struct workqueue_struct *ctm_process_wq;
 static atomic_t works_due;	/* includes the works of forgotten processes */
@@ -94,6 +96,7 @@ int ctm_process_init(void)
 		return err;
 	}
 	ctm_exit_sweeper_start();
+	ctm_signals_on_change(ctm_record_changed);
 	ctm_channel_serve(CTM_CHANNEL_DAEMON, ctm_serve_daemon_call);
 	ctm_node_on_peer_change(ctm_rehome_peer_changed);
 	ctm_node_on_peer_change(ctm_location_peer_changed);

@@ -81,6 +81,7 @@ static struct {
 	.next = 1,
 };
 
+static void (*save_entry)(struct ctm_process *p);	/* set at module init */
 static struct workqueue_struct *workers;
 static void next_round(struct work_struct *work);
 static DECLARE_DELAYED_WORK(round_work, next_round);
@@ -657,13 +658,20 @@ static enum ctm_sig_outcome locate_process(struct ctm_process *p, u32 *host, u32
 /* The signal may never reach a host that is lost, and the process must not come back then. */
 static void forbid_restart(struct ctm_process *p, const struct ctm_sig *s)
 {
-	if (!ctm_process_is_protected(p) || !is_fatal(s))
+	bool news;
+
+	/* A SIGKILL with details is for one member or thread, and the job may well survive it. */
+	if (!ctm_process_is_protected(p) || !is_fatal(s) || s->has_info)
 		return;
 	spin_lock(&p->lock);
-	if (s->uid == p->uid || s->euid == p->uid ||
-	    s->caller & (s->what == SIGKILL ? CTM_CALLER_KILL : CTM_CALLER_ADMIN))
+	news = !(p->protection.flags & CTM_PROTECTION_KILLED) &&
+	       (s->uid == p->uid || s->euid == p->uid ||
+		s->caller & (s->what == SIGKILL ? CTM_CALLER_KILL : CTM_CALLER_ADMIN));
+	if (news)
 		p->protection.flags |= CTM_PROTECTION_KILLED;
 	spin_unlock(&p->lock);
+	if (news && ctm_process_is_home(p))
+		save_entry(p);
 }
 
 static void handle_signal(const struct ctm_sig *s, u32 from)
@@ -1094,6 +1102,11 @@ int ctm_signals_forward(struct ctm_process *p, const struct ctm_rec_pending *r,
 }
 
 /* ---- init and exit ---- */
+
+void ctm_signals_on_change(void (*fn)(struct ctm_process *p))
+{
+	save_entry = fn;
+}
 
 int ctm_signals_init(void)
 {

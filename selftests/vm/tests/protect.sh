@@ -174,6 +174,28 @@ test_protect_others() {
 		has_lines "$DIR/out" '1 2 3 done'
 }
 
+# A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
+test_protect_member_killed() {
+	protected -- sh -c 'sleep 300 & echo 1; wait; echo 2; exec sleep 300' &&
+		becomes 60 1 logged_lines && is_saved || return
+	LIMIT=$((60 * SLOW)) on n1 sh -c 'member=$(pgrep -P "$2") && keeper=$(ps -o ppid= -p "$2") &&
+			kill -STOP $keeper || exit
+		"$0" migrate "$1" n2 &
+		until grep -q "^State:.Z" /proc/$member/status; do sleep 0.1; done
+		kill -KILL $member && kill -CONT $keeper && wait $!' "$ctl" "$GPID" "$(field pid)" &&
+		becomes 60 '1 2' logged_lines && is_saved && loses n2 || return
+	protect_recovers || { regains n2; return 1; }
+	regains n2 && poll 30 has_no_copy n2 && as n1 "$ctl" kill "$GPID"
+}
+
+# Only the home learns of the kill, and then it crashes too.
+test_protect_kill_is_saved() {
+	needs_disks || return
+	protected --to n2 -- sleep 300 && is_saved && lab crash n2 || return
+	as n1 "$ctl" kill -s KILL "$GPID"
+	lab crash n1 && lab boot n1 && boots n2 && booted n1 && told_problem 'had been killed'
+}
+
 # The newest increment is damaged, and the one after it was never finished.
 test_protect_damage() {
 	local last status=0
@@ -319,6 +341,8 @@ protect_tests() {
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
+	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed
+	add slow "protect: a kill outlasts a crash of the home" test_protect_kill_is_saved
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: the home crashes" test_protect_home_crash
