@@ -148,13 +148,11 @@ void ctm_deputy_unbind(struct ctm_deputy_file *d)
 	ctm_term_trim(p);
 	spin_lock(&p->lock);
 	ended = p->ended;
-	if (d->foreground && ctm_process_is_protected(p))
-		p->protection.flags |= CTM_PROTECTION_KILLED;
 	spin_unlock(&p->lock);
 	if (!ended && d->foreground)
-		ctm_signals_send(p, SIGKILL);
+		ctm_signals_post(p, SIGKILL);
 	else if (!ended && p->flags & CTM_ADOPT_TTY)
-		ctm_signals_send(p, SIGHUP);
+		ctm_signals_post(p, SIGHUP);
 out:
 	kfree(d);
 	ctm_process_put(p);

@@ -7,6 +7,7 @@
  * part:
  *
  * - The sender waits in its own thread, with a struct signal_request, for the acknowledgement.
+ *   A work item sends for a deputy that has gone.
  * - The datagram thread receives signals and acknowledgements. It applies ordinary signals itself,
  *   which is quick, and queues suspend, resume and destroy as work.
  * - A work item relays gossip, one round at a time.
@@ -46,6 +47,8 @@
 #define CONTROL_USER	64		/* of these, per sender */
 #define DIRECT_HOPS	3u		/* origin, home, host, and a new host after a migration */
 #define DEFAULT_MS	10000u
+#define OWED_S		(24 * 3600)	/* how long a SIGKILL is repeated */
+#define OWED_PAUSE_MS	1000		/* between its attempts */
 #define FREEZE_MS	8000u		/* short enough to answer before the sender gives up */
 
 /* A signal from this node that is not yet acknowledged. The sending thread owns it. */
@@ -59,6 +62,16 @@ struct signal_request {
 	struct ctm_sig_out out;
 	struct ctm_sig_ack ack;		/* the latest acknowledgement */
 	wait_queue_head_t wait;
+};
+
+/* A signal of the module that no thread waits for. There is one for each deputy that has gone. */
+struct owed_signal {
+	struct list_head list;
+	struct ctm_process *p;		/* a reference */
+	struct signal_request request;
+	bool sending;			/* @request is outstanding */
+	bool tried;			/* an attempt has timed out */
+	u64 began, due;			/* ktime ns */
 };
 
 /* A suspend, resume or destroy. These may sleep, so they run on a workqueue. */
@@ -85,6 +98,10 @@ static void (*save_entry)(struct ctm_process *p);	/* set at module init */
 static struct workqueue_struct *workers;
 static void next_round(struct work_struct *work);
 static DECLARE_DELAYED_WORK(round_work, next_round);
+static void send_owed(struct work_struct *work);
+static DECLARE_DELAYED_WORK(owed_work, send_owed);
+static LIST_HEAD(owed_signals);
+static DEFINE_MUTEX(owed_lock);		/* protects that list; taken before p->signal_lock */
 static CTM_DEFINE_POOL(control_works, CONTROL_MAX, CONTROL_USER);
 static CTM_DEFINE_POOL(user_requests, REQUESTS_MAX, REQUESTS_USER);
 
@@ -1101,6 +1118,102 @@ int ctm_signals_forward(struct ctm_process *p, const struct ctm_rec_pending *r,
 	return send_request(&s, p, timeout_ms, NULL);
 }
 
+/* ---- signals that no thread waits for ---- */
+
+static void begin_attempt(struct owed_signal *o)
+{
+	struct signal_request *r = &o->request;
+
+	if (!ctm_node_is_up() || (o->tried && ctm_process_host_gone(o->p, false)))
+		return;
+	r->out.outcome = apply_local(r->sig.gpid, &r->sig);
+	/* A longer attempt could reach a process that is restored under the same GPID. */
+	o->sending = !is_confirmed(r) && !add_request(r, DEFAULT_MS);
+}
+
+/* Send what is due, without waiting. Returns false once there is no more to do. */
+static bool step_owed(struct owed_signal *o)
+{
+	struct signal_request *r = &o->request;
+	u64 now = ktime_get_ns();
+
+	if (is_confirmed(r) || READ_ONCE(o->p->ended) ||
+	    READ_ONCE(o->p->entry) & CTM_ENTRY_FORGOTTEN)
+		return false;
+	if (now - o->began > (u64)OWED_S * NSEC_PER_SEC) {
+		pr_warn("continuum: process %s: its host has not confirmed signal %u, so it may still run\n",
+			ctm_gpid_string(o->p->gpid), r->sig.what);
+		return false;
+	}
+	if (!o->sending)
+		begin_attempt(o);
+	if (o->sending && (!ctm_node_is_up() || !step_request(r))) {
+		del_request(r);
+		o->sending = false;
+		o->tried = true;
+	}
+	o->due = o->sending ? r->out.due : now + OWED_PAUSE_MS * NSEC_PER_MSEC;
+	/* Each attempt has a new number, so any other signal could arrive twice. */
+	return !is_confirmed(r) && (!o->tried || r->sig.what == SIGKILL);
+}
+
+static void finish_owed(struct owed_signal *o)
+{
+	struct signal_request *r = &o->request;
+	int err;
+
+	if (o->sending)
+		del_request(r);
+	err = is_confirmed(r) ? outcome_error(r->out.outcome, r->ack.error) : -ETIMEDOUT;
+	trace_signal_sent(r->sig.gpid, r->sig.what, err, o->began);
+	emit_sent_event(&r->sig, err);
+	list_del(&o->list);
+	ctm_process_put(o->p);
+	kfree(o);
+}
+
+static void send_owed(struct work_struct *work)
+{
+	u64 now = ktime_get_ns(), due = U64_MAX;
+	struct owed_signal *o, *next;
+
+	mutex_lock(&owed_lock);
+	list_for_each_entry_safe(o, next, &owed_signals, list) {
+		if (o->due <= now && !step_owed(o))
+			finish_owed(o);
+		else
+			due = min(due, o->due);
+		cond_resched();
+	}
+	mutex_unlock(&owed_lock);
+	if (due != U64_MAX)
+		queue_delayed_work(workers, &owed_work,
+				   due > now ? nsecs_to_jiffies(due - now) + 1 : 0);
+}
+
+void ctm_signals_post(struct ctm_process *p, int sig)
+{
+	struct owed_signal *o = kzalloc(sizeof(*o), GFP_KERNEL | __GFP_NOFAIL);
+	const struct ctm_sig s = {
+		.gpid = p->gpid, .what = sig, .caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
+	};
+
+	forbid_restart(p, &s);
+	ctm_process_get(p);
+	o->p = p;
+	o->began = ktime_get_ns();
+	INIT_LIST_HEAD(&o->list);
+	init_request(&o->request, &s, p);
+	if (!step_owed(o)) {
+		finish_owed(o);
+		return;
+	}
+	mutex_lock(&owed_lock);
+	list_add_tail(&o->list, &owed_signals);
+	mutex_unlock(&owed_lock);
+	mod_delayed_work(workers, &owed_work, 0);
+}
+
 /* ---- init and exit ---- */
 
 void ctm_signals_on_change(void (*fn)(struct ctm_process *p))
@@ -1129,6 +1242,9 @@ void ctm_signals_exit(void)
 {
 	ctm_dgram_handler(CTM_DGRAM_SIGNAL_ACK, NULL);
 	ctm_dgram_handler(CTM_DGRAM_SIGNAL, NULL);
+	cancel_delayed_work_sync(&owed_work);
+	while (!list_empty(&owed_signals))
+		finish_owed(list_first_entry(&owed_signals, struct owed_signal, list));
 	cancel_delayed_work_sync(&round_work);
 	destroy_workqueue(workers);	/* runs pending control work */
 	kvfree(signals.heard.slot);

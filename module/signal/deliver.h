@@ -39,6 +39,18 @@ int ctm_target(unsigned int nr, struct ctm_target *arg);
 int ctm_signals_send(struct ctm_process *p, int sig);
 
 /**
+ * ctm_signals_post() - like ctm_signals_send(), but retry in the background
+ * @p: a process whose home this node is
+ * @sig: the signal number
+ *
+ * SIGKILL is repeated until it is acknowledged or the process has ended, for up to a day. Any other
+ * signal gets the usual ten seconds. Call this only once for each deputy, which bounds the memory.
+ *
+ * Context: May sleep, but does not wait for the network. The caller may be exiting.
+ */
+void ctm_signals_post(struct ctm_process *p, int sig);
+
+/**
  * ctm_signals_destroy() - destroy a process on behalf of the module
  * @p: the process
  * @timeout_ms: how long to wait for the acknowledgement

@@ -142,6 +142,20 @@ test_suspend_home_cut_off() {
 	alive_again n2 && stop
 }
 
+signals_ended() { [ "$(state)" = ended ]; }
+
+# "run" is killed while the host is cut off, for longer than one signal lives. The job still dies.
+test_signals_run_killed() {
+	local status=0
+
+	as n1 "$ctl" run --to n2 -- sh -c 'echo ready; exec sleep 600' >"$work/ran" 2>&1 &
+	poll 60 grep -q ready "$work/ran" && GPID=$(protect_newest) && lab net n2 cut || return
+	on n1 pkill -KILL -u "$USER" -x continuumctl && fails ctl n1 kill -s 0 "$GPID" &&
+		sees n1 n2 dead 90 || status=1
+	regains n2 && [ $status = 0 ] || return
+	poll 30 signals_ended || { echo "it is $(state)"; return 1; }
+}
+
 # ---- limits ----
 
 # ended REASON: $GPID was killed for this reason, and its exit record says so.
@@ -278,5 +292,6 @@ signals_tests() {
 	add -                "lease of one that works" test_lease_working
 	add -                "time to live of one that works" test_ttl_worked
 	add slow             "signals unconfirmed" test_signals_unconfirmed
+	add slow             "signals: the job of a killed run dies after an outage" test_signals_run_killed
 	add -                "suspend with its home cut off" test_suspend_home_cut_off
 }
