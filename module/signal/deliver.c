@@ -24,6 +24,7 @@
 #include <linux/ratelimit.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
+#include <linux/user_namespace.h>
 #include <linux/workqueue.h>
 
 #include "base/quota.h"
@@ -118,26 +119,44 @@ static bool is_fatal(const struct ctm_sig *s)
 
 /* ---- applying signals ---- */
 
-/* The permission check of kill(2), using the sender's UIDs. */
-static int may_signal(struct task_struct *t, const struct ctm_sig *s)
+/* A user has all capabilities in a user namespace of their own, and in those below it. */
+static bool owns_namespace(kuid_t euid, const struct user_namespace *ns)
+{
+	while (ns->level > 1)
+		ns = ns->parent;
+	return ns->level && uid_eq(ns->owner, euid);
+}
+
+/* The keeper's session stands for that of the user who has started the job. Runs under RCU. */
+static bool shares_session(struct ctm_process *p, struct task_struct *t, const struct ctm_sig *s)
+{
+	struct pid *session = task_session(t);
+
+	return s->uid == user_of(p) && session && ns_of_pid(session) == p->pid_ns &&
+	       is_child_reaper(session);
+}
+
+/* The permission check of kill(2) for the member @t, using the sender's UIDs. */
+static int may_signal(struct ctm_process *p, struct task_struct *t, const struct ctm_sig *s)
 {
 	kuid_t uid = make_kuid(&init_user_ns, s->uid), euid = make_kuid(&init_user_ns, s->euid);
 	const struct cred *cred;
-	int err = 0;
+	bool may;
 
 	if (s->caller & CTM_CALLER_KILL)
 		return 0;
 	rcu_read_lock();
 	cred = __task_cred(t);
-	if (!uid_eq(euid, cred->suid) && !uid_eq(euid, cred->uid) &&
-	    !uid_eq(uid, cred->suid) && !uid_eq(uid, cred->uid))
-		err = -EPERM;
+	may = uid_eq(euid, cred->suid) || uid_eq(euid, cred->uid) ||
+	      uid_eq(uid, cred->suid) || uid_eq(uid, cred->uid) ||
+	      owns_namespace(euid, cred->user_ns) ||
+	      (s->what == SIGCONT && shares_session(p, t, s));
 	rcu_read_unlock();
-	return err;
+	return may ? 0 : -EPERM;
 }
 
 /* Check each member of the group, because some may have changed user, for example with sudo. */
-static int send_group(struct pid *group, const struct ctm_sig *s, int kernel)
+static int send_group(struct ctm_process *p, struct pid *group, const struct ctm_sig *s, int kernel)
 {
 	struct task_struct *t;
 	int err = -ESRCH, one;
@@ -145,14 +164,14 @@ static int send_group(struct pid *group, const struct ctm_sig *s, int kernel)
 
 	rcu_read_lock();
 	do_each_pid_task(group, PIDTYPE_PGID, t) {
-		all &= !may_signal(t, s);
+		all &= !may_signal(p, t, s);
 	} while_each_pid_task(group, PIDTYPE_PGID, t);
 	rcu_read_unlock();
 	if (all)			/* this also reaches a child that is being forked */
 		return kill_pgrp(group, s->what, kernel);
 	rcu_read_lock();
 	do_each_pid_task(group, PIDTYPE_PGID, t) {
-		one = may_signal(t, s);
+		one = may_signal(p, t, s);
 		if (!one)
 			one = kill_pid(task_tgid(t), s->what, kernel);
 		if (err)
@@ -162,7 +181,7 @@ static int send_group(struct pid *group, const struct ctm_sig *s, int kernel)
 	return err;
 }
 
-static int send_plain(struct task_struct *leader, const struct ctm_sig *s)
+static int send_plain(struct ctm_process *p, struct task_struct *leader, const struct ctm_sig *s)
 {
 	bool group = s->flags & CTM_SIGNAL_GROUP;
 	int sig = s->what;
@@ -176,7 +195,7 @@ static int send_plain(struct task_struct *leader, const struct ctm_sig *s)
 	to = get_task_pid(leader, group ? PIDTYPE_PGID : PIDTYPE_TGID);
 	if (!to)
 		return -ESRCH;		/* the leader is being reaped */
-	err = group ? send_group(to, s, kernel) : kill_pid(to, sig, kernel);
+	err = group ? send_group(p, to, s, kernel) : kill_pid(to, sig, kernel);
 	put_pid(to);
 	return err;
 }
@@ -267,7 +286,7 @@ static int end_members(struct ctm_process *p, int sig)
 static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct ctm_sig *s)
 {
 	struct task_struct *leader = ctm_process_leader(p);
-	int err = leader ? may_signal(leader, s) : -ESRCH;
+	int err = leader ? may_signal(p, leader, s) : -ESRCH;
 	bool allowed = leader ? !err : s->caller & CTM_CALLER_KILL || s->uid == p->uid;
 
 	if (allowed && s->what == SIGKILL && !s->has_info)
@@ -275,7 +294,7 @@ static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct c
 	if (!err && s->has_info)
 		err = send_info(leader, s->what, &s->info);
 	else if (!err)
-		err = send_plain(leader, s);
+		err = send_plain(p, leader, s);
 	else if (!leader && allowed && !s->has_info)
 		err = end_members(p, s->what);
 	if (leader)
@@ -507,15 +526,40 @@ static void recv_ack(u32 from, const void *buf, size_t len)
 
 /* ---- suspend, resume, destroy ---- */
 
-static int suspend_process(struct ctm_process *p, char *why)
+/* Freezing a member is as much as sending it SIGSTOP. */
+static int may_freeze(struct ctm_process *p, const struct ctm_sig *s, char *why)
+{
+	struct task_struct **tasks;
+	int i, n, err = 0;
+
+	if (s->caller & CTM_CALLER_ADMIN)
+		return 0;
+	n = ctm_tasks(p, &tasks);
+	if (n < 0)
+		return n;
+	for (i = 0; i < n && !err; i++)
+		err = may_signal(p, tasks[i], s);
+	ctm_tasks_put(tasks, n);
+	if (err)
+		strscpy(why, "one of its members runs as another user, so only root can suspend it",
+			CTM_REASON_MAX);
+	return err;
+}
+
+static int suspend_process(struct ctm_process *p, const struct ctm_sig *s, char *why)
 {
 	int err;
 
 	if (p->state == CTM_STATE_SUSPENDED)
 		return 0;
-	err = ctm_freeze(p, FREEZE_MS, why);
+	err = may_freeze(p, s, why) ?: ctm_freeze(p, FREEZE_MS, why);
 	if (err)
 		return err;
+	err = may_freeze(p, s, why);	/* a member may have changed its user meanwhile */
+	if (err) {
+		ctm_thaw(p);
+		return err;
+	}
 	spin_lock(&p->lock);
 	p->state = CTM_STATE_SUSPENDED;
 	spin_unlock(&p->lock);
@@ -545,7 +589,7 @@ static int destroy_process(struct ctm_process *p)
 	spin_lock(&p->lock);
 	p->end_why = CTM_END_DESTROYED;
 	spin_unlock(&p->lock);
-	err = send_plain(leader, &kill);
+	err = send_plain(p, leader, &kill);
 	put_task_struct(leader);
 	return err;
 }
@@ -571,7 +615,7 @@ static enum ctm_sig_outcome apply_control(struct ctm_process *p, const struct ct
 		strscpy(why, text, CTM_REASON_MAX);
 	if (o != CTM_SIG_OUTCOME_MAX)
 		return o;
-	err = s->what == CTM_SIG_SUSPEND ? suspend_process(p, why) :
+	err = s->what == CTM_SIG_SUSPEND ? suspend_process(p, s, why) :
 	      s->what == CTM_SIG_RESUME ? resume_process(p) : destroy_process(p);
 	*error = -err;
 	return !err ? CTM_SIG_DELIVERED : err == -ESRCH ? CTM_SIG_GONE : CTM_SIG_FAILED;

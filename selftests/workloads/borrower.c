@@ -119,6 +119,16 @@ static void idle_as_root(char **args)
 	work_idle();
 }
 
+/* Like a command under sudo, the user cannot signal this one. It stops once. */
+static void stop_as_root(char **args)
+{
+	(void)args;
+	MUST(!setresuid(0, 0, 0));
+	work_ready();
+	raise(SIGSTOP);
+	finish();
+}
+
 static int bind_error(int port)
 {
 	struct sockaddr_in a = loopback(port);
@@ -368,6 +378,7 @@ static const struct {
 	{ "privileged", privileged },
 	{ "become", become },
 	{ "idle-as-root", idle_as_root },
+	{ "stop-as-root", stop_as_root },
 	{ "drop-root", drop_root },
 	{ "neighbours", neighbours },
 	{ "late-write", late_write },

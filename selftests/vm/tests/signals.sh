@@ -142,6 +142,27 @@ test_suspend_home_cut_off() {
 	alive_again n2 && stop
 }
 
+root_member_stopped() { on n1 pgrep -r T -U root '^borrower' >/dev/null; }
+
+# root_member HOW PROGRAM: the set-user-ID PROGRAM becomes root, as the job's leader or its child.
+root_member() {
+	local out=$SHARED/member.$count.$1 said run
+
+	as n1 "$ctl" run -- sh -c "$1"' "$@"; exit' sh "$2" "$out.stop" stop-as-root - \
+		>"$(here "$out")" 2>&1 &
+	run=$!
+	poll 60 root_member_stopped && GPID=$(protect_newest) || return
+	said=$(as n2 "$ctl" suspend "$GPID" 2>&1)
+	[ $? = 4 ] && [ "$(state)" = running ] || { echo "suspend: it is $(state): $said"; return 1; }
+	ctl n2 suspend "$GPID" && ctl n2 resume "$GPID" &&
+		fails as_other n2 "$ctl" kill -s CONT "$GPID" &&
+		on n1 pkill -CONT -u "$USER" -x continuumctl && says "$out" '^done' 30 &&
+		touch "$(here "$out.stop")" && wait $run
+}
+
+# The user cannot suspend such a member, but continues it as a shell's "fg" does.
+root_members() { root_member command "$1" && root_member exec "$1"; }
+
 signals_ended() { [ "$(state)" = ended ]; }
 
 # "run" is killed while the host is cut off, for longer than one signal lives. The job still dies.
@@ -293,5 +314,6 @@ signals_tests() {
 	add -                "time to live of one that works" test_ttl_worked
 	add slow             "signals unconfirmed" test_signals_unconfirmed
 	add slow             "signals: the job of a killed run dies after an outage" test_signals_run_killed
+	add -                "signals: a member that runs as root" with_setuid_copy n1 root_members
 	add -                "suspend with its home cut off" test_suspend_home_cut_off
 }
