@@ -216,6 +216,18 @@ static void write_output(struct session *s)
 
 /* ---- stops ---- */
 
+/* Take the SIGCONT that has continued the deputy.  Returns its sender, or 0. */
+static pid_t take_continue(void)
+{
+	const struct timespec now = { 0 };
+	siginfo_t info;
+	sigset_t set;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGCONT);
+	return sigtimedwait(&set, &info, &now) == SIGCONT ? info.si_pid : 0;
+}
+
 /* Continue the process, in the foreground or the background. */
 static void resume(struct session *s)
 {
@@ -248,6 +260,7 @@ static void stop_self(struct session *s, int sig)
 		sigprocmask(SIG_UNBLOCK, &stop, &old);	/* stops here */
 		sigprocmask(SIG_SETMASK, &old, NULL);
 	}
+	take_continue();
 	resume(s);
 }
 

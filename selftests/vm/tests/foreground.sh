@@ -119,9 +119,20 @@ test_password_after_move() {
 		python3 "$top/selftests/tools/terminal.py" "$ctl run"
 }
 
+# follows_stops CASE: run a case of guest/stops.py with a job at home, and with one on another node.
+follows_stops() {
+	local to
+
+	for to in home n2; do
+		as n1 env SECONDS_MAX=$((60 * SLOW)) python3 -S "$top/selftests/vm/guest/stops.py" \
+			"$1" "$ctl" $to || return
+	done
+}
+
 foreground_tests() {
 	add -    "foreground: a job inherits what an exec keeps" like_exec inherits
 	add gate "foreground: every signal reaches the job" like_exec signals
+	add -    "foreground: fg sends one SIGCONT" follows_stops foreground
 	add -    "foreground: children that outlive the command" test_leftovers
 	add -    "foreground: a drain waits for such children" test_leftovers_drained
 	add -    "foreground: an inherited real-time priority is restored" test_realtime_restored

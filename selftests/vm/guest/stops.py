@@ -1,0 +1,61 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Check, as a shell would see it, that "run" stops and continues with its job.
+
+    stops.py CASE CONTINUUMCTL NODE
+"""
+
+import os
+import signal
+import subprocess
+import sys
+
+case, ctl, node = sys.argv[1:]
+
+
+def expect(found, wanted):
+    assert found == wanted, "%r instead of %r" % (found, wanted)
+
+
+class Job:
+    """A job that prints the name of each SIGCONT and SIGUSR1."""
+
+    PROGRAM = """$| = 1; $SIG{$_} = sub { print "$_[0]\\n" } for qw(CONT USR1);
+        print "ready\\n"; select(undef, undef, undef, 0.1) while 1"""
+
+    def __init__(self):
+        self.run = subprocess.Popen([ctl, "run", "--to", node, "perl", "-e", self.PROGRAM],
+                                    stdout=subprocess.PIPE, text=True, process_group=0)
+        self.says("ready")
+
+    def says(self, line):
+        expect(self.run.stdout.readline(), line + "\n")
+
+    def change(self, flags):
+        return os.waitpid(self.run.pid, flags)[1]
+
+    def continues_once(self):
+        """The deputy forwards signals in order, so a second SIGCONT would precede an answer."""
+        self.says("CONT")
+        for _ in range(2):
+            os.kill(self.run.pid, signal.SIGUSR1)
+            self.says("USR1")
+
+
+def foreground(job):
+    for _ in range(5):
+        os.killpg(job.run.pid, signal.SIGTSTP)
+        expect(os.WSTOPSIG(job.change(os.WUNTRACED)), signal.SIGTSTP)
+        os.killpg(job.run.pid, signal.SIGCONT)
+        job.continues_once()
+    os.kill(job.run.pid, signal.SIGTERM)
+    expect(job.run.wait(), -signal.SIGTERM)
+
+
+signal.signal(signal.SIGALRM, signal.default_int_handler)
+signal.alarm(int(os.environ.get("SECONDS_MAX", "60")))
+started = Job()
+try:
+    globals()[case](started)
+finally:
+    started.run.kill()
