@@ -27,7 +27,8 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 # checkpoints; what is in an image is judged by the module's own judge
 image := imagefile imageblocks imagezstd
 # linked into both continuumd and continuumctl
-common := config key deputy deputy_signals deputy_threads descriptors kept_file message reboot tty
+common := config key deputy deputy_signals deputy_threads deputy_waker descriptors kept_file
+common += message reboot tty
 common += call claim estate homefs io rehome stalled_fuse temporary temporary_store
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view

@@ -24,6 +24,7 @@
 #include "deputy.h"
 #include "deputy_signals.h"
 #include "deputy_threads.h"
+#include "deputy_waker.h"
 #include "tty.h"
 
 #define CHUNK		4096
@@ -228,15 +229,18 @@ static pid_t take_continue(void)
 	return sigtimedwait(&set, &info, &now) == SIGCONT ? info.si_pid : 0;
 }
 
-/* Continue the process, in the foreground or the background. */
-static void resume(struct session *s)
+/* Go on, in the foreground or the background.  If @signals, continue the process too. */
+static void resume(struct session *s, bool signals)
 {
-	signal_relay_send(SIGCONT, true);
+	if (signals)
+		signal_relay_send(SIGCONT, true);
 	if (!s->tty)
 		return;
 	tty_take(s->tty);
 	send_window_size(s);
 }
+
+static void handle_event(struct session *s, const struct ctm_event *event);
 
 /*
  * The process has stopped, so stop the deputy too, as the shell expects.  Ctrl-Z normally stops
@@ -246,10 +250,13 @@ static void resume(struct session *s)
 static void stop_self(struct session *s, int sig)
 {
 	bool whole_job = s->tty && s->tty->raw && sig == SIGTSTP;
+	struct ctm_event event;
+	struct waker waker;
 	sigset_t stop, old;
 
 	if (s->tty)
 		tty_restore(s->tty);
+	waker_start(&waker, s->deputy->device);
 	if (sig == SIGSTOP) {
 		raise(SIGSTOP);
 	} else {
@@ -260,8 +267,9 @@ static void stop_self(struct session *s, int sig)
 		sigprocmask(SIG_UNBLOCK, &stop, &old);	/* stops here */
 		sigprocmask(SIG_SETMASK, &old, NULL);
 	}
-	take_continue();
-	resume(s);
+	while (waker_collect(&waker, &event))
+		handle_event(s, &event);
+	resume(s, take_continue() != waker.pid);
 }
 
 /* ---- events and signals ---- */
@@ -344,7 +352,7 @@ static void handle_signals(struct session *s)
 				continue;
 		}
 		if (sig == SIGCONT)
-			resume(s);
+			resume(s, true);
 		else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1)
 			leave(s);
 		else if (!deputy_signal_is_own(&info) && !(s->deputy->withheld & SIGNAL_BIT(sig)))

@@ -5,6 +5,7 @@
     stops.py CASE CONTINUUMCTL NODE
 """
 
+import json
 import os
 import signal
 import subprocess
@@ -27,6 +28,7 @@ class Job:
         self.run = subprocess.Popen([ctl, "run", "--to", node, "perl", "-e", self.PROGRAM],
                                     stdout=subprocess.PIPE, text=True, process_group=0)
         self.says("ready")
+        self.gpid = json.loads(subprocess.check_output([ctl, "ps", "-j"]))[-1]["gpid"]
 
     def says(self, line):
         expect(self.run.stdout.readline(), line + "\n")
@@ -50,6 +52,32 @@ def foreground(job):
         job.continues_once()
     os.kill(job.run.pid, signal.SIGTERM)
     expect(job.run.wait(), -signal.SIGTERM)
+
+
+def elsewhere(job):
+    def send(sig):
+        subprocess.run([ctl, "kill", "-s", sig.name[3:], job.gpid], check=True)
+
+    def stop(sig):
+        send(sig)
+        expect(os.WSTOPSIG(job.change(os.WUNTRACED)), sig)
+
+    for sig in signal.SIGSTOP, signal.SIGTSTP:
+        stop(sig)
+        send(signal.SIGCONT)
+        expect(os.WIFCONTINUED(job.change(os.WCONTINUED)), True)
+        job.continues_once()
+    stop(signal.SIGSTOP)
+    send(signal.SIGKILL)
+    expect(job.run.wait(), 128 + signal.SIGKILL)
+
+
+def killed(job):
+    """The job must not outlive a stopped "run" that is killed."""
+    os.killpg(job.run.pid, signal.SIGTSTP)
+    job.change(os.WUNTRACED)
+    job.run.kill()
+    expect(subprocess.run([ctl, "wait", job.gpid]).returncode, 128 + signal.SIGKILL)
 
 
 signal.signal(signal.SIGALRM, signal.default_int_handler)

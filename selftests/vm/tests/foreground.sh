@@ -132,7 +132,9 @@ follows_stops() {
 foreground_tests() {
 	add -    "foreground: a job inherits what an exec keeps" like_exec inherits
 	add gate "foreground: every signal reaches the job" like_exec signals
-	add -    "foreground: fg sends one SIGCONT" follows_stops foreground
+	add -    "foreground: fg continues a stopped job" follows_stops foreground
+	add -    "foreground: a stopped run follows signals from elsewhere" follows_stops elsewhere
+	add -    "foreground: a stopped run takes its job along when killed" follows_stops killed
 	add -    "foreground: children that outlive the command" test_leftovers
 	add -    "foreground: a drain waits for such children" test_leftovers_drained
 	add -    "foreground: an inherited real-time priority is restored" test_realtime_restored
