@@ -24,6 +24,7 @@
 #include "checkpoint/internal.h"
 #include "compat/compat.h"
 #include "core/ttl.h"
+#include "lifecycle/exit.h"
 #include "migrate/dest.h"
 #include "migrate/source.h"
 #include "migrate/frame.h"
@@ -673,10 +674,30 @@ static int inherit_applied_signals(struct restore_ctx *r)
 	return err;
 }
 
+static bool is_unreported_child(struct ctm_process *p, void *arg)
+{
+	return p->parent == *(u64 *)arg && !p->taken;
+}
+
+/*
+ * The children of a distributed fork name their parent by its GPID. Those of the previous holder
+ * may be younger than the checkpoint, so the new process must not collect them.
+ */
+static void disown_children(u64 gpid)
+{
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(is_unreported_child, &gpid, &v);
+
+	for (i = 0; i < n; i++)
+		ctm_exit_mark_taken(v[i]);
+	ctm_process_collect_put(v, n);
+}
+
 /* Create the registry entry. Only its owner or an administrator may replace an exit record. */
 static int register_process(struct restore_ctx *r, const struct ctm_image_file *s, char *why)
 {
 	struct ctm_process *old = s->gpid == s->of ? ctm_process_find(s->gpid) : NULL;
+	bool parked = old && ctm_process_is_parked(old);
 
 	r->order.epoch = s->head.epoch;
 	if (s->gpid == s->of && !old)
@@ -691,7 +712,7 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 		strscpy(why, "its GPID belonged to another user", CTM_REASON_MAX);
 		return -EPERM;
 	}
-	if (old && !s->admin && ctm_process_is_parked(old))
+	if (parked && !s->admin)
 		return -EEXIST;
 	r->p = ctm_process_replace(s->gpid, old);
 	if (IS_ERR(r->p)) {
@@ -704,10 +725,12 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	}
 	spin_lock(&r->p->lock);
 	r->p->uid = s->uid;
-	if (old && ctm_process_is_parked(old))
+	if (parked)
 		r->p->protection = old->protection;
 	memcpy(r->p->comm, s->comm, sizeof(r->p->comm));
 	spin_unlock(&r->p->lock);
+	if (!parked)
+		disown_children(s->gpid);
 	r->deputy = ctm_deputy_bind(r->p, r->foreground);
 	if (!IS_ERR(r->deputy))
 		return old && old->ended ? inherit_applied_signals(r) : 0;

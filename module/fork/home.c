@@ -502,13 +502,8 @@ static void mark_taken(u64 child)
 {
 	struct ctm_process *p = ctm_process_find(child);
 
-	if (p) {
-		spin_lock(&p->lock);
-		p->taken = true;
-		p->ended_at = jiffies;
-		spin_unlock(&p->lock);
-		ctm_record_changed(p);
-	}
+	if (p)
+		ctm_exit_mark_taken(p);
 	ctm_process_put(p);
 }
 

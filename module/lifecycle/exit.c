@@ -293,6 +293,15 @@ void ctm_process_stillborn(struct ctm_process *p)
 	report_end(p, &r);
 }
 
+void ctm_exit_mark_taken(struct ctm_process *p)
+{
+	spin_lock(&p->lock);
+	p->taken = true;
+	p->ended_at = jiffies;
+	spin_unlock(&p->lock);
+	ctm_record_changed(p);
+}
+
 static bool record_expired(struct ctm_process *p, void *arg)
 {
 	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT : EXIT_RECORD_KEPT;

@@ -23,6 +23,12 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 void ctm_process_stillborn(struct ctm_process *p);
 
 /**
+ * ctm_exit_mark_taken() - record, at home, that no wait of its parent may report a child any more
+ * @p: the child
+ */
+void ctm_exit_mark_taken(struct ctm_process *p);
+
+/**
  * ctm_process_on_end() - register, at module init, a hook for the end of a process
  * @fn: called on the home node
  */

@@ -12,6 +12,7 @@
  *             NODE, where every exit record must arrive exactly once
  *   outage    one child lives until STOP, and the parent waits for it in a single call
  *   late      fork only at STOP, and wait with WNOHANG meanwhile
+ *   collect   fork at STOP.fork and wait for one child; wait for the others at STOP
  *   spawn     like time, with fork and exec of this program
  *   threads   fork while other threads constantly change memory
  *   print     children print to the standard output that they inherited
@@ -360,6 +361,39 @@ static void late(void)
 	VERIFY(!wait_child(0, 0, &w) && w.status == 5 << 8);
 }
 
+/* ---- collect ---- */
+
+static void collect(uint32_t count)
+{
+	char *seen = calloc(1, count), go[4096];
+	struct ctm_wait w;
+	uint32_t i, k;
+	int err;
+
+	snprintf(go, sizeof(go), "%s.fork", work_stop);
+	while (access(go, F_OK))
+		pause_ms(100);
+	err = dist_fork(count);
+	if (!err)
+		_exit(5);
+	if (err != (int)count)
+		fail("made %d: %s", err, call.reason);
+	for (i = 0; i < count; i++) {
+		err = wait_child(0, 0, &w);
+		for (k = 0; !err && k < count && child[k].gpid != w.gpid; k++)
+			;
+		if (err || k == count || seen[k]++ || w.status != 5 << 8)
+			fail("wait %u: %s, child %u, status %x", i, strerror(-err), k, w.status);
+		if (!i) {
+			printf("forked\n");
+			fflush(stdout);
+			work_idle();
+		}
+	}
+	VERIFY(wait_child(0, 0, &w) == -ECHILD);
+	free(seen);
+}
+
 /* ---- time ---- */
 
 static void timed(uint32_t count)
@@ -680,6 +714,8 @@ int main(int argc, char **argv)
 		outage();
 	else if (!strcmp(mode, "late"))
 		late();
+	else if (!strcmp(mode, "collect"))
+		collect(count);
 	else if (!strcmp(mode, "spawn"))
 		spawned(argv[0], count);
 	else if (!strcmp(mode, "threads"))

@@ -220,6 +220,18 @@ test_fork_home_cut() {
 
 cut_after() { sleep "$1"; lab net "$2" cut; sleep 12; }
 
+# Let "dfork collect" fork, and wait until its children have ended.
+children_end() { step fork && says "$OUT" ^forked && becomes 30 1 family_of "$GPID"; }
+
+# The parent forks after its checkpoint, and again after the restore. It gets only the new children.
+test_fork_restored() {
+	local was
+
+	start dfork collect 3 && was=$GPID && keep && children_end && put_down && bring_back n1 || return
+	[ "$GPID" = "$was" ] || { echo "$was came back as $GPID"; return 1; }
+	stop && nothing_left
+}
+
 # Create many children, and note the time beside that of fork and exec on one node. See also
 # selftests/bench/forks.
 test_fork_many() {
@@ -244,6 +256,7 @@ fork_tests() {
 	add -                "fork bomb in the cluster" test_fork_budget
 	add -                "fork bomb, here and there" test_fork_mixed
 	add -                "families end together" test_fork_family_ends
+	add -                "a restored parent has no earlier children" test_fork_restored
 	add slow             "many children" test_fork_many
 	add slow             "children are lost with their host" test_fork_host_lost
 	add slow             "a node crashes during a fork" test_fork_host_crashes
