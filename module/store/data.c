@@ -296,7 +296,7 @@ int ctm_span_copy(const struct ctm_span *to, const struct ctm_span *from, u8 nam
 			break;
 		}
 		piece_copy(&p[1], &p[0]);
-		piece_hash(&hash, &p[1]);
+		piece_hash(&hash, to->user ? &p[0] : &p[1]);
 		piece_put(&p[1], true);
 		piece_put(&p[0], false);
 		cond_resched();

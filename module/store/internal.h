@@ -98,7 +98,7 @@ int ctm_span_recv(struct ctm_conn *c, const struct ctm_span *s, u8 name[CTM_BLOC
  * ctm_span_copy() - copy one span to another
  * @to: the destination
  * @from: the source
- * @name: receives the hash of the data in @to
+ * @name: receives the hash of the span in the store; a program can change its own at any time
  *
  * Return: 0 or -errno.
  */

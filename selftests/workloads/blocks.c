@@ -10,6 +10,7 @@
  *   blocks small COUNT SEED            put COUNT pinned blocks of 8 bytes
  *   blocks crowd COUNT LEN             as root: COUNT users put the same block at once
  *   blocks own LEN                     put one block that belongs to the caller's family
+ *   blocks alias                       get a block into a buffer whose two pages are the same
  *   blocks errors                      check the error codes of invalid requests
  *   blocks speed put|get LEN BATCH MS  measure MiB/s with random pinned blocks, then drop them
  *
@@ -458,6 +459,36 @@ static int put_owned(uint32_t len)
 	return 0;
 }
 
+/* Store pinned data on every node. */
+static void put_everywhere(struct ctm_block *b)
+{
+	struct ctm_blocks put = {
+		.size = sizeof(put), .flags = CTM_BLOCKS_PIN, .list = (uintptr_t)b, .count = 1,
+		.copies = CTM_BLOCK_COPIES_MAX,
+	};
+
+	MUST(!ioctl(device, CTM_IOC_PUT, &put));
+	b->flags = 0;
+}
+
+/* The second page overwrites the first, as another thread could. The stored block stays good. */
+static int get_aliased(void)
+{
+	char *to = mmap(NULL, 8192, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	struct ctm_block b = { .len = 8192, .buf = (uintptr_t)buffer(8192) };
+	int fd = memfd_create("page", 0);
+
+	MUST(to != MAP_FAILED && fd >= 0 && !ftruncate(fd, 4096));
+	for (int at = 0; at < 8192; at += 4096)
+		MUST(mmap(to + at, 4096, PROT_WRITE, MAP_SHARED | MAP_FIXED, fd, 0) != MAP_FAILED);
+	content((char *)(uintptr_t)b.buf, 2, 0, b.len);
+	put_everywhere(&b);
+	b.buf = (uintptr_t)to;
+	wants("get", one(CTM_IOC_GET, 0, &b), 0);
+	wants("drop", one(CTM_IOC_DROP, 0, &b), 0);
+	return 0;
+}
+
 int main(int argc, char **argv)
 {
 	int status = 2;
@@ -481,6 +512,8 @@ int main(int argc, char **argv)
 		status = small(strtoul(argv[2], NULL, 0), strtoull(argv[3], NULL, 0));
 	} else if (argc == 3 && !strcmp(argv[1], "own")) {
 		status = put_owned(strtoul(argv[2], NULL, 0));
+	} else if (argc == 2 && !strcmp(argv[1], "alias")) {
+		status = get_aliased();
 	} else if (argc == 2 && !strcmp(argv[1], "errors")) {
 		status = errors();
 	} else if (argc == 6 && !strcmp(argv[1], "speed")) {

@@ -315,12 +315,21 @@ test_blocks_corrupt() {
 	none_left
 }
 
+# A reader's buffer changes during the call. That says nothing about the stored copy.
+test_blocks_changed_buffer() {
+	local before
+
+	before=$(all_blocks corrupt) && as n1 "$bin/blocks" alias &&
+		lists "the number of corrupt blocks" "$before" all_blocks corrupt && none_left
+}
+
 blocks_tests() {
 	local i
 
 	add gate,debug       "blocks put and got" test_blocks
 	add -                "blocks in batches" test_blocks_batch
 	add -                "blocks and bad input" test_blocks_bad
+	add -                "blocks are not spoilt by a reader" test_blocks_changed_buffer
 	add -                "blocks have quotas" test_blocks_quota
 	add -                "blocks are listed" test_blocks_list
 	add slow             "blocks are listed, thousands" test_blocks_list_long
