@@ -439,12 +439,12 @@ static bool family_is_gone(u64 family)
 	return ret;
 }
 
-/* A home node that has left will never answer again. A dead one may come back. */
-static bool has_left(u32 home)
+/* A home that is dead or has left may come back, until an operator makes this node forget it. */
+static bool is_known(u32 home)
 {
 	struct ctm_peer_info info;
 
-	return ctm_peer_by_id(home, &info) || info.state == CTM_PEER_LEFT;
+	return !ctm_peer_by_id(home, &info);
 }
 
 /* Drop the blocks of those families that have ended. All @n have the same home node. */
@@ -457,7 +457,7 @@ static void check_families(struct ctm_bw_family *q, const u64 *family, unsigned 
 	q->count = cpu_to_le32(n);
 	for (i = 0; i < n; i++)
 		q->gpid[i] = cpu_to_le64(family[i]);
-	if (ctm_ask_families(home, q, state) && !has_left(home))
+	if (ctm_ask_families(home, q, state) && is_known(home))
 		return;
 	for (i = 0; i < n; i++)
 		if (state[i] == CTM_FAMILY_ENDED ||

@@ -451,6 +451,21 @@ static int serve_merge(u32 from, const void *req, size_t len, void *resp, size_t
 	return err;
 }
 
+/*
+ * A family may wait on the disk of a home that is away. The asking node does not know that home if
+ * it has joined since.
+ */
+static enum ctm_family family_state(u64 family)
+{
+	enum ctm_family state = ctm_process_family(family);
+	struct ctm_peer_info home;
+
+	if (state == CTM_FAMILY_UNKNOWN && !ctm_peer_by_id(ctm_home_of(family), &home) &&
+	    home.state != CTM_PEER_ALIVE)
+		return CTM_FAMILY_LIVES;
+	return state;
+}
+
 static int serve_family(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_bw_family *f = req;
@@ -462,7 +477,7 @@ static int serve_family(u32 from, const void *req, size_t len, void *resp, size_
 		return -EBADMSG;
 	n = le32_to_cpu(f->count);
 	for (i = 0; i < n; i++)
-		state[i] = ctm_process_family(le64_to_cpu(f->gpid[i]));
+		state[i] = family_state(le64_to_cpu(f->gpid[i]));
 	*resp_len = n;
 	return 0;
 }

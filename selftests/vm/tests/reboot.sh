@@ -308,6 +308,27 @@ test_reboot_guests() {
 	for GPID in "$GPID" "$first"; do home_finds "n1 running" && home_ends || return; done
 }
 
+# A job on n2 puts a block on all nodes and ends. Wait until they have noticed, and only $1 are left.
+families_are_checked() {
+	as n2 "$ctl" run -- "$ctl" put --family --copies 8 /etc/passwd && WATCH=n2 becomes 30 "$1" all_blocks blocks
+}
+
+# The job waits on the disk of its home, so no node has it. n3 does not even know that home.
+test_reboot_blocks() {
+	local status=0
+
+	needs_disks || return
+	OUT=$SHARED/blocks.$count STOP=$SHARED/blocks.$count.stop
+	GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec >"$0" 2>&1
+		name=$(echo PASS | "$2" put --family --copies 8 - 2>/dev/null) && echo ready
+		until [ -e "$1" ]; do sleep 0.5; done; "$2" cat "$name"' "$OUT" "$STOP" "$ctl") &&
+		says "$OUT" ^ready || return
+	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && touch /run/nologin && kill "$p" &&
+		while [ -e "/proc/$p" ]; do sleep 0.1; done' && sees n2 n1 left && sees n3 n1 left &&
+		ctl n3 leave n1 && families_are_checked 2 || status=1
+	reboots n1 && home_finds "n1 running" && stop && none_left && return $status
+}
+
 is_waiting_on() { [ "$(state "$1")" = waiting ]; }
 
 # A parent on n2 waits for its child while their home is cut off, and gets the child's status later.
@@ -343,6 +364,7 @@ reboot_tests() {
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
 	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests
+	add slow "reboot: the blocks of a parked job survive" test_reboot_blocks
 	add slow "reboot: a parent waits through an outage" test_reboot_parent_waits
 	add slow "reboot: a fork waits through an outage" test_reboot_fork_waits
 }
