@@ -7,10 +7,12 @@
  * child's host sends START. START and CLOSE both take the entry's lock, and the first to arrive
  * decides. A fork needs no other state, and every RPC can be repeated.
  *
- * A child's exit record is kept for an hour, like any other. When a family has more than
- * RECORDS_MAX of them, or a user more than USER_RECORDS_MAX, the oldest are dropped.
+ * A child's exit record stays while its living parent has not waited for it, like a zombie. When a
+ * family has more than family_records records, or a user more than USER_RECORDS_MAX, the oldest of
+ * the others are dropped. If the awaited ones alone reach a limit, forks fail.
  */
 #include <linux/mm.h>
+#include <linux/moduleparam.h>
 #include <linux/slab.h>
 #include <linux/sort.h>
 
@@ -29,11 +31,14 @@
 #define CALL_MS		5000
 #define WAIT_SLICE_MS	20000	/* on the home node; only SIGKILL interrupts a remote wait */
 #define REMOTE_SLICE_MS	1000
-#define RECORDS_MAX	16384u	/* exit records per family */
 #define USER_RECORDS_MAX (CTM_PROCESSES_MAX * 3 / 8)
 #define USER_LIVE_MAX	(CTM_PROCESSES_MAX / 4)	/* in all families, unless the budget is larger */
 #define CLEAN_STEP	(HZ)
 #define CLEAN_MS	2000	/* timeout for destroying one member of an ended family */
+
+static unsigned int family_records = 16384;	/* tests lower the limit */
+module_param(family_records, uint, 0644);
+MODULE_PARM_DESC(family_records, "Exit records that a home keeps for one family (default: 16384)");
 
 /* ---- registry entries ---- */
 
@@ -55,18 +60,21 @@ static bool is_user_record(struct ctm_process *p, void *arg)
 struct family_tally {
 	u64 family;
 	u32 uid;
-	unsigned int live, records;
-	unsigned int user_live, user_records;
+	unsigned int live, records, awaited;
+	unsigned int user_live, user_records, user_awaited;
 };
 
 static bool count_member(struct ctm_process *p, void *arg)
 {
 	struct family_tally *t = arg;
+	bool awaited = ctm_exit_is_awaited(p);
 
 	t->live += is_live_member(p, &t->family);
 	t->records += is_exit_record(p, &t->family);
+	t->awaited += awaited && p->family == t->family;
 	t->user_live += p->uid == t->uid && !p->ended;
 	t->user_records += is_user_record(p, &t->uid);
+	t->user_awaited += awaited && p->uid == t->uid;
 	return true;
 }
 
@@ -82,11 +90,15 @@ static void trim_records(bool (*match)(struct ctm_process *p, void *arg), void *
 			 unsigned int limit)
 {
 	struct ctm_process **v;
-	unsigned int i, n = ctm_process_collect(match, arg, &v);
+	unsigned int i, left, n = ctm_process_collect(match, arg, &v);
 
 	sort(v, n, sizeof(*v), cmp_drop_order, NULL);
-	for (i = 0; i + limit * 3 / 4 < n; i++)
+	for (i = 0, left = n; i < n && left > limit - limit / 4; i++) {
+		if (ctm_exit_is_awaited(v[i]))
+			continue;
 		ctm_process_forget(v[i]);
+		left--;
+	}
 	ctm_process_collect_put(v, n);
 }
 
@@ -136,14 +148,17 @@ static int reserve_children(struct ctm_process *parent, const struct ctm_fork_re
 			    u32 from, struct ctm_fork_reserved *out)
 {
 	struct family_tally t = { .family = parent->family, .uid = READ_ONCE(parent->uid) };
+	unsigned int records_max = READ_ONCE(family_records);
 	struct ctm_pids_hold hold = {};
 	struct ctm_process *p;
 	u32 i, seq;
 	int err;
 
 	ctm_process_each(count_member, &t);
-	if (t.records > RECORDS_MAX)
-		trim_records(is_exit_record, &t.family, RECORDS_MAX);
+	if (t.awaited >= records_max || t.user_awaited >= USER_RECORDS_MAX)
+		return -ENOBUFS;
+	if (t.records > records_max)
+		trim_records(is_exit_record, &t.family, records_max);
 	if (t.user_records > USER_RECORDS_MAX)
 		trim_records(is_user_record, &t.uid, USER_RECORDS_MAX);
 	if (t.live + c->count > ctm_fork_budget())

@@ -25,8 +25,8 @@
  * @count: the number of children
  * @first: receives the first of @count consecutive GPIDs and pid ranges
  *
- * Return: 0, -EAGAIN if the family's budget is exhausted, -EUSERS, -ESTALE, -ESRCH, or an error of
- * ctm_rpc().
+ * Return: 0, -EAGAIN if the family's budget is exhausted, -ENOBUFS if too many ended children have
+ * not been waited for, -EUSERS, -ESTALE, -ESRCH, or an error of ctm_rpc().
  */
 int ctm_fork_reserve(struct ctm_process *p, u32 count, struct ctm_fork_reserved *first);
 

@@ -361,6 +361,9 @@ static int reserve_gpids(struct dist_fork *f)
 	if (err == -EAGAIN)
 		snprintf(f->why, sizeof(f->why),
 			 "the family has used up its budget of processes (see continuumctl set family_budget)");
+	else if (err == -ENOBUFS)
+		snprintf(f->why, sizeof(f->why),
+			 "too many children of this family or user have ended and were not waited for");
 	else if (err == -EUSERS)
 		snprintf(f->why, sizeof(f->why),
 			 "%s has too many processes, or too many of this user", home);
@@ -369,6 +372,8 @@ static int reserve_gpids(struct dist_fork *f)
 			 "cannot reserve children at the home node %s: %s", home,
 			 ctm_error_string(err));
 	f->reserved = 0;
+	if (err == -ENOBUFS)
+		return -EAGAIN;
 	return err == -ETIMEDOUT || err == -ECONNRESET ? -EHOSTUNREACH : err;
 }
 

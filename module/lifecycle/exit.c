@@ -2,6 +2,7 @@
 /*
  * The end of a process: its host reports the exit to the home node, which keeps an exit record.
  */
+#include <linux/moduleparam.h>
 #include <linux/sched/signal.h>
 
 #include "lifecycle/exit.h"
@@ -19,11 +20,14 @@
 #include "remote/nfs.h"
 #include "remote/tty.h"
 
-#define EXIT_RECORD_KEPT	(3600 * HZ)
 #define TAKEN_RECORD_KEPT	(60 * HZ)	/* after it was waited for; for inspection only */
 #define REPORT_KEPT		(30ul * 24 * 3600 * HZ)	/* longer than a node stays away */
 #define EXIT_REPORT_RETRY	(2 * HZ)
 #define END_LOCK_MS		5000
+
+static unsigned int exit_record_s = 3600;	/* tests lower it */
+module_param(exit_record_s, uint, 0644);
+MODULE_PARM_DESC(exit_record_s, "Seconds for which a home keeps an exit record (default: 3600)");
 
 static struct delayed_work sweeper;	/* drops old exit records */
 static void (*end_hook)(struct ctm_process *p);	/* set at module init */
@@ -302,15 +306,31 @@ void ctm_exit_mark_taken(struct ctm_process *p)
 	ctm_record_changed(p);
 }
 
+bool ctm_exit_is_awaited(const struct ctm_process *p)
+{
+	const struct ctm_process *parent;
+	bool ret;
+
+	if (!p->parent || !p->ended || p->taken)
+		return false;
+	rcu_read_lock();
+	parent = ctm_process_peek(p->parent);
+	ret = parent && !READ_ONCE(parent->ended);
+	rcu_read_unlock();
+	return ret;
+}
+
 static bool record_expired(struct ctm_process *p, void *arg)
 {
-	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT : EXIT_RECORD_KEPT;
+	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT :
+			     (unsigned long)READ_ONCE(exit_record_s) * HZ;
 
 	/* A host that was only unreachable must learn on its return that its copy is void. */
 	if (p->ended && p->exit.end == CTM_END_HOST_LOST &&
 	    (p->leaving_to || p->entry & CTM_ENTRY_UNSURE || !ctm_process_host_gone(p, true)))
 		kept = REPORT_KEPT;
-	return p->ended && !p->here && time_after(jiffies, p->ended_at + kept);
+	return p->ended && !p->here && time_after(jiffies, p->ended_at + kept) &&
+	       !ctm_exit_is_awaited(p);
 }
 
 static void sweep(struct work_struct *work)

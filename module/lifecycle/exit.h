@@ -29,6 +29,15 @@ void ctm_process_stillborn(struct ctm_process *p);
 void ctm_exit_mark_taken(struct ctm_process *p);
 
 /**
+ * ctm_exit_is_awaited() - check, at home, whether a living parent has yet to collect an exit record
+ * @p: any process
+ *
+ * Context: any.
+ * Return: true if @p has ended, and its record must be kept for its parent.
+ */
+bool ctm_exit_is_awaited(const struct ctm_process *p);
+
+/**
  * ctm_process_on_end() - register, at module init, a hook for the end of a process
  * @fn: called on the home node
  */

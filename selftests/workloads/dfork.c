@@ -13,6 +13,7 @@
  *   outage    one child lives until STOP, and the parent waits for it in a single call
  *   late      fork only at STOP, and wait with WNOHANG meanwhile
  *   collect   fork at STOP.fork and wait for one child; wait for the others at STOP
+ *   hoard     fork without waiting until the call fails; then wait for all, and fork again
  *   spawn     like time, with fork and exec of this program
  *   threads   fork while other threads constantly change memory
  *   print     children print to the standard output that they inherited
@@ -439,6 +440,25 @@ static void spawned(const char *self, uint32_t count)
 	       (unsigned long long)((clock_ns(CLOCK_MONOTONIC) - begin) / MS));
 }
 
+/* ---- hoard ---- */
+
+static void hoard(uint32_t most)
+{
+	struct ctm_wait w;
+	uint32_t made = 0;
+	int n = 0;
+
+	while (made < most && (n = dist_fork(1)) == 1)
+		made++;
+	if (!n)
+		_exit(5);
+	VERIFY(n == -EAGAIN && strstr(call.reason, "not waited for"));
+	while (made--)
+		VERIFY(!wait_child(0, 0, &w) && w.status == 5 << 8);
+	VERIFY(wait_child(0, 0, &w) == -ECHILD);
+	timed(1);
+}
+
 /* ---- threads ---- */
 
 static volatile uint64_t first, second;
@@ -716,6 +736,8 @@ int main(int argc, char **argv)
 		late();
 	else if (!strcmp(mode, "collect"))
 		collect(count);
+	else if (!strcmp(mode, "hoard"))
+		hoard(count);
 	else if (!strcmp(mode, "spawn"))
 		spawned(argv[0], count);
 	else if (!strcmp(mode, "threads"))

@@ -232,6 +232,25 @@ test_fork_restored() {
 	stop && nothing_left
 }
 
+# with_parameter NAME VALUE COMMAND...: run COMMAND while the module on n1 has this parameter.
+with_parameter() {
+	local file=/sys/module/continuum/parameters/$1 was status=0
+
+	was=$(on n1 cat "$file") && on n1 sh -c 'echo "$1" >"$0"' "$file" "$2" || return
+	"${@:3}" || status=$?
+	on n1 sh -c 'echo "$1" >"$0"' "$file" "$was" && return $status
+}
+
+is_forgotten() { ctl n1 ps -a >"$work/all" && ! grep -q "^$1 " "$work/all"; }
+
+# The parent waits only after the record of a job that ended later than its children has expired.
+waits_late() {
+	local later
+
+	start dfork collect 3 && children_end && later=$(as n1 "$ctl" run -d true) &&
+		poll 90 is_forgotten "$later" && stop && nothing_left
+}
+
 # Create many children, and note the time beside that of fork and exec on one node. See also
 # selftests/bench/forks.
 test_fork_many() {
@@ -257,6 +276,8 @@ fork_tests() {
 	add -                "fork bomb, here and there" test_fork_mixed
 	add -                "families end together" test_fork_family_ends
 	add -                "a restored parent has no earlier children" test_fork_restored
+	add slow             "children's results wait for their parent" with_parameter exit_record_s 1 waits_late
+	add -                "children's results are not pushed out" with_parameter family_records 4 forks hoard 20
 	add slow             "many children" test_fork_many
 	add slow             "children are lost with their host" test_fork_host_lost
 	add slow             "a node crashes during a fork" test_fork_host_crashes
