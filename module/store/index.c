@@ -7,6 +7,8 @@
  * user owns on this node, and exists while it owns something. A block is charged in
  * ctm_block_begin(), before any of its data is received. Each user also has an account for the
  * total of its pinned blocks and those of its families, in which a block counts once.
+ * A reader can hold a dropped block for as long as it likes, so the last owner's total includes
+ * the block until it is freed.
  *
  * A tombstone records for a while that an owner has dropped a block, whether or not the block was
  * here. It keeps out a replica that another node sent before it learned of the drop.
@@ -199,7 +201,7 @@ static struct ctm_account *account_get(u32 kind, u64 who)
 
 static void account_put(struct ctm_account *a)
 {
-	if (!a || !list_empty(&a->owns))
+	if (!a || !list_empty(&a->owns) || a->used)
 		return;
 	hash_del(&a->hash);
 	kfree(a);
@@ -306,10 +308,16 @@ static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
 
 static void del_ownership(struct ownership *o)
 {
+	struct ctm_block_here *b = o->b;
+
 	unlink_from_block(o);
+	if (!b->owned && !b->payer) {
+		b->payer = o->total;
+		b->payer->used += charged_bytes(b->data.len);
+	}
 	list_del(&o->by_account);
 	list_del(&o->by_total);
-	o->a->used -= charged_bytes(o->b->data.len);
+	o->a->used -= charged_bytes(b->data.len);
 	account_put(o->a);
 	account_put(o->total);
 	kfree(o);
@@ -442,6 +450,9 @@ static void block_free(struct kref *ref)
 
 	mutex_lock(&store_lock);
 	block_disown(b);
+	if (b->payer)
+		b->payer->used -= charged_bytes(b->data.len);
+	account_put(b->payer);
 	used -= charged_bytes(b->data.len);
 	mutex_unlock(&store_lock);
 	ctm_data_free(&b->data);

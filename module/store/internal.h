@@ -136,6 +136,7 @@ struct ctm_account;
  * @copies: the number of copies that the cluster should have
  * @owned: the number of owners
  * @owners: list of owners
+ * @payer: the user's account that is charged after the last owner has gone, or NULL
  * @todo: entry in the repair thread's work list; used only by that thread
  *
  * store_lock protects the fields that are not constant.
@@ -152,6 +153,7 @@ struct ctm_block_here {
 	u32 copies;
 	u32 owned;
 	struct list_head owners;
+	struct ctm_account *payer;
 	struct list_head todo;
 };
 

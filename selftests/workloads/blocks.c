@@ -11,6 +11,8 @@
  *   blocks crowd COUNT LEN             as root: COUNT users put the same block at once
  *   blocks own LEN                     put one block that belongs to the caller's family
  *   blocks alias                       get a block into a buffer whose two pages are the same
+ *   blocks into FILE NAME COUNT        COUNT threads get a block into a mapping of FILE, until
+ *                                      that fails with EFAULT
  *   blocks errors                      check the error codes of invalid requests
  *   blocks speed put|get LEN BATCH MS  measure MiB/s with random pinned blocks, then drop them
  *
@@ -21,6 +23,7 @@
 #include "../unit/random.h"
 #include <fcntl.h>
 #include <linux/continuum.h>
+#include <pthread.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -80,6 +83,12 @@ static void print_name(FILE *f, const uint8_t *name)
 
 	for (i = 0; i < CTM_BLOCK_NAME; i++)
 		fprintf(f, "%02x", name[i]);
+}
+
+static void parse_name(const char *text, uint8_t *name)
+{
+	for (int i = 0; i < CTM_BLOCK_NAME; i++)
+		sscanf(text + 2 * i, "%2hhx", &name[i]);
 }
 
 static void check(const char *got, uint64_t seed, uint64_t nr, uint32_t len, uint32_t got_len)
@@ -184,7 +193,7 @@ static int write_blocks(const char *file, uint64_t seed, uint32_t max)
 static int verify(const char *file, uint64_t seed)
 {
 	struct acked all = { 0 };
-	unsigned int at, n, i;
+	unsigned int at, n;
 	unsigned long long nr;
 	FILE *in = fopen(file, "r");
 	char name[2 * CTM_BLOCK_NAME + 1];
@@ -192,8 +201,7 @@ static int verify(const char *file, uint64_t seed)
 	uint32_t len;
 
 	while (in && fscanf(in, "%64s %llu %u", name, &nr, &len) == 3) {
-		for (i = 0; i < CTM_BLOCK_NAME; i++)
-			sscanf(name + 2 * i, "%2hhx", &bytes[i]);
+		parse_name(name, bytes);
 		acked_add(&all, bytes, nr, len);
 	}
 	for (at = 0; at < all.n; at += n) {
@@ -489,6 +497,38 @@ static int get_aliased(void)
 	return 0;
 }
 
+static struct ctm_block wanted = { .len = 1 << 20 };
+static pthread_barrier_t created;
+
+static void *get_until_fault(void *number)
+{
+	struct ctm_block b;
+
+	pthread_barrier_wait(&created);		/* a stalled get keeps the memory map locked */
+	pause_ms(40 * (uintptr_t)number);	/* a node takes only so many handshakes at once */
+	do
+		b = wanted;
+	while (call(CTM_IOC_GET, 0, &b, 1) == EHOSTUNREACH);
+	wants("get", b.error, EFAULT);
+	return NULL;
+}
+
+static int get_into(const char *file, const char *name, unsigned int count)
+{
+	void *to = mmap(NULL, wanted.len, PROT_WRITE, MAP_PRIVATE, open(file, O_RDONLY), 0);
+	pthread_t *threads = calloc(count, sizeof(*threads));
+	uintptr_t i;
+
+	MUST(to != MAP_FAILED && threads && !pthread_barrier_init(&created, NULL, count));
+	wanted.buf = (uintptr_t)to;
+	parse_name(name, wanted.name);
+	for (i = 0; i < count; i++)
+		MUST(!pthread_create(&threads[i], NULL, get_until_fault, (void *)i));
+	for (i = 0; i < count; i++)
+		pthread_join(threads[i], NULL);
+	return 0;
+}
+
 int main(int argc, char **argv)
 {
 	int status = 2;
@@ -514,6 +554,8 @@ int main(int argc, char **argv)
 		status = put_owned(strtoul(argv[2], NULL, 0));
 	} else if (argc == 2 && !strcmp(argv[1], "alias")) {
 		status = get_aliased();
+	} else if (argc == 5 && !strcmp(argv[1], "into")) {
+		status = get_into(argv[2], argv[3], strtoul(argv[4], NULL, 0));
 	} else if (argc == 2 && !strcmp(argv[1], "errors")) {
 		status = errors();
 	} else if (argc == 6 && !strcmp(argv[1], "speed")) {

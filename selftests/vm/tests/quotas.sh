@@ -77,6 +77,24 @@ await_failures() {
 
 forks_failed() { [ "$(cat "$(here "$said")".* | grep -c "^got 0: $2")" = "$1" ]; }
 
+# A block that is dropped while a get holds it still takes memory, so it still counts.
+drops_held_block() {
+	local held reader status=0
+
+	random_file n1 block1 600000 && held=$NAME && random_file n1 block2 600000 &&
+		as n1 "$ctl" put --copies 8 /tmp/block1 || return
+	quota 0 1
+	as n1 "$bin/blocks" into "$fuse/file" "$held" 1 &
+	reader=$!
+	says "$server" '^holds' && as n1 "$ctl" drop "$held" &&
+		says_and_fails 'node n1: the quota of user' as n1 "$ctl" put --copies 8 /tmp/block2 || status=1
+	end_fuse n1
+	wait $reader && as n1 "$ctl" put --copies 8 /tmp/block2 || status=1
+	quota 0 0
+	drop_everything
+	[ $status = 0 ] && none_left
+}
+
 guards_are() {
 	local marks
 
@@ -227,6 +245,8 @@ quotas_tests() {
 		with_stalled_fuse n1 read sends_stuck_descriptors
 	add slow  "security: a user gets a share of the forks" \
 		with_stalled_fuse n1 read forks_beside_stalled_ones
+	add -     "security: a dropped block counts while it is read" \
+		with_stalled_fuse n1 read drops_held_block
 	add -     "security: a user gets a share of the guards of mapped files" test_guard_quota
 	add slow  "security: the relay queues only so much for a stopped server" test_relay_queue
 	add slow  "security: drain ends although new jobs keep starting" test_drain_beside_new_jobs
