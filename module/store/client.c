@@ -16,6 +16,7 @@
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
+#include "base/quota.h"
 #include "base/strerror.h"
 #include "net/peers.h"
 #include "process/registry.h"
@@ -28,6 +29,13 @@
 #define SILENT_WAIT	(40 * HZ)	/* time for core/member.c to declare a node dead */
 #define SILENT_MS	500u
 #define HOLDERS_MAX	4096u
+#define SLOT_MS		50u
+
+/*
+ * The ioctls of users other than root that use connections. Each has at most one to every peer, and
+ * can stall on its buffer. A peer accepts 2048 from this node.
+ */
+static CTM_DEFINE_POOL(user_ops, 1024, 128);
 
 /* A connection that this ioctl uses. @c is NULL after a failure. */
 struct node_link {
@@ -60,6 +68,7 @@ struct store_op {
 	unsigned int n;
 	int stop;				/* -errno once the caller is killed or frozen */
 	unsigned long end;			/* jiffies; deadline for unreachable nodes, or 0 */
+	struct ctm_slot slot;			/* taken before the first connection */
 	unsigned int links_n;
 	struct node_link links[LINKS];
 	unsigned int items_n;
@@ -115,6 +124,7 @@ static void release_links(struct store_op *op)
 static void op_free(struct store_op *op)
 {
 	release_links(op);
+	ctm_slot_put(&op->slot);
 	kvfree(op->m);
 	kvfree(op);
 }
@@ -124,6 +134,16 @@ static int note_stop(struct store_op *op, int err)
 	if (err == -EINTR || err == -ERESTARTSYS)	/* restart even without SA_RESTART */
 		op->stop = err == -EINTR ? err : -ERESTARTNOINTR;
 	return err;
+}
+
+/* Wait instead of failing, because a large family has more workers than its user has slots. */
+static int take_slot(struct store_op *op)
+{
+	u32 uid = from_kuid(&init_user_ns, current_uid());
+
+	while (uid && !op->stop && !ctm_slot_take(&user_ops, &op->slot, 0, uid))
+		note_stop(op, ctm_pause(SLOT_MS));
+	return op->stop;
 }
 
 /* Get the connection to @node. A failed node is not retried until forget_failed_links(). */
@@ -136,6 +156,8 @@ static struct node_link *get_link(struct store_op *op, u32 node, unsigned int ti
 	for (i = 0; i < op->links_n; i++)
 		if (op->links[i].node == node)
 			return op->links[i].c ? &op->links[i] : NULL;
+	if (take_slot(op))
+		return NULL;
 	/*
 	 * No request is pending here: run_window() leaves enough free slots for a whole window, so
 	 * only the retry of a single block can fill the table.

@@ -95,6 +95,31 @@ drops_held_block() {
 	[ $status = 0 ] && none_left
 }
 
+# Print the number of established TCP connections of a node.
+connections_of() { on "$1" sh -c 'cat /proc/net/tcp* | grep -c "^ *[0-9]*: [^ ]* [^ ]* 01 "'; }
+has_connections() { (($(connections_of "$1") >= $2)); }
+
+# 200 gets of a block on another node stall. Only 128 have a connection, and the others wait.
+gets_beside_stalled_ones() {
+	local holder=n1 before reader status=0
+
+	until [ "$holder" != n1 ]; do
+		random_file n1 block 1000 && as n1 "$ctl" put --copies 1 /tmp/block >/dev/null &&
+			holder=$(as n1 "$ctl" locate "$NAME") || return
+	done
+	before=$(connections_of "$holder")
+	as n1 "$bin/blocks" into "$fuse/file" "$NAME" 200 &
+	reader=$!
+	becomes 60 200 blocks_of n1 in_flight && poll 60 has_connections "$holder" 128 &&
+		as_other n1 "$ctl" put --copies 8 /etc/passwd &&
+		fails has_connections "$holder" $((before + 140)) || status=1
+	note "$holder has $(connections_of "$holder") connections"
+	end_fuse n1
+	wait $reader || status=1
+	drop_everything
+	[ $status = 0 ] && none_left
+}
+
 guards_are() {
 	local marks
 
@@ -247,6 +272,8 @@ quotas_tests() {
 		with_stalled_fuse n1 read forks_beside_stalled_ones
 	add -     "security: a dropped block counts while it is read" \
 		with_stalled_fuse n1 read drops_held_block
+	add slow  "security: a user gets a share of the connections for blocks" \
+		with_stalled_fuse n1 read gets_beside_stalled_ones
 	add -     "security: a user gets a share of the guards of mapped files" test_guard_quota
 	add slow  "security: the relay queues only so much for a stopped server" test_relay_queue
 	add slow  "security: drain ends although new jobs keep starting" test_drain_beside_new_jobs
