@@ -264,8 +264,8 @@ static void format_quota_error(char *why, const struct block_item *it, const str
 			 node, le32_to_cpu(op->by.uid), mib);
 		break;
 	case CTM_BW_OF_BLOCK:
-		snprintf(why, CTM_REASON_MAX, "node %s: the block has %u owners already", node,
-			 CTM_BW_OWNERS_MAX);
+		snprintf(why, CTM_REASON_MAX, "node %s: the block has %llu owners%s already", node,
+			 it->what.limit, it->what.limit < CTM_BW_OWNERS_MAX ? " of this user" : "");
 		break;
 	default:
 		snprintf(why, CTM_REASON_MAX,

@@ -32,6 +32,7 @@
 #define LIST_LOOK_MAX	1024u		/* blocks examined for one page of a listing */
 #define USER_TOTAL	U32_MAX		/* account kind, beside enum ctm_bw_kind */
 #define OVERHEAD	1024u		/* approximate bytes of metadata per block */
+#define USER_OWNERS_MAX	(CTM_BW_OWNERS_MAX * 3 / 4)	/* of one block, with the same UID */
 
 static unsigned int blocks_node_mib;
 module_param(blocks_node_mib, uint, 0644);
@@ -267,6 +268,19 @@ static void unlink_from_block(struct ownership *o)
 	o->total->used -= total_share(b, o->uid);
 }
 
+/* The limit for a user is fixed, so that every node accepts the same owners in any order. */
+static int check_owner_room(const struct ctm_block_here *b, u32 uid, struct ctm_short *what)
+{
+	struct ownership *o;
+	unsigned int own = 0;
+
+	if (b->owned >= CTM_BW_OWNERS_MAX)
+		return quota_exceeded(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX);
+	list_for_each_entry(o, &b->owners, by_block)
+		own += o->uid == uid;
+	return own >= USER_OWNERS_MAX ? quota_exceeded(what, CTM_BW_OF_BLOCK, USER_OWNERS_MAX) : 0;
+}
+
 /* Returns 0 if @by was added, 1 if it already was an owner, or -errno. */
 static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
 			 struct ctm_short *what)
@@ -274,12 +288,13 @@ static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
 	struct ctm_account *a, *total;
 	u64 share = total_share(b, by->uid);
 	struct ownership *o;
-	int err = 0;
+	int err;
 
 	if (find_ownership(b, by->kind, owner_id(by)))
 		return 1;
-	if (b->owned >= CTM_BW_OWNERS_MAX)
-		return quota_exceeded(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX);
+	err = check_owner_room(b, by->uid, what);
+	if (err)
+		return err;
 	a = account_get(by->kind, owner_id(by));
 	total = account_get(USER_TOTAL, by->uid);
 	o = kzalloc(sizeof(*o), GFP_KERNEL);
@@ -640,15 +655,21 @@ static void drop_tombstoned_owners(struct ctm_block_here *b)
 			del_ownership(o);
 }
 
-/* Concurrent puts of the same contents can each obey the owner limit and exceed it together. */
-static bool too_many_owners(const struct ctm_block_here *a, const struct ctm_block_here *b)
+/* Concurrent puts of the same contents can each obey the owner limits and exceed them together. */
+static int check_merged_owners(const struct ctm_block_here *a, const struct ctm_block_here *b,
+			       struct ctm_short *what)
 {
 	unsigned int n = a->owned;
 	struct ownership *o;
 
-	list_for_each_entry(o, &b->owners, by_block)
-		n += !find_ownership(a, o->a->kind, o->a->who);
-	return n > CTM_BW_OWNERS_MAX;
+	list_for_each_entry(o, &b->owners, by_block) {
+		if (find_ownership(a, o->a->kind, o->a->who))
+			continue;
+		if (check_owner_room(a, o->uid, what))
+			return -ENOSPC;
+		n++;
+	}
+	return n > CTM_BW_OWNERS_MAX ? quota_exceeded(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX) : 0;
 }
 
 /* Index @b, or merge it into a good copy that is already indexed. The caller puts *@gone. */
@@ -659,8 +680,8 @@ static int commit_locked(struct ctm_block_here *b, struct ctm_short *what,
 
 	if (!b->owned)
 		return -ESTALE;
-	if (there && too_many_owners(there, b))
-		return quota_exceeded(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX);
+	if (there && check_merged_owners(there, b, what))
+		return -ENOSPC;
 	if (there && !there->bad) {
 		move_owners(there, b);
 		return 0;

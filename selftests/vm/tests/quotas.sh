@@ -120,6 +120,24 @@ gets_beside_stalled_ones() {
 	[ $status = 0 ] && none_left
 }
 
+have_put() { [ "$(cat "$(here "$OUT")".* | grep -c '^status')" = "$1" ]; }
+
+# 49 families of one user put the same block and live on. One is refused, and another user is not.
+test_block_owners() {
+	local status=0
+
+	OUT=$SHARED/owners.$count
+	as n1 sh -c 'for i in $(seq 49); do
+			"$0" run -d --pin -- sh -c "exec >$1.$i 2>&1; $0 put --family --copies 8 /etc/passwd
+				echo status \$?; exec sleep 600" >/dev/null || exit
+		done' "$ctl" "$OUT" && poll 90 have_put 49 &&
+		grep 'has 48 owners of this user' "$(here "$OUT")".* &&
+		as_other n1 "$ctl" put --copies 8 /etc/passwd || status=1
+	as n1 "$ctl" kill -s KILL --all
+	drop_everything
+	[ $status = 0 ] && all_gone
+}
+
 guards_are() {
 	local marks
 
@@ -274,6 +292,7 @@ quotas_tests() {
 		with_stalled_fuse n1 read drops_held_block
 	add slow  "security: a user gets a share of the connections for blocks" \
 		with_stalled_fuse n1 read gets_beside_stalled_ones
+	add slow  "security: a user gets a share of the owners of a block" test_block_owners
 	add -     "security: a user gets a share of the guards of mapped files" test_guard_quota
 	add slow  "security: the relay queues only so much for a stopped server" test_relay_queue
 	add slow  "security: drain ends although new jobs keep starting" test_drain_beside_new_jobs
