@@ -358,7 +358,7 @@ static int put_waits(struct ctm_dump *c)
 {
 	struct ctm_rec_waits w = { .took = c->p->took };
 
-	return w.took ? ctm_put(c, CTM_REC_WAITS, &w, sizeof(w)) : 0;
+	return w.took ? ctm_put_spare(c, CTM_REC_WAITS, &w, sizeof(w)) : 0;
 }
 
 static int put_end(struct ctm_dump *c)

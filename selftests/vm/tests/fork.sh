@@ -223,6 +223,9 @@ cut_after() { sleep "$1"; lab net "$2" cut; sleep 12; }
 # Let "dfork collect" fork, and wait until its children have ended.
 children_end() { step fork && says "$OUT" ^forked && becomes 30 1 family_of "$GPID"; }
 
+# The parent migrates between two waits. It gets each child once.
+test_fork_moves_between_waits() { start dfork collect 3 && children_end && move n2 && stop && nothing_left; }
+
 # The parent forks after its checkpoint, and again after the restore. It gets only the new children.
 test_fork_restored() {
 	local was
@@ -275,6 +278,7 @@ fork_tests() {
 	add -                "fork bomb in the cluster" test_fork_budget
 	add -                "fork bomb, here and there" test_fork_mixed
 	add -                "families end together" test_fork_family_ends
+	add -                "a parent migrates between two waits" test_fork_moves_between_waits
 	add -                "a restored parent has no earlier children" test_fork_restored
 	add slow             "children's results wait for their parent" with_parameter exit_record_s 1 waits_late
 	add -                "children's results are not pushed out" with_parameter family_records 4 forks hoard 20
