@@ -151,6 +151,15 @@ static void copy_result(struct ctm_process *p, struct ctm_exit_report *r)
 	spin_unlock(&p->lock);
 }
 
+static void apply_loss(struct ctm_process *p, struct ctm_exit_report *r)
+{
+	if (r->end == CTM_END_EXIT &&
+	    READ_ONCE(p->flags) & (CTM_ADOPT_LOSS | (r->status ? 0 : CTM_ADOPT_FILE_LOSS))) {
+		r->status = SIGBUS;
+		r->end = CTM_END_SIGNAL;
+	}
+}
+
 static int send_exit_report(struct ctm_process *p)
 {
 	struct ctm_exit_report r = {
@@ -165,6 +174,7 @@ static int send_exit_report(struct ctm_process *p)
 
 	if (!ctm_rfiles_delivered(p, 0))
 		return -EAGAIN;
+	apply_loss(p, &r);		/* its output can be lost after the exit */
 	memcpy(r.result, p->exit.result, sizeof(r.result));
 	ctm_record_whose(p, &r.whose);
 	return ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
@@ -175,6 +185,9 @@ static void deliver_exit(struct ctm_process *p)
 {
 	int err = send_exit_report(p);
 
+	if (!err && READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
+		pr_warn_ratelimited("continuum: process %s: it has ended, and its log or another file at its home may lack data\n",
+				    ctm_gpid_string(p->gpid));
 	if (!err || err == -ESTALE || time_after(jiffies, p->ended_at + REPORT_KEPT)) {
 		ctm_process_forget(p);
 		return;
@@ -260,11 +273,7 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 		.epoch = p->epoch,
 	};
 
-	if (end == CTM_END_EXIT &&
-	    READ_ONCE(p->flags) & (CTM_ADOPT_LOSS | (status ? 0 : CTM_ADOPT_FILE_LOSS))) {
-		r.status = SIGBUS;
-		r.end = CTM_END_SIGNAL;
-	}
+	apply_loss(p, &r);
 	while (!ctm_op_lock(p, END_LOCK_MS))
 		announce_end(p, r);
 	if (!p->here || p->committed) {	/* it has migrated; only the old copy ended */

@@ -23,6 +23,7 @@
 #include "process/format.h"
 #include "process/gpid.h"
 #include "remote/deputy.h"
+#include "remote/file_log.h"
 
 #define SYNC_MS		2000
 #define AGE_MAX_S	(366 * 24 * 3600)
@@ -376,6 +377,9 @@ static int read_entries(struct ctm_home *arg)
 
 	for (arg->count = 0; arg->count < room && (p = next_unsaved(&arg->serial)); arg->count++) {
 		ctm_record_describe(p, &e);
+		/* The entry is loaded only after the buffer of the log has gone with the module. */
+		if (e.state & CTM_ENTRY_HELD && ctm_rfiles_owe_log(p))
+			e.flags |= CTM_ADOPT_FILE_LOSS;
 		ctm_process_put(p);
 		if (copy_to_user(to + arg->count, &e, sizeof(e)))
 			return -EFAULT;

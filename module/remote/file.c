@@ -15,6 +15,7 @@
 
 #include "compat/compat.h"
 #include "remote/file_internal.h"
+#include "remote/file_log.h"
 
 struct workqueue_struct *ctm_rfile_wq;
 
@@ -371,6 +372,16 @@ bool ctm_rfiles_delivered(struct ctm_process *p, unsigned int timeout_ms)
 
 	ctm_rhost_put(host);
 	return ret;
+}
+
+bool ctm_rfiles_owe_log(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
+	struct ctm_rhost *host = rf ? get_rhost(rf, false) : NULL;
+	bool owes = host && ctm_rlog_owes(host);
+
+	ctm_rhost_put(host);
+	return owes;
 }
 
 bool ctm_rfiles_beyond_log(struct ctm_process *p, bool *has_log)

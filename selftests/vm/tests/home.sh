@@ -200,6 +200,27 @@ test_home_parks_files() {
 		home_whole "$work/all"
 }
 
+# home_owed: start a job on n2 that writes a last line to its log on SIGUSR1, and exits with 0.
+home_owed() {
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'trap "kill \$!; wait; echo end; exit 0" USR1
+		sleep 1000 & echo ready; wait') && poll 60 has_logged ready && move n2
+}
+
+# home_is_owed: that job ends while its home is away.
+home_is_owed() { as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 has_no_leader && poll 60 lines_waits; }
+
+test_home_lost_output() {
+	local status=0
+
+	needs_disks || return
+	home_owed && ctl n1 down || return
+	home_is_owed && on n2 sh -c 'echo "drain_seconds = 1" >>/etc/continuum/continuum.conf' &&
+		ctl n2 reload && lab reboot n2 || status=1
+	on n2 sed -i /^drain_seconds/d /etc/continuum/continuum.conf && ctl n2 reload &&
+		goes_up n1 && booted n2 && [ $status = 0 ] && home_status 135 &&
+		poll 30 outage_logged '.*may lack data' >/dev/null && ! has_logged end
+}
+
 # ---- crashes during migrations ----
 
 home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
@@ -239,6 +260,7 @@ home_tests() {
 	add -                "home: a job waits on disk while the service restarts" home_parks home_restarts
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
+	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
