@@ -180,7 +180,7 @@ static int send_exit_report(struct ctm_process *p)
 	return ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
 }
 
-/* Keep the exit until the home node has saved it. While home is away, keep it on disk here. */
+/* Keep the exit until the home node has saved it. report_end() has put it on record here. */
 static void deliver_exit(struct ctm_process *p)
 {
 	int err = send_exit_report(p);
@@ -191,12 +191,6 @@ static void deliver_exit(struct ctm_process *p)
 	if (!err || err == -ESTALE || time_after(jiffies, p->ended_at + REPORT_KEPT)) {
 		ctm_process_forget(p);
 		return;
-	}
-	/* Home normally saves it before the first retry. */
-	if (!READ_ONCE(p->recorded) &&
-	    (err != -EINPROGRESS || time_after(jiffies, p->ended_at + EXIT_REPORT_RETRY / 2))) {
-		ctm_record_changed(p);
-		ctm_record_hurry(p);
 	}
 	if (ctm_node_is_up())
 		ctm_process_work_queue(p, &p->report, EXIT_REPORT_RETRY);
@@ -232,6 +226,10 @@ static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
 		return;
 	}
 	note_remote_end(p, r);
+	/* This node may stop before home answers. The children of a fork are saved in batches. */
+	ctm_record_changed(p);
+	if (p->family == p->gpid)
+		ctm_record_hurry(p);
 	ctm_rfiles_ended(p);
 	ctm_process_get(p);
 	deliver_exit(p);

@@ -221,6 +221,14 @@ test_home_lost_output() {
 		poll 30 outage_logged '.*may lack data' >/dev/null && ! has_logged end
 }
 
+# The home hears of the exit but cannot save it, and the host goes down at once.
+test_home_fresh_exit() {
+	needs_disks || return
+	home_job n2 && kill_daemon n1 || return
+	on n2 sh -c 'kill -USR1 "$1" && until "$0" down 2>/dev/null; do :; done' "$ctl" "$(field pid n2)"
+	lab crash n1 && goes_up n2 && boots n1 && home_status 7
+}
+
 # ---- crashes during migrations ----
 
 home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
@@ -261,6 +269,7 @@ home_tests() {
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
+	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
