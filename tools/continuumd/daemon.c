@@ -255,21 +255,24 @@ static void look_at_drain(struct timer *timer)
 
 /*
  * SIGTERM means that init is stopping the service or the machine.  First migrate the local
- * processes away, for a limited time, and then park the rest.  A second SIGTERM skips the wait.
+ * processes away, for a limited time, and then park the rest.  A second SIGTERM ends that time.
  */
 static void terminate(struct timer *timer)
 {
 	if (daemon_state.stopping)
 		return;
-	/* A restore needs this daemon to serve requests.  A dump must not be left half done. */
+	if (daemon_state.draining) {
+		daemon_state.drain_left_ms = 0;
+		return;
+	}
+	/* A restore needs this daemon to serve requests. */
 	if (park_is_busy()) {
 		notify(DRAIN_EXTEND);
 		timer->expired = terminate;
 		timer_set(timer, DRAIN_LOOK_MS);
 		return;
 	}
-	if (daemon_state.draining || !daemon_state.config.drain_seconds) {
-		timer_cancel(&daemon_state.drain_timer);
+	if (!daemon_state.config.drain_seconds) {
 		finish_terminating();
 		return;
 	}

@@ -174,11 +174,18 @@ home_parks() {
 	as n1 "$ctl" logs "$GPID" >"$work/all" && home_whole "$work/all"
 }
 
+# home_stops [SIGNAL...]: these signals (TERM) end n1's daemon, and it leaves no job running.
 home_stops() {
-	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && kill "$p" &&
-		while [ -e "/proc/$p" ]; do sleep 0.1; done' && ! on n1 pgrep -u "$USER" bash
+	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && for s; do kill -s "$s" "$p"; done &&
+		while [ -e "/proc/$p" ]; do sleep 0.1; done' sh "${@:-TERM}" && ! on n1 pgrep -u "$USER" bash
 }
-home_restarts() { home_stops && ctl n1 up && all_alive; }
+
+home_restarts() {
+	local status=0
+
+	home_stops "$@" || { status=1; on n1 tail /var/log/continuum/continuumd.log; }
+	ctl n1 up && all_alive && return $status
+}
 
 test_home_parks_reboot() { needs_disks && home_parks reboots n1; }
 
@@ -266,6 +273,7 @@ home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
 	add -                "home: a job waits on disk while the service restarts" home_parks home_restarts
+	add -                "home: a second signal does not skip the saving" home_parks home_restarts STOP TERM INT CONT
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
