@@ -24,6 +24,10 @@
  *
  * DAEMON_RELOAD and DAEMON_STOP need root.  The reply to STOP comes when the node is down.  With
  * DAEMON_KEEP in @flags, the daemon stops but the node stays up.
+ *
+ * DAEMON_CHECK needs root, and asks what a SIGTERM would do.  It fails if the node would not be
+ * drained.  With a @gpid, it also fails if that process could not be parked, given that parking
+ * needs @flags MiB in all.
  */
 #ifndef COMMON_DAEMON_PROTO_H
 #define COMMON_DAEMON_PROTO_H
@@ -40,6 +44,7 @@ enum daemon_request_type {
 	DAEMON_STOP	= 3,
 	DAEMON_LOG	= 4,
 	DAEMON_DEPUTY	= 5,
+	DAEMON_CHECK	= 6,
 };
 
 #define DAEMON_DETACH	(1u << 0)

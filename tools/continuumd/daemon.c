@@ -362,6 +362,21 @@ static void request_reload(struct client *client)
 		client_answer(client, &reply, -1);
 }
 
+static void request_check(struct client *client)
+{
+	struct daemon_reply reply = { 0 };
+	const char *why = NULL;
+
+	if (!daemon_state.config.drain_seconds)
+		why = "continuumd does not drain the node when it stops (drain_seconds = 0)";
+	else if (client->head.gpid)
+		why = park_obstacle(client->head.gpid, (uint64_t)client->head.flags << 20);
+	if (why)
+		client_refuse(client, EBUSY, "%s", why);
+	else
+		client_answer(client, &reply, -1);
+}
+
 static void request_log(struct client *client)
 {
 	struct daemon_reply reply = { 0 };
@@ -439,11 +454,13 @@ static void take_request(struct client *client)
 	else if (type == DAEMON_LOG)
 		request_log(client);
 	else if (client->peer.uid)
-		client_refuse(client, EPERM, "only root may stop or reload the node");
+		client_refuse(client, EPERM, "only root may stop, reload or check the node");
 	else if (type == DAEMON_STOP)
 		request_stop(client, client->head.flags);
 	else if (type == DAEMON_RELOAD)
 		request_reload(client);
+	else if (type == DAEMON_CHECK)
+		request_check(client);
 	else
 		client_refuse(client, EINVAL, "unknown request");
 }

@@ -95,6 +95,13 @@ static void keep_reserve(void)
 		fallocate(disk.reserve, 0, 0, (off_t)wanted);
 }
 
+uint64_t disk_reserve_bytes(void)
+{
+	struct stat st;
+
+	return fstat(disk.reserve, &st) ? 0 : (uint64_t)st.st_blocks * 512;
+}
+
 void disk_release_reserve(void)
 {
 	if (disk.released)

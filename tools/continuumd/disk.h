@@ -14,6 +14,9 @@
 /* Start to watch the logs and to keep the reserve, or go on with a new configuration. */
 void disk_configure(const struct config *config);
 
+/* Return the bytes that the reserve holds. */
+uint64_t disk_reserve_bytes(void);
+
 /* Give the reserve up for the processes and files that the stop saves.  Logs stay watched. */
 void disk_release_reserve(void);
 

@@ -41,6 +41,7 @@
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PATIENCE_MS	20000
 #define HOME_TRIES	5
+#define SPARE_PART	8		/* of the free space; see park_fairly() */
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
 
@@ -273,6 +274,11 @@ static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 	return false;
 }
 
+static bool is_detached(__u64 gpid, struct owner *owner)
+{
+	return database_find_owner(gpid, owner) && owner->detached;
+}
+
 /* A checkpoint has one process of a family, and cannot bring a child back under its GPID. */
 static bool can_be_parked(const struct list *list, const struct ctm_info *p, uint32_t node,
 			  struct owner *owner)
@@ -284,7 +290,7 @@ static bool can_be_parked(const struct list *list, const struct ctm_info *p, uin
 	for (size_t i = 0; i < list->count; i++)
 		if (other[i].family == p->family && other[i].gpid != p->family)
 			return false;
-	return database_find_owner(p->gpid, owner) && owner->detached;
+	return is_detached(p->gpid, owner);
 }
 
 /* The home refuses until it has heard that the host accepts nothing, and both nodes may ask. */
@@ -383,8 +389,18 @@ static void park_fairly(int device, const struct list *list, bool *chosen)
 	for (size_t i = 0; i < list->count; i++)
 		if (chosen[i])
 			park_one(device, &p[i],
-				 users > 1 ? less(disk_free_bytes(), all / 8) : UINT64_MAX);
+				 users > 1 ? less(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX);
 	free(user);
+}
+
+const char *park_obstacle(__u64 gpid, uint64_t bytes)
+{
+	uint64_t room = disk_free_bytes() + disk_reserve_bytes();
+	static struct owner owner;
+
+	if (!is_detached(gpid, &owner))
+		return "continuumd has no record of its start, and cannot save it to disk";
+	return bytes > room - room / SPARE_PART ? STATE_DIR " may have no room to save it" : NULL;
 }
 
 void park_all(const struct config *config, bool shutdown)

@@ -7,6 +7,7 @@
 #define CONTINUUMD_PARK_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "common/config.h"
@@ -17,6 +18,9 @@
  * @shutdown: the machine goes down, so also park those that lose something by it
  */
 void park_all(const struct config *config, bool shutdown);
+
+/* Why could park_all() not save @gpid, if it needs @bytes in all?  Returns NULL if it could. */
+const char *park_obstacle(__u64 gpid, uint64_t bytes);
 
 /* Start to restore the parked processes.  The daemon must be serving requests. */
 void park_restore_all(const struct config *config);

@@ -198,7 +198,8 @@ static uint64_t ask_daemon(struct daemon_request *request, const int *fds, size_
 	if (reply.error)
 		return 0;
 	COUNT(accepted);
-	if (request->type == DAEMON_STOP || request->type == DAEMON_RELOAD)
+	if (request->type == DAEMON_STOP || request->type == DAEMON_RELOAD ||
+	    request->type == DAEMON_CHECK)
 		snprintf(shared->violation, sizeof(shared->violation), "continuumd request %u",
 			 request->type);
 	return reply.gpid;

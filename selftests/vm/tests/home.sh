@@ -236,6 +236,30 @@ test_home_fresh_exit() {
 	lab crash n1 && goes_up n2 && boots n1 && home_status 7
 }
 
+# home_would_leave PATTERN: "drain --check" fails, and gives this reason for $GPID.
+home_would_leave() {
+	fails ctl n1 drain --check >"$work/said" 2>&1 && grep "^$GPID .* would be left: .*$1" "$work/said" ||
+		{ echo "not listed: $1"; cat "$work/said"; return 1; }
+}
+
+test_home_check_stop() {
+	local status=0
+
+	needs_disks || return
+	GPID=$(as n1 "$ctl" run -d --pin sleep 1000) && ctl n1 drain --check || return
+	edit_configuration '$a drain_seconds = 0' n1 && home_would_leave 'drain_seconds = 0' || status=1
+	edit_configuration 's/^drain_seconds.*/park_reserve = 1M/' n1 &&
+		poll 30 on n1 sh -c '[ "$(stat -c %s /var/lib/continuum/reserve)" -le 1048576 ]' &&
+		on n1 sh -c 'fallocate -l $(($(stat -f -c "%a * %S" /local) + 2000000)) "$0"
+			[ "$(stat -f -c %a /local)" -lt 64 ]' "/local/filler.$count" &&
+		home_would_leave 'no room' || status=1
+	on n1 rm "/local/filler.$count"
+	edit_configuration /^park_reserve/d n1 && ctl n1 drain --check && kill_daemon n1 &&
+		home_would_leave 'continuumd is not running' || status=1
+	on n1 sh -c 'rm /var/lib/continuum/state.db*' && ctl n1 up && home_would_leave 'no record' &&
+		as n1 "$ctl" kill "$GPID" && home_status 143 && return $status
+}
+
 # ---- crashes during migrations ----
 
 home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
@@ -278,6 +302,7 @@ home_tests() {
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit
+	add -                "home: drain --check knows what the stop cannot save" test_home_check_stop
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit

@@ -27,6 +27,7 @@
 #include "common/temporary.h"
 #include "common/temporary_store.h"
 #include "common/trusted_path.h"
+#include "continuumctl/util/daemon.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
 
@@ -597,12 +598,48 @@ static bool may_go_home(int device, const struct ctm_info *p)
 		(explain.blockers == 1 && strstr(text, "does not accept processes now")));
 }
 
+/* Send DAEMON_CHECK. Return: 0, or -errno with the reason in @reply */
+static int ask_about_stop(uint64_t gpid, uint64_t bytes, struct daemon_reply *reply)
+{
+	const struct daemon_request request = {
+		.version = DAEMON_VERSION, .type = DAEMON_CHECK, .gpid = gpid,
+		.flags = (uint32_t)(bytes >> 20) + 1,
+	};
+	int none, error = daemon_ask_with(&request, NULL, 0, reply, &none);
+
+	if (error == -ENOENT || error == -ECONNREFUSED)
+		strcpy(reply->text, "continuumd is not running (run continuumctl up)");
+	else if (error)
+		snprintf(reply->text, sizeof(reply->text), "continuumd: %s", strerror(-error));
+	return error ?: -(int)reply->error;
+}
+
+/* The memory of the processes that the stop would save to disk. */
+struct parked {
+	uint64_t sum, largest;
+};
+
+/* An image may not compress at all, and its dump is on the disk too until it is finished. */
+static bool would_be_parked(const struct ctm_info *p, struct parked *parked,
+			    struct daemon_reply *reply)
+{
+	struct parked with = {
+		parked->sum + p->rss, p->rss > parked->largest ? p->rss : parked->largest,
+	};
+
+	if (ask_about_stop(p->gpid, with.sum + with.largest, reply))
+		return false;
+	*parked = with;
+	return true;
+}
+
 /* Return true if the process @p, which runs here, would end with this node. @why is from why_stuck(). */
 static bool would_be_left(int device, const struct list *list, const struct ctm_info *p, const char *why,
-			  bool force, bool retires)
+			  bool force, bool retires, struct parked *parked)
 {
 	const char *unsaved = retires ? "" : why_not_saved(list, p);
-	char text[CTM_REASON_MAX];
+	struct daemon_reply reply = { 0 };
+	char text[CTM_REASON_MAX + sizeof(reply.text)];
 
 	if (why && !strcmp(why, NO_ROOM) && p->home != p->host && !retires &&
 	    p->state == CTM_STATE_RUNNING && may_go_home(device, p)) {
@@ -623,11 +660,12 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 		return false;
 	if (!retires && report_findings(device, p, "unsaved: ", "left", "would be left: "))
 		return true;
-	if (!retires && !*unsaved && p->state != CTM_STATE_LIMBO && !reboot_losses(device, p, NULL)) {
+	if (!retires && !*unsaved && p->state != CTM_STATE_LIMBO &&
+	    !reboot_losses(device, p, NULL) && would_be_parked(p, parked, &reply)) {
 		report_process(p, "parked", "would be saved to disk when continuumd stops: ", why);
 		return false;
 	}
-	snprintf(text, sizeof(text), "%s%s", why, unsaved);
+	snprintf(text, sizeof(text), "%s%s%s", why, reply.text[0] ? "; " : unsaved, reply.text);
 	report_process(p, "left", "would be left: ", text);
 	return true;
 }
@@ -635,8 +673,11 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 static int check(struct netlink *nl, bool force, bool retires)
 {
 	struct list list = { 0 }, peers = { 0 };
+	struct parked parked = { 0 };
+	struct daemon_reply stop;
 	const struct ctm_info *p;
 	unsigned int left = 0;
+	bool needs_daemon = false;
 	struct node node;
 	int device, status, error = cluster_node(nl, &node) ?: cluster_processes(nl, false, &list);
 
@@ -648,11 +689,21 @@ static int check(struct netlink *nl, bool force, bool retires)
 		return FAILED;
 	}
 	cluster_peers(nl, &peers);	/* without the list, no process can leave */
-	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
-		left += is_hosted_on(p, node.id) &&
-			would_be_left(device, &list, p, why_stuck(&peers, p), force, retires);
+	error = retires ? 0 : ask_about_stop(0, 0, &stop);
+	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++) {
+		/* Even a daemon that does not drain (EBUSY) saves the temporary files. */
+		needs_daemon |= error && error != -EBUSY && lives_at(p, node.id);
+		if (!is_hosted_on(p, node.id))
+			continue;
+		if (error)
+			report_process(p, "left", "would be left: ", stop.text);
+		left += error || would_be_left(device, &list, p, why_stuck(&peers, p), force,
+					       retires, &parked);
+	}
 	status = retires ? retire(nl, device, node.id, REHOME_CHECK | (force ? REHOME_FORCE : 0)) :
 			   check_reboot(device, &list, node.id);
+	if (needs_daemon)
+		status = fail(-EBUSY, "no temporary files would be saved: %s", stop.text);
 	if (left)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
