@@ -413,7 +413,8 @@ void park_all(const struct config *config, bool shutdown)
 	int device;
 
 	configuration = config;
-	if (record_save() || node_processes(&list))
+	record_save();		/* if it fails, an earlier entry and the image are enough */
+	if (node_processes(&list))
 		return;
 	p = list.items;
 	chosen = calloc(list.count + 1, sizeof(*chosen));

@@ -260,6 +260,18 @@ test_home_check_stop() {
 		as n1 "$ctl" kill "$GPID" && home_status 143 && return $status
 }
 
+# The exit of another job is a change that the daemon cannot write. Then the module is unloaded.
+home_restarts_unwritable() {
+	local status=0 files='/var/lib/continuum/state.db /var/lib/continuum/state.db-wal'
+
+	on n1 sh -c "chattr +i $files" && as n1 "$ctl" run true &&
+		poll 30 on n1 sh -c 'tail -n 3 /var/log/continuum/continuumd.log | grep "cannot write"' &&
+		home_stops || status=1
+	on n1 sh -c "chattr -i $files" && ctl n1 down && goes_up n1 && all_alive && return $status
+}
+
+test_home_parks_unwritable() { needs_disks && home_parks home_restarts_unwritable; }
+
 # ---- crashes during migrations ----
 
 home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
@@ -303,6 +315,7 @@ home_tests() {
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit
 	add -                "home: drain --check knows what the stop cannot save" test_home_check_stop
+	add -                "home: a job is saved although the database fails" test_home_parks_unwritable
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
