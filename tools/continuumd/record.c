@@ -89,7 +89,7 @@ static void guess_owner(const struct ctm_entry *entry, struct owner *owner)
 		owner->group_count = (unsigned int)count;
 }
 
-static void start_deputy(const struct owner *owner)
+static int start_deputy(const struct owner *owner)
 {
 	int result = detach_deputy_again(record.config, owner);
 
@@ -98,6 +98,7 @@ static void start_deputy(const struct owner *owner)
 		log_error("process %s: no deputy: %s",
 			  process_name(record.config, owner->gpid, (char[PROCESS_NAME_MAX]){ 0 }),
 			  strerror(-result));
+	return result;
 }
 
 static bool needs_deputy(const struct ctm_entry *entry)
@@ -128,7 +129,11 @@ void record_give_deputy(const struct ctm_entry *entry)
 		if (rehome_find_owner(&owner))
 			remember_owner(&owner);
 	}
-	start_deputy(&owner);
+	if (start_deputy(&owner) || owner.detached)
+		return;
+	/* However it was started, it is detached now, and so can be parked. */
+	owner.detached = true;
+	remember_owner(&owner);
 }
 
 static void revive(struct ctm_entry *entry, void *data)

@@ -272,6 +272,11 @@ home_restarts_unwritable() {
 
 test_home_parks_unwritable() { needs_disks && home_parks home_restarts_unwritable; }
 
+home_forgets_and_restarts() {
+	move n2 && home_cycles 'rm /var/lib/continuum/state.db*' && home_finds "n2 running" && move n1 &&
+		ctl n1 drain --check | grep 'would be saved to disk' && home_restarts
+}
+
 # ---- crashes during migrations ----
 
 home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
@@ -316,6 +321,7 @@ home_tests() {
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit
 	add -                "home: drain --check knows what the stop cannot save" test_home_check_stop
 	add -                "home: a job is saved although the database fails" test_home_parks_unwritable
+	add -                "home: a job is saved after the loss of the database" home_parks home_forgets_and_restarts
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
