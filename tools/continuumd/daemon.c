@@ -50,6 +50,7 @@
 #define PID_FILE	RUN_DIR "/continuumd.pid"
 #define STOP_MS		3000	/* time for the standby keepers to exit */
 #define DRAIN_LOOK_MS	200
+#define ARRIVAL_MS	10000	/* time for migrations under way to end, after the drain */
 #define JOIN_MS		3000	/* a node with an empty disk waits this long for a peer */
 #define JOIN_LOOK_MS	100
 #define REPORTS_MS	500	/* and then this long for the reports of its processes */
@@ -69,7 +70,10 @@ static struct {
 	unsigned int join_left_ms;
 	int status;			/* the exit status */
 	unsigned int drain_left_ms;
+	unsigned int arrival_left_ms;
 	bool draining;
+	bool shutdown;			/* the last result of machine_stops() */
+	bool closed;			/* no further process can arrive */
 	bool stopping;
 	int pid_file;
 } daemon_state = { .config_path = CONFIG_FILE, .pid_file = -1 };
@@ -213,10 +217,27 @@ static void finish_terminating(void)
 	stop_standby_and_finish();
 }
 
+/* Other nodes that stop send this node's processes home.  Take them for as long as possible. */
+static bool park_more(void)
+{
+	bool more = park_all(&daemon_state.config, daemon_state.shutdown);
+
+	if (park_is_busy())
+		return true;
+	if (!daemon_state.closed) {
+		daemon_state.closed = true;
+		daemon_state.arrival_left_ms = ARRIVAL_MS;
+		standby_stop();
+		return true;
+	}
+	daemon_state.arrival_left_ms -= DRAIN_LOOK_MS;
+	return more && daemon_state.arrival_left_ms;
+}
+
 static void look_at_parking(struct timer *timer)
 {
 	notify(DRAIN_EXTEND);
-	if (park_is_busy())
+	if (park_is_busy() || park_more())
 		timer_set(timer, DRAIN_LOOK_MS);
 	else
 		finish_terminating();
@@ -230,7 +251,7 @@ static void look_at_gathering(struct timer *timer)
 		return;
 	}
 	disk_release_reserve();
-	park_all(&daemon_state.config, machine_stops());
+	daemon_state.shutdown = machine_stops();
 	timer->expired = look_at_parking;
 	look_at_parking(timer);
 }

@@ -403,25 +403,43 @@ const char *park_obstacle(__u64 gpid, uint64_t bytes)
 	return bytes > room - room / SPARE_PART ? STATE_DIR " may have no room to save it" : NULL;
 }
 
-void park_all(const struct config *config, bool shutdown)
+/* Return true the first time for each @gpid, so that the stop comes to an end. */
+static bool is_new(__u64 gpid)
+{
+	static struct list tried;
+	__u64 *item;
+
+	for (size_t i = 0; i < tried.count; i++)
+		if (((__u64 *)tried.items)[i] == gpid)
+			return false;
+	item = list_grow(&tried, sizeof(*item));
+	if (item)
+		*item = gpid;
+	return item;
+}
+
+bool park_all(const struct config *config, bool shutdown)
 {
 	uint32_t node = node_id(config);
 	struct list list = { 0 };
 	const struct ctm_info *p;
+	bool *chosen, moving = false;
 	size_t count = 0;
-	bool *chosen;
 	int device;
 
 	configuration = config;
 	record_save();		/* if it fails, an earlier entry and the image are enough */
 	if (node_processes(&list))
-		return;
+		return true;
 	p = list.items;
 	chosen = calloc(list.count + 1, sizeof(*chosen));
 	owners = calloc(list.count + 1, sizeof(*owners));
-	for (size_t i = 0; chosen && owners && i < list.count; i++)
+	for (size_t i = 0; chosen && owners && i < list.count; i++) {
 		count += chosen[i] = p[i].host == node &&
-				     can_be_parked(&list, &p[i], node, &owners[count]);
+				     can_be_parked(&list, &p[i], node, &owners[count]) &&
+				     is_new(p[i].gpid);
+		moving |= p[i].home == node && p[i].state == CTM_STATE_MOVING;
+	}
 	if (count && (device = start_worker()) >= 0) {
 		mkdir(PARK_DIR, 0700);
 		for (size_t i = 0; i < list.count; i++)
@@ -432,6 +450,7 @@ void park_all(const struct config *config, bool shutdown)
 	free(owners);
 	free(chosen);
 	free(list.items);
+	return count || moving;
 }
 
 /* ---- at the start ---- */

@@ -16,8 +16,12 @@
  * park_all() - start to park this node's own detached processes that still run here
  * @config: the configuration
  * @shutdown: the machine goes down, so also park those that lose something by it
+ *
+ * Each call takes only the processes that no earlier call has tried.
+ *
+ * Return: true if another call may find more, because a process can come home meanwhile.
  */
-void park_all(const struct config *config, bool shutdown);
+bool park_all(const struct config *config, bool shutdown);
 
 /* Why could park_all() not save @gpid, if it needs @bytes in all?  Returns NULL if it could. */
 const char *park_obstacle(__u64 gpid, uint64_t bytes);

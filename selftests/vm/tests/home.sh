@@ -277,6 +277,30 @@ home_forgets_and_restarts() {
 		ctl n1 drain --check | grep 'would be saved to disk' && home_restarts
 }
 
+# home_restarts_with COMMAND: restart n1's daemon. It runs the shell COMMAND after the first image of
+# each job that it parks, with the GPID in $2.
+home_restarts_with() {
+	local status=0
+
+	on n1 sh -c 'mkdir "$1" && cp "$0" "$1" && printf "%s\n" "#!/bin/sh" "ctl=$1/continuumctl" \
+		"\$ctl \"\$@\" || exit" "[ \$1 = checkpoint ] && mkdir $1/\$2 2>/dev/null || exit 0" "$2" >"$1/hook" &&
+		chmod 755 "$1/hook" && mount --bind "$1/hook" "$0"' "$ctl" "/tmp/hook.$count" "$1" || return
+	home_stops || { status=1; on n1 tail /var/log/continuum/continuumd.log; }
+	on n1 umount "$ctl" && on n1 rm -r "/tmp/hook.$count" && ctl n1 up && all_alive && return $status
+}
+
+home_sees_one_taker() { [ "$(ctl n1 peers -j | grep -o '"accepting": *true' | wc -l)" = $((${#NODES[@]} - 2)) ]; }
+
+test_home_parks_arrival() {
+	local first status=0
+
+	home_counter --pin && first=$GPID && home_counter --pin && move n2 && ctl n2 set accept off &&
+		poll 30 home_sees_one_taker &&
+		home_restarts_with "[ \$2 = $GPID ] || \$ctl migrate $GPID home" || status=1
+	ctl n2 set accept on && [ $status = 0 ] || return
+	for GPID in "$GPID" "$first"; do home_finds "n1 running" && home_ends || return; done
+}
+
 # ---- crashes during migrations ----
 
 home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
@@ -322,6 +346,7 @@ home_tests() {
 	add -                "home: drain --check knows what the stop cannot save" test_home_check_stop
 	add -                "home: a job is saved although the database fails" test_home_parks_unwritable
 	add -                "home: a job is saved after the loss of the database" home_parks home_forgets_and_restarts
+	add -                "home: a job that arrives during the saving is saved too" test_home_parks_arrival
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
