@@ -256,6 +256,19 @@ static void look_at_gathering(struct timer *timer)
 	look_at_parking(timer);
 }
 
+/* A guest can neither leave nor hand over its output without its home, which may be rebooting. */
+static bool awaits_homes(void)
+{
+	if (!daemon_state.drain_left_ms || !node_awaits_homes(node_id(&daemon_state.config)))
+		return false;
+	if (!daemon_state.shutdown && machine_stops()) {
+		daemon_state.shutdown = true;
+		log_info("waiting up to %u s for the homes of processes that run here",
+			 daemon_state.drain_left_ms / 1000);
+	}
+	return daemon_state.shutdown;
+}
+
 static void look_at_drain(struct timer *timer)
 {
 	char error[256];
@@ -264,7 +277,7 @@ static void look_at_drain(struct timer *timer)
 	if (node_drain(true, &done, error, sizeof(error)))
 		log_warning("drain: %s", error);
 	notify(DRAIN_EXTEND);
-	if (!done && daemon_state.drain_left_ms >= DRAIN_LOOK_MS) {
+	if ((!done || awaits_homes()) && daemon_state.drain_left_ms >= DRAIN_LOOK_MS) {
 		daemon_state.drain_left_ms -= DRAIN_LOOK_MS;
 		timer_set(timer, DRAIN_LOOK_MS);
 		return;

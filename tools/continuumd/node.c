@@ -410,6 +410,37 @@ int node_processes(struct list *list)
 	return result;
 }
 
+static bool is_alive(const struct list *peers, uint32_t node)
+{
+	const struct peer *peer = peers->items;
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (peer[i].id == node)
+			return peer[i].state == CTM_NL_PEER_ALIVE;
+	return false;
+}
+
+bool node_awaits_homes(uint32_t node)
+{
+	char error[256];
+	struct netlink *nl = connect_kernel(error, sizeof(error));
+	struct list list = { 0 }, peers = { 0 };
+	const struct ctm_info *p;
+	bool awaits = false;
+
+	if (!nl)
+		return false;
+	if (!cluster_processes(nl, false, &list) && !cluster_peers(nl, &peers))
+		for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
+			if (p->host == node && p->home != node && p->state != CTM_STATE_ENDED)
+				awaits |= p->state == CTM_STATE_WAITING || !p->pid ||
+					  !is_alive(&peers, p->home);
+	free(peers.items);
+	free(list.items);
+	disconnect_kernel(nl);
+	return awaits;
+}
+
 unsigned int node_count_dependent(uint32_t node)
 {
 	int device = continuum_open();

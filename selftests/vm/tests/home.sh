@@ -301,6 +301,18 @@ test_home_parks_arrival() {
 	for GPID in "$GPID" "$first"; do home_finds "n1 running" && home_ends || return; done
 }
 
+# The host begins to shut down while the home is away. One job runs, and one has output for its log.
+test_home_is_awaited() {
+	local running pid status=0
+
+	home_job n2 && running=$GPID && home_owed && pid=$(on n2 cat /run/continuum/continuumd.pid) &&
+		ctl n1 down || return
+	home_is_owed && on n2 sh -c 'touch /run/nologin && kill "$0"' "$pid" &&
+		NODE=n2 says /var/log/continuum/continuumd.log 'waiting up to .* for the homes' 30 || status=1
+	goes_up n1 && poll 90 on n2 test ! -e "/proc/$pid" && on n2 rm /run/nologin && ctl n2 down || status=1
+	goes_up n2 && all_alive && [ $status = 0 ] && home_status 0 && has_logged end && GPID=$running home_ends
+}
+
 # ---- crashes during migrations ----
 
 home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
@@ -347,6 +359,7 @@ home_tests() {
 	add -                "home: a job is saved although the database fails" test_home_parks_unwritable
 	add -                "home: a job is saved after the loss of the database" home_parks home_forgets_and_restarts
 	add -                "home: a job that arrives during the saving is saved too" test_home_parks_arrival
+	add -                "home: a host that shuts down waits for the home" test_home_is_awaited
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
