@@ -41,6 +41,7 @@
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PATIENCE_MS	20000
 #define HOME_TRIES	5
+#define SAVE_TRIES	3
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
@@ -243,31 +244,74 @@ static bool fits(__u64 gpid, uint64_t room, char reason[CTM_REASON_MAX])
 	return false;
 }
 
+static unsigned long long pending_signals(pid_t pid)
+{
+	unsigned long long mask = 0;
+	char line[256];
+	FILE *status;
+
+	snprintf(line, sizeof(line), "/proc/%d/status", pid);
+	status = fopen(line, "re");
+	while (status && fgets(line, sizeof(line), status))
+		sscanf(line, "ShdPnd: %llx", &mask);
+	if (status)
+		fclose(status);
+	return mask;
+}
+
+/*
+ * Suspend the process and write its image.  @suspended is cleared if the process is found running.
+ * Return 0, -EAGAIN if the image lacks a resume or a signal that has come since, or -EIO.
+ */
+static int save_image(int device, const struct ctm_info *p, const char *name, bool *suspended,
+		      char reason[CTM_REASON_MAX])
+{
+	char path[PATH_ROOM];
+	unsigned long long pending;
+	struct ctm_info now;
+
+	unlink(image_path(p->gpid, "", path));
+	unlink(image_path(p->gpid, SUSPENDED, path));
+	if (continuum_info(device, p->gpid, &now))
+		return -EIO;
+	*suspended &= now.state == CTM_STATE_SUSPENDED;
+	if (*suspended)
+		close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+	if (continuum_suspend(device, p->gpid, reason))
+		return -EIO;
+	save_files(device, p);
+	pending = pending_signals((pid_t)now.pid);
+	if (!temporary_list_job(p->gpid) ||
+	    !run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), NULL) ||
+	    continuum_info(device, p->gpid, &now) || !now.pid)
+		return -EIO;
+	if (now.state == CTM_STATE_SUSPENDED && pending_signals((pid_t)now.pid) == pending)
+		return 0;
+	log_warning("process %s was resumed or signalled while it was saved", name);
+	return -EAGAIN;
+}
+
 static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 {
-	char name[NAME_ROOM], path[PATH_ROOM], mark[PATH_ROOM], reason[CTM_REASON_MAX] = "";
-	bool suspended = p->state == CTM_STATE_SUSPENDED, stopped;
+	char name[NAME_ROOM], path[PATH_ROOM], reason[CTM_REASON_MAX] = "";
+	int error = -EAGAIN;
+	bool suspended = true;
 
 	continuum_gpid_print(p->gpid, name);
-	unlink(image_path(p->gpid, SUSPENDED, mark));
-	if (suspended)
-		close(open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-	image_path(p->gpid, "", path);
-	stopped = !continuum_suspend(device, p->gpid, reason);
-	if (stopped)
-		save_files(device, p);
-	if (stopped && temporary_list_job(p->gpid) &&
-	    run_ctl(p->uid, "checkpoint", name, path, NULL) && fits(p->gpid, room, reason) &&
+	for (int i = 0; i < SAVE_TRIES && error == -EAGAIN; i++)
+		error = save_image(device, p, name, &suspended, reason);
+	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
+	if (error != -EIO && fits(p->gpid, room, reason) &&
 	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return true;
 	}
 	log_error("process %s cannot be saved to disk, and runs on.  %s", name, reason);
-	unlink(path);
-	unlink(mark);
+	unlink(image_path(p->gpid, "", path));
+	unlink(image_path(p->gpid, SUSPENDED, path));
 	unlink(image_path(p->gpid, FILES, path));
 	sync_images();
-	if (stopped)
+	if (error != -EIO)
 		reserve(device, p->gpid, false);
 	if (!suspended)
 		continuum_resume(device, p->gpid, reason);

@@ -313,6 +313,14 @@ test_home_is_awaited() {
 	goes_up n2 && all_alive && [ $status = 0 ] && home_status 0 && has_logged end && GPID=$running home_ends
 }
 
+test_home_parks_signals() {
+	local resumed
+
+	home_counter --pin && resumed=$GPID && as n1 "$ctl" suspend "$GPID" && home_counter --pin &&
+		home_restarts_with "if [ \$2 = $GPID ]; then \$ctl kill -s USR1 \$2; else \$ctl resume \$2; fi" &&
+		home_status 7 && GPID=$resumed && home_finds "n1 running" && home_ends
+}
+
 # ---- crashes during migrations ----
 
 home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
@@ -360,6 +368,7 @@ home_tests() {
 	add -                "home: a job is saved after the loss of the database" home_parks home_forgets_and_restarts
 	add -                "home: a job that arrives during the saving is saved too" test_home_parks_arrival
 	add -                "home: a host that shuts down waits for the home" test_home_is_awaited
+	add -                "home: a signal and a resume during the saving take effect" test_home_parks_signals
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
