@@ -242,22 +242,21 @@ home_would_leave() {
 		{ echo "not listed: $1"; cat "$work/said"; return 1; }
 }
 
+home_lacks_room() { leaves_free 0 && home_would_leave 'no room'; }
+
 test_home_check_stop() {
-	local status=0
+	local run_options=(--pin) status=0
 
 	needs_disks || return
-	GPID=$(as n1 "$ctl" run -d --pin sleep 1000) && ctl n1 drain --check || return
+	start ballast 32 && ctl n1 drain --check || return
 	edit_configuration '$a drain_seconds = 0' n1 && home_would_leave 'drain_seconds = 0' || status=1
 	edit_configuration 's/^drain_seconds.*/park_reserve = 1M/' n1 &&
 		poll 30 on n1 sh -c '[ "$(stat -c %s /var/lib/continuum/reserve)" -le 1048576 ]' &&
-		on n1 sh -c 'fallocate -l $(($(stat -f -c "%a * %S" /local) + 2000000)) "$0"
-			[ "$(stat -f -c %a /local)" -lt 64 ]' "/local/filler.$count" &&
-		home_would_leave 'no room' || status=1
-	on n1 rm "/local/filler.$count"
+		on_full_disk home_lacks_room || status=1
 	edit_configuration /^park_reserve/d n1 && ctl n1 drain --check && kill_daemon n1 &&
 		home_would_leave 'continuumd is not running' || status=1
 	on n1 sh -c 'rm /var/lib/continuum/state.db*' && ctl n1 up && home_would_leave 'no record' &&
-		as n1 "$ctl" kill "$GPID" && home_status 143 && return $status
+		stop && return $status
 }
 
 # The exit of another job is a change that the daemon cannot write. Then the module is unloaded.
