@@ -725,8 +725,11 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	}
 	spin_lock(&r->p->lock);
 	r->p->uid = s->uid;
-	if (parked)
+	if (parked) {		/* it has not run since its checkpoint, and keeps its children */
 		r->p->protection = old->protection;
+		r->p->take_nr = old->take_nr;
+		r->p->offered = old->offered;
+	}
 	memcpy(r->p->comm, s->comm, sizeof(r->p->comm));
 	spin_unlock(&r->p->lock);
 	if (!parked)

@@ -235,6 +235,14 @@ test_fork_restored() {
 	stop && nothing_left
 }
 
+# The parent is saved to disk between two waits. It gets each child once.
+test_fork_parked() {
+	local run_options=(--pin)
+
+	start dfork collect 3 && children_end && home_restarts && home_finds "n1 running" &&
+		home_logged "$GPID is restored" && stop
+}
+
 # with_parameter NAME VALUE COMMAND...: run COMMAND while the module on n1 has this parameter.
 with_parameter() {
 	local file=/sys/module/continuum/parameters/$1 was status=0
@@ -280,6 +288,7 @@ fork_tests() {
 	add -                "families end together" test_fork_family_ends
 	add -                "a parent migrates between two waits" test_fork_moves_between_waits
 	add -                "a restored parent has no earlier children" test_fork_restored
+	add slow             "a parked parent keeps its children" test_fork_parked
 	add slow             "children's results wait for their parent" with_parameter exit_record_s 1 waits_late
 	add -                "children's results are not pushed out" with_parameter family_records 4 forks hoard 20
 	add slow             "many children" test_fork_many
