@@ -369,6 +369,19 @@ def test_nohup(s):
     equal(s.line("cat file"), "done\n")
 
 
+def test_hangup(s):
+    """The shell's SIGHUP reaches a child for which the command waits."""
+    file = pathlib.Path(s.line("pwd").strip(), "file")
+    s.type("$RUN sh -c 'trap : HUP; sh -c \"echo go; exec sleep 600\"; echo $? >file'\n")
+    s.wait("go\r\n")
+    with open(os.devnull) as null:
+        os.dup2(null.fileno(), s.fd)
+    end = time.monotonic() + SLOW
+    while not (file.exists() and file.read_text()) and time.monotonic() < end:
+        time.sleep(.1)
+    equal(file.exists() and file.read_text(), "129\n")
+
+
 def test_deputy_signalled(s):
     s.type("$RUN sh -c 'trap \"echo term; exit 4\" TERM; echo go; while :; do sleep .1; "
            "done' & p=$!\n")

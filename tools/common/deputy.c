@@ -337,6 +337,14 @@ static _Noreturn void leave(struct session *s)
 	_exit(0);
 }
 
+/* A shell passes the hangup of its terminal on to the whole process group of each job. */
+static bool is_hangup(const struct session *s, int sig)
+{
+	struct pollfd terminal = { .fd = s->tty ? s->tty->out : -1 };
+
+	return sig == SIGHUP && poll(&terminal, 1, 0) > 0 && terminal.revents & POLLHUP;
+}
+
 static void handle_signals(struct session *s)
 {
 	struct signalfd_siginfo info;
@@ -356,7 +364,7 @@ static void handle_signals(struct session *s)
 		else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1)
 			leave(s);
 		else if (!deputy_signal_is_own(&info) && !(s->deputy->withheld & SIGNAL_BIT(sig)))
-			signal_relay_send(sig, typed);
+			signal_relay_send(sig, typed || is_hangup(s, sig));
 	}
 }
 
