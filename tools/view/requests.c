@@ -22,6 +22,7 @@
 #define OUTSIDER_MS	10000
 #define HURRY_MS	30000		/* a dump has asked for a handle within this time */
 #define SILENT_MS	3000
+#define SERIES_GAP_MS	1000	/* between the barriers of one dump */
 #define KILLED_MS	200
 #define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms for home */
 #define QUEUED_MAX	(192u << 20)	/* bytes of other requests that home has not received */
@@ -274,13 +275,23 @@ static bool answer_noexec(const struct fuse_in_header *in)
 	return true;
 }
 
+/* Home may just have returned, so the first barrier of a series waits for a new connection. */
 static void answer_barriers(void)
 {
+	static uint64_t first_asked, last_asked;
+	uint64_t now = now_ms();
+
+	if (!barriers)
+		return;
+	if (now - last_asked > SERIES_GAP_MS)
+		first_asked = now;
+	last_asked = now;
 	for (struct barrier **at = &barriers, *barrier; (barrier = *at); ) {
 		if (relay.ready && !unsettled) {
 			answer_handle(barrier->unique, barrier->file);
-		} else if (now_ms() - relay.heard > SILENT_MS &&
-			   (!relay.ready || requests_stalled(SILENT_MS))) {
+		} else if (now - relay.heard > SILENT_MS &&
+			   (relay.ready ? requests_stalled(SILENT_MS) :
+					  now - first_asked > SILENT_MS)) {
 			answer(barrier->unique, EAGAIN, NULL, 0);
 		} else {
 			at = &barrier->next;
