@@ -43,7 +43,7 @@ struct file {
 	size_t sized_at;		/* the index of that */
 	size_t renamed_at;		/* 1 + the index of its first rename, or 0 */
 	uint64_t size;			/* from that entry, or NOT_SIZED */
-	uint64_t appended;
+	uint64_t appended, last_len;	/* bytes of all appends, and of the last write */
 	bool created, removed;
 	bool read, overwritten;
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
@@ -229,6 +229,7 @@ static void study_entry(struct undo *u, size_t index)
 	note_contents(f, a, index);
 	if (a->kind == CTM_CHANGE_APPEND) {
 		f->appended += a->len;
+		f->last_len = a->last_len;
 		f->appends++;
 	} else if (a->kind == CTM_CHANGE_LINK) {
 		f->link = path;
@@ -333,8 +334,11 @@ static void look_at_file(struct undo *u, struct file *f)
 	f->touched_later = is_later(u, &p, p.st.st_ctim, !f->dev);
 	f->foreign |= f->touched_later && S_ISREG(p.st.st_mode) &&
 		      is_later(u, &p, p.st.st_mtim, !f->dev);
+	/* A kill can cut the last append short. Only a crash takes more from a local file. */
 	if (!f->sized && S_ISREG(p.st.st_mode) && f->created)
 		f->foreign |= (uint64_t)p.st.st_size > f->appended ||
+			      (p.st.st_size && (uint64_t)p.st.st_size < f->appended - f->last_len &&
+			       f->dev && !u->journal->lags) ||
 			      saved_files_has_writer(p.directory, p.base);
 }
 
