@@ -50,7 +50,7 @@ struct journal {
 	u64 gpid;
 	u32 uid;
 	bool outgoing;
-	u32 gaps;			/* that all marks have; @outgoing: that home has yet to hear of */
+	u32 gaps;			/* of all marks; @outgoing: that home has yet to hear of */
 	u64 batch;			/* the number of the last batch from a host */
 	struct ctm_appends_call *again;	/* @outgoing: a batch that may not have arrived */
 	size_t again_len;
