@@ -81,6 +81,8 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @paths: digests of the paths of the image's files, by id
  * @exe: digest of the current member's executable until it is mapped, otherwise NULL
  * @threads: threads seen so far, in all members
+ * @last_child: from the LAST_CHILD record, or 0
+ * @took: from the WAITS record, or 0
  * @usage: digest of the USAGE records so far
  * @sealed: a valid SEAL record covers them
  * @head: the HEAD record
@@ -116,6 +118,7 @@ struct ctm_image_file {
 	struct xarray paths;
 	void *exe;
 	u32 threads;
+	u64 last_child, took;
 	struct ctm_usage_digest usage;
 	bool sealed;
 	struct ctm_rec_head head;

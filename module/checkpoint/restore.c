@@ -290,6 +290,12 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 			return reject_image(s, -EBADMSG, "bad image: it refers to a file at %s",
 					    "its home node");
 		return 0;
+	case CTM_REC_LAST_CHILD:
+		s->last_child = rec->len == sizeof(u64) ? *(const u64 *)p : 0;
+		return 0;
+	case CTM_REC_WAITS:
+		s->took = ((const struct ctm_rec_waits *)p)->took;
+		return 0;
 	case CTM_REC_USAGE:
 		ctm_usage_digest_add(&s->usage, p);
 		s->sealed = false;
@@ -674,19 +680,32 @@ static int inherit_applied_signals(struct restore_ctx *r)
 	return err;
 }
 
-static bool is_unreported_child(struct ctm_process *p, void *arg)
+struct former_parent {
+	u64 gpid;
+	u64 last_child;		/* at the checkpoint */
+	u64 collected;		/* a child that it had collected then, but not yet confirmed; or 0 */
+};
+
+static bool is_unknown_child(struct ctm_process *p, void *arg)
 {
-	return p->parent == *(u64 *)arg && !p->taken;
+	const struct former_parent *f = arg;
+
+	return p->parent == f->gpid && !p->taken &&
+	       (p->gpid > f->last_child || p->gpid == f->collected);
 }
 
 /*
- * The children of a distributed fork name their parent by its GPID. Those of the previous holder
- * may be younger than the checkpoint, so the new process must not collect them.
+ * The children of a distributed fork name their parent by its GPID. The new process must not
+ * collect those that its former holder @old has forked after the checkpoint.
  */
-static void disown_children(u64 gpid)
+static void disown_children(const struct ctm_image_file *s, const struct ctm_process *old)
 {
+	struct former_parent f = {
+		.gpid = s->gpid, .last_child = s->last_child,
+		.collected = old && old->take_nr == s->took ? old->offered : 0,
+	};
 	struct ctm_process **v;
-	unsigned int i, n = ctm_process_collect(is_unreported_child, &gpid, &v);
+	unsigned int i, n = ctm_process_collect(is_unknown_child, &f, &v);
 
 	for (i = 0; i < n; i++)
 		ctm_exit_mark_taken(v[i]);
@@ -725,6 +744,8 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	}
 	spin_lock(&r->p->lock);
 	r->p->uid = s->uid;
+	r->p->took = s->took;
+	r->p->last_child = s->last_child;
 	if (parked) {		/* it has not run since its checkpoint, and keeps its children */
 		r->p->protection = old->protection;
 		r->p->take_nr = old->take_nr;
@@ -733,7 +754,7 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	memcpy(r->p->comm, s->comm, sizeof(r->p->comm));
 	spin_unlock(&r->p->lock);
 	if (!parked)
-		disown_children(s->gpid);
+		disown_children(s, old);
 	r->deputy = ctm_deputy_bind(r->p, r->foreground);
 	if (!IS_ERR(r->deputy))
 		return old && old->ended ? inherit_applied_signals(r) : 0;
@@ -817,6 +838,7 @@ static int restart_process(struct restore_ctx *r, struct ctm_image_file *s,
 	ctm_offer_pids(&r->offer, &p->pids);
 	r->order.epoch = p->epoch;
 	spin_unlock(&p->lock);
+	disown_children(s, p);
 	r->p = p;
 	if (ctm_dest_check_memory(atomic64_add_return(le64_to_cpu(r->offer.rss), &promised), why))
 		err = -ENOMEM;

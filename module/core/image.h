@@ -11,7 +11,7 @@
  * come in this order ("?" means optional, "*" means any number):
  *
  *   { ROUND, { WINDOW, EARLY }*, SYNC? }* (only in a pre-copy migration),
- *   HEAD, RAW_CLOCK?, MARK?, TREE?, CREDS, OTHER_CREDS*,
+ *   HEAD, RAW_CLOCK?, MARK?, LAST_CHILD?, TREE?, CREDS, OTHER_CREDS*,
  *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES }*,
  *   { COMMON, JOIN }*, PAGES*,
@@ -131,6 +131,8 @@ enum ctm_rec_type {
 	CTM_REC_DIGEST		= 62,	/* optional; read by the module */
 	/* optional; read by the module; __s64: CLOCK_MONOTONIC_RAW minus CLOCK_MONOTONIC, in ns */
 	CTM_REC_RAW_CLOCK	= 63,
+	/* optional; read by the module; __u64: the GPID of the latest child of a distributed fork */
+	CTM_REC_LAST_CHILD	= 64,
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 

@@ -361,6 +361,13 @@ static int put_waits(struct ctm_dump *c)
 	return w.took ? ctm_put_spare(c, CTM_REC_WAITS, &w, sizeof(w)) : 0;
 }
 
+static int put_last_child(struct ctm_dump *c)
+{
+	u64 gpid = READ_ONCE(c->p->last_child);
+
+	return gpid ? ctm_put_spare(c, CTM_REC_LAST_CHILD, &gpid, sizeof(gpid)) : 0;
+}
+
 static int put_end(struct ctm_dump *c)
 {
 	struct ctm_rec_end end = { .records = c->records, .pages = c->pages };
@@ -393,7 +400,7 @@ static int put_fork(struct ctm_dump *c)
 
 static int put_all(struct ctm_dump *c)
 {
-	static const step_fn first[] = { ctm_dump_tree, ctm_dump_creds };
+	static const step_fn first[] = { put_last_child, ctm_dump_tree, ctm_dump_creds };
 	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {
 		ctm_dump_platform, ctm_dump_files, ctm_dump_semaphores, ctm_dump_common,

@@ -255,7 +255,12 @@ int ctm_fork_reserve(struct ctm_process *p, u32 n, struct ctm_fork_reserved *fir
 	spin_unlock(&p->lock);
 	err = ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_FORK_RESERVE, &c, sizeof(c), first, &len,
 		      CALL_MS);
-	return err ?: len == sizeof(*first) ? 0 : -EPROTO;
+	if (err || len != sizeof(*first))
+		return err ?: -EPROTO;
+	spin_lock(&p->lock);
+	p->last_child = max(p->last_child, first->first + n - 1);
+	spin_unlock(&p->lock);
+	return 0;
 }
 
 /* ---- START ---- */

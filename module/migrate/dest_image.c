@@ -464,6 +464,10 @@ static int handle_record(struct ctm_mig_dst *l)
 		if (rec->len == sizeof(s64))
 			ctm_raw_clock_set(*(const s64 *)p);
 		return 0;
+	case CTM_REC_LAST_CHILD:	/* likewise */
+		if (rec->len == sizeof(u64))
+			WRITE_ONCE(l->p->last_child, *(const u64 *)p);
+		return 0;
 	case CTM_REC_WINDOW:
 		return handle_window(l, p);
 	case CTM_REC_EARLY:

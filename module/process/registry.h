@@ -171,6 +171,7 @@ struct ctm_process {
 	struct mutex wait_lock;		/* serialises waits for children; protects the next two */
 	u32 takes;			/* TAKEs sent by this host */
 	u64 took;			/* number of the last answered TAKE; migrates */
+	u64 last_child;			/* the highest GPID that it has reserved, or 0; migrates */
 
 	/* home part: valid when ctm_home_of(gpid) == ctm_node_id() */
 	bool ended;

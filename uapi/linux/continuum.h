@@ -431,7 +431,8 @@ struct ctm_fork_child {
  *
  * Errors:
  *
- * - EAGAIN: the family has reached its process limit; see "continuumctl set family_budget".
+ * - EAGAIN: the family has reached its process limit; see "continuumctl set family_budget". Or
+ *   too many of its children have ended and were not waited for.
  * - ETIME: the caller's time to live is too low to have children.
  * - EOPNOTSUPP: the caller holds a resource that children on other nodes cannot inherit.
  * - ESRCH: the caller is not a Continuum process.

@@ -235,6 +235,11 @@ test_fork_restored() {
 	stop && nothing_left
 }
 
+# The checkpoint is made between two waits. The restored parent gets each other child once.
+test_fork_restored_between_waits() {
+	start dfork collect 3 && children_end && keep && put_down && bring_back n1 && stop && nothing_left
+}
+
 # The parent is saved to disk between two waits. It gets each child once.
 test_fork_parked() {
 	local run_options=(--pin)
@@ -287,7 +292,8 @@ fork_tests() {
 	add -                "fork bomb, here and there" test_fork_mixed
 	add -                "families end together" test_fork_family_ends
 	add -                "a parent migrates between two waits" test_fork_moves_between_waits
-	add -                "a restored parent has no earlier children" test_fork_restored
+	add -                "a restored parent has no later children" test_fork_restored
+	add -                "a parent is restored between two waits" test_fork_restored_between_waits
 	add slow             "a parked parent keeps its children" test_fork_parked
 	add slow             "children's results wait for their parent" with_parameter exit_record_s 1 waits_late
 	add -                "children's results are not pushed out" with_parameter family_records 4 forks hoard 20
