@@ -683,7 +683,7 @@ static int inherit_applied_signals(struct restore_ctx *r)
 struct former_parent {
 	u64 gpid;
 	u64 last_child;		/* at the checkpoint */
-	u64 collected;		/* a child that it had collected then, but not yet confirmed; or 0 */
+	u64 collected;		/* a child that it had collected but not confirmed, or 0 */
 };
 
 static bool is_unknown_child(struct ctm_process *p, void *arg)
