@@ -31,6 +31,7 @@
 #include "disk.h"
 #include "lib/continuum.h"
 #include "log.h"
+#include "loop.h"
 #include "node.h"
 #include "park.h"
 #include "record.h"
@@ -403,6 +404,36 @@ static uint64_t less(uint64_t a, uint64_t b)
 	return a > b ? a - b : 0;
 }
 
+/* One for each process.  That of a user's first process has the user's sums. */
+struct turn {
+	struct turn *user;
+	uint64_t bytes, ms;
+	bool due;
+};
+
+/* A user can make each attempt slow, so the user who has taken the least time comes next. */
+static struct turn *next_turn(struct turn *turns, size_t count)
+{
+	struct turn *next = NULL;
+
+	for (struct turn *t = turns; t < turns + count; t++)
+		if (t->due && (!next || t->user->ms < next->user->ms))
+			next = t;
+	if (next)
+		next->due = false;
+	return next;
+}
+
+static bool take_turn(int device, struct turn *t, const struct ctm_info *p, uint64_t room)
+{
+	uint64_t began = loop_now_ms();
+	bool parked = park_one(device, p, room);
+
+	t->user->ms += loop_now_ms() - began;
+	t->user->bytes += saved_bytes(p->gpid);
+	return parked;
+}
+
 /*
  * First each user gets an equal share of the free space.  One more share is for the dump, which is
  * larger than the image.  The processes that do not fit then get the rest, except for an eighth:
@@ -410,31 +441,31 @@ static uint64_t less(uint64_t a, uint64_t b)
  */
 static void park_fairly(int device, const struct list *list, bool *chosen)
 {
-	struct { size_t first; uint64_t taken; } *user = calloc(list->count, sizeof(*user));
+	struct turn *turns = calloc(list->count, sizeof(*turns)), *t;
 	const struct ctm_info *p = list->items;
 	uint64_t all = disk_free_bytes(), room;
 	unsigned int users = 0;
 	size_t first;
 
-	/* The first process of each user has that user's sum. */
-	for (size_t i = 0; user && i < list->count; i++) {
+	if (!turns)
+		return;
+	for (size_t i = 0; i < list->count; i++) {
 		for (first = 0; first < i && !(chosen[first] && p[first].uid == p[i].uid); first++)
 			;
-		user[i].first = first;
+		turns[i] = (struct turn){ .user = &turns[first], .due = chosen[i] };
 		users += chosen[i] && first == i;
 	}
-	for (size_t i = 0; users > 1 && i < list->count; i++) {
-		room = less(all / (users + 1), user[user[i].first].taken);
-		if (!chosen[i] || p[i].rss >= room)
-			continue;
-		chosen[i] = !park_one(device, &p[i], room);
-		user[user[i].first].taken += saved_bytes(p[i].gpid);
+	while (users > 1 && (t = next_turn(turns, list->count))) {
+		room = less(all / (users + 1), t->user->bytes);
+		if (p[t - turns].rss < room)
+			chosen[t - turns] = !take_turn(device, t, &p[t - turns], room);
 	}
 	for (size_t i = 0; i < list->count; i++)
-		if (chosen[i])
-			park_one(device, &p[i],
-				 users > 1 ? less(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX);
-	free(user);
+		turns[i].due = chosen[i];
+	while ((t = next_turn(turns, list->count)))
+		take_turn(device, t, &p[t - turns],
+			  users > 1 ? less(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX);
+	free(turns);
 }
 
 const char *park_obstacle(__u64 gpid, uint64_t bytes)

@@ -216,6 +216,24 @@ restores_beside_stuck_restore() {
 		poll 60 home_logged "process $GPID is restored" && USER=daemon stop
 }
 
+holds_requests() { (($(grep -c ^holds "$(here "$server")") >= $1)); }
+
+# Two jobs of $USER cannot be frozen. Another user's job has started later, but waits for only one.
+parks_beside_stuck_jobs() {
+	local run_options=(--pin) stuck=() status=0 i
+
+	for i in 1 2; do
+		stuck+=("$(as n1 "$ctl" run -d --pin -- cat "$fuse/file")") || return
+	done
+	poll 30 holds_requests 2 && USER=daemon start counter && home_stops &&
+		on n1 grep -E "process (${stuck[1]} cannot be|$GPID is) saved" \
+			/var/log/continuum/continuumd.log >"$work/said" &&
+		head -n 1 "$work/said" | grep "$GPID is saved" || { cat "$work/said"; status=1; }
+	end_fuse n1
+	ctl n1 up && all_alive && poll 60 home_logged "process $GPID is restored" &&
+		USER=daemon stop && poll 60 nothing_runs && return $status
+}
+
 # The user's program keeps /dev/continuum open while it waits for the server.
 down_names_server() {
 	local waiter status=0
@@ -536,6 +554,8 @@ isolation_tests() {
 		with_stalled_fuse n1 late-lookup returns_to_stuck_directory
 	add slow       "security: a stuck restore does not hold up other saved jobs" \
 		with_stalled_fuse n1 late-lookup restores_beside_stuck_restore
+	add slow       "security: stuck jobs do not keep another user's from being saved" \
+		with_stalled_fuse n1 open parks_beside_stuck_jobs
 	add slow       "security: down names the FUSE server that keeps the module in use" \
 		with_stalled_fuse n3 open down_names_server
 	add -          "security: a user cannot lock the directories of continuumd" \
