@@ -49,6 +49,7 @@
 
 static const struct config *configuration;
 static pid_t worker;
+static bool shuts_down;		/* a process that is not parked is lost */
 
 bool park_is_busy(void)
 {
@@ -245,6 +246,14 @@ static bool fits(__u64 gpid, uint64_t room, char reason[CTM_REASON_MAX])
 	return false;
 }
 
+/* Any user can stall the search.  An image that only root can restore is better than none. */
+static bool list_files(__u64 gpid)
+{
+	int error = temporary_list_job(gpid);
+
+	return !error || (error == -ETIMEDOUT && shuts_down);
+}
+
 static unsigned long long pending_signals(pid_t pid)
 {
 	unsigned long long mask = 0;
@@ -282,7 +291,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		return -EIO;
 	save_files(device, p);
 	pending = pending_signals((pid_t)now.pid);
-	if (!temporary_list_job(p->gpid) ||
+	if (!list_files(p->gpid) ||
 	    !run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), NULL) ||
 	    continuum_info(device, p->gpid, &now) || !now.pid)
 		return -EIO;
@@ -503,6 +512,7 @@ bool park_all(const struct config *config, bool shutdown)
 	int device;
 
 	configuration = config;
+	shuts_down = shutdown;
 	record_save();		/* if it fails, an earlier entry and the image are enough */
 	if (node_processes(&list))
 		return true;

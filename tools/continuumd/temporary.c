@@ -35,6 +35,7 @@
 #define LIST_DIR	STATE_DIR "/own-files"
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
 #define JOBS_MAX	16384
+#define TIMEOUTS_MAX	3		/* of searches for jobs that are being parked */
 #define LISTING_S	60		/* for all jobs of one user */
 
 struct store_head {
@@ -190,7 +191,7 @@ static int write_list(struct ctm_entry *entry, bool search)
 	return sync_directory(LIST_DIR) ?: error;
 }
 
-static bool list_family(struct ctm_entry *entry, bool search)
+static int list_family(struct ctm_entry *entry, bool search)
 {
 	char path[80];
 	int error = 0;
@@ -206,14 +207,17 @@ static bool list_family(struct ctm_entry *entry, bool search)
 	if (error)
 		log_error("process %s: its temporary files cannot be listed: %s",
 			  continuum_gpid_print(entry->family, path), strerror(-error));
-	return !error;
+	return error;
 }
 
-bool temporary_list_job(__u64 gpid)
+int temporary_list_job(__u64 gpid)
 {
+	static unsigned int timeouts;	/* all jobs have the same directories to search */
 	struct ctm_entry entry;
+	int error = home_describe(-1, gpid, &entry) ?: list_family(&entry, timeouts < TIMEOUTS_MAX);
 
-	return !home_describe(-1, gpid, &entry) && list_family(&entry, true);
+	timeouts += error == -ETIMEDOUT;
+	return error;
 }
 
 void temporary_list(const struct config *config)

@@ -16,8 +16,11 @@ void temporary_note_end(__u64 gpid);
 /* Write down which files are each job's own, once the view has stopped.  The node must be up. */
 void temporary_list(const struct config *config);
 
-/* The same for a job that is about to be parked.  Return false if that has failed. */
-bool temporary_list_job(__u64 gpid);
+/*
+ * The same for a job that is about to be parked.  Return 0 or -errno.  After -ETIMEDOUT the job has
+ * a list without an end, so its files count as lost in a reboot.
+ */
+int temporary_list_job(__u64 gpid);
 
 /* Save the files, once no job can change them.  The database must be open. */
 void temporary_save(const struct config *config);

@@ -302,6 +302,22 @@ drains_beside_locked_directory() {
 	ctl n1 drain off && stop && on n1 rm -r "$dir" && return $status
 }
 
+# The machine shuts down. Another user's job has a temporary file, so the stop searches all of /tmp.
+parks_beside_locked_directory() {
+	local dir=/tmp/searched.$count file=/tmp/own.$count status=0
+
+	OUT=$SHARED/own.$count STOP=$SHARED/own.$count.stop
+	GPID=$(as_other n1 "$ctl" run -d --pin -- sh -c 'exec >"$0" 2>&1; echo >"$1"; shift; exec "$@"' \
+		"$OUT" "$file" "$bin/counter" "$STOP") && says "$OUT" ^ready &&
+		as n1 mkdir "$dir" && locks_directory n1 "$dir" || return
+	on n1 touch /run/nologin && home_stops && home_logged "$GPID: .* cannot be listed" &&
+		home_logged "process $GPID is saved to disk" ||
+		{ status=1; on n1 tail /var/log/continuum/continuumd.log; }
+	end_fuse n1
+	on n1 rm /run/nologin && ctl n1 up && all_alive && poll 60 state_is running &&
+		USER=daemon stop && on n1 rm -r "$dir" "$file" && return $status
+}
+
 # The job is root's, but has become $USER, who can therefore reach its root directory in /proc.
 test_outsider_in_view() {
 	local dir=/var/tmp/outsider.$count root
@@ -568,6 +584,8 @@ isolation_tests() {
 		with_stalled_fuse n2 read arrives_beside_locked_root
 	add slow       "security: a locked directory in /tmp does not hold up drain" \
 		with_stalled_fuse n1 read drains_beside_locked_directory
+	add slow       "security: a locked directory in /tmp does not keep a job from being saved" \
+		with_stalled_fuse n1 read parks_beside_locked_directory
 	add -          "security: root's job has only its own capabilities in the view" \
 		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \
