@@ -7,6 +7,7 @@
  * Each prints "got N: " and the error that stopped it. The modes follow the protocol of workload.h.
  */
 #include "step.h"
+#include "../../tools/common/daemon_proto.h"
 #include "../../tools/lib/continuum.h"
 #include <fcntl.h>
 #include <linux/continuum.h>
@@ -159,6 +160,39 @@ static void forks(const char *path)
 	exit(0);
 }
 
+static void child(const char *unused)
+{
+	struct ctm_fork_child made = { 0 };
+	struct ctm_dist_fork arg = { .size = sizeof(arg), .count = 1, .children = (uintptr_t)&made };
+	int count = ioctl(open_device(), CTM_IOC_DIST_FORK, &arg);
+
+	(void)unused;
+	MUST(count >= 0);
+	while (!count)
+		pause();
+	printf("child %u\n", CTM_GPID_SEQ(made.gpid));
+	work_ready();
+}
+
+/* Ask for a deputy, but send no descriptor for it. */
+static void deputy(const char *gpid)
+{
+	struct sockaddr_un to = { AF_UNIX, "/run/continuum/continuumd.sock" };
+	struct ctm_origin origin = { .size = sizeof(origin) };
+	struct daemon_request request = {
+		.version = DAEMON_VERSION, .type = DAEMON_DEPUTY, .gpid = parse_gpid(gpid),
+	};
+	struct daemon_reply reply;
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET, 0);
+
+	MUST(!ioctl(open_device(), CTM_IOC_ORIGIN, &origin));
+	request.ticket = origin.ticket;
+	MUST(!connect(fd, (void *)&to, sizeof(to)) && write(fd, &request, sizeof(request)) > 0 &&
+	     read(fd, &reply, sizeof(reply)) == sizeof(reply));
+	report_got(0, reply.error);
+	work_ready();
+}
+
 static int create(const char *prefix, long number, int flags)
 {
 	char path[256];
@@ -217,6 +251,8 @@ static const struct {
 	{ "connections", connections },
 	{ "signals", signals },
 	{ "forks", forks },
+	{ "child", child },
+	{ "deputy", deputy },
 	{ "files", files },
 	{ "appends", appends },
 };

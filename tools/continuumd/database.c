@@ -48,7 +48,7 @@ static const char *const queries[QUERIES] = {
 	[PUT_OWNER] = "REPLACE INTO start VALUES (?, ?, ?, ?, ?, ?)",
 	[FIND_OWNER] = "SELECT uid, gid, detached, groups, origin FROM start WHERE gpid = ?",
 	[DELETE_OWNER] = "DELETE FROM start WHERE gpid = ?",
-	[RUNS_AS] = "SELECT uid FROM process WHERE gpid = ? AND \"end\" = 0",
+	[RUNS_AS] = "SELECT uid FROM process WHERE gpid = ? AND \"end\" = 0 AND parent = 0",
 };
 
 static struct {

@@ -42,7 +42,7 @@ int database_read(void (*each)(struct ctm_entry *entry, void *data), void *data)
 /* Return true and fill in @owner if the start of the live process @gpid is on record. */
 bool database_find_owner(__u64 gpid, struct owner *owner);
 
-/* Return true if the live process @gpid is on record with the user @uid. */
+/* Return true if the live process @gpid is on record with the user @uid, and is no forked child. */
 bool database_runs_as(__u64 gpid, uid_t uid);
 
 /* Begin a transaction.  With @replace, the entries that it does not put are deleted. */

@@ -225,6 +225,24 @@ records_on_full_disk() {
 	home_cycles true && home_job && leaves_free 0 && move n2 && move n1 && move n2 && home_ends
 }
 
+# has_owner NUMBER: the database of n1 has the owner of that process. The daemon keeps it locked.
+has_owner() {
+	on n1 sh -c 'mkdir -p "$0" && cp /var/lib/continuum/state.db* "$0" && cd "$0" && python3 -c "$1" "$2"
+		status=$?; rm -r "$0"; exit $status' "/tmp/database.$count" 'import sqlite3, sys
+rows = sqlite3.connect("state.db").execute("SELECT gpid FROM start")
+sys.exit(int(sys.argv[1]) not in [gpid & 0xffffffff for gpid, in rows])' "$1"
+}
+
+# Only the end of a family's first process removes an owner.
+test_owners_of_children() {
+	local child status=0
+
+	start greedy child - && child=$(awk '/^child/ { print $2 }' "$(here "$OUT")") &&
+		while_greedy n1 deputy "n1.$child" '0: Invalid argument' has_owner "${GPID#*.}" &&
+		fails has_owner "$child" || status=1
+	stop && all_gone && return $status
+}
+
 state_is() { [ "$(state)" = "$1" ]; }
 gets_log() { as n1 "$ctl" run -d -- true; }
 gets_no_log() {
@@ -299,5 +317,6 @@ quotas_tests() {
 	add slow  "security: the home's record is written on a full disk" on_full_disk records_on_full_disk
 	add slow  "security: a user gets a share of the disk for logs" on_full_disk limits_logs
 	add slow  "security: a user gets a share of the disk for parking" test_parking_share
+	add -     "security: a user cannot fill the database with owners" test_owners_of_children
 	add -     "security: users' logs leave inodes for root" test_log_inodes
 }
