@@ -155,10 +155,21 @@ test_batch_unsaved() {
 		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && says "$DIR/said" 'never saved'
 }
 
+# The job has closed a file just before its checkpoint, and then the node loses power.
+test_batch_power() {
+	needs_disks && step_dirs || return
+	local steps="echo whole >$DIR/closed; $steps"
+
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		lab crash n1 && boots n1 && allow_step 2 && allow_step 3 && begin_batch &&
+		batch_exits 7 && has_lines "$DIR/out" '1 2 3' && [ "$(lines_of "$DIR/closed")" = whole ]
+}
+
 batch_tests() {
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
+	add slow  "batch: closed files survive a crash" test_batch_power
 	add -     "restored: appended output is cut back" test_output_cut '>>'
 	add -     "restored: written output is cut back" test_output_cut '>'
 	add -     "restored: output of a guest is cut back" test_output_cut '>>' n2

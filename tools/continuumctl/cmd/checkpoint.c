@@ -15,6 +15,7 @@
 #include <sys/utsname.h>
 #include <time.h>
 
+#include "common/reboot.h"
 #include "continuumctl/util/call.h"
 #include "continuumctl/util/image_source.h"
 #include "continuumctl/util/outcome.h"
@@ -305,6 +306,17 @@ static bool is_file_error(int error, const struct ctm_checkpoint *c)
 	return !c->reason[0] && (error == -ENOSPC || error == -EDQUOT || error == -EFBIG || error == -EIO);
 }
 
+/*
+ * The process believes in the files that it has closed, so they must be on disk before the
+ * checkpoint is. The uncompressed dump need not be.
+ */
+static int sync_closed_files(const struct image_file *plain)
+{
+	char unused[PATH_MAX];
+
+	return ftruncate(plain->fd, 0) ? -errno : reboot_sync_job(0, unused);
+}
+
 /* The process runs again by now, so compressing adds nothing to its pause. */
 static int compress_to(struct image_file *plain, const char *path)
 {
@@ -314,7 +326,8 @@ static int compress_to(struct image_file *plain, const char *path)
 	if (fd < 0)
 		return fd;
 	image_file_init(&packed, fd);
-	return file_finish(fd, path, image_zstd_pack(plain, &packed.place));
+	return file_finish(fd, path,
+			   image_zstd_pack(plain, &packed.place) ?: sync_closed_files(plain));
 }
 
 static int save_file(int device, uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
