@@ -236,18 +236,22 @@ static int check_dumpable(struct checkpoint_ctx *m)
 	return -EOPNOTSUPP;
 }
 
-/* Treat all files as present at the destination. The restore checks them again. */
+/*
+ * Treat all files as present at the destination. The restore checks them again. The process must be
+ * frozen, because a directory that it opened after this list would be refused.
+ */
 static int collect_idents(struct checkpoint_ctx *m)
 {
 	struct ctm_dump *c = &m->cap;
 	ssize_t n;
 
-	m->idents = kvmalloc(IDENTS_ROOM, GFP_KERNEL_ACCOUNT);
+	m->idents = m->idents ?: kvmalloc(IDENTS_ROOM, GFP_KERNEL_ACCOUNT);
 	if (!m->idents)
 		return -ENOMEM;
 	n = ctm_idents_collect(c, m->idents, IDENTS_ROOM, &c->nidents);
 	if (n < 0)
 		return n;
+	kvfree(m->bits);
 	m->bits = kvmalloc_array(BITS_TO_LONGS(c->nidents + 1), sizeof(long), GFP_KERNEL_ACCOUNT);
 	if (!m->bits)
 		return -ENOMEM;
@@ -377,6 +381,8 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 	if (!err && m->p->term)
 		err = save_terminal(m);
 	if (!err)
+		err = collect_idents(m);
+	if (!err)
 		err = dump_tasks(m);
 	ctm_thaw(m->p);
 	if (m->step)
@@ -429,8 +435,6 @@ static int make_image(struct checkpoint_ctx *m)
 			      min_t(u64, KEEP_MAX, ctm_image_buf_share(m->image) / KEEP_PART);
 		err = check_dumpable(m);
 	}
-	if (!err)
-		err = collect_idents(m);
 	if (!err)
 		err = dump_settled(m);
 	kvfree(m->tty);

@@ -55,7 +55,7 @@ struct ctm_file_ident {
 struct ctm_dump;
 struct ctm_tracker;
 /**
- * ctm_idents_collect() - list, before the freeze, the files that a destination might also have
+ * ctm_idents_collect() - list the files that a destination might also have
  * @c: the dump; for a fork only the caller's files are listed, otherwise those of all members
  * @buf: receives a sequence of struct ctm_file_ident, each aligned to 8 bytes
  * @room: size of @buf

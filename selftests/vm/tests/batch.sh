@@ -107,6 +107,16 @@ test_large_image() {
 		zstd -qt "$(here "$IMAGE")" && bring_back n1 && rm "$(here "$IMAGE")" && stop
 }
 
+# Like find, the job keeps opening directories. Its shared files make the checkpoint wait meanwhile.
+test_changing_directories() {
+	local program='$| = 1; chdir shift; mkdir $_ for 0 .. 499;
+		open($files[$_], ">", "$ARGV[0].$_") for 0 .. 19; print "1\n";
+		for (;;) { opendir(my $next, $i++ % 500); $held = $next }'
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- perl -e "$program" "$DIR" "$STEP") &&
+		becomes 60 1 logged_lines && keep && keep && keep && put_down && bring_back n1 && put_down
+}
+
 # ---- batch ----
 
 # begin_batch [OPTION...]: start $steps under "batch". Sets RUNNER, the pid of the lab's command.
@@ -178,6 +188,7 @@ batch_tests() {
 	add -     "restored: output is cut with the user's rights" test_output_rights
 	add -     "restored: its log is cut back" test_log_cut
 	add -     "restored: the log of a guest is cut back" test_log_cut n2
+	add -     "restored: a job that keeps opening directories" test_changing_directories
 	add -     "restored: a file that is written in place" test_written_in_place
 	add -     "restored: a script that was saved abroad" test_script_abroad
 	add -     "restored: mapped files that are replaced or gone" test_mapped_files
