@@ -376,9 +376,23 @@ static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, str
 		vm_munmap(l->head.hole, l->head.hole_len);
 		if (g->dumpable)
 			ctm_make_dumpable();
+		if (atomic_dec_and_test(&l->restorers))
+			wake_up_all(&l->wait);
 	}
 	g->unmapped = true;
 	mutex_unlock(&g->table->remove_lock);
+}
+
+/*
+ * A member may use process_vm_readv(2) or /proc on another one at once, as Open MPI does. That
+ * fails while the other one is a restorer. A member that stops again leaves first, and cannot wait.
+ */
+static void await_other_members(struct ctm_mig_dst *l, const struct restored_group *g)
+{
+	if (!g->stops)
+		wait_event_killable_timeout(l->wait,
+					    !atomic_read(&l->restorers) || READ_ONCE(l->killed),
+					    msecs_to_jiffies(GO_MS / 2));
 }
 
 /* The C library keeps the thread's id at clear_child_tid. fork(2) has the kernel update it, too. */
@@ -415,6 +429,7 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	if (current->seccomp.mode)
 		set_syscall_work(SECCOMP);
 	remove_restorer(l, g, file);
+	await_other_members(l, g);
 	install_pointers(w);
 	update_cached_tid(l);
 	queue_thread_signals(l);
@@ -466,8 +481,10 @@ static struct restored_group *enter_last_wait(struct ctm_mig_dst *l)
 	mutex_lock(&l->todo.lock);
 	g = group_of(l);
 	if (g) {
-		if (!g->tgid)
+		if (!g->tgid) {
 			g->tgid = get_pid(task_tgid(current));
+			atomic_inc(&l->restorers);
+		}
 		if (!l->leader && !pending_tid_of(l, g))
 			l->leader = get_pid(g->tgid);
 		g->files = current->files;

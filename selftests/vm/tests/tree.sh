@@ -350,11 +350,24 @@ test_tree_odd() {
 	stop
 }
 
+test_tree_peeks() {
+	local i
+
+	OUT=$SHARED/peeks.$count STOP=$SHARED/peeks.$count.stop
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' "$OUT" \
+		"$top/selftests/vm/guest/peeks.py" "$STOP") && says "$OUT" ^ready || return
+	for ((i = 0; i < 4; i++)); do
+		move n2 && move n1 || { cat "$(here "$OUT")"; return 1; }
+	done
+	stop
+}
+
 tree_tests() {
 	local kind words tags
 
 	add debug            "tree: a shell and its children" scattered test_tree_sh
 	add -                "tree: bash with pipelines and jobs" test_tree_bash
+	add -                "tree: members read each other's memory" test_tree_peeks
 	add debug            "tree: a named pipe that only it has" test_lone_pipe
 	add debug,slow       "tree: make -j4" test_tree_make
 	add -                "tree: pipes and files at home" test_tree_home
