@@ -39,6 +39,7 @@ continuumd += rehome adopt orphans temporary
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
+commands += journal_copy
 commands += saved_appends saved_changes saved_files saved_journal saved_sockets saved_undo batch
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest

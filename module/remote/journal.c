@@ -10,10 +10,14 @@
  * The journal is at home, so that it outlives the host. The view's server and the deputy append
  * there, and are seen there. A host sends the other entries, and lets the write go on when home has
  * its entry or does not answer. If a change gets no entry, the marks before it say so (CTM_GAP_*).
+ *
+ * A program can keep a copy of the journal on disk, for a crash of the home. A change then waits
+ * for that copy, which is the write-ahead rule (Gray and Reuter, Transaction Processing, 10.3.7).
  */
 #include <linux/file.h>
 #include <linux/hash.h>
 #include <linux/kprobes.h>
+#include <linux/magic.h>
 #include <linux/random.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
@@ -33,8 +37,9 @@
 #define MARKS_LEFT	16		/* that stay when their entries go */
 #define APPENDER_BITS	10
 #define USER_ENDED	64		/* journals of a user whose processes have ended */
-#define MERGE_DEPTH	64		/* entries that are searched for one to extend */
 #define CALL_MS		2000
+#define KEEP_MS		10000
+#define REWRITTEN	BIT_ULL(CTM_APPENDS_SHIFT)
 #define RETRIES		600		/* a second apart; more while the process is here */
 #define BATCH_BYTES	(CTM_RPC_MAX - sizeof(struct ctm_appends_call))
 #define OP_ADD		0		/* only from a host */
@@ -57,6 +62,9 @@ struct journal {
 	unsigned int failures;
 	unsigned long retry;		/* after a failure: when to try again */
 	u64 queued, sent;		/* @outgoing: tickets of the last entries */
+	bool kept;			/* changes wait for a copy on disk */
+	u64 urgent, on_disk;		/* the serials that the copy must have, and has */
+	unsigned long changed;		/* jiffies of the last entry */
 	u64 origin;			/* the process of whose checkpoint this one is a copy */
 	u64 serial;			/* changes with the entries */
 	size_t bytes;
@@ -76,6 +84,7 @@ static union {
 
 static DEFINE_MUTEX(send_lock);		/* keeps the entries in order */
 static DECLARE_WAIT_QUEUE_HEAD(sent_wait);
+static DECLARE_WAIT_QUEUE_HEAD(urgent_wait);
 static bool armed;			/* see ctm_journal_watch() */
 
 static void send_all(struct work_struct *work);
@@ -87,9 +96,15 @@ static struct workqueue_struct *wq;
 static void drop_entry(struct journal *j, struct entry *e)
 {
 	j->bytes -= ctm_append_size(&e->a);
-	j->serial++;
+	j->serial += REWRITTEN;
 	list_del(&e->link);
 	kfree(e);
+}
+
+static void ask_for_copy(struct journal *j)
+{
+	j->urgent = j->serial;
+	wake_up_all(&urgent_wait);
 }
 
 static void note_gaps(struct journal *j, u32 gaps)
@@ -99,10 +114,12 @@ static void note_gaps(struct journal *j, u32 gaps)
 	if (!(gaps & ~j->gaps))
 		return;
 	j->gaps |= gaps;
-	j->serial++;
+	j->serial += REWRITTEN;
 	list_for_each_entry(e, &j->entries, link)
 		if (e->a.mark)
 			e->a.mode |= gaps;
+	if (j->kept)
+		ask_for_copy(j);
 }
 
 /* Drop what precedes @end, which may be the head of the list. The last marks stay, with a gap. */
@@ -196,7 +213,7 @@ static struct journal *find_journal(u64 gpid, u32 uid, bool outgoing, bool creat
 /* Extend the last entry of the same file, if @a begins where that ends. */
 static bool merge(struct journal *j, const struct ctm_append *a)
 {
-	unsigned int depth = MERGE_DEPTH;
+	unsigned int depth = CTM_APPENDS_OPEN;
 	struct entry *e;
 
 	list_for_each_entry_reverse(e, &j->entries, link) {
@@ -243,6 +260,7 @@ static void add_entry(struct journal *j, const struct ctm_append *a)
 	struct entry *e;
 
 	j->serial++;
+	j->changed = jiffies;
 	list_move(&j->link, &journals);
 	if (merge(j, a))
 		return;
@@ -263,6 +281,32 @@ static void add_entry(struct journal *j, const struct ctm_append *a)
 	while (j->bytes > CTM_APPENDS_MAX)
 		drop_oldest(j);
 	enforce_quota(j);
+	if (a->mark && !j->outgoing)
+		ask_for_copy(j);
+}
+
+/* A sync for each line of a log would be too slow. The restore finds such a tail by itself. */
+static bool continues_appending(const struct journal *j, const struct ctm_append *a)
+{
+	unsigned int depth = CTM_APPENDS_OPEN;
+	const struct entry *e;
+
+	if (a->kind || time_after_eq(jiffies, j->changed + msecs_to_jiffies(CTM_APPENDS_IDLE_MS)))
+		return false;
+	list_for_each_entry_reverse(e, &j->entries, link) {
+		if (e->a.mark || !depth--)
+			break;
+		if (e->a.ino == a->ino && e->a.dev == a->dev)
+			return !e->a.kind;
+	}
+	return false;
+}
+
+/* After a gap the restore refuses anyway. Attributes are set again when the work is repeated. */
+static bool needs_copy(const struct journal *j, const struct ctm_append *a)
+{
+	return j->kept && !(j->gaps & ~CTM_GAP_RIGHTS) && a->kind != CTM_CHANGE_ATTRIBUTES &&
+	       !continues_appending(j, a);
 }
 
 /* Copy whole entries from @e on, after @skip bytes of them. Returns the number of bytes. */
@@ -357,6 +401,7 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 		ret = (p || find_served(file, w)) &&
 		      (w->outgoing || find_journal(w->gpid, w->uid, false, false));
 		spin_unlock(&lock);
+		w->in_memory = file->d_sb->s_magic == TMPFS_MAGIC;
 		/* An entry has some of the data, and the process's owner can read it. */
 		w->more_rights = ret && w->uid && (w->fsuid != w->uid || (p && has_more_rights()));
 	}
@@ -384,17 +429,29 @@ static struct journal *journal_for(struct ctm_writer *w)
 }
 
 /* The lock is held. */
+static void await_copy(struct ctm_writer *w, const struct journal *j)
+{
+	if (j->kept && j->urgent > j->on_disk && !w->in_memory)
+		w->ticket = j->urgent;
+}
+
+/* The lock is held. */
 static void add_for(struct ctm_writer *w, struct ctm_append *a)
 {
 	struct journal *j = journal_for(w);
+	bool urgent;
 
 	if (!j)
 		return;
+	urgent = !w->in_memory && needs_copy(j, a);
 	a->epoch = w->epoch;
 	a->fsuid = w->fsuid;
 	a->flags |= w->outgoing ? CTM_APPEND_REMOTE : 0;
 	memset(a->path + a->path_len, 0, ctm_append_size(a) - sizeof(*a) - a->path_len);
 	add_entry(j, a);
+	if (urgent)
+		j->urgent = j->serial;	/* ctm_journal_wait() asks for the copy */
+	await_copy(w, j);
 }
 
 void ctm_journal_add(struct ctm_writer *w, struct ctm_append *a)
@@ -412,8 +469,10 @@ void ctm_journal_add_gap(struct ctm_writer *w, u32 gap)
 
 	spin_lock(&lock);
 	j = journal_for(w);
-	if (j)
+	if (j) {
 		note_gaps(j, gap);
+		await_copy(w, j);
+	}
 	spin_unlock(&lock);
 	if (w->outgoing)
 		queue_delayed_work(wq, &sender, 1);
@@ -425,22 +484,46 @@ static bool is_settled(const struct ctm_writer *w)
 	bool ret;
 
 	spin_lock(&lock);
-	j = find_journal(w->gpid, w->uid, true, false);
-	ret = !j || j->failures || j->sent >= w->ticket;
+	j = find_journal(w->gpid, w->uid, w->outgoing, false);
+	ret = !j || (w->outgoing ? j->failures || j->sent >= w->ticket :
+				   !j->kept || j->on_disk >= w->ticket);
 	spin_unlock(&lock);
 	return ret;
 }
 
+/* The lock is held. With a @serial of 0, changes no longer wait. */
+static int note_kept(u64 gpid, u32 uid, u64 serial)
+{
+	struct journal *j = find_journal(gpid, uid, false, false);
+
+	if (!j)
+		return -ENOENT;
+	j->kept = serial;
+	j->on_disk = min_not_zero(serial, j->serial);
+	wake_up_all(&sent_wait);
+	return 0;
+}
+
 int ctm_journal_wait(struct ctm_writer *w)
 {
+	long left = msecs_to_jiffies(w->outgoing ? 2 * CALL_MS : KEEP_MS);
+
 	if (w->failed)
 		return -ENOMEM;
 	if (!w->ticket)
 		return 0;
-	mod_delayed_work(wq, &sender, 0);
-	if (wait_event_killable_timeout(sent_wait, is_settled(w),
-					msecs_to_jiffies(2 * CALL_MS)) < 0)
+	if (w->outgoing)
+		mod_delayed_work(wq, &sender, 0);
+	else
+		wake_up_all(&urgent_wait);
+	left = wait_event_killable_timeout(sent_wait, is_settled(w), left);
+	if (left < 0)
 		return -EINTR;
+	if (!left && !w->outgoing) {
+		spin_lock(&lock);
+		note_kept(w->gpid, w->uid, 0);
+		spin_unlock(&lock);
+	}
 	w->ticket = 0;
 	return 0;
 }
@@ -759,14 +842,18 @@ static int rewind_journals(const struct ctm_appends_call *call)
 			drop_entry(j, list_next_entry(e, link));
 		e->a.mode = 0;
 		j->gaps = 0;
-		j->serial++;
+		j->serial += REWRITTEN;
 	}
 	if (!call->gpid)
 		return 0;
 	j = find_journal(call->gpid, call->uid, false, true);
-	if (j && !find_mark(j, call->mark))
+	if (!j)
+		return -ENOMEM;
+	if (!find_mark(j, call->mark))
 		add_entry(j, &mark);
-	return j ? 0 : -ENOMEM;
+	j->kept = call->offset;
+	ask_for_copy(j);
+	return 0;
 }
 
 static int note_copy(const struct ctm_appends_call *call)
@@ -814,6 +901,8 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 		err = add_batch(call, len - sizeof(*call));
 	else if (call->op == CTM_APPENDS_READ)
 		err = read_journals(call, resp, resp_len);
+	else if (call->op == CTM_APPENDS_KEEP)
+		err = note_kept(call->gpid, call->uid, call->mark);
 	else if (!call->mark)
 		err = -EINVAL;
 	else if (call->op == CTM_APPENDS_COPY)
@@ -831,6 +920,25 @@ const struct ctm_rpc_handler ctm_journal_rpcs[] = {
 	{ }
 };
 
+static bool is_urgent(const struct ctm_appends *arg)
+{
+	const struct journal *j;
+	bool ret;
+
+	spin_lock(&lock);
+	j = find_journal(arg->gpid, arg->uid, false, false);
+	ret = j && j->urgent > j->on_disk;
+	spin_unlock(&lock);
+	return ret;
+}
+
+static int await_urgent(const struct ctm_appends *arg)
+{
+	return wait_event_interruptible_timeout(urgent_wait, is_urgent(arg),
+						msecs_to_jiffies(CTM_APPENDS_AWAIT_MS)) < 0 ?
+	       -EINTR : 0;
+}
+
 int ctm_journal_ioctl(struct ctm_appends *arg)
 {
 	struct ctm_appends_call call = {
@@ -842,17 +950,19 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 	int err;
 
 	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
-	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_SHARED)
+	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_AWAIT)
 		return -EINVAL;
 	if (arg->uid != from_kuid(&init_user_ns, current_uid()) && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
+	if (arg->op == CTM_APPENDS_AWAIT)
+		return await_urgent(arg);
 	serial = kvmalloc(len, GFP_KERNEL_ACCOUNT);
 	if (!serial)
 		return -ENOMEM;
 	err = ctm_rpc(arg->node ?: ctm_node_id(), CTM_RPC_APPENDS, &call, sizeof(call), serial,
 		      &len, CALL_MS);
 	arg->len = !err && len >= sizeof(*serial) ? len - sizeof(*serial) : 0;
-	arg->serial = arg->len ? *serial : 0;
+	arg->serial = !err && len >= sizeof(*serial) ? *serial : 0;
 	if (copy_to_user(u64_to_user_ptr(arg->buf), serial + 1, arg->len))
 		err = -EFAULT;
 	kvfree(serial);

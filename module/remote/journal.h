@@ -35,13 +35,14 @@ struct ctm_appender {
  * @epoch: for its entries
  * @outgoing: this node is not its home
  * @more_rights: the task has rights that the owner lacks, so its changes get no entries
+ * @in_memory: the file does not outlast a crash
  * @failed: an entry has found no memory
  * @ticket: the last entry, if ctm_journal_wait() has to wait for it
  */
 struct ctm_writer {
 	u64 gpid;
 	u32 uid, fsuid, epoch;
-	bool outgoing, more_rights, failed;
+	bool outgoing, more_rights, in_memory, failed;
 	u64 ticket;
 };
 
@@ -66,7 +67,7 @@ void ctm_journal_add(struct ctm_writer *w, struct ctm_append *a);
 /* The same for a change that gets no entry. @gap is one of CTM_GAP_*. */
 void ctm_journal_add_gap(struct ctm_writer *w, u32 gap);
 /**
- * ctm_journal_wait() - wait until the home has the entries, or does not answer
+ * ctm_journal_wait() - wait, with a deadline, until the home or its disk has the entries
  * @w: as for ctm_journal_add()
  *
  * Return: 0, -ENOMEM, or -EINTR after a fatal signal.

@@ -183,9 +183,6 @@ static void tell_restart(void)
 		job_tell(CTM_PROTECT_NOTE, "%s; the last whole one is used", state.damage);
 	for (int i = 0; i < NOTES_MAX && (line = strsep(&rest, "\n")) && *line; i++)
 		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
-	if (journal[0])
-		job_tell(CTM_PROTECT_NOTE,
-			 "it may repeat its last 0.2 s of changes to files (of arbiter_timeout, if continuumd died first)");
 	job_tell(CTM_PROTECT_RESTARTED,
 		 "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
 		 host, measured ? "up to" : "about", lost > made ? (double)(lost - made) / 1e9 : 0,

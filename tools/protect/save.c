@@ -483,7 +483,7 @@ static void *watch_progress(void *unused)
 
 static void *watch_will(void *unused)
 {
-	for (;; usleep(WILL_WATCH_MS * 1000))
+	for (;;)
 		will_watch();
 	return unused;
 }

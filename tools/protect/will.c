@@ -19,7 +19,7 @@
 #include "common/io.h"
 #include "common/rehome.h"
 #include "common/temporary_store.h"
-#include "continuumctl/cmd/saved_journal.h"
+#include "continuumctl/cmd/journal_copy.h"
 #include "job.h"
 #include "will.h"
 
@@ -35,10 +35,9 @@ static uint64_t copied;			/* bytes of the log */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;	/* for the following */
 static struct {
 	int directory;			/* -1: the job leaves no will */
-	uint32_t uid;
 	bool at_home;
 	bool revoked;
-	uint64_t journal_serial;
+	struct journal_copy journal;	/* valid from the first checkpoint on */
 } watched = { .directory = -1 };
 
 /* ---- the directory ---- */
@@ -194,7 +193,8 @@ static int copy_log(struct storage *s)
 static void start_watching(bool at_home)
 {
 	pthread_mutex_lock(&lock);
-	watched.uid = job.known.entry.uid;
+	if (!watched.journal.gpid)
+		journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
 	watched.at_home = at_home;
 	if (claim_is_needed(&job.known.entry))
 		watched.directory = claim_open(&job.config, &job.known.entry);
@@ -284,7 +284,24 @@ static void copy_journal(void)
 	else
 		temporary_journal(job.gpid, path);
 	if (watched.at_home)
-		saved_journal_keep(job.gpid, watched.uid, path, &watched.journal_serial);
+		journal_copy_update(&watched.journal, path);
+}
+
+/* Return true if this helper keeps a copy of the journal. */
+static bool keep_up(void)
+{
+	bool at_home;
+
+	pthread_mutex_lock(&lock);
+	if (watched.directory >= 0 && !watched.revoked) {
+		watched.revoked = has_lasting_tie();
+		if (watched.revoked)
+			will_revoke(watched.directory);
+	}
+	copy_journal();
+	at_home = watched.at_home;
+	pthread_mutex_unlock(&lock);
+	return at_home;
 }
 
 static int write_will(struct storage *s)
@@ -312,7 +329,7 @@ void will_leave(struct storage *s)
 	int error = 0;
 
 	if (estate < 0 && !tie[0]) {
-		will_watch();
+		keep_up();
 		return;
 	}
 	if (!tie[0] && has_lasting_tie())
@@ -336,14 +353,10 @@ void will_leave(struct storage *s)
 
 void will_watch(void)
 {
-	pthread_mutex_lock(&lock);
-	if (watched.directory >= 0 && !watched.revoked) {
-		watched.revoked = has_lasting_tie();
-		if (watched.revoked)
-			will_revoke(watched.directory);
-	}
-	copy_journal();
-	pthread_mutex_unlock(&lock);
+	if (keep_up())
+		journal_copy_await(&watched.journal);
+	else
+		usleep(CTM_APPENDS_AWAIT_MS * 1000);
 }
 
 /* A copy that nobody keeps up would pass for the whole journal. */
@@ -352,7 +365,9 @@ void will_stop_watching(void)
 	char path[80];
 
 	pthread_mutex_lock(&lock);
-	watched.at_home = false;
 	unlink(temporary_journal(job.gpid, path));
+	if (watched.at_home)
+		journal_copy_end(&watched.journal);
+	watched.at_home = false;
 	pthread_mutex_unlock(&lock);
 }

@@ -15,8 +15,7 @@ void will_begin(bool at_home);
 void will_take(const struct ctm_rec *rec);
 void will_leave(struct storage *s);
 
-/* Keep up with what the job does between checkpoints. Another thread calls this regularly. */
-#define WILL_WATCH_MS	200
+/* Keep up with what the job does between checkpoints. Another thread calls this in a loop. */
 void will_watch(void);
 void will_stop_watching(void);
 

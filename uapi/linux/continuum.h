@@ -967,6 +967,10 @@ struct ctm_increment {
 #define CTM_GAP_RIGHTS		(1u << 4)	/* by a member with rights that the user lacks */
 #define CTM_APPENDS_PIECE	(64u << 10)
 #define CTM_APPENDS_MAX		(16u << 20)	/* bytes of one journal; old entries give way */
+#define CTM_APPENDS_OPEN	64		/* only so many last entries can still grow */
+#define CTM_APPENDS_IDLE_MS	500		/* see CTM_APPENDS_KEEP */
+#define CTM_APPENDS_AWAIT_MS	200
+#define CTM_APPENDS_SHIFT	32		/* see &ctm_appends.serial */
 #define CTM_APPEND_PATH_MAX	8192
 
 /**
@@ -1072,11 +1076,18 @@ struct ctm_append {
  * @CTM_APPENDS_READ: Read all journals that have the mark, from there on. Without a mark, read the
  *	whole journal of the GPID. It fails with ENOENT if there is none.
  * @CTM_APPENDS_REWIND: Drop the entries behind the mark, and its gaps. With a GPID, also put the
- *	mark into its journal, which is created if necessary.
+ *	mark into its journal, which is created if necessary. With an offset of 1, changes then wait
+ *	as after CTM_APPENDS_KEEP.
  * @CTM_APPENDS_COPY: Fail with EBUSY if another process that has not ended was restored from a
  *	checkpoint of the GPID in the mark. With a GPID, also note that this one is such a copy.
  * @CTM_APPENDS_SHARED: Fail with EBUSY if the journal of another process that has not ended has
  *	the file whose inode number is in the mark. The offset is the length of its path.
+ * @CTM_APPENDS_KEEP: The caller has the GPID's journal on disk, up to the serial in the mark. From
+ *	now on, a change to a file on this node waits until the caller has its entry too. A further
+ *	append to a file does not wait, unless the journal has been idle for CTM_APPENDS_IDLE_MS. A
+ *	mark of 0 ends this, and so does a wait of 10 s.
+ * @CTM_APPENDS_AWAIT: Wait until this node's journal of the GPID needs CTM_APPENDS_KEEP, for at
+ *	most CTM_APPENDS_AWAIT_MS.
  *
  * The first two skip the journals of processes that have not ended, except for that of the GPID.
  */
@@ -1085,6 +1096,8 @@ enum ctm_appends_op {
 	CTM_APPENDS_REWIND	= 2,
 	CTM_APPENDS_COPY	= 3,
 	CTM_APPENDS_SHARED	= 4,
+	CTM_APPENDS_KEEP	= 5,
+	CTM_APPENDS_AWAIT	= 6,
 };
 
 /**
@@ -1097,7 +1110,8 @@ enum ctm_appends_op {
  * @mark: from the MARK record of a checkpoint, or 0
  * @offset: number of bytes that earlier calls have read
  * @buf: address of CTM_APPENDS_PIECE bytes, which receive whole struct ctm_append entries
- * @serial: out: a number that changes with the entries
+ * @serial: out: A number that grows with each change. The bits from CTM_APPENDS_SHIFT on change if
+ *	an entry goes, or a mark gets a gap.
  * @uid: the owner of the journals; any but the caller's needs CAP_SYS_ADMIN
  * @len: out: number of bytes in @buf; 0 at the end
  *

@@ -153,11 +153,38 @@ test_changes_home_crash() {
 		begin=${EPOCHREALTIME/./}
 		ctl n1 "$what" "$GPID" && poll 90 saved_since "$begin" || return
 	done
-	allow_step 2 && reached_step 3 &&
-		poll 60 on n1 sh -c 'cd /var/lib/continuum/protected && grep -aqs "$0" *.journal &&
-			sync *.journal' "$STEP.3" &&
-		lab crash n1 && allow_step 4 && boots n1 && : >"$work/restore" && changes_end &&
+	allow_step 2 && reached_step 3 && lab crash n1 && allow_step 4 && boots n1 && : >"$work/restore" && changes_end &&
 		has_plain_result PORTABLE && becomes 20 '' on n1 ls /var/lib/continuum/protected
+}
+
+relentless=$top/selftests/vm/guest/relentless.py
+
+rounds_done() { on n1 sh -c 'cat "$0" 2>/dev/null || echo 0' "$DIR/job/count"; }
+passed_round() { [ "$(rounds_done)" -gt "$1" ]; }
+works_on() { poll 90 passed_round $(($(rounds_done) + 5)); }
+
+begin_relentless() {
+	as n1 sh -c 'echo $$ >"$0/pid"; exec "$@" 2>>"$0/said"' "$DIR" \
+		"$ctl" batch --state "$DIR/state" -- "$relentless" "$DIR/job" "$STEP.2" &
+	RUNNER=$!
+}
+
+# The node loses power in the middle of the job's changes, twice after one checkpoint.
+test_changes_batch_power() {
+	needs_disks && step_dirs && as n1 mkdir "$DIR/job" && begin_relentless && works_on &&
+		signal_batch USR1 && batch_exits 85 || return
+	for _ in 1 2; do
+		begin_relentless && works_on || { lines_of "$DIR/said"; return 1; }
+		lab crash n1 && boots n1 || return
+	done
+	allow_step 2 && begin_relentless && batch_exits 7
+}
+
+test_changes_protected_power() {
+	needs_disks && step_dirs && as n1 mkdir "$DIR/job" &&
+		GPID=$(as n1 "$ctl" run -d --protect 5s -- "$relentless" "$DIR/job" "$STEP.2") &&
+		works_on && is_saved && works_on && lab crash n1 && allow_step 2 && boots n1 &&
+		: >"$work/restore" && changes_end
 }
 
 # The job has removed its private directory, and another user has made one of that name.
@@ -184,6 +211,8 @@ test_changes_other_semaphores() {
 }
 
 changes_tests() {
+	add slow,debug "changes: a busy batch job loses power" test_changes_batch_power
+	add slow       "changes: a busy protected job loses power" test_changes_protected_power
 	add gate,debug "changes: taken back" test_changes disk n1
 	add debug "changes: in /tmp" test_changes tmp n1
 	add debug "changes: of a guest" test_changes disk n2

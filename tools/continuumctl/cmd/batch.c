@@ -11,7 +11,9 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -25,8 +27,8 @@
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
+#include "journal_copy.h"
 #include "restore.h"
-#include "saved_journal.h"
 
 /* The files in the state directory. */
 #define LOCK		"lock"
@@ -37,7 +39,6 @@
 
 #define TEMPORARY	CHECKPOINT ".XXXXXX"
 #define MESSAGE_MAX	1024
-#define JOURNAL_MS	200
 
 /* scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then. */
 #define REQUEUE \
@@ -50,7 +51,7 @@ struct batch {
 	bool keep_output;
 	char **command;
 	char checkpoint[PATH_MAX], journal[PATH_MAX];
-	uint64_t journal_serial;
+	atomic_bool ended;		/* tells keep_journal() to return */
 	int directory, lock, signals;
 	sigset_t first_mask;
 	pid_t deputy;
@@ -324,10 +325,20 @@ static void handle_signal(struct batch *b)
 		b->deputy = 0;
 }
 
-static void keep_journal(struct batch *b)
+/* The job waits for this thread, so the thread must also run during a checkpoint. */
+static void *keep_journal(void *batch)
 {
-	if (b->gpid)
-		saved_journal_keep(b->gpid, getuid(), b->journal, &b->journal_serial);
+	struct batch *b = batch;
+	struct journal_copy copy;
+
+	journal_copy_init(&copy, b->gpid, getuid());
+	while (!b->ended) {
+		journal_copy_update(&copy, b->journal);
+		journal_copy_await(&copy);
+	}
+	journal_copy_update(&copy, b->journal);
+	journal_copy_end(&copy);
+	return NULL;
 }
 
 /* The interval counts from the end of a checkpoint, so that a slow one leaves time for work. */
@@ -338,13 +349,12 @@ static void supervise(struct batch *b)
 	};
 	int timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
 	struct pollfd polls[] = { { b->signals, POLLIN, 0 }, { timer, POLLIN, 0 } };
+	pthread_t keeper;
+	bool keeps = b->gpid && !b->keep_output && !pthread_create(&keeper, NULL, keep_journal, b);
 
 	timerfd_settime(timer, 0, &interval, NULL);
 	while (b->deputy) {
-		int ready = poll(polls, 2, JOURNAL_MS);
-
-		keep_journal(b);
-		if (ready <= 0)
+		if (poll(polls, 2, -1) <= 0)
 			continue;
 		if (polls[0].revents) {
 			handle_signal(b);
@@ -355,7 +365,9 @@ static void supervise(struct batch *b)
 		timerfd_settime(timer, 0, &interval, NULL);
 	}
 	close(timer);
-	keep_journal(b);
+	b->ended = true;
+	if (keeps)
+		pthread_join(keeper, NULL);
 }
 
 static int requeue(const struct batch *b)

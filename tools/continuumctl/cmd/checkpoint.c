@@ -313,8 +313,16 @@ static bool is_file_error(int error, const struct ctm_checkpoint *c)
 static int sync_closed_files(const struct image_file *plain)
 {
 	char unused[PATH_MAX];
+	int error;
 
-	return ftruncate(plain->fd, 0) ? -errno : reboot_sync_job(0, unused);
+	if (ftruncate(plain->fd, 0))
+		return -errno;
+	error = reboot_sync_job(0, unused);
+	if (error)		/* it may be any disk, so that is no reason to lose the job */
+		fprintf(stderr,
+			"continuumctl: a disk of this node cannot be written (%s); files that the process has closed there may be incomplete\n",
+			strerror(-error));
+	return 0;
 }
 
 /* The process runs again by now, so compressing adds nothing to its pause. */

@@ -405,7 +405,8 @@ static int cut_output(struct restoring *r)
 		return RUN_FAILED;
 	if (r->streams)
 		saved_journal_doubt(head);
-	if (saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal))
+	if (saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
+			       r->streams || (r->journal && r->output != OUTPUT_KEEP)))
 		return RUN_FAILED;
 	saved_changes_tell(&r->saved);
 	return DONE;

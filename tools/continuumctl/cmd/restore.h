@@ -22,7 +22,7 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 /**
  * restore_protected_job() - restart a process whose host is lost; see CTM_RESTORE_RESTART
  * @path: the checkpoint
- * @journal: a copy from saved_journal_keep(), or NULL
+ * @journal: a copy from journal_copy_update(), or NULL
  * @streams: the standard streams that the checkpoint lacks, or -1
  *
  * Return: 0, or -errno after printing an error.

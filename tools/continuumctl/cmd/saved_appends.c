@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/reboot.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
@@ -34,8 +35,8 @@ struct appended {
 	uint64_t gpid;			/* that the process will have */
 	int64_t open_size;		/* from saved_files_size() */
 	bool replaced;			/* see was_replaced() */
-	bool crashed;			/* the disk may lack what the process has written */
-	bool torn;			/* the file ends inside the process's bytes */
+	const struct saved_journal *journal;
+	bool torn;			/* the file does not end where the journal does */
 };
 
 static int compare_paths(const struct ctm_append *a, const struct ctm_append *b)
@@ -93,7 +94,7 @@ static uint64_t length_in_file(struct appended *f, const struct ctm_append *a)
 
 	if (a->ino != f->st.stx_ino)
 		return 0;
-	if (f->crashed && has_remains(f->fd, a->pos, a->head, a->head_len) &&
+	if (f->journal->lags && has_remains(f->fd, a->pos, a->head, a->head_len) &&
 	    has_remains(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len)) {
 		f->torn |= a->len > room;
 		return a->len < room ? a->len : room;
@@ -136,6 +137,20 @@ static uint64_t verify(struct appended *f, bool *changed)
 		say_left(f, "the journal has no sample of one of its writes");
 	f->count = kept;
 	return total;
+}
+
+/* The last appends before a crash have no entries. They count if nobody else has appended. */
+static uint64_t add_tail(struct appended *f, uint64_t total)
+{
+	struct ctm_append *last = f->entry[f->count - 1];
+	uint64_t tail = f->st.stx_size - last->pos - last->len;
+
+	if (!tail || f->entry[0]->pos + total + tail != f->st.stx_size ||
+	    !saved_journal_lacks_tail(f->journal, f->st.stx_mtime.tv_sec, f->st.stx_mtime.tv_nsec))
+		return total;
+	last->len += tail;
+	f->torn = true;
+	return total + tail;
 }
 
 /* Move down what lies between and behind the entries. Return the new size, or -errno. */
@@ -282,7 +297,7 @@ static void undo_file(struct appended *f)
 		f->replaced = was_replaced(f);
 		total = f->replaced ? 0 : verify(f, &changed);
 		if (total)
-			remove_entries(f, total, alone);
+			remove_entries(f, add_tail(f, total), alone);
 		if (changed)
 			fprintf(stderr,
 				"continuumctl: %s has been changed since the process appended to it; that is not undone\n",
@@ -328,7 +343,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 		for (n = 1; i + n < count && !compare_paths(entry[i], entry[i + n]); n++)
 			;
 		f = (struct appended){ .entry = entry + i, .count = n, .head = j->head,
-				       .gpid = j->gpid, .crashed = j->lags };
+				       .gpid = j->gpid, .journal = j };
 		memcpy(f.path, entry[i]->path, entry[i]->path_len);
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, f.path);
@@ -343,8 +358,9 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 
 int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		       const struct image_head *head, uint64_t gpid, enum later_output how,
-		       const char *copy)
+		       const char *copy, bool copied)
 {
+	char unused[PATH_MAX];
 	int error = how != OUTPUT_CUT || !s->has_mark ? 0 : j->count < 0 ? -ENOENT :
 		    saved_appends_take_back(s, j, j->entry, (size_t)j->count);
 
@@ -357,8 +373,10 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		return 0;
 	if (how == OUTPUT_CUT)
 		saved_files_tell_rest(s);
-	if (copy)
+	if (copy && !access(copy, F_OK)) {
+		reboot_sync_job(0, unused);	/* the next crash must not bring the changes back */
 		unlink(copy);
-	saved_journal_rewind(s, head, gpid);
+	}
+	saved_journal_rewind(s, head, gpid, copied);
 	return 0;
 }

@@ -20,6 +20,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
  * @gpid: the GPID that the process will have
  * @how: only OUTPUT_CUT changes files
  * @copy: as for saved_journal_load(); it is removed
+ * @copied: as for saved_journal_rewind()
  *
  * Whatever cannot be taken back is reported, and the restore goes on.
  *
@@ -27,6 +28,6 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
  */
 int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		       const struct image_head *head, uint64_t gpid, enum later_output how,
-		       const char *copy);
+		       const char *copy, bool copied);
 
 #endif /* CONTINUUMCTL_SAVED_APPENDS_H */

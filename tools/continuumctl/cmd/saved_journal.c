@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads the module's journal of changes to files, and keeps copies of it; see saved_journal.h.
+ * Reads the module's journal of changes to files; see saved_journal.h.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -12,11 +12,12 @@
 
 #include "common/io.h"
 #include "continuumctl/util/ctl.h"
+#include "journal_copy.h"
 #include "lib/cluster.h"
 #include "saved_journal.h"
 
 #define JOURNAL_ROOM	(6 * CTM_APPENDS_MAX)
-#define EXTEND_MIN	(256u << 10)	/* a smaller copy of the journal is replaced whole */
+#define TAIL_NS		2000000000	/* between the last write to a copy and a crash */
 
 /* Add what @call selects to @j. Return: 0 or -errno */
 static int fetch(struct saved_journal *j, struct ctm_appends call)
@@ -33,10 +34,6 @@ static int fetch(struct saved_journal *j, struct ctm_appends call)
 			error = -EFBIG;
 		else if (ioctl(device, CTM_IOC_APPENDS, &call))
 			error = -errno;
-		else if (!call.offset && call.serial == j->serial && !call.mark)
-			error = -EALREADY;
-		else if (!call.offset)
-			j->serial = call.serial;
 		j->length = error ? start : j->length + call.len;
 	} while (!error && call.len);
 	close(device);
@@ -54,10 +51,10 @@ static int ask(struct ctm_appends call)
 	return error;
 }
 
-static void rewind_to(uint64_t mark, uint32_t uid, uint32_t node, uint64_t gpid)
+static void rewind_to(uint64_t mark, uint32_t uid, uint32_t node, uint64_t gpid, bool copied)
 {
 	ask((struct ctm_appends){ .op = CTM_APPENDS_REWIND, .node = node, .uid = uid, .gpid = gpid,
-				  .mark = mark });
+				  .mark = mark, .offset = copied });
 }
 
 bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers)
@@ -103,58 +100,6 @@ void saved_journal_doubt(const struct image_head *head)
 	free(j.bytes);
 }
 
-/* Return how much of @j the file has already. Mostly the journal only grows. */
-static size_t common_start(int fd, const struct saved_journal *j)
-{
-	char piece[CTM_PAGE];
-	size_t at = 0;
-
-	while (at + sizeof(piece) <= j->length &&
-	       pread(fd, piece, sizeof(piece), (off_t)at) == sizeof(piece) &&
-	       !memcmp(piece, j->bytes + at, sizeof(piece)))
-		at += sizeof(piece);
-	return at;
-}
-
-static bool extend_copy(const char *path, const struct saved_journal *j)
-{
-	int fd = open(path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
-	size_t at = fd < 0 ? 0 : common_start(fd, j);
-	struct stat st;
-	bool done = at >= EXTEND_MIN && !fstat(fd, &st) && (size_t)st.st_size <= j->length &&
-		    (size_t)st.st_size - at <= EXTEND_MIN && lseek(fd, (off_t)at, SEEK_SET) >= 0 &&
-		    !write_full(fd, j->bytes + at, j->length - at) && !fdatasync(fd);
-
-	if (fd >= 0)
-		close(fd);
-	return done;
-}
-
-static bool replace_copy(const char *path, const struct saved_journal *j)
-{
-	char temporary[PATH_MAX + 8];
-	bool done;
-	int fd;
-
-	snprintf(temporary, sizeof(temporary), "%s.new", path);
-	fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return false;
-	done = !write_full(fd, j->bytes, j->length) && !fsync(fd) && !rename(temporary, path);
-	close(fd);
-	return done;
-}
-
-void saved_journal_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial)
-{
-	struct saved_journal j = { .bytes = malloc(JOURNAL_ROOM), .serial = *serial };
-
-	if (j.bytes && !fetch(&j, (struct ctm_appends){ .uid = uid, .gpid = gpid }) &&
-	    (extend_copy(path, &j) || replace_copy(path, &j)))
-		*serial = j.serial;
-	free(j.bytes);
-}
-
 /* Is there a whole and valid entry at @at? */
 static bool has_entry(const struct saved_journal *j, size_t at)
 {
@@ -195,13 +140,16 @@ static void load_copy(struct saved_journal *j, const char *path)
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	struct stat st;
 	ssize_t got = fd < 0 || fstat(fd, &st) || st.st_uid != geteuid() ? 0 :
-		      read_full(fd, j->bytes, CTM_APPENDS_MAX);
+		      read_full(fd, j->bytes, JOURNAL_COPY_MAX);
+	const struct ctm_append *a = NULL;
 	size_t at = 0;
 
 	j->length = got < 0 ? 0 : (size_t)got;
-	while (has_entry(j, at))
-		at += ctm_append_size((struct ctm_append *)(j->bytes + at));
+	for (; has_entry(j, at); at += ctm_append_size(a))
+		a = (const void *)(j->bytes + at);
 	j->length = at;
+	if (a && a->kind != CTM_CHANGE_END)
+		j->busy_ns = st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
 	if (fd >= 0)
 		close(fd);
 }
@@ -229,7 +177,7 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 		} else if (!a->mark && count >= 0 && a->epoch >= epoch) {
 			j->entry[count++] = a;	/* a former host may have reported late */
 			only_appends &= a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_END;
-			if (a->kind == CTM_CHANGE_END)
+			if (a->kind == CTM_CHANGE_END && a->time_ns)
 				j->ended_ns = a->time_ns;
 		}
 		if (count - start >= best_end - best) {
@@ -269,6 +217,11 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	j->lags = j->length == copied && !j->ended_ns;
 }
 
+bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns)
+{
+	return j->lags && j->busy_ns && llabs(seconds * 1000000000 + ns - j->busy_ns) <= TAIL_NS;
+}
+
 struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
 				      const char *path, size_t length)
 {
@@ -298,13 +251,14 @@ bool saved_journal_is_shared(const struct image_head *head, uint64_t gpid,
 					 .mark = a->ino, .offset = a->path_len }) == -EBUSY;
 }
 
-void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid)
+void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+			  bool copied)
 {
 	uint32_t old_home = old_home_of(s, gpid);
 
 	if (!s->mark.mark)
 		return;
 	if (old_home)
-		rewind_to(s->mark.mark, head->uid, old_home, 0);
-	rewind_to(s->mark.mark, head->uid, 0, gpid);
+		rewind_to(s->mark.mark, head->uid, old_home, 0, false);
+	rewind_to(s->mark.mark, head->uid, 0, gpid, copied);
 }

@@ -11,24 +11,24 @@
  * struct saved_journal - what a process has done since a checkpoint
  * @bytes: the entries as they were read, and room for more
  * @length: the bytes that are in use
- * @serial: see struct ctm_appends
  * @entry: the entries behind the checkpoint's mark, in order
  * @count: their number, or -1 if no journal has the mark
  * @ended_ns: when the process ended, or 0 if that is unknown
  * @gaps: CTM_GAP_* of the mark
  * @lags: it is a copy that was made before the process ended
+ * @busy_ns: when that copy was written, or 0 if the process was idle then
  * @head: of the checkpoint
  * @gpid: that the process will have
  */
 struct saved_journal {
 	char *bytes;
 	size_t length;
-	uint64_t serial;
 	struct ctm_append **entry;
 	ssize_t count;
 	int64_t ended_ns;
 	uint32_t gaps;
 	bool lags;
+	int64_t busy_ns;
 	const struct image_head *head;
 	uint64_t gpid;
 };
@@ -44,7 +44,7 @@ static inline struct timespec saved_journal_time(const struct ctm_append *a)
  * @s: the files of the checkpoint, after the first pass
  * @head: its header
  * @gpid: the GPID that the process will have
- * @copy: a file from saved_journal_keep() for the case that the journal is gone, or NULL
+ * @copy: a file from journal_copy_update() for the case that the journal is gone, or NULL
  */
 void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 			const struct image_head *head, uint64_t gpid, const char *copy);
@@ -59,14 +59,18 @@ void saved_journal_doubt(const struct image_head *head);
 /* Note that @gpid is restored from @head. Return true if another such copy runs on some node. */
 bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers);
 
-/* Copy the journal of a process of this node to @path, unless its number is still *@serial. */
-void saved_journal_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial);
+/* Can a file with this mtime end with appends that a crash has kept out of the copy? */
+bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns);
 
 /* Does another job that runs, and has checkpoints, append to the file of @a? */
 bool saved_journal_is_shared(const struct image_head *head, uint64_t gpid,
 			     const struct ctm_append *a);
 
-/* Drop the entries behind the checkpoint's mark, and go on from there as @gpid. */
-void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid);
+/*
+ * Drop the entries behind the checkpoint's mark, and go on from there as @gpid. With @copied, the
+ * process's first change waits for journal_copy_update().
+ */
+void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+			  bool copied);
 
 #endif /* CONTINUUMCTL_SAVED_JOURNAL_H */

@@ -336,7 +336,9 @@ static void look_at_file(struct undo *u, struct file *f)
 		      is_later(u, &p, p.st.st_mtim, !f->dev);
 	/* A kill can cut the last append short. Only a crash takes more from a local file. */
 	if (!f->sized && S_ISREG(p.st.st_mode) && f->created)
-		f->foreign |= (uint64_t)p.st.st_size > f->appended ||
+		f->foreign |= ((uint64_t)p.st.st_size > f->appended &&
+			       !saved_journal_lacks_tail(u->journal, p.st.st_mtim.tv_sec,
+							 p.st.st_mtim.tv_nsec)) ||
 			      (p.st.st_size && (uint64_t)p.st.st_size < f->appended - f->last_len &&
 			       f->dev && !u->journal->lags) ||
 			      saved_files_has_writer(p.directory, p.base);

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The copy of a journal on disk; see journal_copy.h.
+ *
+ * Mostly a journal only grows, and only its end is written. Otherwise the file is replaced.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/io.h"
+#include "journal_copy.h"
+
+#define IDLE_MS		(CTM_APPENDS_IDLE_MS + 50)	/* the module counts in ticks */
+
+/* The entries of the journal from @start on. */
+struct excerpt {
+	char *bytes;
+	size_t start, length;
+	uint64_t serial;
+};
+
+static int64_t now_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static int call(const struct journal_copy *c, struct ctm_appends *arg)
+{
+	arg->size = sizeof(*arg);
+	arg->gpid = c->gpid;
+	arg->uid = c->uid;
+	return ioctl(c->device, CTM_IOC_APPENDS, arg) ? -errno : 0;
+}
+
+static void confirm(const struct journal_copy *c, uint64_t serial)
+{
+	call(c, &(struct ctm_appends){ .op = CTM_APPENDS_KEEP, .mark = serial });
+}
+
+static bool was_rewritten(uint64_t serial, uint64_t before)
+{
+	return (serial ^ before) >> CTM_APPENDS_SHIFT;
+}
+
+/* Return: 0, -ESTALE if the offsets are no longer valid, -ENOENT without entries, or -errno */
+static int fetch(const struct journal_copy *c, struct excerpt *e)
+{
+	struct ctm_appends arg = { .op = CTM_APPENDS_READ };
+	int error;
+
+	for (e->length = 0; e->length <= CTM_APPENDS_MAX; e->length += arg.len) {
+		char *more = realloc(e->bytes, e->length + CTM_APPENDS_PIECE);
+
+		if (!more)
+			return -ENOMEM;
+		e->bytes = more;
+		arg.offset = e->start + e->length;
+		arg.buf = (uintptr_t)(e->bytes + e->length);
+		error = call(c, &arg);
+		if (error)
+			return error;
+		if (!e->length)
+			e->serial = arg.serial;
+		if (!arg.serial)
+			return -ENOENT;
+		if (was_rewritten(arg.serial, e->start ? c->serial : e->serial))
+			return -ESTALE;
+		if (!arg.len)
+			return 0;
+	}
+	return -ESTALE;
+}
+
+/* The file ends behind @bytes. The restore relies on its time, so fdatasync() would not do. */
+static int write_at(const char *path, int flags, size_t at, const void *bytes, size_t length)
+{
+	int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | flags, 0600), error;
+
+	if (fd < 0)
+		return -errno;
+	error = lseek(fd, (off_t)at, SEEK_SET) < 0 ? -errno : write_full(fd, bytes, length);
+	if (!error && (ftruncate(fd, (off_t)(at + length)) || fsync(fd)))
+		error = -errno;
+	close(fd);
+	return error;
+}
+
+static int replace(const char *path, const struct excerpt *e)
+{
+	char fresh[PATH_MAX + 8];
+	int error, directory;
+
+	snprintf(fresh, sizeof(fresh), "%s.new", path);
+	error = write_at(fresh, O_CREAT | O_TRUNC, 0, e->bytes, e->length);
+	if (!error && rename(fresh, path))
+		error = -errno;
+	if (error) {
+		unlink(fresh);
+		return error;
+	}
+	directory = open(dirname(fresh), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	fsync(directory);
+	close(directory);
+	return 0;
+}
+
+/* Return the offset in @e of the first entry that can still grow. Only an append can. */
+static size_t first_open(const struct excerpt *e)
+{
+	const struct ctm_append *a;
+	size_t count = 0, at;
+
+	for (at = 0; at < e->length; at += ctm_append_size(a), count++)
+		a = (const void *)(e->bytes + at);
+	for (at = 0; at < e->length; at += ctm_append_size(a), count--) {
+		a = (const void *)(e->bytes + at);
+		if (count <= CTM_APPENDS_OPEN && a->kind == CTM_CHANGE_APPEND && !a->mark)
+			break;
+	}
+	return at;
+}
+
+static int write_changes(struct journal_copy *c, const char *path, const struct excerpt *e)
+{
+	int error;
+
+	if (!c->serial || was_rewritten(e->serial, c->serial))
+		error = replace(path, e);
+	else
+		error = write_at(path, 0, e->start, e->bytes, e->length);
+	if (error) {
+		unlink(path);		/* it would pass for the whole journal */
+		c->serial = 0;
+		return error;
+	}
+	c->serial = e->serial;
+	c->stable = e->start + first_open(e);
+	c->length = e->start + e->length;
+	c->changed_ms = now_ms();
+	c->idle = false;
+	return 0;
+}
+
+static void write_idle(struct journal_copy *c, const char *path)
+{
+	const struct ctm_append end = { .kind = CTM_CHANGE_END, .epoch = UINT32_MAX };
+
+	c->idle = true;
+	write_at(path, 0, c->length, &end, sizeof(end));
+}
+
+void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
+{
+	*c = (struct journal_copy){ .device = continuum_open(), .gpid = gpid, .uid = uid };
+}
+
+void journal_copy_update(struct journal_copy *c, const char *path)
+{
+	struct excerpt e = { .start = c->serial ? c->stable : 0 };
+	bool idle = !c->idle && now_ms() - c->changed_ms > IDLE_MS;
+	int error;
+
+	while ((error = fetch(c, &e)) == -ESTALE)
+		e.start = 0;
+	if (!error && e.serial != c->serial)
+		error = write_changes(c, path, &e);
+	else if (!error && idle)
+		write_idle(c, path);
+	confirm(c, error ? 0 : c->serial);
+	free(e.bytes);
+}
+
+void journal_copy_await(const struct journal_copy *c)
+{
+	if (call(c, &(struct ctm_appends){ .op = CTM_APPENDS_AWAIT }))
+		usleep(CTM_APPENDS_AWAIT_MS * 1000);
+}
+
+void journal_copy_end(const struct journal_copy *c)
+{
+	confirm(c, 0);
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Keeps a copy of a process's journal (CTM_IOC_APPENDS) on disk, for a restore after a crash.
+ *
+ * The process waits for the copy before it changes a file. So the copy lacks no change that can
+ * have reached the disk, except for the last of a series of appends. While the process is idle, the
+ * copy ends with a CTM_CHANGE_END entry that has no time, and then it lacks nothing.
+ */
+#ifndef CONTINUUMCTL_JOURNAL_COPY_H
+#define CONTINUUMCTL_JOURNAL_COPY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/continuum.h"
+
+#define JOURNAL_COPY_MAX	(CTM_APPENDS_MAX + sizeof(struct ctm_append))
+
+/**
+ * struct journal_copy - the state of one copy
+ * @device: /dev/continuum
+ * @gpid: a process whose home is this node
+ * @uid: its owner
+ * @serial: of the journal when it was copied; 0 if there is no copy
+ * @stable: the bytes of the copy that the journal can no longer change
+ * @length: the bytes of all its entries
+ * @changed_ms: when @serial was new, on CLOCK_MONOTONIC
+ * @idle: the copy says that the process is idle
+ */
+struct journal_copy {
+	int device;
+	uint64_t gpid;
+	uint32_t uid;
+	uint64_t serial;
+	size_t stable, length;
+	int64_t changed_ms;
+	bool idle;
+};
+
+void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid);
+
+/**
+ * journal_copy_update() - bring the copy up to date, and let the process go on
+ * @c: the copy
+ * @path: its file. A copy that cannot be written is removed, and the process no longer waits.
+ */
+void journal_copy_update(struct journal_copy *c, const char *path);
+
+/* Wait until the next update is due. It may run in one thread while another calls the others. */
+void journal_copy_await(const struct journal_copy *c);
+
+/* The process no longer waits for the copy. */
+void journal_copy_end(const struct journal_copy *c);
+
+#endif /* CONTINUUMCTL_JOURNAL_COPY_H */
