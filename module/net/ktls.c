@@ -8,7 +8,8 @@
  * Newer kernels accept the keys without a warning only from user memory (see CTM_TLS_KEYS_FROM_USER
  * in compat.h). For those kernels continuumd registers one of its pages. A work item borrows the
  * daemon's mm, writes the key to the page, calls setsockopt and wipes the page. The workqueue is
- * ordered, so the page holds one key at a time.
+ * ordered, so the page holds one key at a time. The module keeps that mm until the next daemon
+ * comes or the node goes down, so that jobs can reach their homes and leave if the daemon dies.
  */
 #include <crypto/aead.h>
 #include <linux/kthread.h>
@@ -49,7 +50,7 @@ int ctm_ktls_register(unsigned long addr)
 		return -EINVAL;
 	if (clear_user((void __user *)addr, PAGE_SIZE))
 		return -EFAULT;
-	mmgrab(current->mm);
+	mmget(current->mm);
 	mutex_lock(&page_lock);
 	old = page_mm;
 	page_mm = current->mm;
@@ -58,7 +59,7 @@ int ctm_ktls_register(unsigned long addr)
 	daemon_pid = get_pid(task_tgid(current));
 	mutex_unlock(&page_lock);
 	if (old)
-		mmdrop(old);
+		mmput(old);
 	return 0;
 }
 
@@ -66,7 +67,7 @@ void ctm_ktls_unregister(void)
 {
 	mutex_lock(&page_lock);
 	if (page_mm)
-		mmdrop(page_mm);
+		mmput(page_mm);
 	page_mm = NULL;
 	put_pid(daemon_pid);
 	daemon_pid = NULL;
@@ -85,22 +86,23 @@ struct task_struct *ctm_daemon_task(void)
 
 bool ctm_ktls_daemon(void)
 {
-	bool alive;
+	struct task_struct *t = ctm_daemon_task();
+	bool alive = t && !(READ_ONCE(t->flags) & PF_EXITING);
 
-	mutex_lock(&page_lock);
-	alive = page_mm && atomic_read(&page_mm->mm_users);
-	mutex_unlock(&page_lock);
+	if (t)
+		put_task_struct(t);
 	return alive;
 }
 
-/* Returns the daemon's mm with a reference, or NULL if the daemon has exited. */
+/* Returns the daemon's mm with a reference, or NULL if none has registered. */
 static struct mm_struct *borrow_mm(unsigned long *addr)
 {
-	struct mm_struct *mm = NULL;
+	struct mm_struct *mm;
 
 	mutex_lock(&page_lock);
-	if (page_mm && mmget_not_zero(page_mm))
-		mm = page_mm;
+	mm = page_mm;
+	if (mm)
+		mmget(mm);
 	*addr = page_addr;
 	mutex_unlock(&page_lock);
 	return mm;

@@ -20,7 +20,7 @@ struct task_struct;
 int ctm_ktls_register(unsigned long addr);
 void ctm_ktls_unregister(void);
 /**
- * ctm_ktls_daemon() - check whether continuumd's page is available
+ * ctm_ktls_daemon() - check whether continuumd runs
  *
  * Return: true if a page is registered and its process is still alive.
  */
@@ -35,7 +35,7 @@ struct task_struct *ctm_daemon_task(void);
  * ctm_daemon_scratch() - borrow one byte of user memory, for an interface that takes no other kind
  * @byte: receives its address in continuumd's page; all borrowers get the same one
  *
- * Return: continuumd's mm, to be released with mmput(), or NULL if it has exited.
+ * Return: continuumd's mm, to be released with mmput(), or NULL if none has registered.
  */
 struct mm_struct *ctm_daemon_scratch(char __user **byte);
 
