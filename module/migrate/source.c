@@ -58,6 +58,7 @@
 #define LOCK_MS			20000	/* wait for a checkpoint or fork of the process */
 #define STALL_MS		30000	/* without a sign of life from the attempt's thread */
 #define DUMP_TRIES		4	/* after the rounds of one pre-copy */
+#define RELAY_MS		5000
 
 static struct workqueue_struct *workers;
 
@@ -948,12 +949,24 @@ static int freeze_early(struct ctm_mig_src *j)
 	return err;
 }
 
+/* The home may just have returned. The relay then needs a moment to connect again. */
+static void await_relay(struct ctm_process *p)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(RELAY_MS);
+	struct ctm_peer_info home;
+
+	while (READ_ONCE(p->loss_unknown) && time_before(jiffies, until) &&
+	       !ctm_peer_by_id(ctm_home_of(p->gpid), &home) && home.state == CTM_PEER_ALIVE)
+		msleep(50);
+}
+
 void ctm_source_run(struct ctm_mig_src *j)
 {
 	struct ctm_process *p = j->p;
 	bool moved = false, suspended;
 	int err;
 
+	await_relay(p);
 	j->holds = ctm_op_lock(p, LOCK_MS);
 	err = !j->holds ? -EBUSY : p->here ? 0 : -ESRCH;
 	if (!j->holds)
