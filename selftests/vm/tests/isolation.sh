@@ -117,9 +117,11 @@ jammed_in_dump() {
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' "$OUT" \
 		"$top/selftests/vm/guest/jam.py" "$STOP" job) && says "$OUT" ^ready &&
 		jams n1 "$1" "$(field pid)" || return
-	# The dump has a high priority. On one CPU, the attacker would often come too late.
-	on n1 sh -c 'renice -n -20 -p $(pgrep -f "[j]am.py.* $0 ")' "$1" >/dev/null || return
+	# The attacker must not come too late, so it gets a high priority and a slow dump.
+	on n1 sh -c 'renice -n -20 -p $(pgrep -f "[j]am.py.* $0 ")' "$1" >/dev/null &&
+		lab net n2 delay 100ms || return
 	LIMIT=$((90 * SLOW)) as n1 "$ctl" migrate --stop-and-copy "$GPID" n2 || status=$?
+	lab net n2 heal
 	grep holds "$(here "$server")" && [ $status = "$2" ] || { echo "exit status $status"; return 1; }
 	end_fuse n1
 	stop
