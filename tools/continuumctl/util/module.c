@@ -4,7 +4,9 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <spawn.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -12,10 +14,13 @@
 
 #include "common/stalled_fuse.h"
 #include "ctl.h"
+#include "lib/text.h"
 #include "module.h"
 
 #define UNLOAD_TRIES	50
 #define UNLOAD_PAUSE_MS	100
+#define HOLDERS_NAMED	5
+#define DEVICE		"/dev/continuum"
 
 extern char **environ;
 
@@ -87,6 +92,42 @@ static bool is_in_use(void *unused)
 	return syscall(SYS_delete_module, "continuum", O_NONBLOCK) && errno != ENOENT;
 }
 
+static bool is_device(const char *link)
+{
+	char target[sizeof(DEVICE) + 1] = "";
+
+	return readlink(link, target, sizeof(target) - 1) > 0 && !strcmp(target, DEVICE);
+}
+
+/* Print the first processes that have the device open. */
+static void name_holders(void)
+{
+	unsigned int named = 0;
+	int pid, last = 0;
+	glob_t links;
+
+	glob("/proc/[0-9]*/fd/*", GLOB_NOSORT, NULL, &links);
+	for (size_t i = 0; i < links.gl_pathc && named < HOLDERS_NAMED; i++) {
+		char path[32], command[32] = "";
+		int fd;
+
+		pid = atoi(links.gl_pathv[i] + strlen("/proc/"));
+		if (pid == last || !is_device(links.gl_pathv[i]))
+			continue;
+		snprintf(path, sizeof(path), "/proc/%d/comm", pid);
+		fd = open(path, O_RDONLY | O_CLOEXEC);
+		if (read(fd, command, sizeof(command) - 1) > 0)
+			command[strlen(command) - 1] = '\0';
+		close(fd);
+		text_clean(command);
+		fprintf(stderr, "continuumctl: process %d (%s) has " DEVICE " open\n", pid,
+			command);
+		last = pid;
+		named++;
+	}
+	globfree(&links);
+}
+
 /* Any user can keep the module in use, so this ends nobody's FUSE connection. */
 static int report_in_use(void)
 {
@@ -95,7 +136,8 @@ static int report_in_use(void)
 	stalled_fuse_end(0, is_in_use, NULL, stalled);
 	if (!is_in_use(NULL))
 		return DONE;
-	return fail(-EBUSY, "the module is still in use: programs have /dev/continuum open (fuser /dev/continuum); the node is down%s%s",
+	name_holders();
+	return fail(-EBUSY, "the module is still in use; the node is down%s%s",
 		    stalled[0] ? "; " : "", stalled);
 }
 
