@@ -259,6 +259,16 @@ test_home_check_stop() {
 		stop && return $status
 }
 
+test_home_check_moving() {
+	local status=0
+
+	start ballast 1 && move n2 && lab net n3 delay 100ms || return
+	move n3 &
+	as n2 sh -c 'until "$0" ps "$1" | grep -q moving; do :; done' "$ctl" "$GPID" &&
+		ctl n2 drain --check || status=1
+	lab net n3 heal && wait $! && stop && return $status
+}
+
 # The exit of another job is a change that the daemon cannot write. Then the module is unloaded.
 home_restarts_unwritable() {
 	local status=0 files='/var/lib/continuum/state.db /var/lib/continuum/state.db-wal'
@@ -363,6 +373,7 @@ home_tests() {
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit
 	add -                "home: drain --check knows what the stop cannot save" test_home_check_stop
+	add -                "home: drain --check waits for a migration" test_home_check_moving
 	add -                "home: a job is saved although the database fails" test_home_parks_unwritable
 	add -                "home: a job is saved after the loss of the database" home_parks home_forgets_and_restarts
 	add -                "home: a job that arrives during the saving is saved too" test_home_parks_arrival

@@ -33,6 +33,7 @@
 
 #define LOOK_MS		200
 #define EXPLAIN_ROOM	65537
+#define SETTLE_S	30
 #define UNSAVED_SHOWN	10
 #define NO_ROOM		"no other node accepts processes"
 
@@ -76,6 +77,9 @@ static void report_process(const struct ctm_info *p, const char *key, const char
 	json_object_array_add(list, object);
 }
 
+/* The valve may be moving a process. Until this time, a check waits for the outcome. */
+static time_t settle_until;
+
 /*
  * Count the explain findings that start with @kind, such as "stop: ". With @key, report them.
  *
@@ -93,9 +97,13 @@ static unsigned int report_findings(int device, const struct ctm_info *p, const 
 	char *line, *state = NULL;
 	unsigned int count = 0;
 
-	memset(text, 0, sizeof(text));
-	if (ioctl(device, CTM_IOC_EXPLAIN, &explain))
-		return 0;
+	for (;; usleep(LOOK_MS * 1000)) {
+		memset(text, 0, sizeof(text));
+		if (ioctl(device, CTM_IOC_EXPLAIN, &explain))
+			return 0;
+		if (time(NULL) > settle_until || !strstr(text, "stop: it is already being migrated"))
+			break;
+	}
 	text_clean_lines(text);
 	for (line = strtok_r(text, "\n", &state); line; line = strtok_r(NULL, "\n", &state))
 		if (!strncmp(line, kind, strlen(kind))) {
@@ -688,6 +696,7 @@ static int check(struct netlink *nl, bool force, bool retires)
 		free(list.items);
 		return FAILED;
 	}
+	settle_until = time(NULL) + SETTLE_S;
 	cluster_peers(nl, &peers);	/* without the list, no process can leave */
 	error = retires ? 0 : ask_about_stop(0, 0, &stop);
 	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++) {
