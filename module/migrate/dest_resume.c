@@ -24,6 +24,7 @@
 #include "process/clock.h"
 #include "process/partial.h"
 #include "process/timeouts.h"
+#include "remote/changes.h"
 #include "remote/file.h"
 
 #define GO_MS		10000
@@ -365,6 +366,12 @@ static int next_shared_signal(struct ctm_mig_dst *l, struct restored_group *g)
 	return 0;
 }
 
+/* Abroad, the journal saw each page that was written back. Here it sees no write to a mapping. */
+static bool comes_home(const struct ctm_mig_dst *l)
+{
+	return !l->order && READ_ONCE(l->p->flags) & CTM_ADOPT_SAVED && ctm_process_is_home(l->p);
+}
+
 /* The first thread to leave does this for its process, so the program never sees the restorer. */
 static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, struct file *file)
 {
@@ -376,6 +383,8 @@ static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, str
 		vm_munmap(l->head.hole, l->head.hole_len);
 		if (g->dumpable)
 			ctm_make_dumpable();
+		if (comes_home(l))
+			ctm_changes_save_mappings();
 		if (atomic_dec_and_test(&l->restorers))
 			wake_up_all(&l->wait);
 	}

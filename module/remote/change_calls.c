@@ -475,6 +475,46 @@ static int on_descriptor_call(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_descriptor_call);
 
+/* Return the file of the first shared and writable mapping from *@at on, and advance *@at. */
+static struct file *next_written_mapping(unsigned long *at, u64 *pos, u64 *len)
+{
+	VMA_ITERATOR(vmi, current->mm, *at);
+	struct vm_area_struct *vma;
+	struct file *f = NULL;
+
+	if (mmap_read_lock_killable(current->mm))
+		return NULL;
+	for_each_vma(vmi, vma) {
+		if (!vma->vm_file || ~vma->vm_flags & (VM_SHARED | VM_WRITE))
+			continue;
+		f = get_file(vma->vm_file);
+		*pos = (u64)vma->vm_pgoff << PAGE_SHIFT;
+		*len = vma->vm_end - vma->vm_start;
+		*at = vma->vm_end;
+		break;
+	}
+	mmap_read_unlock(current->mm);
+	return f;
+}
+
+void ctm_changes_save_mappings(void)
+{
+	unsigned long at = 0;
+	struct ctm_writer w;
+	struct file *f;
+	u64 pos, len;
+
+	while ((f = next_written_mapping(&at, &pos, &len))) {
+		const struct dentry *file = file_user_path(f)->dentry;
+		bool found = d_is_reg(file) && ctm_writer_find(file, &w);
+
+		ctm_changes_note_writer(d_inode(file), found ? w.gpid : 0);
+		if (found && ctm_changes_save(&w, f, pos, len, true))
+			ctm_changes_give_up(&w, CTM_GAP_FULL);
+		fput(f);
+	}
+}
+
 /* The caller holds the lock of the address space, so the old bytes cannot be saved here. */
 static int on_mprotect(struct kprobe *kp, struct pt_regs *regs)
 {

@@ -218,6 +218,15 @@ static bool vma_is_sane(const struct ctm_rec_vma *v)
 		!(v->prot & ~7u) && v->pkey < 16;
 }
 
+/* The journal of changes would take a writable mmap() here for the write of another program. */
+static long map_shared(const struct ctm_rec_vma *rec, int flags, int fd)
+{
+	__u64 length = rec->end - rec->start;
+	long at = sys_mmap(rec->start, length, rec->prot & ~PROT_WRITE, flags, fd, rec->off);
+
+	return at < 0 ? at : SYS(mprotect, rec->start, length, rec->prot);
+}
+
 void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 {
 	bool anon = rec->kind == CTM_VMA_ANON || (rec->flags & CTM_VMA_CONTENT);
@@ -256,6 +265,9 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 	else if (rec->huge)
 		restore_must(r, sys_mmap(rec->start, rec->end - rec->start, rec->prot,
 					 flags | MAP_HUGETLB | rec->huge << MAP_HUGE_SHIFT, -1, 0), NO_HUGE_PAGES);
+	else if (fd >= 0 && flags & MAP_SHARED && rec->prot & PROT_WRITE)
+		restore_must(r, map_shared(rec, flags, fd), "memory at %llx, file %u", rec->start,
+			     rec->id);
 	else
 		restore_must(r, sys_mmap(rec->start, rec->end - rec->start, rec->prot, flags, fd,
 					 anon ? 0 : rec->off),

@@ -229,11 +229,33 @@ def mapped():
         yield
 
 
+def mapped_large():
+    """The journal has no room for it, but the checkpoint has its contents."""
+    write("mapped_large", b"\1" * LARGE)
+    with open("mapped_large", "r+b") as f:
+        memory = mmap.mmap(f.fileno(), 0)
+    while True:
+        memory[LARGE - 1] += 1
+        yield
+
+
 def mapped_later():
     write("mapped_later", bytes(5000))
     while True:
         with open("mapped_later", "r+b") as f, mmap.mmap(f.fileno(), 0) as memory:
             memory[4500] += 1
+        yield
+
+
+def mapped_meanwhile():
+    """The mapping is made after the checkpoint, and written only in the last round."""
+    write("mapped_meanwhile", bytes(300000))
+    for i in range(5):
+        if i == 2:
+            with open("mapped_meanwhile", "r+b") as f:
+                memory = mmap.mmap(f.fileno(), 0)
+        if i == 4:
+            memory[200000] += 1
         yield
 
 

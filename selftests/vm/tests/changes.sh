@@ -43,6 +43,12 @@ test_changes() {
 		has_plain_result "${@:3}"
 }
 
+# test_changes_on_return CASE...: the job has its mappings when it comes home.
+test_changes_on_return() {
+	changed_on disk n2 "$@" && { [ "$(host)" = n1 ] || move n1; } && allow_step 4 && ends_with_7 &&
+		bring_back n1 && changes_end && has_plain_result "$@"
+}
+
 # test_changes_crash PLACE CASE...: the host of a protected job loses power.
 test_changes_crash() {
 	changes_dirs "$1" && protected --to n2 -- "$changes" work "$DIR" "$STEP" "${@:2}" &&
@@ -217,6 +223,8 @@ changes_tests() {
 	add debug "changes: in /tmp" test_changes tmp n1
 	add debug "changes: of a guest" test_changes disk n2
 	add debug "changes: of a guest to shared files" test_changes shared n2 PORTABLE
+	add debug "changes: through a mapping that was made abroad" test_changes_on_return mapped_meanwhile
+	add -     "changes: mapped files that come home" test_changes_on_return mapped mapped_large database_wal
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
 	add -     "changes: batch keeps the journal" test_changes_batch

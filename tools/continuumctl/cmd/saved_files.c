@@ -631,6 +631,18 @@ bool saved_files_reads(const struct saved_files *s, const char *path)
 	return false;
 }
 
+bool saved_files_refills(const struct saved_files *s, const char *path)
+{
+	for (uint32_t i = 0; i < s->count; i++) {
+		const struct saved_file *f = s->file[i];
+
+		if (f && f->rec->kind == CTM_FILE_MAPPED && has_contents(f) && f->maps_writable &&
+		    !strcmp(f->rec->path, path))
+			return true;
+	}
+	return false;
+}
+
 bool saved_files_cuts(const struct saved_files *s, const char *path)
 {
 	for (uint32_t i = 0; i < s->count; i++) {

@@ -75,6 +75,9 @@ bool saved_files_reads(const struct saved_files *s, const char *path);
 /* Is the file output that saved_files_cut() cuts back? */
 bool saved_files_cuts(const struct saved_files *s, const char *path);
 
+/* Is the file mapped for writing, so that the checkpoint has its contents? */
+bool saved_files_refills(const struct saved_files *s, const char *path);
+
 /* Is a time of a file, which may be on a @shared file system, after the end of the process? */
 bool saved_files_is_later(const struct saved_files *s, const struct timespec *t, bool shared);
 

@@ -354,6 +354,7 @@ static int decide(struct undo *u, struct file *f)
 	/* The process's caller may write to its output too. */
 	f->left = f->sized && !f->created && !f->overwritten && !f->lost &&
 		  saved_files_cuts(u->saved, f->first);
+	f->left |= f->lost && !f->foreign && !f->removed && saved_files_refills(u->saved, f->first);
 	if (!f->sized || f->left)
 		return 0;
 	if (f->lost && f->read)
