@@ -28,7 +28,7 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 image := imagefile imageblocks imagezstd
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads deputy_waker descriptors kept_file
-common += message reboot tty
+common += journal_copy message reboot tty
 common += call claim estate homefs io rehome stalled_fuse temporary temporary_store
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
@@ -39,7 +39,6 @@ continuumd += rehome adopt orphans temporary
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
-commands += journal_copy
 commands += saved_appends saved_changes saved_files saved_journal saved_sockets saved_undo batch
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest

@@ -179,9 +179,12 @@ static void step_work(struct work_struct *work)
 	struct ctm_process *p = s->rounds.p;
 
 	s->err = -EBUSY;
-	if (mutex_trylock(&p->op_lock)) {
+	/* A checkpoint must not count on changes that a crash of the home has lost. */
+	if (!READ_ONCE(p->loss_unknown) && mutex_trylock(&p->op_lock)) {
 		s->err = p->epoch != s->epoch ? -ESTALE :
 			 ctm_checkpoint_step(p, &s->step, &s->arg->result);
+		if (READ_ONCE(p->end_wanted))
+			s->err = -ESRCH;
 		return_mm(s);
 		mutex_unlock(&p->op_lock);
 	}

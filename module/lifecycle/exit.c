@@ -7,6 +7,7 @@
 
 #include "lifecycle/exit.h"
 #include "lifecycle/internal.h"
+#include "lifecycle/protect.h"
 #include "lifecycle/record.h"
 #include "net/peers.h"
 #include "process/deadline.h"
@@ -135,7 +136,9 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 	spin_unlock(&p->lock);
 	if (!err && !READ_ONCE(p->ended))
 		ctm_nfs_expire();
-	if (!err)
+	if (!err && r->end == CTM_END_HOST_LOST)
+		ctm_protect_undone(p);
+	else if (!err)
 		ctm_exit_record(p, r, from);
 	if (!err && !ctm_record_is_saved(p))
 		err = -EINPROGRESS;
@@ -153,8 +156,12 @@ static void copy_result(struct ctm_process *p, struct ctm_exit_report *r)
 
 static void apply_loss(struct ctm_process *p, struct ctm_exit_report *r)
 {
-	if (r->end == CTM_END_EXIT &&
-	    READ_ONCE(p->flags) & (CTM_ADOPT_LOSS | (r->status ? 0 : CTM_ADOPT_FILE_LOSS))) {
+	u32 losses = CTM_ADOPT_LOSS | (r->status ? 0 : CTM_ADOPT_FILE_LOSS);
+
+	if (READ_ONCE(p->end_wanted) == CTM_END_HOST_LOST) {
+		r->status = SIGKILL;
+		r->end = CTM_END_HOST_LOST;
+	} else if (r->end == CTM_END_EXIT && READ_ONCE(p->flags) & losses) {
 		r->status = SIGBUS;
 		r->end = CTM_END_SIGNAL;
 	}

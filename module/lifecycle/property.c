@@ -69,6 +69,9 @@ static int set_loss(struct ctm_process *p, u64 loss, char *why)
 		p->flags |= CTM_ADOPT_FILE_LOSS;
 	p->loss_unknown = loss == CTM_LOSS_UNKNOWN;
 	spin_unlock(&p->lock);
+	if (loss > CTM_LOSS_UNKNOWN && ctm_process_is_protected(p) && !ctm_process_is_home(p) &&
+	    !(READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED))
+		ctm_expiry_undo(p);
 	return 0;
 }
 

@@ -27,7 +27,7 @@
 
 /* ---- a lost host ---- */
 
-void ctm_protect_lost(struct ctm_process *p)
+static void begin_restart(struct ctm_process *p, bool undone)
 {
 	bool first;
 
@@ -41,7 +41,7 @@ void ctm_protect_lost(struct ctm_process *p)
 		p->epoch += EPOCH_STEP;
 		p->lost = (struct ctm_lost_copy){
 			.node = p->host, .epoch = p->epoch - 1, .boot = p->host_boot,
-			.silent_ns = p->silent_ns,
+			.silent_ns = p->silent_ns, .undone = undone,
 		};
 		p->silent_ns = 0;
 		p->host = ctm_node_id();
@@ -52,8 +52,9 @@ void ctm_protect_lost(struct ctm_process *p)
 		p->restarting = true;
 		p->protection.restarts++;
 		p->protection.restarted_ns = ktime_get_real_ns();
-		strscpy(p->protection.problem, "its host is lost, and it is being restarted",
-			sizeof(p->protection.problem));
+		snprintf(p->protection.problem, sizeof(p->protection.problem),
+			 "%s, and it is being restarted",
+			 undone ? "its home has lost its changes to files" : "its host is lost");
 	}
 	spin_unlock(&p->lock);
 	if (!first)
@@ -63,6 +64,16 @@ void ctm_protect_lost(struct ctm_process *p)
 	ctm_record_changed(p);
 	ctm_record_hurry(p);
 	ctm_process_settle(p, 0);	/* to kill the old copy, if its node answers */
+}
+
+void ctm_protect_lost(struct ctm_process *p)
+{
+	begin_restart(p, false);
+}
+
+void ctm_protect_undone(struct ctm_process *p)
+{
+	begin_restart(p, true);
 }
 
 void ctm_protect_forks(struct ctm_process *p)
@@ -200,7 +211,7 @@ static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 	spin_lock(&p->lock);
 	if (!home)
 		p->protection = reply.protection;
-	arg->node = p->lost.node;
+	arg->node = p->lost.undone ? ctm_node_id() : p->lost.node;
 	arg->silent_ns = p->lost.silent_ns;
 	spin_unlock(&p->lock);
 	arg->home_ns = reply.home_ns;
@@ -231,7 +242,7 @@ static enum ctm_protect_duty duty_of(struct ctm_process *p)
 		return CTM_DUTY_PREPARE;
 	if (ctm_process_is_home(p) && place & CTM_PROTECTION_IN_DIR && needs_claim(p))
 		return CTM_DUTY_CLAIM;
-	return READ_ONCE(p->here) ? CTM_DUTY_SAVE : 0;
+	return READ_ONCE(p->here) ? CTM_DUTY_SAVE : ctm_process_is_home(p) ? CTM_DUTY_JOURNAL : 0;
 }
 
 static bool has_duty(struct ctm_process *p, void *arg)

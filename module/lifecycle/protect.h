@@ -25,6 +25,8 @@ int ctm_protect_call(struct ctm_protect *arg);
  * Context: may sleep.
  */
 void ctm_protect_lost(struct ctm_process *p);
+/* The same if its host has ended it, because a reboot of its home has lost some of its work. */
+void ctm_protect_undone(struct ctm_process *p);
 
 /**
  * ctm_protect_forks() - record, at home, that a restart would repeat a distributed fork

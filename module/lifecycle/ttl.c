@@ -11,6 +11,7 @@
  * The same work checks whether the process has hit the pids.max of its capsule
  * (lifecycle/budget.c), and reports the first hit.
  */
+#include <linux/delay.h>
 #include <linux/cgroup.h>
 #include <linux/file.h>
 #include <linux/fs.h>
@@ -28,6 +29,7 @@
 
 #define LOCK_MS		10000
 #define KILL_MS		10000
+#define CHECK_MS	1000
 #define NS_PER_MS	1000000ull
 #define BUDGET_LOOK	(500 * NS_PER_MS)
 #define BUDGET_TEXT	"its budget of processes on this node is used up: fork fails (EAGAIN)"
@@ -125,7 +127,9 @@ static void check_budget(struct ctm_process *p)
 
 static const char *end_text(enum ctm_end why)
 {
-	return why == CTM_END_TTL ? "its time to live is over" : "its lease is over";
+	return why == CTM_END_TTL ? "its time to live is over" :
+	       why == CTM_END_LEASE ? "its lease is over" :
+	       "its home has lost its changes to files, and restarts it";
 }
 
 /*
@@ -147,7 +151,8 @@ static void kill_expired(struct ctm_process *p, enum ctm_end why)
 		ctm_peer_name(ctm_home_of(p->gpid), home);
 		pr_info("continuum: process %s.%u: destroyed: %s\n", home, CTM_GPID_SEQ(p->gpid),
 			end_text(why));
-		ctm_count(CTM_CNT_REAPED);
+		if (why != CTM_END_HOST_LOST)
+			ctm_count(CTM_CNT_REAPED);
 		if (ctm_kill_copy(p, KILL_MS))
 			pr_warn("continuum: process %s.%u: some tasks did not exit after SIGKILL\n",
 				home,
@@ -229,6 +234,20 @@ int ctm_expiry_hop(struct ctm_process *p)
 	WRITE_ONCE(p->end_wanted, CTM_END_TTL);
 	queue_work(workers, &p->reap);
 	return -ETIME;
+}
+
+void ctm_expiry_undo(struct ctm_process *p)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(CHECK_MS);
+
+	WRITE_ONCE(p->end_wanted, CTM_END_HOST_LOST);
+	while (test_and_set_bit(CTM_EXPIRING, &p->reaping)) {
+		if (time_after(jiffies, until))
+			return;		/* that check is killing it, or the next one does */
+		msleep(20);
+	}
+	ctm_process_get(p);
+	queue_work(workers, &p->reap);
 }
 
 int ctm_worked(struct ctm_worked *arg)

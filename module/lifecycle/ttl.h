@@ -26,6 +26,13 @@ void ctm_expiry_arrived(struct ctm_process *p);
  * Return: 0, or -ETIME if the TTL has expired. The process is then destroyed instead.
  */
 int ctm_expiry_hop(struct ctm_process *p);
+/**
+ * ctm_expiry_undo() - end a protected process, so that its home restarts it
+ * @p: a process on a remote host
+ *
+ * Context: May sleep. It does not wait for the end.
+ */
+void ctm_expiry_undo(struct ctm_process *p);
 
 /**
  * ctm_expiry_look() - get the current TTL and lease state of a process

@@ -58,6 +58,7 @@ struct ctm_lost_copy {
 	u32 epoch;			/* it cannot have a later one */
 	u64 boot;			/* of @node */
 	u64 silent_ns;			/* see struct ctm_protect */
+	bool undone;			/* see ctm_protect_undone() */
 };
 
 /**

@@ -939,6 +939,27 @@ static int await_urgent(const struct ctm_appends *arg)
 	       -EINTR : 0;
 }
 
+static int load_entries(const struct ctm_appends *arg)
+{
+	struct ctm_appends_call *call;
+	int err = arg->mark > CTM_APPENDS_PIECE ? -EINVAL : ctm_journal_watch();
+
+	if (err)
+		return err;
+	call = kvmalloc(sizeof(*call) + arg->mark, GFP_KERNEL);
+	if (!call)
+		return -ENOMEM;
+	*call = (struct ctm_appends_call){ .gpid = arg->gpid, .uid = arg->uid };
+	err = copy_from_user(call + 1, u64_to_user_ptr(arg->buf), arg->mark) ? -EFAULT : 0;
+	spin_lock(&lock);
+	if (!err && !arg->offset && find_journal(arg->gpid, arg->uid, false, false))
+		err = -EEXIST;
+	err = err ?: add_batch(call, arg->mark);
+	spin_unlock(&lock);
+	kvfree(call);
+	return err;
+}
+
 int ctm_journal_ioctl(struct ctm_appends *arg)
 {
 	struct ctm_appends_call call = {
@@ -950,12 +971,14 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 	int err;
 
 	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
-	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_AWAIT)
+	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_LOAD)
 		return -EINVAL;
 	if (arg->uid != from_kuid(&init_user_ns, current_uid()) && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	if (arg->op == CTM_APPENDS_AWAIT)
 		return await_urgent(arg);
+	if (arg->op == CTM_APPENDS_LOAD)
+		return capable(CAP_SYS_ADMIN) ? load_entries(arg) : -EPERM;
 	serial = kvmalloc(len, GFP_KERNEL_ACCOUNT);
 	if (!serial)
 		return -ENOMEM;

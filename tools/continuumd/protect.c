@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/temporary_store.h"
 #include "log.h"
 #include "loop.h"
 #include "protect.h"
@@ -24,6 +25,7 @@
 #define RETRY_MS	5000
 #define STOP_MS		3000
 #define FINISH_MS	12000	/* a helper that fails gets two more tries */
+#define AWAY_FACTOR	16	/* times protect_user_jobs: the journals of one user's remote jobs */
 #define BRIEF_MAX	8	/* helpers of one user for each duty other than saving */
 
 struct helper {
@@ -54,7 +56,7 @@ static _Noreturn void become_helper(const struct helper *h, pid_t parent)
 	static const char *const duties[] = {
 		[CTM_DUTY_PREPARE] = "prepare", [CTM_DUTY_SAVE] = "save",
 		[CTM_DUTY_RESTART] = "restart", [CTM_DUTY_REMOVE] = "remove",
-		[CTM_DUTY_CLAIM] = "claim",
+		[CTM_DUTY_CLAIM] = "claim", [CTM_DUTY_JOURNAL] = "journal",
 	};
 	const char *keeper = protect.config->keeper, *slash = strrchr(keeper, '/');
 	char path[PATH_MAX + sizeof(PROGRAM)], gpid[24], epoch[16];
@@ -74,25 +76,29 @@ static _Noreturn void become_helper(const struct helper *h, pid_t parent)
 	_exit(1);
 }
 
-static bool saves(const struct helper *h)
+/* Does it run until it is dismissed? */
+static bool lasts(const struct helper *h)
 {
-	return h->duty.duty == CTM_DUTY_SAVE && !h->refusing;
+	return (h->duty.duty == CTM_DUTY_SAVE || h->duty.duty == CTM_DUTY_JOURNAL) && !h->refusing;
 }
 
-/* Each helper that saves costs root memory and time, which no cgroup of the user limits. */
+/* Each helper that lasts costs root memory and time, which no cgroup of the user limits. */
 static bool may_start(struct helper *h)
 {
-	unsigned int saving = 0, brief = 0;
-	bool over;
+	unsigned int lasting = 0, brief = 0, limit = protect.config->protect_user_jobs;
+	bool keeps = h->duty.duty == CTM_DUTY_JOURNAL, saves = h->duty.duty == CTM_DUTY_SAVE, over;
+	char path[80];
 
 	for (const struct helper *other = protect.helpers; other; other = other->next) {
-		saving += other->pid && saves(other) && other->duty.uid == h->duty.uid;
-		brief += other->pid && !saves(other) && other->duty.uid == h->duty.uid &&
-			 other->duty.duty == h->duty.duty;
+		if (!other->pid || other->duty.uid != h->duty.uid || other->duty.duty != h->duty.duty)
+			continue;
+		lasting += lasts(other);
+		brief += !lasts(other);
 	}
-	over = h->duty.duty == CTM_DUTY_SAVE && saving >= protect.config->protect_user_jobs;
-	if ((over && h->refusing) ||
-	    ((over || h->duty.duty != CTM_DUTY_SAVE) && brief >= BRIEF_MAX))
+	over = lasting >= (keeps ? AWAY_FACTOR * limit : limit) && (keeps || saves);
+	if (over)		/* a copy that nobody keeps up would pass for the whole journal */
+		unlink(temporary_journal(h->duty.gpid, path));
+	if ((over && (keeps || h->refusing)) || ((over || !saves) && brief >= BRIEF_MAX))
 		return false;
 	h->refusing = over;
 	return true;
@@ -138,7 +144,7 @@ static struct helper *helper_for(const struct ctm_duty *duty)
 
 	while (h && h->duty.gpid != duty->gpid)
 		h = h->next;
-	if (h && (!memcmp(&h->duty, duty, sizeof(*duty)) || (h->pid && !saves(h))))
+	if (h && (!memcmp(&h->duty, duty, sizeof(*duty)) || (h->pid && !lasts(h))))
 		return h;
 	if (h)
 		dismiss(h);
@@ -154,7 +160,7 @@ static struct helper *helper_for(const struct ctm_duty *duty)
 static void drop_unlisted(void)
 {
 	for (struct helper **link = &protect.helpers, *h; (h = *link); ) {
-		if (!h->listed && (saves(h) || !h->pid))
+		if (!h->listed && (lasts(h) || !h->pid))
 			dismiss(h);
 		h->listed = false;
 		if (h->pid || h->duty.gpid) {

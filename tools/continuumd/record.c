@@ -19,6 +19,8 @@
 #include <unistd.h>
 
 #include "calls.h"
+#include "common/journal_copy.h"
+#include "common/temporary_store.h"
 #include "detach.h"
 #include "lib/continuum.h"
 #include "log.h"
@@ -284,6 +286,17 @@ static void device_ready(struct source *source, uint32_t events)
 
 /* ---- start and stop ---- */
 
+/* The job goes on with its files as soon as this node is up, and its journal must go on too. */
+static void load_journal(const struct ctm_entry *entry)
+{
+	const struct journal_copy copy = {
+		.device = record.source.fd, .gpid = entry->gpid, .uid = entry->uid,
+	};
+	char path[80];
+
+	journal_copy_load(&copy, temporary_journal(entry->gpid, path));
+}
+
 static void load_entry(struct ctm_entry *entry, void *data)
 {
 	struct ctm_home arg = { .op = CTM_HOME_LOAD, .entries = (uintptr_t)entry };
@@ -302,6 +315,8 @@ static void load_entry(struct ctm_entry *entry, void *data)
 	if (own && !entry->end && !entry->host_boot && park_has_image(record.config, entry->gpid))
 		entry->state |= CTM_ENTRY_PARKED;
 	result = call(record.source.fd, &arg);
+	if (!result && own && !entry->end && entry->host_boot && entry->protection.interval_ms)
+		load_journal(entry);
 	/* EEXIST, EBUSY: the module has stayed loaded, and knows better. */
 	if (result && result != -EEXIST && result != -EBUSY)
 		log_error("process %u in " DATABASE_FILE ": the module refuses it: %s", CTM_GPID_SEQ(entry->gpid),

@@ -214,6 +214,7 @@ int main(int argc, char **argv)
 	static const struct { const char *name; int (*run)(void); } duties[] = {
 		{ "prepare", prepare }, { "save", save_regularly }, { "restart", restart },
 		{ "remove", remove_state }, { "refuse", refuse }, { "claim", claim },
+		{ "journal", will_keep_journal },
 	};
 	char error[512];
 

@@ -63,9 +63,9 @@ static int assemble(void)
 	error = state_load(&store, &state);
 	if (error)
 		return error == -ENODATA ? error : -EINPROGRESS;
-	if (!faccessat(store.dir, WILL_APPENDS, F_OK, 0))
+	if (access(temporary_journal(job.gpid, journal), F_OK))
 		snprintf(journal, sizeof(journal), "/proc/self/fd/%d/" WILL_APPENDS, store.dir);
-	else if (access(temporary_journal(job.gpid, journal), F_OK))
+	if (access(journal, F_OK))
 		journal[0] = '\0';
 	snprintf(path, sizeof(path), STATE_DIR "/%s.restart", job.name);
 	error = write_file();

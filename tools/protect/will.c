@@ -19,13 +19,14 @@
 #include "common/io.h"
 #include "common/rehome.h"
 #include "common/temporary_store.h"
-#include "continuumctl/cmd/journal_copy.h"
+#include "common/journal_copy.h"
 #include "job.h"
 #include "will.h"
 
 #define NAME_ROOM	48
 #define LOG_MAX		(1ull << 30)
 #define LOG_OVERLAP	4096u
+#define JOURNAL_LOCKS	"/run/continuum/journals.lock"
 
 static struct will will;
 static int estate = -1;
@@ -192,6 +193,8 @@ static int copy_log(struct storage *s)
 
 static void start_watching(bool at_home)
 {
+	char path[80];
+
 	pthread_mutex_lock(&lock);
 	if (!watched.journal.gpid)
 		journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
@@ -200,6 +203,8 @@ static void start_watching(bool at_home)
 		watched.directory = claim_open(&job.config, &job.known.entry);
 	if (!at_home && watched.directory >= 0)
 		unlinkat(watched.directory, WILL_APPENDS, 0);
+	else if (watched.directory >= 0)
+		unlink(temporary_journal(job.gpid, path));
 	pthread_mutex_unlock(&lock);
 }
 
@@ -275,16 +280,26 @@ static bool has_lasting_tie(void)
 	return !rehome_call(job.device, &arg) && arg.count & (CTM_TIES_SOFT | CTM_TIE_FAMILY);
 }
 
+/* When the job moves, the next helper may start before this one has ended. */
 static void copy_journal(void)
 {
+	struct flock range = { .l_type = F_WRLCK, .l_start = CTM_GPID_SEQ(job.gpid), .l_len = 1 };
+	static int locks = -1;
 	char path[80];
 
+	if (!watched.at_home)
+		return;
 	if (watched.directory >= 0)
 		snprintf(path, sizeof(path), "/proc/self/fd/%d/" WILL_APPENDS, watched.directory);
 	else
 		temporary_journal(job.gpid, path);
-	if (watched.at_home)
+	if (locks < 0)
+		locks = open(JOURNAL_LOCKS, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	fcntl(locks, F_SETLKW, &range);
+	if (!stopping)
 		journal_copy_update(&watched.journal, path);
+	range.l_type = F_UNLCK;
+	fcntl(locks, F_SETLK, &range);
 }
 
 /* Return true if this helper keeps a copy of the journal. */
@@ -299,7 +314,7 @@ static bool keep_up(void)
 			will_revoke(watched.directory);
 	}
 	copy_journal();
-	at_home = watched.at_home;
+	at_home = watched.at_home && !stopping;
 	pthread_mutex_unlock(&lock);
 	return at_home;
 }
@@ -359,15 +374,26 @@ void will_watch(void)
 		usleep(CTM_APPENDS_AWAIT_MS * 1000);
 }
 
-/* A copy that nobody keeps up would pass for the whole journal. */
+/* If the job lives, the copy stays, and its changes wait for the next helper. */
 void will_stop_watching(void)
 {
 	char path[80];
 
 	pthread_mutex_lock(&lock);
-	unlink(temporary_journal(job.gpid, path));
-	if (watched.at_home)
+	if (watched.at_home && (job_call(CTM_PROTECT_ENTRY) == -ESRCH || job.known.entry.end)) {
+		unlink(temporary_journal(job.gpid, path));
 		journal_copy_end(&watched.journal);
+	}
 	watched.at_home = false;
 	pthread_mutex_unlock(&lock);
+}
+
+int will_keep_journal(void)
+{
+	journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
+	watched.at_home = true;
+	while (!stopping)
+		will_watch();
+	will_stop_watching();
+	return 0;
 }

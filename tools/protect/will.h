@@ -3,7 +3,7 @@
  * Leaves in the job's directory what a survivor needs to adopt the job; see common/rehome.h.
  *
  * This is done only with an arbiter. A failure costs the job its will, and not its checkpoint.
- * Without an arbiter, a job at home leaves only its journal of changes, on the home's disk.
+ * Without an arbiter, a job leaves only its journal of changes, on the home's disk.
  */
 #ifndef PROTECT_WILL_H
 #define PROTECT_WILL_H
@@ -18,6 +18,9 @@ void will_leave(struct storage *s);
 /* Keep up with what the job does between checkpoints. Another thread calls this in a loop. */
 void will_watch(void);
 void will_stop_watching(void);
+
+/* The duty of the home while the job is on another node: keep its journal on the home's disk. */
+int will_keep_journal(void);
 
 /* Remove the wills of this epoch and earlier ones from a job's directory. */
 void will_revoke(int directory);

@@ -363,7 +363,8 @@ static void judge_boot(const struct frame_head *ready)
 		why = "not all of its temporary files have survived the reboot of its home";
 	if (!why)
 		return;
-	log_warning("process %s will end as if by SIGBUS: %s", relay.job, why);
+	log_warning("process %s will end as if by SIGBUS, or be restarted if it is protected: %s",
+		    relay.job, why);
 	relay.lost = true;
 }
 

@@ -639,6 +639,7 @@ void requests_replay(void)
 {
 	static uint64_t servers;
 	struct request **list = list_pending();
+	struct frame_head *begin;
 
 	ahead_drop();
 	link_reset(&relay.link);
@@ -649,8 +650,9 @@ void requests_replay(void)
 	repeat_credentials(creds);
 	/* Each server has its own range of ids, because the kernel may know some that have no
 	 * record. */
-	link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head.flags =
-		(relay.devices ? FRAME_F_DEVICES : 0) | (relay.unsynced ? FRAME_F_UNSYNCED : 0);
+	begin = &link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head;
+	begin->flags = (relay.devices ? FRAME_F_DEVICES : 0) | (relay.unsynced ? FRAME_F_UNSYNCED : 0);
+	begin->ino = relay.unsynced;
 	if (relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS)
 		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 	for (struct request **request = list; *request; request++)

@@ -211,12 +211,26 @@ static int start_session(void)
 	return session ? fuse_session_custom_io(session, &io, STDIN_FILENO) : -ENOMEM;
 }
 
+/* The restart takes the job's changes back. One that follows the lost ones would confuse that. */
+static void refuse_request(const struct fuse_in_header *in)
+{
+	const struct fuse_out_header out = { sizeof(out), -EIO, in->unique };
+
+	if (in->opcode != FUSE_FORGET && in->opcode != FUSE_BATCH_FORGET &&
+	    in->opcode != FUSE_INTERRUPT)
+		link_send(&server.link, FRAME_FUSE, 0, &out, sizeof(out));
+}
+
 static void execute_request(struct fuse_in_header *in, size_t size)
 {
 	struct fuse_buf buffer = { .mem = in, .size = size };
 
 	if (size < sizeof(*in) || in->len != size)
 		return;
+	if (server.undone) {
+		refuse_request(in);
+		return;
+	}
 	if (server.begun && !server.runs)	/* the job still ran when this server began */
 		sync_inherit(false);
 	request = in;
@@ -255,13 +269,17 @@ static void send_devices(void)
 
 static void begin(const struct frame_head *head)
 {
+	const struct ctm_protection *protection = &server.entry.protection;
 	size_t size = 1;
 	bool lost;
 
+	server.undone = head->ino && head->ino != server.boot && !server.adopted &&
+			protection->interval_ms && !(protection->flags & CTM_PROTECTION_FORKED);
 	server.next_id = head->node;
 	server.devices = head->flags & FRAME_F_DEVICES;
-	nodes_connect();
-	lost = files_reopen();
+	if (!server.undone)
+		nodes_connect();
+	lost = !server.undone && files_reopen();
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
 	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size)->head.flags =
@@ -270,7 +288,8 @@ static void begin(const struct frame_head *head)
 	if (!server.adopted)
 		send_devices();
 	server.begun = true;
-	sync_inherit(head->flags & FRAME_F_UNSYNCED && !server.adopted);
+	if (!server.undone)
+		sync_inherit(head->flags & FRAME_F_UNSYNCED && !server.adopted);
 }
 
 static void note_running(void)

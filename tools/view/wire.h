@@ -32,7 +32,9 @@ enum frame_type {
 	FRAME_KEPT	= 20,	/* struct kept_file of @node; empty if that is out of date */
 	FRAME_OBJECT	= 21,	/* struct object_frame; the last is empty, and is echoed */
 	/* to the server */
-	FRAME_BEGIN	= 32,	/* follows the records; @node is the first id that it may assign */
+	FRAME_BEGIN	= 32,	/* follows the records; @node is the first id that it may assign;
+				 * @ino is @node of the last FRAME_UNSYNCED
+				 */
 	FRAME_CREDS	= 33,	/* struct creds_frame */
 	FRAME_RUNS	= 34,	/* the restore has been committed */
 	FRAME_CHECKED	= 35,	/* answers FRAME_CHECK */

@@ -633,6 +633,8 @@ enum ctm_property {
  * @CTM_LOSS_UNKNOWN: home is away with unwritten changes. The process does not migrate meanwhile.
  * @CTM_LOSS_LIKELY: sets CTM_ADOPT_LOSS for good
  * @CTM_LOSS_FILE: sets CTM_ADOPT_FILE_LOSS for good
+ *
+ * The last two end a protected process, and its home restarts it from its checkpoint.
  */
 enum ctm_loss {
 	CTM_LOSS_NONE		= 0,
@@ -986,7 +988,8 @@ struct ctm_increment {
  * @CTM_CHANGE_DATA: Its old bytes in a range follow the path. If none follow, they were zeros.
  * @CTM_CHANGE_LOST: Its old bytes from the position on could not be saved.
  * @CTM_CHANGE_FOREIGN: Another program has written to a file that has a SIZE entry. It has no path.
- * @CTM_CHANGE_END: The process has ended. It has only the time.
+ * @CTM_CHANGE_END: The process has ended. It has only the time. Those without a time are notes of
+ *	the program that keeps a copy of the journal.
  *
  * An entry precedes its change, so the change may have failed. If an entry has no range, its
  * position is the size of the file.
@@ -1088,6 +1091,9 @@ struct ctm_append {
  *	mark of 0 ends this, and so does a wait of 10 s.
  * @CTM_APPENDS_AWAIT: Wait until this node's journal of the GPID needs CTM_APPENDS_KEEP, for at
  *	most CTM_APPENDS_AWAIT_MS.
+ * @CTM_APPENDS_LOAD: Add the whole entries in the buffer to this node's journal of the GPID. The
+ *	mark is their length, and the offset that of earlier calls. The first call fails with EEXIST
+ *	if there is such a journal. It needs CAP_SYS_ADMIN, and the node may be down.
  *
  * The first two skip the journals of processes that have not ended, except for that of the GPID.
  */
@@ -1098,6 +1104,7 @@ enum ctm_appends_op {
 	CTM_APPENDS_SHARED	= 4,
 	CTM_APPENDS_KEEP	= 5,
 	CTM_APPENDS_AWAIT	= 6,
+	CTM_APPENDS_LOAD	= 7,
 };
 
 /**
@@ -2211,6 +2218,7 @@ struct ctm_home {
  * @CTM_DUTY_RESTART: at home: its host is lost; use CTM_RESTORE_RESTART or CTM_PROTECT_GIVE_UP
  * @CTM_DUTY_REMOVE: at home: it has ended; remove its directory, then use CTM_PROTECT_PLACE
  * @CTM_DUTY_CLAIM: at home: it is held, and another node may have adopted it; see CTM_PROTECT_STINT
+ * @CTM_DUTY_JOURNAL: at home: it runs on another node; keep its journal on disk (CTM_APPENDS_KEEP)
  */
 enum ctm_protect_duty {
 	CTM_DUTY_PREPARE	= 1,
@@ -2218,6 +2226,7 @@ enum ctm_protect_duty {
 	CTM_DUTY_RESTART	= 3,
 	CTM_DUTY_REMOVE		= 4,
 	CTM_DUTY_CLAIM		= 5,
+	CTM_DUTY_JOURNAL	= 6,
 };
 
 /**

@@ -186,11 +186,26 @@ test_changes_batch_power() {
 	allow_step 2 && begin_relentless && batch_exits 7
 }
 
+# test_changes_protected_power HOST NODE...: these nodes lose power while the job runs on HOST.
 test_changes_protected_power() {
+	local n
+
 	needs_disks && step_dirs && as n1 mkdir "$DIR/job" &&
-		GPID=$(as n1 "$ctl" run -d --protect 5s -- "$relentless" "$DIR/job" "$STEP.2") &&
-		works_on && is_saved && works_on && lab crash n1 && allow_step 2 && boots n1 &&
-		: >"$work/restore" && changes_end
+		GPID=$(as n1 "$ctl" run -d --protect 5s --pin -- "$relentless" "$DIR/job" "$STEP.2") &&
+		{ [ "$1" = n1 ] || move "$1"; } && works_on && is_saved && works_on || return
+	for n in "${@:2}"; do lab crash "$n" || return; done
+	allow_step 2 || return
+	for n in "${@:2}"; do lab boot "$n" >/dev/null || return; done
+	for n in "${@:2}"; do booted "$n" || return; done
+	: >"$work/restore" && changes_end
+}
+
+# The home reboots in order, and the host loses power before the next checkpoint.
+test_changes_after_reboot() {
+	needs_disks && changes_dirs disk && protected --to n2 -- "$changes" work "$DIR" "$STEP" PORTABLE &&
+		reached_step 1 && is_saved && on n2 pkill -STOP -x continuum-prote && reboots n1 &&
+		allow_step 2 && reached_step 3 && lab crash n2 && allow_step 4 && boots n2 &&
+		: >"$work/restore" && changes_end && has_plain_result PORTABLE
 }
 
 # The job has removed its private directory, and another user has made one of that name.
@@ -218,7 +233,11 @@ test_changes_other_semaphores() {
 
 changes_tests() {
 	add slow,debug "changes: a busy batch job loses power" test_changes_batch_power
-	add slow       "changes: a busy protected job loses power" test_changes_protected_power
+	add slow       "changes: a busy protected job loses power" test_changes_protected_power n1 n1
+	add slow,debug "changes: the home of a busy protected job loses power" \
+		test_changes_protected_power n2 n1
+	add slow       "changes: its home and its host lose power" test_changes_protected_power n2 n1 n2
+	add slow       "changes: the journal outlasts a reboot of the home" test_changes_after_reboot
 	add gate,debug "changes: taken back" test_changes disk n1
 	add debug "changes: in /tmp" test_changes tmp n1
 	add debug "changes: of a guest" test_changes disk n2

@@ -24,10 +24,10 @@
 #include <sys/timerfd.h>
 #include <sys/wait.h>
 
+#include "common/journal_copy.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
-#include "journal_copy.h"
 #include "restore.h"
 
 /* The files in the state directory. */

@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 
 #include "common/io.h"
+#include "common/journal_copy.h"
 #include "continuumctl/util/ctl.h"
-#include "journal_copy.h"
 #include "lib/cluster.h"
 #include "saved_journal.h"
 
@@ -148,10 +148,18 @@ static void load_copy(struct saved_journal *j, const char *path)
 	for (; has_entry(j, at); at += ctm_append_size(a))
 		a = (const void *)(j->bytes + at);
 	j->length = at;
-	if (a && a->kind != CTM_CHANGE_END)
-		j->busy_ns = st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
+	if (a)
+		j->busy_ns = journal_copy_busy_ns(a, &st);
 	if (fd >= 0)
 		close(fd);
+}
+
+/* See journal_copy.h for the entries without a time. */
+static void take_end(struct saved_journal *j, const struct ctm_append *a)
+{
+	j->ended_ns = a->time_ns ?: j->ended_ns;
+	j->lags |= !!a->len;
+	j->busy_ns = (int64_t)a->pos ?: j->busy_ns;
 }
 
 /*
@@ -177,8 +185,8 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 		} else if (!a->mark && count >= 0 && a->epoch >= epoch) {
 			j->entry[count++] = a;	/* a former host may have reported late */
 			only_appends &= a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_END;
-			if (a->kind == CTM_CHANGE_END && a->time_ns)
-				j->ended_ns = a->time_ns;
+			if (a->kind == CTM_CHANGE_END)
+				take_end(j, a);
 		}
 		if (count - start >= best_end - best) {
 			best = start;
@@ -214,7 +222,7 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	if (call.node)
 		fetch(j, call);
 	select_entries(j, call.mark);
-	j->lags = j->length == copied && !j->ended_ns;
+	j->lags |= j->length == copied && !j->ended_ns;
 }
 
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns)

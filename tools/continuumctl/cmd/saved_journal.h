@@ -15,7 +15,7 @@
  * @count: their number, or -1 if no journal has the mark
  * @ended_ns: when the process ended, or 0 if that is unknown
  * @gaps: CTM_GAP_* of the mark
- * @lags: it is a copy that was made before the process ended
+ * @lags: it comes from a copy, so the disk may lack changes that it has
  * @busy_ns: when that copy was written, or 0 if the process was idle then
  * @head: of the checkpoint
  * @gpid: that the process will have

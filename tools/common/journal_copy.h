@@ -5,13 +5,17 @@
  * The process waits for the copy before it changes a file. So the copy lacks no change that can
  * have reached the disk, except for the last of a series of appends. While the process is idle, the
  * copy ends with a CTM_CHANGE_END entry that has no time, and then it lacks nothing.
+ *
+ * Such an entry with a length of 1 marks a reboot. Its position is journal_copy_busy_ns() of the
+ * copy that was loaded then.
  */
-#ifndef CONTINUUMCTL_JOURNAL_COPY_H
-#define CONTINUUMCTL_JOURNAL_COPY_H
+#ifndef COMMON_JOURNAL_COPY_H
+#define COMMON_JOURNAL_COPY_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 #include "lib/continuum.h"
 
@@ -53,4 +57,13 @@ void journal_copy_await(const struct journal_copy *c);
 /* The process no longer waits for the copy. */
 void journal_copy_end(const struct journal_copy *c);
 
-#endif /* CONTINUUMCTL_JOURNAL_COPY_H */
+/* After a reboot, give the copy at @path to the module, unless that has a journal already. */
+void journal_copy_load(const struct journal_copy *c, const char *path);
+
+/* Return when a copy that ends with @last was written, or 0 if the process was idle then. */
+static inline int64_t journal_copy_busy_ns(const struct ctm_append *last, const struct stat *st)
+{
+	return last->kind == CTM_CHANGE_END ? 0 : st->st_mtim.tv_sec * 1000000000 + st->st_mtim.tv_nsec;
+}
+
+#endif /* COMMON_JOURNAL_COPY_H */

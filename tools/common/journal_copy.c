@@ -12,10 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "common/io.h"
+#include "io.h"
 #include "journal_copy.h"
 
 #define IDLE_MS		(CTM_APPENDS_IDLE_MS + 50)	/* the module counts in ticks */
@@ -190,4 +191,44 @@ void journal_copy_await(const struct journal_copy *c)
 void journal_copy_end(const struct journal_copy *c)
 {
 	confirm(c, 0);
+}
+
+/* Load the whole entries at the start of @arg's buffer. Return the last one, or NULL. */
+static const struct ctm_append *load_piece(const struct journal_copy *c, struct ctm_appends *arg,
+					   size_t length)
+{
+	const char *piece = (const char *)(uintptr_t)arg->buf;
+	const struct ctm_append *a, *last = NULL;
+
+	for (arg->mark = 0; length - arg->mark >= sizeof(*a); arg->mark += ctm_append_size(a)) {
+		a = (const void *)(piece + arg->mark);
+		if (length - arg->mark < ctm_append_size(a))
+			break;
+		last = a;
+	}
+	if (!last || call(c, arg))
+		return NULL;
+	arg->offset += arg->mark;
+	return last;
+}
+
+void journal_copy_load(const struct journal_copy *c, const char *path)
+{
+	struct ctm_append reboot = { .kind = CTM_CHANGE_END, .epoch = UINT32_MAX, .len = 1 };
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	char *piece = malloc(CTM_APPENDS_PIECE);
+	struct ctm_appends arg = { .op = CTM_APPENDS_LOAD, .buf = (uintptr_t)piece };
+	const struct ctm_append *last;
+	struct stat st;
+	ssize_t got;
+
+	while (piece && !fstat(fd, &st) &&
+	       (got = pread(fd, piece, CTM_APPENDS_PIECE, (off_t)arg.offset)) > 0 &&
+	       (last = load_piece(c, &arg, (size_t)got)))
+		reboot.pos = (uint64_t)journal_copy_busy_ns(last, &st);
+	arg.buf = (uintptr_t)&reboot;
+	if (arg.offset)
+		load_piece(c, &arg, sizeof(reboot));
+	free(piece);
+	close(fd);
 }
