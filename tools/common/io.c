@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "config.h"
@@ -81,4 +82,12 @@ uint64_t read_boot_id(void)
 	read_full(fd, text, sizeof(text) - 1);
 	close(fd);
 	return strtoull(text, NULL, 16) << 32 | (uint32_t)strtoull(text + 24, NULL, 16) | 1;
+}
+
+int64_t monotonic_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }

@@ -47,4 +47,7 @@ int make_unlisted(const char *path);
 /* Return a number, not 0, that identifies this boot of the machine. */
 uint64_t read_boot_id(void);
 
+/* Return the time on CLOCK_MONOTONIC. */
+int64_t monotonic_ms(void);
+
 #endif /* COMMON_IO_H */

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "io.h"
@@ -27,14 +26,6 @@ struct excerpt {
 	size_t start, length;
 	uint64_t serial;
 };
-
-static int64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 static int call(const struct journal_copy *c, struct ctm_appends *arg)
 {
@@ -132,6 +123,17 @@ static size_t first_open(const struct excerpt *e)
 	return at;
 }
 
+static void note_lacks(struct journal_copy *c, const struct excerpt *e)
+{
+	const struct ctm_append *a;
+
+	for (size_t at = 0; at < e->length; at += ctm_append_size(a)) {
+		a = (const void *)(e->bytes + at);
+		c->lacking = a->mark ? a->mode & ~CTM_GAP_RIGHTS :
+				       c->lacking || a->kind == CTM_CHANGE_LOST;
+	}
+}
+
 static int write_changes(struct journal_copy *c, const char *path, const struct excerpt *e)
 {
 	int error;
@@ -145,10 +147,11 @@ static int write_changes(struct journal_copy *c, const char *path, const struct 
 		c->serial = 0;
 		return error;
 	}
+	note_lacks(c, e);
 	c->serial = e->serial;
 	c->stable = e->start + first_open(e);
 	c->length = e->start + e->length;
-	c->changed_ms = now_ms();
+	c->changed_ms = monotonic_ms();
 	c->idle = false;
 	return 0;
 }
@@ -169,7 +172,7 @@ void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
 void journal_copy_update(struct journal_copy *c, const char *path)
 {
 	struct excerpt e = { .start = c->serial ? c->stable : 0 };
-	bool idle = !c->idle && now_ms() - c->changed_ms > IDLE_MS;
+	bool idle = !c->idle && monotonic_ms() - c->changed_ms > IDLE_MS;
 	int error;
 
 	while ((error = fetch(c, &e)) == -ESTALE)

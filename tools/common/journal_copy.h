@@ -31,6 +31,7 @@
  * @length: the bytes of all its entries
  * @changed_ms: when @serial was new, on CLOCK_MONOTONIC
  * @idle: the copy says that the process is idle
+ * @lacking: the journal lacks a change since the last checkpoint, so its restore may be refused
  */
 struct journal_copy {
 	int device;
@@ -39,7 +40,7 @@ struct journal_copy {
 	uint64_t serial;
 	size_t stable, length;
 	int64_t changed_ms;
-	bool idle;
+	bool idle, lacking;
 };
 
 void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid);

@@ -74,6 +74,19 @@ test_changes_batch() {
 		DIR=$DIR/job has_plain_result
 }
 
+# The job removes an input that is too large for the journal, so batch saves it again at once.
+test_changes_batch_large() {
+	step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
+	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; wc -l <$DIR/input; rm $DIR/input
+		until [ -e \$0.3 ]; do sleep 0.2; done; exit 7"
+
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
+		allow_step 2 && has_lines "$DIR/out" '1 4194304' &&
+		poll 60 on n1 test "$DIR/state/checkpoint" -nt "$DIR/out" && signal_batch KILL &&
+		batch_exits 137 && left_running && allow_step 3 && begin_batch && batch_exits 7 &&
+		has_lines "$DIR/out" '1 4194304'
+}
+
 test_changes_large_unread() {
 	changed_on disk n1 large_unread && put_down && allow_step 4 && bring_back n1 && changes_end &&
 		restore_said 'large_unread is not put back.*had not read it' && has_plain_result large_unread
@@ -247,6 +260,7 @@ changes_tests() {
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
 	add -     "changes: batch keeps the journal" test_changes_batch
+	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
 	add -     "changes: a large file that the job has read" test_changes_large_read n1
 	add -     "changes: a large file that a guest has read" test_changes_large_read n2

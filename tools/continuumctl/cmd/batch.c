@@ -16,14 +16,15 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
-#include <sys/timerfd.h>
 #include <sys/wait.h>
 
+#include "common/io.h"
 #include "common/journal_copy.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -39,6 +40,8 @@
 
 #define TEMPORARY	CHECKPOINT ".XXXXXX"
 #define MESSAGE_MAX	1024
+#define RETRY_MS	10000
+#define REST_FACTOR	20		/* early checkpoints take at most a 20th of the time */
 
 /* scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then. */
 #define REQUEUE \
@@ -51,6 +54,7 @@ struct batch {
 	bool keep_output;
 	char **command;
 	char checkpoint[PATH_MAX], journal[PATH_MAX];
+	int lacks;			/* an eventfd: the last checkpoint may no longer be restored */
 	atomic_bool ended;		/* tells keep_journal() to return */
 	int directory, lock, signals;
 	sigset_t first_mask;
@@ -334,6 +338,8 @@ static void *keep_journal(void *batch)
 	journal_copy_init(&copy, b->gpid, getuid());
 	while (!b->ended) {
 		journal_copy_update(&copy, b->journal);
+		if (copy.lacking)
+			eventfd_write(b->lacks, 1);
 		journal_copy_await(&copy);
 	}
 	journal_copy_update(&copy, b->journal);
@@ -341,30 +347,36 @@ static void *keep_journal(void *batch)
 	return NULL;
 }
 
-/* The interval counts from the end of a checkpoint, so that a slow one leaves time for work. */
+/*
+ * The interval counts from the end of a checkpoint, so that a slow one leaves time for work. The
+ * next one comes early if the job has made a change that a restore cannot take back.
+ */
 static void supervise(struct batch *b)
 {
-	struct itimerspec interval = {
-		.it_value = { b->every_ms / 1000, b->every_ms % 1000 * 1000000l },
+	struct pollfd polls[] = {
+		{ b->signals, POLLIN, 0 }, { b->lacks = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), POLLIN, 0 },
 	};
-	int timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-	struct pollfd polls[] = { { b->signals, POLLIN, 0 }, { timer, POLLIN, 0 } };
+	int64_t due = b->every_ms ? monotonic_ms() + b->every_ms : INT64_MAX, rested = 0, now;
 	pthread_t keeper;
 	bool keeps = b->gpid && !b->keep_output && !pthread_create(&keeper, NULL, keep_journal, b);
 
-	timerfd_settime(timer, 0, &interval, NULL);
 	while (b->deputy) {
-		if (poll(polls, 2, -1) <= 0)
+		now = monotonic_ms();
+		if (poll(polls, 2, due - now > INT_MAX ? INT_MAX : due > now ? (int)(due - now) : 0) < 0)
 			continue;
 		if (polls[0].revents) {
 			handle_signal(b);
-			continue;
+		} else if (polls[1].revents && !eventfd_read(b->lacks, &(eventfd_t){ 0 })) {
+			due = rested < due ? rested : due;
+		} else if ((now = monotonic_ms()) >= due) {
+			bool failed = b->gpid && !b->saved && !save_job(b, false);
+
+			eventfd_read(b->lacks, &(eventfd_t){ 0 });
+			rested = now + REST_FACTOR * (monotonic_ms() - now);
+			due = b->every_ms ? monotonic_ms() + b->every_ms :
+			      failed ? rested + RETRY_MS : INT64_MAX;
 		}
-		if (b->gpid && !b->saved)
-			save_job(b, false);
-		timerfd_settime(timer, 0, &interval, NULL);
 	}
-	close(timer);
 	b->ended = true;
 	if (keeps)
 		pthread_join(keeper, NULL);
