@@ -175,11 +175,20 @@ test_batch_power() {
 		batch_exits 7 && has_lines "$DIR/out" '1 2 3' && [ "$(lines_of "$DIR/closed")" = whole ]
 }
 
+# The node loses power just after the job has ended, and its checkpoint is gone.
+test_batch_results() {
+	needs_disks && step_dirs || return
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 &&
+		lab crash n1 && boots n1 && has_lines "$DIR/out" '1 2 3'
+}
+
 batch_tests() {
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add slow  "batch: closed files survive a crash" test_batch_power
+	add slow  "batch: results survive a crash after the end" test_batch_results
 	add -     "restored: appended output is cut back" test_output_cut '>>'
 	add -     "restored: written output is cut back" test_output_cut '>'
 	add -     "restored: output of a guest is cut back" test_output_cut '>>' n2

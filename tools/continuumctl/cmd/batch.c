@@ -26,6 +26,7 @@
 
 #include "common/io.h"
 #include "common/journal_copy.h"
+#include "common/reboot.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
@@ -117,13 +118,19 @@ static int lock_state(struct batch *b)
 	return RUN_FAILED;
 }
 
-/* The checkpoint goes first: without it, the other files mean nothing. */
+/*
+ * The job's results must be on disk before its checkpoint is gone, or a crash would take both. The
+ * checkpoint goes first: without it, the other files mean nothing.
+ */
 static void remove_state(const struct batch *b)
 {
 	static const char *const names[] = {
 		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, LOCK,
 	};
+	char unused[PATH_MAX];
 
+	if (has_file(b, CHECKPOINT))
+		reboot_sync_job(0, unused);
 	remove_unfinished(b);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (unlinkat(b->directory, names[i], 0) && errno != ENOENT)
