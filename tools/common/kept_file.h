@@ -44,6 +44,7 @@ struct kept_file {
 #define KEPT_LOST	(1u << 29)	/* only @path is set: the file could not be saved */
 #define KEPT_OWN	(1u << 28)	/* the protected job has made or written it */
 #define KEPT_LARGE	(1u << 27)	/* no contents: continuumd makes the file again */
+#define KEPT_INODE	(1u << 26)	/* @contents is the inode number that @path had */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 

@@ -34,7 +34,6 @@
 #define SYNC_BYTES	(16u << 20)	/* so that progress is that of the disk */
 
 /* The store of a protected job is collected in memory at each checkpoint, so it has to be small. */
-#define PROTECTED_FILES	256
 #define PROTECTED_BYTES	(34u << 20)
 #define DISK_SHARE	128	/* it takes at most this part of the free space */
 #define HEAD_SIZE	sizeof(uint64_t)
@@ -150,6 +149,17 @@ static bool save_file(struct writer *w, int fd)
 	return false;
 }
 
+static int write_inode(const struct writer *w, const char *path, int fd)
+{
+	static struct kept_file head = { .size = sizeof(head) + sizeof(uint64_t) };
+	struct stat st;
+
+	head.mode = KEPT_INODE;
+	strncpy(head.path, path, PATH_MAX - 1);
+	return fstat(fd, &st) ? -errno : write_full(w->fd, &head, sizeof(head)) ?:
+	       write_full(w->fd, &(uint64_t){ st.st_ino }, sizeof(uint64_t));
+}
+
 static void write_file(const char *path, bool savable, void *data)
 {
 	static struct kept_file name = { .size = sizeof(name), .mode = KEPT_LOST };
@@ -157,7 +167,10 @@ static void write_file(const char *path, bool savable, void *data)
 	int fd = savable ? open_own(path, w->table) : -1;
 	struct stat st;
 
-	if (!save_file(w, fd) && !lstat(path, &st) && w->lost_count++ < LOST_MAX) {
+	if (save_file(w, fd)) {
+		if (w->table >= 0)
+			w->error = w->error ?: write_inode(w, path, fd);
+	} else if (!lstat(path, &st) && w->lost_count++ < LOST_MAX) {
 		strcpy(w->lost, path);
 		strcpy(name.path, path);
 		w->error = w->error ?: write_full(w->fd, &name, sizeof(name));
@@ -191,8 +204,22 @@ static bool is_back(const struct kept_file *copy, int store, int table)
 	return fd >= 0 || (fd == -EEXIST && !lstat(copy->path, &st) && st.st_uid == geteuid());
 }
 
+static void read_inode(const char *path, int store, struct revived *revived)
+{
+	struct revived_file *f;
+	struct stat st;
+
+	if (!revived || revived->count == PROTECTED_FILES || lstat(path, &st))
+		return;
+	f = &revived->file[revived->count];
+	f->now = st.st_ino;
+	strcpy(f->path, path);
+	if (read_full(store, &f->before, sizeof(f->before)) == sizeof(f->before))
+		revived->count += f->before != f->now;
+}
+
 int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *path, bool saved),
-		   char lost[PATH_MAX])
+		   struct revived *revived, char lost[PATH_MAX])
 {
 	struct kept_file copy;
 	ssize_t got;
@@ -205,8 +232,10 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 		if (got != sizeof(copy) || kept_file_length(&copy) > INT64_MAX / 2 ||
 		    copy.path[PATH_MAX - 1])
 			break;
-		if ((!is_wanted || is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
-		    !is_back(&copy, fd, table))
+		if (copy.mode & KEPT_INODE)
+			read_inode(copy.path, fd, revived);
+		else if ((!is_wanted || is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
+			 !is_back(&copy, fd, table))
 			strcpy(lost, copy.path);
 	}
 	return -EIO;
@@ -221,6 +250,7 @@ struct work {
 	struct temporary_limits limits;
 	bool (*is_wanted)(const char *path, bool saved);
 	char lost[PATH_MAX];
+	struct revived revived;
 };
 
 static char *store_path(__u64 gpid, const char *suffix, char path[80])
@@ -365,11 +395,11 @@ static int read_files(void *data)
 {
 	struct work *w = data;
 
-	return temporary_read(w->fd, HEAD_SIZE, w->table, w->is_wanted, w->lost);
+	return temporary_read(w->fd, HEAD_SIZE, w->table, w->is_wanted, &w->revived, w->lost);
 }
 
 int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *path, bool saved),
-		     char lost[PATH_MAX])
+		     struct revived *revived, char lost[PATH_MAX])
 {
 	static gid_t groups[NGROUPS_MAX];
 	char path[80];
@@ -377,7 +407,7 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 	const struct passwd *user = getpwuid(job->uid);
 	struct copier copier = { .uid = job->uid, .gid = job->gid, .groups = groups };
 	struct work *w = work_new();
-	int count = NGROUPS_MAX;
+	int count = NGROUPS_MAX, error;
 
 	if (!w)
 		return -ENOMEM;
@@ -391,7 +421,10 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 		return work_end(w, 0, lost);
 	if (user && getgrouplist(user->pw_name, job->gid, groups, &count) > 0)
 		copier.group_count = (size_t)count;
-	return work_end(w, work_as(&copier, read_files, w, job->gpid), lost);
+	error = work_as(&copier, read_files, w, job->gpid);
+	revived->count = w->revived.count;
+	memcpy(revived->file, w->revived.file, revived->count * sizeof(*revived->file));
+	return work_end(w, error, lost);
 }
 
 char *temporary_journal(__u64 gpid, char path[80])

@@ -5,6 +5,7 @@
  * continuumd writes a store for each user when it stops. A crash leaves no time for that. So each
  * checkpoint of a protected job also writes a store, as it syncs the home's disks. The restart then
  * finds these files as it finds those on a disk: as they were at the checkpoint, or a moment later.
+ * The journal takes back that moment. It knows files by inode number, so the store has those.
  */
 #ifndef COMMON_TEMPORARY_STORE_H
 #define COMMON_TEMPORARY_STORE_H
@@ -13,6 +14,21 @@
 #include <sys/types.h>
 
 #include "temporary.h"
+
+#define PROTECTED_FILES	256
+
+/**
+ * struct revived - the files that were made again from the store of a protected job
+ * @count: their number
+ * @file: their paths, with their inode numbers in the store and now
+ */
+struct revived {
+	size_t count;
+	struct revived_file {
+		uint64_t before, now;
+		char path[PATH_MAX];
+	} file[PROTECTED_FILES];
+};
 
 /**
  * struct copier - a child that works on temporary files
@@ -69,13 +85,14 @@ int temporary_write(const struct ctm_entry *job, int fd, int table,
  * @at: offset of its first file
  * @table: that of the job whose own files they become again, or -1
  * @is_wanted: can exclude a file; @saved is false if the store has only its name. May be NULL.
+ * @revived: if not NULL, receives the files that have other inode numbers now
  * @lost: receives the path of a file that is still missing, or ""
  *
  * Context: needs the effective ids of the files' user.
  * Return: 0, or -errno if the store cannot be read.
  */
 int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *path, bool saved),
-		   char lost[PATH_MAX]);
+		   struct revived *revived, char lost[PATH_MAX]);
 
 /**
  * temporary_protect() - bring the store of a protected job up to date
@@ -91,13 +108,14 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX]);
  * temporary_revive() - make the files of a protected job again, if this node has rebooted since
  * @job: its entry
  * @is_wanted: as for temporary_read()
+ * @revived: likewise
  * @lost: as for temporary_read(), but only the part of the path that every user can see
  *
  * Context: needs root.
  * Return: 0 or -errno.
  */
 int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *path, bool saved),
-		     char lost[PATH_MAX]);
+		     struct revived *revived, char lost[PATH_MAX]);
 
 /* Return the path beside the store at which the job's journal of changes outlives a crash. */
 char *temporary_journal(__u64 gpid, char path[80]);

@@ -173,7 +173,7 @@ static int copy_in(void *unused)
 	char lost[PATH_MAX];
 
 	(void)unused;
-	return temporary_read(store, 0, -1, NULL, lost) ?: lost[0] ? -ENOENT : 0;
+	return temporary_read(store, 0, -1, NULL, NULL, lost) ?: lost[0] ? -ENOENT : 0;
 }
 
 static const struct owner *owner_of(__u64 gpid)

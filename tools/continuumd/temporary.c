@@ -285,7 +285,7 @@ void temporary_save(const struct config *config)
 static int restore_files(void *unused)
 {
 	char lost[PATH_MAX];
-	int error = temporary_read(store_fd, sizeof(struct store_head), -1, NULL, lost);
+	int error = temporary_read(store_fd, sizeof(struct store_head), -1, NULL, NULL, lost);
 
 	(void)unused;
 	if (lost[0])

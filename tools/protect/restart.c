@@ -31,6 +31,7 @@ static struct state state;
 static char path[PATH_MAX];			/* the assembled checkpoint, or "" */
 static int streams[CTM_STREAMS] = { -1, -1, -1 };
 static char journal[80];			/* the copy of the journal, or "" */
+static struct revived revived;
 static char notes[8192];			/* what the restore has printed */
 
 static int write_file(void)
@@ -109,11 +110,14 @@ static bool is_wanted(const char *file, bool saved)
 	return !state_has_file(file, saved);
 }
 
+/* A restore that has failed may have renamed or removed some, so they are made only once. */
 static int revive_files(void)
 {
-	char lost[PATH_MAX];
-	int error = temporary_revive(&job.known.entry, is_wanted, lost);
+	static bool done;
+	char lost[PATH_MAX] = "";
+	int error = done ? 0 : temporary_revive(&job.known.entry, is_wanted, &revived, lost);
 
+	done = !error;
 	if (error)
 		return job_fail(-EAGAIN, "its temporary files cannot be made again: %s",
 				strerror(-error));
@@ -147,7 +151,7 @@ static int restore(void)
 	if (!pid) {
 		dup2(said, STDERR_FILENO);
 		saved_files_set_guard(job_is_claimed);
-		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, streams));
+		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, &revived, streams));
 	}
 	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status)) {
 		close(said);

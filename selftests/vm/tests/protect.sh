@@ -267,6 +267,25 @@ test_protect_temporary_files() {
 		becomes 20 '' on n1 ls /var/lib/continuum/protected
 }
 
+# The job changes files in /tmp all the time, so their copies are newer than its checkpoint. The
+# second crash comes before it has another one.
+test_protect_busy_temporary_files() {
+	local program='$| = 1; chdir "/tmp"; $step = shift; $name = "busy.$$";
+		sub put { open(my $f, $_[0], "$name.$_[1]") or die; print $f $_[2] }
+		sub get { open(my $f, "<", "$name.$_[0]") or die; <$f> }
+		put(">", "n", 0); put(">", "list", ""); print "1\n";
+		until (-e $step) { put("+<", "n", get("n") + 1); put(">>", "list", "x"); $i++;
+				   select undef, undef, undef, 0.002 }
+		print get("n") - $i, " ", length(get("list")) - $i, "\n"; exit 7'
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --protect 5s -- perl -e "$program" "$STEP.2") &&
+		becomes 60 1 logged_lines && is_saved && is_saved &&
+		lab crash n1 && boots n1 && poll 60 told_event restarted 'restart 1' >/dev/null &&
+		lab crash n1 && boots n1 && allow_step 2 && ends_with_7 &&
+		becomes 10 '1 0 0' logged_lines
+}
+
 # A temporary file is too large to be saved. The job must not go on without it.
 test_protect_large_temporary_file() {
 	needs_disks || return
@@ -347,6 +366,7 @@ protect_tests() {
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: the home crashes" test_protect_home_crash
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
+	add slow "protect: busy temporary files in a crash" test_protect_busy_temporary_files
 	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file
 	add - "protect: a mapped temporary file" test_protect_mapped_temporary_file
 	add - "protect: a refusal is told" test_protect_refusal

@@ -49,6 +49,7 @@ struct restoring {
 	void (*started)(struct deputy *deputy);	/* only for a batch job */
 	const char *journal;		/* the copy of its journal of appends, or NULL */
 	const int *streams;		/* only for the restart of a protected job */
+	const struct revived *revived;	/* likewise */
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
 	struct saved_journal changes;
@@ -374,6 +375,7 @@ static int scan_files_again(struct restoring *r)
 
 static int undo_changes(struct restoring *r)
 {
+	struct ctm_forward forward;
 	int changed;
 
 	look_for_rival(r);
@@ -385,6 +387,11 @@ static int undo_changes(struct restoring *r)
 		saved_changes_find(&r->saved, r->path, r->journal);
 	if (r->changes.count < 0)
 		return DONE;
+	r->changes.has_store =
+		continuum_where(r->call.gpid, &forward) == CTM_GPID_NODE(r->call.gpid) &&
+		r->revived;
+	if (r->changes.has_store)
+		saved_journal_renumber(&r->changes, r->revived);
 	r->saved.ended_ns = r->changes.ended_ns;
 	changed = saved_undo(&r->saved, &r->changes, is_at_home(r));
 	if (changed < 0 || (changed && scan_files_again(r)))
@@ -624,12 +631,14 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 	return open_and_restore(&r, false);
 }
 
-int restore_protected_job(const char *path, const char *journal, const int streams[CTM_STREAMS])
+int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
+			  const int streams[CTM_STREAMS])
 {
 	static struct restoring r = { .device = -1, .log = -1 };
 
 	r.path = path;
 	r.journal = journal;
+	r.revived = revived;
 	r.streams = streams;
 	return open_and_restore(&r, false) ? r.error ?: -EINVAL : 0;
 }

@@ -6,6 +6,7 @@
 #define CONTINUUMCTL_RESTORE_H
 
 #include "common/deputy.h"
+#include "common/temporary_store.h"
 #include "saved_files.h"
 
 /**
@@ -23,10 +24,12 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
  * restore_protected_job() - restart a process whose host is lost; see CTM_RESTORE_RESTART
  * @path: the checkpoint
  * @journal: a copy from journal_copy_update(), or NULL
+ * @revived: from temporary_revive()
  * @streams: the standard streams that the checkpoint lacks, or -1
  *
  * Return: 0, or -errno after printing an error.
  */
-int restore_protected_job(const char *path, const char *journal, const int streams[CTM_STREAMS]);
+int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
+			  const int streams[CTM_STREAMS]);
 
 #endif /* CONTINUUMCTL_RESTORE_H */

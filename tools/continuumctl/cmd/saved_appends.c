@@ -373,8 +373,11 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		return 0;
 	if (how == OUTPUT_CUT)
 		saved_files_tell_rest(s);
+	/* The next crash must not bring the changes back. */
+	if (j->has_store)
+		temporary_protect(gpid, unused);
 	if (copy && !access(copy, F_OK)) {
-		reboot_sync_job(0, unused);	/* the next crash must not bring the changes back */
+		reboot_sync_job(0, unused);
 		unlink(copy);
 	}
 	saved_journal_rewind(s, head, gpid, copied);

@@ -225,6 +225,50 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	j->lags |= j->length == copied && !j->ended_ns;
 }
 
+static bool names(const struct ctm_append *a, const char *path)
+{
+	size_t first = strnlen(a->path, a->path_len);
+
+	return (!strncmp(a->path, path, first) && !path[first]) ||
+	       ((a->kind == CTM_CHANGE_RENAME || a->kind == CTM_CHANGE_EXCHANGE) &&
+		!strcmp(a->path + first + 1, path));
+}
+
+/* Return the first entry that gives @path the inode number @ino, or one that matches no file. */
+static struct ctm_append find_named(const struct saved_journal *j, const char *path, uint64_t ino)
+{
+	for (ssize_t i = 0; i < j->count; i++)
+		if (j->entry[i]->ino == ino && names(j->entry[i], path))
+			return *j->entry[i];
+	return (struct ctm_append){ .ino = UINT64_MAX };
+}
+
+/* Before the reboot, another file of that name may have had the new number. It gets a false one. */
+void saved_journal_renumber(struct saved_journal *j, const struct revived *revived)
+{
+	static struct { uint64_t ino, now; uint32_t dev; } map[2 * PROTECTED_FILES];
+	size_t count = 0, k;
+
+	for (k = 0; k < 2 * revived->count; k++) {
+		const struct revived_file *f = &revived->file[k % revived->count];
+		bool same = k < revived->count;
+		struct ctm_append a = find_named(j, f->path, same ? f->before : f->now);
+
+		map[count].ino = a.ino;
+		map[count].dev = a.dev;
+		map[count].now = same ? f->now : ~f->now;
+		count += a.ino != UINT64_MAX;
+	}
+	for (ssize_t i = 0; i < j->count; i++) {
+		struct ctm_append *a = j->entry[i];
+
+		for (k = 0; k < count && (a->ino != map[k].ino || a->dev != map[k].dev); k++)
+			;
+		if (k < count)
+			a->ino = map[k].now;
+	}
+}
+
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns)
 {
 	return j->lags && j->busy_ns && llabs(seconds * 1000000000 + ns - j->busy_ns) <= TAIL_NS;

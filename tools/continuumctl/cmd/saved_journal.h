@@ -5,6 +5,7 @@
 
 #include <time.h>
 
+#include "common/temporary_store.h"
 #include "saved_files.h"
 
 /**
@@ -19,6 +20,7 @@
  * @busy_ns: when that copy was written, or 0 if the process was idle then
  * @head: of the checkpoint
  * @gpid: that the process will have
+ * @has_store: the process is protected, and this node has a store of its temporary files
  */
 struct saved_journal {
 	char *bytes;
@@ -31,6 +33,7 @@ struct saved_journal {
 	int64_t busy_ns;
 	const struct image_head *head;
 	uint64_t gpid;
+	bool has_store;
 };
 
 static inline struct timespec saved_journal_time(const struct ctm_append *a)
@@ -52,6 +55,9 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
 				      const char *path, size_t length);
 void saved_journal_free(struct saved_journal *j);
+
+/* Give the entries the inode numbers that their files have since they were made again. */
+void saved_journal_renumber(struct saved_journal *j, const struct revived *revived);
 
 /* Before a restart: warn if the lost host may have made appends that the journal lacks. */
 void saved_journal_doubt(const struct image_head *head);
