@@ -233,6 +233,11 @@ bool temporary_is_own(int table, int fd)
 	return fd >= 0 && test_file(table, fd);
 }
 
+bool temporary_is_surely_own(int table, int fd)
+{
+	return fd >= 0 && test_file(table, fd) & CTM_HOMEFS_OWN;
+}
+
 void temporary_note_own(int table, int fd)
 {
 	homefs_call(table, CTM_HOMEFS_TEMPORARY, &(struct ctm_homefs){ .fd = fd });

@@ -75,6 +75,9 @@ bool temporary_has_own(int table);
 /* Is @fd one of them, or might it be? */
 bool temporary_is_own(int table, int fd);
 
+/* Is @fd known to be one of them? */
+bool temporary_is_surely_own(int table, int fd);
+
 /* Make @fd one of them, or forget it if it has been removed. */
 void temporary_note_own(int table, int fd);
 

@@ -2,6 +2,7 @@
 /*
  * Writes and reads stores of temporary files; see temporary_store.h.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -37,6 +38,12 @@
 #define PROTECTED_BYTES	(34u << 20)
 #define DISK_SHARE	128	/* it takes at most this part of the free space */
 #define HEAD_SIZE	sizeof(uint64_t)
+#define RIVALS_MAX	256
+
+/* The descriptors that a copier keeps: its own two, then the tables from open_rivals(). */
+static int kept_fds[2 + RIVALS_MAX];
+static int *const rivals = kept_fds + 2;
+static unsigned int rival_count;
 
 /* Return false if the child has not ended in time. */
 static bool await_copier(const struct copier *copier, struct pollfd *end)
@@ -65,7 +72,9 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 
 	if (!pid) {
 		prctl(PR_SET_NAME, "continuum-temp");
-		close_all_but((int[]){ copier->store, copier->table }, 2);
+		kept_fds[0] = copier->store;
+		kept_fds[1] = copier->table;
+		close_all_but(kept_fds, 2 + rival_count);
 		_exit(setgroups(copier->group_count, copier->groups) || setegid(copier->gid) ||
 		      seteuid(copier->uid) ? EPERM : -work(data));
 	}
@@ -160,13 +169,29 @@ static int write_inode(const struct writer *w, const char *path, int fd)
 	       write_full(w->fd, &(uint64_t){ st.st_ino }, sizeof(uint64_t));
 }
 
+/* A copy from another time would come back in place of the one that the other job needs. */
+static bool is_of_rival(const char *path, int table)
+{
+	int fd = rival_count ? open(path, O_PATH | O_NOFOLLOW) : -1;
+	bool found = false;
+
+	for (unsigned int i = 0; i < rival_count && !found; i++)
+		found = temporary_is_surely_own(rivals[i], fd);
+	found = found && !temporary_is_own(table, fd);
+	close(fd);
+	return found;
+}
+
 static void write_file(const char *path, bool savable, void *data)
 {
 	static struct kept_file name = { .size = sizeof(name), .mode = KEPT_LOST };
 	struct writer *w = data;
-	int fd = savable ? open_own(path, w->table) : -1;
 	struct stat st;
+	int fd;
 
+	if (is_of_rival(path, w->table))
+		return;
+	fd = savable ? open_own(path, w->table) : -1;
 	if (save_file(w, fd)) {
 		if (w->table >= 0)
 			w->error = w->error ?: write_inode(w, path, fd);
@@ -363,6 +388,27 @@ static int store(const struct work *w)
 	return error;
 }
 
+/* Open the tables of the user's other jobs that have stores. */
+static void open_rivals(const struct ctm_entry *job)
+{
+	DIR *stores = opendir(PROTECTED_DIR);
+	const struct dirent *e;
+	struct ctm_entry other;
+	char *end;
+
+	while (stores && rival_count < RIVALS_MAX && (e = readdir(stores))) {
+		__u64 gpid = strtoull(e->d_name, &end, 10);
+
+		if (*end || gpid == job->gpid || home_describe(-1, gpid, &other) || other.end ||
+		    other.uid != job->uid)
+			continue;
+		rivals[rival_count] = homefs_table(&(struct ctm_homefs){ .gpid = gpid });
+		rival_count += rivals[rival_count] >= 0;
+	}
+	if (stores)
+		closedir(stores);
+}
+
 /* The files are collected in memory, so that the disk is written only if they have changed. */
 int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 {
@@ -384,8 +430,13 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 	if (w->limits.bytes > PROTECTED_BYTES)
 		w->limits.bytes = PROTECTED_BYTES;
 	error = home_describe(-1, gpid, &w->job) ?: write_full(w->fd, &boot, HEAD_SIZE);
-	error = error ?: work_as(&(struct copier){ .uid = w->job.uid, .gid = w->job.gid },
-				 write_files, w, gpid);
+	if (!error) {
+		open_rivals(&w->job);
+		error = work_as(&(struct copier){ .uid = w->job.uid, .gid = w->job.gid },
+				write_files, w, gpid);
+	}
+	while (rival_count)
+		close(rivals[--rival_count]);
 	if (error == -ETIMEDOUT)
 		error = write_unlisted(w);
 	return work_end(w, error ?: is_stored(w) ? 0 : store(w), lost);

@@ -37,7 +37,8 @@ struct revived {
  * @group_count: the length of @groups
  * @groups: its supplementary groups
  * @store: the file that it reads or writes
- * @table: a job's table from homefs_table(), or -1. The child has no other descriptor above 2.
+ * @table: a job's table from homefs_table(), or -1. The child has no other descriptor above 2,
+ *	except for more tables in temporary_protect().
  * @waiting: if not NULL, the parent calls it every second
  */
 struct copier {

@@ -286,6 +286,24 @@ test_protect_busy_temporary_files() {
 		becomes 10 '1 0 0' logged_lines
 }
 
+# Another job of the user was last saved before this one had changed and removed its files.
+test_protect_others_temporary_files() {
+	local file=/tmp/others.$count worker begin
+
+	needs_disks || return
+	step_dirs && protected -- sh -c "echo old | tee $file.a >$file.b; echo 1
+		until [ -e $STEP.2 ]; do sleep 0.2; done; echo new >$file.a; rm $file.b; echo 2
+		until [ -e $STEP.3 ]; do sleep 0.2; done; cat $file.*; exit 7" &&
+		becomes 60 1 logged_lines && is_saved && worker=$GPID &&
+		GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c ":>$file-own; $steps" "$STEP") &&
+		becomes 60 1 logged_lines && begin=${EPOCHREALTIME/./} && ctl n1 suspend "$GPID" &&
+		poll 90 saved_since "$begin" || return
+	allow_step 2 && GPID=$worker becomes 60 '1 2' logged_lines && is_saved "$worker" &&
+		lab crash n1 && boots n1 && poll 60 told_event restarted 'n1 was lost' >/dev/null &&
+		as n1 "$ctl" kill -s KILL "$GPID" && GPID=$worker && allow_step 3 && ends_with_7 &&
+		becomes 10 '1 2 new' logged_lines
+}
+
 # A temporary file is too large to be saved. The job must not go on without it.
 test_protect_large_temporary_file() {
 	needs_disks || return
@@ -367,6 +385,7 @@ protect_tests() {
 	add slow "protect: the home crashes" test_protect_home_crash
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
 	add slow "protect: busy temporary files in a crash" test_protect_busy_temporary_files
+	add slow "protect: the temporary files of another job" test_protect_others_temporary_files
 	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file
 	add - "protect: a mapped temporary file" test_protect_mapped_temporary_file
 	add - "protect: a refusal is told" test_protect_refusal
