@@ -439,7 +439,10 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 		close(rivals[--rival_count]);
 	if (error == -ETIMEDOUT)
 		error = write_unlisted(w);
-	return work_end(w, error ?: is_stored(w) ? 0 : store(w), lost);
+	error = error ?: is_stored(w) ? 0 : store(w);
+	if (!error && (home_describe(-1, gpid, &w->job) == -ESRCH || w->job.end))
+		temporary_forget(gpid);		/* continuumd has already done that */
+	return work_end(w, error, lost);
 }
 
 static int read_files(void *data)
