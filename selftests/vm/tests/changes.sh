@@ -213,6 +213,20 @@ test_changes_protected_power() {
 	: >"$work/restore" && changes_end
 }
 
+# The copy of the journal is on another disk, so the crash takes the rename and the removal.
+test_changes_lost_rename() {
+	local steps='echo A >a; echo B >b; echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		cat a b; mv a b; rm b; : >"$0.3"; until [ -e "$0.4" ]; do sleep 0.2; done; exit 7'
+
+	needs_disks && step_dirs || return
+	steps="cd $DIR; $steps"
+	as n1 sh -c 'mkdir "$0.state" && ln -s "$0.state" "$1/state"' "$STEP" "$DIR" && begin_batch &&
+		has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
+		poll 60 test -e "$(here "$STEP.state/appends")" && on n1 sync && allow_step 2 &&
+		reached_step 3 && lab crash n1 && boots n1 && allow_step 4 && begin_batch &&
+		batch_exits 7 && has_lines "$DIR/out" '1 A B'
+}
+
 # The home reboots in order, and the host loses power before the next checkpoint.
 test_changes_after_reboot() {
 	needs_disks && changes_dirs disk && protected --to n2 -- "$changes" work "$DIR" "$STEP" PORTABLE &&
@@ -250,6 +264,7 @@ changes_tests() {
 	add slow,debug "changes: the home of a busy protected job loses power" \
 		test_changes_protected_power n2 n1
 	add slow       "changes: its home and its host lose power" test_changes_protected_power n2 n1 n2
+	add slow       "changes: a crash loses a rename" test_changes_lost_rename
 	add slow       "changes: the journal outlasts a reboot of the home" test_changes_after_reboot
 	add gate,debug "changes: taken back" test_changes disk n1
 	add debug "changes: in /tmp" test_changes tmp n1
