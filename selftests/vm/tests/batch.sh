@@ -183,10 +183,20 @@ test_batch_results() {
 		lab crash n1 && boots n1 && has_lines "$DIR/out" '1 2 3'
 }
 
+test_batch_temporary() {
+	local file=/tmp/part.$count
+	local steps="echo 1 >$file; $steps"
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		as n1 rm "$file" && allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 &&
+		on n1 grep "$file is gone" "$DIR/said"
+}
+
 batch_tests() {
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
+	add -     "batch: a temporary file that is gone is named" test_batch_temporary
 	add slow  "batch: closed files survive a crash" test_batch_power
 	add slow  "batch: results survive a crash after the end" test_batch_results
 	add -     "restored: appended output is cut back" test_output_cut '>>'

@@ -24,6 +24,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "batch_temporary.h"
 #include "common/io.h"
 #include "common/journal_copy.h"
 #include "common/reboot.h"
@@ -125,7 +126,7 @@ static int lock_state(struct batch *b)
 static void remove_state(const struct batch *b)
 {
 	static const char *const names[] = {
-		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, LOCK,
+		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", BATCH_TEMPORARY, COMMAND, LOCK,
 	};
 	char unused[PATH_MAX];
 
@@ -292,7 +293,10 @@ static bool save_job(struct batch *b, bool ends)
 	};
 	int errors = memfd_create("errors", MFD_CLOEXEC);
 	bool saved = run_program(b, "/proc/self/exe", argv, errors);
+	struct stat first;
 
+	if (saved && !fstatat(b->directory, COMMAND, &first, 0))
+		batch_temporary_list(b->directory, first.st_mtime);
 	if (saved)
 		b->said[0] = '\0';
 	else
@@ -492,9 +496,13 @@ int command_batch(int argc, char **argv)
 	if (!resumes && has_file(&b, COMMAND))
 		fprintf(stderr,
 			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
+	if (resumes)
+		batch_temporary_check(b.directory);
 	status = (resumes ? check_checkpoint(&b) : write_command(&b)) ?: start_job(&b, resumes);
 	if (status)
 		return status;
+	if (b.gpid)
+		batch_temporary_tell();
 	supervise(&b);
 	return finish(&b);
 }
