@@ -8,6 +8,7 @@
  * What it writes in a temporary place is lost even after a sync (process/temporary.h).
  */
 #include <linux/fdtable.h>
+#include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/mount.h>
 
@@ -113,13 +114,25 @@ static bool is_log(const struct heritage *h, struct file *f)
 	return roots && f->f_flags & O_APPEND && !strcmp(name, h->log);
 }
 
-static int note_inherited(const void *arg, struct file *f, unsigned int fd)
+static int take_written(const void *result, struct file *f, unsigned int fd)
 {
-	const struct heritage *h = arg;
+	if (!(f->f_mode & FMODE_WRITE))
+		return 0;
+	*(struct file **)result = get_file(f);
+	return fd + 1;
+}
 
-	if (f->f_mode & FMODE_WRITE && !is_log(h, f))
-		ctm_home_disk_open(h->p, f);
-	return 0;
+/* The process's lock must not be taken under that of the descriptor table. */
+static void note_inherited(const struct heritage *h)
+{
+	struct file *f;
+	int next = 0;
+
+	while ((next = iterate_fd(current->files, next, take_written, &f))) {
+		if (!is_log(h, f))
+			ctm_home_disk_open(h->p, f);
+		fput(f);
+	}
 }
 
 void ctm_home_disk_exec(struct ctm_process *p)
@@ -129,7 +142,7 @@ void ctm_home_disk_exec(struct ctm_process *p)
 	if (!ctm_process_is_home(p) || !READ_ONCE(p->synced))
 		return;
 	ctm_gpid_text(p->gpid, h.log);
-	iterate_fd(current->files, 0, note_inherited, &h);
+	note_inherited(&h);
 	if (ctm_home_calls_caught())
 		return;
 	note_use(p, true);
