@@ -174,6 +174,8 @@ static void follow_up(struct ctm_entry *entry)
 
 	if (entry->state & CTM_ENTRY_FOUND)
 		revive(entry, NULL);
+	if (entry->state & CTM_ENTRY_FORGOTTEN && !entry->end)		/* it has another home */
+		temporary_forget(entry->gpid);
 	if (!entry->end)
 		return;
 	unlink(unsure_path(entry->gpid, path));
