@@ -60,7 +60,7 @@ void reboot_kept_files(int device, const struct ctm_info *p,
 }
 
 /* sync(2) would also wait for network file systems and for users' FUSE servers. */
-static int sync_disks(void)
+int reboot_sync_disks(void)
 {
 	FILE *mounts = setmntent("/proc/self/mounts", "re");
 	const struct mntent *m;
@@ -85,5 +85,5 @@ static int sync_disks(void)
 
 int reboot_sync_job(__u64 gpid, char lost[PATH_MAX])
 {
-	return (gpid ? temporary_protect(gpid, lost) : 0) ?: sync_disks();
+	return (gpid ? temporary_protect(gpid, lost) : 0) ?: reboot_sync_disks();
 }

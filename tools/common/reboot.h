@@ -25,12 +25,15 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path));
 
+/* Write all file systems on this node's own disks. Return 0 or -errno. */
+int reboot_sync_disks(void);
+
 /**
  * reboot_sync_job() - make a job's files at home outlast a crash
  * @gpid: the job whose temporary files are saved, or 0
  * @lost: receives the path of a temporary file that cannot be saved, if there is one
  *
- * This also writes all file systems on this node's own disks.
+ * This also calls reboot_sync_disks().
  *
  * Return: 0 or -errno.
  */

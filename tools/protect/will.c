@@ -17,10 +17,10 @@
 
 #include "common/call.h"
 #include "common/io.h"
+#include "common/journal_copy.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
 #include "common/temporary_store.h"
-#include "common/journal_copy.h"
 #include "job.h"
 #include "will.h"
 
@@ -378,13 +378,13 @@ void will_watch(void)
 /* If the job lives, the copy stays, and its changes wait for the next helper. */
 void will_stop_watching(void)
 {
-	char path[80], unused[PATH_MAX];
+	char path[80];
 
 	pthread_mutex_lock(&lock);
 	if (watched.at_home && (job_call(CTM_PROTECT_ENTRY) == -ESRCH || job.known.entry.end)) {
 		unlink(temporary_journal(job.gpid, path));
 		journal_copy_end(&watched.journal);
-		reboot_sync_job(0, unused);	/* no restart would write its results again */
+		reboot_sync_disks();	/* no restart would write its results again */
 	}
 	watched.at_home = false;
 	pthread_mutex_unlock(&lock);

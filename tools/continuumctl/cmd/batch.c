@@ -128,10 +128,9 @@ static void remove_state(const struct batch *b)
 	static const char *const names[] = {
 		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", BATCH_TEMPORARY, COMMAND, LOCK,
 	};
-	char unused[PATH_MAX];
 
 	if (has_file(b, CHECKPOINT))
-		reboot_sync_job(0, unused);
+		reboot_sync_disks();
 	remove_unfinished(b);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (unlinkat(b->directory, names[i], 0) && errno != ENOENT)

@@ -312,12 +312,11 @@ static bool is_file_error(int error, const struct ctm_checkpoint *c)
  */
 static int sync_closed_files(const struct image_file *plain)
 {
-	char unused[PATH_MAX];
 	int error;
 
 	if (ftruncate(plain->fd, 0))
 		return -errno;
-	error = reboot_sync_job(0, unused);
+	error = reboot_sync_disks();
 	if (error)		/* it may be any disk, so that is no reason to lose the job */
 		fprintf(stderr,
 			"continuumctl: a disk of this node cannot be written (%s); files that the process has closed there may be incomplete\n",

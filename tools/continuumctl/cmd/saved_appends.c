@@ -377,7 +377,7 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 	if (j->has_store)
 		temporary_protect(gpid, unused);
 	if (copy && !access(copy, F_OK)) {
-		reboot_sync_job(0, unused);
+		reboot_sync_disks();
 		unlink(copy);
 	}
 	saved_journal_rewind(s, head, gpid, copied);

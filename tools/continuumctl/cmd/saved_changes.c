@@ -10,15 +10,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "common/io.h"
 #include "common/trusted_path.h"
 #include "lib/text.h"
 #include "saved_changes.h"
 
 #define LEVELS		3
-#define SEARCH_NS	1000000000
+#define SEARCH_MS	1000
 #define CHANGES_MAX	256
 #define NAMED_MAX	3
 
@@ -32,20 +32,12 @@ static size_t change_count;
 struct search {
 	const struct saved_files *files;
 	struct stat known[4];
-	int64_t until_ns;
+	int64_t until_ms;
 };
 
 static int64_t to_ns(struct timespec t)
 {
 	return t.tv_sec * 1000000000ll + t.tv_nsec;
-}
-
-static int64_t monotonic_ns(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return to_ns(now);
 }
 
 static bool is_known(const struct search *s, const struct stat *st)
@@ -79,7 +71,7 @@ static void search(const struct search *s, int fd, const char *path, int levels)
 			closedir(directory);
 		return;
 	}
-	while ((entry = readdir(directory)) && monotonic_ns() < s->until_ns) {
+	while ((entry = readdir(directory)) && monotonic_ms() < s->until_ms) {
 		const char *name = entry->d_name;
 
 		if (!strcmp(name, ".") || !strcmp(name, "..") ||
@@ -103,7 +95,7 @@ static void search(const struct search *s, int fd, const char *path, int levels)
 
 void saved_changes_find(const struct saved_files *files, const char *image, const char *journal)
 {
-	struct search s = { .files = files, .until_ns = monotonic_ns() + SEARCH_NS };
+	struct search s = { .files = files, .until_ms = monotonic_ms() + SEARCH_MS };
 	char state[PATH_MAX];
 
 	if (!files->sets || files->cwd[0] != '/' || !files->cwd[1])
