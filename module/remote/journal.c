@@ -26,6 +26,7 @@
 #include "base/fs_kind.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
+#include "process/format.h"
 #include "remote/changes.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
@@ -63,6 +64,9 @@ struct journal {
 	unsigned long retry;		/* after a failure: when to try again */
 	u64 queued, sent;		/* @outgoing: tickets of the last entries */
 	bool kept;			/* changes wait for a copy on disk */
+	bool trusted;			/* root keeps that copy */
+	unsigned int restores;		/* that have read this journal */
+	unsigned long heard, copied;	/* jiffies of the last KEEP, and before the last write */
 	u64 urgent, on_disk;		/* the serials that the copy must have, and has */
 	unsigned long changed;		/* jiffies of the last entry */
 	u64 origin;			/* the process of whose checkpoint this one is a copy */
@@ -205,6 +209,8 @@ static struct journal *find_journal(u64 gpid, u32 uid, bool outgoing, bool creat
 	if (!outgoing)
 		drop_ended(uid);
 	*j = (struct journal){ .gpid = gpid, .uid = uid, .outgoing = outgoing, .sent = tickets };
+	j->heard = jiffies;
+	j->copied = jiffies;
 	INIT_LIST_HEAD(&j->entries);
 	list_add(&j->link, &journals);
 	return j;
@@ -291,7 +297,8 @@ static bool continues_appending(const struct journal *j, const struct ctm_append
 	unsigned int depth = CTM_APPENDS_OPEN;
 	const struct entry *e;
 
-	if (a->kind || time_after_eq(jiffies, j->changed + msecs_to_jiffies(CTM_APPENDS_IDLE_MS)))
+	if (a->kind || time_after_eq(jiffies, j->changed + msecs_to_jiffies(CTM_APPENDS_IDLE_MS)) ||
+	    time_after_eq(jiffies, j->copied + msecs_to_jiffies(CTM_APPENDS_TAIL_MS)))
 		return false;
 	list_for_each_entry_reverse(e, &j->entries, link) {
 		if (e->a.mark || !depth--)
@@ -431,8 +438,10 @@ static struct journal *journal_for(struct ctm_writer *w)
 /* The lock is held. */
 static void await_copy(struct ctm_writer *w, const struct journal *j)
 {
-	if (j->kept && j->urgent > j->on_disk && !w->in_memory)
-		w->ticket = j->urgent;
+	if (!j->kept || j->urgent <= j->on_disk || w->in_memory)
+		return;
+	w->ticket = j->urgent;
+	w->restores = j->restores;
 }
 
 /* The lock is held. */
@@ -478,35 +487,86 @@ void ctm_journal_add_gap(struct ctm_writer *w, u32 gap)
 		queue_delayed_work(wq, &sender, 1);
 }
 
-static bool is_settled(const struct ctm_writer *w)
+/* Return 0 if the change may happen, -EAGAIN if it has to wait, or -EIO. */
+static int check_ticket(const struct ctm_writer *w)
+{
+	const struct journal *j;
+	int err = 0;
+
+	spin_lock(&lock);
+	j = find_journal(w->gpid, w->uid, w->outgoing, false);
+	if (j && w->outgoing)
+		err = j->failures || j->sent >= w->ticket ? 0 : -EAGAIN;
+	else if (j && j->restores != w->restores)
+		err = -EIO;		/* a file server, for a copy that has been given up */
+	else if (j && j->kept && j->on_disk < w->ticket)
+		err = -EAGAIN;
+	spin_unlock(&lock);
+	return err;
+}
+
+static int await_ticket(const struct ctm_writer *w, unsigned int ms)
+{
+	return wait_event_killable_timeout(sent_wait, check_ticket(w) != -EAGAIN,
+					   msecs_to_jiffies(ms)) < 0 ? -EINTR : check_ticket(w);
+}
+
+/* With a @serial of 0, changes no longer wait. */
+static int note_kept(u64 gpid, u32 uid, u64 serial, bool trusted)
+{
+	struct journal *j;
+
+	spin_lock(&lock);
+	j = find_journal(gpid, uid, false, false);
+	if (j) {
+		if (serial > j->on_disk)
+			j->copied = j->heard;
+		j->heard = jiffies;
+		j->kept = serial;
+		j->trusted = trusted;
+		j->on_disk = min_not_zero(serial, j->serial);
+	}
+	spin_unlock(&lock);
+	wake_up_all(&sent_wait);
+	return j ? 0 : -ENOENT;
+}
+
+static bool is_trusted(const struct ctm_writer *w)
 {
 	const struct journal *j;
 	bool ret;
 
 	spin_lock(&lock);
-	j = find_journal(w->gpid, w->uid, w->outgoing, false);
-	ret = !j || (w->outgoing ? j->failures || j->sent >= w->ticket :
-				   !j->kept || j->on_disk >= w->ticket);
+	j = find_journal(w->gpid, w->uid, false, false);
+	ret = j && j->trusted;
 	spin_unlock(&lock);
 	return ret;
 }
 
-/* The lock is held. With a @serial of 0, changes no longer wait. */
-static int note_kept(u64 gpid, u32 uid, u64 serial)
+/*
+ * A change that goes on without the copy is repeated after a crash. But the task may hold the lock
+ * of an inode, so it does not wait long for a user's program.
+ */
+static int await_keeper(const struct ctm_writer *w)
 {
-	struct journal *j = find_journal(gpid, uid, false, false);
+	time64_t end = ktime_get_seconds() + ctm_home_timeout();
+	int err;
 
-	if (!j)
-		return -ENOENT;
-	j->kept = serial;
-	j->on_disk = min_not_zero(serial, j->serial);
-	wake_up_all(&sent_wait);
-	return 0;
+	wake_up_all(&urgent_wait);
+	err = await_ticket(w, KEEP_MS);
+	if (err == -EAGAIN && is_trusted(w))
+		ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, w->gpid, ctm_node_id(),
+				  "its changes to files wait for the copy of its journal: continuumd is not running, or a disk does not answer");
+	while (err == -EAGAIN && is_trusted(w) && ktime_get_seconds() < end)
+		err = await_ticket(w, KEEP_MS);
+	if (err == -EAGAIN)
+		note_kept(w->gpid, w->uid, 0, false);
+	return err;
 }
 
 int ctm_journal_wait(struct ctm_writer *w)
 {
-	long left = msecs_to_jiffies(w->outgoing ? 2 * CALL_MS : KEEP_MS);
+	int err;
 
 	if (w->failed)
 		return -ENOMEM;
@@ -514,18 +574,9 @@ int ctm_journal_wait(struct ctm_writer *w)
 		return 0;
 	if (w->outgoing)
 		mod_delayed_work(wq, &sender, 0);
-	else
-		wake_up_all(&urgent_wait);
-	left = wait_event_killable_timeout(sent_wait, is_settled(w), left);
-	if (left < 0)
-		return -EINTR;
-	if (!left && !w->outgoing) {
-		spin_lock(&lock);
-		note_kept(w->gpid, w->uid, 0);
-		spin_unlock(&lock);
-	}
+	err = w->outgoing ? await_ticket(w, 2 * CALL_MS) : await_keeper(w);
 	w->ticket = 0;
-	return 0;
+	return err == -EAGAIN ? 0 : err;
 }
 
 static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)
@@ -806,8 +857,8 @@ static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_
 {
 	size_t n = 0, room = CTM_RPC_MAX - sizeof(*serial);
 	u64 skip = call->offset;
-	const struct journal *j;
 	const struct entry *e;
+	struct journal *j;
 	int err = -ENOENT;
 
 	*serial = 0;
@@ -820,10 +871,13 @@ static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_
 				 list_first_entry(&j->entries, struct entry, link);
 		if (!e)
 			continue;
+		j->restores += !!call->mark;
 		n += copy_entries(j, e, &skip, (void *)(serial + 1) + n, &room);
 		*serial += j->serial;
 		err = 0;
 	}
+	if (call->mark)
+		wake_up_all(&sent_wait);
 	*len = sizeof(*serial) + n;
 	return err;
 }
@@ -852,6 +906,7 @@ static int rewind_journals(const struct ctm_appends_call *call)
 	if (!find_mark(j, call->mark))
 		add_entry(j, &mark);
 	j->kept = call->offset;
+	j->trusted = false;
 	ask_for_copy(j);
 	return 0;
 }
@@ -901,8 +956,6 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 		err = add_batch(call, len - sizeof(*call));
 	else if (call->op == CTM_APPENDS_READ)
 		err = read_journals(call, resp, resp_len);
-	else if (call->op == CTM_APPENDS_KEEP)
-		err = note_kept(call->gpid, call->uid, call->mark);
 	else if (!call->mark)
 		err = -EINVAL;
 	else if (call->op == CTM_APPENDS_COPY)
@@ -977,6 +1030,9 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 		return -EPERM;
 	if (arg->op == CTM_APPENDS_AWAIT)
 		return await_urgent(arg);
+	if (arg->op == CTM_APPENDS_KEEP)
+		return note_kept(arg->gpid, arg->uid, arg->mark,
+				 uid_eq(current_uid(), GLOBAL_ROOT_UID));
 	if (arg->op == CTM_APPENDS_LOAD)
 		return capable(CAP_SYS_ADMIN) ? load_entries(arg) : -EPERM;
 	serial = kvmalloc(len, GFP_KERNEL_ACCOUNT);

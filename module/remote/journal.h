@@ -38,12 +38,14 @@ struct ctm_appender {
  * @in_memory: the file does not outlast a crash
  * @failed: an entry has found no memory
  * @ticket: the last entry, if ctm_journal_wait() has to wait for it
+ * @restores: the number of restores that had read the journal by then
  */
 struct ctm_writer {
 	u64 gpid;
 	u32 uid, fsuid, epoch;
 	bool outgoing, more_rights, in_memory, failed;
 	u64 ticket;
+	unsigned int restores;
 };
 
 void ctm_writer_init(struct ctm_writer *w, const struct ctm_process *p);
@@ -70,7 +72,7 @@ void ctm_journal_add_gap(struct ctm_writer *w, u32 gap);
  * ctm_journal_wait() - wait, with a deadline, until the home or its disk has the entries
  * @w: as for ctm_journal_add()
  *
- * Return: 0, -ENOMEM, or -EINTR after a fatal signal.
+ * Return: 0, -ENOMEM, -EINTR after a fatal signal, or -EIO if a restore has begun meanwhile.
  */
 int ctm_journal_wait(struct ctm_writer *w);
 

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/journal_copy.h"
 #include "common/temporary_store.h"
 #include "log.h"
 #include "loop.h"
@@ -82,26 +83,42 @@ static bool lasts(const struct helper *h)
 	return (h->duty.duty == CTM_DUTY_SAVE || h->duty.duty == CTM_DUTY_JOURNAL) && !h->refusing;
 }
 
+/* Count the helpers that do the duty of @h for its user. */
+static unsigned int count_helpers(const struct helper *h, bool lasting)
+{
+	unsigned int count = 0;
+
+	for (const struct helper *other = protect.helpers; other; other = other->next)
+		count += other->pid && other->duty.uid == h->duty.uid &&
+			 other->duty.duty == h->duty.duty && lasts(other) == lasting;
+	return count;
+}
+
+/* A copy that nobody keeps up would pass for the whole journal, and the job would wait for it. */
+static void drop_journal_copy(const struct ctm_duty *duty)
+{
+	char path[80];
+
+	unlink(temporary_journal(duty->gpid, path));
+	journal_copy_end(&(struct journal_copy){ .device = protect.device, .gpid = duty->gpid,
+						 .uid = duty->uid });
+}
+
 /* Each helper that lasts costs root memory and time, which no cgroup of the user limits. */
 static bool may_start(struct helper *h)
 {
-	unsigned int lasting = 0, brief = 0, limit = protect.config->protect_user_jobs;
-	bool keeps = h->duty.duty == CTM_DUTY_JOURNAL, saves = h->duty.duty == CTM_DUTY_SAVE, over;
-	char path[80];
+	bool keeps = h->duty.duty == CTM_DUTY_JOURNAL, saves = h->duty.duty == CTM_DUTY_SAVE;
+	unsigned int limit = protect.config->protect_user_jobs * (keeps ? AWAY_FACTOR : 1);
 
-	for (const struct helper *other = protect.helpers; other; other = other->next) {
-		if (!other->pid || other->duty.uid != h->duty.uid || other->duty.duty != h->duty.duty)
-			continue;
-		lasting += lasts(other);
-		brief += !lasts(other);
+	if ((keeps || saves) && count_helpers(h, true) >= limit) {
+		drop_journal_copy(&h->duty);
+		if (keeps || h->refusing || count_helpers(h, false) >= BRIEF_MAX)
+			return false;
+		h->refusing = true;
+		return true;
 	}
-	over = lasting >= (keeps ? AWAY_FACTOR * limit : limit) && (keeps || saves);
-	if (over)		/* a copy that nobody keeps up would pass for the whole journal */
-		unlink(temporary_journal(h->duty.gpid, path));
-	if ((over && (keeps || h->refusing)) || ((over || !saves) && brief >= BRIEF_MAX))
-		return false;
-	h->refusing = over;
-	return true;
+	h->refusing = false;
+	return saves || count_helpers(h, false) < BRIEF_MAX;
 }
 
 /* A job that was at home when that crashed has no deputy. */

@@ -356,6 +356,7 @@ static int ask_home(struct ctm_info *info)
 	if (info->state == CTM_STATE_HELD)
 		return job_fail(-EBUSY, "it is held: its host cannot reach the arbiter, or its home");
 	error = job_call(CTM_PROTECT_GET);
+	will_start_watching(info->home == info->host);	/* the job's changes may wait for that */
 	if (error == -ETIME || error == -ENOSPC || error == -EUCLEAN)
 		return job_fail(error, "its home %s cannot save its record", info->home_name);
 	if (error)
@@ -445,7 +446,7 @@ static int make_checkpoint(void)
 	end.home_ns = job.known.home_ns;
 	end.suspended = info.state == CTM_STATE_SUSPENDED;
 	series.pause_ns = 0;
-	will_begin(info.home == info.host);
+	will_begin();
 	error = converge(info.rss, &end) ?: sync_home(&info);
 	if (error)
 		return error;

@@ -39,7 +39,7 @@ static struct {
 	int directory;			/* -1: the job leaves no will */
 	bool at_home;
 	bool revoked;
-	struct journal_copy journal;	/* valid from the first checkpoint on */
+	struct journal_copy journal;	/* valid after will_start_watching() */
 } watched = { .directory = -1 };
 
 /* ---- the directory ---- */
@@ -192,10 +192,12 @@ static int copy_log(struct storage *s)
 
 /* ---- one checkpoint ---- */
 
-static void start_watching(bool at_home)
+void will_start_watching(bool at_home)
 {
 	char path[80];
 
+	if (watched.directory >= 0)
+		return;
 	pthread_mutex_lock(&lock);
 	if (!watched.journal.gpid)
 		journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
@@ -209,10 +211,8 @@ static void start_watching(bool at_home)
 	pthread_mutex_unlock(&lock);
 }
 
-void will_begin(bool at_home)
+void will_begin(void)
 {
-	if (watched.directory < 0)
-		start_watching(at_home);
 	close(estate);
 	estate = -1;
 	tie[0] = '\0';

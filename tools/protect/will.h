@@ -11,11 +11,12 @@
 #include "store.h"
 
 /* Call these before an image, for each of its records, and when its piece is committed. */
-void will_begin(bool at_home);
+void will_begin(void);
 void will_take(const struct ctm_rec *rec);
 void will_leave(struct storage *s);
 
-/* Keep up with what the job does between checkpoints. Another thread calls this in a loop. */
+/* Keep up with what the job does between checkpoints. Another thread calls will_watch() in a loop. */
+void will_start_watching(bool at_home);
 void will_watch(void);
 void will_stop_watching(void);
 

@@ -971,6 +971,7 @@ struct ctm_increment {
 #define CTM_APPENDS_MAX		(16u << 20)	/* bytes of one journal; old entries give way */
 #define CTM_APPENDS_OPEN	64		/* only so many last entries can still grow */
 #define CTM_APPENDS_IDLE_MS	500		/* see CTM_APPENDS_KEEP */
+#define CTM_APPENDS_TAIL_MS	5000
 #define CTM_APPENDS_AWAIT_MS	200
 #define CTM_APPENDS_SHIFT	32		/* see &ctm_appends.serial */
 #define CTM_APPEND_PATH_MAX	8192
@@ -1087,8 +1088,9 @@ struct ctm_append {
  *	the file whose inode number is in the mark. The offset is the length of its path.
  * @CTM_APPENDS_KEEP: The caller has the GPID's journal on disk, up to the serial in the mark. From
  *	now on, a change to a file on this node waits until the caller has its entry too. A further
- *	append to a file does not wait, unless the journal has been idle for CTM_APPENDS_IDLE_MS. A
- *	mark of 0 ends this, and so does a wait of 10 s.
+ *	append to a file does not wait, unless the journal has been idle for CTM_APPENDS_IDLE_MS, or
+ *	the copy is older than CTM_APPENDS_TAIL_MS. A mark of 0 ends this. So does a wait of 10 s,
+ *	or of home_timeout if the caller is root. It ignores the node.
  * @CTM_APPENDS_AWAIT: Wait until this node's journal of the GPID needs CTM_APPENDS_KEEP, for at
  *	most CTM_APPENDS_AWAIT_MS.
  * @CTM_APPENDS_LOAD: Add the whole entries in the buffer to this node's journal of the GPID. The

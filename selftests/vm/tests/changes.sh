@@ -57,20 +57,22 @@ test_changes_crash() {
 		: >"$work/restore" && changes_end && has_plain_result "${@:2}"
 }
 
-begin_changing() {
-	as n1 sh -c 'echo $$ >"$0/pid"; exec "$@" 2>>"$0/said"' "$1" \
-		"$ctl" batch --state "$1/state" -- "$changes" work "$1/job" "$STEP" &
+begin_batch_of() {
+	as n1 sh -c 'echo $$ >"$0/pid"; exec "$@" 2>>"$0/said"' "$DIR" \
+		"$ctl" batch --state "$DIR/state" -- "$@" &
 	RUNNER=$!
 }
+
+begin_changing() { begin_batch_of "$changes" work "$DIR/job" "$STEP"; }
 
 # The job is killed, and then the node forgets the journal.
 test_changes_batch() {
 	changes_dirs disk && as n1 mkdir "$DIR/job" &&
-		begin_changing "$DIR" && reached_step 1 && signal_batch USR1 && batch_exits 85 &&
-		begin_changing "$DIR" && allow_step 2 && reached_step 3 &&
+		begin_changing && reached_step 1 && signal_batch USR1 && batch_exits 85 &&
+		begin_changing && allow_step 2 && reached_step 3 &&
 		poll 60 as n1 grep -aqs "$STEP.3" "$DIR/state/appends" && signal_batch KILL &&
 		batch_exits 137 && left_running && ctl n1 down && goes_up n1 && all_alive && allow_step 4 &&
-		begin_changing "$DIR" && batch_exits 7 && on n1 cat "$DIR/said" >"$work/restore" &&
+		begin_changing && batch_exits 7 && on n1 cat "$DIR/said" >"$work/restore" &&
 		DIR=$DIR/job has_plain_result
 }
 
@@ -182,11 +184,7 @@ rounds_done() { on n1 sh -c 'cat "$0" 2>/dev/null || echo 0' "$DIR/job/count"; }
 passed_round() { [ "$(rounds_done)" -gt "$1" ]; }
 works_on() { poll 90 passed_round $(($(rounds_done) + 5)); }
 
-begin_relentless() {
-	as n1 sh -c 'echo $$ >"$0/pid"; exec "$@" 2>>"$0/said"' "$DIR" \
-		"$ctl" batch --state "$DIR/state" -- "$relentless" "$DIR/job" "$STEP.2" &
-	RUNNER=$!
-}
+begin_relentless() { begin_batch_of "$relentless" "$DIR/job" "$STEP.2"; }
 
 # The node loses power in the middle of the job's changes, twice after one checkpoint.
 test_changes_batch_power() {
@@ -211,6 +209,27 @@ test_changes_protected_power() {
 	for n in "${@:2}"; do lab boot "$n" >/dev/null || return; done
 	for n in "${@:2}"; do booted "$n" || return; done
 	: >"$work/restore" && changes_end
+}
+
+# The job either waits for the copy of its journal, and an event says so, or it goes on without.
+waits_or_works() { told_event outage 'wait for the copy' >/dev/null || passed_round $(($1 + 20)); }
+
+# test_changes_dead_daemon HOST: the home's continuumd dies some time before the home loses power.
+test_changes_dead_daemon() {
+	needs_disks && step_dirs && as n1 mkdir "$DIR/job" &&
+		GPID=$(as n1 "$ctl" run -d --protect 5s --pin -- "$relentless" "$DIR/job" "$STEP.2") &&
+		{ [ "$1" = n1 ] || move "$1"; } && works_on && is_saved && works_on &&
+		on n1 pkill -KILL -ox continuumd && poll 90 waits_or_works "$(rounds_done)" && on n1 sync &&
+		lab crash n1 && allow_step 2 && boots n1 && : >"$work/restore" && changes_end
+}
+
+test_changes_daemon_returns() {
+	step_dirs && as n1 mkdir "$DIR/job" &&
+		GPID=$(as n1 "$ctl" run -d --protect 5s --pin -- "$relentless" "$DIR/job" "$STEP.2") &&
+		works_on && is_saved && on n1 pkill -KILL -ox continuumd || return
+	poll 90 told_event outage 'wait for the copy'
+	goes_up n1 && told_event outage 'wait for the copy' && works_on && allow_step 2 &&
+		: >"$work/restore" && changes_end
 }
 
 # The copy of the journal is on another disk, so the crash takes the rename and the removal.
@@ -264,6 +283,10 @@ changes_tests() {
 	add slow,debug "changes: the home of a busy protected job loses power" \
 		test_changes_protected_power n2 n1
 	add slow       "changes: its home and its host lose power" test_changes_protected_power n2 n1 n2
+	add slow       "changes: continuumd dies before the crash" test_changes_dead_daemon n1
+	add slow       "changes: continuumd dies before the crash of a guest's home" \
+		test_changes_dead_daemon n2
+	add slow,debug "changes: they wait for continuumd" test_changes_daemon_returns
 	add slow       "changes: a crash loses a rename" test_changes_lost_rename
 	add slow       "changes: the journal outlasts a reboot of the home" test_changes_after_reboot
 	add gate,debug "changes: taken back" test_changes disk n1

@@ -17,7 +17,6 @@
 #include <sys/sem.h>
 #include <sys/shm.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "common/config.h"
@@ -190,11 +189,7 @@ static bool is_at_home(const struct restoring *r)
 /* Can the process have left System V objects in this kernel? */
 static bool is_same_boot(const struct restoring *r)
 {
-	struct timespec now, up;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	clock_gettime(CLOCK_BOOTTIME, &up);
-	return now.tv_sec - up.tv_sec <= r->source.reader.head.made_ns / 1000000000 && is_at_home(r);
+	return saved_journal_boot_ns() <= r->source.reader.head.made_ns && is_at_home(r);
 }
 
 /* The restorer would take an object with the same id for the original, and overwrite it. */

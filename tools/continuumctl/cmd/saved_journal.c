@@ -17,7 +17,8 @@
 #include "saved_journal.h"
 
 #define JOURNAL_ROOM	(6 * CTM_APPENDS_MAX)
-#define TAIL_NS		2000000000	/* between the last write to a copy and a crash */
+#define SKEW_NS		2000000000ll	/* of the time of a file */
+#define TAIL_NS		(CTM_APPENDS_TAIL_MS * 1000000ll + SKEW_NS)
 
 /* Add what @call selects to @j. Return: 0 or -errno */
 static int fetch(struct saved_journal *j, struct ctm_appends call)
@@ -269,9 +270,23 @@ void saved_journal_renumber(struct saved_journal *j, const struct revived *reviv
 	}
 }
 
+int64_t saved_journal_boot_ns(void)
+{
+	struct timespec now, up;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	clock_gettime(CLOCK_BOOTTIME, &up);
+	return (now.tv_sec - up.tv_sec) * 1000000000ll + now.tv_nsec - up.tv_nsec;
+}
+
+/* The process has not run since this node's boot, but other programs have. */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns)
 {
-	return j->lags && j->busy_ns && llabs(seconds * 1000000000 + ns - j->busy_ns) <= TAIL_NS;
+	int64_t later = seconds * 1000000000 + ns - j->busy_ns;
+	int64_t boot = saved_journal_boot_ns() - j->busy_ns;
+
+	return j->lags && j->busy_ns && later >= -SKEW_NS && later <= TAIL_NS &&
+	       (later <= SKEW_NS || boot < 0 || later < boot);
 }
 
 struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,

@@ -65,6 +65,9 @@ void saved_journal_doubt(const struct image_head *head);
 /* Note that @gpid is restored from @head. Return true if another such copy runs on some node. */
 bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers);
 
+/* Return when this node was booted, in nanoseconds since 1970. */
+int64_t saved_journal_boot_ns(void);
+
 /* Can a file with this mtime end with appends that a crash has kept out of the copy? */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns);
 
