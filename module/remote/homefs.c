@@ -449,7 +449,7 @@ static int connect_home(struct ctm_homefs *arg)
 
 int ctm_homefs_call(struct ctm_homefs *arg)
 {
-	if (!capable(CAP_SYS_ADMIN))
+	if (arg->op != CTM_HOMEFS_TABLE && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	switch (arg->op) {
 	case CTM_HOMEFS_LISTEN:

@@ -29,6 +29,7 @@
  * @rf: holds the files
  * @user: number of this descriptor; later ones have higher numbers
  * @appender: the server, which appends for @p
+ * @limited: the owner of @p has opened it, and may only ask about temporary files
  * @link: in @tables
  */
 struct table {
@@ -36,6 +37,7 @@ struct table {
 	struct ctm_rfiles *rf;
 	u64 user;
 	struct ctm_appender appender;
+	bool limited;
 	struct list_head link;
 };
 
@@ -257,7 +259,7 @@ static struct file *get_readable(struct ctm_rfiles *rf, const struct inode *inod
 }
 
 /* A guard exists only while a server does, so the tables of the servers have each guarded file. */
-static struct file *find_borrowable(const struct file *path)
+static struct file *find_borrowable(const struct table *own, const struct file *path)
 {
 	const struct inode *inode = ctm_homefs_inode(path);
 	struct file *f = NULL;
@@ -269,6 +271,8 @@ static struct file *find_borrowable(const struct file *path)
 	ctm_homefs_users(inode, &readers, &writers);
 	if (!readers && !writers)
 		return ERR_PTR(-ENOENT);
+	if (own->limited)
+		return get_readable(own->rf, inode) ?: ERR_PTR(-ENOENT);
 	mutex_lock(&tables_lock);
 	list_for_each_entry(t, &tables, link)
 		f = f ?: get_readable(t->rf, inode);
@@ -276,13 +280,13 @@ static struct file *find_borrowable(const struct file *path)
 	return f ?: ERR_PTR(-ENOENT);
 }
 
-static int borrow_file(struct ctm_homefs *arg)
+static int borrow_file(const struct table *t, struct ctm_homefs *arg)
 {
 	struct file *f, *path = fget_raw(arg->fd);
 
 	if (!path)
 		return -EBADF;
-	f = find_borrowable(path);
+	f = find_borrowable(t, path);
 	fput(path);
 	return ctm_give_descriptor(f, &arg->fd);
 }
@@ -294,6 +298,12 @@ static int call_table(void *data, struct ctm_homefs *arg)
 	int err;
 
 	arg->state = 0;
+	if (arg->op == CTM_HOMEFS_TEMPORARY)
+		return call_temporary(t, arg);
+	if (arg->op == CTM_HOMEFS_BORROW)
+		return borrow_file(t, arg);
+	if (t->limited)
+		return -EPERM;
 	if (t->p && !READ_ONCE(t->appender.p) &&
 	    (arg->op == CTM_HOMEFS_PUT || arg->op == CTM_HOMEFS_GET || arg->op == CTM_HOMEFS_SWEEP))
 		ctm_appender_begin(&t->appender, t->p);
@@ -301,10 +311,6 @@ static int call_table(void *data, struct ctm_homefs *arg)
 		return put_file(t, arg);
 	if (arg->op == CTM_HOMEFS_UNSYNCED)
 		return mark_unsynced(t, arg);
-	if (arg->op == CTM_HOMEFS_TEMPORARY)
-		return call_temporary(t, arg);
-	if (arg->op == CTM_HOMEFS_BORROW)
-		return borrow_file(arg);
 	if (arg->op == CTM_HOMEFS_RETURN)
 		return t->p && ctm_ipc_return(t->p, arg->type, arg->handle,
 					      arg->flags & CTM_HOMEFS_TEST) ? 0 : -ENOENT;
@@ -374,6 +380,12 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 	INIT_LIST_HEAD(&t->link);
 	t->user = atomic64_inc_return(&last_user);
 	t->member = ctm_process_find(arg->gpid);
+	t->limited = !capable(CAP_SYS_ADMIN);
+	if (t->limited && (arg->flags || !t->member ||
+			   READ_ONCE(t->member->uid) != from_kuid(&init_user_ns, current_uid()))) {
+		free_table(t);
+		return -EPERM;
+	}
 	if (arg->flags & CTM_HOMEFS_SHARED) {
 		t->rf = ctm_rfiles_alloc(NULL);
 	} else {
@@ -387,9 +399,10 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 	arg->fd = -ENOMEM;
 	if (t->rf) {
 		mutex_lock(&tables_lock);
-		list_add(&t->link, &tables);
+		if (!t->limited)	/* a user must not lengthen the searches of others */
+			list_add(&t->link, &tables);
 		mutex_unlock(&tables_lock);
-		arg->session = t->rf->table;
+		arg->session = t->limited ? 0 : t->rf->table;
 		arg->fd = ctm_homefs_install("[continuum-files]", &table_fops, t);
 	}
 	if (arg->fd < 0)

@@ -104,6 +104,22 @@ static void adopt_job(struct slot *slot, uint64_t gpid, int deputy)
 		pthread_create(&thread, NULL, deputy_thread, (void *)(intptr_t)deputy);
 }
 
+/* The owner of a job gets its table of files, for two operations. */
+static void use_table(const struct slot *slot, struct ctm_homefs *any)
+{
+	struct ctm_homefs table = { .op = CTM_HOMEFS_TABLE, .gpid = slot->gpid, .fd = -1 };
+	int file = open(one_in(2) ? "/tmp" : "/proc/self/exe", O_PATH | O_CLOEXEC);
+
+	if (CALL(slot->device, CTM_IOC_HOMEFS, &table) >= 0 && table.op == CTM_HOMEFS_TABLE) {
+		if (one_in(2))
+			any->op = one_in(2) ? CTM_HOMEFS_TEMPORARY : CTM_HOMEFS_BORROW;
+		any->fd = one_in(4) ? -1 : file;
+		CALL(table.fd, CTM_IOC_HOMEFS, any);
+		close(table.fd);
+	}
+	close(file);
+}
+
 static void op_deputy(void)
 {
 	struct slot *slot = pick_slot();
@@ -125,6 +141,7 @@ static void op_deputy(void)
 	case 3:
 		homefs.gpid = homefs.flags ? slot->gpid : 0;
 		CALL(slot->device, CTM_IOC_HOMEFS, &homefs);
+		use_table(slot, &homefs);
 		break;
 	default:
 		serve(slot->device);
