@@ -42,7 +42,7 @@ commands := up node settings drain status peers ps ps_tree events metrics metric
 commands += saved_appends saved_changes saved_files saved_journal saved_sockets saved_undo batch
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest
-commands += batch_temporary logs migrate
+commands += saved_temporary logs migrate
 util += arbiter
 util += baseline baseline_peers call home_need
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)

@@ -64,7 +64,7 @@ static void fill_head(struct image_head *h)
 }
 
 /* Return a descriptor of a file that holds the sample, or -1. */
-static int make(struct image_head *head)
+static int make_with(struct image_head *head, struct image_file *annex)
 {
 	int fd = memfd_create("image", 0), err = 0;
 	struct image_writer w;
@@ -75,6 +75,7 @@ static int make(struct image_head *head)
 	sample_small();
 	image_file_init(&file, fd);
 	image_write_begin(&w, &file.place);
+	w.annex = annex;
 	for (unsigned int i = 0; i < s.n && !err; i++)
 		err = write_one(&w, i);
 	if (!err)
@@ -84,6 +85,11 @@ static int make(struct image_head *head)
 		return fd;
 	close(fd);
 	return -1;
+}
+
+static int make(struct image_head *head)
+{
+	return make_with(head, NULL);
 }
 
 static int read_all(int fd, struct image_reader *r, bool compare)
@@ -212,7 +218,8 @@ static void sealed_heads(void)
 		H(bytes, 0), H(bytes, ~0ull), H(bytes, 1ull << 63), H(bytes, -512ull),
 		H(records, 0), H(records, ~0ull), H(records, 1ull << 40), H(records, 1ull << 61),
 		H(pages, 0), H(pages, ~0ull), H(gpid, 0), H(gpid, 5),
-		H(comm, ~0ull), H(version, 2), H(size, 511), H(abi_len, 129), H(image_version, 1),
+		H(comm, ~0ull), H(version, 0), H(version, IMAGE_FILE_VERSION + 1), H(size, 511),
+		H(abi_len, 129), H(image_version, 1), H(annex_bytes, 1), H(annex_bytes, ~0ull),
 	};
 	struct image_reader r;
 	struct image_head *h = (void *)spoilt;
@@ -320,10 +327,35 @@ static void no_room(void)
 	image_write_free(&w);
 }
 
+static void annex_comes_back(void)
+{
+	const off_t last = IMAGE_BUFFER + 5;
+	struct image_file annex, file;
+	struct image_reader r;
+	struct image_head head;
+	char byte = 0;
+
+	fill_head(&head);
+	image_file_init(&annex, memfd_create("annex", 0));
+	CHECK(pwrite(annex.fd, "x", 1, last) == 1);
+	image_file_init(&file, make_with(&head, &annex));
+	if (CHECK(!image_open(&r, &file.place))) {
+		CHECK(r.head.version == 2 && !image_check_annex(&r, buffer));
+		CHECK(!image_read_annex(&r, &byte, 1, last) && byte == 'x');
+		CHECK(image_read_annex(&r, buffer, 2, last) == -EBADMSG);
+		CHECK(pwrite(file.fd, "y", 1, lseek(file.fd, 0, SEEK_END) - last) == 1);
+		CHECK(image_check_annex(&r, buffer) == -EBADMSG);
+		image_close(&r);
+	}
+	close(file.fd);
+	close(annex.fd);
+}
+
 static const struct ktap_test tests[] = {
 	{ "imagefile: hash", hashes },
 	{ "imagefile: what was written comes back", comes_back },
 	{ "imagefile: a tree comes back", tree_comes_back },
+	{ "imagefile: the annex comes back, unless it is damaged", annex_comes_back },
 	{ "imagefile: each byte flipped", flipped },
 	{ "imagefile: cut anywhere", cut },
 	{ "imagefile: impossible heads", sealed_heads },

@@ -75,24 +75,35 @@ bool kept_file_path(int fd, char path[PATH_MAX])
 		!strncmp(path, "/tmp/", strlen("/tmp/")));
 }
 
-bool kept_file_describe(int fd, struct kept_file *copy)
+static bool describe(int fd, struct kept_file *copy, bool special)
 {
 	struct stat st;
 	uint64_t size;
 
 	memset(copy, 0, sizeof(*copy));
-	if (fstat(fd, &st) || st.st_uid != geteuid() ||
-	    !(S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_nlink == 1)) ||
+	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && st.st_nlink != 1) ||
+	    !(special ? S_ISLNK(st.st_mode) || S_ISFIFO(st.st_mode) :
+			S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) ||
 	    !kept_file_path(fd, copy->path) || !note_parents(copy))
 		return false;
 	size = sizeof(*copy) + (S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	copy->size = (uint32_t)size;
 	copy->size_high = (uint32_t)(size >> 32);
-	copy->mode = st.st_mode & (S_ISDIR(st.st_mode) ? S_IFDIR | ALLPERMS : ACCESSPERMS);
+	copy->mode = st.st_mode & (S_ISREG(st.st_mode) ? ACCESSPERMS : S_IFMT | ALLPERMS);
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
 	return true;
+}
+
+bool kept_file_describe(int fd, struct kept_file *copy)
+{
+	return describe(fd, copy, false);
+}
+
+bool kept_file_describe_special(int fd, struct kept_file *copy)
+{
+	return describe(fd, copy, true);
 }
 
 struct kept_file *kept_file_save(int fd)
@@ -128,29 +139,51 @@ static int write_sparse(int fd, const char *data, size_t length)
 	return error ?: write_full(fd, data + start, length - start);
 }
 
-/* The contents come from the descriptor @from, or are in @copy if that is -1. Sets errno. */
-static bool fill_file(int fd, const struct kept_file *copy, int from)
+/* The contents come from @from, or are in @copy if that is NULL. Sets errno. */
+static bool fill_file(int fd, const struct kept_file *copy, struct kept_source *from)
 {
 	static char buffer[32 * PAGE];
 	uint64_t left = kept_file_length(copy);
-	int error = from < 0 ? write_sparse(fd, copy->contents, left) : 0;
+	int error = from ? 0 : write_sparse(fd, copy->contents, left);
 
-	for (size_t n; from >= 0 && left && !error; left -= n) {
+	for (size_t n; from && left && !error; left -= n) {
 		n = left < sizeof(buffer) ? left : sizeof(buffer);
-		error = read_full(from, buffer, n) == (ssize_t)n ? write_sparse(fd, buffer, n) : -EIO;
+		error = from->read(from, buffer, n) ?: write_sparse(fd, buffer, n);
 	}
 	errno = -error;
 	return !error && !ftruncate(fd, (off_t)kept_file_length(copy));
 }
 
-static int make_file(const struct kept_file *copy, int from)
+static int make_link(const struct kept_file *copy, struct kept_source *from)
+{
+	char target[PATH_MAX] = "";
+	int error = !from || kept_file_length(copy) >= PATH_MAX ? -EINVAL :
+		    from->read(from, target, kept_file_length(copy));
+
+	return error ?: symlink(target, copy->path) ? -errno : 0;
+}
+
+/* Make a directory, a symbolic link or a named pipe. */
+static int make_special(const struct kept_file *copy, struct kept_source *from)
+{
+	int error;
+
+	if (S_ISLNK(copy->mode))
+		error = make_link(copy, from);
+	else
+		error = (S_ISDIR(copy->mode) ? mkdir(copy->path, S_IRWXU) : mkfifo(copy->path, 0)) ||
+			chmod(copy->path, copy->mode & ALLPERMS) ? -errno : 0;
+	if (!error && utimensat(AT_FDCWD, copy->path, copy->times, AT_SYMLINK_NOFOLLOW))
+		error = -errno;
+	return error ?: open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+}
+
+static int make_file(const struct kept_file *copy, struct kept_source *from)
 {
 	int fd, error;
 
-	if (S_ISDIR(copy->mode))
-		return mkdir(copy->path, S_IRWXU) || chmod(copy->path, copy->mode & ALLPERMS) ||
-		       utimensat(AT_FDCWD, copy->path, copy->times, 0) ?
-		       -errno : open(copy->path, O_PATH | O_CLOEXEC);
+	if (copy->mode & S_IFMT)
+		return make_special(copy, from);
 	/* Without permissions, others cannot open the file before it is complete and locked. */
 	fd = open(copy->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0);
 	if (fd < 0)
@@ -170,7 +203,7 @@ static int make_file(const struct kept_file *copy, int from)
  * Make the directory @level steps above the file, and all below it. It is writable only meanwhile.
  * Another user may have taken its name since the boot.
  */
-static int make_from(const struct kept_file *copy, int from, unsigned int level)
+static int make_from(const struct kept_file *copy, struct kept_source *from, unsigned int level)
 {
 	char directory[PATH_MAX];
 	struct stat st;
@@ -194,7 +227,7 @@ static int make_from(const struct kept_file *copy, int from, unsigned int level)
 	return result;
 }
 
-int kept_file_extract(const struct kept_file *copy, int from)
+int kept_file_extract(const struct kept_file *copy, struct kept_source *from)
 {
 	if (copy->depth > CTM_KEPT_DEPTH || copy->path[PATH_MAX - 1])
 		return -EINVAL;
@@ -205,5 +238,5 @@ int kept_file_restore(const struct kept_file *copy, size_t size)
 {
 	if (size < sizeof(*copy) || kept_file_length(copy) != size - sizeof(*copy))
 		return -EINVAL;
-	return kept_file_extract(copy, -1);
+	return kept_file_extract(copy, NULL);
 }

@@ -20,14 +20,14 @@
  * struct kept_file - the copy of a file
  * @size: of this structure with its contents; the lower 32 bits of that
  * @lock: LOCK_SH or LOCK_EX if the restored file gets a flock(2) lock, else 0
- * @mode: its permissions, with S_IFDIR for an empty directory
+ * @mode: its permissions, with the type unless it is a regular file
  * @gid: its group
  * @depth: how many of the directories above it belong to the user
  * @parents: their permissions, from the file upwards
  * @size_high: the upper 32 bits of the size; 0 unless the copy is on disk
  * @times: of the last access and the last change
  * @path: its path
- * @contents: its bytes
+ * @contents: its bytes, or the target of a symbolic link
  */
 struct kept_file {
 	uint32_t size, lock, mode, gid, depth;
@@ -60,13 +60,21 @@ static inline uint64_t kept_file_length(const struct kept_file *copy)
 /* Fill in all of @copy but the contents. Return false if @fd is not a temporary file of ours. */
 bool kept_file_describe(int fd, struct kept_file *copy);
 
+/* The same for a symbolic link or a named pipe, of which @fd is an O_PATH descriptor. */
+bool kept_file_describe_special(int fd, struct kept_file *copy);
+
 /* Return a copy of @fd, to be freed, or NULL if it is not a small temporary file of ours. */
 struct kept_file *kept_file_save(int fd);
 
 /* Make the file again from a copy of @size bytes. Return a descriptor for it, or -errno. */
 int kept_file_restore(const struct kept_file *copy, size_t size);
 
-/* The same for a copy whose contents are read from the descriptor @from. */
-int kept_file_extract(const struct kept_file *copy, int from);
+/* Supplies the contents of a copy. @read returns 0 once it has all of the next @length bytes. */
+struct kept_source {
+	int (*read)(struct kept_source *source, void *to, size_t length);
+};
+
+/* The same for a copy whose contents come from @from. */
+int kept_file_extract(const struct kept_file *copy, struct kept_source *from);
 
 #endif /* COMMON_KEPT_FILE_H */

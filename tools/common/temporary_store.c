@@ -96,6 +96,7 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 
 struct writer {
 	int fd, table, error;
+	bool syncs;
 	uint64_t room, unsynced;
 	unsigned int lost_count;
 	char *lost;
@@ -132,7 +133,7 @@ static bool append_copy(struct writer *w, const struct kept_file *copy, int fd)
 		if (put <= 0)
 			return false;
 		w->unsynced += (uint64_t)put;
-		if (w->unsynced < SYNC_BYTES)
+		if (!w->syncs || w->unsynced < SYNC_BYTES)
 			continue;
 		w->unsynced = 0;
 		if (fdatasync(w->fd))
@@ -182,9 +183,17 @@ static bool is_of_rival(const char *path, int table)
 	return found;
 }
 
-static void write_file(const char *path, bool savable, void *data)
+static void write_name(struct writer *w, const char *path)
 {
 	static struct kept_file name = { .size = sizeof(name), .mode = KEPT_LOST };
+
+	strcpy(w->lost, path);
+	strncpy(name.path, path, PATH_MAX - 1);
+	w->error = w->error ?: write_full(w->fd, &name, sizeof(name));
+}
+
+static void write_file(const char *path, bool savable, void *data)
+{
 	struct writer *w = data;
 	struct stat st;
 	int fd;
@@ -196,9 +205,7 @@ static void write_file(const char *path, bool savable, void *data)
 		if (w->table >= 0)
 			w->error = w->error ?: write_inode(w, path, fd);
 	} else if (!lstat(path, &st) && w->lost_count++ < LOST_MAX) {
-		strcpy(w->lost, path);
-		strcpy(name.path, path);
-		w->error = w->error ?: write_full(w->fd, &name, sizeof(name));
+		write_name(w, path);
 	}
 	close(fd);
 }
@@ -206,11 +213,64 @@ static void write_file(const char *path, bool savable, void *data)
 int temporary_write(const struct ctm_entry *job, int fd, int table,
 		    const struct temporary_limits *limits, char lost[PATH_MAX])
 {
-	struct writer w = { .fd = fd, .table = table, .room = limits->bytes, .lost = lost };
+	struct writer w = {
+		.fd = fd, .table = table, .syncs = true, .room = limits->bytes, .lost = lost,
+	};
 
 	lost[0] = '\0';
 	temporary_each(job, limits, write_file, &w);
 	return w.error;
+}
+
+static bool save_special(struct writer *w, const char *path)
+{
+	int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	char target[PATH_MAX];
+	struct kept_file copy;
+	bool saved = kept_file_describe_special(fd, &copy) &&
+		     (S_ISFIFO(copy.mode) ||
+		      readlinkat(fd, "", target, PATH_MAX) == (ssize_t)kept_file_length(&copy));
+
+	close(fd);
+	if (saved)
+		w->error = write_full(w->fd, &copy, sizeof(copy)) ?:
+			   write_full(w->fd, target, kept_file_length(&copy));
+	return saved;
+}
+
+/* The file of another user is another program's, although the job has written to it. */
+static bool write_own(const char *path, const struct stat *st, void *data)
+{
+	bool special = !S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode);
+	struct writer *w = data;
+	int fd;
+
+	if (geteuid() && st->st_uid != geteuid())
+		return true;
+	fd = special ? -1 : open_own(path, w->table);
+	if (!(special ? save_special(w, path) : save_file(w, fd)))
+		write_name(w, path);
+	close(fd);
+	return !w->error;
+}
+
+int temporary_write_own(int fd, int table, uint64_t room, char lost[PATH_MAX])
+{
+	struct writer w = { .fd = fd, .table = table, .room = room, .lost = lost };
+
+	lost[0] = '\0';
+	temporary_each_own(&(struct ctm_entry){ .uid = geteuid() }, table, write_own, &w);
+	return w.error;
+}
+
+struct store_source {
+	struct kept_source source;
+	int fd;
+};
+
+static int read_store(struct kept_source *source, void *to, size_t length)
+{
+	return read_full(((struct store_source *)source)->fd, to, length) == (ssize_t)length ? 0 : -EIO;
 }
 
 /* The position of @store is at the contents. */
@@ -221,7 +281,7 @@ static bool is_back(const struct kept_file *copy, int store, int table)
 
 	if (copy->mode & KEPT_LOST)
 		return !lstat(copy->path, &st) && st.st_uid == geteuid();
-	fd = kept_file_extract(copy, store);
+	fd = kept_file_extract(copy, &(struct store_source){ { read_store }, store }.source);
 	if (fd >= 0 && copy->mode & KEPT_OWN)
 		temporary_note_own(table, fd);
 	close(fd);

@@ -212,17 +212,20 @@ static const struct command commands[] = {
 	  "\"host lost\". Work done elsewhere in the meantime may be repeated, so first try to\n"
 	  "bring back the node that does not answer.\n",
 	  command_recover, ACTS },
-	{ "checkpoint", "[-j] [--kill] GPID FILE | GPID --blocks",
+	{ "checkpoint", "[-j] [--kill] [--skip-temporary]\n                           GPID FILE | GPID --blocks",
 	  "save a process to a file or to the block store",
 	  "  --kill    end the process, at the saved state, once the checkpoint is complete\n"
 	  "  --blocks  save it in the block store and print an id for restore --blocks,\n"
 	  "            image --blocks and drop --checkpoint; the blocks stay pinned for the\n"
 	  "            calling user until they are dropped\n"
+	  "  --skip-temporary\n"
+	  "            leave out the files that it has written in /tmp and /dev/shm\n"
 	  "\n"
 	  "This works on any node. Without --kill, the process keeps running. FILE is\n"
 	  "replaced atomically, and anyone who can read it can read the memory of the process.\n"
 	  "Open files are saved by path and must exist at restore time. Deleted files and\n"
-	  "mapped ones, such as libraries, are saved with their contents.\n",
+	  "mapped ones, such as libraries, are saved with their contents. On the process's\n"
+	  "home, so are its temporary files.\n",
 	  command_checkpoint, ACTS },
 	{ "restore", "[--as-new] [--force] [--keep-output] [-d [-j]]\n                           FILE | --blocks ID",
 	  "start a process from a checkpoint",
@@ -238,11 +241,13 @@ static const struct command commands[] = {
 	  "connected to those of this command. The exit status is that of the process, or 125\n"
 	  "if Continuum failed.\n",
 	  command_restore, SHOWS },
-	{ "batch", "--state DIR [--every T] [--keep-output]\n                           [--] COMMAND...",
+	{ "batch", "--state DIR [--every T] [--keep-output]\n                           [--skip-temporary] [--] COMMAND...",
 	  "run a command that outlives time limits and reboots",
 	  "  --state DIR    keep the job's checkpoint in DIR; if there is one, resume it\n"
 	  "  --every T      also make a checkpoint after each T, such as 30s, 10m or 1h\n"
 	  "  --keep-output  as for restore\n"
+	  "  --skip-temporary\n"
+	  "                 as for checkpoint\n"
 	  "\n"
 	  "On SIGUSR1 or SIGTERM, it saves the job, ends it and exits with 85: run the same\n"
 	  "command again to go on. Under Slurm it requeues itself. When the job ends, the\n"

@@ -292,7 +292,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	save_files(device, p);
 	pending = pending_signals((pid_t)now.pid);
 	if (!list_files(p->gpid) ||
-	    !run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), NULL) ||
+	    !run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary") ||
 	    continuum_info(device, p->gpid, &now) || !now.pid)
 		return -EIO;
 	if (now.state == CTM_STATE_SUSPENDED && pending_signals((pid_t)now.pid) == pending)

@@ -3,6 +3,7 @@
  * Reads and writes the checkpoint file format.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +25,12 @@ _Static_assert(IMAGE_BUFFER >= CTM_REC_MAX, "a record fits");
 uint64_t image_sum(const void *data, size_t length)
 {
 	return XXH64(data, length, 0);
+}
+
+/* The checksum of the annex is that of its pieces of IMAGE_BUFFER bytes, each the next one's seed. */
+static size_t annex_piece(uint64_t size, uint64_t at)
+{
+	return size - at < IMAGE_BUFFER ? size - at : IMAGE_BUFFER;
 }
 
 /* ---- the file backend ---- */
@@ -163,14 +170,36 @@ int image_written(struct image_writer *w, const struct ctm_checkpoint_sum *sum)
 	return add_entry(w, &(struct image_entry){ sum->length, sum->pages, sum->sum, sum->pages_sum });
 }
 
+static int write_annex(struct image_writer *w, struct image_head *head)
+{
+	struct image_place *from = &w->annex->place;
+	char *piece = malloc(IMAGE_BUFFER);
+	int error = piece ? from->size(from, &head->annex_bytes) : -ENOMEM;
+
+	for (uint64_t at = 0; !error && at < head->annex_bytes; at += IMAGE_BUFFER) {
+		size_t length = annex_piece(head->annex_bytes, at);
+
+		error = from->read(from, piece, length, at) ?: append_bytes(w, piece, length);
+		head->annex_sum = error ? 0 : XXH64(piece, length, head->annex_sum);
+		fallocate(w->annex->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)at,
+			  IMAGE_BUFFER);
+	}
+	free(piece);
+	return error;
+}
+
 int image_write_end(struct image_writer *w, struct image_head *head)
 {
 	uint64_t bytes = w->at;
 	size_t table = w->count * sizeof(*w->table);
 	int error = append_bytes(w, w->table, table);
 
+	head->annex_bytes = 0;
+	head->annex_sum = 0;
+	if (!error && w->annex)
+		error = write_annex(w, head);
 	memcpy(head->magic, IMAGE_FILE_MAGIC, sizeof(head->magic));
-	head->version = IMAGE_FILE_VERSION;
+	head->version = head->annex_bytes ? IMAGE_FILE_VERSION : 1;
 	head->size = sizeof(*head);
 	head->image_version = CTM_IMAGE_VERSION;
 	head->bytes = bytes;
@@ -221,7 +250,7 @@ static int check_head(struct image_reader *r)
 
 	if (memcmp(h->magic, IMAGE_FILE_MAGIC, sizeof(h->magic)))
 		return reader_error(r, -EBADMSG, "it is not a checkpoint");
-	if (h->version != IMAGE_FILE_VERSION)
+	if (!h->version || h->version > IMAGE_FILE_VERSION)
 		return reader_error(r, -EBADMSG, "it has format version %u, but this program supports %u: use a later release of Continuum",
 				    h->version, IMAGE_FILE_VERSION);
 	if (h->size != sizeof(*h) || h->sum != image_sum(h, SUMMED))
@@ -247,9 +276,10 @@ static int check_size(struct image_reader *r)
 
 	if (error)
 		return reader_error(r, error, "%s", r->place->why);
-	if (h->records > IMAGE_RECORDS_MAX || h->bytes > INT64_MAX / 2)
+	if (h->records > IMAGE_RECORDS_MAX || h->bytes > INT64_MAX / 2 ||
+	    h->annex_bytes > INT64_MAX / 2)
 		return reader_error(r, -EBADMSG, "its header is invalid");
-	if (size != sizeof(*h) + h->bytes + h->records * sizeof(*r->table))
+	if (size != sizeof(*h) + h->bytes + h->records * sizeof(*r->table) + h->annex_bytes)
 		return reader_error(r, -EBADMSG, "it is cut short or has extra data at the end");
 	return 0;
 }
@@ -353,6 +383,31 @@ long image_pages(struct image_reader *r, void *buffer)
 		return reader_error(r, -EBADMSG, "the pages of record %llu are damaged",
 				    (unsigned long long)r->next - 1);
 	return (long)length;
+}
+
+int image_read_annex(struct image_reader *r, void *to, size_t length, uint64_t at)
+{
+	const struct image_head *h = &r->head;
+
+	if (at > h->annex_bytes || length > h->annex_bytes - at)
+		return reader_error(r, -EBADMSG, "its temporary files are cut short");
+	return read_at(r, to, length, sizeof(*h) + h->bytes + h->records * sizeof(*r->table) + at);
+}
+
+int image_check_annex(struct image_reader *r, void *buffer)
+{
+	uint64_t sum = 0;
+
+	for (uint64_t at = 0; at < r->head.annex_bytes; at += IMAGE_BUFFER) {
+		size_t length = annex_piece(r->head.annex_bytes, at);
+		int error = image_read_annex(r, buffer, length, at);
+
+		if (error)
+			return error;
+		sum = XXH64(buffer, length, sum);
+	}
+	return sum == r->head.annex_sum ? 0 :
+	       reader_error(r, -EBADMSG, "its temporary files are damaged");
 }
 
 void image_rewind(struct image_reader *r)

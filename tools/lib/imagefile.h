@@ -5,10 +5,11 @@
  *   header   struct image_head, 512 bytes
  *   stream   the records of module/core/image.h; page data follows each PAGES record
  *   table    one struct image_entry per record
+ *   annex    the process's temporary files, as a store of common/temporary_store.h; may be empty
  *
- * These three parts add up to exactly the size of the file. The header has checksums of itself and
- * of the table. The table has checksums of each record and of its pages. Checksums detect only
- * accidental damage, so ctm_image_check() also validates every record. All numbers are
+ * These parts add up to exactly the size of the file. The header has checksums of itself, of the
+ * table and of the annex. The table has checksums of each record and of its pages. Checksums detect
+ * only accidental damage, so ctm_image_check() also validates every record. All numbers are
  * little-endian.
  */
 #ifndef CONTINUUM_IMAGEFILE_H
@@ -22,7 +23,7 @@
 #include "../../module/core/image.h"
 
 #define IMAGE_FILE_MAGIC	"\1CTMCKPT"
-#define IMAGE_FILE_VERSION	1u
+#define IMAGE_FILE_VERSION	2u	/* a file without an annex has version 1 */
 #define IMAGE_MACHINE		"x86_64"
 #define IMAGE_RECORDS_MAX	(1u << 24)
 #define IMAGE_WHY_MAX		256
@@ -35,6 +36,7 @@
  * @made_ns: creation time, in nanoseconds since 1970
  * @abi: as returned by CTM_IOC_CHECKPOINT
  * @kernel, @machine: from uname(2) on the node that made the checkpoint
+ * @went_on: the process was suspended only for this checkpoint
  * @sum: image_sum() of all preceding fields
  */
 struct image_head {
@@ -55,7 +57,9 @@ struct image_head {
 	char machine[16];
 	uint8_t abi[CTM_CHECKPOINT_ABI];
 	uint64_t table_sum;
-	uint8_t zero[56];
+	uint64_t annex_bytes, annex_sum;
+	uint8_t went_on;
+	uint8_t zero[39];
 	uint64_t sum;
 };
 
@@ -120,6 +124,7 @@ struct image_writer {
 	struct image_entry *table;
 	uint64_t count, room;
 	uint64_t at;
+	struct image_file *annex;	/* optional; image_write_end() moves its contents */
 };
 
 /**
@@ -158,7 +163,7 @@ int image_write_pages(struct image_writer *w, const void *pages, size_t length);
 int image_written(struct image_writer *w, const struct ctm_checkpoint_sum *sum);
 
 /**
- * image_write_end() - write the table and the header
+ * image_write_end() - write the table, the annex and the header
  * @w: the writer
  * @head: the fields that describe the process; the others are filled in here
  *
@@ -205,6 +210,26 @@ int image_next(struct image_reader *r, void *buffer);
  * Return: the number of bytes, which may be 0, or -errno.
  */
 long image_pages(struct image_reader *r, void *buffer);
+
+/**
+ * image_check_annex() - compare the annex with its checksum
+ * @r: the reader
+ * @buffer: IMAGE_BUFFER bytes
+ *
+ * Return: 0, or -errno with a message in @r->why.
+ */
+int image_check_annex(struct image_reader *r, void *buffer);
+
+/**
+ * image_read_annex() - read a part of the annex
+ * @r: the reader
+ * @to: receives the bytes
+ * @length: their number
+ * @at: their offset in the annex
+ *
+ * Return: 0, or -errno with a message in @r->why.
+ */
+int image_read_annex(struct image_reader *r, void *to, size_t length, uint64_t at);
 
 /**
  * image_rewind() - go back to the first record

@@ -183,20 +183,80 @@ test_batch_results() {
 		lab crash n1 && boots n1 && has_lines "$DIR/out" '1 2 3'
 }
 
+# The job makes files of each kind in $1 and $1.shm, changes them after step 2, and then prints them.
+scratch_work='await() { until [ -e "$0.$1" ]; do sleep 0.2; done; }
+	mkdir -p $1/sub $1/empty; echo a >$1/sub/a; echo b >$1/b; echo c >$1/c; ln -s sub/a $1/link
+	mkfifo $1/pipe; chmod 500 $1/empty; echo d >/dev/shm/${1##*/}; yes | head -c 8M >$1/large; echo 1
+	await 2; echo e >>$1/b; mv $1/c $1/f; wc -l <$1/large; rm $1/large; echo g >$1/g; echo 2
+	await 3; cd $1; ls -F; stat -c %a empty; cat link b f g /dev/shm/${1##*/}; exit 7'
+scratch_result='1 4194304 2 b empty/ f g link@ pipe| sub/ 500 a b e c g d'
+
+# Sets SCRATCH. The job is saved before it changes its files.
+begin_scratch() {
+	step_dirs && SCRATCH=/tmp/scratch.$count &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c "exec >$STEP.out; $scratch_work" "$STEP" "$SCRATCH") &&
+		has_lines "$STEP.out" 1 && { [ -z "${1:-}" ] || move "$1"; } && IMAGE=$STEP.image &&
+		as n1 "$ctl" checkpoint "$GPID" "$IMAGE"
+}
+
+change_scratch() { allow_step 2 && has_lines "$STEP.out" '1 4194304 2' && put_down; }
+wipe_scratch() { as n1 rm -r "$SCRATCH" "/dev/shm/${SCRATCH##*/}"; }
+scratch_ends() { allow_step 3 && ends_with_7 && has_lines "$STEP.out" "$scratch_result"; }
+
+# test_scratch stay|wipe NODE [HOST]: what becomes of its files at home, and where it is restored.
+test_scratch() {
+	begin_scratch "${3:-}" && change_scratch && { [ "$1" = stay ] || wipe_scratch; } &&
+		bring_back "$2" && scratch_ends
+}
+
+# The job comes back to a node that has its files of an earlier time.
+test_scratch_stale() {
+	begin_scratch && put_down && bring_back n2 && allow_step 2 &&
+		has_lines "$STEP.out" '1 4194304 2' && as n2 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		bring_back n1 && restore_said "$SCRATCH differs" && scratch_ends
+}
+
+# Root saves and restores a user's job. Another user takes the name of its directory at first.
+test_scratch_root() {
+	begin_scratch && IMAGE=/root/image.$count && ctl n1 checkpoint --kill "$GPID" "$IMAGE" &&
+		wipe_scratch && on n1 install -d -m 777 -o daemon "$SCRATCH" &&
+		USER=root refused n1 "$SCRATCH: another user" "$IMAGE" && on n1 rmdir "$SCRATCH" &&
+		USER=root bring_back n1 && allow_step 2 && scratch_ends &&
+		[ -z "$(on n1 find "$SCRATCH" ! -user "$USER")" ]
+}
+
+test_scratch_unsaved() {
+	local file=/tmp/linked.$count
+
+	step_dirs && start_after "echo 1 >$file; ln $file $file.2" && IMAGE=$STEP.image &&
+		as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" 2>"$work/said" &&
+		grep "$file.* cannot be saved" "$work/said" && refused n2 "$file.*could not be saved" "$IMAGE" &&
+		bring_back n1 && stop
+}
+
+# The files are lost between two runs, twice. The second checkpoint has them although they are old.
 test_batch_temporary() {
-	local file=/tmp/part.$count
-	local steps="echo 1 >$file; $steps"
+	local SCRATCH=/tmp/scratch.$count
+	local steps="set -- $SCRATCH; $scratch_work"
 
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
-		as n1 rm "$file" && allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 &&
-		on n1 grep "$file is gone" "$DIR/said"
+		wipe_scratch && allow_step 2 && begin_batch && has_lines "$DIR/out" '1 4194304 2' &&
+		signal_batch USR1 && batch_exits 85 && wipe_scratch && allow_step 3 && begin_batch &&
+		batch_exits 7 && has_lines "$DIR/out" "$scratch_result"
 }
 
 batch_tests() {
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
-	add -     "batch: a temporary file that is gone is named" test_batch_temporary
+	add debug "batch: closed temporary files come back" test_batch_temporary
+	add -     "restored: closed temporary files are put back" test_scratch stay n1
+	add -     "restored: closed temporary files that are gone" test_scratch wipe n1
+	add -     "restored: closed temporary files, on another node" test_scratch stay n2
+	add debug "restored: closed temporary files of a guest" test_scratch wipe n1 n2
+	add -     "restored: closed temporary files of an earlier time" test_scratch_stale
+	add -     "restored: closed temporary files, by root" test_scratch_root
+	add -     "restored: closed temporary files that cannot be saved" test_scratch_unsaved
 	add slow  "batch: closed files survive a crash" test_batch_power
 	add slow  "batch: results survive a crash after the end" test_batch_results
 	add -     "restored: appended output is cut back" test_output_cut '>>'

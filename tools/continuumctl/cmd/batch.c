@@ -24,7 +24,6 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "batch_temporary.h"
 #include "common/io.h"
 #include "common/journal_copy.h"
 #include "common/reboot.h"
@@ -53,10 +52,11 @@
 struct batch {
 	const char *state;
 	uint32_t every_ms;
-	bool keep_output;
+	bool keep_output, skip_temporary;
 	char **command;
 	char checkpoint[PATH_MAX], journal[PATH_MAX];
 	int lacks;			/* an eventfd: the last checkpoint may no longer be restored */
+	int64_t due, rested;		/* the next checkpoint, and its earliest time; in ms */
 	atomic_bool ended;		/* tells keep_journal() to return */
 	int directory, lock, signals;
 	sigset_t first_mask;
@@ -65,7 +65,7 @@ struct batch {
 	uint64_t gpid;			/* 0 if the job has not started */
 	bool stopping;			/* SIGUSR1 or SIGTERM has come */
 	bool saved;			/* the job was ended at its checkpoint */
-	char said[MESSAGE_MAX];		/* the last error of a checkpoint */
+	char said[MESSAGE_MAX];		/* by the last checkpoint */
 };
 
 /* ---- the state directory ---- */
@@ -126,7 +126,7 @@ static int lock_state(struct batch *b)
 static void remove_state(const struct batch *b)
 {
 	static const char *const names[] = {
-		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", BATCH_TEMPORARY, COMMAND, LOCK,
+		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, LOCK,
 	};
 
 	if (has_file(b, CHECKPOINT))
@@ -269,37 +269,37 @@ static bool has_ended(const struct batch *b, struct ctm_wait *record)
 	return ended;
 }
 
-/* Say why a checkpoint has failed, unless that is no news. */
-static void report_failure(struct batch *b, int errors)
+/* Pass on the warnings of a checkpoint, or why it has failed, unless that is no news. */
+static void report_checkpoint(struct batch *b, int errors, bool saved)
 {
 	char said[MESSAGE_MAX] = "";
 	struct ctm_wait record;
 
-	if (pread(errors, said, sizeof(said) - 1, 0) < 0 || has_ended(b, &record) ||
-	    (!b->stopping && !strcmp(said, b->said)))
+	if (pread(errors, said, sizeof(said) - 1, 0) < 0 || (!saved && has_ended(b, &record)) ||
+	    ((saved || !b->stopping) && !strcmp(said, b->said)))
 		return;
 	strcpy(b->said, said);
-	fprintf(stderr, "%scontinuumctl: the job is not saved%s\n", said,
-		has_file(b, CHECKPOINT) ? "; its last checkpoint stays" : "");
+	fputs(said, stderr);
+	if (!saved)
+		fprintf(stderr, "continuumctl: the job is not saved%s\n",
+			has_file(b, CHECKPOINT) ? "; its last checkpoint stays" : "");
 }
 
 static bool save_job(struct batch *b, bool ends)
 {
 	char gpid[CONTINUUM_GPID_MAX];
-	const char *const argv[] = {
+	const char *argv[7] = {
 		"continuumctl", "checkpoint", continuum_gpid_print(b->gpid, gpid), b->checkpoint,
-		ends ? "--kill" : NULL, NULL,
-	};
+	}, **option = argv + 4;
 	int errors = memfd_create("errors", MFD_CLOEXEC);
-	bool saved = run_program(b, "/proc/self/exe", argv, errors);
-	struct stat first;
+	bool saved;
 
-	if (saved && !fstatat(b->directory, COMMAND, &first, 0))
-		batch_temporary_list(b->directory, first.st_mtime);
-	if (saved)
-		b->said[0] = '\0';
-	else
-		report_failure(b, errors);
+	if (ends)
+		*option++ = "--kill";
+	if (b->skip_temporary)
+		*option++ = "--skip-temporary";
+	saved = run_program(b, "/proc/self/exe", argv, errors);
+	report_checkpoint(b, errors, saved);
 	close(errors);
 	return saved;
 }
@@ -357,36 +357,44 @@ static void *keep_journal(void *batch)
 	return NULL;
 }
 
-/*
- * The interval counts from the end of a checkpoint, so that a slow one leaves time for work. The
- * next one comes early if the job has made a change that a restore cannot take back.
- */
+/* The interval counts from the end of a checkpoint, so that a slow one leaves time for work. */
+static void save_when_due(struct batch *b)
+{
+	int64_t start = monotonic_ms(), end;
+	bool failed = b->gpid && !b->saved && !save_job(b, false);
+
+	end = monotonic_ms();
+	eventfd_read(b->lacks, &(eventfd_t){ 0 });
+	b->rested = start + REST_FACTOR * (end - start);
+	b->due = b->every_ms ? end + b->every_ms : failed ? b->rested + RETRY_MS : INT64_MAX;
+}
+
+/* A checkpoint comes early if the job has made a change that a restore cannot take back. */
+static void await_work(struct batch *b)
+{
+	struct pollfd polls[] = { { b->signals, POLLIN, 0 }, { b->lacks, POLLIN, 0 } };
+	int64_t left = b->due - monotonic_ms();
+
+	if (poll(polls, 2, left > INT_MAX ? INT_MAX : left > 0 ? (int)left : 0) < 0)
+		return;
+	if (polls[0].revents)
+		handle_signal(b);
+	else if (polls[1].revents && !eventfd_read(b->lacks, &(eventfd_t){ 0 }) && b->rested < b->due)
+		b->due = b->rested;
+	else if (monotonic_ms() >= b->due)
+		save_when_due(b);
+}
+
 static void supervise(struct batch *b)
 {
-	struct pollfd polls[] = {
-		{ b->signals, POLLIN, 0 }, { b->lacks = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), POLLIN, 0 },
-	};
-	int64_t due = b->every_ms ? monotonic_ms() + b->every_ms : INT64_MAX, rested = 0, now;
 	pthread_t keeper;
-	bool keeps = b->gpid && !b->keep_output && !pthread_create(&keeper, NULL, keep_journal, b);
+	bool keeps;
 
-	while (b->deputy) {
-		now = monotonic_ms();
-		if (poll(polls, 2, due - now > INT_MAX ? INT_MAX : due > now ? (int)(due - now) : 0) < 0)
-			continue;
-		if (polls[0].revents) {
-			handle_signal(b);
-		} else if (polls[1].revents && !eventfd_read(b->lacks, &(eventfd_t){ 0 })) {
-			due = rested < due ? rested : due;
-		} else if ((now = monotonic_ms()) >= due) {
-			bool failed = b->gpid && !b->saved && !save_job(b, false);
-
-			eventfd_read(b->lacks, &(eventfd_t){ 0 });
-			rested = now + REST_FACTOR * (monotonic_ms() - now);
-			due = b->every_ms ? monotonic_ms() + b->every_ms :
-			      failed ? rested + RETRY_MS : INT64_MAX;
-		}
-	}
+	b->lacks = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	b->due = b->every_ms ? monotonic_ms() + b->every_ms : INT64_MAX;
+	keeps = b->gpid && !b->keep_output && !pthread_create(&keeper, NULL, keep_journal, b);
+	while (b->deputy)
+		await_work(b);
 	b->ended = true;
 	if (keeps)
 		pthread_join(keeper, NULL);
@@ -441,6 +449,7 @@ static int parse_batch(int argc, char **argv, struct batch *b)
 		{ "state", required_argument, NULL, 's' },
 		{ "every", required_argument, NULL, 'e' },
 		{ "keep-output", no_argument, NULL, 'k' },
+		{ "skip-temporary", no_argument, NULL, 't' },
 		{ 0 }
 	};
 	int option;
@@ -450,6 +459,8 @@ static int parse_batch(int argc, char **argv, struct batch *b)
 			b->state = optarg;
 		else if (option == 'k')
 			b->keep_output = true;
+		else if (option == 't')
+			b->skip_temporary = true;
 		else if (parse_time(optarg, &b->every_ms))
 			return usage_error("--every needs a time such as 30s, 10m or 1h, not \"%s\"",
 					   optarg);
@@ -495,13 +506,9 @@ int command_batch(int argc, char **argv)
 	if (!resumes && has_file(&b, COMMAND))
 		fprintf(stderr,
 			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
-	if (resumes)
-		batch_temporary_check(b.directory);
 	status = (resumes ? check_checkpoint(&b) : write_command(&b)) ?: start_job(&b, resumes);
 	if (status)
 		return status;
-	if (b.gpid)
-		batch_temporary_tell();
 	supervise(&b);
 	return finish(&b);
 }

@@ -11,11 +11,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/utsname.h>
 #include <time.h>
 
+#include "common/homefs.h"
 #include "common/reboot.h"
+#include "common/temporary.h"
 #include "continuumctl/util/call.h"
 #include "continuumctl/util/image_source.h"
 #include "continuumctl/util/outcome.h"
@@ -24,6 +27,7 @@
 #include "checkpoint.h"
 #include "image_info.h"
 #include "saved_files.h"
+#include "saved_temporary.h"
 
 /* Install a cleanup handler for the terminating signals that are not ignored. */
 static void catch_fatal_signals(void (*handler)(int))
@@ -35,12 +39,14 @@ static void catch_fatal_signals(void (*handler)(int))
 			signal(ends[i], handler);
 }
 
-/* ---- --kill: the process stays suspended from before the dump until its end ---- */
+/* ---- the process is suspended before the dump: for --kill, or for its temporary files ---- */
 
 /* The process that this command has suspended. It is global because a signal handler resumes it. */
 static struct {
 	int device;
 	uint64_t gpid;
+	bool begun;		/* it is suspended, though perhaps by another command */
+	bool kills;
 } held;
 
 static void release_held(void)
@@ -49,6 +55,7 @@ static void release_held(void)
 
 	if (held.gpid)
 		continuum_resume(held.device, held.gpid, reason);
+	held.gpid = 0;
 }
 
 static void release_and_die(int sig)
@@ -64,9 +71,10 @@ static int hold(uint64_t gpid, const char *name)
 	struct ctm_info info;
 	int error;
 
+	held.begun = true;
 	held.device = open_device();
 	if (held.device < 0)
-		return FAILED;
+		return exit_status_of(held.device) == DENIED ? DENIED : FAILED;
 	if (!continuum_info(held.device, 0, &info) && info.gpid == gpid)
 		return fail(-EINVAL, "%s: a process cannot make its own checkpoint", name);
 	error = continuum_info(held.device, gpid, &info);
@@ -97,14 +105,15 @@ static int kill_held(uint64_t gpid, const char *name)
 /* ---- atomic file creation ---- */
 
 /*
- * The temporary files next to the target: the dump, and its compressed copy. They are global
- * because a signal handler removes them.
+ * The temporary files next to the target: the dump, the annex, and the compressed copy of both. They
+ * are global because a signal handler removes them.
  */
-static char dumped[PATH_MAX], unfinished[PATH_MAX];
+static char dumped[PATH_MAX], annex[PATH_MAX], unfinished[PATH_MAX];
 
 static void remove_unfinished(int sig)
 {
 	unlink(dumped);
+	unlink(annex);
 	unlink(unfinished);
 	release_and_die(sig);
 }
@@ -152,6 +161,40 @@ static int file_finish(int fd, const char *path, int error)
 	else
 		error = sync_directory(path);
 	return error;
+}
+
+/* ---- temporary files ---- */
+
+#define AGAIN	(-1)	/* like an exit status: repeat the dump while the process is suspended */
+
+static struct {
+	int table;		/* negative if they are not wanted, or this is not the home */
+	struct image_file store;
+	bool went_on;
+} temporary = { .table = -1, .store.fd = -1 };
+
+/* The process has just been dumped, for the file @path or else for blocks. */
+static int copy_temporary(const struct ctm_checkpoint *c, const char *name, const char *path)
+{
+	struct ctm_info info;
+	int fd, error = 0;
+
+	if (temporary_has_own(temporary.table)) {
+		if (!held.begun)
+			return AGAIN;
+		fd = path ? file_create(path, annex) : memfd_create("temporary", MFD_CLOEXEC);
+		image_file_init(&temporary.store, fd);
+		error = fd < 0 ? (path ? fd : -errno) : saved_temporary_write(fd, temporary.table, c);
+		if (error)
+			return fail(error, "%s: its temporary files cannot be saved (see --skip-temporary): %s",
+				    name, strerror(-error));
+		if (!continuum_info(held.device, c->gpid, &info) && info.state == CTM_STATE_RUNNING)
+			return fail(-EAGAIN, "%s: it was resumed during the checkpoint", name);
+	}
+	temporary.went_on = held.gpid && !held.kills;
+	if (temporary.went_on)
+		release_held();
+	return DONE;
 }
 
 /* ---- copying the image from the kernel, or from another node ---- */
@@ -240,6 +283,8 @@ static int copy_image(int device, struct image_place *place, const struct ctm_ch
 	for (uint64_t i = 0; i < c->records && !error; i++)
 		error = c->flags & CTM_CHECKPOINT_FILE ? copy_sum(&w, device) : copy_record(&w, device, buffer);
 	checkpoint_fill_head(&head, c);
+	head.went_on = temporary.went_on;
+	w.annex = temporary.store.fd < 0 ? NULL : &temporary.store;
 	if (!error && w.at != c->bytes)
 		error = -EBADMSG;
 	if (!error)
@@ -350,15 +395,19 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 		return fail(fd, "%s: %s", path, strerror(-fd));
 	image_file_init(&file, fd);
 	error = dump(device, gpid, fd, c);
-	if (error && !is_file_error(error, c)) {
+	if (error && !is_file_error(error, c))
 		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
-	} else {
+	else
+		status = error ? DONE : copy_temporary(c, name, path);
+	if (!status) {
 		error = error ?: copy_image(device, &file.place, c) ?:
 			saved_files_sync(&file.place) ?: compress_to(&file, path);
 		status = error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
 	}
 	close(fd);
+	close(temporary.store.fd);
 	unlink(dumped);
+	unlink(annex);
 	return status;
 }
 
@@ -417,11 +466,12 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 /* ---- checkpoint ---- */
 
 /* Parse "GPID FILE" or "GPID --blocks". @path is NULL for blocks. Return: DONE or USAGE. */
-static int parse_checkpoint(int argc, char **argv, const char **gpid, const char **path, bool *kills)
+static int parse_checkpoint(int argc, char **argv, const char **gpid, const char **path, bool *skips)
 {
 	static const struct option longs[] = {
 		{ "blocks", no_argument, NULL, 'b' },
 		{ "kill", no_argument, NULL, 'k' },
+		{ "skip-temporary", no_argument, NULL, 't' },
 		{ 0 }
 	};
 	bool blocks = false;
@@ -429,7 +479,8 @@ static int parse_checkpoint(int argc, char **argv, const char **gpid, const char
 
 	while ((option = next_option(argc, argv, "", longs)) > 0) {
 		blocks |= option == 'b';
-		*kills |= option == 'k';
+		held.kills |= option == 'k';
+		*skips |= option == 't';
 	}
 	if (option < 0)
 		return USAGE;
@@ -458,36 +509,43 @@ static void print_saved(const struct ctm_checkpoint *c, const char *gpid, const 
 	}
 }
 
+static int save(uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
+{
+	int device = open_device(), error, status;
+
+	if (device < 0)
+		return exit_status_of(device) == DENIED ? DENIED : FAILED;
+	if (path)
+		status = save_file(device, gpid, name, path, c);
+	else if ((error = dump(device, gpid, -1, c)))
+		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
+	else
+		status = copy_temporary(c, name, NULL) ?: save_blocks(device, c, name);
+	close(device);
+	return status;
+}
+
 int command_checkpoint(int argc, char **argv)
 {
 	struct ctm_checkpoint c;
 	const char *path = NULL, *name = NULL;
 	uint64_t gpid;
-	bool kills = false;
-	int device, error, status = parse_checkpoint(argc, argv, &name, &path, &kills);
+	bool skips = false;
+	int status = parse_checkpoint(argc, argv, &name, &path, &skips) ?: parse_gpid(name, &gpid);
 
-	if (!status)
-		status = parse_gpid(name, &gpid);
 	if (status)
 		return status;
-	device = open_device();
-	if (device < 0)
-		return exit_status_of(device) == DENIED ? DENIED : FAILED;
-	if (kills && (status = hold(gpid, name)))
-		return status;
-	if (path)
-		status = save_file(device, gpid, name, path, &c);
-	else if ((error = dump(device, gpid, -1, &c)))
-		status = fail(error, "%s: %s", name, process_cause(error, c.reason));
-	else
-		status = save_blocks(device, &c, name);
-	close(device);
+	if (!skips)
+		temporary.table = homefs_table(&(struct ctm_homefs){ .gpid = gpid });
+	status = held.kills || temporary_has_own(temporary.table) ? AGAIN : save(gpid, name, path, &c);
+	if (status == AGAIN)
+		status = hold(gpid, name) ?: save(gpid, name, path, &c);
 	if (status) {
 		release_held();
 		return status;
 	}
 	print_saved(&c, name, path);
-	return kills ? kill_held(gpid, name) : DONE;
+	return held.kills ? kill_held(gpid, name) : DONE;
 }
 
 /* ---- image ---- */
@@ -506,6 +564,7 @@ static int digest_image(struct image_reader *r, struct digest *d)
 		if (pages < 0)
 			more = (int)pages;
 	}
+	more = more ?: image_check_annex(r, buffer);
 	free(buffer);
 	return more;
 }
@@ -555,6 +614,7 @@ static void print_image_json(const struct image_head *h, const struct digest *d)
 	json_add_number(object, "records", h->records);
 	json_add_number(object, "pages", h->pages);
 	json_add_number(object, "bytes", h->bytes);
+	json_add_number(object, "temporary_bytes", h->annex_bytes);
 	json_add_number(object, "areas", d->areas);
 	json_add_number(object, "area_bytes", d->area_bytes);
 	json_add_number(object, "signals", d->signals);
@@ -605,6 +665,8 @@ static void print_image(const struct image_head *h, const struct digest *d)
 	printf("memory      %s in %" PRIu64 " areas, %" PRIu64 " pages in the image\n",
 	       size_text(d->area_bytes, areas), d->areas, h->pages);
 	printf("image       %s, %" PRIu64 " records, whole\n", size_text(h->bytes, size), h->records);
+	if (h->annex_bytes)
+		printf("temporary   %s of files\n", size_text(h->annex_bytes, size));
 	print_members(d->members);
 	print_files(d->files);
 }

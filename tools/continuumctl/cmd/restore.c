@@ -30,6 +30,7 @@
 #include "saved_appends.h"
 #include "saved_changes.h"
 #include "saved_sockets.h"
+#include "saved_temporary.h"
 #include "saved_undo.h"
 
 /* Like fail(), but evaluates to RUN_FAILED, since the other statuses belong to the process. */
@@ -103,7 +104,8 @@ static int scan_image(struct restoring *r)
 		if (pages < 0)
 			return (int)pages;
 	}
-	return more;
+	return more ?: image_check_annex(&r->source.reader, r->buffer) ?:
+	       saved_temporary_list(&r->source.reader);
 }
 
 /* ---- second pass: sending to the kernel ---- */
@@ -368,32 +370,51 @@ static int scan_files_again(struct restoring *r)
 	return more ? bad_file(r, more) : DONE;
 }
 
+/* Return: 1 if files have changed, 0 if none have, or -errno */
 static int undo_changes(struct restoring *r)
 {
 	struct ctm_forward forward;
-	int changed;
 
-	look_for_rival(r);
 	if (r->has_rival || r->output != OUTPUT_CUT)
-		return DONE;
+		return 0;
 	saved_journal_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
 	r->saved.made_ns = r->source.reader.head.made_ns;
 	if (r->changes.count < 0 || r->changes.lags)
 		saved_changes_find(&r->saved, r->path, r->journal);
 	if (r->changes.count < 0)
-		return DONE;
+		return 0;
 	r->changes.has_store =
 		continuum_where(r->call.gpid, &forward) == CTM_GPID_NODE(r->call.gpid) &&
 		r->revived;
 	if (r->changes.has_store)
 		saved_journal_renumber(&r->changes, r->revived);
 	r->saved.ended_ns = r->changes.ended_ns;
-	changed = saved_undo(&r->saved, &r->changes, is_at_home(r));
-	if (changed < 0 || (changed && scan_files_again(r)))
+	return saved_undo(&r->saved, &r->changes, is_at_home(r));
+}
+
+/* Without the journal, the temporary files on this node may be those of another time. */
+static enum saved_temporary_mode temporary_mode(const struct restoring *r)
+{
+	if (r->has_rival || r->output == OUTPUT_KEEP)
+		return TEMPORARY_OFFER;
+	return !is_at_home(r) || (r->changes.count < 0 &&
+				  !saved_files_was_stopped(&r->saved, &r->source.reader.head)) ?
+	       TEMPORARY_REPLACE : TEMPORARY_COMPLETE;
+}
+
+static int put_files_back(struct restoring *r)
+{
+	int undone, made;
+
+	look_for_rival(r);
+	undone = undo_changes(r);
+	made = undone < 0 ? 0 : saved_temporary_revive(&r->saved, temporary_mode(r));
+	if (undone < 0 || made < 0 || ((undone || made) && scan_files_again(r)))
 		return RUN_FAILED;
 	r->saved.ended_ns = r->changes.ended_ns;
-	r->saved.rewinds = is_at_home(r);
-	return DONE;
+	r->saved.rewinds = !r->has_rival && r->output == OUTPUT_CUT && r->changes.count >= 0 &&
+			   is_at_home(r);
+	return saved_files_decide(&r->saved) ? RUN_FAILED : DONE;
 }
 
 static int cut_output(struct restoring *r)
@@ -561,7 +582,7 @@ static int restore(struct restoring *r)
 	status = check_guard(r) ?: begin_restore(r);
 	if (status)
 		return status;
-	if (undo_changes(r) || saved_files_decide(&r->saved))
+	if (put_files_back(r))
 		return check_guard(r) ?: RUN_FAILED;
 	error = send_records(r);
 	if (error && (r->reported || r->source.reader.why[0]))
@@ -576,6 +597,7 @@ static int restore(struct restoring *r)
 		return status;
 	deputy_block_signals();
 	status = commit_with_pages(r);
+	saved_temporary_end(status ? 0 : r->call.gpid);
 	image_source_close(&r->source);		/* a foreground process may run for days */
 	saved_files_free(&r->saved);
 	return status || r->streams ? status : finish_restore(r, r->terminal ? &tty : NULL);

@@ -19,6 +19,7 @@
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
 #include "saved_appends.h"
+#include "saved_temporary.h"
 
 #define QUIET_SECONDS	1
 
@@ -286,7 +287,7 @@ static void undo_file(struct appended *f)
 	if (f->fd < 0) {
 		if (errno != ENOENT)
 			say_left(f, strerror(errno));
-		else if (f->entry[0]->pos)
+		else if (f->entry[0]->pos && !saved_temporary_covers(f->path))
 			fprintf(stderr, "continuumctl: %s, to which the process appends, is gone\n",
 				f->name);
 		return;
@@ -366,7 +367,7 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 
 	if (error == -ESTALE)
 		return error;
-	if (error && !s->mark.suspended)
+	if (error && !saved_files_was_stopped(s, head))
 		fprintf(stderr,
 			"continuumctl: no node knows what the process has appended or changed since the checkpoint; it may do that twice\n");
 	if (!saved_files_may_cut())	/* the next attempt needs the journal */

@@ -115,6 +115,15 @@ int saved_files_open_parent(const char *path, const char **base)
 	return (int)syscall(SYS_openat2, AT_FDCWD, parent, &how, sizeof(how));
 }
 
+const char *printable_path(const char *path)
+{
+	static char text[PATH_MAX];
+
+	snprintf(text, sizeof(text), "%s", path);
+	text_clean(text);
+	return text;
+}
+
 /* A reader does not prevent a read lease. NFS and SMB may refuse one for reasons of their own. */
 bool saved_files_has_writer(int directory, const char *name)
 {

@@ -39,6 +39,12 @@ struct saved_files {
 	struct ctm_rec_mark mark;
 };
 
+/* Was the process suspended for good, so that it has probably not run since the checkpoint? */
+static inline bool saved_files_was_stopped(const struct saved_files *s, const struct image_head *head)
+{
+	return s->mark.suspended && !head->went_on;
+}
+
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);
 
@@ -101,6 +107,9 @@ int saved_files_act_as(const struct saved_files *s, uint32_t fsuid);
  * no symbolic links, so one that is there now leads to another file. Return a descriptor, or -1.
  */
 int saved_files_open_parent(const char *path, const char **base);
+
+/* Return a copy of @path that is safe to print. It lasts until the next call. */
+const char *printable_path(const char *path);
 
 /* Does some program have the file open for writing? */
 bool saved_files_has_writer(int directory, const char *name);

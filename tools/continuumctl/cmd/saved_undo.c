@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "continuumctl/util/output.h"
-#include "lib/text.h"
+#include "saved_temporary.h"
 #include "saved_undo.h"
 
 #define NAMED_MAX	5
@@ -90,26 +90,17 @@ static const char *second_part(const struct ctm_append *a)
 	return a->path + strlen(a->path) + 1;
 }
 
-static const char *printable(const char *path)
-{
-	static char text[PATH_MAX];
-
-	snprintf(text, sizeof(text), "%s", path);
-	text_clean(text);
-	return text;
-}
-
 static int refuse(const char *path, const char *why)
 {
 	fail(-ESTALE, "%s cannot be put back as it was at the checkpoint: %s" ADVICE,
-	     printable(path), why);
+	     printable_path(path), why);
 	return -ESTALE;
 }
 
 static void say(struct undo *u, const char *path, const char *what, const char *more)
 {
 	if (u->said++ < NAMED_MAX)
-		fprintf(stderr, "continuumctl: %s %s%s\n", printable(path), what, more);
+		fprintf(stderr, "continuumctl: %s %s%s\n", printable_path(path), what, more);
 }
 
 static void *must(void *memory)
@@ -357,6 +348,9 @@ static int decide(struct undo *u, struct file *f)
 	f->left |= f->lost && !f->foreign && !f->removed && saved_files_refills(u->saved, f->first);
 	if (!f->sized || f->left)
 		return 0;
+	f->left = f->lost && !f->foreign && saved_temporary_replace(f->first);
+	if (f->left)
+		return 0;
 	if (f->lost && f->read)
 		return refuse(f->first,
 			      "the process has read and changed it, and the old contents did not fit into the journal or are not its user's");
@@ -365,7 +359,7 @@ static int decide(struct undo *u, struct file *f)
 	f->left = f->foreign || f->lost_whole;
 	if (f->left || f->lost)
 		fprintf(stderr, "continuumctl: %s is not put back, because %s; the process had not read it\n",
-			printable(f->first), f->foreign ? "another program has written to it too" :
+			printable_path(f->first), f->foreign ? "another program has written to it too" :
 							  "the journal lacks its old contents");
 	return 0;
 }
@@ -767,7 +761,7 @@ static int go_backwards(struct undo *u)
 		else if (a->kind != CTM_CHANGE_CREATE && a->kind != CTM_CHANGE_ATTRIBUTES)
 			return refuse(a->path,
 				      "it was changed by a user that the checkpoint does not have");
-		if (error)
+		if (error && !(error == -ENOENT && saved_temporary_covers(a->path)))
 			return refuse(a->path, describe(error));
 	}
 	return 0;

@@ -50,7 +50,7 @@ _continuumctl_options() {
 	get|status|peers|wait|explain|check|locate|whereami) echo -j --json ;;
 	blocks) echo -j --json -l --list --node ;;
 	image) echo -j --json --blocks ;;
-	checkpoint) echo -j --json --blocks --kill ;;
+	checkpoint) echo -j --json --blocks --kill --skip-temporary ;;
 	logs) echo -f --follow ;;
 	events) echo -j --json -s --since ;;
 	ps) echo -a --tree -j --json ;;
@@ -58,7 +58,7 @@ _continuumctl_options() {
 	trace) echo -j --json -d --duration -n --moves ;;
 	metrics) echo -p --processes -o --output ;;
 	run) echo --to --queue --cpu --pin --ttl --lease --protect --linger --fs -d --detach -j --json ;;
-	batch) echo --state --every --keep-output ;;
+	batch) echo --state --every --keep-output --skip-temporary ;;
 	restore) echo --force --as-new --keep-output -d --detach -j --json --blocks ;;
 	migrate) echo -j --json --bandwidth --cluster --force --max-downtime --stop-and-copy --strict --throttle --verify ;;
 	kill) echo -j --json -s -u --user --family --all ;;
