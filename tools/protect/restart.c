@@ -196,10 +196,10 @@ static void tell_restart(void)
 static int finish(void)
 {
 	struct ctm_protection *known = &job.known.entry.protection;
-	char reason[CTM_REASON_MAX];
+	char reason[CTM_REASON_MAX] = "";
 
-	if (state.end.suspended)
-		continuum_suspend(job.device, job.gpid, reason);
+	if (state.end.suspended && continuum_suspend(job.device, job.gpid, reason))
+		job_tell(CTM_PROTECT_NOTE, "it was suspended, but runs now: %s", reason);
 	tell_restart();
 	unlink(path);
 	job.epoch++;
