@@ -36,6 +36,15 @@ const char *ctm_recall_reason(const struct ctm_process *p)
 	       READ_ONCE(p->recall.why) : NULL;
 }
 
+/* Would the home take the process by force, although it has an older kernel or fewer CPUs? */
+static bool home_can_fit(struct ctm_process *p)
+{
+	struct ctm_peer_info home;
+
+	return ctm_peer_by_id(ctm_home_of(p->gpid), &home) ||
+	       !ctm_abi_may_send(&home.abi, READ_ONCE(p->flags) | CTM_NEEDS_FORCED, NULL);
+}
+
 static int request_migration(struct ctm_process *p)
 {
 	struct ctm_migrate_call c = { .route.gpid = p->gpid, .node = "home" };
@@ -46,6 +55,12 @@ static int request_migration(struct ctm_process *p)
 	if (!out)
 		return -ENOMEM;
 	err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
+	/* The call would wait for ever. A home that is about to be upgraded still refuses. */
+	if (err == -EXDEV && home_can_fit(p)) {
+		c.flags = CTM_MIGRATE_FORCE;
+		len = sizeof(*out);
+		err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
+	}
 	/* With these errors it is moving already, or is at home. */
 	if (err && err != -EBUSY && err != -EINPROGRESS && err != -EINVAL)
 		pr_notice_ratelimited("continuum: process %s: cannot be brought home: %.*s\n",
@@ -53,15 +68,6 @@ static int request_migration(struct ctm_process *p)
 				      out->reason);
 	kfree(out);
 	return err;
-}
-
-/* Waiting can help if the home has an older kernel, but not if its CPU lacks a feature. */
-static bool home_can_fit(struct ctm_process *p)
-{
-	struct ctm_peer_info home;
-
-	return ctm_peer_by_id(ctm_home_of(p->gpid), &home) ||
-	       !ctm_abi_may_send(&home.abi, READ_ONCE(p->flags) | CTM_NEEDS_FORCED, NULL);
 }
 
 static void recall_work(struct work_struct *work)
