@@ -36,13 +36,16 @@ static inline void *ctm_real_kmemdup(const void *p, size_t n, gfp_t gfp)
 #undef kvmalloc_array
 #undef kmemdup
 
-#define kmalloc(n, gfp)			(ctm_fault_alloc() ? NULL : ctm_real_kmalloc(n, gfp))
-#define kzalloc(n, gfp)			(ctm_fault_alloc() ? NULL : ctm_real_kzalloc(n, gfp))
-#define kvmalloc(n, gfp)		(ctm_fault_alloc() ? NULL : ctm_real_kvmalloc(n, gfp))
-#define kvzalloc(n, gfp)		(ctm_fault_alloc() ? NULL : ctm_real_kvzalloc(n, gfp))
-#define kvcalloc(n, s, gfp)		(ctm_fault_alloc() ? NULL : ctm_real_kvcalloc(n, s, gfp))
+/* The kernel never fails such an allocation, so its caller does not check it. */
+#define ctm_fault_fails(gfp)		(!((gfp) & __GFP_NOFAIL) && ctm_fault_alloc())
+
+#define kmalloc(n, gfp)			(ctm_fault_fails(gfp) ? NULL : ctm_real_kmalloc(n, gfp))
+#define kzalloc(n, gfp)			(ctm_fault_fails(gfp) ? NULL : ctm_real_kzalloc(n, gfp))
+#define kvmalloc(n, gfp)		(ctm_fault_fails(gfp) ? NULL : ctm_real_kvmalloc(n, gfp))
+#define kvzalloc(n, gfp)		(ctm_fault_fails(gfp) ? NULL : ctm_real_kvzalloc(n, gfp))
+#define kvcalloc(n, s, gfp)		(ctm_fault_fails(gfp) ? NULL : ctm_real_kvcalloc(n, s, gfp))
 #define kvmalloc_array(n, s, gfp) \
-	(ctm_fault_alloc() ? NULL : ctm_real_kvmalloc_array(n, s, gfp))
-#define kmemdup(p, n, gfp)		(ctm_fault_alloc() ? NULL : ctm_real_kmemdup(p, n, gfp))
+	(ctm_fault_fails(gfp) ? NULL : ctm_real_kvmalloc_array(n, s, gfp))
+#define kmemdup(p, n, gfp)		(ctm_fault_fails(gfp) ? NULL : ctm_real_kmemdup(p, n, gfp))
 
 #endif /* CTM_FAULT_ALLOC_H */
