@@ -75,21 +75,18 @@ bool kept_file_path(int fd, char path[PATH_MAX])
 		!strncmp(path, "/tmp/", strlen("/tmp/")));
 }
 
-static bool describe(int fd, struct kept_file *copy, bool special)
+bool kept_file_describe_any(int fd, struct kept_file *copy)
 {
 	struct stat st;
-	uint64_t size;
 
 	memset(copy, 0, sizeof(*copy));
-	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && st.st_nlink != 1) ||
-	    !(special ? S_ISLNK(st.st_mode) || S_ISFIFO(st.st_mode) :
-			S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) ||
+	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && !st.st_nlink) ||
+	    S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
 	    !kept_file_path(fd, copy->path) || !note_parents(copy))
 		return false;
-	size = sizeof(*copy) + (S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
-	copy->size = (uint32_t)size;
-	copy->size_high = (uint32_t)(size >> 32);
+	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	copy->mode = st.st_mode & (S_ISREG(st.st_mode) ? ACCESSPERMS : S_IFMT | ALLPERMS);
+	copy->mode |= !S_ISDIR(st.st_mode) && st.st_nlink > 1 ? KEPT_LINKED : 0;
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
@@ -98,12 +95,8 @@ static bool describe(int fd, struct kept_file *copy, bool special)
 
 bool kept_file_describe(int fd, struct kept_file *copy)
 {
-	return describe(fd, copy, false);
-}
-
-bool kept_file_describe_special(int fd, struct kept_file *copy)
-{
-	return describe(fd, copy, true);
+	return kept_file_describe_any(fd, copy) && !(copy->mode & KEPT_LINKED) &&
+	       (S_ISDIR(copy->mode) || !(copy->mode & S_IFMT));
 }
 
 struct kept_file *kept_file_save(int fd)
@@ -160,15 +153,15 @@ static int make_link(const struct kept_file *copy, struct kept_source *from)
 	int error = !from || kept_file_length(copy) >= PATH_MAX ? -EINVAL :
 		    from->read(from, target, kept_file_length(copy));
 
-	return error ?: symlink(target, copy->path) ? -errno : 0;
+	return error ?: (copy->mode & KEPT_LINK ? link : symlink)(target, copy->path) ? -errno : 0;
 }
 
-/* Make a directory, a symbolic link or a named pipe. */
+/* Make a directory, a link or a named pipe. */
 static int make_special(const struct kept_file *copy, struct kept_source *from)
 {
 	int error;
 
-	if (S_ISLNK(copy->mode))
+	if (S_ISLNK(copy->mode) || copy->mode & KEPT_LINK)
 		error = make_link(copy, from);
 	else
 		error = (S_ISDIR(copy->mode) ? mkdir(copy->path, S_IRWXU) : mkfifo(copy->path, 0)) ||
@@ -182,7 +175,7 @@ static int make_file(const struct kept_file *copy, struct kept_source *from)
 {
 	int fd, error;
 
-	if (copy->mode & S_IFMT)
+	if (copy->mode & (S_IFMT | KEPT_LINK))
 		return make_special(copy, from);
 	/* Without permissions, others cannot open the file before it is complete and locked. */
 	fd = open(copy->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0);

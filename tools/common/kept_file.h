@@ -45,6 +45,8 @@ struct kept_file {
 #define KEPT_OWN	(1u << 28)	/* the protected job has made or written it */
 #define KEPT_LARGE	(1u << 27)	/* no contents: continuumd makes the file again */
 #define KEPT_INODE	(1u << 26)	/* @contents is the inode number that @path had */
+#define KEPT_LINKED	(1u << 25)	/* the file has more names */
+#define KEPT_LINK	(1u << 24)	/* this is one of them, and @contents is the first */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 
@@ -60,8 +62,14 @@ static inline uint64_t kept_file_length(const struct kept_file *copy)
 /* Fill in all of @copy but the contents. Return false if @fd is not a temporary file of ours. */
 bool kept_file_describe(int fd, struct kept_file *copy);
 
-/* The same for a symbolic link or a named pipe, of which @fd is an O_PATH descriptor. */
-bool kept_file_describe_special(int fd, struct kept_file *copy);
+/* The same, but it may also be a symbolic link or a named pipe, or have several names. */
+bool kept_file_describe_any(int fd, struct kept_file *copy);
+
+static inline void kept_file_set_length(struct kept_file *copy, uint64_t length)
+{
+	copy->size = (uint32_t)(sizeof(*copy) + length);
+	copy->size_high = (uint32_t)((sizeof(*copy) + length) >> 32);
+}
 
 /* Return a copy of @fd, to be freed, or NULL if it is not a small temporary file of ours. */
 struct kept_file *kept_file_save(int fd);

@@ -8,6 +8,7 @@
 #include <grp.h>
 #include <poll.h>
 #include <pwd.h>
+#include <search.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,6 +101,7 @@ struct writer {
 	uint64_t room, unsynced;
 	unsigned int lost_count;
 	char *lost;
+	void *linked;		/* a tree of struct linked; NULL until one is needed */
 };
 
 /* The owner may lack the permission to read, but can always take it. */
@@ -143,16 +145,15 @@ static bool append_copy(struct writer *w, const struct kept_file *copy, int fd)
 }
 
 /* The file may have grown since the search has seen it. */
-static bool save_file(struct writer *w, int fd)
+static bool save_copy(struct writer *w, struct kept_file *copy, int fd)
 {
 	off_t start = lseek(w->fd, 0, SEEK_CUR);
-	struct kept_file copy;
 
-	if (!kept_file_describe(fd, &copy) || sizeof(copy) + kept_file_length(&copy) > w->room)
+	if (sizeof(*copy) + kept_file_length(copy) > w->room)
 		return false;
-	w->room -= sizeof(copy) + kept_file_length(&copy);
-	copy.mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
-	if (append_copy(w, &copy, fd))
+	w->room -= sizeof(*copy) + kept_file_length(copy);
+	copy->mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
+	if (append_copy(w, copy, fd))
 		return true;
 	if (ftruncate(w->fd, start) || lseek(w->fd, start, SEEK_SET) < 0)
 		w->error = -errno;
@@ -195,13 +196,14 @@ static void write_name(struct writer *w, const char *path)
 static void write_file(const char *path, bool savable, void *data)
 {
 	struct writer *w = data;
+	struct kept_file copy;
 	struct stat st;
 	int fd;
 
 	if (is_of_rival(path, w->table))
 		return;
 	fd = savable ? open_own(path, w->table) : -1;
-	if (save_file(w, fd)) {
+	if (kept_file_describe(fd, &copy) && save_copy(w, &copy, fd)) {
 		if (w->table >= 0)
 			w->error = w->error ?: write_inode(w, path, fd);
 	} else if (!lstat(path, &st) && w->lost_count++ < LOST_MAX) {
@@ -222,33 +224,96 @@ int temporary_write(const struct ctm_entry *job, int fd, int table,
 	return w.error;
 }
 
-static bool save_special(struct writer *w, const char *path)
-{
-	int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	char target[PATH_MAX];
-	struct kept_file copy;
-	bool saved = kept_file_describe_special(fd, &copy) &&
-		     (S_ISFIFO(copy.mode) ||
-		      readlinkat(fd, "", target, PATH_MAX) == (ssize_t)kept_file_length(&copy));
+/* A file with several names, of which the search finds @names. @first is the one that is saved. */
+struct linked {
+	dev_t device;
+	ino_t inode;
+	nlink_t names;
+	char *first;
+};
 
-	close(fd);
-	if (saved)
-		w->error = write_full(w->fd, &copy, sizeof(copy)) ?:
-			   write_full(w->fd, target, kept_file_length(&copy));
-	return saved;
+static int compare_linked(const void *one, const void *other)
+{
+	return memcmp(one, other, offsetof(struct linked, names));
+}
+
+static void free_linked(void *linked)
+{
+	free(((struct linked *)linked)->first);
+	free(linked);
+}
+
+static struct linked *find_linked(struct writer *w, const struct stat *st)
+{
+	struct linked key = { .device = st->st_dev, .inode = st->st_ino };
+	struct linked **found = tfind(&key, &w->linked, compare_linked);
+	struct linked *new = found ? NULL : malloc(sizeof(key));
+
+	if (new && !(found = tsearch(memcpy(new, &key, sizeof(key)), &w->linked, compare_linked)))
+		free(new);
+	return found ? *found : NULL;
+}
+
+static bool count_name(const char *path, const struct stat *st, void *writer)
+{
+	struct linked *l = S_ISDIR(st->st_mode) || st->st_nlink < 2 ? NULL : find_linked(writer, st);
+
+	(void)path;
+	if (l)
+		l->names++;
+	return true;
+}
+
+static bool save_text(struct writer *w, struct kept_file *copy, const char *text)
+{
+	kept_file_set_length(copy, strlen(text));
+	w->error = write_full(w->fd, copy, sizeof(*copy)) ?: write_full(w->fd, text, strlen(text));
+	return true;
+}
+
+static bool save_any(struct writer *w, struct kept_file *copy, int fd)
+{
+	char target[PATH_MAX] = "";
+
+	if (!S_ISLNK(copy->mode))
+		return save_copy(w, copy, fd);
+	return readlinkat(fd, "", target, PATH_MAX - 1) > 0 && save_text(w, copy, target);
+}
+
+/* A copy would not do for a file that also has a name elsewhere. */
+static bool save_linked(struct writer *w, struct kept_file *copy, int fd, const struct stat *st)
+{
+	struct linked *l;
+
+	if (!w->linked)
+		temporary_each_own(&(struct ctm_entry){ .uid = geteuid() }, w->table, count_name, w);
+	l = find_linked(w, st);
+	if (!l || l->names < st->st_nlink)
+		return false;
+	if (l->first) {
+		copy->mode |= KEPT_LINK;
+		return save_text(w, copy, l->first);
+	}
+	if (!save_any(w, copy, fd))
+		return false;
+	l->first = strdup(copy->path);
+	w->error = l->first ? w->error : -ENOMEM;
+	return true;
 }
 
 /* The file of another user is another program's, although the job has written to it. */
 static bool write_own(const char *path, const struct stat *st, void *data)
 {
-	bool special = !S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode);
 	struct writer *w = data;
+	struct kept_file copy;
 	int fd;
 
 	if (geteuid() && st->st_uid != geteuid())
 		return true;
-	fd = special ? -1 : open_own(path, w->table);
-	if (!(special ? save_special(w, path) : save_file(w, fd)))
+	fd = S_ISREG(st->st_mode) ? open_own(path, w->table) :
+				    open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	if (!kept_file_describe_any(fd, &copy) ||
+	    !(copy.mode & KEPT_LINKED ? save_linked(w, &copy, fd, st) : save_any(w, &copy, fd)))
 		write_name(w, path);
 	close(fd);
 	return !w->error;
@@ -260,6 +325,7 @@ int temporary_write_own(int fd, int table, uint64_t room, char lost[PATH_MAX])
 
 	lost[0] = '\0';
 	temporary_each_own(&(struct ctm_entry){ .uid = geteuid() }, table, write_own, &w);
+	tdestroy(w.linked, free_linked);
 	return w.error;
 }
 

@@ -186,9 +186,9 @@ test_batch_results() {
 # The job makes files of each kind in $1 and $1.shm, changes them after step 2, and then prints them.
 scratch_work='await() { until [ -e "$0.$1" ]; do sleep 0.2; done; }
 	mkdir -p $1/sub $1/empty; echo a >$1/sub/a; echo b >$1/b; echo c >$1/c; ln -s sub/a $1/link
-	mkfifo $1/pipe; chmod 500 $1/empty; echo d >/dev/shm/${1##*/}; yes | head -c 8M >$1/large; echo 1
+	ln $1/b $1/sub/b; mkfifo $1/pipe; chmod 500 $1/empty; echo d >/dev/shm/${1##*/}; yes | head -c 8M >$1/large; echo 1
 	await 2; echo e >>$1/b; mv $1/c $1/f; wc -l <$1/large; rm $1/large; echo g >$1/g; echo 2
-	await 3; cd $1; ls -F; stat -c %a empty; cat link b f g /dev/shm/${1##*/}; exit 7'
+	await 3; cd $1; ls -F; stat -c %a empty; cat link sub/b f g /dev/shm/${1##*/}; exit 7'
 scratch_result='1 4194304 2 b empty/ f g link@ pipe| sub/ 500 a b e c g d'
 
 # Sets SCRATCH. The job is saved before it changes its files.
@@ -228,7 +228,8 @@ test_scratch_root() {
 test_scratch_unsaved() {
 	local file=/tmp/linked.$count
 
-	step_dirs && start_after "echo 1 >$file; ln $file $file.2" && IMAGE=$STEP.image &&
+	step_dirs && on n1 install -d -m 700 "$file.d" && start_after "echo 1 >$file" &&
+		on n1 ln "$file" "$file.d/name" && IMAGE=$STEP.image &&
 		as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" 2>"$work/said" &&
 		grep "$file.* cannot be saved" "$work/said" && refused n2 "$file.*could not be saved" "$IMAGE" &&
 		bring_back n1 && stop

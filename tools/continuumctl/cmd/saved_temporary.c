@@ -157,7 +157,7 @@ bool saved_temporary_covers(const char *path)
 bool saved_temporary_replace(const char *path)
 {
 	for (struct item *i = annex.item; i < annex.item + annex.count; i++)
-		if (!(i->mode & (KEPT_LOST | S_IFMT)) && !strcmp(i->path, path))
+		if (!(i->mode & (KEPT_LOST | KEPT_LINKED | S_IFMT)) && !strcmp(i->path, path))
 			return i->replaced = true;
 	return false;
 }
@@ -175,7 +175,7 @@ static bool is_unchanged(const struct item *i)
 	struct stat st;
 
 	return !lstat(i->path, &st) && (st.st_mode & S_IFMT) == ((i->mode & S_IFMT) ?: S_IFREG) &&
-	       (!S_ISREG(st.st_mode) || (uint64_t)st.st_size == i->length) &&
+	       (!S_ISREG(st.st_mode) || i->mode & KEPT_LINK || (uint64_t)st.st_size == i->length) &&
 	       (S_ISFIFO(st.st_mode) || !memcmp(&st.st_mtim, &i->time, sizeof(i->time)));
 }
 
