@@ -383,8 +383,7 @@ static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, str
 		vm_munmap(l->head.hole, l->head.hole_len);
 		if (g->dumpable)
 			ctm_make_dumpable();
-		if (comes_home(l))
-			ctm_changes_save_mappings();
+		ctm_changes_note_mappings(comes_home(l));
 		if (atomic_dec_and_test(&l->restorers))
 			wake_up_all(&l->wait);
 	}

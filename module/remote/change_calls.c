@@ -497,7 +497,7 @@ static struct file *next_written_mapping(unsigned long *at, u64 *pos, u64 *len)
 	return f;
 }
 
-void ctm_changes_save_mappings(void)
+void ctm_changes_note_mappings(bool saves)
 {
 	unsigned long at = 0;
 	struct ctm_writer w;
@@ -509,7 +509,7 @@ void ctm_changes_save_mappings(void)
 		bool found = d_is_reg(file) && ctm_writer_find(file, &w);
 
 		ctm_changes_note_writer(d_inode(file), found ? w.gpid : 0);
-		if (found && ctm_changes_save(&w, f, pos, len, true))
+		if (found && saves && ctm_changes_save(&w, f, pos, len, true))
 			ctm_changes_give_up(&w, CTM_GAP_FULL);
 		fput(f);
 	}

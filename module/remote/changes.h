@@ -66,8 +66,11 @@ int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, boo
 /* The same for an unlocked file that is about to be cut off at @pos, or to lose a name. */
 int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos, bool removes);
 
-/* The same for the shared mappings that the current task has brought from another node. */
-void ctm_changes_save_mappings(void);
+/*
+ * The current task has been restored with its shared mappings, which count as writes for other
+ * processes. With @saves, it has brought them from another node, and their files are saved too.
+ */
+void ctm_changes_note_mappings(bool saves);
 
 /* These do not sleep. @gpid is the process for which the current task writes, or 0. */
 void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode);

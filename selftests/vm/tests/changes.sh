@@ -116,6 +116,24 @@ test_changes_of_others() {
 		[ "$(add_row)" = 6 ]
 }
 
+# A second job is restored with a mapping of the first job's file, and writes through that.
+test_changes_of_restored() {
+	local second second_image program='import mmap, os, sys, time
+with open(sys.argv[2], "r+b") as f: m = mmap.mmap(f.fileno(), 0)
+open(sys.argv[1] + ".1", "w").close()
+while not os.path.exists(sys.argv[1] + ".3"): time.sleep(0.2)
+m[2:3] = b"2"; sys.exit(7)'
+
+	step_dirs && as n1 sh -c 'echo 000 >"$0"' "$DIR/file" &&
+		second=$(as n1 "$ctl" run -d -- python3 -c "$program" "$STEP" "$DIR/file") && GPID=$second &&
+		reached_step 1 && keep b && put_down && second_image=$IMAGE &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e "$0.2" ]; do sleep 0.2; done
+			printf 1 1<>"$1"; exec sleep 600' "$STEP" "$DIR/file") && keep && allow_step 2 &&
+		has_lines "$DIR/file" 100 && as n1 "$ctl" restore -d --keep-output "$second_image" &&
+		allow_step 3 && GPID=$second ends_with_7 && put_down &&
+		refused n1 'file cannot be put back.*another program' "$IMAGE" && has_lines "$DIR/file" 102
+}
+
 # The job can overwrite a file that its user must not read.
 test_changes_secret() {
 	changes_dirs disk && on n1 sh -c 'echo secret-text >"$0"; chmod 622 "$0"' "$DIR/file" &&
@@ -304,6 +322,7 @@ changes_tests() {
 	add -     "changes: a large file that a guest has read" test_changes_large_read n2
 	add -     "changes: another program writes meanwhile" test_changes_of_others before
 	add -     "changes: another program writes afterwards" test_changes_of_others after
+	add -     "changes: a restored job writes through a mapping" test_changes_of_restored
 	add -     "changes: the journal has nothing that the user cannot read" test_changes_secret
 	add -     "changes: the lock file of another program stays" test_changes_other_lock
 	add -     "changes: nothing is put into the directory of another user" test_changes_other_directory
