@@ -800,7 +800,9 @@ static void send_all(struct work_struct *work)
 
 u64 ctm_journal_mark(struct ctm_process *p)
 {
-	struct ctm_append mark = { .mark = get_random_u64() | 1, .epoch = READ_ONCE(p->epoch) };
+	struct ctm_append mark = {
+		.mark = get_random_u64() | 1, .epoch = READ_ONCE(p->epoch), .ino = ctm_home_of(p->gpid),
+	};
 	bool outgoing = !ctm_process_is_home(p);
 	u32 uid = READ_ONCE(p->uid);
 	struct journal *j;
@@ -884,7 +886,7 @@ static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_
 
 static int rewind_journals(const struct ctm_appends_call *call)
 {
-	struct ctm_append mark = { .mark = call->mark };
+	struct ctm_append mark = { .mark = call->mark, .ino = ctm_node_id() };
 	struct journal *j;
 	struct entry *e;
 

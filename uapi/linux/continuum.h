@@ -1012,8 +1012,8 @@ enum ctm_change {
 
 /**
  * struct ctm_append - an entry of a journal: a mark, or a change that a process has made to a file
- * @mark: the number of a checkpoint, or 0. A mark has only @epoch and @mode besides.
- * @ino: the file's inode number
+ * @mark: the number of a checkpoint, or 0. A mark has only @ino, @epoch and @mode besides.
+ * @ino: the file's inode number. For a mark: the node whose disks the entries after it concern.
  * @pos: the offset of the bytes
  * @len: their number
  * @time_ns: the file's mtime before the change

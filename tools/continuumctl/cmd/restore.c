@@ -180,12 +180,23 @@ static void hand_over_log(struct restoring *r, struct ctm_rec *rec)
 		turn_into_stream(rec, fd);
 }
 
-/* Was this node the home of the process? */
-static bool is_at_home(const struct restoring *r)
+static uint32_t this_node(const struct restoring *r)
 {
 	struct ctm_forward forward;
 
-	return !r->saved.has_mark || r->saved.mark.home == continuum_where(r->call.gpid, &forward);
+	return continuum_where(r->call.gpid, &forward);
+}
+
+/* Was this node the home of the process? */
+static bool is_at_home(const struct restoring *r)
+{
+	return !r->saved.has_mark || r->saved.mark.home == this_node(r);
+}
+
+/* Does the journal know what the process has done to this node's files since the checkpoint? */
+static bool has_local_journal(const struct restoring *r)
+{
+	return r->changes.count >= 0 && r->changes.node == this_node(r);
 }
 
 /* Can the process have left System V objects in this kernel? */
@@ -373,8 +384,6 @@ static int scan_files_again(struct restoring *r)
 /* Return: 1 if files have changed, 0 if none have, or -errno */
 static int undo_changes(struct restoring *r)
 {
-	struct ctm_forward forward;
-
 	if (r->has_rival || r->output != OUTPUT_CUT)
 		return 0;
 	saved_journal_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
@@ -383,13 +392,11 @@ static int undo_changes(struct restoring *r)
 		saved_changes_find(&r->saved, r->path, r->journal);
 	if (r->changes.count < 0)
 		return 0;
-	r->changes.has_store =
-		continuum_where(r->call.gpid, &forward) == CTM_GPID_NODE(r->call.gpid) &&
-		r->revived;
+	r->changes.has_store = this_node(r) == CTM_GPID_NODE(r->call.gpid) && r->revived;
 	if (r->changes.has_store)
 		saved_journal_renumber(&r->changes, r->revived);
 	r->saved.ended_ns = r->changes.ended_ns;
-	return saved_undo(&r->saved, &r->changes, is_at_home(r));
+	return saved_undo(&r->saved, &r->changes, has_local_journal(r));
 }
 
 /* Without the journal, the temporary files on this node may be those of another time. */
@@ -412,8 +419,7 @@ static int put_files_back(struct restoring *r)
 	if (undone < 0 || made < 0 || ((undone || made) && scan_files_again(r)))
 		return RUN_FAILED;
 	r->saved.ended_ns = r->changes.ended_ns;
-	r->saved.rewinds = !r->has_rival && r->output == OUTPUT_CUT && r->changes.count >= 0 &&
-			   is_at_home(r);
+	r->saved.rewinds = has_local_journal(r);
 	return saved_files_decide(&r->saved) ? RUN_FAILED : DONE;
 }
 

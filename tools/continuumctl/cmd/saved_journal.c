@@ -172,7 +172,7 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 	ssize_t count = -1, start = 0, best = 0, best_end = 0;
 	bool only_appends = true;
 	struct ctm_append *a;
-	uint32_t epoch = 0;
+	uint32_t epoch = 0, node = 0;
 
 	for (size_t at = 0; at < j->length; at += ctm_append_size(a)) {
 		if (!has_entry(j, at))
@@ -182,6 +182,7 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 			count = count < 0 ? 0 : count;
 			start = count;
 			epoch = a->epoch;
+			node = (uint32_t)a->ino;
 			j->gaps |= a->mode;
 		} else if (!a->mark && count >= 0 && a->epoch >= epoch) {
 			j->entry[count++] = a;	/* a former host may have reported late */
@@ -189,9 +190,10 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 			if (a->kind == CTM_CHANGE_END)
 				take_end(j, a);
 		}
-		if (count - start >= best_end - best) {
+		if (count - start > best_end - best || (count >= 0 && !j->node)) {
 			best = start;
 			best_end = count;
+			j->node = node;
 		}
 	}
 	j->count = only_appends ? count : best_end - best;
@@ -223,6 +225,7 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	if (call.node)
 		fetch(j, call);
 	select_entries(j, call.mark);
+	j->node = j->node ?: s->mark.home;
 	j->lags |= j->length == copied && !j->ended_ns;
 }
 
