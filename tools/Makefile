@@ -29,7 +29,7 @@ image := imagefile imageblocks imagezstd
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads deputy_waker descriptors kept_file
 common += journal_copy message reboot tty
-common += call claim estate homefs io rehome stalled_fuse temporary temporary_store
+common += call claim estate homefs io rehome stalled_fuse temporary temporary_store temporary_annex
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls lsm trial helper disk

@@ -124,6 +124,22 @@ u32 ctm_temporary_test(struct ctm_process *p, const struct inode *inode)
 	return state;
 }
 
+unsigned int ctm_temporary_count(struct ctm_process *p, dev_t dev)
+{
+	struct ctm_temporaries *set;
+	unsigned int count = 0;
+	struct rb_node *node;
+
+	rcu_read_lock();
+	set = &ctm_process_eldest(p)->temporaries;
+	spin_lock(&set->lock);
+	for (node = rb_first(&set->root); node; node = rb_next(node))
+		count += identity_of(node)->dev == dev;
+	spin_unlock(&set->lock);
+	rcu_read_unlock();
+	return count;
+}
+
 void ctm_temporary_move(struct ctm_process *to, struct ctm_process *from)
 {
 	struct ctm_temporaries *old = &from->temporaries, *new = &to->temporaries;

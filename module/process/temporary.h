@@ -55,6 +55,9 @@ void ctm_temporary_remove(struct ctm_process *p, const struct inode *inode);
  */
 u32 ctm_temporary_test(struct ctm_process *p, const struct inode *inode);
 
+/* Return the number of entries in the set of @p for one file system. */
+unsigned int ctm_temporary_count(struct ctm_process *p, dev_t dev);
+
 /**
  * ctm_temporary_move() - pass the set on to the entry that replaces another
  * @to: the new entry, whose own set is dropped

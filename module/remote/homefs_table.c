@@ -234,7 +234,9 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 	f = fget_raw(arg->fd);
 	if (!f)
 		return -EBADF;
-	if (test)
+	if (test && arg->type)
+		arg->handle = ctm_temporary_count(t->member, file_inode(f)->i_sb->s_dev);
+	else if (test)
 		arg->state = ctm_temporary_test(t->member, file_inode(f));
 	else if (file_inode(f)->i_nlink)
 		ctm_temporary_add(t->member, file_inode(f));
@@ -271,6 +273,8 @@ static struct file *find_borrowable(const struct table *own, const struct file *
 	ctm_homefs_users(inode, &readers, &writers);
 	if (!readers && !writers)
 		return ERR_PTR(-ENOENT);
+	if (own->limited && task_no_new_privs(current))		/* it may be in a sandbox */
+		return ERR_PTR(-EACCES);
 	if (own->limited)
 		return get_readable(own->rf, inode) ?: ERR_PTR(-ENOENT);
 	mutex_lock(&tables_lock);

@@ -801,7 +801,8 @@ static void send_all(struct work_struct *work)
 u64 ctm_journal_mark(struct ctm_process *p)
 {
 	struct ctm_append mark = {
-		.mark = get_random_u64() | 1, .epoch = READ_ONCE(p->epoch), .ino = ctm_home_of(p->gpid),
+		.mark = get_random_u64() | 1, .epoch = READ_ONCE(p->epoch),
+		.ino = ctm_home_of(p->gpid),
 	};
 	bool outgoing = !ctm_process_is_home(p);
 	u32 uid = READ_ONCE(p->uid);

@@ -15,6 +15,10 @@
  *
  * CALL_CHECKPOINT dumps @gpid.  The data is a struct call_checkpoint and the image.
  *
+ * CALL_HAS_ANNEX fails with ENODATA unless the job @gpid of that home has temporary files.
+ * CALL_ANNEX returns up to @offset bytes of them; see temporary_annex.h.  The reason is as for
+ * CALL_SYNC.
+ *
  * The other calls need CAP_SYS_ADMIN; see rehome.h.  CALL_REHOME has the host find another home for
  * @gpid, with REHOME_* in @offset, and returns a struct ctm_forward.  CALL_GET_ESTATE returns the
  * packed estate of @gpid, or EALREADY if its hash is @offset.  The last three requests are followed
@@ -38,6 +42,8 @@ enum call_type {
 	CALL_MAY_ADOPT	= 11,
 	CALL_ADOPT	= 12,
 	CALL_END_FUSE	= 13,
+	CALL_HAS_ANNEX	= 14,
+	CALL_ANNEX	= 15,
 };
 
 struct call_request {

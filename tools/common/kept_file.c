@@ -2,6 +2,7 @@
 /*
  * Saves and restores temporary files; see kept_file.h.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -47,13 +48,16 @@ static bool outlasts_boot(const char *directory, const struct stat *st)
 		more.stx_attributes & STATX_ATTR_MOUNT_ROOT);
 }
 
-static bool note_parents(struct kept_file *copy)
+/* With @anywhere, the caller checks the directories above the noted ones before it restores. */
+static bool note_parents(struct kept_file *copy, bool anywhere)
 {
 	char directory[PATH_MAX];
 	struct stat st;
 
 	while (ancestor(copy->path, copy->depth + 1, directory) && !lstat(directory, &st)) {
 		if ((st.st_mode & PUBLIC) == PUBLIC && outlasts_boot(directory, &st))
+			return true;
+		if (anywhere && (copy->depth == CTM_KEPT_DEPTH || (!st.st_uid && geteuid())))
 			return true;
 		/* Root must not make a file where a user could put a link in its way. */
 		if (st.st_uid != geteuid() || copy->depth == CTM_KEPT_DEPTH ||
@@ -75,14 +79,35 @@ bool kept_file_path(int fd, char path[PATH_MAX])
 		!strncmp(path, "/tmp/", strlen("/tmp/")));
 }
 
-bool kept_file_describe_any(int fd, struct kept_file *copy)
+struct kept_identity kept_file_identify(const char *path)
+{
+	struct kept_identity id = { 0 };
+	struct statx st;
+	DIR *list;
+
+	if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_INO | STATX_BTIME, &st))
+		return id;
+	id.ino = st.stx_ino;
+	if (st.stx_mask & STATX_BTIME)
+		id.born_ns = st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
+	list = S_ISDIR(st.stx_mode) ? opendir(path) : NULL;
+	if (!list)
+		return id;
+	while (readdir(list))
+		id.entries++;
+	id.end = (uint64_t)lseek(dirfd(list), 0, SEEK_CUR);
+	closedir(list);
+	return id;
+}
+
+static bool describe(int fd, struct kept_file *copy, bool anywhere)
 {
 	struct stat st;
 
 	memset(copy, 0, sizeof(*copy));
 	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && !st.st_nlink) ||
 	    S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
-	    !kept_file_path(fd, copy->path) || !note_parents(copy))
+	    !kept_file_path(fd, copy->path) || !note_parents(copy, anywhere))
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	copy->mode = st.st_mode & (S_ISREG(st.st_mode) ? ACCESSPERMS : S_IFMT | ALLPERMS);
@@ -93,9 +118,14 @@ bool kept_file_describe_any(int fd, struct kept_file *copy)
 	return true;
 }
 
+bool kept_file_describe_any(int fd, struct kept_file *copy)
+{
+	return describe(fd, copy, true);
+}
+
 bool kept_file_describe(int fd, struct kept_file *copy)
 {
-	return kept_file_describe_any(fd, copy) && !(copy->mode & KEPT_LINKED) &&
+	return describe(fd, copy, false) && !(copy->mode & KEPT_LINKED) &&
 	       (S_ISDIR(copy->mode) || !(copy->mode & S_IFMT));
 }
 
@@ -156,6 +186,16 @@ static int make_link(const struct kept_file *copy, struct kept_source *from)
 	return error ?: (copy->mode & KEPT_LINK ? link : symlink)(target, copy->path) ? -errno : 0;
 }
 
+/* Another group must not get the rights of the file's. */
+static int set_mode(const struct kept_file *copy)
+{
+	mode_t mode = copy->mode & ALLPERMS;
+
+	if (lchown(copy->path, (uid_t)-1, copy->gid))
+		mode &= ~(mode_t)(S_IRWXG | S_ISGID) | (mode & S_IRWXO) << 3;
+	return chmod(copy->path, mode) ? -errno : 0;
+}
+
 /* Make a directory, a link or a named pipe. */
 static int make_special(const struct kept_file *copy, struct kept_source *from)
 {
@@ -163,9 +203,10 @@ static int make_special(const struct kept_file *copy, struct kept_source *from)
 
 	if (S_ISLNK(copy->mode) || copy->mode & KEPT_LINK)
 		error = make_link(copy, from);
+	else if (S_ISDIR(copy->mode) ? mkdir(copy->path, S_IRWXU) : mkfifo(copy->path, 0))
+		error = -errno;
 	else
-		error = (S_ISDIR(copy->mode) ? mkdir(copy->path, S_IRWXU) : mkfifo(copy->path, 0)) ||
-			chmod(copy->path, copy->mode & ALLPERMS) ? -errno : 0;
+		error = set_mode(copy);
 	if (!error && utimensat(AT_FDCWD, copy->path, copy->times, AT_SYMLINK_NOFOLLOW))
 		error = -errno;
 	return error ?: open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);

@@ -50,6 +50,22 @@ struct kept_file {
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 
+/**
+ * struct kept_identity - in a checkpoint, the contents of a directory or of a KEPT_LOST file
+ * @ino: its inode number
+ * @born_ns: its time of birth, or 0
+ * @end: of a directory: the position behind its last entry
+ * @entries: of a directory: their number
+ */
+struct kept_identity {
+	uint64_t ino;
+	int64_t born_ns;
+	uint64_t end, entries;
+};
+
+/* Return the identity of the file at @path. What cannot be found out is 0. */
+struct kept_identity kept_file_identify(const char *path);
+
 /* Is @fd /tmp, in it, or on a tmpfs? @path must be zeroed, and receives its path. */
 bool kept_file_path(int fd, char path[PATH_MAX]);
 
@@ -62,7 +78,10 @@ static inline uint64_t kept_file_length(const struct kept_file *copy)
 /* Fill in all of @copy but the contents. Return false if @fd is not a temporary file of ours. */
 bool kept_file_describe(int fd, struct kept_file *copy);
 
-/* The same, but it may also be a symbolic link or a named pipe, or have several names. */
+/*
+ * The same, but it may also be a symbolic link or a named pipe, have several names, or
+ * lie in any directory of root's.
+ */
 bool kept_file_describe_any(int fd, struct kept_file *copy);
 
 static inline void kept_file_set_length(struct kept_file *copy, uint64_t length)

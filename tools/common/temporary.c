@@ -44,6 +44,10 @@ struct search {
 	/* for temporary_each_own() */
 	int table;
 	bool (*each_own)(const char *path, const struct stat *st, void *data);
+	/* for temporary_each_recorded() */
+	char *unlisted;
+	char suspect[PATH_MAX];		/* a directory on @device that cannot be searched, or "" */
+	unsigned int found;		/* own files on @device */
 };
 
 static time_t start_of(const struct ctm_entry *job)
@@ -91,6 +95,18 @@ static bool search_directory(struct search *s, int parent, const char *name, uns
 	return any;
 }
 
+/* The count alone would not do: it has files that others have removed, and those in /var/tmp. */
+static void check_suspect(struct search *s, const char *root)
+{
+	struct ctm_homefs count = {
+		.flags = CTM_HOMEFS_TEST, .type = 1, .fd = open(root, O_PATH | O_CLOEXEC),
+	};
+
+	if (!homefs_call(s->table, CTM_HOMEFS_TEMPORARY, &count) && count.handle > s->found)
+		strcpy(s->unlisted, s->suspect);
+	close(count.fd);
+}
+
 static void search_root(struct search *s, const char *path)
 {
 	struct stat st;
@@ -99,7 +115,11 @@ static void search_root(struct search *s, const char *path)
 		return;
 	s->device = st.st_dev;
 	snprintf(s->path, sizeof(s->path), "%s", path);
+	s->suspect[0] = '\0';
+	s->found = 0;
 	search_directory(s, AT_FDCWD, path, 0, false);
+	if (s->suspect[0] && (st.st_mode & PUBLIC) == PUBLIC)
+		check_suspect(s, path);
 }
 
 static void search_roots(struct search *s)
@@ -244,19 +264,40 @@ void temporary_note_own(int table, int fd)
 }
 
 /* The module also records a file that the job has only opened for writing. */
-static bool is_own(const struct search *s, int directory, const char *name, const struct stat *st)
+static bool is_own(struct search *s, int directory, const char *name, const struct stat *st)
 {
 	uint32_t state;
 	int fd;
 
-	if (!is_recent(st, s->since))
+	if (!s->unlisted && !is_recent(st, s->since))
 		return false;
 	fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
 		return false;
 	state = test_file(s->table, fd);
 	close(fd);
-	return state & CTM_HOMEFS_OWN || (state && st->st_uid == s->uid);
+	s->found += !!(state & CTM_HOMEFS_OWN);
+	return state & CTM_HOMEFS_OWN || (state && st->st_uid == s->uid && is_recent(st, s->since));
+}
+
+/* libpam-tmpdir gives each user a directory in one that cannot be listed. */
+static void search_unlisted(struct search *s, int directory, const char *name, const struct stat *st,
+			    unsigned int depth)
+{
+	size_t length = strlen(s->path);
+	char below[NAME_MAX + 16];
+	struct stat own;
+
+	snprintf(below, sizeof(below), "%s/%u", name, s->uid);
+	if (depth >= DEPTH_MAX || length + 16 > sizeof(s->path) ||
+	    fstatat(directory, below, &own, AT_SYMLINK_NOFOLLOW) || own.st_dev != s->device) {
+		if (st->st_uid == s->uid || (!s->suspect[0] && st->st_mode & (S_IXGRP | S_IXOTH)))
+			strcpy(s->suspect, s->path);
+		return;
+	}
+	strcat(s->path, below + strlen(name));
+	s->visit(s, directory, below, &own, depth + 1, false);
+	s->path[length] = '\0';
 }
 
 static bool visit_own(struct search *s, int directory, const char *name, const struct stat *st,
@@ -264,6 +305,9 @@ static bool visit_own(struct search *s, int directory, const char *name, const s
 {
 	if (is_own(s, directory, name, st))
 		s->ended = !s->each_own(s->path, st, s->data);
+	if (s->unlisted && S_ISDIR(st->st_mode) && !s->ended &&
+	    (depth >= DEPTH_MAX || faccessat(directory, name, R_OK | X_OK, AT_EACCESS)))
+		search_unlisted(s, directory, name, st, depth);
 	return S_ISDIR(st->st_mode) && search_directory(s, directory, name, depth + 1, all);
 }
 
@@ -278,6 +322,19 @@ void temporary_each_own(const struct ctm_entry *job, int table,
 
 	if (temporary_has_own(table))
 		search_roots(&s);
+}
+
+void temporary_each_recorded(const struct ctm_entry *job, int table,
+			     bool (*each)(const char *path, const struct stat *st, void *data),
+			     void *data, char unlisted[PATH_MAX])
+{
+	struct search s = {
+		.uid = job->uid, .since = start_of(job), .visit = visit_own, .table = table,
+		.each_own = each, .data = data, .unlisted = unlisted,
+	};
+
+	unlisted[0] = '\0';
+	search_roots(&s);
 }
 
 static char *back_path(__u64 family, char path[64])

@@ -13,6 +13,7 @@
 #ifndef COMMON_TEMPORARY_H
 #define COMMON_TEMPORARY_H
 
+#include <limits.h>
 #include <linux/continuum.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -68,6 +69,18 @@ void temporary_each(const struct ctm_entry *job, const struct temporary_limits *
 void temporary_each_own(const struct ctm_entry *job, int table,
 			bool (*each)(const char *path, const struct stat *st, void *data),
 			void *data);
+
+/**
+ * temporary_each_recorded() - like temporary_each_own(), but also find those of a restored job
+ * @job: only its user and its family count
+ * @table: its table
+ * @each: as there
+ * @data: as there
+ * @unlisted: receives a directory that cannot be searched, if some files are not found; or ""
+ */
+void temporary_each_recorded(const struct ctm_entry *job, int table,
+			     bool (*each)(const char *path, const struct stat *st, void *data),
+			     void *data, char unlisted[PATH_MAX]);
 
 /* May the job with this table have own files? */
 bool temporary_has_own(int table);

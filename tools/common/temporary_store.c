@@ -8,7 +8,6 @@
 #include <grp.h>
 #include <poll.h>
 #include <pwd.h>
-#include <search.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -97,15 +96,13 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 
 struct writer {
 	int fd, table, error;
-	bool syncs;
 	uint64_t room, unsynced;
 	unsigned int lost_count;
 	char *lost;
-	void *linked;		/* a tree of struct linked; NULL until one is needed */
 };
 
 /* The owner may lack the permission to read, but can always take it. */
-static int open_own(const char *path, int table)
+int temporary_open(const char *path, int table)
 {
 	const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOATIME;
 	int fd = table < 0 ? -1 : homefs_borrow(table, open(path, O_PATH | O_NOFOLLOW));
@@ -135,7 +132,7 @@ static bool append_copy(struct writer *w, const struct kept_file *copy, int fd)
 		if (put <= 0)
 			return false;
 		w->unsynced += (uint64_t)put;
-		if (!w->syncs || w->unsynced < SYNC_BYTES)
+		if (w->unsynced < SYNC_BYTES)
 			continue;
 		w->unsynced = 0;
 		if (fdatasync(w->fd))
@@ -202,7 +199,7 @@ static void write_file(const char *path, bool savable, void *data)
 
 	if (is_of_rival(path, w->table))
 		return;
-	fd = savable ? open_own(path, w->table) : -1;
+	fd = savable ? temporary_open(path, w->table) : -1;
 	if (kept_file_describe(fd, &copy) && save_copy(w, &copy, fd)) {
 		if (w->table >= 0)
 			w->error = w->error ?: write_inode(w, path, fd);
@@ -215,117 +212,10 @@ static void write_file(const char *path, bool savable, void *data)
 int temporary_write(const struct ctm_entry *job, int fd, int table,
 		    const struct temporary_limits *limits, char lost[PATH_MAX])
 {
-	struct writer w = {
-		.fd = fd, .table = table, .syncs = true, .room = limits->bytes, .lost = lost,
-	};
+	struct writer w = { .fd = fd, .table = table, .room = limits->bytes, .lost = lost };
 
 	lost[0] = '\0';
 	temporary_each(job, limits, write_file, &w);
-	return w.error;
-}
-
-/* A file with several names, of which the search finds @names. @first is the one that is saved. */
-struct linked {
-	dev_t device;
-	ino_t inode;
-	nlink_t names;
-	char *first;
-};
-
-static int compare_linked(const void *one, const void *other)
-{
-	return memcmp(one, other, offsetof(struct linked, names));
-}
-
-static void free_linked(void *linked)
-{
-	free(((struct linked *)linked)->first);
-	free(linked);
-}
-
-static struct linked *find_linked(struct writer *w, const struct stat *st)
-{
-	struct linked key = { .device = st->st_dev, .inode = st->st_ino };
-	struct linked **found = tfind(&key, &w->linked, compare_linked);
-	struct linked *new = found ? NULL : malloc(sizeof(key));
-
-	if (new && !(found = tsearch(memcpy(new, &key, sizeof(key)), &w->linked, compare_linked)))
-		free(new);
-	return found ? *found : NULL;
-}
-
-static bool count_name(const char *path, const struct stat *st, void *writer)
-{
-	struct linked *l = S_ISDIR(st->st_mode) || st->st_nlink < 2 ? NULL : find_linked(writer, st);
-
-	(void)path;
-	if (l)
-		l->names++;
-	return true;
-}
-
-static bool save_text(struct writer *w, struct kept_file *copy, const char *text)
-{
-	kept_file_set_length(copy, strlen(text));
-	w->error = write_full(w->fd, copy, sizeof(*copy)) ?: write_full(w->fd, text, strlen(text));
-	return true;
-}
-
-static bool save_any(struct writer *w, struct kept_file *copy, int fd)
-{
-	char target[PATH_MAX] = "";
-
-	if (!S_ISLNK(copy->mode))
-		return save_copy(w, copy, fd);
-	return readlinkat(fd, "", target, PATH_MAX - 1) > 0 && save_text(w, copy, target);
-}
-
-/* A copy would not do for a file that also has a name elsewhere. */
-static bool save_linked(struct writer *w, struct kept_file *copy, int fd, const struct stat *st)
-{
-	struct linked *l;
-
-	if (!w->linked)
-		temporary_each_own(&(struct ctm_entry){ .uid = geteuid() }, w->table, count_name, w);
-	l = find_linked(w, st);
-	if (!l || l->names < st->st_nlink)
-		return false;
-	if (l->first) {
-		copy->mode |= KEPT_LINK;
-		return save_text(w, copy, l->first);
-	}
-	if (!save_any(w, copy, fd))
-		return false;
-	l->first = strdup(copy->path);
-	w->error = l->first ? w->error : -ENOMEM;
-	return true;
-}
-
-/* The file of another user is another program's, although the job has written to it. */
-static bool write_own(const char *path, const struct stat *st, void *data)
-{
-	struct writer *w = data;
-	struct kept_file copy;
-	int fd;
-
-	if (geteuid() && st->st_uid != geteuid())
-		return true;
-	fd = S_ISREG(st->st_mode) ? open_own(path, w->table) :
-				    open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	if (!kept_file_describe_any(fd, &copy) ||
-	    !(copy.mode & KEPT_LINKED ? save_linked(w, &copy, fd, st) : save_any(w, &copy, fd)))
-		write_name(w, path);
-	close(fd);
-	return !w->error;
-}
-
-int temporary_write_own(int fd, int table, uint64_t room, char lost[PATH_MAX])
-{
-	struct writer w = { .fd = fd, .table = table, .room = room, .lost = lost };
-
-	lost[0] = '\0';
-	temporary_each_own(&(struct ctm_entry){ .uid = geteuid() }, table, write_own, &w);
-	tdestroy(w.linked, free_linked);
 	return w.error;
 }
 

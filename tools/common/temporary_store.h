@@ -80,17 +80,8 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 int temporary_write(const struct ctm_entry *job, int fd, int table,
 		    const struct temporary_limits *limits, char lost[PATH_MAX]);
 
-/**
- * temporary_write_own() - write a store of only the files that a job has made or written
- * @fd: the store. A directory precedes its files, and a file that cannot be saved gets its name.
- * @table: of the job, which does not run meanwhile
- * @room: bytes for the contents
- * @lost: as for temporary_write()
- *
- * Context: needs the effective ids of the job's user.
- * Return: 0, or -errno if the store cannot be written.
- */
-int temporary_write_own(int fd, int table, uint64_t room, char lost[PATH_MAX]);
+/* Open a file for its copy, without recalling a job that has it mapped. Return -1 on failure. */
+int temporary_open(const char *path, int table);
 
 /**
  * temporary_read() - make the files of a store again, unless they exist

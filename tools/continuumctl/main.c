@@ -224,8 +224,8 @@ static const struct command commands[] = {
 	  "This works on any node. Without --kill, the process keeps running. FILE is\n"
 	  "replaced atomically, and anyone who can read it can read the memory of the process.\n"
 	  "Open files are saved by path and must exist at restore time. Deleted files and\n"
-	  "mapped ones, such as libraries, are saved with their contents. On the process's\n"
-	  "home, so are its temporary files.\n",
+	  "mapped ones, such as libraries, are saved with their contents, and so are its\n"
+	  "temporary files.\n",
 	  command_checkpoint, ACTS },
 	{ "restore", "[--as-new] [--force] [--keep-output] [-d [-j]]\n                           FILE | --blocks ID",
 	  "start a process from a checkpoint",

@@ -23,6 +23,7 @@
 #include "common/call_proto.h"
 #include "common/reboot.h"
 #include "common/stalled_fuse.h"
+#include "common/temporary_annex.h"
 #include "lib/continuum.h"
 #include "calls.h"
 #include "detach.h"
@@ -31,6 +32,7 @@
 
 #define STREAM		3
 #define SILENT_S	120
+#define ANNEX_S		3600
 
 static char buffer[CALL_LOG_MAX];
 
@@ -108,6 +110,25 @@ static void serve_checkpoint(int device, const struct call_request *request)
 		_exit(0);
 }
 
+static void serve_annex(const struct call_request *request)
+{
+	char lost[PATH_MAX] = "";
+	int fd = open("/var/tmp", O_TMPFILE | O_RDWR, 0600), error = fd < 0 ? -errno : 0;
+	uint64_t room = temporary_annex_room(fd);
+	off_t at = 0;
+
+	alarm(ANNEX_S);
+	error = error ?: temporary_annex_write(request->gpid, fd,
+					       room < request->offset ? room : request->offset, lost);
+	send_reply(-error, (__u64)lseek(fd, 0, SEEK_END), lost);
+	for (ssize_t got; !error && (got = pread(fd, buffer, sizeof(buffer), at)); at += got) {
+		if (got < 0)
+			_exit(0);
+		send_bytes(buffer, (size_t)got);
+	}
+	close(fd);
+}
+
 /* The groups decide whether the caller may open /dev/continuum here (allow_group). */
 static int become_caller(const struct ctm_call *call)
 {
@@ -154,6 +175,12 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 
 			stalled_fuse_end_for(request.gpid, report);
 			send_reply(0, 0, report);
+		} else if (request.type == CALL_HAS_ANNEX) {
+			int needed = temporary_annex_is_needed(request.gpid);
+
+			send_reply(needed < 0 ? -needed : needed ? 0 : ENODATA, 0, "");
+		} else if (request.type == CALL_ANNEX) {
+			serve_annex(&request);
 		} else if (request.type != CALL_CHECKPOINT) {
 			send_reply(EINVAL, 0, "");
 		} else if ((device = continuum_open()) < 0) {

@@ -5,7 +5,7 @@
  *   header   struct image_head, 512 bytes
  *   stream   the records of module/core/image.h; page data follows each PAGES record
  *   table    one struct image_entry per record
- *   annex    the process's temporary files, as a store of common/temporary_store.h; may be empty
+ *   annex    the process's temporary files, see common/temporary_annex.h; may be empty
  *
  * These parts add up to exactly the size of the file. The header has checksums of itself, of the
  * table and of the annex. The table has checksums of each record and of its pages. Checksums detect

@@ -2432,7 +2432,8 @@ struct ctm_serve {
  *	temporary file fd, or forgets the file if it has no link. The module does so itself while
  *	the process runs at home, for each tmpfs and below each directory of mode 1777. With
  *	CTM_HOMEFS_TEST, it sets CTM_HOMEFS_OWN in state if fd is recorded, or for fd -1 if any
- *	file is. It also sets CTM_HOMEFS_INCOMPLETE then. ESRCH if this is not the first home.
+ *	file is. It also sets CTM_HOMEFS_INCOMPLETE then. With type 1, it instead sets handle to
+ *	the number of recorded files on the file system of fd. ESRCH if this is not the first home.
  * @CTM_HOMEFS_BORROW: On a table. Returns in fd a descriptor for an open file, in any table, that
  *	can read the inode of fd. No guard sees that, and it is not another user of the inode. The
  *	caller must own the inode or have CAP_SYS_ADMIN. ENOENT if there is no such open file.

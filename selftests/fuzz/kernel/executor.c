@@ -113,6 +113,7 @@ static void use_table(const struct slot *slot, struct ctm_homefs *any)
 	if (CALL(slot->device, CTM_IOC_HOMEFS, &table) >= 0 && table.op == CTM_HOMEFS_TABLE) {
 		if (one_in(2))
 			any->op = one_in(2) ? CTM_HOMEFS_TEMPORARY : CTM_HOMEFS_BORROW;
+		any->type = below(2);
 		any->fd = one_in(4) ? -1 : file;
 		CALL(table.fd, CTM_IOC_HOMEFS, any);
 		close(table.fd);

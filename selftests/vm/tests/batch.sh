@@ -213,7 +213,8 @@ test_scratch() {
 test_scratch_stale() {
 	begin_scratch && put_down && bring_back n2 && allow_step 2 &&
 		has_lines "$STEP.out" '1 4194304 2' && as n2 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
-		bring_back n1 && restore_said "$SCRATCH differs" && scratch_ends
+		refused n1 "$SCRATCH/.*a different file" "$IMAGE" && wipe_scratch && bring_back n1 &&
+		scratch_ends
 }
 
 # Root saves and restores a user's job. Another user takes the name of its directory at first.
@@ -232,7 +233,99 @@ test_scratch_unsaved() {
 		on n1 ln "$file" "$file.d/name" && IMAGE=$STEP.image &&
 		as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" 2>"$work/said" &&
 		grep "$file.* cannot be saved" "$work/said" && refused n2 "$file.*could not be saved" "$IMAGE" &&
+		USER=daemon as n2 sh -c 'echo 2 >"$0"' "$file" && refused n2 'could not be saved' "$IMAGE" &&
 		bring_back n1 && stop
+}
+
+# It is killed on a new node before its next checkpoint, and restored there again.
+test_scratch_twice() {
+	begin_scratch && put_down && bring_back n2 && change_scratch && bring_back n2 && scratch_ends
+}
+
+# scratch_job NODE SCRIPT: start SCRIPT, which may call "pause", and save it on NODE in that call.
+scratch_job() {
+	step_dirs && SCRATCH=/tmp/scratch.$count IMAGE=$STEP.image &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c "exec >$STEP.out; export STEP=$STEP
+			pause() { touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done; }
+			$2; exit 7" "$SCRATCH") && reached_step 1 &&
+		as "$1" "$ctl" checkpoint --kill "$GPID" "$IMAGE" && allow_step 2
+}
+
+scratch_prints() { bring_back "$1" && ends_with_7 && has_lines "$STEP.out" "$2"; }
+
+test_scratch_from_afar() { scratch_job n2 'echo 1 >$0; pause; cat $0' && scratch_prints n2 1; }
+
+# The file is replaced by another of the user's, and then by the start of an interrupted restore.
+test_scratch_replaced() {
+	scratch_job n1 'echo mine >$0; pause; cat $0' && as n1 sh -c 'rm "$0"; echo your >"$0"' "$SCRATCH" &&
+		refused n1 'a different file' "$IMAGE" &&
+		as n1 sh -c 'rm "$0"; printf mi >"$0"; chmod 0 "$0"' "$SCRATCH" && scratch_prints n1 mine
+}
+
+# As with libpam-tmpdir, the user's directory is in one that cannot be listed. The file lies deep.
+test_scratch_hidden() {
+	local n deep
+
+	deep=/tmp/user.$count/$(on n1 id -u "$USER")/1/2/3/4/5/6/7/8/9
+	for n in n1 n2; do
+		on "$n" sh -c 'install -d -m 711 "${0%/*}"; install -d -m 700 -o "$1" "$0"' \
+			"${deep%/1/*}" "$USER" || return
+	done
+	scratch_job n1 "mkdir -p $deep; echo 1 >$deep/file; pause; cat $deep/file" && scratch_prints n2 1
+}
+
+test_scratch_closed_directory() {
+	scratch_job n1 'mkdir $0; echo 1 >$0/file; chmod 600 $0; pause; chmod 700 $0; cat $0/file' &&
+		refused n2 'could not be saved' "$IMAGE" && scratch_prints n1 1
+}
+
+# test_scratch_listing FILES NODE: the job has begun to read a directory. NODE lists it rightly.
+test_scratch_listing() {
+	local program='opendir my $d, shift; $seen{readdir $d}++; open my $f, ">", "$ENV{STEP}.1";
+		select undef, undef, undef, 0.2 until -e "$ENV{STEP}.2";
+		$seen{$_}++, $n++ for readdir $d; print keys(%seen) - 2, " ", $n - 1, "\n"'
+
+	scratch_job n1 "mkdir \$0; (cd \$0; seq $1 | xargs touch); perl -e '$program' \$0" &&
+		{ [ "$2" = n2 ] || refused n2 'has read a part of that directory' "$IMAGE"; } &&
+		scratch_prints "$2" "$1 $1"
+}
+
+test_scratch_database() {
+	scratch_job n1 'sqlite3 $0 "create table t(a)" ".shell touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done" \
+			"insert into t values(1)" "select * from t"' &&
+		refused n2 'SQLite would not write' "$IMAGE" && scratch_prints n1 1
+}
+
+# batch_on NODE OUTPUT: like begin_batch, with the state in DIR, which all nodes have.
+batch_on() {
+	as "$1" sh -c 'echo $$ >"$0/pid"; out=$1; shift; exec "$@" >>"$out" 2>>"$0/said"' "$DIR" "$2" \
+		"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" &
+	RUNNER=$!
+}
+
+stop_batch_on() { as "$1" sh -c 'kill -USR1 "$(cat "$0/pid")"' "$DIR" && batch_exits 85; }
+
+# The job returns to a node that has its old files. Another job uses their directory meanwhile.
+test_batch_returns() {
+	local top=/tmp/scratch.$count
+	local steps="await() { echo \$1; until [ -e \$0.\$1 ]; do sleep 0.2; done; }
+		mkdir -p $top/job; echo a >>$top.sum; echo b >$top/job/b; echo c >$top/job/c; await 1
+		rm $top.sum $top/job/c; echo d >$top/job/b; await 2
+		echo e >>$top.sum; cat $top.sum $top/job/*; exit 7"
+
+	step_dirs && DIR=$STEP.dir && as n1 mkdir "$DIR" && as n2 mkdir -p "$top/other" &&
+		batch_on n1 "$DIR/out" && has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 1 &&
+		batch_on n2 "$DIR/out" && has_lines "$DIR/out" '1 2' && stop_batch_on n2 && allow_step 2 &&
+		batch_on n1 "$DIR/out" && batch_exits 7 && has_lines "$DIR/out" '1 2 e d' &&
+		on n2 test -d "$top/other" && on n1 test ! -e "$DIR/state"
+}
+
+# The shell makes the job's output again, empty, before each run.
+test_batch_temporary_output() {
+	local out=/tmp/out.$count
+
+	step_dirs && batch_on n1 "$out" && has_lines "$out" 1 && stop_batch_on n1 && as n1 rm "$out" &&
+		allow_step 2 && allow_step 3 && batch_on n1 "$out" && batch_exits 7 && has_lines "$out" '1 2 3'
 }
 
 # The files are lost between two runs, twice. The second checkpoint has them although they are old.
@@ -256,6 +349,16 @@ batch_tests() {
 	add -     "restored: closed temporary files, on another node" test_scratch stay n2
 	add debug "restored: closed temporary files of a guest" test_scratch wipe n1 n2
 	add -     "restored: closed temporary files of an earlier time" test_scratch_stale
+	add -     "batch: closed temporary files that it has left on a node" test_batch_returns
+	add -     "batch: its temporary output comes back" test_batch_temporary_output
+	add -     "restored: closed temporary files, twice on another node" test_scratch_twice
+	add debug "restored: closed temporary files, saved from another node" test_scratch_from_afar
+	add -     "restored: a temporary file that is replaced" test_scratch_replaced
+	add -     "restored: a temporary file below an unlisted directory" test_scratch_hidden
+	add -     "restored: a temporary directory that cannot be searched" test_scratch_closed_directory
+	add -     "restored: a small temporary directory that is being read" test_scratch_listing 50 n2
+	add -     "restored: a large temporary directory that is being read" test_scratch_listing 2000 n1
+	add -     "restored: a temporary database that is open" test_scratch_database
 	add -     "restored: closed temporary files, by root" test_scratch_root
 	add -     "restored: closed temporary files that cannot be saved" test_scratch_unsaved
 	add slow  "batch: closed files survive a crash" test_batch_power

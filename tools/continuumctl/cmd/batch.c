@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <poll.h>
 #include <pthread.h>
@@ -31,6 +32,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 #include "restore.h"
+#include "saved_temporary.h"
 
 /* The files in the state directory. */
 #define LOCK		"lock"
@@ -39,7 +41,7 @@
 #define STOPPED		"stopped"	/* the job has not run since the checkpoint */
 #define APPENDS		"appends"	/* a copy of the journal, in case that is lost with the node */
 
-#define TEMPORARY	CHECKPOINT ".XXXXXX"
+#define UNFINISHED	CHECKPOINT ".??????"	/* left by a crash during a checkpoint */
 #define MESSAGE_MAX	1024
 #define RETRY_MS	10000
 #define REST_FACTOR	20		/* early checkpoints take at most a 20th of the time */
@@ -81,15 +83,14 @@ static bool has_file(const struct batch *b, const char *name)
 	return !faccessat(b->directory, name, F_OK, 0);
 }
 
-/* Remove what a crash during a checkpoint has left. */
-static void remove_unfinished(const struct batch *b)
+/* Remove the files whose names match @pattern. */
+static void remove_matches(const struct batch *b, const char *pattern)
 {
 	DIR *directory = opendir(b->state);
 	const struct dirent *entry;
 
 	while (directory && (entry = readdir(directory)))
-		if (strlen(entry->d_name) == strlen(TEMPORARY) &&
-		    !strncmp(entry->d_name, TEMPORARY, strlen(CHECKPOINT ".")))
+		if (!fnmatch(pattern, entry->d_name, 0))
 			unlinkat(b->directory, entry->d_name, 0);
 	if (directory)
 		closedir(directory);
@@ -131,7 +132,8 @@ static void remove_state(const struct batch *b)
 
 	if (has_file(b, CHECKPOINT))
 		reboot_sync_disks();
-	remove_unfinished(b);
+	remove_matches(b, UNFINISHED);
+	remove_matches(b, APPENDS SAVED_TEMPORARY_LEFT "*");
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (unlinkat(b->directory, names[i], 0) && errno != ENOENT)
 			state_error(b, names[i]);
@@ -499,7 +501,7 @@ int command_batch(int argc, char **argv)
 
 	if (status)
 		return status;
-	remove_unfinished(&b);
+	remove_matches(&b, UNFINISHED);
 	resumes = has_file(&b, CHECKPOINT);
 	if (!resumes && errno != ENOENT)
 		return state_error(&b, CHECKPOINT);

@@ -16,9 +16,9 @@
 #include <sys/utsname.h>
 #include <time.h>
 
-#include "common/homefs.h"
+#include "common/io.h"
 #include "common/reboot.h"
-#include "common/temporary.h"
+#include "common/temporary_annex.h"
 #include "continuumctl/util/call.h"
 #include "continuumctl/util/image_source.h"
 #include "continuumctl/util/outcome.h"
@@ -27,7 +27,6 @@
 #include "checkpoint.h"
 #include "image_info.h"
 #include "saved_files.h"
-#include "saved_temporary.h"
 
 /* Install a cleanup handler for the terminating signals that are not ignored. */
 static void catch_fatal_signals(void (*handler)(int))
@@ -168,33 +167,93 @@ static int file_finish(int fd, const char *path, int error)
 #define AGAIN	(-1)	/* like an exit status: repeat the dump while the process is suspended */
 
 static struct {
-	int table;		/* negative if they are not wanted, or this is not the home */
+	bool skipped, went_on;
 	struct image_file store;
-	bool went_on;
-} temporary = { .table = -1, .store.fd = -1 };
+} temporary = { .store.fd = -1 };
+
+/* Return a stream with the data of the reply, or -errno. */
+static int ask_home(uint32_t type, uint64_t gpid, uint64_t room, struct call_reply *reply)
+{
+	struct call_request request = { .type = type, .gpid = gpid, .offset = room };
+	struct ctm_info info;
+	int device = continuum_open(), error = continuum_info(device, gpid, &info), stream;
+
+	close(device);
+	stream = error ? -ENODATA : call_open(info.home);
+	error = stream < 0 ? 0 : call_ask(stream, &request, reply);
+	if (error)
+		close(stream);
+	return error ?: stream;
+}
+
+/* Return 1 if the process has temporary files, 0 if it has none, or -errno. */
+static int find_temporary(uint64_t gpid)
+{
+	struct call_reply reply;
+	int found = temporary.skipped ? 0 : temporary_annex_is_needed(gpid), stream;
+
+	if (found >= 0)
+		return found;
+	stream = ask_home(CALL_HAS_ANNEX, gpid, 0, &reply);
+	if (stream < 0)
+		return stream == -ENODATA ? 0 : stream;
+	close(stream);
+	return 1;
+}
+
+static int fetch_temporary(uint64_t gpid, int fd, char lost[PATH_MAX])
+{
+	uint64_t room = temporary_annex_room(fd);
+	struct call_reply reply;
+	int stream, error;
+
+	if (temporary_annex_is_needed(gpid) >= 0)
+		return temporary_annex_write(gpid, fd, room, lost);
+	stream = ask_home(CALL_ANNEX, gpid, room, &reply);
+	if (stream < 0)
+		return stream;
+	snprintf(lost, PATH_MAX, "%.*s", (int)sizeof(reply.reason), reply.reason);
+	error = copy_full(fd, stream, reply.length);
+	close(stream);
+	return error;
+}
+
+static int write_annex(const struct ctm_checkpoint *c, const char *name, const char *path)
+{
+	int fd = path ? file_create(path, annex) : memfd_create("annex", MFD_CLOEXEC);
+	int error = fd >= 0 ? 0 : path ? fd : -errno;
+	char lost[PATH_MAX] = "";
+	struct ctm_info info;
+
+	image_file_init(&temporary.store, fd);
+	error = error ?: fetch_temporary(c->gpid, fd, lost);
+	if (error)
+		return fail(error, "%s: its temporary files cannot be saved (see --skip-temporary): %s",
+			    name, strerror(-error));
+	if (!continuum_info(held.device, c->gpid, &info) && info.state == CTM_STATE_RUNNING)
+		return fail(-EAGAIN, "%s: it was resumed during the checkpoint", name);
+	if (lost[0])
+		fprintf(stderr,
+			"continuumctl: the temporary file %s cannot be saved, so a restore needs it to be there\n",
+			printable_path(lost));
+	return DONE;
+}
 
 /* The process has just been dumped, for the file @path or else for blocks. */
 static int copy_temporary(const struct ctm_checkpoint *c, const char *name, const char *path)
 {
-	struct ctm_info info;
-	int fd, error = 0;
+	int found = find_temporary(c->gpid), status = DONE;
 
-	if (temporary_has_own(temporary.table)) {
-		if (!held.begun)
-			return AGAIN;
-		fd = path ? file_create(path, annex) : memfd_create("temporary", MFD_CLOEXEC);
-		image_file_init(&temporary.store, fd);
-		error = fd < 0 ? (path ? fd : -errno) : saved_temporary_write(fd, temporary.table, c);
-		if (error)
-			return fail(error, "%s: its temporary files cannot be saved (see --skip-temporary): %s",
-				    name, strerror(-error));
-		if (!continuum_info(held.device, c->gpid, &info) && info.state == CTM_STATE_RUNNING)
-			return fail(-EAGAIN, "%s: it was resumed during the checkpoint", name);
-	}
+	if (found > 0)
+		status = held.begun ? write_annex(c, name, path) : AGAIN;
+	else if (found)
+		fprintf(stderr,
+			"continuumctl: %s: its home does not answer (%s), so the checkpoint lacks the temporary files that it has closed\n",
+			name, strerror(-found));
 	temporary.went_on = held.gpid && !held.kills;
 	if (temporary.went_on)
 		release_held();
-	return DONE;
+	return status;
 }
 
 /* ---- copying the image from the kernel, or from another node ---- */
@@ -466,7 +525,7 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 /* ---- checkpoint ---- */
 
 /* Parse "GPID FILE" or "GPID --blocks". @path is NULL for blocks. Return: DONE or USAGE. */
-static int parse_checkpoint(int argc, char **argv, const char **gpid, const char **path, bool *skips)
+static int parse_checkpoint(int argc, char **argv, const char **gpid, const char **path)
 {
 	static const struct option longs[] = {
 		{ "blocks", no_argument, NULL, 'b' },
@@ -480,7 +539,7 @@ static int parse_checkpoint(int argc, char **argv, const char **gpid, const char
 	while ((option = next_option(argc, argv, "", longs)) > 0) {
 		blocks |= option == 'b';
 		held.kills |= option == 'k';
-		*skips |= option == 't';
+		temporary.skipped |= option == 't';
 	}
 	if (option < 0)
 		return USAGE;
@@ -530,14 +589,11 @@ int command_checkpoint(int argc, char **argv)
 	struct ctm_checkpoint c;
 	const char *path = NULL, *name = NULL;
 	uint64_t gpid;
-	bool skips = false;
-	int status = parse_checkpoint(argc, argv, &name, &path, &skips) ?: parse_gpid(name, &gpid);
+	int status = parse_checkpoint(argc, argv, &name, &path) ?: parse_gpid(name, &gpid);
 
 	if (status)
 		return status;
-	if (!skips)
-		temporary.table = homefs_table(&(struct ctm_homefs){ .gpid = gpid });
-	status = held.kills || temporary_has_own(temporary.table) ? AGAIN : save(gpid, name, path, &c);
+	status = held.kills || find_temporary(gpid) > 0 ? AGAIN : save(gpid, name, path, &c);
 	if (status == AGAIN)
 		status = hold(gpid, name) ?: save(gpid, name, path, &c);
 	if (status) {

@@ -235,7 +235,8 @@ static int send_records(struct restoring *r)
 
 	image_rewind(&r->source.reader);
 	while ((more = image_next(&r->source.reader, rec)) > 0) {
-		int sends = check_private_object(r, rec) ?: saved_files_edit(&r->saved, rec);
+		int sends = check_private_object(r, rec) ?: saved_temporary_edit(rec) ?:
+			    saved_files_edit(&r->saved, rec);
 
 		r->reported = sends < 0;
 		if (sends < 0)
@@ -381,15 +382,20 @@ static int scan_files_again(struct restoring *r)
 	return more ? bad_file(r, more) : DONE;
 }
 
-/* Return: 1 if files have changed, 0 if none have, or -errno */
-static int undo_changes(struct restoring *r)
+static void load_journal(struct restoring *r)
 {
+	r->changes.count = -1;
 	if (r->has_rival || r->output != OUTPUT_CUT)
-		return 0;
+		return;
 	saved_journal_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
 	r->saved.made_ns = r->source.reader.head.made_ns;
 	if (r->changes.count < 0 || r->changes.lags)
 		saved_changes_find(&r->saved, r->path, r->journal);
+}
+
+/* Return: 1 if files have changed, 0 if none have, or -errno */
+static int undo_changes(struct restoring *r)
+{
 	if (r->changes.count < 0)
 		return 0;
 	r->changes.has_store = this_node(r) == CTM_GPID_NODE(r->call.gpid) && r->revived;
@@ -399,24 +405,43 @@ static int undo_changes(struct restoring *r)
 	return saved_undo(&r->saved, &r->changes, has_local_journal(r));
 }
 
-/* Without the journal, the temporary files on this node may be those of another time. */
 static enum saved_temporary_mode temporary_mode(const struct restoring *r)
 {
 	if (r->has_rival || r->output == OUTPUT_KEEP)
 		return TEMPORARY_OFFER;
-	return !is_at_home(r) || (r->changes.count < 0 &&
-				  !saved_files_was_stopped(&r->saved, &r->source.reader.head)) ?
-	       TEMPORARY_REPLACE : TEMPORARY_COMPLETE;
+	if (has_local_journal(r))
+		return TEMPORARY_COMPLETE;
+	return is_at_home(r) && r->changes.count <= 0 &&
+	       (r->output == OUTPUT_OF_OTHERS ||
+		saved_files_was_stopped(&r->saved, &r->source.reader.head)) ?
+	       TEMPORARY_COMPLETE : TEMPORARY_EXACT;
+}
+
+/* A batch job may come back to a node on which it has left temporary files. */
+static bool change_node(struct restoring *r)
+{
+	if (!r->started || r->output == OUTPUT_KEEP)
+		return false;
+	if (!is_at_home(r))
+		saved_temporary_leave(r->journal, r->saved.mark.home, NULL);
+	if (r->changes.count >= 0 && r->changes.node && !has_local_journal(r))
+		saved_temporary_leave(r->journal, r->changes.node, &r->changes);
+	return saved_temporary_return(r->journal, this_node(r));
 }
 
 static int put_files_back(struct restoring *r)
 {
+	enum saved_temporary_mode mode;
 	int undone, made;
+	bool returned;
 
 	look_for_rival(r);
+	load_journal(r);
+	returned = change_node(r);
+	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
 	undone = undo_changes(r);
-	made = undone < 0 ? 0 : saved_temporary_revive(&r->saved, temporary_mode(r));
-	if (undone < 0 || made < 0 || ((undone || made) && scan_files_again(r)))
+	made = undone < 0 ? 0 : saved_temporary_revive(&r->saved, mode);
+	if (undone < 0 || made < 0 || ((returned || undone || made) && scan_files_again(r)))
 		return RUN_FAILED;
 	r->saved.ended_ns = r->changes.ended_ns;
 	r->saved.rewinds = has_local_journal(r);

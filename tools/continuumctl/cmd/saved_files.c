@@ -27,6 +27,7 @@
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
 #include "saved_files.h"
+#include "saved_temporary.h"
 
 #define LATE_NS		50000000	/* a last write may take that long, */
 #define SKEW_NS		2000000000	/* and a file server's time is inexact */
@@ -690,7 +691,8 @@ static int check_size(struct saved_file *f, enum later_output how)
 		fprintf(stderr, "continuumctl: %s: root cannot check its size\n", f->name);
 	if (fd < 0)
 		return 0;
-	replaced = how != OUTPUT_KEEP && is_output(f) && is_successor(f, fd);
+	replaced = how != OUTPUT_KEEP && is_output(f) && is_successor(f, fd) &&
+		   !saved_temporary_covers(f->rec->path);
 	close(fd);
 	if (replaced && (uint64_t)st.st_size >= f->rec->size) {
 		fail(-ESTALE, SAVED_REPLACED, f->name);

@@ -170,7 +170,7 @@ static void take_end(struct saved_journal *j, const struct ctm_append *a)
 static void select_entries(struct saved_journal *j, uint64_t mark)
 {
 	ssize_t count = -1, start = 0, best = 0, best_end = 0;
-	bool only_appends = true;
+	bool only_appends = true, found = false;
 	struct ctm_append *a;
 	uint32_t epoch = 0, node = 0;
 
@@ -190,10 +190,11 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 			if (a->kind == CTM_CHANGE_END)
 				take_end(j, a);
 		}
-		if (count - start > best_end - best || (count >= 0 && !j->node)) {
+		if (count >= 0 && (!found || count - start > best_end - best)) {
 			best = start;
 			best_end = count;
 			j->node = node;
+			found = true;
 		}
 	}
 	j->count = only_appends ? count : best_end - best;

@@ -8,19 +8,21 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/homefs.h"
+#include "common/io.h"
 #include "common/kept_file.h"
 #include "common/temporary_store.h"
 #include "continuumctl/util/output.h"
 #include "saved_temporary.h"
 
-#define MEMORY_ROOM	(256u << 20)	/* the file system of a memfd has no size */
 #define FILES_MAX	(1u << 20)
 #define NAMED_MAX	3
+#define PIECE		(64u << 10)
+#define SKEW_S		2		/* between the clocks of two nodes */
+#define DATABASE	"SQLite format 3"
 
 /* A file of the annex. A directory and what lies below it follow each other, and form a tree. */
 struct item {
@@ -29,8 +31,17 @@ struct item {
 	uint64_t length;
 	uint32_t mode;
 	struct timespec time;
+	struct kept_identity identity;	/* of a directory, or with KEPT_LOST */
 	size_t tree_end;		/* for the top of a tree: the index behind its last file */
 	bool replaced, made;
+	bool reordered;			/* a directory in which positions have another meaning now */
+};
+
+/* What saved_temporary_end() appends to the file @path. */
+struct left_list {
+	char path[PATH_MAX + 32];
+	char *text;
+	size_t length;
 };
 
 static struct {
@@ -39,7 +50,10 @@ static struct {
 	uint64_t at;			/* of the next read through @source */
 	struct item *item;
 	size_t count;
+	enum saved_temporary_mode mode;
 	unsigned int said;
+	bool changed;
+	struct left_list left[2];	/* for the homes of the checkpoint and of the journal */
 } annex;
 
 /* common/kept_file.h goes by the effective user. */
@@ -55,27 +69,6 @@ static void return_to_caller(void)
 {
 	if (!seteuid(getuid()))
 		saved_files_return_rights();
-}
-
-int saved_temporary_write(int fd, int table, const struct ctm_checkpoint *c)
-{
-	static struct ctm_rec_creds user;
-	char lost[PATH_MAX] = "";
-	struct statvfs fs;
-	int error;
-
-	if (fstatvfs(fd, &fs))
-		return -errno;
-	user = (struct ctm_rec_creds){ .fsuid = c->uid, .fsgid = c->gid };
-	error = become_user(&user) ?:
-		temporary_write_own(fd, table,
-				    fs.f_blocks ? fs.f_bavail * fs.f_frsize / 2 : MEMORY_ROOM, lost);
-	return_to_caller();
-	if (!error && lost[0])
-		fprintf(stderr,
-			"continuumctl: the temporary file %s cannot be saved, so a restore needs it to be there\n",
-			printable_path(lost));
-	return error;
 }
 
 /* ---- the list ---- */
@@ -108,6 +101,12 @@ static int read_contents(struct kept_source *source, void *to, size_t length)
 	return image_read_annex(annex.reader, to, length, annex.at - length);
 }
 
+/* Read a part of the contents of @i. Return 0 or -errno. */
+static int read_item(const struct item *i, void *to, size_t length, uint64_t at)
+{
+	return image_read_annex(annex.reader, to, length, i->at + sizeof(struct kept_file) + at);
+}
+
 static bool add_item(const struct kept_file *copy, uint64_t at)
 {
 	struct item *all = annex.count % 1024 ? annex.item :
@@ -120,6 +119,9 @@ static bool add_item(const struct kept_file *copy, uint64_t at)
 		.path = strdup(copy->path), .at = at, .length = kept_file_length(copy),
 		.mode = copy->mode, .time = copy->times[1],
 	};
+	if (all[annex.count].length == sizeof(struct kept_identity) &&
+	    (S_ISDIR(copy->mode) || copy->mode & KEPT_LOST))
+		read_item(&all[annex.count], &all[annex.count].identity, sizeof(all->identity), 0);
 	return all[annex.count++].path;
 }
 
@@ -154,12 +156,110 @@ bool saved_temporary_covers(const char *path)
 	return false;
 }
 
-bool saved_temporary_replace(const char *path)
+static struct item *find_item(const char *path, size_t length)
 {
 	for (struct item *i = annex.item; i < annex.item + annex.count; i++)
-		if (!(i->mode & (KEPT_LOST | KEPT_LINKED | S_IFMT)) && !strcmp(i->path, path))
-			return i->replaced = true;
-	return false;
+		if (!strncmp(i->path, path, length) && !i->path[length])
+			return i;
+	return NULL;
+}
+
+bool saved_temporary_replace(const char *path)
+{
+	struct item *i = find_item(path, strlen(path));
+
+	if (!i || i->mode & (KEPT_LOST | KEPT_LINKED | S_IFMT))
+		return false;
+	i->replaced = true;
+	return true;
+}
+
+/* ---- what a batch job leaves on other nodes ---- */
+
+static char *list_path(const char *prefix, uint32_t node, char path[PATH_MAX + 32])
+{
+	snprintf(path, PATH_MAX + 32, "%s" SAVED_TEMPORARY_LEFT "%08x", prefix, node);
+	return path;
+}
+
+/* Return the name that @a gives to a file in /tmp or /dev/shm, or NULL. */
+static const char *new_name(const struct ctm_append *a)
+{
+	const char *path = a->kind == CTM_CHANGE_RENAME ? a->path + strlen(a->path) + 1 :
+			   a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_LINK ? a->path : "";
+
+	return a->dev && (is_within(path, "/tmp") || is_within(path, "/dev/shm")) ? path : NULL;
+}
+
+/* Each entry of a list is a time, a space, a path and a NUL. */
+void saved_temporary_leave(const char *prefix, uint32_t node, const struct saved_journal *j)
+{
+	struct left_list *left = &annex.left[!!j];
+	FILE *list = open_memstream(&left->text, &left->length);
+	long long now = time(NULL);
+
+	list_path(prefix, node, left->path);
+	if (!list)
+		return;
+	for (const struct item *i = annex.item; i < annex.item + annex.count; i++)
+		if ((i->mode & (KEPT_OWN | KEPT_LOST)) == KEPT_OWN)
+			fprintf(list, "%lld %s%c", now, i->path, 0);
+	for (ssize_t k = 0; j && k < j->count; k++)
+		if (new_name(j->entry[k]))
+			fprintf(list, "%lld %s%c", now, new_name(j->entry[k]), 0);
+	fclose(list);
+}
+
+/* After a restore that has failed, the job may need its files on the old node. */
+static void end_list(struct left_list *left, bool restored)
+{
+	int fd = !restored || !left->length ? -1 :
+		 open(left->path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+	if (fd >= 0 && !write_full(fd, left->text, left->length))
+		fsync(fd);
+	if (fd >= 0)
+		close(fd);
+	free(left->text);
+}
+
+/* A directory stays if it has other files. */
+static void remove_left(const char *entry)
+{
+	char *path;
+	long long left = strtoll(entry, &path, 10);
+	struct stat st;
+
+	if (*path++ != ' ' || lstat(path, &st) || st.st_uid != geteuid())
+		return;
+	if (S_ISDIR(st.st_mode))
+		rmdir(path);
+	else if (st.st_mtime <= left + SKEW_S &&
+		 kept_file_identify(path).born_ns / 1000000000 <= left + SKEW_S &&
+		 !(S_ISREG(st.st_mode) && saved_files_has_writer(AT_FDCWD, path)))
+		unlink(path);
+}
+
+bool saved_temporary_return(const char *prefix, uint32_t node)
+{
+	char path[PATH_MAX + 32], *text = NULL;
+	int fd = open(list_path(prefix, node, path), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	ssize_t end = 0;
+	struct stat st;
+
+	if (fd < 0)
+		return false;
+	if (!fstat(fd, &st) && st.st_uid == geteuid())
+		text = calloc(1, (size_t)st.st_size + 2);
+	if (text)
+		end = read_full(fd, text + 1, (size_t)st.st_size);
+	for (; end > 0; end--)		/* backwards, so that files come before their directory */
+		if (text[end] && !text[end - 1])
+			remove_left(text + end);
+	free(text);
+	close(fd);
+	unlink(path);
+	return true;
 }
 
 /* ---- making the files; the functions return 0, or -errno after printing an error ---- */
@@ -170,112 +270,239 @@ static int refuse(const struct item *i, int error, const char *why)
 	return error;
 }
 
-static bool is_unchanged(const struct item *i)
+static void say(const struct item *i, const char *what)
 {
-	struct stat st;
-
-	return !lstat(i->path, &st) && (st.st_mode & S_IFMT) == ((i->mode & S_IFMT) ?: S_IFREG) &&
-	       (!S_ISREG(st.st_mode) || i->mode & KEPT_LINK || (uint64_t)st.st_size == i->length) &&
-	       (S_ISFIFO(st.st_mode) || !memcmp(&st.st_mtim, &i->time, sizeof(i->time)));
-}
-
-/* The job may have left this tree when it last ran on this node. */
-static int clear_tree(const struct item *top)
-{
-	char aside[PATH_MAX + 32];
-	bool differs = false;
-	struct stat st;
-
-	for (const struct item *i = top; i < annex.item + top->tree_end; i++) {
-		if (i->mode & KEPT_LOST)
-			return 0;
-		differs = differs || !is_unchanged(i);
-	}
-	if (!differs || lstat(top->path, &st) || st.st_uid != geteuid())
-		return 0;
-	if (S_ISREG(st.st_mode) && saved_files_has_writer(AT_FDCWD, top->path))
-		return refuse(top, -EBUSY, "another program writes to a file of that name");
-	snprintf(aside, sizeof(aside), "%s.old-%lld", top->path, (long long)time(NULL));
-	if (renameat2(AT_FDCWD, top->path, AT_FDCWD, aside, RENAME_NOREPLACE))
-		return refuse(top, -errno, "another file has its name, and cannot be renamed");
-	fprintf(stderr, "continuumctl: %s differs from the checkpoint, and gets the suffix %s\n",
-		printable_path(top->path), aside + strlen(top->path));
-	return 0;
-}
-
-static int check_unsaved(const struct item *i, enum saved_temporary_mode mode)
-{
-	if (!faccessat(AT_FDCWD, i->path, F_OK, AT_EACCESS | AT_SYMLINK_NOFOLLOW))
-		return 0;
-	if (mode != TEMPORARY_OFFER)
-		return refuse(i, -ENOENT,
-			      "it is gone, and could not be saved; --keep-output goes on without it");
 	if (annex.said++ < NAMED_MAX)
-		fprintf(stderr, "continuumctl: %s is gone, and could not be saved\n",
-			printable_path(i->path));
+		fprintf(stderr, "continuumctl: %s %s\n", printable_path(i->path), what);
+}
+
+/* With --keep-output, the user has chosen to go on. */
+static int object(const struct item *i, int error, const char *why)
+{
+	if (annex.mode == TEMPORARY_OFFER) {
+		if (annex.said++ < NAMED_MAX)
+			fprintf(stderr, "continuumctl: %s: %s\n", printable_path(i->path), why);
+		return 0;
+	}
+	fail(error, "the process needs its temporary file %s: %s; --keep-output goes on all the same",
+	     printable_path(i->path), why);
+	return error;
+}
+
+/* The owner of a directory can replace what lies below it. */
+static int check_parents(const struct item *top)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	strcpy(path, top->path);
+	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
+		*slash = '\0';
+		if (!lstat(path, &st) && st.st_uid && st.st_uid != geteuid() && !(st.st_mode & S_ISVTX))
+			return refuse(top, -EEXIST, "another user owns a directory above it");
+	}
 	return 0;
 }
 
-static int make_item(struct item *i)
+static bool is_same_file(const struct item *i, const struct kept_identity *now)
+{
+	return now->ino == i->identity.ino && now->born_ns == i->identity.born_ns;
+}
+
+/* Return the number of bytes at the start of the file that equal its copy. */
+static uint64_t common_length(const struct item *i)
+{
+	static char saved[PIECE], now[PIECE];
+	int fd = open(i->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	uint64_t at = 0;
+	ssize_t got;
+
+	while (at < i->length &&
+	       (got = read(fd, now, i->length - at < PIECE ? i->length - at : PIECE)) > 0 &&
+	       !read_item(i, saved, (size_t)got, at) && !memcmp(saved, now, (size_t)got))
+		at += (uint64_t)got;
+	close(fd);
+	return at;
+}
+
+/* The shell has made the job's output again, when it started this command. */
+static bool is_own_output(const struct stat *st)
+{
+	struct stat own;
+
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+		if (!fstat(fd, &own) && own.st_dev == st->st_dev && own.st_ino == st->st_ino)
+			return true;
+	return false;
+}
+
+static int add_rest(const struct item *i, uint64_t at)
+{
+	static char piece[PIECE];
+	int fd = open(i->path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC);
+	int error = fd < 0 ? -errno : 0;
+
+	for (size_t n; !error && at < i->length; at += n) {
+		n = i->length - at < PIECE ? i->length - at : PIECE;
+		error = read_item(i, piece, n, at) ?: write_full(fd, piece, n);
+	}
+	close(fd);
+	annex.changed = true;
+	return error ? refuse(i, error, strerror(-error)) : 0;
+}
+
+/* Times do not tell: a write through a mapping may change none. */
+static int check_contents(const struct saved_files *s, const struct item *i, const struct stat *st)
+{
+	uint64_t common = common_length(i), size = (uint64_t)st->st_size;
+
+	/* Other programs may have appended. Open output is cut back later. */
+	if (common == i->length && (size == common || annex.mode != TEMPORARY_EXACT ||
+				    saved_files_size(s, i->path) != SAVED_NOT_OPEN))
+		return 0;
+	if (size == common && is_own_output(st))
+		return add_rest(i, common);
+	if (i->mode & KEPT_OWN && (annex.mode == TEMPORARY_EXACT ||
+				   kept_file_identify(i->path).born_ns > annex.reader->head.made_ns))
+		return object(i, -EEXIST, "a different file has that name, and must be removed");
+	say(i, "has been changed since the checkpoint; that is not undone");
+	return 0;
+}
+
+static bool has_target(const struct item *i)
+{
+	char saved[PATH_MAX], now[PATH_MAX];
+
+	return readlink(i->path, now, PATH_MAX) == (ssize_t)i->length &&
+	       !read_item(i, saved, i->length, 0) && !memcmp(saved, now, i->length);
+}
+
+static int check_existing(const struct saved_files *s, const struct item *i, const struct stat *st)
+{
+	if (st->st_uid != geteuid())
+		return i->mode & KEPT_OWN ? refuse(i, -EEXIST, "another user has that name") : 0;
+	if (i->mode & KEPT_LINK)
+		return 0;
+	if ((st->st_mode & S_IFMT) != ((i->mode & S_IFMT) ?: S_IFREG) ||
+	    (S_ISLNK(st->st_mode) && !has_target(i)))
+		return object(i, -EEXIST, "a different file has that name, and must be removed");
+	if (S_ISDIR(st->st_mode) && annex.mode == TEMPORARY_EXACT &&
+	    kept_file_identify(i->path).entries > i->identity.entries)
+		say(i, "has more files than at the checkpoint; they stay");
+	return S_ISREG(st->st_mode) ? check_contents(s, i, st) : 0;
+}
+
+/* SQLite notices the new inode number, and then refuses to write. */
+static bool is_open_database(const struct saved_files *s, const struct item *i)
+{
+	char start[sizeof(DATABASE)];
+
+	return !(i->mode & (S_IFMT | KEPT_LINK)) && i->length >= sizeof(start) &&
+	       saved_files_has(s, i->path) && !read_item(i, start, sizeof(start), 0) &&
+	       !memcmp(start, DATABASE, sizeof(start));
+}
+
+static int make_item(const struct saved_files *s, struct item *i)
 {
 	struct kept_file copy;
-	struct stat st;
 	int fd;
 
-	if (i->replaced)
-		unlink(i->path);
-	if (!lstat(i->path, &st))
-		return st.st_uid == geteuid() ? 0 : refuse(i, -EEXIST, "another user has that name");
+	if (is_open_database(s, i) &&
+	    object(i, -ESTALE, "it is gone, and SQLite would not write to a copy of an open database"))
+		return -ESTALE;
 	fd = read_head(i->at, &copy) ?: kept_file_extract(&copy, &annex.source);
 	if (fd < 0)
 		return refuse(i, fd, strerror(-fd));
 	close(fd);
 	i->made = true;
+	annex.changed = true;
 	return 0;
 }
 
-static void tell_made(const struct item *i)
+/* A file has no permissions until it is complete, so an interrupted restore has left this one. */
+static bool is_unfinished(const struct item *i, const struct stat *st)
 {
-	if (annex.said++ < NAMED_MAX)
-		fprintf(stderr, "continuumctl: %s %s from the checkpoint\n", printable_path(i->path),
-			i->replaced ? "is put back" : "is gone: it is made again");
+	return S_ISREG(st->st_mode) && !(st->st_mode & ALLPERMS) && i->mode & ACCESSPERMS &&
+	       st->st_uid == geteuid() &&
+	       kept_file_identify(i->path).born_ns > annex.reader->head.made_ns;
 }
 
-/* The image has the later contents of a mapped file, if the process was on another node. */
-static int make_tree(const struct saved_files *s, struct item *top, enum saved_temporary_mode mode)
+/* The image has the later contents of a mapped file, so saved_files.c makes or refills that. */
+static int revive_item(const struct saved_files *s, struct item *i)
 {
-	int error = mode == TEMPORARY_REPLACE ? clear_tree(top) : 0;
+	struct kept_identity now;
+	struct stat st;
+	bool exists = !lstat(i->path, &st);
+
+	if (i->mode & KEPT_LOST) {
+		now = kept_file_identify(i->path);
+		return is_same_file(i, &now) ? 0 :
+		       object(i, -ENOENT, "it is gone, and could not be saved");
+	}
+	if (saved_files_refills(s, i->path) && (!exists || annex.mode != TEMPORARY_EXACT))
+		return 0;
+	if (exists && (i->replaced || is_unfinished(i, &st)))
+		exists = unlink(i->path);
+	return exists ? check_existing(s, i, &st) : make_item(s, i);
+}
+
+static int revive_tree(const struct saved_files *s, struct item *top)
+{
 	struct item *end = annex.item + top->tree_end;
+	int error = top->mode & KEPT_LOST ? 0 : check_parents(top);
+	bool any = false;
 
 	for (struct item *i = top; !error && i < end; i++) {
-		if (saved_files_refills(s, i->path))
-			continue;
-		error = i->mode & KEPT_LOST ? check_unsaved(i, mode) : make_item(i);
+		error = revive_item(s, i);
+		any |= i->made;
 		if (i->made && (i == top || !top->made))
-			tell_made(i);
+			say(i, i->replaced ? "is put back from the checkpoint" :
+					     "is gone: it is made again from the checkpoint");
 	}
-	for (const struct item *i = top; i < end; i++)
+	for (struct item *i = top; i < end; i++) {
+		i->reordered = any;
 		if (i->made && S_ISDIR(i->mode))
 			utimensat(AT_FDCWD, i->path, (struct timespec[]){ i->time, i->time }, 0);
+	}
 	return error;
 }
 
 int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mode mode)
 {
 	int error = annex.count ? become_user(s->creds[0]) : 0;
-	bool made = false;
 
+	annex.mode = mode;
 	if (error)
 		fail(error, "cannot act as the user of the process: %s", strerror(-error));
 	for (size_t top = 0; !error && top < annex.count; top = annex.item[top].tree_end)
-		error = make_tree(s, &annex.item[top], mode);
+		error = revive_tree(s, &annex.item[top]);
 	return_to_caller();
-	if (annex.said > NAMED_MAX)
-		fprintf(stderr, "continuumctl: so are %u more temporary files\n",
+	if (!error && annex.said > NAMED_MAX)
+		fprintf(stderr, "continuumctl: %u more temporary files are made again or differ\n",
 			annex.said - NAMED_MAX);
-	for (size_t i = 0; i < annex.count; i++)
-		made |= annex.item[i].made;
-	return error ?: made;
+	return error ?: annex.changed;
+}
+
+/* The C library reads a small directory at once, so most positions are at the end. */
+int saved_temporary_edit(struct ctm_rec *rec)
+{
+	struct ctm_rec_file *f = (void *)(rec + 1);
+	struct kept_identity now;
+	const struct item *i;
+
+	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || !S_ISDIR(f->mode) || !f->pos)
+		return 0;
+	i = find_item(f->path, f->path_len);
+	if (!i || !S_ISDIR(i->mode))
+		return 0;
+	now = kept_file_identify(i->path);
+	if (!i->reordered && is_same_file(i, &now))
+		return 0;
+	if (f->pos < i->identity.end)
+		return object(i, -ESTALE,
+			      "it has read a part of that directory, whose entries are in another order now");
+	f->pos = now.end;
+	return 0;
 }
 
 void saved_temporary_end(uint64_t gpid)
@@ -283,7 +510,8 @@ void saved_temporary_end(uint64_t gpid)
 	int table = gpid && annex.count ? homefs_table(&(struct ctm_homefs){ .gpid = gpid }) : -1;
 
 	for (size_t i = 0; i < annex.count; i++) {
-		int fd = table < 0 ? -1 : open(annex.item[i].path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+		int fd = table < 0 || !(annex.item[i].mode & KEPT_OWN) ? -1 :
+			 open(annex.item[i].path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 
 		if (fd >= 0) {
 			temporary_note_own(table, fd);
@@ -293,6 +521,8 @@ void saved_temporary_end(uint64_t gpid)
 	}
 	if (table >= 0)
 		close(table);
+	end_list(&annex.left[0], gpid);
+	end_list(&annex.left[1], gpid);
 	free(annex.item);
 	memset(&annex, 0, sizeof(annex));
 }
