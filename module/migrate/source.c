@@ -157,9 +157,9 @@ static int request_consent(struct ctm_mig_src *j, u32 target)
 	err = ctm_rpc(home, CTM_RPC_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
 	/*
 	 * The home node may not know of a recovery yet, so update it and retry. It rejects the
-	 * update if this copy is the stale one.
+	 * update if this copy is the stale one. To give a consent back, the update alone will do.
 	 */
-	if ((err == -ESTALE || err == -ESRCH) && !ctm_process_tell_home(j->p))
+	if (target && (err == -ESTALE || err == -ESRCH) && !ctm_process_tell_home(j->p))
 		err = ctm_rpc(home, CTM_RPC_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
 	return err;
 }
