@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -193,13 +194,24 @@ static void tell_restart(void)
 		 known->restarts, job.config.protect_restarts);
 }
 
+/* A task that waits for the copy of the journal cannot be frozen, and the next helper comes later. */
+static void suspend_again(void)
+{
+	char reason[CTM_REASON_MAX] = "";
+	pthread_t watcher;
+
+	will_start_watching(true);
+	if (pthread_create(&watcher, NULL, will_watcher, NULL) ||
+	    continuum_suspend(job.device, job.gpid, reason))
+		job_tell(CTM_PROTECT_NOTE, "it was suspended, but runs now: %s", reason);
+}
+
 static int finish(void)
 {
 	struct ctm_protection *known = &job.known.entry.protection;
-	char reason[CTM_REASON_MAX] = "";
 
-	if (state.end.suspended && continuum_suspend(job.device, job.gpid, reason))
-		job_tell(CTM_PROTECT_NOTE, "it was suspended, but runs now: %s", reason);
+	if (state.end.suspended)
+		suspend_again();
 	tell_restart();
 	unlink(path);
 	job.epoch++;

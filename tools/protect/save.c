@@ -482,13 +482,6 @@ static void *watch_progress(void *unused)
 	return unused;
 }
 
-static void *watch_will(void *unused)
-{
-	for (;;)
-		will_watch();
-	return unused;
-}
-
 /* A restart must know whether the job is suspended, so a change ends the interval. */
 static void await_change(uint64_t ms)
 {
@@ -534,7 +527,7 @@ int save_regularly(void)
 	pthread_t watcher;
 
 	start_thread(&watcher, watch_progress, NULL);
-	start_thread(&watcher, watch_will, NULL);
+	start_thread(&watcher, will_watcher, NULL);
 	while (!stopping) {
 		uint64_t start = clock_ns(CLOCK_MONOTONIC), wait = interval, took;
 		int error = try_checkpoint();

@@ -367,12 +367,19 @@ void will_leave(struct storage *s)
 	told |= !!tie[0];
 }
 
-void will_watch(void)
+static void watch_once(void)
 {
 	if (keep_up())
 		journal_copy_await(&watched.journal);
 	else
 		usleep(CTM_APPENDS_AWAIT_MS * 1000);
+}
+
+void *will_watcher(void *unused)
+{
+	for (;;)
+		watch_once();
+	return unused;
 }
 
 /* If the job lives, the copy stays, and its changes wait for the next helper. */
@@ -395,7 +402,7 @@ int will_keep_journal(void)
 	journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
 	watched.at_home = true;
 	while (!stopping)
-		will_watch();
+		watch_once();
 	will_stop_watching();
 	return 0;
 }

@@ -15,9 +15,9 @@ void will_begin(void);
 void will_take(const struct ctm_rec *rec);
 void will_leave(struct storage *s);
 
-/* Keep up with what the job does between checkpoints. Another thread calls will_watch() in a loop. */
+/* Keep up with what the job does between checkpoints. will_watcher() is a thread for that. */
 void will_start_watching(bool at_home);
-void will_watch(void);
+void *will_watcher(void *unused);
 void will_stop_watching(void);
 
 /* The duty of the home while the job is on another node: keep its journal on the home's disk. */
