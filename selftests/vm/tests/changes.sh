@@ -241,9 +241,11 @@ test_changes_dead_daemon() {
 		lab crash n1 && allow_step 2 && boots n1 && : >"$work/restore" && changes_end
 }
 
+# The files are on the shared file system, because changes on a tmpfs do not wait.
 test_changes_daemon_returns() {
-	step_dirs && as n1 mkdir "$DIR/job" &&
-		GPID=$(as n1 "$ctl" run -d --protect 5s --pin -- "$relentless" "$DIR/job" "$STEP.2") &&
+	step_dirs && DIR=$STEP.dir && as n1 mkdir -p "$DIR/job" &&
+		GPID=$(as n1 "$ctl" run -d --protect 5s --pin -- sh -c 'cd "$1"; until [ -e "$0.2" ]; do
+			echo $((i += 1)) >new && mv new count || exit; done; exit 7' "$STEP" "$DIR/job") &&
 		works_on && is_saved && on n1 pkill -KILL -ox continuumd || return
 	poll 90 told_event outage 'wait for the copy'
 	goes_up n1 && told_event outage 'wait for the copy' && works_on && allow_step 2 &&
