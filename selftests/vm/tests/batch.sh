@@ -274,6 +274,26 @@ test_scratch_hidden() {
 	scratch_job n1 "mkdir -p $deep; echo 1 >$deep/file; pause; cat $deep/file" && scratch_prints n2 1
 }
 
+# Another user has made the sticky directory that was root's, and could replace the file in it.
+test_scratch_squatted() {
+	local top=/tmp/public.$count
+
+	on n1 install -d -m 755 "$top" && on n1 install -d -m 700 -o "$USER" "$top/own" &&
+		scratch_job n1 "echo 1 >$top/own/file; pause; cat $top/own/file" &&
+		on n2 install -d -m 1777 -o daemon "$top" &&
+		refused n2 'another user owns a directory above it' "$IMAGE" && on n2 chown root "$top" &&
+		scratch_prints n2 1
+}
+
+# checkpoint has suspended the job to copy its files, and gets SIGKILL with its process group.
+test_scratch_killed_command() {
+	step_dirs && SCRATCH=/tmp/scratch.$count && start_after "head -c 32M /dev/urandom >$SCRATCH" &&
+		as n1 bash -c 'set -m; "$0" checkpoint --kill "$1" "$2" &
+			until set -- "$1" "$2" "$2".??????; [ $# = 4 ] || ! kill -0 $!; do sleep 0.02; done
+			kill -KILL -- -$!; wait $!; [ $? = 137 ]' "$ctl" "$GPID" "$STEP.image" &&
+		becomes 30 running state && stop && as n1 rm "$SCRATCH"
+}
+
 test_scratch_closed_directory() {
 	scratch_job n1 'mkdir $0; echo 1 >$0/file; chmod 600 $0; pause; chmod 700 $0; cat $0/file' &&
 		refused n2 'could not be saved' "$IMAGE" && scratch_prints n1 1
@@ -320,6 +340,21 @@ test_batch_returns() {
 		on n2 test -d "$top/other" && on n1 test ! -e "$DIR/state"
 }
 
+# Another program appends to one of the job's files before the job goes on elsewhere.
+test_batch_returns_to_shared() {
+	local file=/tmp/scratch.$count copy
+	local steps="await() { echo \$1; until [ -e \$0.\$1 ]; do sleep 0.2; done; }
+		echo a >>$file; await 1; echo b >>$file; await 2; cat $file; exit 7"
+
+	step_dirs && DIR=$STEP.dir && as n1 mkdir "$DIR" &&
+		batch_on n1 "$DIR/out" && has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 1 &&
+		as n1 sh -c 'echo other >>"$0"' "$file" &&
+		batch_on n2 "$DIR/out" && has_lines "$DIR/out" '1 2' && stop_batch_on n2 && allow_step 2 &&
+		batch_on n1 "$DIR/out" && batch_exits 7 && has_lines "$DIR/out" '1 2 a b' &&
+		copy=$(on n1 sed -n "s,.*$file has grown.* is in ,,p" "$DIR/said") && [ -n "$copy" ] &&
+		has_lines "$copy" other && as n1 rm "$copy"
+}
+
 # The shell makes the job's output again, empty, before each run.
 test_batch_temporary_output() {
 	local out=/tmp/out.$count
@@ -350,11 +385,14 @@ batch_tests() {
 	add debug "restored: closed temporary files of a guest" test_scratch wipe n1 n2
 	add -     "restored: closed temporary files of an earlier time" test_scratch_stale
 	add -     "batch: closed temporary files that it has left on a node" test_batch_returns
+	add -     "batch: what others have appended to a file that it has left" test_batch_returns_to_shared
 	add -     "batch: its temporary output comes back" test_batch_temporary_output
 	add -     "restored: closed temporary files, twice on another node" test_scratch_twice
 	add debug "restored: closed temporary files, saved from another node" test_scratch_from_afar
 	add -     "restored: a temporary file that is replaced" test_scratch_replaced
 	add -     "restored: a temporary file below an unlisted directory" test_scratch_hidden
+	add -     "restored: a temporary file below another user's directory" test_scratch_squatted
+	add -     "checkpoint: SIGKILL while it copies temporary files" test_scratch_killed_command
 	add -     "restored: a temporary directory that cannot be searched" test_scratch_closed_directory
 	add -     "restored: a small temporary directory that is being read" test_scratch_listing 50 n2
 	add -     "restored: a large temporary directory that is being read" test_scratch_listing 2000 n1

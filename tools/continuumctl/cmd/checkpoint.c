@@ -7,15 +7,19 @@
 #include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/utsname.h>
+#include <sys/wait.h>
 #include <time.h>
 
+#include "common/descriptors.h"
 #include "common/io.h"
 #include "common/reboot.h"
 #include "common/temporary_annex.h"
@@ -44,9 +48,45 @@ static void catch_fatal_signals(void (*handler)(int))
 static struct {
 	int device;
 	uint64_t gpid;
+	pid_t guard;		/* see start_guard(); or 0 */
 	bool begun;		/* it is suspended, though perhaps by another command */
 	bool kills;
 } held;
+
+/*
+ * Start a child that resumes the process if SIGKILL ends this command. It has its own session, so
+ * that a signal to the process group spares it. The checkpoint goes on if there can be no child.
+ */
+static void start_guard(void)
+{
+	char reason[CTM_REASON_MAX];
+	struct pollfd command = { .fd = (int)syscall(SYS_pidfd_open, getpid(), 0), .events = POLLIN };
+	int kept[] = { command.fd, held.device };
+	pid_t pid = command.fd < 0 ? -1 : fork();
+	sigset_t all;
+
+	if (!pid) {
+		sigfillset(&all);
+		sigprocmask(SIG_BLOCK, &all, NULL);
+		setsid();
+		close_all_but(kept, 2);
+		while (poll(&command, 1, -1) < 0 && errno == EINTR)
+			;
+		_exit(!!continuum_resume(held.device, held.gpid, reason));
+	}
+	held.guard = pid < 0 ? 0 : pid;
+	close(command.fd);
+}
+
+static void forget_held(void)
+{
+	pid_t guard = held.guard;
+
+	held.gpid = 0;
+	held.guard = 0;
+	if (guard && !kill(guard, SIGKILL))
+		waitpid(guard, NULL, 0);
+}
 
 static void release_held(void)
 {
@@ -54,7 +94,7 @@ static void release_held(void)
 
 	if (held.gpid)
 		continuum_resume(held.device, held.gpid, reason);
-	held.gpid = 0;
+	forget_held();
 }
 
 static void release_and_die(int sig)
@@ -79,6 +119,7 @@ static int hold(uint64_t gpid, const char *name)
 	error = continuum_info(held.device, gpid, &info);
 	if (!error && info.state != CTM_STATE_SUSPENDED) {
 		held.gpid = gpid;
+		start_guard();
 		catch_fatal_signals(release_and_die);
 		error = continuum_suspend(held.device, gpid, reason);
 	}
@@ -92,7 +133,7 @@ static int kill_held(uint64_t gpid, const char *name)
 	struct ctm_wait record;
 	int error;
 
-	held.gpid = 0;
+	forget_held();
 	error = continuum_destroy(held.device, gpid, reason);
 	if (error && error != -ESRCH)
 		return fail(error, "%s: the checkpoint is complete, but the process stays suspended: %s", name,

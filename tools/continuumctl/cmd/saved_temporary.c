@@ -191,7 +191,11 @@ static const char *new_name(const struct ctm_append *a)
 	return a->dev && (is_within(path, "/tmp") || is_within(path, "/dev/shm")) ? path : NULL;
 }
 
-/* Each entry of a list is a time, a space, a path and a NUL. */
+/*
+ * Each entry of a list has three numbers and a path, with spaces between them, and ends with a NUL.
+ * The first number is the time of the entry in seconds. Another program may have added to the file
+ * if it was written after the second number, in nanoseconds, and is longer than the third.
+ */
 void saved_temporary_leave(const char *prefix, uint32_t node, const struct saved_journal *j)
 {
 	struct left_list *left = &annex.left[!!j];
@@ -203,10 +207,12 @@ void saved_temporary_leave(const char *prefix, uint32_t node, const struct saved
 		return;
 	for (const struct item *i = annex.item; i < annex.item + annex.count; i++)
 		if ((i->mode & (KEPT_OWN | KEPT_LOST)) == KEPT_OWN)
-			fprintf(list, "%lld %s%c", now, i->path, 0);
+			fprintf(list, "%lld 0 %lld %s%c", now,
+				i->mode & KEPT_LINK ? LLONG_MAX : (long long)i->length, i->path, 0);
 	for (ssize_t k = 0; j && k < j->count; k++)
 		if (new_name(j->entry[k]))
-			fprintf(list, "%lld %s%c", now, new_name(j->entry[k]), 0);
+			fprintf(list, "%lld %lld 0 %s%c", now, (long long)j->ended_ns ?: LLONG_MAX,
+				new_name(j->entry[k]), 0);
 	fclose(list);
 }
 
@@ -223,21 +229,48 @@ static void end_list(struct left_list *left, bool restored)
 	free(left->text);
 }
 
+/* Return false if what follows @size in the file cannot be kept. */
+static bool keep_rest(const char *path, off_t size)
+{
+	char copy[] = SAVED_CUT_COPY;
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	int error = fd < 0 ? -errno : saved_files_set_aside(fd, size, copy);
+
+	if (fd >= 0)
+		close(fd);
+	if (!error)
+		fprintf(stderr,
+			"continuumctl: %s has grown on this node since the job's checkpoint; what was added is in %s\n",
+			printable_path(path), copy);
+	return !error;
+}
+
 /* A directory stays if it has other files. */
 static void remove_left(const char *entry)
 {
-	char *path;
-	long long left = strtoll(entry, &path, 10);
+	long long left, known_ns, size;
+	const char *path;
 	struct stat st;
+	int length;
 
-	if (*path++ != ' ' || lstat(path, &st) || st.st_uid != geteuid())
+	if (sscanf(entry, "%lld %lld %lld %n", &left, &known_ns, &size, &length) != 3)
 		return;
-	if (S_ISDIR(st.st_mode))
+	path = entry + length;
+	if (lstat(path, &st) || st.st_uid != geteuid())
+		return;
+	if (S_ISDIR(st.st_mode)) {
 		rmdir(path);
-	else if (st.st_mtime <= left + SKEW_S &&
-		 kept_file_identify(path).born_ns / 1000000000 <= left + SKEW_S &&
-		 !(S_ISREG(st.st_mode) && saved_files_has_writer(AT_FDCWD, path)))
-		unlink(path);
+		return;
+	}
+	if (st.st_mtime > left + SKEW_S ||
+	    kept_file_identify(path).born_ns / 1000000000 > left + SKEW_S)
+		return;
+	if (S_ISREG(st.st_mode) && saved_files_has_writer(AT_FDCWD, path))
+		return;
+	if (S_ISREG(st.st_mode) && st.st_size > size &&
+	    st.st_mtime * 1000000000ll + st.st_mtim.tv_nsec > known_ns && !keep_rest(path, size))
+		return;
+	unlink(path);
 }
 
 bool saved_temporary_return(const char *prefix, uint32_t node)
@@ -289,16 +322,21 @@ static int object(const struct item *i, int error, const char *why)
 	return error;
 }
 
-/* The owner of a directory can replace what lies below it. */
+/*
+ * The owner of a directory can replace what lies below it, even if it is sticky. Such a directory
+ * is accepted only while it has the user's file, which shows that the process has chosen it.
+ */
 static int check_parents(const struct item *top)
 {
 	char path[PATH_MAX];
 	struct stat st;
+	bool stayed = !lstat(top->path, &st) && st.st_uid == geteuid();
 
 	strcpy(path, top->path);
 	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
 		*slash = '\0';
-		if (!lstat(path, &st) && st.st_uid && st.st_uid != geteuid() && !(st.st_mode & S_ISVTX))
+		if (!lstat(path, &st) && st.st_uid && st.st_uid != geteuid() &&
+		    !(stayed && st.st_mode & S_ISVTX))
 			return refuse(top, -EEXIST, "another user owns a directory above it");
 	}
 	return 0;

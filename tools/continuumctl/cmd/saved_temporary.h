@@ -29,7 +29,10 @@ bool saved_temporary_replace(const char *path);
  */
 void saved_temporary_leave(const char *prefix, uint32_t node, const struct saved_journal *j);
 
-/* Remove the files in the list of this node, unless they have changed since. Is there a list? */
+/*
+ * Remove the files in the list of this node, unless they have changed since it was written. What
+ * others may have appended before that is set aside. Return true if there is a list.
+ */
 bool saved_temporary_return(const char *prefix, uint32_t node);
 
 enum saved_temporary_mode {
