@@ -429,14 +429,23 @@ static void command_exited(struct session *s, int status)
 	}
 }
 
-static void reap_children(int sigfd)
+/* The node shuts down. Keep the commands' pipes open, or a last message would kill them. */
+static _Noreturn void outlive_commands(void)
+{
+	while (wait(NULL) > 0)
+		;
+	exit(0);
+}
+
+static void handle_signals(int sigfd)
 {
 	struct signalfd_siginfo info;
 	int status;
 	pid_t pid;
 
 	while (read(sigfd, &info, sizeof(info)) > 0)
-		;
+		if (info.ssi_signo == SIGTERM)
+			outlive_commands();
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
 		for (struct session *s = sessions; s; s = s->next)
 			if (s->pid == pid) {
@@ -568,7 +577,7 @@ static void poll_once(int sigfd)
 		}
 	}
 	if (polled[1].revents)
-		reap_children(sigfd);
+		handle_signals(sigfd);
 	for (s = sessions; s; s = next) {
 		next = s->next;
 		while (s->out[0].closing && wants_output(&s->out[0]))
@@ -588,7 +597,7 @@ static void poll_once(int sigfd)
 
 int main(void)
 {
-	sigset_t chld;
+	sigset_t handled;
 	int fd, sigfd;
 
 	umask(022);
@@ -597,10 +606,11 @@ int main(void)
 		perror("lab-agent: oom_score_adj");
 	close(fd);
 	signal(SIGPIPE, SIG_IGN);
-	sigemptyset(&chld);
-	sigaddset(&chld, SIGCHLD);
-	sigprocmask(SIG_BLOCK, &chld, NULL);
-	sigfd = signalfd(-1, &chld, SFD_NONBLOCK | SFD_CLOEXEC);
+	sigemptyset(&handled);
+	sigaddset(&handled, SIGCHLD);
+	sigaddset(&handled, SIGTERM);
+	sigprocmask(SIG_BLOCK, &handled, NULL);
+	sigfd = signalfd(-1, &handled, SFD_NONBLOCK | SFD_CLOEXEC);
 	port = open_port();
 	if (port < 0) {
 		perror("lab-agent: cannot open the port " LAB_PORT);
