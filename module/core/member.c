@@ -604,12 +604,15 @@ static void handle_status(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
 {
 	u32 seq = le32_to_cpu(h->report_seq);
 	const struct ctm_wire_report *c = &h->report;
+	/* Forwarding needs all of the tolerance of load_ok(), so the sender must not use any. */
+	u32 pressure = le32_to_cpu(c->cpu) + 2 * le32_to_cpu(c->mem);
+	u32 load = le32_to_cpu(c->load);
 
 	if (p->load.seq && seq_is_newer(p->load.seq, seq))
 		return;
 	p->load = (struct ctm_mb_load){
 		.seq = seq, .heard = ns_to_ms(now),
-		.load = le32_to_cpu(c->load), .pressure = le32_to_cpu(c->pressure),
+		.load = load < pressure ? load : pressure, .pressure = pressure,
 		.free_mib = le32_to_cpu(c->free_mib),
 		.cpu = clamp16(le32_to_cpu(c->cpu) / 10),
 		.mem = clamp16(le32_to_cpu(c->mem) / 10),

@@ -822,6 +822,11 @@ static void loads_travel(void)
 	CHECK(!ctm_mb_find(b.mb, 3)->load.seq);
 	deliver(&b, 1, &first);
 	CHECK(!action(CTM_MB_DO_REPORT, 3));
+	/* A status at the edge of the tolerance is still accepted after it has been rounded. */
+	d.head.report.load = d.head.report.pressure = cpu_to_le32(123456 + 27);
+	CHECK(!deliver(&a, 3, &d) && action(CTM_MB_DO_REPORT, 3));
+	first.len = ctm_mb_encode(a.mb, a.now, &to_b, &report, &first);
+	CHECK(first.head.loads == 1 && !deliver(&b, 1, &first));
 	done(&a);
 	done(&b);
 }
