@@ -647,7 +647,7 @@ static void get_sock_info(struct ctm_hop *op)
 }
 
 /*
- * Answers operations that do not block and are safe to repeat, without keeping their results.
+ * Answers operations that wait for no user and are safe to repeat, without keeping their results.
  * Returns true, and frees @op, if it is one of these.
  */
 static bool answer_inline(struct hlink *l, struct ctm_hop *op)
@@ -662,6 +662,8 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 	if (op->hf && op->op == CTM_RW_CLOSE)
 		ctm_hfile_close(rf, op->hf->handle);
 	if (op->hf && op->op == CTM_RW_INFO) {
+		if (!l->full)		/* a restore, which commits only after this answer */
+			ctm_hfile_sync_log(op->hf);
 		/* Use cached attributes: a file server could block this thread forever. */
 		op->ret = ctm_hfile_attr(op->hf, (void *)op->data, AT_STATX_DONT_SYNC);
 		op->out = op->ret ? 0 : op->room;

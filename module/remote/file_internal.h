@@ -37,6 +37,7 @@
 #define CTM_RFILE_WORKERS	64u	/* most serving threads requested from a deputy */
 #define CTM_RFILE_IDLE_MS	1000u	/* poll interval on an idle connection */
 #define CTM_RFILE_IO_MS		15000u	/* I/O timeout in the middle of a frame */
+#define CTM_RLOG_HELD		(256u << 10)	/* acknowledged log bytes that a host keeps */
 #define CTM_HFILE_WAITS		4
 #define CTM_DEPUTY_EVENTS	64
 
@@ -489,6 +490,15 @@ void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out);
  * @clean: the state is final; see CTM_RW_CLEAN
  */
 void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean);
+/**
+ * ctm_hfile_sync_log() - write a job's log to disk before the job gets a new host
+ * @hf: any file; nothing is done unless it is the log
+ *
+ * After a crash of home, a host can write again only what was logged on that host.
+ *
+ * Context: Sleeps for the disk, but never for a file server.
+ */
+void ctm_hfile_sync_log(struct ctm_hfile *hf);
 /* Returns true if @op changes a regular file in a way that its size would not show. */
 bool ctm_hop_rewrites(const struct ctm_hop *op);
 s64 ctm_hop_reopen(struct ctm_hop *op);

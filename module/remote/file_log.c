@@ -21,7 +21,6 @@
 #include "remote/file_internal.h"
 
 #define BACKLOG_MAX	(1024u << 10)
-#define HELD_MIN	(256u << 10)	/* acknowledged bytes that stay in the buffer */
 #define LOOK_MS		250u		/* how often a writer checks whether home is away */
 
 void ctm_rlog_found(struct ctm_rhost *host, u64 handle, u64 size)
@@ -134,7 +133,7 @@ u64 ctm_rlog_held_from(struct ctm_rhost *host)
 
 	mutex_lock(&log->lock);
 	/* append() keeps this much, however much is written before the answer. */
-	from = log->end - min3(log->end, log->acked - log->held, (u64)HELD_MIN);
+	from = log->end - min3(log->end, log->acked - log->held, (u64)CTM_RLOG_HELD);
 	mutex_unlock(&log->lock);
 	return from;
 }
@@ -177,7 +176,7 @@ static int append(struct ctm_rlog *log, const struct ctm_rop *op)
 
 	mutex_lock(&log->lock);
 	if (log->head - log->base + op->len > log->size) {
-		from = max(log->held, log->acked - min_t(u64, log->acked, HELD_MIN));
+		from = max(log->held, log->acked - min_t(u64, log->acked, CTM_RLOG_HELD));
 		log->held = from;	/* ctm_rlog_resume() must not go back further */
 		need = log->head - from + op->len;
 		size = max_t(size_t, size, roundup_pow_of_two(need + need / 4 + PAGE_SIZE / 2));

@@ -10,6 +10,7 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "core/reopen.h"
 #include "process/format.h"
@@ -67,6 +68,24 @@ void ctm_hfile_classify(struct ctm_hfile *hf)
 	} else {
 		hf->rewritten = f->f_mode & FMODE_READ || f->f_pos != i_size_read(file_inode(f));
 	}
+}
+
+void ctm_hfile_sync_log(struct ctm_hfile *hf)
+{
+	struct file *f = hf->file;
+	const struct super_block *sb = file_inode(f)->i_sb;
+	loff_t older = i_size_read(file_inode(f)) - CTM_RLOG_HELD;
+	int err;
+
+	if (!READ_ONCE(hf->log) || !sb->s_bdev || ctm_fs_users(sb))
+		return;
+	/* The job is frozen, so bound the work. No host could repair a larger loss either. */
+	if (older >= (loff_t)PAGE_SIZE &&
+	    filemap_range_has_writeback(f->f_mapping, 0, older - PAGE_SIZE))
+		return;
+	err = vfs_fsync(f, 1);
+	if (err)			/* for the job's own fsync(2) */
+		errseq_set(&f->f_mapping->wb_err, err);
 }
 
 bool ctm_hop_rewrites(const struct ctm_hop *op)

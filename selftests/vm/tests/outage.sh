@@ -187,6 +187,13 @@ outage_crash() {
 	lines_advance && move n1 && lines_end && log_whole
 }
 
+# The new host cannot repeat what was logged before. A stopped deputy writes nothing to disk for it.
+outage_crash_after_move() {
+	needs_disks && GPID=$(as n1 "$ctl" run -d -- "$bin/lines" 50 1) && on n1 sync &&
+		AT=n1 lines_advance 10 && on n1 pkill -STOP -n -u "$USER" -f '^continuumd --deputy' &&
+		move n2 && lab crash n1 && boots n1 && lines_advance && lines_end && log_whole
+}
+
 # outage_strikes crash|cut: strike n1 once, at a random moment, which may be during a migration.
 outage_strikes() {
 	local mover
@@ -229,6 +236,7 @@ outage_tests() {
 	add slow             "outage: files go on after a reboot" healed outage_reboot
 	add debug            "outage: a file was replaced meanwhile" healed outage_replaced
 	add slow             "outage: a crash of home is repaired or reported" healed outage_crash
+	add slow             "outage: home crashes just after a move" healed outage_crash_after_move
 	add slow,outages     "outage: home crashes at random moments" healed outage_at_random crash "${OUTAGES:-2}"
 	add slow,outages     "outage: home is cut off at random moments" healed outage_at_random cut "${OUTAGES:-2}"
 }
