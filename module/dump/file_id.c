@@ -28,7 +28,11 @@
 
 char *ctm_path(const struct path *path, char *buf)
 {
-	return d_path(path, buf, CTM_PATH_MAX);
+	const struct path other = { .mnt = path->mnt, .dentry = ctm_other_name(path->dentry) };
+	char *name = d_path(other.dentry ? &other : path, buf, CTM_PATH_MAX);
+
+	dput(other.dentry);
+	return name;
 }
 
 struct file *ctm_open_as(struct task_struct *t, const char *name, int flags)

@@ -600,6 +600,16 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o);
 /* Returns false if the file is not unlinked, or if it stays on the home node. */
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o);
+/**
+ * ctm_other_name() - find the name of a POSIX semaphore that was opened by a temporary one
+ * @d: dentry of an open file
+ *
+ * sem_open(3) creates and maps a temporary file, links it to the semaphore's name, and unlinks it.
+ * Other processes open the file by that name, so it must not be treated as unlinked.
+ *
+ * Return: a reference to the dentry of that name, or NULL.
+ */
+struct dentry *ctm_other_name(struct dentry *d);
 bool ctm_is_removed(const struct path *path);
 /**
  * ctm_removed_goes() - check whether a file would be dumped as an unlinked file

@@ -79,7 +79,7 @@ static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char 
 	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
 	return is_temporary(f, path) && is_plain_text(path) && x->kept < CTM_KEPT_FILES &&
 	       readers + writers == 1 && inode->i_nlink == 1 && uid_eq(inode->i_uid, uid) &&
-	       !ctm_is_removed(file_user_path(f)) &&
+	       !d_unlinked(file_user_path(f)->dentry) && !ctm_is_removed(file_user_path(f)) &&
 	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
 }
 

@@ -22,9 +22,25 @@ static bool is_renamed(const struct dentry *d)
 	return d->d_flags & DCACHE_NFSFS_RENAMED;
 }
 
+struct dentry *ctm_other_name(struct dentry *d)
+{
+	struct dentry *other;
+
+	if (!d_unlinked(d) || !d_is_reg(d) || !str_has_prefix(d->d_name.name, "sem."))
+		return NULL;
+	other = d_find_alias(d_inode(d));
+	if (other && READ_ONCE(other->d_parent) == READ_ONCE(d->d_parent))
+		return other;
+	dput(other);
+	return NULL;
+}
+
 bool ctm_is_removed(const struct path *path)
 {
-	return d_unlinked(path->dentry) || is_renamed(path->dentry);
+	struct dentry *other = ctm_other_name(path->dentry);
+
+	dput(other);
+	return (d_unlinked(path->dentry) && !other) || is_renamed(path->dentry);
 }
 
 bool ctm_removed_goes(const struct file *f, bool kept, bool fork)

@@ -3,6 +3,7 @@
  * Open files: their handles in the module's table, their reopening after a reboot, their adoption
  * from an earlier host, and their use by other processes at home.
  */
+#include <dirent.h>
 #include <elf.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -19,6 +20,7 @@
 #include "service.h"
 
 #define RACY_NS		20000000 /* two changes within this time can get the same time stamp */
+#define SEMAPHORES	"/dev/shm/sem."
 #define OPENING_MS	1000
 #define MISSED_MS	9000	/* the service no longer holds up an opener after this time */
 
@@ -624,6 +626,23 @@ static bool is_adopted(const char *path)
 	return !lstat(path, &st) && st.st_dev == adopting.device && st.st_ino == adopting.inode;
 }
 
+/* sem_open(3) maps a temporary file, links it to the semaphore's name, and unlinks it. */
+static void find_semaphore(char path[PATH_MAX])
+{
+	DIR *dir = strncmp(path, SEMAPHORES, strlen(SEMAPHORES)) ? NULL : opendir("/dev/shm");
+	char name[sizeof(SEMAPHORES) + NAME_MAX];
+	const struct dirent *entry;
+
+	if (!dir)
+		return;
+	while ((entry = readdir(dir))) {
+		snprintf(name, sizeof(name), "/dev/shm/%s", entry->d_name);
+		if (entry->d_ino == adopting.inode && is_adopted(name))
+			strcpy(path, name);
+	}
+	closedir(dir);
+}
+
 /* A removed file gets its old name if that is free, so that /proc shows the same on the host. */
 static void choose_alias(char *path, bool covered)
 {
@@ -667,6 +686,8 @@ int adopt_begin(const char *request, char reply[PATH_MAX + 1])
 	adopting.state = get.state;
 	adopting.device = st.st_dev;
 	adopting.inode = st.st_ino;
+	if (st.st_nlink && !is_adopted(path))
+		find_semaphore(path);
 	covered = mounts_cover(server.mounts, path);
 	if (is_adopted(path) && (!covered || *end == 'c')) {
 		reply[0] = covered ? VIEW_ADOPT_COPY : VIEW_ADOPT_PATH;

@@ -100,6 +100,29 @@ print((library[-4:] + open("tmp/shared", "rb").read(12)).decode()); sys.exit(7)'
 		allow_step 2 && bring_back n1 && ends_with_7 && becomes 10 '1 old set new old' logged_lines
 }
 
+# test_named_semaphore [before|after]: the job moves to n2 before or after it creates the semaphore.
+# A child opens it by its name after the restore, and must find the same one.
+test_named_semaphore() {
+	local program='import ctypes, os, sys, time
+libc = ctypes.CDLL(None); libc.sem_open.restype = ctypes.c_void_p
+name = sys.argv[2].encode(); value = ctypes.c_int()
+def step(n):
+    print(n - 1, flush=True)
+    while not os.path.exists(f"{sys.argv[1]}.{n}"): time.sleep(0.2)
+step(2); made = ctypes.c_void_p(libc.sem_open(name, os.O_CREAT | os.O_EXCL, 0o600, 1))
+libc.sem_post(made); step(3)
+os.spawnlp(os.P_WAIT, "python3", "python3", "-c", f"""import ctypes
+libc = ctypes.CDLL(None); libc.sem_open.restype = ctypes.c_void_p
+libc.sem_post(ctypes.c_void_p(libc.sem_open({name}, 0)))""")
+libc.sem_getvalue(made, ctypes.byref(value)); print(value.value); libc.sem_unlink(name); sys.exit(7)'
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- python3 -c "$program" "$STEP" "/named.$count") &&
+		becomes 90 1 logged_lines && { [ "${1:-}" != before ] || move n2; } && allow_step 2 &&
+		becomes 60 '1 2' logged_lines && { [ "${1:-}" != after ] || move n2; } && keep && put_down &&
+		{ [ -z "${1:-}" ] || as n1 rm "/dev/shm/sem.named.$count"; } && allow_step 3 &&
+		bring_back n1 && ends_with_7 && becomes 10 '1 2 3' logged_lines
+}
+
 # The job has half of the node's memory.
 test_large_image() {
 	start ballast "$(on n1 awk '/^MemTotal/ { print int($2 / 1024 / 2) }' /proc/meminfo)" &&
@@ -414,6 +437,9 @@ batch_tests() {
 	add -     "restored: a script that was saved abroad" test_script_abroad
 	add -     "restored: mapped files that are replaced or gone" test_mapped_files
 	add -     "restored: mapped files of a guest" test_mapped_files n2
+	add debug "restored: a named semaphore" test_named_semaphore
+	add -     "restored: a named semaphore that a guest has made" test_named_semaphore before
+	add -     "restored: a named semaphore that has migrated" test_named_semaphore after
 	add slow  "restored: half of the node's memory" test_large_image
 	add -     "checkpoint refuses a file that cannot be opened again" test_cannot_reopen
 }
