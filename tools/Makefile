@@ -24,27 +24,25 @@ flags += -Werror
 endif
 
 lib := libcontinuum blocks gpid netlink cluster names address text base64
-# checkpoints; what is in an image is judged by the module's own judge
+# Checkpoint files. The module's own code, core/image.c, validates them.
 image := imagefile imageblocks imagezstd
-# linked into both continuumd and continuumctl
-common := config key deputy deputy_signals deputy_threads deputy_waker descriptors kept_file
-common += journal_copy message reboot tty
-common += call claim estate homefs io rehome stalled_fuse temporary temporary_store temporary_annex
+
+# Linked into both continuumd and continuumctl.
+common := call claim config deputy deputy_signals deputy_threads deputy_waker descriptors estate \
+	  homefs io journal_copy kept_file key message reboot rehome stalled_fuse temporary \
+	  temporary_annex temporary_store tty
+
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
-	      cgroup placement confine detach notify discover announcement view
-continuumd += database record park calls lsm trial helper disk
-continuumd += protect
-continuumd += arbiter
-continuumd += rehome adopt orphans temporary
-commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
-	    top top_data top_view process check run shell whereami restore checkpoint image_info \
-	    blocks blocklist mapreduce trace trace_data report report_data report_svg
-commands += saved_appends saved_changes saved_files saved_journal saved_sockets saved_undo batch
-util := arguments cli output outcome canvas event daemon module signals targets start_request \
-	image_source launch libexec suggest
-commands += saved_temporary logs migrate
-util += arbiter
-util += baseline baseline_peers call home_need
+	      cgroup placement confine detach notify discover announcement view database record \
+	      park calls lsm trial helper disk protect arbiter rehome adopt orphans temporary
+
+commands := batch blocklist blocks check checkpoint drain events image_info logs mapreduce metrics \
+	    metrics_text migrate node peers process ps ps_tree report report_data report_svg \
+	    restore run saved_appends saved_changes saved_files saved_journal saved_sockets \
+	    saved_temporary saved_undo settings shell status top top_data top_view trace \
+	    trace_data up whereami
+util := arbiter arguments baseline baseline_peers call canvas cli daemon event home_need \
+	image_source launch libexec module outcome output signals start_request suggest targets
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
@@ -78,8 +76,7 @@ wordcount-objects := $(wordcount:%=$(O)/obj/wordcount/%.o) $(O)/obj/wordcount/wo
 map-objects := $(map:%=$(O)/obj/wordcount/%.o)
 
 all: $(O)/libcontinuum.a $(O)/continuumd $(O)/continuumctl $(O)/wordcount $(O)/map keeper \
-     $(O)/continuum-sh $(O)/continuum-view $(O)/continuum-protect
-all: $(O)/continuum-arbiter
+     $(O)/continuum-sh $(O)/continuum-view $(O)/continuum-protect $(O)/continuum-arbiter
 
 # trace: a program for the kernel, embedded. Without clang, bpftool or libbpf continuumctl
 # is built all the same, and trace says what was missing.

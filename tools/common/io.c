@@ -74,6 +74,13 @@ int make_unlisted(const char *path)
 	return error;
 }
 
+bool is_open_as(int fd, const struct stat *st)
+{
+	struct stat own;
+
+	return !fstat(fd, &own) && own.st_dev == st->st_dev && own.st_ino == st->st_ino;
+}
+
 uint64_t read_boot_id(void)
 {
 	int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);

@@ -5,7 +5,9 @@
 #ifndef COMMON_IO_H
 #define COMMON_IO_H
 
+#include <stdbool.h>
 #include <stdint.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 
 /**
@@ -43,6 +45,9 @@ int make_directory(const char *path);
 
 /* The same, but also take the right to list it away if it exists. */
 int make_unlisted(const char *path);
+
+/* Check whether @fd is open for the file that @st describes. */
+bool is_open_as(int fd, const struct stat *st);
 
 /* Return a number, not 0, that identifies this boot of the machine. */
 uint64_t read_boot_id(void);

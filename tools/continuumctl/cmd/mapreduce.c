@@ -18,6 +18,7 @@
 #include <sys/wait.h>
 
 #include "common/deputy.h"
+#include "common/io.h"
 #include "continuumctl/util/libexec.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
@@ -91,10 +92,9 @@ static int parse_job(struct job *job, int argc, char **argv, bool map)
 /* Is @file our standard input, under any name such as /dev/stdin? */
 static bool is_stdin(const char *file)
 {
-	struct stat named, own;
+	struct stat named;
 
-	return !strcmp(file, "-") || (!stat(file, &named) && !fstat(STDIN_FILENO, &own) &&
-				      named.st_dev == own.st_dev && named.st_ino == own.st_ino);
+	return !strcmp(file, "-") || (!stat(file, &named) && is_open_as(STDIN_FILENO, &named));
 }
 
 /* A regular file that is given by name is read from its start, and our own offset stays. */

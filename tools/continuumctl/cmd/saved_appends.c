@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/io.h"
 #include "common/reboot.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -201,10 +202,10 @@ static bool has_grown(const struct appended *f)
 /* A batch job's output is also that of this command and of its scheduler, which say little. */
 static bool is_quiet_output(const struct appended *f)
 {
-	struct stat own, st;
+	struct stat st;
 
-	return !fstat(STDOUT_FILENO, &own) && !fstat(f->fd, &st) && own.st_dev == st.st_dev &&
-	       own.st_ino == st.st_ino && !sleep(QUIET_SECONDS) && !has_grown(f);
+	return !fstat(f->fd, &st) && is_open_as(STDOUT_FILENO, &st) && !sleep(QUIET_SECONDS) &&
+	       !has_grown(f);
 }
 
 /* Return why the file must stay as it is, or NULL. A restarted job's caller has its output open. */

@@ -22,6 +22,7 @@
 #include <sys/statfs.h>
 #include <sys/syscall.h>
 
+#include "common/io.h"
 #include "common/trusted_path.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -750,18 +751,11 @@ static void say_cut(const struct saved_file *f, const struct stat *st, const cha
 		copy ?: "");
 }
 
-static bool is_standard_error(const struct stat *st)
-{
-	struct stat own;
-
-	return !fstat(STDERR_FILENO, &own) && own.st_dev == st->st_dev && own.st_ino == st->st_ino;
-}
-
 static int cut_open_file(const struct saved_file *f, int fd, const struct stat *st)
 {
 	char path[] = SAVED_CUT_COPY;
 	/* The process would overwrite only a part of a message that follows its output. */
-	bool quiet = !appends(f) && is_standard_error(st);
+	bool quiet = !appends(f) && is_open_as(STDERR_FILENO, st);
 	int error = appends(f) || (uint64_t)st->st_size - f->rec->size <= SAVED_CUT_COPY_MAX ?
 		    copy_tail(f, path) : -EFBIG;
 

@@ -364,16 +364,6 @@ static uint64_t common_length(const struct item *i)
 }
 
 /* The shell has made the job's output again, when it started this command. */
-static bool is_own_output(const struct stat *st)
-{
-	struct stat own;
-
-	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
-		if (!fstat(fd, &own) && own.st_dev == st->st_dev && own.st_ino == st->st_ino)
-			return true;
-	return false;
-}
-
 static int add_rest(const struct item *i, uint64_t at)
 {
 	static char piece[PIECE];
@@ -398,7 +388,7 @@ static int check_contents(const struct saved_files *s, const struct item *i, con
 	if (common == i->length && (size == common || annex.mode != TEMPORARY_EXACT ||
 				    saved_files_size(s, i->path) != SAVED_NOT_OPEN))
 		return 0;
-	if (size == common && is_own_output(st))
+	if (size == common && (is_open_as(STDOUT_FILENO, st) || is_open_as(STDERR_FILENO, st)))
 		return add_rest(i, common);
 	if (i->mode & KEPT_OWN && (annex.mode == TEMPORARY_EXACT ||
 				   kept_file_identify(i->path).born_ns > annex.reader->head.made_ns))
