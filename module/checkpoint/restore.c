@@ -17,6 +17,7 @@
 #include <linux/mman.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
+#include <linux/securebits.h>
 #include <linux/slab.h>
 #include <linux/time.h>
 #include <linux/uio.h>
@@ -47,6 +48,8 @@
 #define TTY_GID		5		/* the group of new terminals (tools/keeper/main.c) */
 #define ASK_MS		2000
 #define SIGNAL_MS	12000		/* longer than a signal is retried (signal/deliver.c) */
+#define SECBITS_LOCKS	0xaaau		/* each locks the bit below it */
+#define SECBITS_EXEC	0xf00u		/* SECBIT_EXEC_* of Linux 6.14, with their locks */
 #define TOO_LARGE	"a file that is larger than the user may write (ulimit -f)"
 
 /* ---- privilege checks for unprivileged callers ---- */
@@ -69,6 +72,14 @@ static const char *check_ids(const struct cred *own, const struct ctm_rec_creds 
 	return NULL;
 }
 
+/* Returns the securebits that a task with @own can change without a capability. */
+static u32 free_securebits(u32 own)
+{
+	u32 locks = own & SECBITS_LOCKS;
+
+	return (SECBIT_KEEP_CAPS | SECBITS_EXEC) & ~(locks | locks >> 1);
+}
+
 static const char *check_creds(const struct ctm_image_file *s, const struct ctm_rec_creds *c)
 {
 	const struct cred *own = s->cred;
@@ -79,9 +90,9 @@ static const char *check_creds(const struct ctm_image_file *s, const struct ctm_
 	if (c->cap_permitted || c->cap_effective || c->cap_inheritable || c->cap_ambient ||
 	    c->cap_bset & ~ctm_cap_u64(own->cap_bset))
 		return "a capability";
-	if (c->securebits != own->securebits || (s->no_new_privs && !c->no_new_privs))
-		return "securebits or no_new_privs that differ from the user's";
-	return NULL;
+	if ((c->securebits ^ own->securebits) & ~free_securebits(own->securebits))
+		return "securebits that differ from the user's";
+	return s->no_new_privs && !c->no_new_privs ? "freedom from the user's no_new_privs" : NULL;
 }
 
 static const char *check_rlimits(const struct ctm_image_file *s, const struct ctm_rec_rlimits *r)
@@ -167,7 +178,7 @@ static const char *check_vma(struct ctm_image_file *s, const struct ctm_rec_vma 
 		s->data += v->end - v->start;
 	if (s->mapped > s->rlim[RLIMIT_AS].rlim_max || s->data > s->rlim[RLIMIT_DATA].rlim_max)
 		return "more memory than the user may have (ulimit -v, -d)";
-	return s->locked > s->rlim[RLIMIT_MEMLOCK].rlim_cur ?
+	return s->locked > s->rlim[RLIMIT_MEMLOCK].rlim_max ?
 		"more locked memory than the user may have" : NULL;
 }
 
@@ -178,9 +189,9 @@ static const char *check_thread(const struct ctm_image_file *s, const struct ctm
 
 	if (policy != SCHED_NORMAL && policy != SCHED_BATCH && policy != SCHED_IDLE &&
 	    ((policy != SCHED_FIFO && policy != SCHED_RR) ||
-	     max(t->rt_priority, 1u) > s->rlim[RLIMIT_RTPRIO].rlim_cur))
+	     max(t->rt_priority, 1u) > s->rlim[RLIMIT_RTPRIO].rlim_max))
 		return "a real-time priority above the user's (ulimit -r)";
-	if (nicer && (u64)(MAX_NICE - t->nice + 1) > s->rlim[RLIMIT_NICE].rlim_cur)
+	if (nicer && (u64)(MAX_NICE - t->nice + 1) > s->rlim[RLIMIT_NICE].rlim_max)
 		return "a nice value below the user's";
 	return IOPRIO_PRIO_CLASS(t->ioprio) == IOPRIO_CLASS_RT ? "a real-time I/O priority" : NULL;
 }

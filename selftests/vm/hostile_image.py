@@ -11,7 +11,7 @@ import sys
 M = (1 << 64) - 1
 P1, P2, P3 = 0x9E3779B185EBCA87, 0xC2B2AE3D27D4EB4F, 0x165667B19E3779F9
 P4, P5 = 0x85EBCA77C2B2AE63, 0x27D4EB2F165667C5
-HEAD, CREDS, TASK, RLIMITS, FILE, VMA, THREAD, CONFINED = 1, 2, 3, 4, 6, 10, 14, 29
+HEAD, CREDS, TASK, FILE, VMA, THREAD, CONFINED = 1, 2, 3, 6, 10, 14, 29
 USAGE, XSTATE, PLATFORM = 25, 15, 48
 HEAD_SIZE, SUM, TABLE_SUM = 512, 504, 440
 
@@ -208,7 +208,7 @@ HOWS = {
     "group": lambda i: put(i.of(CREDS)[0], "4I", 16, 0, 0, 0, 0),
     "capability": lambda i: put(i.of(CREDS)[0], "2Q", 40, 1 << 21, 1 << 21),
     "inheritable": lambda i: put(i.of(CREDS)[0], "Q", 32, 1 << 21),
-    "limit": lambda i: put(i.of(RLIMITS)[0], "Q", 7 * 16 + 8, 1 << 40),
+    "securebits": lambda i: put(i.of(CREDS)[0], "I", 72, 4),
     "realtime": lambda i: put(i.of(THREAD)[0], "I", 320, 1),
     "nice": lambda i: put(i.of(THREAD)[0], "i", 324, -10),
     "oom": lambda i: put(i.of(TASK)[0], "i", 12, -1000),

@@ -283,7 +283,7 @@ test_image_hostile() {
 		group:another group|group that is not
 		capability:a capability
 		inheritable:a capability
-		limit:resource limit above
+		securebits:securebits that differ
 		realtime:real-time priority
 		nice:nice value below
 		oom:oom_score_adj below

@@ -103,6 +103,47 @@ test_image_address_space() {
 	GPID=$(as n1 prlimit --as=$((1 << 30)) "$ctl" restore -d "${IMAGE%.large}") && stop
 }
 
+# The user has less than at the checkpoint. The job goes on, and keeps nothing that the user has lost.
+test_image_lower_limits() {
+	local less=(nice -n 3 choom -n 200 -- prlimit --nproc=500 --sigpending=600 --nofile=700 --memlock=65536)
+	local pid
+
+	start counter && keep && put_down || return
+	! as n1 prlimit --cpu=1000 "$ctl" restore -d "$IMAGE" 2>"$work/said" && grep 'ulimit -Ht' "$work/said" &&
+		grep 'resource limit above' "$work/said" || { cat "$work/said"; return 1; }
+	GPID=$(as n1 "${less[@]}" "$ctl" restore -d "$IMAGE" 2>"$work/said") && pid=$(field pid) &&
+		grep 'lower ulimit -Hu' "$work/said" || { cat "$work/said"; return 1; }
+	becomes 1 '65536 700 500 600 3 200' as n1 sh -c 'echo $(prlimit -p "$0" -l -n -u -i -o HARD --noheadings) \
+		$(ps -o ni= -p "$0") $(cat "/proc/$0/oom_score_adj")' "$pid" && stop
+}
+
+# The user joins a group after the checkpoint, or leaves one.
+test_image_changed_groups() {
+	local user=(setpriv --reuid "$USER" --regid nogroup --bounding-set -net_raw --groups)
+
+	USER=root start_after : "${user[@]::5}" --groups 2 && keep && put_down &&
+		GPID=$(on n1 "${user[@]}" 1,2 "$ctl" restore -d "$IMAGE") && has_groups '1 2' && put_down &&
+		! on n1 "${user[@]}" 1 "$ctl" restore -d "$IMAGE" 2>"$work/said" &&
+		grep -e --force "$work/said" && GPID=$(on n1 "${user[@]}" 1 "$ctl" restore --force -d "$IMAGE") &&
+		has_groups 1 && stop
+}
+
+has_groups() { on n1 grep -P "^Groups:\t$1 \$" "/proc/$(field pid)/status"; }
+
+# The job has set PR_SET_KEEPCAPS, and has locked more memory than the soft limit of its user.
+test_image_own_settings() {
+	local soft=(prlimit --memlock=4096:8388608) program='import ctypes, os, resource, sys, time
+libc = ctypes.CDLL(None); resource.setrlimit(resource.RLIMIT_MEMLOCK, (1 << 23, 1 << 23))
+memory = ctypes.create_string_buffer(1 << 16)
+print(libc.prctl(8, 1, 0, 0, 0), libc.mlock(memory, 1 << 16), flush=True)
+while not os.path.exists(sys.argv[1]): time.sleep(0.2)
+sys.exit(6 + libc.prctl(7, 0, 0, 0, 0))'
+
+	step_dirs && GPID=$(as n1 "${soft[@]}" "$ctl" run -d -- python3 -c "$program" "$STEP.2") &&
+		becomes 90 '0 0' logged_lines && keep && put_down && allow_step 2 &&
+		GPID=$(as n1 "${soft[@]}" "$ctl" restore -d "$IMAGE") && ends_with_7
+}
+
 # The program has a sparse file of 1 GiB, and has lowered its limit since.
 test_image_file_size() {
 	local file=/tmp/large.$count limit=$((64 << 20))
@@ -136,6 +177,9 @@ images_tests() {
 	add -    "security: root restores a file as its owner" test_image_owner
 	add -    "security: root restores blocks as their owner" test_image_block_owner
 	add -    "security: an image obeys the limit of address space" test_image_address_space
+	add gate "restored: with the user's lower limits" test_image_lower_limits
+	add -    "restored: with the user's present groups" test_image_changed_groups
+	add -    "restored: what a job may set for itself" test_image_own_settings
 	add -    "security: a restored file obeys the limit of file size" test_image_file_size
 	add gate "security: a user's families share the quota for blocks" test_blocks_user_total
 }

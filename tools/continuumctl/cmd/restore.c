@@ -29,6 +29,7 @@
 #include "restore.h"
 #include "saved_appends.h"
 #include "saved_changes.h"
+#include "saved_limits.h"
 #include "saved_sockets.h"
 #include "saved_temporary.h"
 #include "saved_undo.h"
@@ -241,6 +242,7 @@ static int send_records(struct restoring *r)
 		r->reported = sends < 0;
 		if (sends < 0)
 			return sends;
+		saved_limits_edit(rec, r->force);
 		if (rec->type == CTM_REC_HEAD && r->started)
 			((struct ctm_rec_head *)(rec + 1))->flags |= CTM_ADOPT_PIN;
 		if (rec->type == CTM_REC_FILE) {
