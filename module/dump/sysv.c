@@ -9,6 +9,7 @@
  * An object may be locked during the scan, which must then be retried.
  */
 #include <linux/magic.h>
+#include <linux/mount.h>
 #include <linux/nsproxy.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
@@ -260,6 +261,24 @@ int ctm_dump_semaphores(struct ctm_dump *c)
 
 /* ---- migration blockers ---- */
 
+/* A POSIX message queue outlives its descriptors, and does not record who has created it. */
+static bool may_have_queue(const struct ctm_process *p)
+{
+	struct super_block *sb;
+	struct inode *inode;
+	bool found = false;
+
+	if (!READ_ONCE(p->made_queue) || !ctm_ipc_node()->mq_mnt)
+		return false;
+	sb = ctm_ipc_node()->mq_mnt->mnt_sb;
+	spin_lock(&sb->s_inode_list_lock);
+	list_for_each_entry(inode, &sb->s_inodes, i_sb_list)
+		found |= S_ISREG(inode->i_mode) && inode->i_nlink &&
+			 __kuid_val(inode->i_uid) == READ_ONCE(p->uid);
+	spin_unlock(&sb->s_inode_list_lock);
+	return found;
+}
+
 void ctm_explain_sysv(struct ctm_explain_ctx *x)
 {
 	static const char *const what[] = {
@@ -271,5 +290,8 @@ void ctm_explain_sysv(struct ctm_explain_ctx *x)
 
 	if (kind >= 0)
 		ctm_stop(x, "uses the node's System V %s (id %d): %s", what[kind], id,
+			 ctm_refusal_text(x->checkpoint));
+	if (!x->fork && may_have_queue(x->p))
+		ctm_stop(x, "has created a message queue (mq_open) that is not unlinked: %s",
 			 ctm_refusal_text(x->checkpoint));
 }

@@ -409,6 +409,13 @@ static bool is_on_host(const struct home_call *c, struct ctm_process *p, struct 
 	return borrowed(p);
 }
 
+static bool opens_queue(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	if (current->nsproxy->ipc_ns == ctm_ipc_node() && arguments(regs)->si & O_CREAT)
+		WRITE_ONCE(p->made_queue, true);
+	return borrowed(p);
+}
+
 static bool lacks_key(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	struct ipc_namespace *ns = borrowed(p);
@@ -536,8 +543,8 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define IPC(name, check, of, id) \
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = SYSV, \
 	  .kind = CTM_IPC_##of, .by_id = id, .by_name = !(id) }
-#define QUEUE(name) \
-	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = is_on_host, .why = QUEUES, \
+#define QUEUE(name, check) \
+	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = QUEUES, \
 	  .by_name = true }
 
 static struct home_call calls[] = {
@@ -580,8 +587,8 @@ static struct home_call calls[] = {
 	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
 	ASK("__x64_sys_setsockopt", uses_option, ask_policy),
 	ASK("__x64_sys_getsockopt", uses_option, ask_policy),
-	QUEUE("mq_open"),
-	QUEUE("mq_unlink"),
+	QUEUE("mq_open",	opens_queue),
+	QUEUE("mq_unlink",	is_on_host),
 	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),
 	IPC("msgget",		is_on_host,		MESSAGES,	false),
 	IPC("msgsnd",		is_on_host,		MESSAGES,	true),

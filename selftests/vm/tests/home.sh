@@ -242,6 +242,21 @@ home_would_leave() {
 		{ echo "not listed: $1"; cat "$work/said"; return 1; }
 }
 
+# The job has closed its queue, which a reboot would remove. It is free once it has unlinked that.
+test_home_closed_queue() {
+	local program='import ctypes, os, sys, time
+libc = ctypes.CDLL("librt.so.1")
+def step(n):
+    print(n - 1, flush=True)
+    while not os.path.exists(f"{sys.argv[1]}.{n}"): time.sleep(0.2)
+os.close(libc.mq_open(b"/closed", os.O_CREAT | os.O_RDWR, 0o600, None)); step(2)
+libc.mq_unlink(b"/closed"); step(3); sys.exit(7)'
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- python3 -c "$program" "$STEP") &&
+		becomes 90 1 logged_lines && home_would_leave 'message queue' && no_checkpoint 'message queue' &&
+		allow_step 2 && becomes 60 '1 2' logged_lines && move n2 && allow_step 3 && ends_with_7
+}
+
 home_lacks_room() { leaves_free 0 && home_would_leave 'no room'; }
 
 test_home_check_stop() {
@@ -373,6 +388,7 @@ home_tests() {
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit
 	add -                "home: drain --check knows what the stop cannot save" test_home_check_stop
+	add debug            "home: drain --check names a closed message queue" test_home_closed_queue
 	add -                "home: drain --check waits for a migration" test_home_check_moving
 	add -                "home: a job is saved although the database fails" test_home_parks_unwritable
 	add -                "home: a job is saved after the loss of the database" home_parks home_forgets_and_restarts
