@@ -30,6 +30,7 @@
 struct name {
 	int directory;
 	const char __user *text;
+	bool follows;			/* a new file is made where a dangling link points */
 };
 
 /* What a system call wants. @mode is the type of a new file, and @size that after a truncation. */
@@ -128,11 +129,36 @@ static char *spell_name(const struct name *name, char *room)
 	return IS_ERR(start) ? NULL : start;
 }
 
+/* Replace @text, which is in @room, by the path that its symbolic links lead to, or by NULL. */
+static char *follow_dangling(char *text, char *room)
+{
+	struct path link;
+	int i;
+
+	for (i = 0; text && i < MAXSYMLINKS && !kern_path(text, 0, &link); i++) {
+		DEFINE_DELAYED_CALL(done);
+		const char *target = vfs_get_link(link.dentry, &done);
+		size_t kept;
+
+		if (!IS_ERR_OR_NULL(target)) {
+			kept = target[0] == '/' ? 0 : strrchr(text, '/') + 1 - text;
+			text = memmove(room, text, kept);
+			if (kept >= PATH_MAX || strscpy(room + kept, target, PATH_MAX - kept) < 0)
+				text = NULL;
+		}
+		do_delayed_call(&done);
+		path_put(&link);
+	}
+	return text;
+}
+
 /* Find the directory of @name, and point @last into @room, as for spell_name(). */
 static int find_parent(const struct name *name, char *room, struct path *parent, char **last)
 {
 	char *text = spell_name(name, room);
 
+	if (name->follows)
+		text = follow_dangling(text, room);
 	if (!text)
 		return -ENAMETOOLONG;
 	*last = strrchr(text, '/');
@@ -149,7 +175,8 @@ static struct ctm_append *describe_missing(struct ctm_writer *w, const struct na
 	int err = room ? find_parent(name, room, &parent, &last) : -ENOMEM;
 
 	if (!err) {
-		if (!inode_permission(ctm_mnt_idmap(parent.mnt), d_inode(parent.dentry), MAY_WRITE))
+		if (ctm_changes_concern(w, parent.mnt->mnt_sb) &&
+		    !inode_permission(ctm_mnt_idmap(parent.mnt), d_inode(parent.dentry), MAY_WRITE))
 			a = ctm_changes_describe(w, &parent, CTM_CHANGE_CREATE);
 		path_put(&parent);
 	}
@@ -186,12 +213,15 @@ static void add_text(struct ctm_append *a, const char *text)
 	a->path_len += scnprintf(a->path + a->path_len, PATH_MAX, "%s", text) + 1;
 }
 
-static int note_new(struct ctm_writer *w, const struct name *name, unsigned int type)
+static int note_new(struct ctm_writer *w, const struct request *r)
 {
-	struct ctm_append *a = describe_missing(w, name);
+	struct name name = r->name;
+	struct ctm_append *a;
 
+	name.follows = r->op == OPEN && !(r->flags & (O_EXCL | O_NOFOLLOW));
+	a = describe_missing(w, &name);
 	if (!IS_ERR_OR_NULL(a))
-		a->mode = type ?: S_IFREG;
+		a->mode = r->mode ?: S_IFREG;
 	return add(w, a);
 }
 
@@ -268,7 +298,8 @@ static struct ctm_append *note_target(struct ctm_writer *w, const struct request
 
 	if (err)
 		return err == -ENOENT ? describe_missing(w, &r->other) : NULL;
-	if (!(r->flags & RENAME_NOREPLACE) && d_inode(path.dentry) != d_inode(from->dentry)) {
+	if (!(r->flags & RENAME_NOREPLACE) && d_inode(path.dentry) != d_inode(from->dentry) &&
+	    (r->flags & RENAME_EXCHANGE || d_is_dir(path.dentry) == d_is_dir(from->dentry))) {
 		err = r->flags & RENAME_EXCHANGE ? 0 : note_removal(w, &path);
 		to = err ? ERR_PTR(err) : ctm_changes_describe(w, &path, CTM_CHANGE_RENAME);
 	}
@@ -307,6 +338,8 @@ static int note_existing(struct ctm_writer *w, const struct request *r, const st
 	case TRUNCATE:
 		return note_truncation(w, path, r->size);
 	case LINK:
+		if (d_is_dir(path->dentry))
+			return 0;
 		if (find_name(&r->other, false, &other))
 			return note_link(w, path, &r->other);
 		path_put(&other);
@@ -337,7 +370,7 @@ static int note_request(struct ctm_writer *w, const struct request *r, const str
 	int err = find_name(&r->name, follows_link(r), &path);
 
 	if (err == -ENOENT && (r->op == MAKE || (r->op == OPEN && r->flags & O_CREAT)))
-		return note_new(w, &r->name, r->mode);
+		return note_new(w, r);
 	if (err)
 		return err == -ENOMEM ? err : 0;
 	if (path.mnt == mnt)

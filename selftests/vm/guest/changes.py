@@ -6,11 +6,13 @@ changes.py work DIR STEP [CASE...]   five rounds. After the second it makes STEP
                                      STEP.2; after the fourth it makes STEP.3 and waits for STEP.4.
 changes.py list DIR                  print the names, modes and contents below DIR
 """
+import contextlib
 import ctypes
 import fcntl
 import hashlib
 import mmap
 import os
+import random
 import shutil
 import sqlite3
 import struct
@@ -293,6 +295,46 @@ def exchanged():
     for i in range(5):
         if i == 2 and ctypes.CDLL(None).renameat2(-100, b"exchanged.a", -100, b"exchanged.b", 2):
             sys.exit("RENAME_EXCHANGE has failed")
+        yield
+
+
+def describe(top):
+    """Return all that a program could notice below top. Hard links show their first name."""
+    first, found = {}, []
+    for at, directories, files in sorted(os.walk(top)):
+        for path in sorted(os.path.join(at, name) for name in directories + files):
+            st = os.lstat(path)
+            what = (os.readlink(path) if os.path.islink(path) else
+                    read(path) if os.path.isfile(path) else None)
+            found.append((path, st.st_mode, first.setdefault(st.st_ino, path), what))
+    return found
+
+
+def change_at_random(dice, top):
+    a, b = (top + dice.choice(["/", "/", "/x/", "/y/"]) + dice.choice("abcabcxy") for _ in "ab")
+    text = b"%d" % dice.randrange(10000)
+    dice.choice([
+        lambda: write(a, text), lambda: write(a, text, "ab"), lambda: write(a, text, "r+b"),
+        lambda: write(a, b"", "ab"), lambda: os.truncate(a, len(text)), lambda: os.unlink(a),
+        lambda: os.mkdir(a), lambda: os.rmdir(a), lambda: os.rename(a, b),
+        lambda: os.link(a, b, follow_symlinks=False), lambda: os.symlink(b[-1], a),
+        lambda: os.chmod(a, 0o700 | int(text) % 64),
+        lambda: ctypes.CDLL(None).renameat2(-100, a.encode(), -100, b.encode(), 2),
+    ])()
+
+
+def at_random():
+    """Few names, so that the calls meet the results of others, and many of them fail."""
+    dice = random.Random(1)
+    tops = [f"at_random/{i}" for i in range(12)]
+    for top in tops:
+        os.makedirs(top + "/x")
+        os.makedirs(top + "/y")
+    while True:
+        write("at_random.log", repr(describe("at_random")).encode() + b"\n", "ab")
+        for top in tops * 25:
+            with contextlib.suppress(OSError):
+                change_at_random(dice, top)
         yield
 
 

@@ -310,6 +310,8 @@ changes_tests() {
 	add slow       "changes: a crash loses a rename" test_changes_lost_rename
 	add slow       "changes: the journal outlasts a reboot of the home" test_changes_after_reboot
 	add gate,debug "changes: taken back" test_changes disk n1
+	add gate,debug "changes: random calls are taken back" test_changes disk n1 at_random
+	add -     "changes: random calls of a guest" test_changes disk n2 at_random
 	add debug "changes: in /tmp" test_changes tmp n1
 	add debug "changes: of a guest" test_changes disk n2
 	add debug "changes: of a guest to shared files" test_changes shared n2 PORTABLE

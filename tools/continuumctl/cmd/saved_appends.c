@@ -184,12 +184,7 @@ static off_t close_gaps(const struct appended *f)
 /* An empty file would tell the process that it has been here before. */
 static bool was_created(const struct appended *f)
 {
-	const struct statx_timestamp *born = &f->st.stx_btime;
-
-	return !was_open(f) &&
-	       (f->entry[0]->flags & CTM_APPEND_CREATED ||
-		(f->st.stx_mask & STATX_BTIME &&
-		 born->tv_sec * 1000000000 + born->tv_nsec > f->head->made_ns));
+	return !was_open(f) && f->entry[0]->flags & CTM_APPEND_CREATED;
 }
 
 static bool has_grown(const struct appended *f)
@@ -294,8 +289,8 @@ static void undo_file(struct appended *f)
 		return;
 	}
 	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
-	if (!statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS | STATX_BTIME,
-		   &f->st) && S_ISREG(f->st.stx_mode)) {
+	if (!statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &f->st) &&
+	    S_ISREG(f->st.stx_mode)) {
 		f->replaced = was_replaced(f);
 		total = f->replaced ? 0 : verify(f, &changed);
 		if (total)

@@ -9,6 +9,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <limits.h>
 #include <search.h>
 #include <stdio.h>
@@ -17,12 +18,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/io.h"
 #include "continuumctl/util/output.h"
 #include "saved_temporary.h"
 #include "saved_undo.h"
 
 #define NAMED_MAX	5
 #define GUARD_STEP	256		/* entries between two questions to the guard */
+#define SEARCH_MS	2000		/* for all searches for other names of files */
 #define NOT_SIZED	UINT64_MAX
 #define REMOVED		"is removed: the process has made it since the checkpoint"
 #define PUT_BACK	"is put back as it was at the checkpoint"
@@ -31,12 +34,14 @@
 /* One file, from the checkpoint or its creation until it loses its last name. */
 struct file {
 	struct file *next;
+	struct file *heir;		/* the next with its inode; the same if its removal has failed */
 	uint64_t ino;
 	uint32_t dev, fsuid;
 	uint64_t now;			/* its inode number, which changes if it is made again */
 	const char *first, *last;	/* its paths in the first and the last entry */
 	const char *link;		/* another name that the process has given it */
 	const char *other;		/* the last path that differs from @first */
+	char *seen;			/* the name under which the second pass has last seen it */
 	struct ctm_append **later;	/* its appends that the second pass has come by */
 	size_t later_count, appends;
 	const struct ctm_append *sized;	/* the first SIZE entry */
@@ -45,6 +50,7 @@ struct file {
 	uint64_t size;			/* from that entry, or NOT_SIZED */
 	uint64_t appended, last_len;	/* bytes of all appends, and of the last write */
 	bool created, removed;
+	bool shed_name;			/* it has lost a name that was not its last */
 	bool read, overwritten;
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
 	bool foreign;			/* another program has written to it */
@@ -78,6 +84,8 @@ struct undo {
 	struct file *files, **end;
 	void *by_inode, *by_path;
 	size_t moved_at;		/* 1 + the index of the last rename of a directory */
+	bool searched;			/* for other names, and nothing has been renamed since */
+	int64_t search_ms;		/* the time that those searches have taken */
 	bool acting;			/* with the rights of @fsuid */
 	uint32_t fsuid;
 	bool changed;
@@ -88,6 +96,11 @@ struct undo {
 static const char *second_part(const struct ctm_append *a)
 {
 	return a->path + strlen(a->path) + 1;
+}
+
+static bool has_more_names(const struct ctm_append *a)
+{
+	return a->nlink > 1 && !S_ISDIR(a->mode);
 }
 
 static int refuse(const char *path, const char *why)
@@ -108,6 +121,11 @@ static void *must(void *memory)
 	if (!memory)
 		exit(fail(-ENOMEM, "%s", strerror(ENOMEM)));
 	return memory;
+}
+
+static void keep_file(void *file)
+{
+	(void)file;
 }
 
 /* ---- first pass ---- */
@@ -143,15 +161,22 @@ static struct file *file_of(struct undo *u, const struct ctm_append *a, const ch
 	struct file **found = tfind(&key, &u->by_inode, compare_inodes), *f;
 	struct name *name;
 
-	if (found || !path)
-		return found ? *found : NULL;
+	if (found && !(*found)->removed)
+		return *found;
+	if (!path)
+		return NULL;
 	f = memcpy(must(malloc(sizeof(key))), &key, sizeof(key));
-	must(tsearch(f, &u->by_inode, compare_inodes));
+	if (found) {
+		(*found)->heir = f;
+		*found = f;
+	} else {
+		must(tsearch(f, &u->by_inode, compare_inodes));
+	}
 	*u->end = f;
 	u->end = &f->next;
-	name = name_of(u, path);
-	if (a->kind == CTM_CHANGE_LINK) {
-		f->created = !a->nlink;		/* a file of O_TMPFILE gets its first name */
+	name = name_of(u, f->first);
+	if (a->kind == CTM_CHANGE_LINK && !a->nlink) {
+		f->created = true;		/* a file of O_TMPFILE gets its first name */
 	} else if (name->created_at > u->moved_at) {
 		f->created = true;
 		u->file[name->created_at - 1] = f;
@@ -167,9 +192,8 @@ static void note_removal(struct undo *u, struct file *f, size_t index)
 
 	if (f->lost && !name->lost_at)
 		name->lost_at = index + 1;
-	f->removed = a->nlink <= 1 || S_ISDIR(a->mode);
-	if (f->removed)
-		tdelete(f, &u->by_inode, compare_inodes);
+	f->removed = !has_more_names(a);
+	f->shed_name |= !f->removed;
 }
 
 static void note_contents(struct file *f, const struct ctm_append *a, size_t index)
@@ -490,6 +514,78 @@ static bool link_again(const struct place *p, const struct file *f, const char *
 	return has_file(&other, f) && !linkat(other.directory, other.base, p->directory, p->base, 0);
 }
 
+static void note_name(struct file *f, const char *path)
+{
+	free(f->seen);
+	f->seen = must(strdup(path));
+}
+
+static int compare_present(const void *one, const void *other)
+{
+	const struct file *a = one, *b = other;
+
+	return (a->now > b->now) - (a->now < b->now);
+}
+
+/* Another program may have removed the last name, and a new file may have the inode number. */
+static bool is_old(const struct undo *u, const char *path)
+{
+	struct statx st;
+
+	return !statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
+	       st.stx_mask & STATX_BTIME &&
+	       st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec <= u->journal->head->made_ns;
+}
+
+static void search_tree(const struct undo *u, char *top, void *wanted, int64_t end_ms)
+{
+	FTS *tree = fts_open((char *[]){ top, NULL }, FTS_PHYSICAL | FTS_XDEV | FTS_NOCHDIR, NULL);
+	const FTSENT *entry;
+
+	while (tree && monotonic_ms() < end_ms && (entry = fts_read(tree))) {
+		struct file key = { .now = entry->fts_statp->st_ino }, **found;
+
+		if (entry->fts_info != FTS_F && entry->fts_info != FTS_SL &&
+		    entry->fts_info != FTS_DEFAULT)
+			continue;
+		found = tfind(&key, &wanted, compare_present);
+		if (found && ((*found)->remade || (*found)->created || is_old(u, entry->fts_path)))
+			note_name(*found, entry->fts_path);
+	}
+	if (tree)
+		fts_close(tree);
+}
+
+/* An inode does not know its names. Look for them beside @path and in the working directory. */
+static void search_names(struct undo *u, const char *path)
+{
+	int64_t start = monotonic_ms(), end = start + SEARCH_MS - u->search_ms;
+	char top[CTM_PATH_MAX];
+	void *wanted = NULL;
+
+	if (u->searched || end <= start)
+		return;
+	for (struct file *f = u->files; f; f = f->next)
+		if (f->shed_name && (!f->removed || f->seen))
+			must(tsearch(f, &wanted, compare_present));
+	snprintf(top, sizeof(top), "%.*s", (int)(strrchr(path, '/') - path), path);
+	search_tree(u, top, wanted, end);
+	search_tree(u, strcpy(top, u->saved->cwd), wanted, end);
+	tdestroy(wanted, keep_file);
+	u->searched = true;
+	u->search_ms += monotonic_ms() - start;
+}
+
+/* Give @f the name at @p again, which is @path, by a link to one of its other names. */
+static bool relink(struct undo *u, const struct place *p, const char *path, struct file *f)
+{
+	if (link_again(p, f, f->seen) || link_again(p, f, f->link) || link_again(p, f, f->first) ||
+	    link_again(p, f, f->other) || link_again(p, f, f->last))
+		return true;
+	search_names(u, path);
+	return link_again(p, f, f->seen);
+}
+
 /* A new file may have the inode number of a removed one, but hardly its time too. */
 static bool looks_like(const struct place *p, const struct ctm_append *a)
 {
@@ -510,6 +606,16 @@ static bool is_safe_directory(const struct undo *u, const struct place *p,
 	       !(st.st_mode & ~a->parent_mode & (S_IRWXG | S_IRWXO));
 }
 
+/* Has the removal @a failed, or has an earlier restore come this far? */
+static bool is_still_there(const struct place *p, const struct ctm_append *a, const struct file *f)
+{
+	if (has_file(p, f) && (has_more_names(a) || looks_like(p, a)))
+		return true;
+	if (f->heir && !f->heir->created && has_file(p, f->heir) && looks_like(p, a))
+		return true;
+	return !f->created && looks_like(p, f->sized ?: a);
+}
+
 /* The restorer binds sockets again by itself. */
 static int undo_removal(struct undo *u, const struct ctm_append *a, struct file *f)
 {
@@ -517,9 +623,10 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 
 	if (S_ISSOCK(a->mode))
 		return 0;
-	/* The removal has failed, or an earlier restore has come this far. */
-	if ((has_file(&p, f) && looks_like(&p, a)) || (!f->created && looks_like(&p, f->sized ?: a))) {
+	if (is_still_there(&p, a, f)) {
 		f->now = p.st.st_ino;
+		f->remade |= f->heir && f->heir->remade && f->heir->now == f->now;
+		note_name(f, a->path);
 		return 0;
 	}
 	name_of(u, a->path)->taken = p.exists;
@@ -527,8 +634,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 		return f->created || f->lost ? 0 : p.exists ? -EEXIST : -ENOENT;
 	if (!is_safe_directory(u, &p, a))
 		return -EXDEV;
-	if (a->nlink > 1 && (link_again(&p, f, f->link) || link_again(&p, f, f->first) ||
-			     link_again(&p, f, f->other)))
+	if (has_more_names(a) && relink(u, &p, a->path, f))
 		return note_result(u, f, 0);
 	if (a->nlink > 1 && S_ISREG(a->mode) && !f->created && !f->link &&
 	    (f->appended || (f->sized && f->sized->time_ns != a->time_ns)))
@@ -541,6 +647,9 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 		return -errno;
 	f->now = p.st.st_ino;
 	f->remade = true;
+	note_name(f, a->path);
+	if (has_more_names(a) && !f->created)
+		say(u, a->path, "comes back as a copy: its other hard links were not found", "");
 	f->lost_acl = a->flags & CTM_APPEND_ACL;
 	if (f->lost_acl && !f->created)
 		say(u, a->path, "has lost its access control list, so only its owner has access", "");
@@ -571,11 +680,12 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 	if (to.exists && !exchange)
 		return f->created ? note_result(u, NULL, unlinkat(from.directory, from.base, 0)) :
 				    -EEXIST;
+	u->searched = false;
 	return note_result(u, f, renameat2(from.directory, from.base, to.directory, to.base,
 					   exchange ? RENAME_EXCHANGE : 0));
 }
 
-static int undo_attributes(struct undo *u, const struct ctm_append *a, struct file *f)
+static int undo_attributes(struct undo *u, const struct ctm_append *a, struct file *f, size_t index)
 {
 	PLACE(p, a->path);
 
@@ -583,7 +693,7 @@ static int undo_attributes(struct undo *u, const struct ctm_append *a, struct fi
 		return 0;
 	if ((uint64_t)p.st.st_size == a->pos && !f->foreign)
 		set_time(&p, a);
-	if (p.st.st_mode == a->mode || (f->remade && S_ISREG(a->mode)))
+	if (p.st.st_mode == a->mode || (f->remade && S_ISREG(a->mode) && index > f->sized_at))
 		return 0;
 	return note_result(u, f, set_mode(&p, a, f->lost_acl));
 }
@@ -658,7 +768,7 @@ static int undo_entry(struct undo *u, size_t index)
 	case CTM_CHANGE_EXCHANGE:
 		return undo_rename(u, a, f, index);
 	case CTM_CHANGE_ATTRIBUTES:
-		return undo_attributes(u, a, f);
+		return undo_attributes(u, a, f, index);
 	case CTM_CHANGE_DATA:
 		return f->left || !f->sized || a->pos >= f->size ? 0 : undo_data(u, a, f);
 	case CTM_CHANGE_SIZE:
@@ -686,6 +796,8 @@ static int undo_append(struct undo *u, size_t index)
 	for (size_t i = 0; i < f->later_count; i++) {
 		f->later[i] = must(saved_journal_copy(u->journal, f->later[i], a->path, a->path_len));
 		f->later[i]->ino = f->now;
+		if (!f->created)	/* earlier entries need it, and the first one removes it */
+			f->later[i]->flags &= ~CTM_APPEND_CREATED;
 	}
 	saved_files_return_rights();
 	u->acting = false;
@@ -809,11 +921,6 @@ static bool drop_others(struct saved_journal *j, bool at_home)
 	return any;
 }
 
-static void keep_file(void *file)
-{
-	(void)file;
-}
-
 /* What a privileged program has done for the process is like what a server has done for it. */
 static int check_gaps(uint32_t gaps)
 {
@@ -854,6 +961,7 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	for (struct file *f = u.files, *next; f; f = next) {
 		next = f->next;
 		free(f->copy);
+		free(f->seen);
 		free(f->later);
 		free(f);
 	}
