@@ -89,6 +89,18 @@ static bool is_view_file(unsigned int fd, umode_t type, unsigned int set)
 	return ret;
 }
 
+static bool is_protected(const struct inode *inode)
+{
+	return ctm_fs_view(inode->i_sb) && READ_ONCE(inode->i_blocks) & CTM_VIEW_PROTECTED;
+}
+
+/* Home's answer depends on the link's place in the path. An RCU walk never gets past its name. */
+static bool follows_protected(const struct home_call *c, struct ctm_process *p,
+			      struct pt_regs *regs)
+{
+	return !(u8)regs->dx && is_protected((const struct inode *)regs->si);
+}
+
 /* FUSE keeps the locks of directories to itself. */
 static bool locks_directory(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
@@ -484,8 +496,16 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 
 static bool opens_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	ctm_home_disk_open(p, (struct file *)regs->di);
-	return false;
+	struct file *f = (struct file *)regs->di;
+
+	ctm_home_disk_open(p, f);
+	return f->f_flags & O_CREAT && !(f->f_mode & FMODE_CREATED) && is_protected(file_inode(f)) &&
+	       !uid_eq(file_inode(f)->i_uid, current_fsuid());
+}
+
+static long refuse_open(struct ctm_process *p, const struct pt_regs *a)
+{
+	return -EACCES;
 }
 
 static bool changes_mount(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
@@ -532,6 +552,7 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define SIGNALS		"asks for signals from a file that stays at home"
 #define QUEUES		"uses a message queue"
 #define PAIR		"uses a name with a socket pair"
+#define PROTECTED	"follows a symbolic link that its home may forbid"
 #define SYSV		"uses System V IPC"
 #define NETWORK		"reads /proc/net or /sys/class/net"
 
@@ -549,7 +570,8 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
-	FUNCTION("security_file_open", opens_file, NULL),
+	ASK("security_file_open", opens_file,	refuse_open),
+	FUNCTION("security_inode_follow_link", follows_protected, PROTECTED),
 	FUNCTION("mnt_want_write", changes_mount, NULL),
 	FUNCTION("mnt_want_write_file", changes_file, NULL),
 	FUNCTION("security_d_instantiate", makes_name, NULL),

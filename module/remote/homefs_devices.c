@@ -47,6 +47,8 @@ static int getattr_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 	struct kstat *st = *(struct kstat **)ri->data;
 	u32 dev = (int)regs_return_value(regs) ? 0 : st->blocks >> CTM_VIEW_DEVICE_SHIFT;
 
+	if (!(int)regs_return_value(regs))
+		st->blocks &= ~CTM_VIEW_PROTECTED;
 	if (dev) {
 		st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));
 		st->blocks &= BIT_ULL(CTM_VIEW_DEVICE_SHIFT) - 1;

@@ -27,6 +27,7 @@
 #define STABLE_SECONDS	1.0
 #define PROC_ROOT_INODE	1
 #define FILEID_FUSE	0x81
+#define NO_SYMFOLLOW	0x2000	/* ST_NOSYMFOLLOW */
 #define NEVER_FORGOTTEN	(1ull << 62)
 
 /* Nodes whose descriptor may be closed, least recently used first. */
@@ -398,7 +399,51 @@ static struct timespec to_timespec(struct statx_timestamp t)
 	return (struct timespec){ t.tv_sec, t.tv_nsec };
 }
 
-static void convert_stat(const struct statx *from, struct stat *to)
+/* Return the value of the sysctl fs.protected_@kind, or the strictest one if it cannot be read. */
+static int protection_level(const char *kind)
+{
+	char path[48], digit = '2';
+	int fd;
+
+	snprintf(path, sizeof(path), "/proc/sys/fs/protected_%s", kind);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (read(fd, &digit, 1) != 1)
+		digit = '2';
+	close(fd);
+	return digit - '0';
+}
+
+/* statfs(2) costs a round trip on NFS, so the last answer lasts for a while. */
+static bool forbids_links(const struct node *node)
+{
+	static struct { uint64_t mount, until; bool forbids; } last;
+	struct statfs fs;
+
+	if ((last.mount != node->mount || now_ms() >= last.until) && !fstatfs(node->fd, &fs)) {
+		last.mount = node->mount;
+		last.until = now_ms() + (uint64_t)(STABLE_SECONDS * 1000);
+		last.forbids = fs.f_flags & NO_SYMFOLLOW;
+	}
+	return last.forbids;
+}
+
+/* The rules are those of may_follow_link() and may_create_in_sticky() in Linux's fs/namei.c. */
+static bool is_protected(const struct node *node)
+{
+	const struct node *parent = node->parent;
+
+	if (S_ISLNK(node->mode) && forbids_links(node))
+		return true;
+	if (!parent || !(parent->mode & S_ISVTX) || node->uid == parent->uid ||
+	    node->uid == server.uid)
+		return false;
+	if (S_ISLNK(node->mode))
+		return parent->mode & S_IWOTH && protection_level("symlinks");
+	return (S_ISREG(node->mode) || S_ISFIFO(node->mode)) && parent->mode & (S_IWOTH | S_IWGRP) &&
+	       protection_level(S_ISREG(node->mode) ? "regular" : "fifos") > !(parent->mode & S_IWOTH);
+}
+
+static void convert_stat(const struct node *node, const struct statx *from, struct stat *to)
 {
 	uint64_t device =
 		(uint64_t)from->stx_dev_major << CTM_VIEW_MINOR_BITS | from->stx_dev_minor;
@@ -411,7 +456,8 @@ static void convert_stat(const struct statx *from, struct stat *to)
 		.st_uid = from->stx_uid, .st_gid = from->stx_gid, .st_size = (off_t)from->stx_size,
 		.st_rdev = makedev(from->stx_rdev_major, from->stx_rdev_minor),
 		.st_blksize = from->stx_blksize,
-		.st_blocks = (blkcnt_t)(from->stx_blocks | device << CTM_VIEW_DEVICE_SHIFT),
+		.st_blocks = (blkcnt_t)(from->stx_blocks | device << CTM_VIEW_DEVICE_SHIFT |
+					(is_protected(node) ? CTM_VIEW_PROTECTED : 0)),
 		.st_atim = to_timespec(from->stx_atime), .st_mtim = to_timespec(from->stx_mtime),
 		.st_ctim = to_timespec(from->stx_ctime),
 	};
@@ -427,7 +473,7 @@ int node_stat(struct node *node, struct stat *st)
 		return result;
 	if (update_node(node, &now))
 		report_node(node);
-	convert_stat(&now, st);
+	convert_stat(node, &now, st);
 	return 0;
 }
 
@@ -505,7 +551,7 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 		.ino = node->by_id.key,
 		.entry_timeout = is_stable(node, parent, name) ? STABLE_SECONDS : 0,
 	};
-	convert_stat(&st, &entry->attr);
+	convert_stat(node, &st, &entry->attr);
 	return 0;
 }
 

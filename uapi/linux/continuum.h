@@ -2587,6 +2587,13 @@ struct ctm_homefs {
 #define CTM_VIEW_DEVICE_SHIFT	40
 #define CTM_VIEW_MINOR_BITS	15
 
+/*
+ * FUSE hides the sticky bit from the host's kernel, which also lacks home's mount options. This bit
+ * of st_blocks therefore marks a symbolic link that home may refuse to follow, and another file that
+ * home would not open with O_CREAT. See fs.protected_symlinks, protected_regular and nosymfollow.
+ */
+#define CTM_VIEW_PROTECTED	(1ull << 39)
+
 #define CTM_IOC(nr)		_IO(CTM_IOC_MAGIC, nr)
 
 #define CTM_IOC_INFO		CTM_IOC(0x10)

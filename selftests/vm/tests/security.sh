@@ -279,6 +279,34 @@ with_noexec() {
 	on n1 umount -l "$dir" && return $status
 }
 
+# Another user has prepared a link, a file and a named pipe in a sticky directory of the home. Each
+# command must say the same at home and on n2.
+meets_planted_files() {
+	local command here_says
+
+	for command in 'echo >link' 'echo >>file' 'echo <>pipe' 'cat plain/link' 'cat directory/file' \
+		'readlink link; cat file; stat -c %b file link; echo >own; echo >>own'; do
+		here_says=$(as n1 sh -c "cd $dir; $command" 2>&1)
+		diff <(echo "$here_says") <(as n1 "$ctl" run --to n2 -- sh -c "cd $dir; $command" 2>&1) || return
+		echo "$here_says" >>"$work/planted"
+	done
+	[ "$(grep -c 'denied\|Too many' "$work/planted")" = 4 ] && [ "$(on n1 cat "$dir/victim")" = old ]
+}
+
+# Only the home has the protections.
+test_protected_files() {
+	local dir=/local/sticky.$count before status=0 settings=(fs.protected_{symlinks,regular,fifos})
+
+	before=$(on n1 sysctl "${settings[@]}" | tr -d ' ') && : >"$work/planted" &&
+		on n1 sh -c 'mkdir -m 1777 "$0" "$0/plain" && cd "$0" && echo old >victim && echo old >file &&
+			mkfifo pipe && chmod 666 victim file pipe && ln -s victim link && ln -s . directory &&
+			chown -h daemon file pipe link directory && mount -t tmpfs -o nosymfollow none plain &&
+			ln -s ../file plain/link' "$dir" && on n1 sysctl -q "${settings[@]/%/=1}" &&
+		meets_planted_files || status=1
+	# shellcheck disable=SC2086 # one setting on each line
+	on n1 sysctl -q $before && on n1 umount -l "$dir/plain" && return $status
+}
+
 security_tests() {
 	add gate,debug       "security: rseq does not steer the restorer" \
 		test_rseq_in_restorer
@@ -299,6 +327,7 @@ security_tests() {
 		test_lingering_descriptors
 	add -                "security: a stopped deputy does not delay the end of a killed job" \
 		test_kill_with_unread_terminal
+	add gate,debug       "security: planted files in /tmp are refused on another node" test_protected_files
 	add debug            "security: noexec holds on another node" with_noexec runs_no_code
 	add -                "security: noexec holds in a restore" with_noexec restores_no_code
 }
