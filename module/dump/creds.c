@@ -251,14 +251,10 @@ static bool has_borrowed_rights(const struct ctm_explain_ctx *x)
  */
 static void explain_checkpoint(struct ctm_explain_ctx *x)
 {
-	static const char why[] = "is set-user-ID or set-group-ID: no checkpoint can be made";
-
 	if (x->leader == x->top && (x->checkpoint || x->reboot))
 		ctm_process_refresh(x->p);
 	if (x->checkpoint && has_borrowed_rights(x))
-		ctm_stop(x, "%s", why);
-	else if (x->reboot && has_borrowed_rights(x))
-		ctm_note(x, "unsaved", "%s", why);
+		ctm_stop(x, "is set-user-ID or set-group-ID: no checkpoint can be made");
 }
 
 void ctm_explain_creds(struct ctm_explain_ctx *x)

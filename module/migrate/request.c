@@ -416,6 +416,33 @@ static int explain_destination(struct ctm_explain_ctx *x, const char *node)
 	return 0;
 }
 
+static int explain_without_waiting(struct ctm_explain_ctx *x)
+{
+	int err;
+
+	if (!mutex_trylock(&x->p->op_lock))
+		return ctm_explain_process(x);
+	err = ctm_source_explain(x);
+	mutex_unlock(&x->p->op_lock);
+	return err;
+}
+
+/* A process that cannot leave a stopping node gets a checkpoint. Say what would prevent that. */
+static int explain_unsaved(struct ctm_explain_ctx *x)
+{
+	char *buf = kmalloc(CTM_REASON_MAX, GFP_KERNEL);
+	struct ctm_explain_ctx saving = {
+		.p = x->p, .leader = x->leader, .at_home = x->at_home, .checkpoint = true,
+		.buf = buf, .room = CTM_REASON_MAX,
+	};
+	int err = buf ? explain_without_waiting(&saving) : -ENOMEM;
+
+	if (!err && saving.blockers && (saving.frozen || !saving.unsure))
+		ctm_note(x, "unsaved", "%s", saving.first);
+	kfree(buf);
+	return err;
+}
+
 /* No trial is made unless @by says who asks. */
 static int explain_here(struct ctm_process *p, const char *node, const struct ctm_caller *by,
 			struct ctm_explain_answer *out, size_t room)
@@ -435,12 +462,11 @@ static int explain_here(struct ctm_process *p, const char *node, const struct ct
 	if (by && READ_ONCE(p->under_way) && !ctm_source_in_trial(p)) {
 		ctm_stop(&x, "it is already being migrated");
 		err = 0;
-	} else if (mutex_trylock(&p->op_lock)) {
-		err = ctm_source_explain(&x);
-		mutex_unlock(&p->op_lock);
 	} else {
-		err = ctm_explain_process(&x);
+		err = explain_without_waiting(&x);
 	}
+	if (!err && x.reboot && !x.blockers)
+		err = explain_unsaved(&x);
 	if (!err && p->flags & CTM_ADOPT_PIN)
 		ctm_note(&x, "note", "it is pinned: the cluster does not move it by itself");
 	if (!err && recalled)
