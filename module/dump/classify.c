@@ -67,6 +67,15 @@ static void refuse_file(struct ctm_open *o, const char *why)
 	strscpy(o->refused, why, sizeof(o->refused));
 }
 
+/* cp and git write to files that they create read-only. The restore changes the mode briefly. */
+static bool may_unprotect(struct task_struct *task, const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	return S_ISREG(inode->i_mode) && !(inode->i_mode & 0200) && !(f->f_flags & O_APPEND) &&
+	       uid_eq(inode->i_uid, task_uid(task)) && !IS_IMMUTABLE(inode);
+}
+
 /* The descriptor may be inherited from another user, or the file's mode may have changed. */
 static bool may_reopen(struct ctm_files *t, const struct file *f)
 {
@@ -77,7 +86,8 @@ static bool may_reopen(struct ctm_files *t, const struct file *f)
 	if (is_user_fs(f) || file_inode(f)->i_sb->s_magic == PROC_SUPER_MAGIC)
 		return true;
 	ctm_each_tgroup(m, t->tree)
-		if (ctm_task_may(m->leader, file_user_path(f), mask))
+		if (ctm_task_may(m->leader, file_user_path(f),
+				 may_unprotect(m->leader, f) ? mask & ~MAY_WRITE : mask))
 			return true;
 	return false;
 }

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -79,6 +80,24 @@ bool is_open_as(int fd, const struct stat *st)
 	struct stat own;
 
 	return !fstat(fd, &own) && own.st_dev == st->st_dev && own.st_ino == st->st_ino;
+}
+
+int reopen_as_owner(int path_fd, int flags)
+{
+	struct stat st;
+	char link[32];
+	int fd;
+
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", path_fd);
+	fd = open(link, flags | O_CLOEXEC);
+	if (fd >= 0 || errno != EACCES)
+		return fd < 0 ? -errno : fd;
+	if (fstat(path_fd, &st) || !S_ISREG(st.st_mode) || chmod(link, st.st_mode | S_IRUSR | S_IWUSR))
+		return -EACCES;
+	fd = open(link, flags | O_CLOEXEC);
+	fd = fd < 0 ? -errno : fd;
+	chmod(link, st.st_mode);
+	return fd;
 }
 
 uint64_t read_boot_id(void)

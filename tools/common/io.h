@@ -49,6 +49,17 @@ int make_unlisted(const char *path);
 /* Check whether @fd is open for the file that @st describes. */
 bool is_open_as(int fd, const struct stat *st);
 
+/**
+ * reopen_as_owner() - open a regular file, even if its owner has to change the mode briefly for that
+ * @path_fd: a descriptor for the file, which may have O_PATH
+ * @flags: for open(2)
+ *
+ * cp(1) and git(1) write to files that they have created without write permission.
+ *
+ * Return: a descriptor or -errno.
+ */
+int reopen_as_owner(int path_fd, int flags);
+
 /* Return a number, not 0, that identifies this boot of the machine. */
 uint64_t read_boot_id(void);
 

@@ -177,6 +177,26 @@ static unsigned int open_flags(const struct ctm_rec_file *rec)
 	return (rec->oflags & ~FLAGS_NOT_OPEN) | O_NOCTTY | O_CLOEXEC | O_NONBLOCK;
 }
 
+/* Open a read-only file that the process was writing. That works only for its owner. */
+static long open_protected(struct restore *r, const struct ctm_rec_file *rec, unsigned int flags)
+{
+	long place = path_open_saved(r, rec->path, O_PATH | O_CLOEXEC, (__u32)rec->isize);
+	long fd = -EACCES;
+	struct stat st;
+	char name[32];
+
+	if (place < 0)
+		return place;
+	text_format(name, sizeof(name), "/proc/self/fd/%d", (int)place);
+	if (!SYS(fstat, place, &st) && (st.st_mode & S_IFMT) == S_IFREG &&
+	    !SYS(chmod, name, (st.st_mode & 07777) | 0200)) {
+		fd = sys_open(name, flags);
+		restore_must(r, SYS(chmod, name, st.st_mode & 07777), "file %s: mode", rec->path);
+	}
+	SYS(close, place);
+	return fd;
+}
+
 static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 {
 	unsigned int flags = open_flags(rec);
@@ -191,6 +211,8 @@ static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 		fd = path_open_saved(r, rec->path, flags, (__u32)rec->isize);
 	else
 		fd = path_open(r, rec->path, flags);
+	if (fd == -EACCES && rec->isize & CTM_FILE_OWNED_BY && flags & O_ACCMODE && !(rec->mode & 0200))
+		fd = open_protected(r, rec, flags);
 	restore_must(r, fd, "file %s", rec->path);
 	obj_verify(r, rec, fd);
 	if (rec->kind == CTM_FILE_MAPPED && rec->u[3] &&

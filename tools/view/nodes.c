@@ -18,6 +18,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "common/io.h"
 #include "server.h"
 
 #define FILES_KEPT	256
@@ -380,16 +381,11 @@ int node_fd(struct node *node)
 int node_open(struct node *node, int flags)
 {
 	int path = node_fd(node);
-	int fd = path < 0 ? path : (int)checked(open(fd_path(path), flags | O_CLOEXEC));
-	struct stat st;
 
-	/* cp(1) writes to a file that it has created without write permission. */
-	if (fd != -EACCES || !server.uid || fstat(path, &st) || st.st_uid != server.uid ||
-	    chmod(fd_path(path), st.st_mode | S_IRUSR | S_IWUSR))
-		return fd;
-	fd = (int)checked(open(fd_path(path), flags | O_CLOEXEC));
-	chmod(fd_path(path), st.st_mode);
-	return fd;
+	if (path < 0)
+		return path;
+	return server.uid ? reopen_as_owner(path, flags) :
+			    (int)checked(open(fd_path(path), flags | O_CLOEXEC));
 }
 
 /* ---- attributes ---- */

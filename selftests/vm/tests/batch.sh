@@ -67,8 +67,20 @@ test_written_in_place() {
 }
 
 test_cannot_reopen() {
-	step_dirs && start_after "exec 3>$DIR/file; chmod 444 $DIR/file" &&
-		no_checkpoint 'fd 3.*may not open again' && stop
+	step_dirs && start_after "exec 3>$DIR/file" && on n1 chown root "$DIR/file" &&
+		as n1 "$ctl" set "$GPID" pin on && no_checkpoint 'fd 3.*may not open again' &&
+		home_would_leave 'fd 3.*may not open again' && stop
+}
+
+# test_read_only_output [NODE]: like cp and git, the job writes to files that are read-only.
+test_read_only_output() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- bash -c \
+		"umask 222; exec 3>$DIR/out 4<>$DIR/db; { $steps; } | while read -r n; do
+			echo \$n >&4; echo \$n >&3; done; exit 7" "$STEP") &&
+		has_lines "$DIR/out" 1 && { [ -z "${1:-}" ] || move "$1"; } && keep && allow_step 2 &&
+		has_lines "$DIR/out" '1 2' && put_down && allow_step 3 && bring_back n1 && ends_with_7 &&
+		has_lines "$DIR/out" '1 2 3' && has_lines "$DIR/db" '1 2 3' &&
+		[ "$(on n1 stat -c %a "$DIR/out" "$DIR/db" | xargs)" = '444 444' ]
 }
 
 # The job is a script on its home's disk, has files of /proc/self open, and is saved abroad.
@@ -433,6 +445,8 @@ batch_tests() {
 	add -     "restored: its log is cut back" test_log_cut
 	add -     "restored: the log of a guest is cut back" test_log_cut n2
 	add -     "restored: a job that keeps opening directories" test_changing_directories
+	add debug "restored: output that is read-only" test_read_only_output
+	add -     "restored: read-only output of a guest" test_read_only_output n2
 	add -     "restored: a file that is written in place" test_written_in_place
 	add -     "restored: a script that was saved abroad" test_script_abroad
 	add -     "restored: mapped files that are replaced or gone" test_mapped_files

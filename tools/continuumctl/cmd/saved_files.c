@@ -175,6 +175,12 @@ static int open_file(const struct saved_file *f, int flags, struct stat *st)
 {
 	int fd = open_path(f, flags & O_PATH ? flags : flags | O_NONBLOCK | O_NOCTTY, 0);
 
+	if (fd == -EACCES && flags & O_ACCMODE && !(f->rec->mode & S_IWUSR)) {
+		int place = open_path(f, O_PATH, 0);
+
+		fd = place < 0 ? place : reopen_as_owner(place, flags | O_NONBLOCK | O_NOCTTY);
+		close(place);
+	}
 	if (fd < 0)
 		return fd;
 	if (!fstat(fd, st) && S_ISREG(st->st_mode))

@@ -308,6 +308,19 @@ static int open_place(const struct place *p, int flags)
 	return -1;
 }
 
+/* If the file was read-only at @a already, the process wrote through an older descriptor. */
+static int open_to_write(const struct place *p, const struct ctm_append *a)
+{
+	int place = a->mode & S_IWUSR ? -1 : open_place(p, O_PATH), fd;
+
+	if (place < 0)
+		return open_place(p, O_RDWR);
+	fd = reopen_as_owner(place, O_RDWR | O_NONBLOCK);
+	close(place);
+	errno = -fd;
+	return fd < 0 ? -1 : fd;
+}
+
 /* ---- the decision ---- */
 
 /* Return by how many seconds the clock of a file server is ahead, as a new file shows it. */
@@ -719,7 +732,7 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
 
 	if (!has_file(&p, f))
 		return 0;
-	fd = open_place(&p, O_RDWR);
+	fd = open_to_write(&p, a);
 	if (fd < 0)
 		return -errno;
 	if (pread(fd, now, length, (off_t)a->pos) != (ssize_t)length || memcmp(now, old, length)) {
@@ -742,7 +755,7 @@ static int undo_size(struct undo *u, const struct ctm_append *a, struct file *f)
 	if (!has_file(&p, f))
 		return 0;
 	if ((uint64_t)p.st.st_size != f->size || f->changed) {
-		fd = open_place(&p, O_RDWR);
+		fd = open_to_write(&p, a);
 		error = note_result(u, f, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size) ?: fdatasync(fd));
 		close(fd);
 	}
