@@ -45,12 +45,12 @@ struct file {
 	struct ctm_append **later;	/* its appends that the second pass has come by */
 	size_t later_count, appends;
 	const struct ctm_append *sized;	/* the first SIZE entry */
+	const struct ctm_append *shed;	/* the last removal that has left it another name */
 	size_t sized_at;		/* the index of that */
 	size_t renamed_at;		/* 1 + the index of its first rename, or 0 */
 	uint64_t size;			/* from that entry, or NOT_SIZED */
 	uint64_t appended, last_len;	/* bytes of all appends, and of the last write */
 	bool created, removed;
-	bool shed_name;			/* it has lost a name that was not its last */
 	bool read, overwritten;
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
 	bool foreign;			/* another program has written to it */
@@ -193,7 +193,8 @@ static void note_removal(struct undo *u, struct file *f, size_t index)
 	if (f->lost && !name->lost_at)
 		name->lost_at = index + 1;
 	f->removed = !has_more_names(a);
-	f->shed_name |= !f->removed;
+	if (!f->removed)
+		f->shed = a;
 }
 
 static void note_contents(struct file *f, const struct ctm_append *a, size_t index)
@@ -527,6 +528,16 @@ static bool link_again(const struct place *p, const struct file *f, const char *
 	return has_file(&other, f) && !linkat(other.directory, other.base, p->directory, p->base, 0);
 }
 
+/* A new file may have the inode number of a removed one, but hardly its time too. */
+static bool looks_like(const struct place *p, const struct ctm_append *a)
+{
+	return p->exists && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
+	       p->st.st_uid == a->uid &&
+	       (S_ISDIR(a->mode) ||
+		((uint64_t)p->st.st_size == a->pos &&
+		 p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns));
+}
+
 static void note_name(struct file *f, const char *path)
 {
 	free(f->seen);
@@ -541,13 +552,15 @@ static int compare_present(const void *one, const void *other)
 }
 
 /* Another program may have removed the last name, and a new file may have the inode number. */
-static bool is_old(const struct undo *u, const char *path)
+static bool is_same_file(const struct undo *u, const struct file *f, const char *path)
 {
+	PLACE(p, path);
 	struct statx st;
 
-	return !statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
-	       st.stx_mask & STATX_BTIME &&
-	       st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec <= u->journal->head->made_ns;
+	return f->remade || f->created || looks_like(&p, f->shed) ||
+	       (!statx(p.directory, p.base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
+		st.stx_mask & STATX_BTIME &&
+		st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec <= u->journal->head->made_ns);
 }
 
 static void search_tree(const struct undo *u, char *top, void *wanted, int64_t end_ms)
@@ -562,7 +575,7 @@ static void search_tree(const struct undo *u, char *top, void *wanted, int64_t e
 		    entry->fts_info != FTS_DEFAULT)
 			continue;
 		found = tfind(&key, &wanted, compare_present);
-		if (found && ((*found)->remade || (*found)->created || is_old(u, entry->fts_path)))
+		if (found && is_same_file(u, *found, entry->fts_path))
 			note_name(*found, entry->fts_path);
 	}
 	if (tree)
@@ -579,7 +592,7 @@ static void search_names(struct undo *u, const char *path)
 	if (u->searched || end <= start)
 		return;
 	for (struct file *f = u->files; f; f = f->next)
-		if (f->shed_name && (!f->removed || f->seen))
+		if (f->shed && (!f->removed || f->seen))
 			must(tsearch(f, &wanted, compare_present));
 	snprintf(top, sizeof(top), "%.*s", (int)(strrchr(path, '/') - path), path);
 	search_tree(u, top, wanted, end);
@@ -597,16 +610,6 @@ static bool relink(struct undo *u, const struct place *p, const char *path, stru
 		return true;
 	search_names(u, path);
 	return link_again(p, f, f->seen);
-}
-
-/* A new file may have the inode number of a removed one, but hardly its time too. */
-static bool looks_like(const struct place *p, const struct ctm_append *a)
-{
-	return p->exists && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
-	       p->st.st_uid == a->uid &&
-	       (S_ISDIR(a->mode) ||
-		((uint64_t)p->st.st_size == a->pos &&
-		 p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns));
 }
 
 /* Another user may have made a directory of that name, to get the file. */
