@@ -503,9 +503,10 @@ static bool opens_file(const struct home_call *c, struct ctm_process *p, struct 
 	       !uid_eq(file_inode(f)->i_uid, current_fsuid());
 }
 
-static long refuse_open(struct ctm_process *p, const struct pt_regs *a)
+/* The deputy would open a named pipe without O_CREAT, so it cannot stand in for the call. */
+static long open_protected(struct ctm_process *p, const struct pt_regs *a)
 {
-	return -EACCES;
+	return ctm_recall(p, "opens another user's file in a sticky directory");
 }
 
 static bool changes_mount(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
@@ -570,7 +571,7 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
-	ASK("security_file_open", opens_file,	refuse_open),
+	ASK("security_file_open", opens_file,	open_protected),
 	FUNCTION("security_inode_follow_link", follows_protected, PROTECTED),
 	FUNCTION("mnt_want_write", changes_mount, NULL),
 	FUNCTION("mnt_want_write_file", changes_file, NULL),

@@ -80,9 +80,11 @@ static void add_shared(struct list *list)
 		    statx(AT_FDCWD, mount->mnt_dir, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_INO,
 			  &root))
 			continue;
-		snprintf(identity, sizeof(identity), "%s %s %llu %d%d", mount->mnt_type,
+		snprintf(identity, sizeof(identity), "%s %s %llu %d%d%d%d%d", mount->mnt_type,
 			 mount->mnt_fsname, (unsigned long long)root.stx_ino,
-			 !!hasmntopt(mount, "ro"), !!hasmntopt(mount, "noexec"));
+			 !!hasmntopt(mount, "ro"), !!hasmntopt(mount, "noexec"),
+			 !!hasmntopt(mount, "nosuid"), !!hasmntopt(mount, "nodev"),
+			 !!hasmntopt(mount, "nosymfollow"));
 		add_entry(list, VIEW_PATH_SHARED, mount->mnt_dir, identity);
 	}
 	if (table)

@@ -285,12 +285,22 @@ meets_planted_files() {
 	local command here_says
 
 	for command in 'echo >link' 'echo >>file' 'echo <>pipe' 'cat plain/link' 'cat directory/file' \
-		'readlink link; cat file; stat -c %b file link; echo >own; echo >>own'; do
+		'exec 3<file; echo more >>/proc/self/fd/3' \
+		'readlink link; head -n 1 file; stat -c %b file link; echo >own; echo >>own'; do
 		here_says=$(as n1 sh -c "cd $dir; $command" 2>&1)
 		diff <(echo "$here_says") <(as n1 "$ctl" run --to n2 -- sh -c "cd $dir; $command" 2>&1) || return
 		echo "$here_says" >>"$work/planted"
 	done
 	[ "$(grep -c 'denied\|Too many' "$work/planted")" = 4 ] && [ "$(on n1 cat "$dir/victim")" = old ]
+}
+
+# The nodes share a file system, and only the home has mounted it with nosymfollow.
+test_shared_nosymfollow() {
+	local link=$SHARED/link.$count status=0
+
+	as n1 ln -s /etc/hostname "$link" && on n1 mount -o remount,bind,nosymfollow "$SHARED" &&
+		says_and_fails 'Too many levels' as n1 "$ctl" run --to n2 -- cat "$link" || status=1
+	on n1 mount -o remount,bind,symfollow "$SHARED" && as n1 cat "$link" && return $status
 }
 
 # Only the home has the protections.
@@ -328,6 +338,7 @@ security_tests() {
 	add -                "security: a stopped deputy does not delay the end of a killed job" \
 		test_kill_with_unread_terminal
 	add gate,debug       "security: planted files in /tmp are refused on another node" test_protected_files
+	add -                "security: nosymfollow holds on a shared file system" test_shared_nosymfollow
 	add debug            "security: noexec holds on another node" with_noexec runs_no_code
 	add -                "security: noexec holds in a restore" with_noexec restores_no_code
 }
