@@ -268,6 +268,7 @@ struct ctm_rw_state {
 #define CTM_RW_REWRITTEN	(1u << 5)	/* changed before its end since the last fsync */
 #define CTM_RW_CLEAN		(1u << 6)	/* final: no unanswered operation has run */
 #define CTM_RW_ADOPTED		(1u << 7)	/* REOPEN at a new home: give the log this size */
+#define CTM_RW_INHERITED	(1u << 8)	/* the process could not open it by its path */
 
 /**
  * struct ctm_rw_result - RESULT payload

@@ -11,6 +11,7 @@
 #include <linux/magic.h>
 #include <linux/major.h>
 #include <linux/mm.h>
+#include <linux/namei.h>
 #include <linux/pid.h>
 #include <linux/pipe_fs_i.h>
 #include <linux/sched/signal.h>
@@ -44,6 +45,8 @@ static bool read_only(const struct file *f)
 	return (f->f_flags & O_ACCMODE) == O_RDONLY;
 }
 
+#define NOT_AGAIN	"a file that its user may not open again"
+
 static bool is_user_fs(const struct file *f)
 {
 	return ctm_fs_users(file_inode(f)->i_sb);
@@ -76,8 +79,36 @@ static bool may_unprotect(struct task_struct *task, const struct file *f)
 	       uid_eq(inode->i_uid, task_uid(task)) && !IS_IMMUTABLE(inode);
 }
 
-/* The descriptor may be inherited from another user, or the file's mode may have changed. */
-static bool may_reopen(struct ctm_files *t, const struct file *f)
+/* If @at is the root of a mount, move it to the mount point. Return false at the top. */
+static bool has_parent(struct path *at)
+{
+	while (at->dentry == at->mnt->mnt_root)
+		if (!follow_up(at))
+			return false;
+	return !IS_ROOT(at->dentry);
+}
+
+/* Only a file that another user has opened is likely to lie below a closed directory. */
+static bool may_reach(struct task_struct *task, const struct file *f)
+{
+	struct path at = *file_user_path(f);
+	bool ret = true;
+
+	if (uid_eq(f->f_cred->fsuid, task_uid(task)))
+		return true;
+	path_get(&at);
+	while (ret && has_parent(&at)) {
+		struct dentry *parent = dget_parent(at.dentry);
+
+		dput(at.dentry);
+		at.dentry = parent;
+		ret = ctm_fs_users(parent->d_sb) || ctm_task_may(task, &at, MAY_EXEC);
+	}
+	path_put(&at);
+	return ret;
+}
+
+bool ctm_may_reopen(struct ctm_files *t, const struct file *f)
 {
 	int mask = (f->f_mode & FMODE_READ ? MAY_READ : 0) |
 		   (f->f_mode & FMODE_WRITE ? MAY_WRITE : 0);
@@ -87,7 +118,8 @@ static bool may_reopen(struct ctm_files *t, const struct file *f)
 		return true;
 	ctm_each_tgroup(m, t->tree)
 		if (ctm_task_may(m->leader, file_user_path(f),
-				 may_unprotect(m->leader, f) ? mask & ~MAY_WRITE : mask))
+				 may_unprotect(m->leader, f) ? mask & ~MAY_WRITE : mask) &&
+		    may_reach(m->leader, f))
 			return true;
 	return false;
 }
@@ -103,8 +135,8 @@ static bool writes_to_host(const struct ctm_files *t, const struct file *f)
 /* A checkpoint reopens whatever is at the path later. The file offset is no longer shared. */
 static void classify_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
 {
-	if (!may_reopen(t, o->file)) {
-		ctm_open_as_stream(t, o, "a file that its user may not open again");
+	if (!ctm_may_reopen(t, o->file)) {
+		ctm_open_as_stream(t, o, NOT_AGAIN);
 		return;
 	}
 	if (t->c && t->c->increment && writes_to_host(t, o->file)) {
@@ -123,6 +155,8 @@ static void classify_remote_for_checkpoint(struct ctm_files *t, struct ctm_open 
 
 	if (!ctm_rfile_describe(o->file, &state, NULL))
 		ctm_open_as_stream(t, o, "a file that is at its home");
+	else if (le32_to_cpu(state.flags) & CTM_RW_INHERITED)
+		ctm_open_as_stream(t, o, NOT_AGAIN);
 	else if (le32_to_cpu(state.flags) & CTM_RW_HAS_LOCKS)
 		refuse_file(o, "holds a lock at its home (migrate it home first)");
 	else

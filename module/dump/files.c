@@ -225,7 +225,8 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 {
 	struct ctm_rw_state state;
 
-	if (!ctm_rfile_describe(o->file, &state, r->path)) {
+	if (!ctm_rfile_describe(o->file, &state, r->path) ||
+	    le32_to_cpu(state.flags) & CTM_RW_INHERITED) {
 		if (c->increment) {
 			r->u[0] = ctm_rfile_handle(o->file);
 			r->u[1] = file_inode(o->file)->i_ino;
@@ -322,7 +323,10 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 	int err;
 
 	if (o->kind == CTM_FILE_HOME && !o->handle && !c->checkpoint) {
-		err = ctm_rfile_export(c->p, o->file, &o->handle);
+		bool inherited = S_ISREG(file_inode(o->file)->i_mode) &&
+				 !ctm_may_reopen(&ctm_state(c)->files, o->file);
+
+		err = ctm_rfile_export(c->p, o->file, inherited, &o->handle);
 		if (err)
 			return ctm_fail(c, err, "fd %d: cannot be kept at home: %s", o->fd,
 					ctm_error_string(err));

@@ -596,6 +596,8 @@ bool ctm_sock_carries(struct file *f);
 int ctm_sock_collect(struct ctm_files *t, struct ctm_open *o);
 /* Returns false if the socket stays on the home node. */
 bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o);
+/* Could a member open @f by its path? It may be inherited, or its mode may have changed. */
+bool ctm_may_reopen(struct ctm_files *t, const struct file *f);
 bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o);
 /* Returns false if the file is not unlinked, or if it stays on the home node. */

@@ -151,11 +151,17 @@ void ctm_rfiles_free(struct ctm_process *p)
 	p->rfiles = NULL;
 }
 
-int ctm_rfile_export(struct ctm_process *p, struct file *f, u64 *handle)
+int ctm_rfile_export(struct ctm_process *p, struct file *f, bool inherited, u64 *handle)
 {
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
+	int err = rf ? ctm_home_export(rf, f, handle) : -ENOMEM;
+	struct ctm_hfile *hf = err || !inherited ? NULL : ctm_hfile_find(rf, *handle);
 
-	return rf ? ctm_home_export(rf, f, handle) : -ENOMEM;
+	if (hf) {
+		WRITE_ONCE(hf->inherited, true);
+		ctm_hfile_put(hf);
+	}
+	return err;
 }
 
 int ctm_rfiles_inherit(struct ctm_process *p)

@@ -41,6 +41,7 @@ struct poll_table_struct;
  * ctm_rfile_export() - add an open file to the home node's table
  * @p: process that owns the file
  * @f: open file
+ * @inherited: @p could not open it by its path, so a checkpoint must not rely on that
  * @handle: receives the handle; the same file always gets the same handle
  *
  * The table holds a reference to @f until the process runs at home again or exits.
@@ -49,7 +50,7 @@ struct poll_table_struct;
  * Return: 0, -EMFILE if the table is full, -EOPNOTSUPP for a directory, an O_PATH file or an
  * unsupported socket, -ESRCH if the process has exited, or -ENOMEM.
  */
-int ctm_rfile_export(struct ctm_process *p, struct file *f, u64 *handle);
+int ctm_rfile_export(struct ctm_process *p, struct file *f, bool inherited, u64 *handle);
 /**
  * ctm_rfiles_keep_mounts() - keep the mount namespaces that the exported files were opened in
  * @p: frozen process, all of whose files have been exported

@@ -190,6 +190,7 @@ struct ctm_hwait {
  * @pollable: reads and writes can block
  * @regular: it is a regular file
  * @log: it is the log of a detached process
+ * @inherited: see CTM_RW_INHERITED; accessed without a lock
  * @rewritten: see CTM_RW_REWRITTEN; accessed without a lock
  * @lost: a crash has lost data, and no call has failed for that yet; accessed without a lock
  * @path: of a regular file when it was exported, or NULL
@@ -224,7 +225,7 @@ struct ctm_hfile {
 	bool denies_write, twin;
 	u32 member;
 	bool pollable;
-	bool regular, log, rewritten, lost;
+	bool regular, log, inherited, rewritten, lost;
 	char *path;
 	struct list_head reopened;
 	u64 was_share;

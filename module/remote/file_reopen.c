@@ -132,6 +132,7 @@ void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 	out->flags = cpu_to_le32(CTM_RW_REGULAR | (hf->log ? CTM_RW_LOG : 0) |
 				 (f->f_mode & FMODE_WRITE ? CTM_RW_WRITABLE : 0) |
 				 (READ_ONCE(hf->rewritten) ? CTM_RW_REWRITTEN : 0) |
+				 (READ_ONCE(hf->inherited) && !hf->log ? CTM_RW_INHERITED : 0) |
 				 (file_count(f) > 1 ? CTM_RW_SHARED : 0) |
 				 (is_locked(f) ? CTM_RW_HAS_LOCKS : 0));
 }

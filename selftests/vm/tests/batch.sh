@@ -72,6 +72,27 @@ test_cannot_reopen() {
 		home_would_leave 'fd 3.*may not open again' && stop
 }
 
+# roots_output MODE COMMAND...: like systemd, root opens the output of the user's COMMAND. The file has
+# MODE, and only root can enter its directory unless MODE is 644.
+roots_output() {
+	on n1 sh -c 'install -d -m "$([ "$1" = 644 ] && echo 755 || echo 700)" "$0" && : >"$0/out" &&
+		chmod "$1" "$0/out" && shift && exec setpriv --clear-groups --regid nogroup "$@" >>"$0/out"' \
+		"$DIR.root" "$1" --reuid "$USER" "${@:2}"
+}
+
+# test_inherited_output MODE NODE: the restored job writes to the output of the restore instead.
+test_inherited_output() {
+	local runner before
+
+	step_dirs && before=$(ctl n1 ps | awk '{ print $1 }') || return
+	roots_output "$1" "$ctl" run --to "$2" -- sh -c "$steps" "$STEP" &
+	runner=$!
+	has_lines "$DIR.root/out" 1 && GPID=$(ctl n1 ps | awk '{ print $1 }' | grep -vxF "$before") &&
+		keep && put_down && allow_step 2 && allow_step 3 || return
+	wait "$runner"
+	[ "$(as n1 "$ctl" restore "$IMAGE" | xargs)" = '2 3' ]
+}
+
 # test_read_only_output [NODE]: like cp and git, the job writes to files that are read-only.
 test_read_only_output() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d -- bash -c \
@@ -445,6 +466,8 @@ batch_tests() {
 	add -     "restored: its log is cut back" test_log_cut
 	add -     "restored: the log of a guest is cut back" test_log_cut n2
 	add -     "restored: a job that keeps opening directories" test_changing_directories
+	add debug "restored: output of a guest that root has opened" test_inherited_output 644 n2
+	add debug "restored: output in a directory of root" test_inherited_output 666 n1
 	add debug "restored: output that is read-only" test_read_only_output
 	add -     "restored: read-only output of a guest" test_read_only_output n2
 	add -     "restored: a file that is written in place" test_written_in_place
