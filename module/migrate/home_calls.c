@@ -503,10 +503,10 @@ static bool opens_file(const struct home_call *c, struct ctm_process *p, struct 
 	       !uid_eq(file_inode(f)->i_uid, current_fsuid());
 }
 
-/* The deputy would open a named pipe without O_CREAT, so it cannot stand in for the call. */
-static long open_protected(struct ctm_process *p, const struct pt_regs *a)
+/* The deputy cannot stand in for a vfork child here: it would not apply home's rules. */
+static long use_protected(struct ctm_process *p, const struct pt_regs *a)
 {
-	return ctm_recall(p, "opens another user's file in a sticky directory");
+	return ctm_recall(p, "uses a link or file that its home may forbid (fs.protected_*)");
 }
 
 static bool changes_mount(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
@@ -553,7 +553,6 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define SIGNALS		"asks for signals from a file that stays at home"
 #define QUEUES		"uses a message queue"
 #define PAIR		"uses a name with a socket pair"
-#define PROTECTED	"follows a symbolic link that its home may forbid"
 #define SYSV		"uses System V IPC"
 #define NETWORK		"reads /proc/net or /sys/class/net"
 
@@ -571,8 +570,8 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
-	ASK("security_file_open", opens_file,	open_protected),
-	FUNCTION("security_inode_follow_link", follows_protected, PROTECTED),
+	ASK("security_file_open", opens_file,	use_protected),
+	ASK("security_inode_follow_link", follows_protected, use_protected),
 	FUNCTION("mnt_want_write", changes_mount, NULL),
 	FUNCTION("mnt_want_write_file", changes_file, NULL),
 	FUNCTION("security_d_instantiate", makes_name, NULL),

@@ -291,6 +291,10 @@ meets_planted_files() {
 		diff <(echo "$here_says") <(as n1 "$ctl" run --to n2 -- sh -c "cd $dir; $command" 2>&1) || return
 		echo "$here_says" >>"$work/planted"
 	done
+	# A child of vfork(2) cannot go home, and must get an error.
+	says_and_fails 'Error' as n1 "$ctl" run --to n2 -- python3 -c 'import os, sys
+os.posix_spawn("/bin/true", ["true"], {}, file_actions=[(os.POSIX_SPAWN_OPEN, 1, sys.argv[1], 1, 0)])' \
+		"$dir/link" || return
 	[ "$(grep -c 'denied\|Too many' "$work/planted")" = 4 ] && [ "$(on n1 cat "$dir/victim")" = old ]
 }
 
