@@ -80,24 +80,22 @@ static bool may_unprotect(struct task_struct *task, const struct file *f)
 }
 
 /* If @at is the root of a mount, move it to the mount point. Return false at the top. */
-static bool has_parent(struct path *at)
+static bool has_parent(struct path *at, const struct path *root)
 {
-	while (at->dentry == at->mnt->mnt_root)
+	while (!path_equal(at, root) && at->dentry == at->mnt->mnt_root)
 		if (!follow_up(at))
 			return false;
-	return !IS_ROOT(at->dentry);
+	return !path_equal(at, root) && !IS_ROOT(at->dentry);
 }
 
-/* Only a file that another user has opened is likely to lie below a closed directory. */
-static bool may_reach(struct task_struct *task, const struct file *f)
+bool ctm_may_reach(struct task_struct *task, const struct path *path)
 {
-	struct path at = *file_user_path(f);
+	struct path at = *path, root = { };
 	bool ret = true;
 
-	if (uid_eq(f->f_cred->fsuid, task_uid(task)))
-		return true;
+	ctm_root_of(task, &root);
 	path_get(&at);
-	while (ret && has_parent(&at)) {
+	while (ret && has_parent(&at, &root)) {
 		struct dentry *parent = dget_parent(at.dentry);
 
 		dput(at.dentry);
@@ -105,6 +103,7 @@ static bool may_reach(struct task_struct *task, const struct file *f)
 		ret = ctm_fs_users(parent->d_sb) || ctm_task_may(task, &at, MAY_EXEC);
 	}
 	path_put(&at);
+	path_put(&root);
 	return ret;
 }
 
@@ -119,7 +118,7 @@ bool ctm_may_reopen(struct ctm_files *t, const struct file *f)
 	ctm_each_tgroup(m, t->tree)
 		if (ctm_task_may(m->leader, file_user_path(f),
 				 may_unprotect(m->leader, f) ? mask & ~MAY_WRITE : mask) &&
-		    may_reach(m->leader, f))
+		    ctm_may_reach(m->leader, file_user_path(f)))
 			return true;
 	return false;
 }

@@ -137,6 +137,12 @@ static void check_threads(struct ctm_explain_ctx *x)
 		ctm_stop(x, "has %u threads: at most %u can move", n, CTM_THREADS_MAX);
 }
 
+static bool may_enter(struct task_struct *t, const struct path *dir)
+{
+	return ctm_fs_users(dir->dentry->d_sb) ||
+	       (ctm_task_may(t, dir, MAY_EXEC) && ctm_may_reach(t, dir));
+}
+
 static void check_cwd(struct ctm_explain_ctx *x)
 {
 	struct path pwd = { };
@@ -150,6 +156,9 @@ static void check_cwd(struct ctm_explain_ctx *x)
 	      ctm_dir_removed_refused(&pwd, x->leader) : NULL;
 	if (why)
 		ctm_stop(x, "its working directory %s: cannot move", why);
+	else if (x->checkpoint && pwd.dentry && !may_enter(x->leader, &pwd))
+		ctm_stop(x, "its user may not enter its working directory again: %s",
+			 ctm_refusal_text(true));
 	path_put(&pwd);
 }
 
