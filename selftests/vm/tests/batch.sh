@@ -72,6 +72,21 @@ test_cannot_reopen() {
 		home_would_leave 'fd 3.*may not open again' && stop
 }
 
+# A restore could not reach the job's file, or its working directory.
+test_closed_directory() {
+	step_dirs && start_after "mkdir -p $DIR/a/b; exec 3>$DIR/a/b/file; chmod 0 $DIR/a" &&
+		no_checkpoint 'fd 3.*may not open again' && stop && as n1 chmod 700 "$DIR/a" && rm "$(here "$STOP")" &&
+		: >"$(here "$OUT")" && start_after "cd $DIR/a/b; chmod 0 .." && no_checkpoint 'working directory' && stop
+}
+
+# Another program appends to the job's input, as it may while a node stops and boots.
+test_input_grows() {
+	step_dirs && start_after "echo 1 >$DIR/input; exec 3<$DIR/input" && keep && put_down &&
+		as n1 sh -c 'echo 2 >>"$0"' "$DIR/input" && refused n1 'input: another file' "$IMAGE" &&
+		bring_back n1 --keep-output && restore_said 'input has been changed' && put_down &&
+		as n1 sed -i s/1/3/ "$DIR/input" && refused n1 'input: another file' --keep-output "$IMAGE"
+}
+
 # roots_output MODE COMMAND...: like systemd, root opens the output of the user's COMMAND. The file has
 # MODE, and only root can enter its directory unless MODE is 644.
 roots_output() {
@@ -468,6 +483,8 @@ batch_tests() {
 	add -     "restored: a job that keeps opening directories" test_changing_directories
 	add debug "restored: output of a guest that root has opened" test_inherited_output 644 n2
 	add debug "restored: output in a directory of root" test_inherited_output 666 n1
+	add debug "checkpoint refuses what lies below a closed directory" test_closed_directory
+	add -     "restored: an input that has grown" test_input_grows
 	add debug "restored: output that is read-only" test_read_only_output
 	add -     "restored: read-only output of a guest" test_read_only_output n2
 	add -     "restored: a file that is written in place" test_written_in_place

@@ -447,6 +447,9 @@ static int put_files_back(struct restoring *r)
 		return RUN_FAILED;
 	r->saved.ended_ns = r->changes.ended_ns;
 	r->saved.rewinds = has_local_journal(r);
+	if (r->output == OUTPUT_KEEP && is_at_home(r) &&
+	    saved_files_accept_changes(&r->saved, r->source.reader.head.made_ns))
+		return RUN_FAILED;
 	return saved_files_decide(&r->saved) ? RUN_FAILED : DONE;
 }
 

@@ -41,6 +41,7 @@ struct saved_file {
 	const struct ctm_rec_creds *creds;
 	int64_t made_ns;		/* of the checkpoint */
 	bool gone, differs;
+	bool rewritten;			/* see saved_files_accept_changes() */
 	bool own;			/* see saved_files_own() */
 	uint32_t memfd;			/* the FILE that gets the saved contents, or 0 */
 	int fd;				/* while it is compared or filled; otherwise -1 */
@@ -466,6 +467,37 @@ static bool is_made(const struct saved_files *s, const char *path)
 	return false;
 }
 
+/* The inode number may change with a reboot. The time of birth shows that it was not replaced. */
+static int accept_change(struct saved_file *f, enum later_output how)
+{
+	int fd = open_path(f, O_PATH, 0);
+	struct statx st;
+
+	(void)how;
+	f->rewritten = fd >= 0 && !statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, &st) &&
+		       st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) <= f->made_ns &&
+		       (st.stx_size != f->rec->isize || statx_ns(st.stx_mtime) != f->rec->mtime_ns);
+	if (f->rewritten)
+		say_changed(f);
+	close(fd);
+	return 0;
+}
+
+int saved_files_accept_changes(struct saved_files *s, int64_t made_ns)
+{
+	int error = 0;
+
+	for (uint32_t i = 0; !error && i < s->count; i++) {
+		struct saved_file *f = s->file[i];
+
+		if (!f || f->rec->kind != CTM_FILE_PATH || !was_constant(f) || has_contents(f))
+			continue;
+		f->made_ns = made_ns;
+		error = as_process(accept_change, f, OUTPUT_KEEP);
+	}
+	return error;
+}
+
 int saved_files_decide(struct saved_files *s)
 {
 	int error = 0;
@@ -497,6 +529,11 @@ static void edit_file(const struct saved_file *f, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *to = (void *)(rec + 1);
 
+	if (f && f->rewritten) {
+		to->isize = CTM_FILE_OWNED_BY | (to->u[1] - 1);
+		to->u[1] = 0;
+		to->mtime_ns = 0;
+	}
 	if (!f || !f->memfd)
 		return;
 	*to = (struct ctm_rec_file){

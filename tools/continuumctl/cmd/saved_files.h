@@ -8,6 +8,8 @@
 #ifndef CONTINUUMCTL_SAVED_FILES_H
 #define CONTINUUMCTL_SAVED_FILES_H
 
+#include <sys/stat.h>
+
 #include "lib/imagefile.h"
 
 /* What becomes of data that was appended to a file after the checkpoint. */
@@ -39,6 +41,11 @@ struct saved_files {
 	struct ctm_rec_mark mark;
 };
 
+static inline int64_t statx_ns(struct statx_timestamp t)
+{
+	return t.tv_sec * 1000000000 + t.tv_nsec;
+}
+
 /* Was the process suspended for good, so that it has probably not run since the checkpoint? */
 static inline bool saved_files_was_stopped(const struct saved_files *s, const struct image_head *head)
 {
@@ -47,6 +54,9 @@ static inline bool saved_files_was_stopped(const struct saved_files *s, const st
 
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);
+
+/* Let the process go on with the files that it reads, if they were changed in place since then. */
+int saved_files_accept_changes(struct saved_files *s, int64_t made_ns);
 
 /* Decide about the mapped files, and create those again that were being written and are gone. */
 int saved_files_decide(struct saved_files *s);

@@ -559,8 +559,7 @@ static bool is_same_file(const struct undo *u, const struct file *f, const char 
 
 	return f->remade || f->created || looks_like(&p, f->shed) ||
 	       (!statx(p.directory, p.base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
-		st.stx_mask & STATX_BTIME &&
-		st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec <= u->journal->head->made_ns);
+		st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) <= u->journal->head->made_ns);
 }
 
 static void search_tree(const struct undo *u, char *top, void *wanted, int64_t end_ms)
