@@ -409,9 +409,13 @@ static int protection_level(const char *kind)
 	return digit - '0';
 }
 
-/* statfs(2) costs a round trip on NFS, so the last answer lasts for a while. */
-static bool forbids_links(const struct node *node)
+/*
+ * statfs(2) costs a round trip on NFS, so the last answer lasts for a while. Some file servers follow
+ * a link for it, so ask about its directory.
+ */
+static bool forbids_links(const struct node *link)
 {
+	const struct node *node = link->parent && link->parent->fd >= 0 ? link->parent : link;
 	static struct { uint64_t mount, until; bool forbids; } last;
 	struct statfs fs;
 

@@ -282,13 +282,14 @@ with_noexec() {
 # Another user has prepared a link, a file and a named pipe in a sticky directory of the home. Each
 # command must say the same at home and on n2.
 meets_planted_files() {
-	local command here_says
+	local command here_says there_says
 
 	for command in 'echo >link' 'echo >>file' 'echo <>pipe' 'cat plain/link' 'cat directory/file' \
 		'exec 3<file; echo more >>/proc/self/fd/3' \
 		'readlink link; head -n 1 file; stat -c %b file link; echo >own; echo >>own'; do
 		here_says=$(as n1 sh -c "cd $dir; $command" 2>&1)
-		diff <(echo "$here_says") <(as n1 "$ctl" run --to n2 -- sh -c "cd $dir; $command" 2>&1) || return
+		there_says=$(as n1 "$ctl" run --to n2 -- sh -c "cd $dir; $command" 2>&1)
+		[ "$here_says" = "$there_says" ] || { echo "$command: \"$there_says\", not \"$here_says\""; return 1; }
 		echo "$here_says" >>"$work/planted"
 	done
 	# A child of vfork(2) cannot go home, and must get an error.
