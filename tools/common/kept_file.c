@@ -13,6 +13,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "io.h"
@@ -48,6 +49,13 @@ static bool outlasts_boot(const char *directory, const struct stat *st)
 		more.stx_attributes & STATX_ATTR_MOUNT_ROOT);
 }
 
+/* Without its access control list, a file's mode could admit users whom the list kept out. */
+static mode_t safe_mode(const char *path, const struct stat *st)
+{
+	return getxattr(path, "system.posix_acl_access", NULL, 0) > 0 ?
+	       st->st_mode & ~(mode_t)(S_IRWXG | S_IRWXO) : st->st_mode;
+}
+
 /* With @anywhere, the caller checks the directories above the noted ones before it restores. */
 static bool note_parents(struct kept_file *copy, bool anywhere)
 {
@@ -63,7 +71,7 @@ static bool note_parents(struct kept_file *copy, bool anywhere)
 		if (st.st_uid != geteuid() || copy->depth == CTM_KEPT_DEPTH ||
 		    (!st.st_uid && st.st_mode & (S_IWGRP | S_IWOTH) && !(st.st_mode & S_ISVTX)))
 			break;
-		copy->parents[copy->depth++] = st.st_mode & ALLPERMS;
+		copy->parents[copy->depth++] = safe_mode(directory, &st) & ALLPERMS;
 	}
 	return false;
 }
@@ -110,6 +118,8 @@ static bool describe(int fd, struct kept_file *copy, bool anywhere)
 	    !kept_file_path(fd, copy->path) || !note_parents(copy, anywhere))
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
+	if (!S_ISLNK(st.st_mode))
+		st.st_mode = safe_mode(copy->path, &st);
 	copy->mode = st.st_mode & (S_ISREG(st.st_mode) ? ACCESSPERMS : S_IFMT | ALLPERMS);
 	copy->mode |= !S_ISDIR(st.st_mode) && st.st_nlink > 1 ? KEPT_LINKED : 0;
 	copy->gid = st.st_gid;

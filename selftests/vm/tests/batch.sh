@@ -324,6 +324,15 @@ scratch_job() {
 
 scratch_prints() { bring_back "$1" && ends_with_7 && has_lines "$STEP.out" "$2"; }
 
+# The file's group may do nothing, and one other user may write. Its mode shows that as 660.
+test_scratch_acl() {
+	local acl=0200000001000600ffffffff020006000100000004000000ffffffff10000600ffffffff20000000ffffffff
+
+	scratch_job n1 "echo 1 >\$0; python3 -c 'import os, sys
+os.setxattr(sys.argv[1], \"system.posix_acl_access\", bytes.fromhex(\"$acl\"))' \$0
+		stat -c %a \$0; pause; stat -c %a \$0" && scratch_prints n2 '660 600'
+}
+
 test_scratch_from_afar() { scratch_job n2 'echo 1 >$0; pause; cat $0' && scratch_prints n2 1; }
 
 # The file is replaced by another of the user's, and then by the start of an interrupted restore.
@@ -460,6 +469,7 @@ batch_tests() {
 	add -     "batch: its temporary output comes back" test_batch_temporary_output
 	add -     "restored: closed temporary files, twice on another node" test_scratch_twice
 	add debug "restored: closed temporary files, saved from another node" test_scratch_from_afar
+	add -     "restored: a temporary file with an access control list" test_scratch_acl
 	add -     "restored: a temporary file that is replaced" test_scratch_replaced
 	add -     "restored: a temporary file below an unlisted directory" test_scratch_hidden
 	add -     "restored: a temporary file below another user's directory" test_scratch_squatted
