@@ -299,12 +299,14 @@ os.posix_spawn("/bin/true", ["true"], {}, file_actions=[(os.POSIX_SPAWN_OPEN, 1,
 	[ "$(grep -c 'denied\|Too many' "$work/planted")" = 4 ] && [ "$(on n1 cat "$dir/victim")" = old ]
 }
 
-# The nodes share a file system, and only the home has mounted it with nosymfollow.
+# The nodes share a file system, and only the home has mounted it with nosymfollow. So the host
+# must leave the link to the home.
 test_shared_nosymfollow() {
 	local link=$SHARED/link.$count status=0
 
 	as n1 ln -s /etc/hostname "$link" && on n1 mount -o remount,bind,nosymfollow "$SHARED" &&
-		says_and_fails 'Too many levels' as n1 "$ctl" run --to n2 -- cat "$link" || status=1
+		as n1 "$ctl" run --to n2 -- sh -c '"$0" whereami; cat "$1" >/dev/null; "$0" whereami' \
+			"$ctl" "$link" | xargs | grep -E '^\S+ n2 \S+ n1$' || status=1
 	on n1 mount -o remount,bind,symfollow "$SHARED" && as n1 cat "$link" && return $status
 }
 
@@ -343,7 +345,7 @@ security_tests() {
 	add -                "security: a stopped deputy does not delay the end of a killed job" \
 		test_kill_with_unread_terminal
 	add gate,debug       "security: planted files in /tmp are refused on another node" test_protected_files
-	add -                "security: nosymfollow holds on a shared file system" test_shared_nosymfollow
+	add -                "security: home follows the links of its nosymfollow mount" test_shared_nosymfollow
 	add debug            "security: noexec holds on another node" with_noexec runs_no_code
 	add -                "security: noexec holds in a restore" with_noexec restores_no_code
 }
