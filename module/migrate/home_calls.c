@@ -499,8 +499,8 @@ static bool opens_file(const struct home_call *c, struct ctm_process *p, struct 
 	struct file *f = (struct file *)regs->di;
 
 	ctm_home_disk_open(p, f);
-	return f->f_flags & O_CREAT && !(f->f_mode & FMODE_CREATED) && is_protected(file_inode(f)) &&
-	       !uid_eq(file_inode(f)->i_uid, current_fsuid());
+	return f->f_flags & O_CREAT && !(f->f_mode & FMODE_CREATED) &&
+	       is_protected(file_inode(f)) && !uid_eq(file_inode(f)->i_uid, current_fsuid());
 }
 
 /* The deputy cannot stand in for a vfork child here: it would not apply home's rules. */
