@@ -15,6 +15,7 @@ import os
 import random
 import shutil
 import sqlite3
+import stat
 import struct
 import subprocess
 import sys
@@ -304,8 +305,8 @@ def describe(top):
     for at, directories, files in sorted(os.walk(top)):
         for path in sorted(os.path.join(at, name) for name in directories + files):
             st = os.lstat(path)
-            what = (os.readlink(path) if os.path.islink(path) else
-                    read(path) if os.path.isfile(path) else None)
+            what = (os.readlink(path) if stat.S_ISLNK(st.st_mode) else
+                    read(path) if stat.S_ISREG(st.st_mode) else None)
             found.append((path, st.st_mode, first.setdefault(st.st_ino, path), what))
     return found
 

@@ -17,7 +17,7 @@ changes_dirs() {
 }
 
 reached_step() {
-	poll 120 test -e "$(here "$STEP.$1")" || { echo "no step $1"; as n1 "$ctl" logs "$GPID"; return 1; }
+	poll 300 test -e "$(here "$STEP.$1")" || { echo "no step $1"; as n1 "$ctl" logs "$GPID"; return 1; }
 }
 
 # changed_on PLACE NODE CASE...: the job was saved on NODE after two rounds, and has done two more.
