@@ -48,6 +48,20 @@ static bool ends_with_parent(struct task_struct *leader)
 	return false;
 }
 
+/* Return why the process of the live thread @t cannot be restored, or NULL. */
+static const char *check_member(const struct ctm_process *p, struct task_struct *t)
+{
+	if (task_dfl_cgroup(t) != p->cgrp)
+		return "has left the control group of its capsule";
+	if (ends_with_parent(t))
+		return "has a parent-death signal, and its parent's main thread has ended";
+#ifdef CLONE_AUTOREAP
+	if (t->signal->autoreap)
+		return "is reaped automatically (CLONE_AUTOREAP)";
+#endif
+	return NULL;
+}
+
 /* Fill @m from thread group leader @t. Returns false if the process need not be dumped. */
 static bool fill_member(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct ctm_process *p,
 			struct task_struct *t, struct pid_namespace *ns)
@@ -76,15 +90,9 @@ static bool fill_member(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct c
 		m->e.status = status_of(t);
 	} else if (t->flags & PF_EXITING) {
 		tree->unsettled = true;
-	} else if (task_dfl_cgroup(t) != p->cgrp) {
-		m->refused = "has left the control group of its capsule";
-	} else if (ends_with_parent(t)) {
-		m->refused = "has a parent-death signal, and its parent's main thread has ended";
-#ifdef CLONE_AUTOREAP
-	} else if (t->signal->autoreap) {
-		m->refused = "is reaped automatically (CLONE_AUTOREAP)";
-#endif
 	}
+	if (!(m->leader->flags & PF_EXITING))
+		m->refused = check_member(p, m->leader);
 	get_task_struct(m->leader);
 	m->files = READ_ONCE(m->leader->files);
 	m->fs = READ_ONCE(m->leader->fs);

@@ -326,8 +326,8 @@ int ctm_dump_watch(struct ctm_dump *c, struct ctm_sigwatch *w)
 	if (!w->group)
 		return -ENOMEM;
 	ctm_each_tgroup(m, &s->tree) {
-		get_task_struct(m->leader);
-		w->group[n].leader = m->leader;
+		/* Only the main thread keeps its pid for as long as the group can get signals. */
+		w->group[n].leader = get_task_struct(m->ended ?: m->leader);
 		w->group[n++].mark = m == s->tree.m ? 0 : CTM_PENDING_GROUP | m->e.pid;
 	}
 	w->ngroups = n;

@@ -137,6 +137,8 @@ while not os.path.exists("end"):
 	on n1 pgrep -xf 'sleep infinity' && as n1 touch "/tmp/timeouts.$count/end" && view_ends
 }
 
+test_moved_child() { TREE=1 travels "$@"; }
+
 migrate_tests() {
 	add gate,smoke,debug "moved counter" test_moved counter
 	add gate,smoke,debug "moved fp" test_moved fp
@@ -162,6 +164,8 @@ migrate_tests() {
 	add -                "moved state static" test_moved state.static
 	add debug            "moved threads that have outlived the main one" \
 		test_moved threads alone
+	add gate,debug       "moved threads that have outlived the main one, in a child" \
+		test_moved_child threads alone
 	add -                "moved files that are just made" test_fresh_files
 	add debug            "moved huge pages" test_huge
 	add gate,smoke,debug "moved seccomp filters" test_moved sandbox threads,shared,deadly
