@@ -107,8 +107,9 @@ bool ctm_may_reach(struct task_struct *task, const struct path *path)
 	return ret;
 }
 
-bool ctm_may_reopen(struct ctm_files *t, const struct file *f)
+bool ctm_may_reopen(struct ctm_files *t, const struct ctm_open *o)
 {
+	const struct file *f = o->file;
 	int mask = (f->f_mode & FMODE_READ ? MAY_READ : 0) |
 		   (f->f_mode & FMODE_WRITE ? MAY_WRITE : 0);
 	struct ctm_tgroup *m;
@@ -116,7 +117,8 @@ bool ctm_may_reopen(struct ctm_files *t, const struct file *f)
 	if (is_user_fs(f) || file_inode(f)->i_sb->s_magic == PROC_SUPER_MAGIC)
 		return true;
 	ctm_each_tgroup(m, t->tree)
-		if (ctm_task_may(m->leader, file_user_path(f),
+		if ((!o->holder || m == o->holder) &&
+		    ctm_task_may(m->leader, file_user_path(f),
 				 may_unprotect(m->leader, f) ? mask & ~MAY_WRITE : mask) &&
 		    ctm_may_reach(m->leader, file_user_path(f)))
 			return true;
@@ -134,7 +136,7 @@ static bool writes_to_host(const struct ctm_files *t, const struct file *f)
 /* A checkpoint reopens whatever is at the path later. The file offset is no longer shared. */
 static void classify_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
 {
-	if (!ctm_may_reopen(t, o->file)) {
+	if (!ctm_may_reopen(t, o)) {
 		ctm_open_as_stream(t, o, NOT_AGAIN);
 		return;
 	}
@@ -223,6 +225,10 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		return;
 	if (!strcmp(sb->s_type->name, "mqueue")) {
 		refuse_file(o, "a message queue (mq_open)");
+		return;
+	}
+	if (sb->s_magic == NSFS_MAGIC) {
+		refuse_file(o, "a namespace (/proc/PID/ns)");
 		return;
 	}
 	if (ctm_huge_shift(o->file)) {

@@ -324,7 +324,7 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 
 	if (o->kind == CTM_FILE_HOME && !o->handle && !c->checkpoint) {
 		bool inherited = S_ISREG(file_inode(o->file)->i_mode) &&
-				 !ctm_may_reopen(&ctm_state(c)->files, o->file);
+				 !ctm_may_reopen(&ctm_state(c)->files, o);
 
 		err = ctm_rfile_export(c->p, o->file, inherited, &o->handle);
 		if (err)
