@@ -88,9 +88,11 @@ void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 		ctm_home_disk_name(p, f->f_path.dentry, inode);
 }
 
+/* An open of /dev/null with O_CREAT gets here too. Runs under RCU. */
 void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
 {
-	if (is_homes(p, mnt->mnt_sb))
+	if (is_homes(p, mnt->mnt_sb) &&
+	    !(ctm_fs_view(mnt->mnt_sb) && !strcmp(READ_ONCE(mnt->mnt_root->d_name.name), "dev")))
 		note_use(p, true);
 }
 

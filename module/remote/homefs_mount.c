@@ -24,11 +24,11 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/image.h"
+#include "process/recall.h"
 #include "process/usage.h"
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 
-/* Tasks that can wait in stat(2) on views at the same time. */
 /* ---- redirected functions of FUSE ---- */
 
 /* FUSE cannot carry the pid -1, by which F_GETLK reports the lock of an open file description. */
@@ -141,7 +141,23 @@ static int on_map(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_map);
 
+static int open_device_instead(void)
+{
+	return ctm_redirect_end(ctm_recall_caller("opens a device"));
+}
+
+/* The view is mounted nodev, because its device numbers would lead to the host's drivers. */
+static int on_may_open(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct inode *inode = d_inode(((const struct path *)regs->si)->dentry);
+
+	return inode && (S_ISCHR(inode->i_mode) || S_ISBLK(inode->i_mode)) &&
+	       ctm_fs_view(inode->i_sb) && ctm_redirect(regs, open_device_instead);
+}
+NOKPROBE_SYMBOL(on_may_open);
+
 static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "may_open", .pre_handler = on_may_open },
 	&(struct kprobe){ .symbol_name = "fuse_file_mmap", .pre_handler = on_map },
 	&(struct kprobe){ .symbol_name = "fuse_get_link", .pre_handler = on_get_link },
 	&(struct kprobe){ .symbol_name = "fuse_file_lock", .pre_handler = on_lock },

@@ -28,6 +28,14 @@
 #define VIEW_PATH_SHARED	'S'	/* a file system that both nodes mount */
 
 /*
+ * The entries of /dev that mean the same on each node. The keeper mounts the host's over home's. The
+ * relay provides the mount points, so that neither the mounts nor their use need the home.
+ */
+#define VIEW_DEVICES	{ "pts", "ptmx", "tty", "null", "zero", "full", "random", "urandom", \
+			  "continuum", "fd", "stdin", "stdout", "stderr" }
+#define VIEW_DEVICE_MAX	16	/* bytes in one of those names */
+
+/*
  * The restorer opens a file that home holds under a handle in two steps. It reads this extended
  * attribute of "/", with the handle appended to the name, and "c" if a copy in local_paths would
  * do. The value is one of the bytes below and a path. It then opens that path.

@@ -2,10 +2,10 @@
 /*
  * Gives a process on a remote host the view of its home node's files.
  *
- * The view becomes the capsule's root.  This node's /dev and /sys, the capsule's /proc, and the
- * trees that both nodes have are mounted in it.  Only the keeper and the restorer keep a reference
- * to the host's own tree.  The restorer maps identical programs and libraries from there, so they
- * need no transfer and no home.
+ * The view becomes the capsule's root.  This node's /sys and standard devices, the capsule's /proc,
+ * and the trees that both nodes have are mounted in it.  Only the keeper and the restorer keep a
+ * reference to the host's own tree.  The restorer maps identical programs and libraries from there,
+ * so they need no transfer and no home.
  *
  * A user controls the files at home, so no symbolic link in the view is followed here.
  */
@@ -54,11 +54,11 @@ static int open_view(struct keeper *k, const struct ctm_land *land, __u32 type, 
 	return fuse;
 }
 
-/* Return a descriptor of the directory @path in the view, which is the working directory. */
+/* Return a descriptor of @path in the view, which is the working directory. */
 static long find_in_view(const char *path)
 {
 	struct open_how how = {
-		.flags = O_PATH | O_DIRECTORY | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS,
+		.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS,
 	};
 
 	return SYS(openat2, AT_FDCWD, path, &how, sizeof(how));
@@ -89,26 +89,41 @@ static long clone_common(const char *entry)
 	return ret < 0 ? ret : tree;
 }
 
-/* Return a detached mount of the view's /dev/shm, which the host's /dev is about to hide. */
-static long clone_shm(void)
+/* Return a detached mount of @path in the view. */
+static long clone_in_view(const char *path)
 {
-	long fd = find_in_view("/dev/shm");
+	long fd = find_in_view(path);
 	long tree = fd < 0 ? fd : SYS(open_tree, fd, "", CLONE_TREE | AT_EMPTY_PATH);
 
 	SYS(close, fd);
 	return tree;
 }
 
-/* Mount the kernel's trees in the working directory, which is the future root. */
-static void attach_kernel_trees(struct keeper *k, int proc)
+/* Mount the kernel's trees in the working directory, which is the future root. Closes @dev. */
+static void attach_kernel_trees(struct keeper *k, int proc, long dev)
 {
-	long shm = clone_shm();
+	long shm = clone_in_view("/dev/shm");
 
 	must(k, attach(proc, "/proc"), "/proc");
-	must(k, attach(SYS(open_tree, AT_FDCWD, "/dev", CLONE_TREE | AT_RECURSIVE), "/dev"), "/dev");
+	must(k, attach(dev, "/dev"), "/dev");
 	must(k, attach(SYS(open_tree, AT_FDCWD, "/sys", CLONE_TREE | AT_RECURSIVE), "/sys"), "/sys");
 	if (shm != -ENOENT)
 		must(k, attach(shm, "/dev/shm"), "/dev/shm");
+}
+
+/* The kernel finds no terminals for a mounted /dev/ptmx, unless that is the one in /dev/pts. */
+static void attach_devices(struct keeper *k)
+{
+	static const char names[][VIEW_DEVICE_MAX] = VIEW_DEVICES;
+	char path[sizeof("/dev/") + VIEW_DEVICE_MAX];
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const char *from = memcmp(names[i], "ptmx", sizeof("ptmx")) ? path : "/dev/pts/ptmx";
+
+		text_format(path, sizeof(path), "/dev/%s", names[i]);
+		must(k, attach(SYS(open_tree, AT_FDCWD, from, CLONE_TREE | AT_SYMLINK_NOFOLLOW), path),
+		     path);
+	}
 }
 
 static void change_root(struct keeper *k)
@@ -129,7 +144,9 @@ void view_enter(struct keeper *k, const struct ctm_land *land)
 	must(k, SYS(mount, "home", STAGE, "fuse", MS_NOSUID | MS_NODEV, options), "mount");
 	SYS(close, fuse);
 	must(k, SYS(chdir, STAGE), "chdir");
-	attach_kernel_trees(k, proc);
+	/* By its own mount, the module tells /dev from home's disk. */
+	attach_kernel_trees(k, proc, clone_in_view("/dev"));
+	attach_devices(k);
 	/* What cannot be mounted is served from home. */
 	for (const char *entry = m.text; *entry; entry += strlen(entry) + 1)
 		attach(clone_common(entry), entry + 1);
@@ -151,7 +168,7 @@ void view_enter_estate(struct keeper *k, struct ctm_land *land)
 		proc = must(k, SYS(open_tree, AT_FDCWD, "/proc", CLONE_TREE), "/proc");
 		must(k, SYS(move_mount, tree, "", AT_FDCWD, STAGE, MOVE_MOUNT_F_EMPTY_PATH), "mount");
 		must(k, SYS(chdir, STAGE), "chdir");
-		attach_kernel_trees(k, proc);
+		attach_kernel_trees(k, proc, SYS(open_tree, AT_FDCWD, "/dev", CLONE_TREE | AT_RECURSIVE));
 		change_root(k);
 	}
 	SYS(close, tree);

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statfs.h>
+#include <sys/sysmacros.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -216,10 +217,21 @@ static bool has_free_writers(const struct node *node)
 		!(node->mode & S_IWOTH));
 }
 
+/* Only a mapping can change such a file, so the host could not write its pages back. */
+static bool has_huge_pages(const struct node *node)
+{
+	struct statfs fs;
+
+	return !major(node->device) && !fstatfs(node->fd, &fs) &&
+	       (uint32_t)fs.f_type == HUGETLBFS_MAGIC;
+}
+
 int files_map(struct node *node)
 {
 	if (!cached_file(node))
 		return 0;
+	if (has_huge_pages(node))
+		return -EBUSY;
 	node_set_mapped(node, true);
 	update_guard(node);
 	files_hint(node, PAGES_VALIDATE);

@@ -138,11 +138,9 @@ bool mounts_device(const char *path, uint64_t *device)
 
 bool mounts_cover(const char *list, const char *path)
 {
-	if (is_within(path, "/dev/shm", 8))
-		return false;
 	for (; *list; list += strlen(list) + 1)
 		if (is_within(path, list + 1, strcspn(list + 1, "\n")))
 			return true;
-	return is_within(path, "/dev", 4) || is_within(path, "/sys", 4) ||
+	return is_within(path, "/dev/pts", 8) || is_within(path, "/sys", 4) ||
 	       is_within(path, "/proc", 5);
 }

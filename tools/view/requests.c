@@ -522,18 +522,41 @@ bool requests_read(void)
 
 /* ---- replies from home ---- */
 
-static void pin_entry(const struct fuse_in_header *in, struct fuse_entry_out *entry)
+static void add_pin(uint64_t parent, const char *name, struct fuse_entry_out *entry)
 {
-	const char *name = (const char *)(in + 1);
 	struct pin *pin = must_alloc(sizeof(*pin) + strlen(name) + 1);
 
 	entry->entry_valid = FOREVER;
 	pin->next = pins;
-	pin->parent = in->nodeid;
+	pin->parent = parent;
 	pin->entry = *entry;
 	strcpy(pin->name, name);
 	pins = pin;
 	pin_count++;
+}
+
+/* No server uses node ids as low as these. */
+static void pin_devices(uint64_t parent)
+{
+	static const char names[][VIEW_DEVICE_MAX] = VIEW_DEVICES;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		struct fuse_entry_out entry = {
+			.nodeid = FUSE_ROOT_ID + 1 + i, .attr_valid = FOREVER,
+			.attr = { .mode = strcmp(names[i], "pts") ? S_IFREG : S_IFDIR, .nlink = 1 },
+		};
+
+		add_pin(parent, names[i], &entry);
+	}
+}
+
+static void pin_entry(const struct fuse_in_header *in, struct fuse_entry_out *entry)
+{
+	const char *name = (const char *)(in + 1);
+
+	add_pin(in->nodeid, name, entry);
+	if (in->nodeid == FUSE_ROOT_ID && !strcmp(name, "dev"))
+		pin_devices(entry->nodeid);
 }
 
 static void note_entry(const struct fuse_in_header *in, struct fuse_entry_out *entry)
