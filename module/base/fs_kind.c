@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Kinds of file systems. */
+#include <linux/ctype.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <linux/user_namespace.h>
@@ -44,4 +45,13 @@ bool ctm_fs_local(const struct super_block *sb)
 bool ctm_fs_users(const struct super_block *sb)
 {
 	return sb->s_magic == FUSE_SUPER_MAGIC || sb->s_user_ns != &init_user_ns;
+}
+
+bool ctm_is_proc_pid_file(const struct file *f)
+{
+	const struct dentry *d = f->f_path.dentry;
+
+	while (!IS_ROOT(d) && !IS_ROOT(d->d_parent))
+		d = d->d_parent;
+	return isdigit(d->d_name.name[0]);
 }

@@ -5,6 +5,7 @@
 
 #include <linux/types.h>
 
+struct file;
 struct super_block;
 
 bool ctm_fs_shared(const struct super_block *sb);
@@ -20,5 +21,14 @@ bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by t
  * Return: true for FUSE and for file systems that were mounted in a user namespace.
  */
 bool ctm_fs_users(const struct super_block *sb);
+
+/**
+ * ctm_is_proc_pid_file() - check whether a file of procfs belongs to a process
+ * @f: the file
+ *
+ * Context: Any.
+ * Return: true for the files below /proc/PID.
+ */
+bool ctm_is_proc_pid_file(const struct file *f);
 
 #endif /* CTM_BASE_FS_KIND_H */

@@ -184,16 +184,6 @@ static void request_retry(struct ctm_files *t, struct ctm_open *o)
 	refuse_file(o, "a file that the destination has not seen yet");
 }
 
-/* Check for files such as /proc/PID/mem, where a write acts on a process that is leaving. */
-static bool is_proc_pid_file(const struct file *f)
-{
-	const struct dentry *d = f->f_path.dentry;
-
-	while (!IS_ROOT(d) && !IS_ROOT(d->d_parent))
-		d = d->d_parent;
-	return isdigit(d->d_name.name[0]);
-}
-
 static void classify_by_home_path(struct ctm_open *o)
 {
 	o->kind = CTM_FILE_PATH;
@@ -241,7 +231,8 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		classify_for_checkpoint(t, o);
 		return;
 	}
-	if (sb->s_magic == PROC_SUPER_MAGIC && !read_only(o->file) && is_proc_pid_file(o->file)) {
+	if (sb->s_magic == PROC_SUPER_MAGIC && !read_only(o->file) &&
+	    ctm_is_proc_pid_file(o->file)) {
 		refuse_file(o, "a file of /proc by which it changes a process");
 		return;
 	}

@@ -67,6 +67,8 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 		return;
 	if (ns.net_ns != &init_net)
 		ctm_stop(x, "is in a network namespace of its own: cannot move");
+	if (READ_ONCE(x->p->changed_mounts) && same_thread_group(x->leader, x->top))
+		ctm_stop(x, "has mounted or unmounted a file system: cannot move");
 	/* The keeper is the leader's parent, both after a start and after a restore. */
 	rcu_read_lock();
 	keeper = pid_alive(x->top) ? get_task_struct(rcu_dereference(x->top->real_parent)) : NULL;

@@ -4,8 +4,8 @@
  * process/recall.h).
  *
  * The objects of these calls live in one kernel, and no file system forwards them: the buffer of a
- * named pipe, file events, message queues, System V objects, and the files that describe the
- * network. Each such call is redirected (base/redirect.h).
+ * named pipe, file events, message queues, System V objects, keys, the files that describe the
+ * network, and the machine's settings. Each such call is redirected (base/redirect.h).
  */
 #include <linux/file.h>
 #include <linux/fs_struct.h>
@@ -13,6 +13,7 @@
 #include <linux/kernfs.h>
 #include <linux/mman.h>
 #include <linux/nsproxy.h>
+#include <linux/pid_namespace.h>
 #include <linux/sched/task_stack.h>
 #include <linux/sem.h>
 #include <linux/uaccess.h>
@@ -26,6 +27,7 @@
 #include "dump/file_id.h"
 #include "migrate/home_calls.h"
 #include "migrate/home_disk.h"
+#include "process/origin.h"
 #include "process/recall.h"
 #include "process/sysv.h"
 #include "process/temporary.h"
@@ -41,6 +43,7 @@
  * @probe: its kprobe
  * @needs_home: checks a call by a task of a process, given the registers of the function
  * @why: the reason for ctm_recall()
+ * @cap: for calls that change the machine: the capability without which they have no effect
  * @kind: for System V calls: the kind of object
  * @by_id: the first argument is the id of a System V object
  * @by_name: it is the key of one, or the name of a message queue
@@ -50,6 +53,7 @@ struct home_call {
 	struct kprobe probe;
 	bool (*needs_home)(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs);
 	const char *why;
+	int cap;
 	enum ctm_ipc_kind kind;
 	bool by_id, by_name;
 	long (*instead)(struct ctm_process *p, const struct pt_regs *args);
@@ -405,6 +409,57 @@ static long ask_policy(struct ctm_process *p, const struct pt_regs *a)
 	return ret;
 }
 
+/* ---- the machine ---- */
+
+static bool has_capability_for(const struct home_call *c)
+{
+	return current_user_ns() == &init_user_ns && cap_raised(current_cap(), c->cap);
+}
+
+static bool changes_machine(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return has_view(c, p, regs) && has_capability_for(c);
+}
+
+/* An image does not have the mounts of its capsule. A member's own namespace ends with it. */
+static bool changes_mounts(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pid *pid = task_pid(current);
+	struct nsproxy keeper;
+
+	if (!has_capability_for(c) || !pid->level)
+		return false;
+	if (has_view(c, p, regs) && !ctm_process_is_home(p))
+		return true;
+	if (ctm_ns_of(pid->numbers[1].ns->child_reaper, &keeper) &&
+	    keeper.mnt_ns == current->nsproxy->mnt_ns)
+		WRITE_ONCE(p->changed_mounts, true);
+	return false;
+}
+
+/* Is this a file of /sys, or one of /proc that does not belong to a process? Runs under RCU. */
+static bool is_setting(const struct file *f)
+{
+	switch (file_inode(f)->i_sb->s_magic) {
+	case PROC_SUPER_MAGIC:
+		return !ctm_is_proc_pid_file(f);
+	case SYSFS_MAGIC: case CGROUP2_SUPER_MAGIC: case DEBUGFS_MAGIC: case TRACEFS_MAGIC:
+	case SECURITYFS_MAGIC: case EFIVARFS_MAGIC:
+		return true;
+	}
+	return false;
+}
+
+static bool writes_setting(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct file *f = (const struct file *)regs->di;
+	u32 nr = task_pt_regs(current)->orig_ax;
+
+	/* In other calls it may be this module that opens a file of the cgroup. */
+	return f->f_mode & FMODE_WRITE && is_setting(f) && has_view(c, p, regs) &&
+	       (nr == __NR_openat || nr == __NR_open || nr == __NR_openat2 || nr == __NR_creat);
+}
+
 /* ---- System V objects ---- */
 
 /* Return the namespace with the objects that @p has borrowed, or NULL if @p is at home. */
@@ -554,6 +609,7 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define QUEUES		"uses a message queue"
 #define PAIR		"uses a name with a socket pair"
 #define SYSV		"uses System V IPC"
+#define KEYS		"uses the kernel's keys"
 #define NETWORK		"reads /proc/net or /sys/class/net"
 
 #define FUNCTION(name, check, reason) \
@@ -561,6 +617,9 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define CALL(name, check, reason)	FUNCTION("__x64_sys_" name, check, reason)
 #define ASK(name, check, call) \
 	{ .probe.symbol_name = name, .needs_home = check, .instead = call }
+#define ADMIN(name, check, capability) \
+	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .cap = capability, \
+	  .why = "calls " name "(2)" }
 #define IPC(name, check, of, id) \
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = SYSV, \
 	  .kind = CTM_IPC_##of, .by_id = id, .by_name = !(id) }
@@ -595,10 +654,37 @@ static struct home_call calls[] = {
 	FUNCTION("unix_dgram_sendmsg", addresses_pair, PAIR),
 	CALL("inotify_add_watch", has_view,	WATCHES),
 	CALL("inotify_rm_watch", has_view,	WATCHES),
-	CALL("fanotify_mark",	has_view,	WATCHES),
+	CALL("fanotify_init",	has_view,	WATCHES),
 #ifdef CONFIG_DNOTIFY
 	FUNCTION("fcntl_dirnotify", has_view,	WATCHES),
 #endif
+	CALL("add_key",		has_view,	KEYS),
+	CALL("request_key",	has_view,	KEYS),
+	CALL("keyctl",		has_view,	KEYS),
+	CALL("quotactl",	has_view,	"asks about disk quotas"),
+	CALL("syslog",		has_view,	"reads the kernel's log"),
+	FUNCTION("security_file_open", writes_setting, "writes to /proc or /sys"),
+	ADMIN("mount",		changes_mounts,	CAP_SYS_ADMIN),
+	ADMIN("umount",		changes_mounts,	CAP_SYS_ADMIN),
+	ADMIN("move_mount",	changes_mounts,	CAP_SYS_ADMIN),
+	ADMIN("mount_setattr",	changes_mounts,	CAP_SYS_ADMIN),
+	ADMIN("fsopen",		changes_machine, CAP_SYS_ADMIN),
+	ADMIN("open_tree",	changes_machine, CAP_SYS_ADMIN),
+	ADMIN("unshare",	changes_machine, CAP_SYS_ADMIN),
+	ADMIN("chroot",		changes_machine, CAP_SYS_CHROOT),
+	ADMIN("sethostname",	changes_machine, CAP_SYS_ADMIN),
+	ADMIN("setdomainname",	changes_machine, CAP_SYS_ADMIN),
+	ADMIN("swapon",		changes_machine, CAP_SYS_ADMIN),
+	ADMIN("swapoff",	changes_machine, CAP_SYS_ADMIN),
+	ADMIN("bpf",		changes_machine, CAP_BPF),
+	ADMIN("init_module",	changes_machine, CAP_SYS_MODULE),
+	ADMIN("finit_module",	changes_machine, CAP_SYS_MODULE),
+	ADMIN("delete_module",	changes_machine, CAP_SYS_MODULE),
+	ADMIN("kexec_file_load", changes_machine, CAP_SYS_BOOT),
+	ADMIN("settimeofday",	changes_machine, CAP_SYS_TIME),
+	ADMIN("clock_settime",	changes_machine, CAP_SYS_TIME),
+	ADMIN("adjtimex",	changes_machine, CAP_SYS_TIME),
+	ADMIN("clock_adjtime",	changes_machine, CAP_SYS_TIME),
 	ASK("__x64_sys_getcwd",	works_in_view,	get_cwd),
 	ASK("mounts_open",	lists_mounts,	open_mounts),
 	ASK("mountinfo_open",	lists_mounts,	open_mounts),
