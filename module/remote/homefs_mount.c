@@ -57,18 +57,34 @@ static int on_lock(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_lock);
 
+/* No access control list applies to the owner, or to root. */
+static bool may_be_closed(const struct inode *dir)
+{
+	if (!(READ_ONCE(dir->i_blocks) & CTM_VIEW_PROTECTED))
+		return false;
+	if (uid_eq(current_fsuid(), GLOBAL_ROOT_UID) && cap_raised(current_cap(), CAP_DAC_OVERRIDE))
+		return false;
+	return !uid_eq(dir->i_uid, current_fsuid()) || !(dir->i_mode & 0100);
+}
+
 /*
- * The kernel follows ".." by itself, but a program at home may have moved the directory. It first
- * checks the permission to search, which FUSE always grants. This runs in place of that check.
+ * The kernel follows "." and ".." by itself, but a program at home may have moved the directory, or
+ * home may forbid to search it. FUSE asks about that permission only with MAY_ACCESS.
  */
 static int search_instead(void *idmap, struct inode *dir, int mask)
 {
-	struct dentry *dentry = mask & MAY_NOT_BLOCK ? NULL : d_find_any_alias(dir);
-	int err = dentry ? ctm_homefs_find_parent(dentry) : 0;
+	struct dentry *dentry;
+	int err;
 
-	if (dentry)
+	if (mask & MAY_NOT_BLOCK)
+		return ctm_redirect_end(-ECHILD);
+	err = dir->i_op->permission(idmap, dir, mask | MAY_ACCESS);
+	dentry = !err && ctm_homefs_climbs_from(dir) ? d_find_any_alias(dir) : NULL;
+	if (dentry) {
+		err = ctm_homefs_find_parent(dentry);
 		dput(dentry);
-	return ctm_redirect_end(mask & MAY_NOT_BLOCK ? -ECHILD : err);
+	}
+	return ctm_redirect_end(err);
 }
 
 static int on_permission(struct kprobe *kp, struct pt_regs *regs)
@@ -77,7 +93,7 @@ static int on_permission(struct kprobe *kp, struct pt_regs *regs)
 	int mask = regs_get_kernel_argument(regs, 2);
 
 	return (mask & ~MAY_NOT_BLOCK) == MAY_EXEC && S_ISDIR(dir->i_mode) &&
-	       ctm_fs_view(dir->i_sb) && ctm_homefs_climbs_from(dir) &&
+	       ctm_fs_view(dir->i_sb) && (may_be_closed(dir) || ctm_homefs_climbs_from(dir)) &&
 	       ctm_redirect(regs, search_instead);
 }
 NOKPROBE_SYMBOL(on_permission);

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/statfs.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "common/io.h"
@@ -427,11 +428,22 @@ static bool forbids_links(const struct node *link)
 	return last.forbids;
 }
 
+/* Could a member lack the right to search this directory? Those of a privileged job differ. */
+static bool may_be_closed(const struct node *node)
+{
+	if (server.uid)
+		return faccessat(node->fd, ".", F_OK, AT_EACCESS) && errno == EACCES;
+	return (node->mode & 0111) != 0111 ||
+	       getxattr(fd_path(node->fd), "system.posix_acl_access", NULL, 0) > 0;
+}
+
 /* The rules are those of may_follow_link() and may_create_in_sticky() in Linux's fs/namei.c. */
 static bool is_protected(const struct node *node)
 {
 	const struct node *parent = node->parent;
 
+	if (S_ISDIR(node->mode))
+		return may_be_closed(node);
 	if (S_ISLNK(node->mode) && forbids_links(node))
 		return true;
 	if (!parent || !(parent->mode & S_ISVTX) || node->uid == parent->uid ||

@@ -2589,9 +2589,9 @@ struct ctm_homefs {
 
 /*
  * FUSE hides the sticky bit from the host's kernel, which also lacks home's mount options. This bit
- * of st_blocks therefore marks a symbolic link that home may refuse to follow, and another file
- * that home may refuse to open with O_CREAT. See fs.protected_symlinks, protected_regular and
- * nosymfollow.
+ * of st_blocks therefore marks a symbolic link that home may refuse to follow, a directory that it
+ * may refuse to search, and another file that it may refuse to open with O_CREAT. See
+ * fs.protected_symlinks, protected_regular and nosymfollow.
  */
 #define CTM_VIEW_PROTECTED	(1ull << 39)
 
