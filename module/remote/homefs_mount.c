@@ -5,7 +5,7 @@
  * FUSE does not tell a server that a file is mapped, and it gives all files one device number. Two
  * assumptions about its client are made here. It hashes inodes by their node id; the relay treats
  * an inode that is not found as mapped, which brings the process home. And it has the functions
- * that are probed below; without them, files keep the device number of the mount.
+ * that are probed below; without them, this node refuses to make a view.
  */
 #include <linux/cgroup.h>
 #include <linux/file.h>
@@ -202,7 +202,7 @@ err_getattr:
 	return err;
 }
 
-static bool probe_getattr(const struct super_block *sb)
+static bool probe_fuse(const struct super_block *sb)
 {
 	bool probed;
 
@@ -213,7 +213,7 @@ static bool probe_getattr(const struct super_block *sb)
 			fuse_module = sb->s_type->owner;
 			__module_get(fuse_module);
 		} else {
-			pr_warn("continuum: cannot probe FUSE: files in a view will have neither the device numbers nor the noexec mounts of their home\n");
+			pr_warn("continuum: cannot probe FUSE: this node accepts only processes that were started with --fs host\n");
 		}
 	}
 	probed = probe_state == PROBED;
@@ -237,9 +237,11 @@ int ctm_homefs_mark(struct ctm_homefs *arg)
 	struct super_block *sb = f ? file_inode(f)->i_sb : NULL;
 	int err = sb && sb->s_magic == FUSE_SUPER_MAGIC ? 0 : -EINVAL;
 
+	if (!err && !probe_fuse(sb))
+		err = -EOPNOTSUPP;
 	if (!err) {
 		strscpy(sb->s_id, CTM_VIEW_ID, sizeof(sb->s_id));
-		arg->state = probe_getattr(sb) ? CTM_HOMEFS_DEVICES : 0;
+		arg->state = CTM_HOMEFS_DEVICES;
 	}
 	if (f)
 		fput(f);

@@ -462,8 +462,10 @@ static void mount_view(void)
 	    fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0))
 		fail_start(errno, "this node cannot mount FUSE: %s", strerror(errno));
 	mark.fd = fsmount(context, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV);
-	if (mark.fd < 0 || homefs_call(relay.device, CTM_HOMEFS_MARK, &mark))
+	if (mark.fd < 0)
 		fail_start(errno, "this node cannot mount FUSE: %s", strerror(errno));
+	if (homefs_call(relay.device, CTM_HOMEFS_MARK, &mark))
+		fail_start(errno, "the module does not support this kernel's FUSE client; upgrade Continuum");
 	close(context);
 	relay.mount = mark.fd;
 	relay.devices = mark.state & CTM_HOMEFS_DEVICES;

@@ -2401,7 +2401,8 @@ struct ctm_serve {
  *	home does not have allow_root; EPERM or ESRCH if home does not expect the process here;
  *	ECONNREFUSED if home has no listener; EDQUOT if the user has too many connections.
  * @CTM_HOMEFS_MARK: Host. Declares the FUSE mount fd to be a view. Sets CTM_HOMEFS_DEVICES in
- *	state if stat(2) on it will decode CTM_VIEW_DEVICE_SHIFT.
+ *	state if stat(2) on it will decode CTM_VIEW_DEVICE_SHIFT. EOPNOTSUPP if the module cannot
+ *	probe this kernel's FUSE client.
  * @CTM_HOMEFS_STATE: Host. Sets state for the process whose keeper has this pid. gpid is a hint,
  *	or 0, and is set to that process.
  * @CTM_HOMEFS_CACHE: Host. Sets CTM_HOMEFS_MAPPED and CTM_HOMEFS_MAPPED_SHARED in state for the
