@@ -12,6 +12,7 @@
  *   fd 4: the cgroup directory for the process
  *   fd 5: /dev/continuum, opened for this keeper alone
  *   fd 6: this program's code in a sealed memfd, if the zygote could create one
+ *   fds 7 and 8, for a standby keeper of the zygote: the node's mountinfo and mount namespace
  *
  * The keeper calls unshare(CLONE_NEWTIME) itself, so that its children get a time namespace whose
  * offsets it can still write.  This must follow the exec, because since 6.3 an exec enters an
@@ -43,6 +44,8 @@
 #define KEEPER_CGROUP_FD	4
 #define KEEPER_DEVICE_FD	5
 #define KEEPER_CODE_FD		6
+#define KEEPER_MOUNTS_FD	7
+#define KEEPER_NAMESPACE_FD	8
 
 #define KEEPER_MSG_MAX		(1u << 20)	/* size limit of the KEEPER_START memfd */
 #define KEEPER_GROUPS_MAX	1024

@@ -44,6 +44,7 @@ struct keeper {
 	__u32 flags;		/* CTM_ADOPT_* */
 	__u32 loginuid;		/* its own, which the job inherits */
 	bool restoring;		/* a restore is in progress and not yet committed */
+	bool watches_mounts;	/* it has KEEPER_MOUNTS_FD and KEEPER_NAMESPACE_FD */
 	bool leader_ended;
 	bool again;		/* reused for another child; continuumd knows only the first */
 	bool gone;		/* the device reported a hangup */
@@ -61,6 +62,8 @@ struct keeper {
 __attribute__((noreturn, format(printf, 3, 4)))
 void keeper_fail(struct keeper *k, int err, const char *fmt, ...);
 bool keeper_tell(struct keeper *k, __u32 type);	/* message continuumd; false if it is gone */
+/* If the node's mounts have changed since this standby keeper was made, take a new copy of them. */
+void keeper_renew_mounts(struct keeper *k);
 
 /**
  * keeper_receive() - wait for a message from continuumd

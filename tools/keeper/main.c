@@ -45,14 +45,11 @@ static void limits_raise(void)
 	}
 }
 
-/* Give children a new time namespace, and mount a private /proc and /dev/pts. */
-static void namespaces_enter(struct keeper *k)
+/* Mount a private /proc and /dev/pts. */
+static void mounts_prepare(struct keeper *k)
 {
-	long ret = SYS(unshare, CLONE_NEWTIME);
+	long ret = SYS(mount, "none", "/", 0, MS_REC | MS_SLAVE, 0);
 
-	if (ret)
-		keeper_fail(k, -ret, "time namespace");
-	ret = SYS(mount, "none", "/", 0, MS_REC | MS_SLAVE, 0);
 	if (ret)
 		keeper_fail(k, -ret, "mount propagation");
 	ret = SYS(mount, "proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, 0);
@@ -61,6 +58,25 @@ static void namespaces_enter(struct keeper *k)
 	k->proc = sys_open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	/* A private devpts lets ptys keep their numbers.  If this fails, the node's is used. */
 	SYS(mount, "devpts", "/dev/pts", "devpts", MS_NOSUID | MS_NOEXEC, "gid=5,mode=620,ptmxmode=666,max=1024");
+}
+
+/* Options such as noexec never propagate to a copy, nor do new mounts below a private one. */
+void keeper_renew_mounts(struct keeper *k)
+{
+	struct sys_pollfd changes = { .fd = KEEPER_MOUNTS_FD, .events = POLLPRI };
+	long ret;
+
+	if (!k->watches_mounts)
+		return;
+	if (SYS(poll, &changes, 1, 0)) {
+		ret = SYS(setns, KEEPER_NAMESPACE_FD, CLONE_NEWNS) ?: SYS(unshare, CLONE_NEWNS);
+		if (ret)
+			keeper_fail(k, -ret, "mount namespace");
+		SYS(close, k->proc);
+		mounts_prepare(k);
+	}
+	SYS(close_range, KEEPER_MOUNTS_FD, KEEPER_NAMESPACE_FD, 0);
+	k->watches_mounts = false;
 }
 
 __attribute__((noreturn, used)) void keeper_main(unsigned long *stack)
@@ -89,7 +105,10 @@ void keeper_begin(struct keeper *k, bool land)
 	long ret;
 
 	open_signalfd(k);
-	namespaces_enter(k);
+	ret = SYS(unshare, CLONE_NEWTIME);	/* for the children */
+	if (ret)
+		keeper_fail(k, -ret, "time namespace");
+	mounts_prepare(k);
 	ret = SYS(setsid);
 	if (ret < 0)
 		keeper_fail(k, -ret, "session");

@@ -115,6 +115,7 @@ void keeper_standby(struct keeper *k)
 	/* The children of one fork have the same limits, clocks and names. */
 	if (!k->again) {
 		keeper_tell(k, KEEPER_RESTORING);
+		keeper_renew_mounts(k);
 		confine_job(k, &land);
 		clocks_set(k, &land);
 		/* Away from home a process has only the System V objects that it has brought. */

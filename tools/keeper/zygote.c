@@ -23,6 +23,7 @@ extern char image_start[], image_data[] __attribute__((visibility("hidden")));
 struct make_request {
 	bool land;
 	int fds[KEEPER_MAKE_FDS];
+	int mounts, namespace;		/* of the node, if @land */
 };
 
 /* Copy the code into a sealed memfd.  Return it, or -1; each restorer then makes a copy. */
@@ -62,7 +63,9 @@ static bool install_fds(const struct make_request *w)
 	return SYS(dup3, w->fds[0], KEEPER_SOCKET_FD, 0) >= 0 &&
 	       SYS(dup3, w->fds[1], KEEPER_CGROUP_FD, 0) >= 0 &&
 	       SYS(dup3, w->fds[2], KEEPER_DEVICE_FD, 0) >= 0 &&
-	       !SYS(close_range, KEEPER_CODE_FD + 1, ~0u, 0);
+	       (!w->land || (SYS(dup3, w->mounts, KEEPER_MOUNTS_FD, 0) >= 0 &&
+			     SYS(dup3, w->namespace, KEEPER_NAMESPACE_FD, 0) >= 0)) &&
+	       !SYS(close_range, (w->land ? KEEPER_NAMESPACE_FD : KEEPER_CODE_FD) + 1, ~0u, 0);
 }
 
 /* Return the new keeper's pid, or -errno. */
@@ -79,6 +82,7 @@ static long keeper_clone(struct keeper *k, const struct make_request *w)
 	sys_prctl(PR_SET_NAME, (unsigned long)"keeper", 0, 0, 0);
 	if (!install_fds(w))
 		sys_exit(127);
+	k->watches_mounts = w->land;
 	keeper_begin(k, w->land);
 }
 
@@ -95,7 +99,11 @@ void keeper_zygote(struct keeper *k)
 	for (;;) {
 		if (!receive_request(&w))
 			sys_exit(1);
+		w.mounts = w.land ? sys_open("/proc/self/mountinfo", O_RDONLY) : -1;
+		w.namespace = w.land ? sys_open("/proc/self/ns/mnt", O_RDONLY) : -1;
 		pid = keeper_clone(k, &w);
+		SYS(close, w.mounts);
+		SYS(close, w.namespace);
 		for (i = 0; i < KEEPER_MAKE_FDS; i++)
 			SYS(close, w.fds[i]);
 		m.error = pid < 0 ? -pid : 0;

@@ -305,8 +305,8 @@ test_shared_nosymfollow() {
 	local link=$SHARED/link.$count status=0
 
 	as n1 ln -s /etc/hostname "$link" && on n1 mount -o remount,bind,nosymfollow "$SHARED" &&
-		as n1 "$ctl" run --to n2 -- sh -c '"$0" whereami; cat "$1" >/dev/null; "$0" whereami' \
-			"$ctl" "$link" | xargs | grep -E '^\S+ n2 \S+ n1$' || status=1
+		as n1 "$ctl" run --to n2 -- sh -c '"$0" whereami; cat "$1" 2>&1; "$0" whereami' \
+			"$ctl" "$link" | xargs | grep -E '^\S+ n2 cat: .* Too many levels .* \S+ n1$' || status=1
 	on n1 mount -o remount,bind,symfollow "$SHARED" && as n1 cat "$link" && return $status
 }
 
