@@ -40,6 +40,8 @@
 #define SEND_FLAGS	(MSG_OOB | MSG_DONTROUTE | MSG_EOR | MSG_CONFIRM | MSG_MORE | MSG_NOSIGNAL)
 #define RECV_FLAGS	(MSG_OOB | MSG_PEEK | MSG_TRUNC | MSG_ERRQUEUE)
 
+#define OPTION_NAME_MAX	2047	/* no protocol has higher numbers */
+
 #define WANT_IN		(EPOLLIN | EPOLLRDNORM | EPOLLRDBAND | EPOLLHUP)
 #define WANT_OUT	(EPOLLOUT | EPOLLWRNORM | EPOLLWRBAND | EPOLLHUP)
 
@@ -230,6 +232,18 @@ static int peek_plain(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 ro
 	return n;
 }
 
+/* The program's buffer may be larger than @room, and a receive would drop the rest of a message. */
+static int check_length(struct ctm_hop *op, struct socket *sock, u32 room)
+{
+	struct msghdr msg = {};
+	int n;
+
+	if (is_inet(sock) || is_stream(sock) || room < CTM_RW_DATA_MAX - CTM_RW_CONTROL_MAX)
+		return 0;
+	n = kernel_recvmsg(sock, &msg, NULL, 0, 0, MSG_PEEK | MSG_TRUNC | MSG_DONTWAIT);
+	return n > (int)room ? recall(op, "receives a very long message") : min(n, 0);
+}
+
 static int recv_once(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 room)
 {
 	u32 name = (u32)op->b, control = op->b >> 32;
@@ -237,8 +251,10 @@ static int recv_once(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 roo
 	struct sockaddr_storage from = {};
 	struct msghdr msg = { .msg_name = name ? &from : NULL };
 	struct kvec kv = { .iov_base = bytes, .iov_len = room };
-	int n;
+	int n = check_length(op, sock, room);
 
+	if (n)
+		return n;
 	if (control && !is_inet(sock) && !(op->a & MSG_OOB)) {
 		n = peek_plain(op, sock, bytes, room);
 		if (n < 0)
@@ -545,6 +561,14 @@ static bool option_allowed(u64 level, u64 name)
 	}
 }
 
+/* OpenSSL tries TCP_ULP on each connection, and does without it. */
+static s64 decline_option(struct ctm_hop *op)
+{
+	if (op->b > OPTION_NAME_MAX || (op->a == SOL_TCP && op->b == TCP_ULP))
+		return -ENOPROTOOPT;
+	return recall(op, "uses a rare option of a socket");
+}
+
 /* The kernel reads the instructions from user space, so they pass through the deputy's buffer. */
 static s64 attach_filter(struct ctm_hop *op, struct socket *sock, const struct ctm_hscratch *sc)
 {
@@ -564,8 +588,7 @@ static s64 do_set(struct ctm_hop *op, struct socket *sock, const struct ctm_hscr
 	if (op->a == SOL_SOCKET && op->b == SO_ATTACH_FILTER)
 		return attach_filter(op, sock, sc);
 	if (!option_allowed(op->a, op->b))
-		return is_inet(sock) || op->a != SOL_SOCKET ? -ENOPROTOOPT :
-		       recall(op, "sets a rare option of a unix socket");
+		return decline_option(op);
 	return ctm_sock_setsockopt(sock, op->a, op->b, value, op->len);
 }
 
@@ -578,7 +601,7 @@ static s64 do_get(struct ctm_hop *op, struct socket *sock, const struct ctm_hscr
 	s64 ret;
 
 	if (op->a == SOL_SOCKET || !option_allowed(op->a, op->b))
-		return -ENOPROTOOPT;
+		return decline_option(op);
 	if (sc->len < 8 + CTM_RW_SOCKOPT_MAX || put_user(len, ulen) ||
 	    copy_to_user(value, op->data, op->len))
 		return -EFAULT;

@@ -726,12 +726,12 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 	if (msg->msg_namelen > (int)CTM_RW_NAME_MAX || msg->msg_namelen < 0)
 		return -EINVAL;
 	if (msg->msg_controllen > CTM_RW_CONTROL_MAX ||
-	    front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX)
-		return -ENOBUFS;
+	    front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX || (sock->type != SOCK_STREAM && len > room))
+		return ctm_recall_caller("sends a very long message");
+	if (msg->msg_flags & MSG_FASTOPEN)
+		return ctm_recall_caller("connects with MSG_FASTOPEN");
 	if (msg->msg_flags & MSG_ZEROCOPY && sock_flag(sock->sk, SOCK_ZEROCOPY))
 		return -ENOBUFS;	/* tells the program to send without MSG_ZEROCOPY */
-	if (sock->type != SOCK_STREAM && len > room)
-		return -EMSGSIZE;
 	sync_options(sock);
 	do {
 		u32 piece = min_t(size_t, len - done, room);
@@ -929,7 +929,7 @@ static int attach_filter(struct socket *sock, sockptr_t value, unsigned int len)
 		return ret;
 	len = prog.len * sizeof(*prog.filter);
 	if (!len || len > CTM_RW_SOCKOPT_MAX)
-		return len ? -ENOMEM : -EINVAL;
+		return len ? ctm_recall_caller("attaches a long socket filter") : -EINVAL;
 	insns = memdup_user(prog.filter, len);
 	if (IS_ERR(insns))
 		return PTR_ERR(insns);
@@ -949,7 +949,7 @@ static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t 
 	if (level == SOL_SOCKET && name == SO_ATTACH_FILTER)
 		return attach_filter(sock, value, len);
 	if (len > CTM_RW_SOCKOPT_MAX)
-		return -EINVAL;
+		return ctm_recall_caller("sets a long option of a socket");
 	if (len > sizeof(small)) {
 		v = kmalloc(len, GFP_KERNEL_ACCOUNT);
 		if (!v)

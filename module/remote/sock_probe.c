@@ -6,7 +6,8 @@
  * address and its 127.0.0.1. Network sockets that it creates on a remote host are therefore created
  * at home too (sock_host.c). Otherwise it could not migrate again. The same goes for the unix
  * sockets of a process that has its home's paths: their names are home's, for the process and for
- * the programs there. Only socketpair(2) makes local ones.
+ * the programs there. Only socketpair(2) makes local ones. For the kinds of socket that cannot stay
+ * at home, such as raw ones, that process goes home.
  *
  * Two kinds of task get a socket of the host instead. One is in another network namespace, and must
  * stay confined to it. The other has IDs or capabilities that the deputy lacks (a set-user-ID
@@ -34,7 +35,7 @@
 #include "base/redirect.h"
 #include "base/strerror.h"
 #include "compat/compat.h"
-#include "process/registry.h"
+#include "process/recall.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 #include "remote/sock_probe.h"
@@ -78,6 +79,25 @@ static int remote_create(struct net *net, int family, int type, int protocol, st
 	ctm_rhost_put(host);
 	ctm_process_put(p);
 	return ctm_redirect_end(err);
+}
+
+/* Would a socket that ctm_sock_type_ok() rejects show or change the host's network? */
+static bool belongs_to_network(int family, int protocol)
+{
+	if (family == AF_NETLINK)	/* the programs of Continuum use the first, and PAM the second */
+		return protocol != NETLINK_GENERIC && protocol != NETLINK_AUDIT;
+	return family != AF_ALG;
+}
+
+/* Programs try raw sockets and fall back to others, so only a call that would work is worth a move. */
+static int create_at_home(struct net *net, int family, int type, int protocol, struct socket **res)
+{
+	int err = create_local(net, family, type, protocol, res);
+
+	if (err)
+		return ctm_redirect_end(err);
+	sock_release(*res);
+	return ctm_redirect_end(ctm_recall_caller("creates a rare kind of socket"));
 }
 
 /* ---- checking that the probe works ---- */
@@ -124,12 +144,13 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 		return ctm_redirect(regs, test_create);
 	if ((int)regs->r9 || ctm_passes(regs->r9))
 		return 0;
-	if (!ctm_sock_type_ok(family, type, (int)regs->cx))
-		return 0;
 	if (family == AF_UNIX && (u32)current_pt_regs()->orig_ax != __NR_socket)
 		return 0;
 	if ((struct net *)regs->di != &init_net)
 		return 0;
+	if (!ctm_sock_type_ok(family, type, (int)regs->cx))
+		return belongs_to_network(family, regs->cx) && on_remote_host(true) &&
+		       ctm_redirect(regs, create_at_home);
 	return on_remote_host(family == AF_UNIX) && ctm_redirect(regs, remote_create);
 }
 NOKPROBE_SYMBOL(create_pre_handler);
@@ -156,14 +177,23 @@ static long remote_ioctl(struct file *f, unsigned int cmd, unsigned long arg)
 	return ctm_redirect_end(ret);
 }
 
+static long ioctl_at_home(void)
+{
+	return ctm_redirect_end(ctm_recall_caller("uses a rare ioctl of a socket"));
+}
+
+/* Those from SIOCGSTAMP on concern the protocol, routes, neighbours and devices. */
 static int ioctl_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
+	bool query = ctm_iface_is_query(regs->si);
 	const struct sock *sk;
 
-	if (ctm_passes(regs->si) || !ctm_iface_is_query(regs->si) || !on_remote_host(false))
+	if (ctm_passes(regs->si) || _IOC_TYPE(regs->si) != SOCK_IOC_TYPE ||
+	    _IOC_NR(regs->si) < _IOC_NR(SIOCGSTAMP_OLD) || !on_remote_host(!query))
 		return 0;
 	sk = ctm_sock_of((struct file *)regs->di);
-	return sk && sock_net(sk) == &init_net && ctm_redirect(regs, remote_ioctl);
+	return sk && sock_net(sk) == &init_net &&
+	       ctm_redirect(regs, query ? (void *)remote_ioctl : (void *)ioctl_at_home);
 }
 NOKPROBE_SYMBOL(ioctl_pre_handler);
 
