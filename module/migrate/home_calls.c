@@ -118,11 +118,11 @@ static bool maps_uncached(const struct home_call *c, struct ctm_process *p, stru
 	       is_view_file(arguments(regs)->r8, S_IFREG, O_RDWR | O_APPEND);
 }
 
-/* Is @fd a remote regular file that has the FMODE_* bits @set? */
-static bool is_remote_file(unsigned int fd, fmode_t set)
+/* Is @fd a remote file with this type, that has the FMODE_* bits @set? */
+static bool is_remote_file(unsigned int fd, umode_t type, fmode_t set)
 {
 	struct file *f = fget(fd);
-	bool ret = f && S_ISREG(file_inode(f)->i_mode) && (f->f_mode & set) == set &&
+	bool ret = f && (file_inode(f)->i_mode & S_IFMT) == type && (f->f_mode & set) == set &&
 		   ctm_rfile_handle(f);
 
 	if (f)
@@ -134,7 +134,7 @@ static bool is_remote_file(unsigned int fd, fmode_t set)
 static bool maps_remote(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	return !(arguments(regs)->r10 & MAP_ANONYMOUS) &&
-	       is_remote_file(arguments(regs)->r8, FMODE_READ);
+	       is_remote_file(arguments(regs)->r8, S_IFREG, FMODE_READ);
 }
 
 /* No network file system keeps such a mapping coherent with those of other nodes. */
@@ -153,7 +153,36 @@ static bool maps_shared_fs(const struct home_call *c, struct ctm_process *p, str
 /* The kernel computes FIONREAD from the position, which only home knows. */
 static bool counts_remote(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	return (u32)arguments(regs)->si == FIONREAD && is_remote_file(arguments(regs)->di, 0);
+	return (u32)arguments(regs)->si == FIONREAD &&
+	       is_remote_file(arguments(regs)->di, S_IFREG, 0);
+}
+
+static bool is_local_pipe(unsigned int fd)
+{
+	struct file *f = fget(fd);
+	bool ret = f && S_ISFIFO(file_inode(f)->i_mode) && !ctm_rfile_handle(f);
+
+	if (f)
+		fput(f);
+	return ret;
+}
+
+/* These calls work on the buffer of a pipe. splice(2) needs that of only one side. */
+static bool needs_real_pipe(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+
+	switch ((u32)a->orig_ax) {
+	case __NR_fcntl:
+		return ((u32)a->si == F_GETPIPE_SZ || (u32)a->si == F_SETPIPE_SZ) &&
+		       is_remote_file(a->di, S_IFIFO, 0);
+	case __NR_splice:
+		return (is_remote_file(a->di, S_IFIFO, 0) && !is_local_pipe(a->dx)) ||
+		       (is_remote_file(a->dx, S_IFIFO, 0) && !is_local_pipe(a->di));
+	case __NR_tee:
+		return is_remote_file(a->di, S_IFIFO, 0) || is_remote_file(a->si, S_IFIFO, 0);
+	}
+	return is_remote_file(a->di, S_IFIFO, 0);
 }
 
 /* SIGIO and SIGURG are sent where the file is. */
@@ -609,6 +638,7 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define QUEUES		"uses a message queue"
 #define PAIR		"uses a name with a socket pair"
 #define SYSV		"uses System V IPC"
+#define PIPE		"uses the buffer of a pipe that stays at home"
 #define KEYS		"uses the kernel's keys"
 #define NETWORK		"reads /proc/net or /sys/class/net"
 
@@ -643,6 +673,10 @@ static struct home_call calls[] = {
 	CALL("ioctl",		counts_remote,	"uses FIONREAD on a file that stays at home"),
 	CALL("ioctl",		wants_signals,	SIGNALS),
 	CALL("fcntl",		wants_signals,	SIGNALS),
+	CALL("fcntl",		needs_real_pipe, PIPE),
+	CALL("splice",		needs_real_pipe, PIPE),
+	CALL("tee",		needs_real_pipe, PIPE),
+	CALL("vmsplice",	needs_real_pipe, PIPE),
 	FUNCTION("fcntl_setlease", takes_lease,	"takes a file lease"),
 	FUNCTION("create_user_ns", leaves_view,	"creates a user namespace"),
 	CALL("getsockopt",	gets_option,	"asks a socket for credentials or a rare option"),

@@ -30,6 +30,7 @@
 #include <linux/termios.h>
 #include <linux/uaccess.h>
 #include <linux/uio.h>
+#include <linux/xattr.h>
 #include <asm/syscall.h>
 
 #include "compat/compat.h"
@@ -38,7 +39,6 @@
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
-#define RFILE_MAGIC	0x43544d52	/* "CTMR" */
 #define POS_HERE	(1ll << 62)
 #define FILE_END	(3ll << 61)
 
@@ -715,7 +715,48 @@ static const struct file_operations stream_fops = {
 	.release	= rfile_release,
 };
 
+/* For what home does not forward about a regular file. Return 0 if the call need not be repeated. */
+static int ask_at_home(struct inode *inode)
+{
+	struct ctm_rnode *n = inode->i_private;
+
+	return S_ISREG(inode->i_mode) && ctm_rhost_member(n->host) ?
+	       ctm_recall_caller("asks about a file that stays at home") : 0;
+}
+
+static ssize_t rfile_listxattr(struct dentry *dentry, char *list, size_t room)
+{
+	return ask_at_home(d_inode(dentry));
+}
+
+static int rfile_getxattr(const struct xattr_handler *handler, struct dentry *dentry,
+			  struct inode *inode, const char *name, void *value, size_t room)
+{
+	return ask_at_home(inode) ?: -EOPNOTSUPP;
+}
+
+static int rfile_setxattr(const struct xattr_handler *handler, struct ctm_idmap *idmap,
+			  struct dentry *dentry, struct inode *inode, const char *name,
+			  const void *value, size_t size, int flags)
+{
+	return ask_at_home(inode) ?: -EOPNOTSUPP;
+}
+
+static int rfile_statfs(struct dentry *dentry, struct kstatfs *st)
+{
+	return ask_at_home(d_inode(dentry)) ?: simple_statfs(dentry, st);
+}
+
+static const struct xattr_handler user_xattrs = {
+	.prefix		= XATTR_USER_PREFIX,
+	.get		= rfile_getxattr,
+	.set		= rfile_setxattr,
+};
+
+static const struct xattr_handler *rfile_xattrs[] = { &user_xattrs, NULL };
+
 static const struct inode_operations rfile_iops = {
+	.listxattr	= rfile_listxattr,
 	.getattr	= rfile_getattr,
 	.setattr	= rfile_setattr,
 };
@@ -956,17 +997,18 @@ static void rfile_evict(struct inode *inode)
 }
 
 static const struct super_operations rfile_sops = {
-	.statfs		= simple_statfs,
+	.statfs		= rfile_statfs,
 	.evict_inode	= rfile_evict,
 };
 
 static int init_fs_context(struct fs_context *fc)
 {
-	struct pseudo_fs_context *ctx = init_pseudo(fc, RFILE_MAGIC);
+	struct pseudo_fs_context *ctx = init_pseudo(fc, CTM_RFILE_MAGIC);
 
 	if (!ctx)
 		return -ENOMEM;
 	ctx->ops = &rfile_sops;
+	ctx->xattr = rfile_xattrs;
 	return 0;
 }
 

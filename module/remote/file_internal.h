@@ -33,6 +33,8 @@
 #include "process/recall.h"
 #include "remote/file.h"
 
+#define CTM_RFILE_MAGIC	0x43544d52	/* "CTMR": the file system of remote files */
+
 #define CTM_RFILE_FLAGS		(O_APPEND | O_NONBLOCK)
 #define CTM_RFILE_WORKERS	64u	/* most serving threads requested from a deputy */
 #define CTM_RFILE_IDLE_MS	1000u	/* poll interval on an idle connection */

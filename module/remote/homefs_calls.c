@@ -19,6 +19,7 @@
 #include "core/image.h"
 #include "core/rwire.h"
 #include "process/recall.h"
+#include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 
 /* Is home's path of this file the one that the current task would see? */
@@ -115,9 +116,10 @@ long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size
 
 	if (ret)
 		return ret;
-	ret = copy_path(&target, to, room, false);
+	ret = target.dentry->d_sb->s_magic == CTM_RFILE_MAGIC ? CTM_RW_RECALL :
+	      copy_path(&target, to, room, false);
 	path_put(&target);
-	return ret == CTM_RW_RECALL ? ctm_recall_caller("asks for a link that was renamed") : ret;
+	return ret == CTM_RW_RECALL ? ctm_recall_caller("asks for the name of a file") : ret;
 }
 
 /* ---- paths that lead upwards ---- */
