@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The device numbers that stat(2) reports in a view. They are those of the home node.
+ * The device numbers and birth times that stat(2) reports in a view. They are those of the home node.
  *
  * Programs such as cp, find and tar tell files apart by device and inode number, and compare them
  * with numbers that they read earlier, possibly on another node. The file server sends the number
@@ -12,12 +12,12 @@
 #include <linux/hashtable.h>
 #include <linux/kprobes.h>
 #include <linux/slab.h>
+#include <linux/xattr.h>
 
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "remote/homefs_internal.h"
 
-#define STATS_MAX	4096
 #define FROM_HOME	BIT_ULL(63)	/* in kstat.attributes: the number is final */
 
 /* In the view @sb, the host's device @host has the number @home. */
@@ -34,35 +34,54 @@ static bool copies_probed;
 
 /* ---- files that home serves ---- */
 
-static int getattr_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+static void decode_blocks(struct kstat *st)
 {
-	const struct path *path = (void *)regs_get_kernel_argument(regs, 1);
+	u32 dev = st->blocks >> CTM_VIEW_DEVICE_SHIFT;
 
-	*(unsigned long *)ri->data = regs_get_kernel_argument(regs, 2);
-	return !ctm_fs_view(path->dentry->d_sb);
+	st->blocks &= CTM_VIEW_PROTECTED - 1;
+	if (!dev)
+		return;
+	st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));
+	st->attributes |= READ_ONCE(copies_probed) ? FROM_HOME : 0;
 }
 
-static int getattr_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
+/* FUSE_STATX would need Linux 6.6 and libfuse 3.18. */
+static void ask_birth(struct dentry *dentry, struct kstat *st)
 {
-	struct kstat *st = *(struct kstat **)ri->data;
-	u32 dev = (int)regs_return_value(regs) ? 0 : st->blocks >> CTM_VIEW_DEVICE_SHIFT;
+	s64 ns;
 
-	if (!(int)regs_return_value(regs))
-		st->blocks &= ~CTM_VIEW_PROTECTED;
-	if (dev) {
-		st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));
-		st->blocks &= BIT_ULL(CTM_VIEW_DEVICE_SHIFT) - 1;
-		st->attributes |= READ_ONCE(copies_probed) ? FROM_HOME : 0;
-	}
-	return 0;
+	if (__vfs_getxattr(dentry, d_inode(dentry), CTM_VIEW_XATTR_BIRTH, &ns, sizeof(ns)) !=
+	    sizeof(ns))
+		return;
+	st->btime = ns_to_timespec64(ns);
+	st->result_mask |= STATX_BTIME;
 }
 
-static struct kretprobe getattr_probe = {
-	.kp.symbol_name	= "fuse_getattr",
-	.entry_handler	= getattr_begins,
-	.handler	= getattr_ends,
-	.data_size	= sizeof(struct kstat *),
-	.maxactive	= STATS_MAX,
+static int getattr_instead(void *idmap, const struct path *path, struct kstat *st, u32 mask,
+			   unsigned int flags)
+{
+	int (*getattr)(void *idmap, const struct path *path, struct kstat *st, u32 mask, u64 flags);
+	int err;
+
+	getattr = (void *)d_inode(path->dentry)->i_op->getattr;
+	err = getattr(idmap, path, st, mask & ~STATX_BTIME, CTM_PASS | flags);
+	if (err)
+		return ctm_redirect_end(err);
+	decode_blocks(st);
+	if (mask & STATX_BTIME && !(flags & AT_STATX_DONT_SYNC) && !(current->flags & PF_KTHREAD))
+		ask_birth(path->dentry, st);
+	return ctm_redirect_end(0);
+}
+
+static int on_getattr(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->r8) && ctm_fs_view(((struct path *)regs->si)->dentry->d_sb) &&
+	       ctm_redirect(regs, getattr_instead);
+}
+NOKPROBE_SYMBOL(on_getattr);
+
+static struct kprobe *getattr_probe = &(struct kprobe){
+	.symbol_name = "fuse_getattr", .pre_handler = on_getattr,
 };
 
 /* ---- files that the host provides ---- */
@@ -155,12 +174,12 @@ int ctm_homefs_device(struct ctm_homefs *arg)
 
 int ctm_homefs_devices_init(void)
 {
-	return register_kretprobe(&getattr_probe);
+	return ctm_redirects_register(&getattr_probe, 1);
 }
 
 void ctm_homefs_devices_exit(void)
 {
-	unregister_kretprobe(&getattr_probe);
+	ctm_redirects_unregister(&getattr_probe, 1);
 	if (copies_probed)
 		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
 }

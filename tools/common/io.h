@@ -10,6 +10,11 @@
 #include <sys/stat.h>
 #include <sys/types.h>
 
+static inline int64_t statx_ns(struct statx_timestamp t)
+{
+	return t.tv_sec * 1000000000 + t.tv_nsec;
+}
+
 /**
  * read_full() - read until the buffer is full or the file ends
  * @fd: the descriptor

@@ -97,7 +97,7 @@ struct kept_identity kept_file_identify(const char *path)
 		return id;
 	id.ino = st.stx_ino;
 	if (st.stx_mask & STATX_BTIME)
-		id.born_ns = st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
+		id.born_ns = statx_ns(st.stx_btime);
 	list = S_ISDIR(st.stx_mode) ? opendir(path) : NULL;
 	if (!list)
 		return id;

@@ -148,9 +148,7 @@ static int get_statx(int fd, const char *name, struct statx *st)
 
 static int64_t birth_of(const struct statx *st)
 {
-	return st->stx_mask & STATX_BTIME ?
-		       st->stx_btime.tv_sec * 1000000000ll + st->stx_btime.tv_nsec :
-		       0;
+	return st->stx_mask & STATX_BTIME ? statx_ns(st->stx_btime) : 0;
 }
 
 static dev_t device_of(const struct statx *st)

@@ -13,6 +13,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "common/io.h"
 #include "server.h"
 
 #define AHEAD_MAX	8
@@ -352,6 +353,18 @@ static int find_path(const struct node *node, int path_fd)
 	return result;
 }
 
+static long find_birth(int fd)
+{
+	struct statx st;
+	int64_t ns;
+
+	if (statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &st) || !(st.stx_mask & STATX_BTIME))
+		return 0;
+	ns = statx_ns(st.stx_btime);
+	memcpy(value, &ns, sizeof(ns));
+	return sizeof(ns);
+}
+
 static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t room)
 {
 	int fd = fd_or_reply(req, id);
@@ -364,6 +377,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 		reply_value(req, find_path(node_of(id), fd), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_MAP))
 		reply_value(req, files_map(node_of(id)), room);
+	else if (!strcmp(name, CTM_VIEW_XATTR_BIRTH))
+		reply_value(req, find_birth(fd), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_SYNC))
 		reply_value(req, sync_now(), room);
 	else

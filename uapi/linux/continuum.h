@@ -2578,6 +2578,9 @@ struct ctm_homefs {
 /* Reading this one makes home write its disks, as sync(2) does. The value is empty. */
 #define CTM_VIEW_XATTR_SYNC	"user.continuum.sync"
 
+/* This one is the file's birth time, an __s64 in ns since the epoch. It is empty if unknown. */
+#define CTM_VIEW_XATTR_BIRTH	"user.continuum.birth"
+
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"
 

@@ -719,9 +719,9 @@ static bool is_successor(const struct saved_file *f, int fd)
 	    statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &st) ||
 	    !(st.stx_mask & STATX_BTIME))
 		return false;
-	born = st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
+	born = statx_ns(st.stx_btime);
 	return born > f->made_ns && born > (int64_t)f->rec->u[2] &&
-	       born <= st.stx_mtime.tv_sec * 1000000000 + st.stx_mtime.tv_nsec;
+	       born <= statx_ns(st.stx_mtime);
 }
 
 static int check_size(struct saved_file *f, enum later_output how)

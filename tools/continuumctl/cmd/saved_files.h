@@ -41,11 +41,6 @@ struct saved_files {
 	struct ctm_rec_mark mark;
 };
 
-static inline int64_t statx_ns(struct statx_timestamp t)
-{
-	return t.tv_sec * 1000000000 + t.tv_nsec;
-}
-
 /* Was the process suspended for good, so that it has probably not run since the checkpoint? */
 static inline bool saved_files_was_stopped(const struct saved_files *s, const struct image_head *head)
 {

@@ -363,7 +363,6 @@ static uint64_t common_length(const struct item *i)
 	return at;
 }
 
-/* The shell has made the job's output again, when it started this command. */
 static int add_rest(const struct item *i, uint64_t at)
 {
 	static char piece[PIECE];
