@@ -144,7 +144,8 @@ static void classify_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
 		refuse_file(o, "a file that would be lost with its host");
 		return;
 	}
-	if (t->c)
+	/* The times of a file in /proc or /sys are those of its lookup. */
+	if (t->c && !(file_inode(o->file)->i_sb->s_iflags & SB_I_NOEXEC))
 		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
 	o->kind = CTM_FILE_PATH;
 }
