@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Tests that a job on another node uses its home's devices, settings and network. See ipc.py."""
+
+import ctypes
+import os
+import socket
+import stat
+import subprocess
+import sys
+
+sys.dont_write_bytecode = True
+from ipc import AWAY, HOME, OTHER, bound, libc, must, run_test  # noqa: E402
+
+ADD_KEY, KEYCTL, KEYCTL_READ, KEYCTL_INVALIDATE, USER_KEYRING = 248, 250, 11, 21, -4
+
+
+def is_as_at_home(job, *expressions):
+    for code in expressions:
+        job.move(HOME)
+        expected = job.value(code)
+        job.move(AWAY)
+        job(code, expected)
+
+
+def test_devices(job):
+    """The job sees home's /dev, and goes home for all devices but the standard ones."""
+    name = f"/dev/only-at-home.{os.getpid()}"
+    os.mknod(name, stat.S_IFCHR | 0o600, os.stat("/dev/kmsg").st_rdev)
+    job.move(AWAY)
+    job("sorted(os.listdir('/dev'))", sorted(os.listdir("/dev")))
+    job(f"os.stat('{name}').st_rdev", os.stat(name).st_rdev)
+    job("zero = os.open('/dev/zero', 0); master, slave = os.openpty()")
+    job("os.system('echo >/dev/null 2>/dev/stderr </dev/fd/0')", 0)
+    job.is_on(AWAY)
+    job.move(OTHER)
+    job("os.read(zero, 1), os.ttyname(slave)", (b"\0", "/dev/pts/0"))
+    for path in name, "/dev/kmsg":
+        job.move(AWAY)
+        job(f"os.system('echo {name} by {path} >{path}')", 0)
+        assert f"{name} by {path}" in subprocess.getoutput("dmesg")
+    os.unlink(name)
+
+
+def test_settings(job):
+    """Root's job changes its home, and not its host."""
+    sysctl = "/proc/sys/fs/lease-break-time"
+    for path, command in ((sysctl, "echo {} >" + sysctl),
+                          ("/proc/sys/kernel/domainname", "domainname {}")):
+        old = open(path).read()
+        job.move(AWAY)
+        job(f"os.system('{command.format(44)}')", 0)
+        assert open(path).read() == "44\n"
+        with open(path, "w") as f:
+            f.write(old)
+    job.move(AWAY)
+    job("fd = must(libc.fanotify_init(0, 0))")
+    job("libc.fanotify_mark(fd, 1, ctypes.c_long(0x20), -100, b'.')", 0)
+
+
+def test_mounts(job):
+    """A job that has mounted a file system stays with it. A member's own namespace ends."""
+    os.mkdir("point")
+    job("os.system('unshare -m mount -t tmpfs none point')", 0)
+    job.move(AWAY)
+    job("os.system('mount -t tmpfs none point && touch point/result')", 0)
+    assert "has mounted" in job.ctl("migrate", job.gpid, OTHER)
+    job.is_on(HOME)
+    job("os.listdir('point')", ["result"])
+
+
+def test_remount(job):
+    """A job that comes home has the options that root has set meanwhile."""
+    os.mkdir("point")
+    subprocess.check_call(["mount", "-t", "tmpfs", "none", "point"])
+    job.move(AWAY)
+    subprocess.check_call(["mount", "-o", "remount,bind,ro", "point"])
+    job.move(HOME)
+    error = job.value("error_of(os.mkdir, 'point/new')")
+    subprocess.check_call(["umount", "-l", "point"])
+    assert error == "EROFS", error
+
+
+def test_keys(job):
+    """The user's keyring is home's."""
+    key = must(libc.syscall(ADD_KEY, b"user", b"ticket", b"secret", ctypes.c_long(6), USER_KEYRING))
+    job.move(AWAY)
+    job("value = ctypes.create_string_buffer(9)")
+    job(f"libc.syscall({KEYCTL}, {KEYCTL_READ}, {key}, value, ctypes.c_long(9)), value.value",
+        (6, b"secret"))
+    must(libc.syscall(KEYCTL, KEYCTL_INVALIDATE, key))
+
+
+def test_network(job):
+    """Raw sockets, rare ioctls and rare options are home's."""
+    job("import fcntl; s = socket.socket()")
+    is_as_at_home(job, "fcntl.ioctl(s, 0x894b, bytes(4))",      # SIOCOUTQNSD
+                  "s.setsockopt(socket.SOL_TCP, 37, 1) or s.getsockopt(socket.SOL_TCP, 37)")
+    door = socket.create_server(("127.0.0.1", 0))
+    job.move(AWAY)
+    job(f"s.sendto(b'early', socket.MSG_FASTOPEN, {door.getsockname()})", 5)
+    assert door.accept()[0].recv(9) == b"early"
+    raw = socket.socket(type=socket.SOCK_RAW, proto=253)
+    raw.settimeout(60)
+    job.move(AWAY)
+    job("socket.socket(type=socket.SOCK_RAW, proto=253).sendto(b'raw', ('127.0.0.1', 0))", 3)
+    assert raw.recv(99).endswith(b"raw")
+
+
+def test_datagrams(job):
+    """A long message arrives whole, in both directions. A short one needs no move."""
+    top = os.getcwd()
+    s = bound(top + "/home", socket.SOCK_DGRAM)
+    job(f"s = bound('{top}/job', socket.SOCK_DGRAM)")
+    job.move(AWAY)
+    for size, node in (0, AWAY), (100000, AWAY), (200000, HOME):
+        s.sendto(bytes(size), top + "/job")
+        job("len(s.recv(1 << 20))", size)
+        job.is_on(node)
+    job.move(AWAY)
+    job(f"s.sendto(bytes(200000), '{top}/home')", 200000)
+    assert len(s.recv(1 << 20)) == 200000
+
+
+def test_inherited(job):
+    """A pipe and a file that the job shares with a program at home."""
+    door = bound(os.getcwd() + "/door")
+    job(f"import fcntl; s = connected('{door.getsockname()}')")
+    r, w = os.pipe()
+    os.write(w, bytes(99))
+    shared = os.open("shared", os.O_RDWR | os.O_CREAT)
+    socket.send_fds(door.accept()[0], [b"x"], [r, w, shared])
+    job("r, w, shared = socket.recv_fds(s, 1, 3)[1]; own = os.pipe(); s.close()")
+    is_as_at_home(job, "fcntl.fcntl(r, fcntl.F_GETPIPE_SZ)", "os.splice(r, shared, 1)",
+                  "os.splice(shared, w, 1, 0)", "libc.tee(r, own[1], 1, 0)",
+                  "libc.vmsplice(w, struct.pack('PN', id(s), 1), 1, 0)",
+                  "os.readlink(f'/proc/self/fd/{shared}')", "os.fstatvfs(shared).f_blocks",
+                  "error_of(os.setxattr, shared, 'user.name', b'1')",
+                  "error_of(os.getxattr, shared, 'user.name')", "os.listxattr(shared)")
+
+
+def test_birth(job):
+    """statx(2) has the birth time."""
+    is_as_at_home(job, "subprocess.getoutput('stat -c %w . /dev/shm')")
+    job.is_on(AWAY)
+
+
+def test_closed(job):
+    """No path leads through a directory that the job may not search."""
+    job("os.makedirs('top/closed/cwd'); os.chdir('top/closed/cwd'); closed = os.open('..', 0)")
+    job("os.symlink('../..', 'link')")
+    job.move(AWAY)
+    job("os.fchmod(closed, 0o600)")
+    for path in "../..", "../.", "link", "/proc/self/cwd/../..", os.getcwd() + "/top/closed/..":
+        job(f"error_of(os.listdir, '{path}')", "EACCES")
+    os.chmod("top/closed", 0o700)
+    job("os.listdir('../..')", ["closed"])
+    os.chmod("top/closed/cwd", 0o600)
+    job("error_of(os.listdir, '..')", "EACCES")
+    os.chmod("top/closed/cwd", 0o700)
+    job.is_on(AWAY)
+
+
+def test_refused(job):
+    """What a restore could not open again is named when the image is made."""
+    job("fd = os.open('/proc/self/ns/net', 0)")
+    assert "a namespace" in job.ctl("migrate", job.gpid, AWAY)
+    job("os.close(fd); r, w = os.pipe()")
+    job("child = os.fork()\nif not child:\n os.open('log', os.O_CREAT | 1, 0o600); os.chdir('/')\n"
+        " os.setuid(1); os.write(w, b'.'); libc.pause()")
+    job("os.read(r, 1)", b".")
+    said = job.ctl("checkpoint", job.gpid, "image")
+    assert "may not open again" in said, said
+    job("os.kill(child, 9) or os.wait()[1]", 9)
+
+
+def test_kernel_files(job):
+    """A checkpoint with open files of /proc and /sys can be restored."""
+    job("files = [os.open(path, 0) for path in ('/proc/sys/fs/nr_open', '/proc/meminfo', "
+        "'/sys/devices/system/cpu/online', '/sys/fs/cgroup/cgroup.stat')]")
+    job.ctl("checkpoint", "--kill", job.gpid, "image")
+    job.run.wait()
+    said = subprocess.run([sys.argv[2], "restore", "image"], stdout=subprocess.PIPE,
+                          input=b'"[len(os.read(fd, 1)) for fd in files]"\n').stdout
+    assert said == b"[1, 1, 1, 1]\n", said
+
+
+run_test(globals()["test_" + sys.argv[1]])

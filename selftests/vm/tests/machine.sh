@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# A job has the devices, settings and network of its home, wherever it runs.
+
+# test_machine USER TEST
+test_machine() {
+	USER=$1 as n1 env TMPDIR=/local python3 "$top/selftests/vm/guest/machine.py" "$2" "$ctl" n2 \
+		"${NODES[-1]}"
+}
+
+machine_tests() {
+	add gate,smoke,debug "machine: devices" test_machine root devices
+	add debug "machine: root's job changes the settings of its home" test_machine root settings
+	add debug "machine: a job that mounts a file system" test_machine root mounts
+	add -     "machine: the user's keyring" test_machine "$USER" keys
+	add debug "machine: raw sockets and rare calls on sockets" test_machine root network
+	add debug "machine: long datagrams" test_machine "$USER" datagrams
+	add debug "machine: rare calls on inherited pipes and files" test_machine "$USER" inherited
+	add debug "machine: birth times" test_machine "$USER" birth
+	add -     "machine: descriptors that cannot be opened again" test_machine root refused
+	add -     "machine: files of /proc and /sys in a checkpoint" test_machine "$USER" kernel_files
+	add -     "security: a remount holds for a job that comes home" test_machine root remount
+	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
+}
