@@ -100,7 +100,7 @@ void keeper_standby(struct keeper *k)
 	do
 		ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_LAND, &land);
 	while (ret == -EINTR);
-	if (ret == -ECANCELED)		/* dismissed */
+	if (ret == -ECANCELED || ret == -ECONNABORTED)	/* dismissed, or the source gave up */
 		sys_exit(0);
 	if (ret)
 		keeper_fail(k, -ret, "waiting for a process to restore");
