@@ -26,6 +26,7 @@
 #include <linux/pid_namespace.h>
 #include <linux/poll.h>
 #include <linux/sched/task_stack.h>
+#include <linux/sched/task_stack.h>
 #include <linux/sockios.h>
 #include <asm/ioctls.h>
 #include <linux/tcp.h>
@@ -816,6 +817,9 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 
 	if (ret)
 		return ret;
+	/* Any message may need the home, and after the first the call can no longer be restarted. */
+	if (sock->sk->sk_family == AF_UNIX && (u32)task_pt_regs(current)->orig_ax == __NR_recvmmsg)
+		return ctm_recall_caller("uses recvmmsg on a unix socket");
 	sync_options(sock);
 	do {
 		u32 piece = min_t(size_t, len - done, room);

@@ -120,6 +120,13 @@ def test_datagrams(job):
     job.move(AWAY)
     job(f"s.sendto(bytes(200000), '{top}/home')", 200000)
     assert len(s.recv(1 << 20)) == 200000
+    job("b = ctypes.create_string_buffer(1 << 20); words = ctypes.c_long * 16")
+    job("iov = words(ctypes.addressof(b), len(b))")
+    job("heads = words(*[0, 0, ctypes.addressof(iov), 1, 0, 0, 0, 0] * 2)")
+    job.move(AWAY)
+    for size in 1, 150000:
+        s.sendto(bytes(size), top + "/job")
+    job("libc.recvmmsg(s.fileno(), heads, 2, 0, None), heads[7::8]", (2, [1, 150000]))
 
 
 def test_inherited(job):
