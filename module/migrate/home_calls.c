@@ -157,10 +157,12 @@ static bool counts_remote(const struct home_call *c, struct ctm_process *p, stru
 	       is_remote_file(arguments(regs)->di, S_IFREG, 0);
 }
 
-static bool is_local_pipe(unsigned int fd)
+/* With a local pipe, splice(2) works. grep splices to /dev/null, and reads if that fails. */
+static bool splices_here(unsigned int fd)
 {
 	struct file *f = fget(fd);
-	bool ret = f && S_ISFIFO(file_inode(f)->i_mode) && !ctm_rfile_handle(f);
+	bool ret = f && !ctm_rfile_handle(f) &&
+		   (S_ISFIFO(file_inode(f)->i_mode) || S_ISCHR(file_inode(f)->i_mode));
 
 	if (f)
 		fput(f);
@@ -172,17 +174,27 @@ static bool needs_real_pipe(const struct home_call *c, struct ctm_process *p, st
 {
 	const struct pt_regs *a = arguments(regs);
 
+	if (ctm_process_is_home(p))
+		return false;
 	switch ((u32)a->orig_ax) {
 	case __NR_fcntl:
 		return ((u32)a->si == F_GETPIPE_SZ || (u32)a->si == F_SETPIPE_SZ) &&
 		       is_remote_file(a->di, S_IFIFO, 0);
 	case __NR_splice:
-		return (is_remote_file(a->di, S_IFIFO, 0) && !is_local_pipe(a->dx)) ||
-		       (is_remote_file(a->dx, S_IFIFO, 0) && !is_local_pipe(a->di));
+		return (is_remote_file(a->di, S_IFIFO, 0) && !splices_here(a->dx)) ||
+		       (is_remote_file(a->dx, S_IFIFO, 0) && !splices_here(a->di));
 	case __NR_tee:
 		return is_remote_file(a->di, S_IFIFO, 0) || is_remote_file(a->si, S_IFIFO, 0);
 	}
 	return is_remote_file(a->di, S_IFIFO, 0);
+}
+
+/* Programs fall back to read(2) after EINVAL. */
+static long splice_at_home(struct ctm_process *p, const struct pt_regs *a)
+{
+	long ret = ctm_recall(p, "splices a pipe that stays at home");
+
+	return ret == -EREMOTE ? -EINVAL : ret;
 }
 
 /* SIGIO and SIGURG are sent where the file is. */
@@ -674,7 +686,7 @@ static struct home_call calls[] = {
 	CALL("ioctl",		wants_signals,	SIGNALS),
 	CALL("fcntl",		wants_signals,	SIGNALS),
 	CALL("fcntl",		needs_real_pipe, PIPE),
-	CALL("splice",		needs_real_pipe, PIPE),
+	ASK("__x64_sys_splice",	needs_real_pipe, splice_at_home),
 	CALL("tee",		needs_real_pipe, PIPE),
 	CALL("vmsplice",	needs_real_pipe, PIPE),
 	FUNCTION("fcntl_setlease", takes_lease,	"takes a file lease"),

@@ -109,6 +109,21 @@ long ctm_homefs_getcwd(char __user *to, size_t room)
 	return ret;
 }
 
+/* Only an anonymous pipe has a name that its attributes tell. */
+static long name_remote(const struct path *path, char __user *to, size_t room)
+{
+	struct kstat st;
+	char name[32];
+	size_t len;
+
+	if (vfs_getattr(path, &st, STATX_BASIC_STATS | STATX_BTIME, AT_STATX_SYNC_AS_STAT) ||
+	    st.mode != (S_IFIFO | 0600) || MAJOR(st.dev) || st.result_mask & STATX_BTIME ||
+	    st.blksize != PAGE_SIZE)
+		return CTM_RW_RECALL;
+	len = min_t(size_t, room, scnprintf(name, sizeof(name), "pipe:[%llu]", st.ino));
+	return copy_to_user(to, name, len) ? -EFAULT : len;
+}
+
 long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size_t room)
 {
 	struct path target;
@@ -116,7 +131,7 @@ long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size
 
 	if (ret)
 		return ret;
-	ret = target.dentry->d_sb->s_magic == CTM_RFILE_MAGIC ? CTM_RW_RECALL :
+	ret = target.dentry->d_sb->s_magic == CTM_RFILE_MAGIC ? name_remote(&target, to, room) :
 	      copy_path(&target, to, room, false);
 	path_put(&target);
 	return ret == CTM_RW_RECALL ? ctm_recall_caller("asks for the name of a file") : ret;

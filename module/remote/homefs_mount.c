@@ -157,9 +157,10 @@ static int on_map(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_map);
 
-static int open_device_instead(void)
+static int open_device_instead(void *idmap, const struct path *path, int mask)
 {
-	return ctm_redirect_end(ctm_recall_caller("opens a device"));
+	return ctm_redirect_end(inode_permission(idmap, d_inode(path->dentry), mask | MAY_ACCESS) ?:
+				ctm_recall_caller("opens a device"));
 }
 
 /* The view is mounted nodev, because its device numbers would lead to the host's drivers. */

@@ -144,6 +144,12 @@ def test_inherited(job):
                   "os.readlink(f'/proc/self/fd/{shared}')", "os.fstatvfs(shared).f_blocks",
                   "error_of(os.setxattr, shared, 'user.name', b'1')",
                   "error_of(os.getxattr, shared, 'user.name')", "os.listxattr(shared)")
+    is_as_at_home(job, "os.readlink(f'/proc/self/fd/{r}')")
+    os.write(w, b"match\n")
+    job("os.close(w)")
+    os.close(w)
+    job("subprocess.call(['grep', 'match'], stdin=r, stdout=subprocess.DEVNULL)", 0)
+    job.is_on(AWAY)
 
 
 def test_birth(job):
@@ -165,6 +171,7 @@ def test_closed(job):
     os.chmod("top/closed/cwd", 0o600)
     job("error_of(os.listdir, '..')", "EACCES")
     os.chmod("top/closed/cwd", 0o700)
+    job("error_of(os.open, '/dev/kmsg', os.O_WRONLY)", "EACCES")
     job.is_on(AWAY)
 
 
