@@ -12,6 +12,7 @@
 #include <net/net_namespace.h>
 
 #include "dump/internal.h"
+#include "dump/mounts.h"
 
 static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct task_struct *keeper)
 {
@@ -67,8 +68,6 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 		return;
 	if (ns.net_ns != &init_net)
 		ctm_stop(x, "is in a network namespace of its own: cannot move");
-	if (READ_ONCE(x->p->changed_mounts) && same_thread_group(x->leader, x->top))
-		ctm_stop(x, "has mounted or unmounted a file system: cannot move");
 	/* The keeper is the leader's parent, both after a start and after a restore. */
 	rcu_read_lock();
 	keeper = pid_alive(x->top) ? get_task_struct(rcu_dereference(x->top->real_parent)) : NULL;
@@ -76,6 +75,8 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 	if (!keeper)
 		return;
 	check_capsule(x, &ns, keeper);
+	if (same_thread_group(x->leader, x->top) && ctm_mounts_changed(x->p, keeper))
+		ctm_stop(x, "has mounted or unmounted a file system: cannot move");
 	put_task_struct(keeper);
 	if (!x->fork)
 		check_threads(x);

@@ -13,7 +13,6 @@
 #include <linux/kernfs.h>
 #include <linux/mman.h>
 #include <linux/nsproxy.h>
-#include <linux/pid_namespace.h>
 #include <linux/sched/task_stack.h>
 #include <linux/sem.h>
 #include <linux/uaccess.h>
@@ -25,9 +24,9 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/file_id.h"
+#include "dump/mounts.h"
 #include "migrate/home_calls.h"
 #include "migrate/home_disk.h"
-#include "process/origin.h"
 #include "process/recall.h"
 #include "process/sysv.h"
 #include "process/temporary.h"
@@ -462,42 +461,41 @@ static bool changes_machine(const struct home_call *c, struct ctm_process *p, st
 	return has_view(c, p, regs) && has_capability_for(c);
 }
 
-/* An image does not have the mounts of its capsule. A member's own namespace ends with it. */
 static bool changes_mounts(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	const struct pid *pid = task_pid(current);
-	struct nsproxy keeper;
-
-	if (!has_capability_for(c) || !pid->level)
-		return false;
-	if (has_view(c, p, regs) && !ctm_process_is_home(p))
-		return true;
-	if (ctm_ns_of(pid->numbers[1].ns->child_reaper, &keeper) &&
-	    keeper.mnt_ns == current->nsproxy->mnt_ns)
-		WRITE_ONCE(p->changed_mounts, true);
-	return false;
+	return has_capability_for(c) &&
+	       ((has_view(c, p, regs) && !ctm_process_is_home(p)) || ctm_mounts_unnoted(p));
 }
 
-/* Is this a file of /sys, or one of /proc that does not belong to a process? Runs under RCU. */
+static long prepare_mount(struct ctm_process *p, const struct pt_regs *a)
+{
+	if (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !ctm_process_is_home(p))
+		return ctm_recall(p, "mounts or unmounts a file system");
+	return ctm_mounts_note(p) ?: restart_syscall();
+}
+
+/* Can this open file change the machine? A namespace would also prevent a later recall. */
 static bool is_setting(const struct file *f)
 {
 	switch (file_inode(f)->i_sb->s_magic) {
 	case PROC_SUPER_MAGIC:
-		return !ctm_is_proc_pid_file(f);
+		return f->f_mode & FMODE_WRITE && !ctm_is_proc_pid_file(f);
 	case SYSFS_MAGIC: case CGROUP2_SUPER_MAGIC: case DEBUGFS_MAGIC: case TRACEFS_MAGIC:
 	case SECURITYFS_MAGIC: case EFIVARFS_MAGIC:
+		return f->f_mode & FMODE_WRITE;
+	case NSFS_MAGIC:
 		return true;
 	}
 	return false;
 }
 
-static bool writes_setting(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+static bool opens_setting(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	const struct file *f = (const struct file *)regs->di;
 	u32 nr = task_pt_regs(current)->orig_ax;
 
 	/* In other calls it may be this module that opens a file of the cgroup. */
-	return f->f_mode & FMODE_WRITE && is_setting(f) && has_view(c, p, regs) &&
+	return is_setting(f) && has_view(c, p, regs) &&
 	       (nr == __NR_openat || nr == __NR_open || nr == __NR_openat2 || nr == __NR_creat);
 }
 
@@ -659,9 +657,12 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define CALL(name, check, reason)	FUNCTION("__x64_sys_" name, check, reason)
 #define ASK(name, check, call) \
 	{ .probe.symbol_name = name, .needs_home = check, .instead = call }
-#define ADMIN(name, check, capability) \
-	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .cap = capability, \
-	  .why = "calls " name "(2)" }
+#define ADMIN(name, capability) \
+	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = changes_machine, \
+	  .cap = capability, .why = "calls " name "(2)" }
+#define MOUNT(name) \
+	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = changes_mounts, \
+	  .cap = CAP_SYS_ADMIN, .instead = prepare_mount }
 #define IPC(name, check, of, id) \
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = SYSV, \
 	  .kind = CTM_IPC_##of, .by_id = id, .by_name = !(id) }
@@ -709,28 +710,30 @@ static struct home_call calls[] = {
 	CALL("keyctl",		has_view,	KEYS),
 	CALL("quotactl",	has_view,	"asks about disk quotas"),
 	CALL("syslog",		has_view,	"reads the kernel's log"),
-	FUNCTION("security_file_open", writes_setting, "writes to /proc or /sys"),
-	ADMIN("mount",		changes_mounts,	CAP_SYS_ADMIN),
-	ADMIN("umount",		changes_mounts,	CAP_SYS_ADMIN),
-	ADMIN("move_mount",	changes_mounts,	CAP_SYS_ADMIN),
-	ADMIN("mount_setattr",	changes_mounts,	CAP_SYS_ADMIN),
-	ADMIN("fsopen",		changes_machine, CAP_SYS_ADMIN),
-	ADMIN("open_tree",	changes_machine, CAP_SYS_ADMIN),
-	ADMIN("unshare",	changes_machine, CAP_SYS_ADMIN),
-	ADMIN("chroot",		changes_machine, CAP_SYS_CHROOT),
-	ADMIN("sethostname",	changes_machine, CAP_SYS_ADMIN),
-	ADMIN("setdomainname",	changes_machine, CAP_SYS_ADMIN),
-	ADMIN("swapon",		changes_machine, CAP_SYS_ADMIN),
-	ADMIN("swapoff",	changes_machine, CAP_SYS_ADMIN),
-	ADMIN("bpf",		changes_machine, CAP_BPF),
-	ADMIN("init_module",	changes_machine, CAP_SYS_MODULE),
-	ADMIN("finit_module",	changes_machine, CAP_SYS_MODULE),
-	ADMIN("delete_module",	changes_machine, CAP_SYS_MODULE),
-	ADMIN("kexec_file_load", changes_machine, CAP_SYS_BOOT),
-	ADMIN("settimeofday",	changes_machine, CAP_SYS_TIME),
-	ADMIN("clock_settime",	changes_machine, CAP_SYS_TIME),
-	ADMIN("adjtimex",	changes_machine, CAP_SYS_TIME),
-	ADMIN("clock_adjtime",	changes_machine, CAP_SYS_TIME),
+	FUNCTION("security_file_open", opens_setting, "opens a setting or a namespace"),
+	MOUNT("mount"),
+	MOUNT("umount"),
+	MOUNT("move_mount"),
+	MOUNT("mount_setattr"),
+	ADMIN("fsopen",		CAP_SYS_ADMIN),
+	ADMIN("fspick",		CAP_SYS_ADMIN),
+	ADMIN("open_tree",	CAP_SYS_ADMIN),
+	ADMIN("unshare",	CAP_SYS_ADMIN),
+	ADMIN("chroot",		CAP_SYS_CHROOT),
+	ADMIN("sethostname",	CAP_SYS_ADMIN),
+	ADMIN("setdomainname",	CAP_SYS_ADMIN),
+	ADMIN("swapon",		CAP_SYS_ADMIN),
+	ADMIN("swapoff",	CAP_SYS_ADMIN),
+	ADMIN("bpf",		CAP_BPF),
+	ADMIN("init_module",	CAP_SYS_MODULE),
+	ADMIN("finit_module",	CAP_SYS_MODULE),
+	ADMIN("delete_module",	CAP_SYS_MODULE),
+	ADMIN("kexec_load",	CAP_SYS_BOOT),
+	ADMIN("kexec_file_load", CAP_SYS_BOOT),
+	ADMIN("settimeofday",	CAP_SYS_TIME),
+	ADMIN("clock_settime",	CAP_SYS_TIME),
+	ADMIN("adjtimex",	CAP_SYS_TIME),
+	ADMIN("clock_adjtime",	CAP_SYS_TIME),
 	ASK("__x64_sys_getcwd",	works_in_view,	get_cwd),
 	ASK("mounts_open",	lists_mounts,	open_mounts),
 	ASK("mountinfo_open",	lists_mounts,	open_mounts),

@@ -197,7 +197,7 @@ struct ctm_process {
 	struct ctm_recall recall;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */
 	bool made_queue;		/* at home: it has called mq_open(O_CREAT); no lock */
-	bool changed_mounts;		/* those of its capsule; no lock */
+	u64 mounts;			/* dump/mounts.c; changed by cmpxchg() */
 	unsigned long ipc_shared;	/* sysv.c: the last shared object that it has used, or 0 */
 
 	/* what continuumd keeps on disk: lifecycle/record.c */

@@ -59,7 +59,7 @@ def test_settings(job):
 
 
 def test_mounts(job):
-    """A job that has mounted a file system stays with it. A member's own namespace ends."""
+    """A job that has mounted a file system stays at home until it unmounts that."""
     os.mkdir("point")
     job("os.system('unshare -m mount -t tmpfs none point')", 0)
     job.move(AWAY)
@@ -67,6 +67,9 @@ def test_mounts(job):
     assert "has mounted" in job.ctl("migrate", job.gpid, OTHER)
     job.is_on(HOME)
     job("os.listdir('point')", ["result"])
+    job("os.system('umount point && ! mount -t nothing none point 2>/dev/null')", 0)
+    job.move(AWAY, HOME, AWAY)
+    job("os.system('exec 3</proc/self/ns/net; unshare -n true')", 0)
 
 
 def test_remount(job):
