@@ -98,3 +98,10 @@ bool records_locked(uint64_t node)
 	return record ? ((const struct node_record *)record->data)->locked :
 			nodes.count >= NODES_MAX;
 }
+
+int64_t records_birth(uint64_t node)
+{
+	const struct record *record = find_record(&nodes, node);
+
+	return record ? ((const struct node_record *)record->data)->born_ns : 0;
+}

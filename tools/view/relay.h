@@ -112,6 +112,8 @@ void records_replay(void);
 const struct file_record *records_file(uint64_t id);
 /* May the job hold locks on the node? */
 bool records_locked(uint64_t node);
+/* Return the born_ns of the node's record, or 0. */
+int64_t records_birth(uint64_t node);
 
 /* ---- tasks.c; a tid is one of this node, not of the capsule ---- */
 

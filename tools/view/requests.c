@@ -95,6 +95,12 @@ static bool is_background(const struct fuse_in_header *in)
 	return is_writeback(in) || in->opcode == FUSE_RELEASE || in->opcode == FUSE_RELEASEDIR;
 }
 
+static bool gets_xattr(const struct fuse_in_header *in, const char *name)
+{
+	return in->opcode == FUSE_GETXATTR &&
+	       !strcmp((const char *)(in + 1) + sizeof(struct fuse_getxattr_in), name);
+}
+
 /*
  * The kernel keeps background requests beyond BACKGROUND_MAX to itself, and lets others overtake
  * them. These must not: a lock or an execve(2) would meet a file that the job has closed, and a
@@ -103,9 +109,7 @@ static bool is_background(const struct fuse_in_header *in)
 static bool follows_background(const struct fuse_in_header *in)
 {
 	return in->opcode == FUSE_OPEN || in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK ||
-	       in->opcode == FUSE_SETLKW ||
-	       (in->opcode == FUSE_GETXATTR &&
-		!strcmp((const char *)(in + 1) + sizeof(struct fuse_getxattr_in), CTM_VIEW_XATTR_SYNC));
+	       in->opcode == FUSE_SETLKW || gets_xattr(in, CTM_VIEW_XATTR_SYNC);
 }
 
 static int compare_requests(const void *a, const void *b)
@@ -214,6 +218,17 @@ static bool answer_looked_up(const struct fuse_in_header *in)
 	    task_call(in->pid) != looked_up.call)
 		return false;
 	answer(in->unique, 0, &out, sizeof(out));
+	return true;
+}
+
+/* Node.js and Rust ask with each stat. A time in whole seconds may be from invent_birth(). */
+static bool answer_birth(const struct fuse_in_header *in)
+{
+	int64_t ns = gets_xattr(in, CTM_VIEW_XATTR_BIRTH) ? records_birth(in->nodeid) : 0;
+
+	if (!(ns % 1000000000) || ((const struct fuse_getxattr_in *)(in + 1))->size != sizeof(ns))
+		return false;
+	answer(in->unique, 0, &ns, sizeof(ns));
 	return true;
 }
 
@@ -330,6 +345,8 @@ static bool answer_here(struct fuse_in_header *in)
 		return answer_pinned(in);
 	case FUSE_GETATTR:
 		return answer_looked_up(in);
+	case FUSE_GETXATTR:
+		return answer_birth(in);
 	case FUSE_IOCTL:
 		return take_barrier(in) || answer_noexec(in) || answer_ioctl(in);
 	case FUSE_FLUSH:
