@@ -119,10 +119,12 @@ static void attach_devices(struct keeper *k)
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		const char *from = memcmp(names[i], "ptmx", sizeof("ptmx")) ? path : "/dev/pts/ptmx";
+		long ret;
 
 		text_format(path, sizeof(path), "/dev/%s", names[i]);
-		must(k, attach(SYS(open_tree, AT_FDCWD, from, CLONE_TREE | AT_SYMLINK_NOFOLLOW), path),
-		     path);
+		ret = attach(SYS(open_tree, AT_FDCWD, from, CLONE_TREE | AT_SYMLINK_NOFOLLOW), path);
+		if (ret)
+			keeper_fail(k, -ret, "this node's %s", from);
 	}
 }
 
