@@ -97,7 +97,7 @@ bool ctm_usage_ok(const struct ctm_usage *u, u64 *sum)
 		if (*n >= CTM_USAGE_MAX)
 			return false;
 	*sum += u->runtime + u->user + u->system;
-	return *sum < CTM_USAGE_MAX && !u->pad;
+	return *sum < CTM_USAGE_MAX && u->dumped_core <= !!(u->who & CTM_USAGE_ZOMBIE);
 }
 
 /* ---- one checker per record type; @data is aligned, and @len is at least record[].least ---- */

@@ -24,6 +24,7 @@
 #include "process/clock.h"
 
 #define KIB_PER_PAGE	(PAGE_SIZE / 1024)
+#define CORE_FLAG	0x80	/* in a wait(2) status */
 
 /* ---- the seal of a checkpoint ---- */
 
@@ -116,6 +117,7 @@ static int put_totals(struct ctm_dump *c, struct task_struct *t, struct mm_struc
 		return -ESRCH;
 	read_exited_threads(t->signal, &gone);
 	read_children(t->signal, &children);
+	gone.dumped_core = !mm && t->signal->group_exit_code & CORE_FLAG;
 	ctm_unlock_sighand(h, &flags);
 	if (mm)
 		gone.maxrss_kib = max_t(u64, gone.maxrss_kib,
@@ -305,6 +307,8 @@ static int set_group_usage(struct task_struct *t, const struct ctm_usage *u)
 	write_sequnlock(&sig->stats_lock);
 	if (gone)
 		set_group_cputimer(t);
+	if (u->dumped_core && sig->flags & SIGNAL_GROUP_EXIT)
+		sig->group_exit_code |= CORE_FLAG;
 	ctm_unlock_sighand(h, &flags);
 	if (gone)
 		set_prev_cputime(&sig->prev_cputime, u);

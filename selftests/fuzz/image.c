@@ -759,7 +759,7 @@ static const struct kind {
 	{ CTM_REC_XSTATE, R_THREADS, NEEDED, sizeof(struct ctm_rec_xstate), xstate, {
 		FIELD(ctm_rec_xstate, tid, ID, 0), FIELD(ctm_rec_xstate, len, COUNT, 1) } },
 	{ CTM_REC_USAGE, R_THREADS, 0, sizeof(struct ctm_usage), usage, {
-		FIELD(ctm_usage, who, ID, 0), FIELD(ctm_usage, pad, NUMBER, 0),
+		FIELD(ctm_usage, who, ID, 0), FIELD(ctm_usage, dumped_core, NUMBER, 0),
 		FIELD(ctm_usage, runtime, NUMBER, 0), FIELD(ctm_usage, user, NUMBER, 0),
 		FIELD(ctm_usage, system, NUMBER, 0), FIELD(ctm_usage, told_user, NUMBER, 0),
 		FIELD(ctm_usage, told_system, NUMBER, 0), FIELD(ctm_usage, maxrss_kib, NUMBER, 0) } },

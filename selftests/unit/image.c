@@ -440,7 +440,7 @@ static void threads(void)
 	US(3, who, CTM_USAGE_ZOMBIE + 2 * 7);	/* after a thread */
 	US(1, who, ~0u);
 	OK(struct ctm_usage, CTM_REC_USAGE, 1, who, CTM_USAGE_ZOMBIE + 2 * 7);
-	US(3, pad, 1);
+	US(3, dumped_core, 1);		/* not a zombie */
 	US(0, runtime, CTM_USAGE_MAX);
 	US(0, runtime, CTM_USAGE_MAX - 4000000);	/* the sum is too large */
 	US(1, maxrss_kib, -1ull);

@@ -1588,7 +1588,7 @@ struct ctm_land_fail {
 /**
  * struct ctm_usage - resource usage of one thread, or of a group of threads
  * @who: a tid in the capsule, CTM_USAGE_GONE, CTM_USAGE_CHILDREN or CTM_USAGE_ZOMBIE
- * @pad: must be 0
+ * @dumped_core: 1 for a zombie whose wait(2) status has the core dump flag, otherwise 0
  * @runtime: run time by the scheduler's clock, as the CPU-time clocks report it, in ns
  * @user: user time as sampled by the tick, in ns
  * @system: system time as sampled by the tick, in ns
@@ -1605,7 +1605,7 @@ struct ctm_land_fail {
  */
 struct ctm_usage {
 	__u32 who;
-	__u32 pad;
+	__u32 dumped_core;
 	__u64 runtime, user, system;
 	__u64 told_user, told_system;
 	__u64 switches, preempted, minor_faults, major_faults, blocks_in, blocks_out;

@@ -357,6 +357,15 @@ def test_rare(job):
     assert error == "EAGAIN", error
 
 
+def test_core(job):
+    """A child dumps core on another node, and is reaped after a move."""
+    job.move(AWAY)
+    job("child = os.spawnlp(os.P_NOWAIT, 'sh', 'sh', '-c', 'ulimit -c unlimited; kill -ABRT $$')")
+    job("os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT).si_code", os.CLD_DUMPED)
+    job.move(HOME)
+    job("os.wait()[1]", 0x80 | signal.SIGABRT)
+
+
 def test_signals(job):
     """A connection sends SIGURG and SIGIO."""
     door = socket.create_server(("127.0.0.1", 0))

@@ -145,6 +145,7 @@ coherence_tests() {
 	add debug      "coherence: a mapping and uncached descriptors" test_coherence uncached
 	add debug      "coherence: a lock after many closes" test_coherence closed
 	add debug      "coherence: the mount table" test_coherence_on_disk mounts
+	add -          "coherence: the status of a child that has dumped core" test_coherence core
 	add debug      "coherence: start times" test_coherence started
 	add debug      "coherence: rare calls" test_coherence_on_disk rare
 	add debug      "coherence: signals from a connection" test_coherence signals
