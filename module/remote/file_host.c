@@ -715,7 +715,7 @@ static const struct file_operations stream_fops = {
 	.release	= rfile_release,
 };
 
-/* For what home does not forward about a regular file. Return 0 if the call need not be repeated. */
+/* The deputy cannot answer this for a regular file. Return 0 if the call goes on here. */
 static int ask_at_home(struct inode *inode)
 {
 	struct ctm_rnode *n = inode->i_private;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The device numbers and birth times that stat(2) reports in a view. They are those of the home node.
+ * The device numbers and birth times that stat(2) reports in a view. They are the home's.
  *
  * Programs such as cp, find and tar tell files apart by device and inode number, and compare them
  * with numbers that they read earlier, possibly on another node. The file server sends the number

@@ -727,7 +727,8 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 	if (msg->msg_namelen > (int)CTM_RW_NAME_MAX || msg->msg_namelen < 0)
 		return -EINVAL;
 	if (msg->msg_controllen > CTM_RW_CONTROL_MAX ||
-	    front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX || (sock->type != SOCK_STREAM && len > room))
+	    front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX ||
+	    (sock->type != SOCK_STREAM && len > room))
 		return ctm_recall_caller("sends a very long message");
 	if (msg->msg_flags & MSG_FASTOPEN)
 		return ctm_recall_caller("connects with MSG_FASTOPEN");
@@ -817,7 +818,7 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 
 	if (ret)
 		return ret;
-	/* Any message may need the home, and after the first the call can no longer be restarted. */
+	/* Any message may need the home, and after the first the call cannot be restarted. */
 	if (sock->sk->sk_family == AF_UNIX && (u32)task_pt_regs(current)->orig_ax == __NR_recvmmsg)
 		return ctm_recall_caller("uses recvmmsg on a unix socket");
 	sync_options(sock);

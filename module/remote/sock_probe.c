@@ -84,12 +84,12 @@ static int remote_create(struct net *net, int family, int type, int protocol, st
 /* Would a socket that ctm_sock_type_ok() rejects show or change the host's network? */
 static bool belongs_to_network(int family, int protocol)
 {
-	if (family == AF_NETLINK)	/* the programs of Continuum use the first, and PAM the second */
+	if (family == AF_NETLINK)	/* for continuumctl and PAM */
 		return protocol != NETLINK_GENERIC && protocol != NETLINK_AUDIT;
 	return family != AF_ALG;
 }
 
-/* Programs try raw sockets and fall back to others, so only a call that would work is worth a move. */
+/* Programs try raw sockets and fall back to others, so move only for a call that would work. */
 static int create_at_home(struct net *net, int family, int type, int protocol, struct socket **res)
 {
 	int err = create_local(net, family, type, protocol, res);
