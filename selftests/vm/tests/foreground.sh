@@ -32,9 +32,9 @@ test_leftovers_drained() {
 	ctl n2 drain off && as n1 "$ctl" wait "$GPID" && return $status
 }
 
-# with_rtprio SOFT COMMAND...: run COMMAND as the user, who may use real-time priorities up to SOFT.
+# with_rtprio LIMIT COMMAND...: run COMMAND as the user, who may use real-time priorities up to LIMIT.
 with_rtprio() {
-	on n1 prlimit --rtprio="$1:9" setpriv --reuid "$USER" --regid "$(as n1 id -g)" --init-groups \
+	on n1 prlimit --rtprio="$1" setpriv --reuid "$USER" --regid "$(as n1 id -g)" --init-groups \
 		"${@:2}"
 }
 
