@@ -759,7 +759,7 @@ static void watch_request(struct request *request, uint64_t now, bool hurry)
 	const struct fuse_in_header *in = header_of(request);
 	uint64_t silent = now - (relay.heard > request->since ? relay.heard : request->since);
 
-	if (is_writeback(in) && (hurry || (!relay.ready && silent > SILENT_MS &&
+	if (is_writeback(in) && (hurry || (silent > (relay.ready ? OUTSIDER_MS : SILENT_MS) &&
 					   early_bytes + in->len <= EARLY_FREE)))
 		confirm_early(request);
 	else if (is_background(in) || !in->pid || silent < KILLED_MS)
