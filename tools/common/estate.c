@@ -63,7 +63,7 @@ static bool is_in_etc(const char *path)
 
 bool estate_has(const char *trees, const char *path)
 {
-	return !strcmp(path, "/") || is_in_etc(path) || mounts_cover(trees, path);
+	return !strcmp(path, "/") || is_in_etc(path) || mounts_cover_estate(trees, path);
 }
 
 static bool leads_to_tree(const char *trees, const char *path)
@@ -135,7 +135,7 @@ static bool put_name(struct packing *p, unsigned char type)
 	bool leads = leads_to_tree(p->trees, p->path);
 	struct stat st = { .st_mode = S_IFDIR | 0755 };
 
-	if (mounts_cover(p->trees, p->path)) {
+	if (mounts_cover_estate(p->trees, p->path)) {
 		put_item(p, &st, "", 0);
 		return true;
 	}

@@ -144,3 +144,8 @@ bool mounts_cover(const char *list, const char *path)
 	return is_within(path, "/dev/pts", 8) || is_within(path, "/sys", 4) ||
 	       is_within(path, "/proc", 5);
 }
+
+bool mounts_cover_estate(const char *list, const char *path)
+{
+	return is_within(path, "/dev", 4) ? !is_within(path, "/dev/shm", 8) : mounts_cover(list, path);
+}
