@@ -114,4 +114,5 @@ void view_stop(void)
 	notify("EXTEND_TIMEOUT_USEC=30000000");
 	poll(&end, 1, STOP_MS);
 	service_ended(&service, 0);
+	timer_cancel(&restart);
 }
