@@ -240,10 +240,8 @@ int ctm_homefs_mark(struct ctm_homefs *arg)
 
 	if (!err && !probe_fuse(sb))
 		err = -EOPNOTSUPP;
-	if (!err) {
+	if (!err)
 		strscpy(sb->s_id, CTM_VIEW_ID, sizeof(sb->s_id));
-		arg->state = CTM_HOMEFS_DEVICES;
-	}
 	if (f)
 		fput(f);
 	return err;

@@ -26,7 +26,6 @@
 #include <linux/pid_namespace.h>
 #include <linux/poll.h>
 #include <linux/sched/task_stack.h>
-#include <linux/sched/task_stack.h>
 #include <linux/sockios.h>
 #include <asm/ioctls.h>
 #include <linux/tcp.h>

@@ -468,7 +468,6 @@ static void mount_view(void)
 		fail_start(errno, "the module does not support this kernel's FUSE client; upgrade Continuum");
 	close(context);
 	relay.mount = mark.fd;
-	relay.devices = mark.state & CTM_HOMEFS_DEVICES;
 }
 
 static void close_mount(void *fd)

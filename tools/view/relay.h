@@ -36,7 +36,6 @@
  * @uid: its user
  * @privileged: each request has the credentials of its task
  * @shared: the children of a fork share this view
- * @devices: the module decodes device numbers
  * @mounting: the first keeper is looking up the mount points
  * @ready: the present server has answered FRAME_BEGIN
  * @has_run: the restore has been committed
@@ -55,7 +54,7 @@ struct relay {
 	char job[80];
 	uint32_t uid;
 	bool privileged;
-	bool shared, devices, mounting, ready, has_run, said_bye, expired, lost, file_lost;
+	bool shared, mounting, ready, has_run, said_bye, expired, lost, file_lost;
 	uint64_t heard, unsynced, saving;
 };
 

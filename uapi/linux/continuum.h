@@ -2400,8 +2400,7 @@ struct ctm_serve {
  *	is passed on. Waits for home for some seconds. EACCES for uid 0 or CTM_HOMEFS_PRIVILEGED if
  *	home does not have allow_root; EPERM or ESRCH if home does not expect the process here;
  *	ECONNREFUSED if home has no listener; EDQUOT if the user has too many connections.
- * @CTM_HOMEFS_MARK: Host. Declares the FUSE mount fd to be a view. Sets CTM_HOMEFS_DEVICES in
- *	state if stat(2) on it will decode CTM_VIEW_DEVICE_SHIFT. EOPNOTSUPP if the module cannot
+ * @CTM_HOMEFS_MARK: Host. Declares the FUSE mount fd to be a view. EOPNOTSUPP if the module cannot
  *	probe this kernel's FUSE client.
  * @CTM_HOMEFS_STATE: Host. Sets state for the process whose keeper has this pid. gpid is a hint,
  *	or 0, and is set to that process.
@@ -2522,7 +2521,6 @@ struct ctm_homefs {
 #define CTM_HOMEFS_LOCKED	(1u << 0)
 #define CTM_HOMEFS_READERS	(1u << 1)
 #define CTM_HOMEFS_WRITERS	(1u << 2)
-#define CTM_HOMEFS_DEVICES	(1u << 3)
 #define CTM_HOMEFS_RUNS		(1u << 4)	/* it runs here and has not been handed on */
 #define CTM_HOMEFS_KILLED	(1u << 5)	/* it was sent SIGKILL */
 #define CTM_HOMEFS_FREEZING	(1u << 6)	/* no task will return to user mode */
