@@ -261,7 +261,40 @@ static int on_sync(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_sync);
 
+static bool is_member(void)
+{
+	bool ret;
+
+	rcu_read_lock();
+	ret = ctm_process_under(current);
+	rcu_read_unlock();
+	return ret;
+}
+
+/*
+ * FUSE closes a file in the background. But the job may tell another program at once, which would
+ * then find the file locked, or get ETXTBSY for it.
+ */
+static int release_instead(struct inode *inode, struct file *f)
+{
+	int (*release)(struct inode *inode, struct file *f, u64 pass) = (void *)f->f_op->release;
+	bool busy = f->f_mode & FMODE_WRITE && inode->i_mode & 0111;
+	char none;
+
+	release(inode, f, CTM_PASS);
+	__vfs_getxattr(f->f_path.dentry, inode, CTM_VIEW_XATTR_CLOSED, &none, busy);
+	return ctm_redirect_end(0);
+}
+
+static int on_release(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->dx) && ctm_fs_view(((struct inode *)regs->di)->i_sb) &&
+	       is_member() && ctm_redirect(regs, release_instead);
+}
+NOKPROBE_SYMBOL(on_release);
+
 static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "fuse_release", .pre_handler = on_release },
 	&(struct kprobe){ .symbol_name = "fuse_sync_fs", .pre_handler = on_sync },
 	&(struct kprobe){ .symbol_name = "fuse_file_read_iter", .pre_handler = on_read },
 	&(struct kprobe){ .symbol_name = "fuse_file_write_iter", .pre_handler = on_write },

@@ -109,7 +109,8 @@ static bool gets_xattr(const struct fuse_in_header *in, const char *name)
 static bool follows_background(const struct fuse_in_header *in)
 {
 	return in->opcode == FUSE_OPEN || in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK ||
-	       in->opcode == FUSE_SETLKW || gets_xattr(in, CTM_VIEW_XATTR_SYNC);
+	       in->opcode == FUSE_SETLKW || gets_xattr(in, CTM_VIEW_XATTR_SYNC) ||
+	       gets_xattr(in, CTM_VIEW_XATTR_CLOSED);
 }
 
 static int compare_requests(const void *a, const void *b)
@@ -337,6 +338,17 @@ static bool answer_flush(struct fuse_in_header *in)
 	return true;
 }
 
+static bool answer_closed(const struct fuse_in_header *in)
+{
+	const struct fuse_getxattr_in *arg = (const void *)(in + 1);
+
+	if (!gets_xattr(in, CTM_VIEW_XATTR_CLOSED) ||
+	    ((arg->size || records_locked(in->nodeid)) && may_close()))
+		return false;
+	answer(in->unique, ENODATA, NULL, 0);
+	return true;
+}
+
 /* Return true if the request needs no answer from home. */
 static bool answer_here(struct fuse_in_header *in)
 {
@@ -346,7 +358,7 @@ static bool answer_here(struct fuse_in_header *in)
 	case FUSE_GETATTR:
 		return answer_looked_up(in);
 	case FUSE_GETXATTR:
-		return answer_birth(in);
+		return answer_birth(in) || answer_closed(in);
 	case FUSE_IOCTL:
 		return take_barrier(in) || answer_noexec(in) || answer_ioctl(in);
 	case FUSE_FLUSH:

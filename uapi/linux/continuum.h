@@ -2579,6 +2579,12 @@ struct ctm_homefs {
 /* This one is the file's birth time, an __s64 in ns since the epoch. It is empty if unknown. */
 #define CTM_VIEW_XATTR_BIRTH	"user.continuum.birth"
 
+/*
+ * The module reads this one after it has closed a file, and so waits until home has closed it too.
+ * With a size of 0, it waits only if the file may have had locks. The value is empty.
+ */
+#define CTM_VIEW_XATTR_CLOSED	"user.continuum.closed"
+
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"
 

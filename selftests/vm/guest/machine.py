@@ -4,6 +4,7 @@
 
 import ctypes
 import os
+import select
 import socket
 import stat
 import subprocess
@@ -200,6 +201,23 @@ def test_kernel_files(job):
     said = subprocess.run([sys.argv[2], "restore", "image"], stdout=subprocess.PIPE,
                           input=b'"[len(os.read(fd, 1)) for fd in files]"\n').stdout
     assert said == b"[1, 1, 1, 1]\n", said
+
+
+def test_close(job):
+    """close(2) of a locked file or of a new program waits for a slow file server."""
+    job.move(AWAY)
+    job("import fcntl; lock = open('lock', 'w'); fcntl.flock(lock, fcntl.LOCK_EX)")
+    job("script = open('script', 'w'); print('#!/bin/sh', file=script, flush=True)")
+    job("os.chmod('script', 0o755)")
+    for name, check in ("lock", "flock -n lock true"), ("script", "./script"):
+        subprocess.check_call(["pkill", "-STOP", "continuum-view"])
+        try:
+            job.begin(name + ".close()")
+            early = select.select([job.run.stdout], [], [], 1)[0] and os.system(check)
+        finally:
+            subprocess.check_call(["pkill", "-CONT", "continuum-view"])
+        assert job.result() == "None" and not early and not os.system(check), name
+    job.is_on(AWAY)
 
 
 run_test(globals()["test_" + sys.argv[1]])
