@@ -491,12 +491,8 @@ static bool is_setting(const struct file *f)
 
 static bool opens_setting(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	const struct file *f = (const struct file *)regs->di;
-	u32 nr = task_pt_regs(current)->orig_ax;
-
 	/* In other calls it may be this module that opens a file of the cgroup. */
-	return is_setting(f) && has_view(c, p, regs) &&
-	       (nr == __NR_openat || nr == __NR_open || nr == __NR_openat2 || nr == __NR_creat);
+	return is_setting((struct file *)regs->di) && has_view(c, p, regs) && ctm_in_open_call();
 }
 
 /* ---- System V objects ---- */

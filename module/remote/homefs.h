@@ -88,6 +88,9 @@ static inline bool ctm_says_deleted(const char *path)
 	return len > end && !strcmp(path + len - end, CTM_DELETED);
 }
 
+/* Is the current task in one of the system calls that open a path? */
+bool ctm_in_open_call(void);
+
 /**
  * ctm_homefs_getcwd() - getcwd(2) with the path that the directory has at home now
  * @to: the program's buffer

@@ -22,6 +22,14 @@
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 
+bool ctm_in_open_call(void)
+{
+	u32 nr = task_pt_regs(current)->orig_ax;
+
+	return !(current->flags & (PF_KTHREAD | PF_IO_WORKER)) &&
+	       (nr == __NR_openat || nr == __NR_open || nr == __NR_openat2 || nr == __NR_creat);
+}
+
 /* Is home's path of this file the one that the current task would see? */
 static bool has_home_path(const struct path *path)
 {

@@ -293,7 +293,37 @@ static int on_release(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_release);
 
+/* FUSE does not use i_private. */
+static int hold_instead(const struct path *path)
+{
+	struct inode *inode = d_inode(path->dentry);
+
+	__vfs_getxattr(path->dentry, inode, CTM_VIEW_XATTR_HOLD, NULL, 0);
+	WRITE_ONCE(inode->i_private, inode);
+	return ctm_redirect_end(restart_syscall());
+}
+
+/*
+ * FUSE does not see an O_PATH descriptor, which must work after its file has been renamed or
+ * removed. Its inode is not cached, so that home lets go of the file when the job does. The
+ * keeper opens only mount points.
+ */
+static int on_open(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct inode *inode = d_inode(((const struct path *)regs->di)->dentry);
+
+	if (!(((const struct file *)regs->si)->f_flags & O_PATH) || !ctm_fs_view(inode->i_sb) ||
+	    S_ISDIR(inode->i_mode) || !ctm_in_open_call() || is_child_reaper(task_pid(current)))
+		return 0;
+	if (!READ_ONCE(inode->i_private))
+		return ctm_redirect(regs, hold_instead);
+	d_mark_dontcache(inode);
+	return 0;
+}
+NOKPROBE_SYMBOL(on_open);
+
 static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "vfs_open", .pre_handler = on_open },
 	&(struct kprobe){ .symbol_name = "fuse_release", .pre_handler = on_release },
 	&(struct kprobe){ .symbol_name = "fuse_sync_fs", .pre_handler = on_sync },
 	&(struct kprobe){ .symbol_name = "fuse_file_read_iter", .pre_handler = on_read },

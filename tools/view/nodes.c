@@ -72,7 +72,7 @@ static void note_use(struct node *node)
 	struct lru *lru = lru_of(node);
 
 	lru_remove(node);
-	if (node->fd < 0 || node->files || !node->parent)
+	if (node->fd < 0 || node->files || node->held || !node->parent)
 		return;
 	node->used = now_ms();
 	node->older = lru->newest;
@@ -84,6 +84,13 @@ static void note_use(struct node *node)
 void node_files_changed(struct node *node)
 {
 	note_use(node);
+}
+
+int node_hold(struct node *node)
+{
+	node->held = true;
+	note_use(node);
+	return 0;
 }
 
 static void close_node(struct node *node)

@@ -381,6 +381,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 		reply_value(req, find_birth(fd), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_CLOSED))
 		reply_value(req, 0, room);
+	else if (!strcmp(name, CTM_VIEW_XATTR_HOLD))
+		reply_value(req, node_hold(node_of(id)), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_SYNC))
 		reply_value(req, sync_now(), room);
 	else

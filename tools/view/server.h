@@ -51,6 +51,7 @@
  * @stale: those pages may be out of date although the times are the same
  * @locked: the job may hold locks on it
  * @mapped: the job may have a mapping of it
+ * @held: the job may have an O_PATH descriptor of it, so @fd stays open
  * @guard: which processes the service should hold up when they open it
  * @unguarded: it needs a guard that the service could not give
  * @opened_until: until then, assume that another process is about to have it open
@@ -78,7 +79,7 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
-	bool stale, locked, mapped, unguarded;
+	bool stale, locked, mapped, held, unguarded;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	unsigned int unchecked;
@@ -189,6 +190,8 @@ void node_put(struct node *node, uint64_t count);
 void node_files_changed(struct node *node);
 void node_set_locked(struct node *node, bool locked);
 void node_set_mapped(struct node *node, bool mapped);
+/* Keep the node's descriptor until the host forgets it. Return 0. */
+int node_hold(struct node *node);
 /* Close descriptors that have not been used lately. Return true if more will have to be. */
 bool nodes_trim(void);
 /* Take over a record of an earlier server. Call nodes_connect() after the last. */

@@ -2585,6 +2585,9 @@ struct ctm_homefs {
  */
 #define CTM_VIEW_XATTR_CLOSED	"user.continuum.closed"
 
+/* Reading this one makes home hold a file until the host forgets its inode. The value is empty. */
+#define CTM_VIEW_XATTR_HOLD	"user.continuum.hold"
+
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"
 

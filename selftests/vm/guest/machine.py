@@ -220,4 +220,23 @@ def test_close(job):
     job.is_on(AWAY)
 
 
+def test_place(job):
+    """An O_PATH descriptor keeps its file, and lets go of it when it is closed."""
+    os.system("echo 1 >early; echo 22 >late; echo 333 >other")
+    job("fds = [os.open('early', os.O_PATH)]")
+    job.move(AWAY)
+    job("fds += [os.open('late', os.O_PATH)]")
+    os.system("mv early first; mv late second; mv other late; touch spare")
+    read = "[open(f'/proc/self/fd/{fd}').read() for fd in fds]", ["1\n", "22\n"]
+    job("os.unlink('spare')")
+    job(*read)
+    job.move(HOME, AWAY)
+    job("os.unlink('first'); os.unlink('second')")
+    job(*read)
+    job.is_on(AWAY)
+    job("for fd in fds: os.close(fd)")
+    while "first (deleted)" in subprocess.getoutput("ls -l /proc/[0-9]*/fd"):
+        pass
+
+
 run_test(globals()["test_" + sys.argv[1]])
