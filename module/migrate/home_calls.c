@@ -12,6 +12,7 @@
 #include <linux/fsnotify_backend.h>
 #include <linux/kernfs.h>
 #include <linux/mman.h>
+#include <linux/namei.h>
 #include <linux/nsproxy.h>
 #include <linux/sched/task_stack.h>
 #include <linux/sem.h>
@@ -156,6 +157,21 @@ static bool counts_remote(const struct home_call *c, struct ctm_process *p, stru
 	       is_remote_file(arguments(regs)->di, S_IFREG, 0);
 }
 
+/* The view passes on the attributes of chattr(1). cp tries to clone each file, then copies. */
+static bool controls_disk(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	u32 fd = arguments(regs)->di, cmd = arguments(regs)->si, type = _IOC_TYPE(cmd);
+
+	if (cmd == FICLONE || cmd == FICLONERANGE ||
+	    (type != 'f' && type != 'v' && type != 'X' && type != _IOC_TYPE(FICLONE)))
+		return false;
+	if (is_remote_file(fd, S_IFREG, 0))
+		return true;
+	return cmd != FS_IOC_GETFLAGS && cmd != FS_IOC_SETFLAGS && cmd != FS_IOC_FSGETXATTR &&
+	       cmd != FS_IOC_FSSETXATTR &&
+	       (is_view_file(fd, S_IFREG, 0) || is_view_file(fd, S_IFDIR, 0));
+}
+
 /* With a local pipe, splice(2) works. grep splices to /dev/null, and reads if that fails. */
 static bool splices_here(unsigned int fd)
 {
@@ -274,6 +290,35 @@ static bool works_in_view(const struct home_call *c, struct ctm_process *p, stru
 static long get_cwd(struct ctm_process *p, const struct pt_regs *a)
 {
 	return ctm_homefs_getcwd((char __user *)a->di, a->si);
+}
+
+/* The restorer has to see which files are the view's. */
+static bool runs_in_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return READ_ONCE(p->here) && !ctm_process_is_home(p) && has_view(c, p, regs);
+}
+
+static long statfs_by_name(struct ctm_process *p, const struct pt_regs *a)
+{
+	struct path path;
+	long ret = user_path_at(AT_FDCWD, (char __user *)a->di, LOOKUP_FOLLOW | LOOKUP_AUTOMOUNT,
+				&path);
+
+	if (ret)
+		return ret;
+	ret = ctm_homefs_statfs(&path, (void __user *)a->si);
+	path_put(&path);
+	return ret;
+}
+
+static long statfs_by_fd(struct ctm_process *p, const struct pt_regs *a)
+{
+	struct file *f = fget_raw(a->di);
+	long ret = f ? ctm_homefs_statfs(&f->f_path, (void __user *)a->si) : -EBADF;
+
+	if (f)
+		fput(f);
+	return ret;
 }
 
 /* The capsule's own table has the view in place of home's file systems. */
@@ -680,6 +725,7 @@ static struct home_call calls[] = {
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),
 	CALL("mmap",		maps_shared_fs,	"maps a file of a network file system for writing"),
 	CALL("ioctl",		counts_remote,	"uses FIONREAD on a file that stays at home"),
+	CALL("ioctl",		controls_disk,	"uses an ioctl of a file system"),
 	CALL("ioctl",		wants_signals,	SIGNALS),
 	CALL("fcntl",		wants_signals,	SIGNALS),
 	CALL("fcntl",		needs_real_pipe, PIPE),
@@ -731,6 +777,8 @@ static struct home_call calls[] = {
 	ADMIN("adjtimex",	CAP_SYS_TIME),
 	ADMIN("clock_adjtime",	CAP_SYS_TIME),
 	ASK("__x64_sys_getcwd",	works_in_view,	get_cwd),
+	ASK("__x64_sys_statfs",	runs_in_view,	statfs_by_name),
+	ASK("__x64_sys_fstatfs", runs_in_view,	statfs_by_fd),
 	ASK("mounts_open",	lists_mounts,	open_mounts),
 	ASK("mountinfo_open",	lists_mounts,	open_mounts),
 	ASK("proc_pid_readlink", reads_link,	read_link),

@@ -112,6 +112,15 @@ long ctm_homefs_getcwd(char __user *to, size_t room);
 long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size_t room);
 
 /**
+ * ctm_homefs_statfs() - statfs(2), with home's answer for a file of a view
+ * @path: any file
+ * @to: the program's struct statfs
+ *
+ * Return: as for the system call.
+ */
+long ctm_homefs_statfs(const struct path *path, void __user *to);
+
+/**
  * ctm_homefs_may_map() - have home report from now on when a writer opens a file of the view
  * @f: an open regular file that is about to be mapped
  *

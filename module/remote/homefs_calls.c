@@ -12,6 +12,7 @@
 #include <linux/namei.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
+#include <linux/statfs.h>
 #include <linux/uaccess.h>
 #include <linux/xattr.h>
 
@@ -143,6 +144,19 @@ long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size
 	      copy_path(&target, to, room, false);
 	path_put(&target);
 	return ret == CTM_RW_RECALL ? ctm_recall_caller("asks for the name of a file") : ret;
+}
+
+long ctm_homefs_statfs(const struct path *path, void __user *to)
+{
+	struct dentry *dentry = path->dentry;
+	struct kstatfs fs = {};
+	int err = 0;
+
+	static_assert(sizeof(fs) == sizeof(struct statfs));
+	if (!ctm_fs_view(dentry->d_sb) ||
+	    __vfs_getxattr(dentry, d_inode(dentry), CTM_VIEW_XATTR_STATFS, &fs, sizeof(fs)) < 0)
+		err = vfs_statfs(path, &fs);
+	return err ?: copy_to_user(to, &fs, sizeof(fs)) ? -EFAULT : 0;
 }
 
 /* ---- paths that lead upwards ---- */

@@ -9,6 +9,7 @@
 #include <linux/fuse.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -365,6 +366,16 @@ static long find_birth(int fd)
 	return sizeof(ns);
 }
 
+static long describe_file_system(int fd)
+{
+	struct statfs fs;
+
+	if (fstatfs(fd, &fs))
+		return -errno;
+	memcpy(value, &fs, sizeof(fs));
+	return sizeof(fs);
+}
+
 static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t room)
 {
 	int fd = fd_or_reply(req, id);
@@ -383,6 +394,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 		reply_value(req, 0, room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_HOLD))
 		reply_value(req, node_hold(node_of(id)), room);
+	else if (!strcmp(name, CTM_VIEW_XATTR_STATFS))
+		reply_value(req, describe_file_system(fd), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_SYNC))
 		reply_value(req, sync_now(), room);
 	else

@@ -2588,6 +2588,9 @@ struct ctm_homefs {
 /* Reading this one makes home hold a file until the host forgets its inode. The value is empty. */
 #define CTM_VIEW_XATTR_HOLD	"user.continuum.hold"
 
+/* This one is the struct statfs of the file, with the type, id and flags that FUSE leaves out. */
+#define CTM_VIEW_XATTR_STATFS	"user.continuum.statfs"
+
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"
 

@@ -239,4 +239,13 @@ def test_place(job):
         pass
 
 
+def test_disk(job):
+    """The type, id, flags and ioctls of a file system are home's."""
+    job("import fcntl; fd = os.open('file', os.O_CREAT | 2); os.write(fd, b'1'); os.fsync(fd)")
+    is_as_at_home(job, "subprocess.getoutput('stat -f -c %T,%i . /dev/shm missing')",
+                  "os.fstatvfs(fd).f_flag")
+    job.is_on(AWAY)
+    is_as_at_home(job, "fcntl.ioctl(fd, 0xc020660b, struct.pack('4Q', 0, 9, 0, 0))")  # FIEMAP
+
+
 run_test(globals()["test_" + sys.argv[1]])
