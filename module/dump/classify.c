@@ -26,6 +26,7 @@
 #include "process/recall.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/proc.h"
 
 /* Limit on entries before the mappings of the same file are merged. */
 #define MAPPED_MAX	(4 * CTM_FILES_MAX)
@@ -206,6 +207,20 @@ static bool describes_host(const struct super_block *sb)
 	return sb->s_magic == SYSFS_MAGIC || sb->s_magic == CGROUP2_SUPER_MAGIC;
 }
 
+/* The next capsule's /proc has an equivalent, unless the file describes what stays at home. */
+static void classify_proc(struct ctm_files *t, struct ctm_open *o)
+{
+	char buf[CTM_PROC_NAME_MAX];
+	const char *name = t->homefs ? ctm_proc_name(o->file->f_path.dentry, buf) : "";
+
+	if (t->at_home && (ctm_proc_lists_objects(name) || strstr(name, "/fdinfo/")))
+		refuse_file(o, "a file of /proc that lists locks or other objects of its home");
+	else if (t->at_home && (ctm_proc_is_home_setting(name) || strstr(name, "/net/")))
+		ctm_stay_home(t, o, "a file of /proc");
+	else
+		o->kind = CTM_FILE_PATH;
+}
+
 static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 {
 	struct super_block *sb = file_inode(o->file)->i_sb;
@@ -238,7 +253,7 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		return;
 	}
 	if (alone && sb->s_magic == PROC_SUPER_MAGIC && read_only(o->file)) {
-		o->kind = CTM_FILE_PATH;	/* the capsule's own /proc has its equivalent */
+		classify_proc(t, o);
 		return;
 	}
 	if (alone && !t->at_home && read_only(o->file) && describes_host(sb)) {

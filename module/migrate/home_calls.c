@@ -33,6 +33,7 @@
 #include "process/temporary.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/proc.h"
 #include "remote/sock.h"
 
 #define GUARD_WAIT	(10 * HZ)
@@ -540,6 +541,28 @@ static bool opens_setting(const struct home_call *c, struct ctm_process *p, stru
 	return is_setting((struct file *)regs->di) && has_view(c, p, regs) && ctm_in_open_call();
 }
 
+static bool reads_setting(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct file *f = (const struct file *)regs->si;
+	char buf[CTM_PROC_NAME_MAX];
+
+	return runs_in_view(c, p, regs) && uses_home_net(c, p, regs) && ctm_in_open_call() &&
+	       ctm_proc_is_home_setting(ctm_proc_name(f->f_path.dentry, buf));
+}
+
+static long open_setting(struct ctm_process *p, const struct pt_regs *a)
+{
+	return ctm_open_at_home(p, "reads a setting of its home");
+}
+
+static bool lists_objects(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	char buf[CTM_PROC_NAME_MAX];
+
+	return READ_ONCE(p->here) && has_view(c, p, regs) &&
+	       ctm_proc_lists_objects(ctm_proc_name(((struct file *)regs->si)->f_path.dentry, buf));
+}
+
 /* ---- System V objects ---- */
 
 /* Return the namespace with the objects that @p has borrowed, or NULL if @p is at home. */
@@ -753,6 +776,8 @@ static struct home_call calls[] = {
 	CALL("quotactl",	has_view,	"asks about disk quotas"),
 	CALL("syslog",		has_view,	"reads the kernel's log"),
 	FUNCTION("security_file_open", opens_setting, "opens a setting or a namespace"),
+	FUNCTION("proc_reg_open", lists_objects, "lists locks, keys or System V objects"),
+	ASK("proc_sys_open",	reads_setting,	open_setting),
 	MOUNT("mount"),
 	MOUNT("umount"),
 	MOUNT("move_mount"),

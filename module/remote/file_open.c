@@ -6,7 +6,8 @@
  * so the process cannot migrate before that child has called execve(2). The deputy therefore opens
  * the file for it, and for the other members meanwhile, which may be the pipe's other end.
  *
- * The deputy always opens the mount table, because a JVM and many other programs read it at start.
+ * The deputy always opens the mount table and home's settings, because many programs read them at
+ * start.
  */
 #include <linux/compat.h>
 #include <linux/file.h>
@@ -19,6 +20,7 @@
 #include "process/partial.h"
 #include "process/recall.h"
 #include "remote/file_internal.h"
+#include "remote/proc.h"
 #include "remote/sock.h"
 
 #define OPEN_FLAGS	(O_ACCMODE | O_NONBLOCK | O_APPEND)
@@ -48,7 +50,8 @@ static struct file *open_checked(const struct path *path, const char *name, int 
 
 	if (!S_ISFIFO(inode->i_mode) &&
 	    !(S_ISREG(inode->i_mode) && may == MAY_READ &&
-	      (describes_network(name) || describes_mounts(name))))
+	      (describes_network(name) || describes_mounts(name) ||
+	       ctm_proc_is_home_setting(name))))
 		return ERR_PTR(CTM_RW_RECALL);
 	err = inode_permission(ctm_mnt_idmap(path->mnt), inode, may | MAY_OPEN);
 	if (err == -EACCES)		/* the deputy may lack the member's groups */
@@ -113,6 +116,8 @@ static const char *find_name(int dir, const char __user *given, char *buf)
 	else if (path.dentry->d_sb->s_magic == PROC_SUPER_MAGIC &&
 		 str_has_prefix(path.dentry->d_name.name, "mount"))
 		name = strcmp(path.dentry->d_name.name, "mounts") ? MOUNTINFO : MOUNTS;
+	else if (ctm_proc_is_home_setting(ctm_proc_name(path.dentry, buf)))
+		name = ctm_proc_name(path.dentry, buf);
 	path_put(&path);
 	return IS_ERR(name) ? NULL : name;
 }

@@ -18,6 +18,7 @@
 #include "compat/compat.h"
 #include "process/recall.h"
 #include "remote/homefs_internal.h"
+#include "remote/proc.h"
 
 #define REQUEST_PAGES	256	/* that one FUSE_WRITE can carry */
 
@@ -322,7 +323,14 @@ static int on_open(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_open);
 
+static int on_fdinfo(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->dx) && is_member() && ctm_redirect(regs, ctm_proc_open_fdinfo);
+}
+NOKPROBE_SYMBOL(on_fdinfo);
+
 static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "seq_fdinfo_open", .pre_handler = on_fdinfo },
 	&(struct kprobe){ .symbol_name = "vfs_open", .pre_handler = on_open },
 	&(struct kprobe){ .symbol_name = "fuse_release", .pre_handler = on_release },
 	&(struct kprobe){ .symbol_name = "fuse_sync_fs", .pre_handler = on_sync },

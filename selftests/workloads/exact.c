@@ -180,7 +180,6 @@ static void filter(__attribute__((unused)) int number)
 	SURE(!cut_to(udp, 8 + 3) && write(udp, "datagram", 8) == 8 && read(udp, text, 16) == 3);
 }
 
-/* This holds only at home: a remote host does not list the locks that the home keeps. */
 static void locked(__attribute__((unused)) int number)
 {
 	char name[] = "/tmp/exact.XXXXXX", text[PAGE], holder[32];

@@ -248,4 +248,28 @@ def test_disk(job):
     is_as_at_home(job, "fcntl.ioctl(fd, 0xc020660b, struct.pack('4Q', 0, 9, 0, 0))")  # FIEMAP
 
 
+def test_proc(job):
+    """/proc has the job's locks, and the settings that apply to its sockets."""
+    sysctl = "/proc/sys/net/core/somaxconn"
+    old = open(sysctl).read().strip()
+    job("import fcntl; f = open('file', 'w'); info = f'/proc/self/fdinfo/{f.fileno()}'")
+    job.move(AWAY)
+    os.system(f"echo 4321 >{sysctl}")
+    seen = job.value(f"open('{sysctl}').read()")
+    os.system(f"echo {old} >{sysctl}")
+    assert seen == "4321\n", seen
+    job("'lock' in open(info).read()", False)
+    job.is_on(AWAY)
+    job("fcntl.flock(f, fcntl.LOCK_EX); fcntl.lockf(f, fcntl.LOCK_EX)")
+    for path in "info", "'/proc/locks'":
+        job.move(AWAY)
+        job(f"open({path}).read().count('WRITE %d ' % os.getpid())", 2)
+    job("table = open('/proc/net/unix'); locks = open('/proc/locks')")
+    assert "lists locks" in job.ctl("migrate", job.gpid, AWAY)
+    job("locks.close()")
+    job.move(AWAY)
+    with bound("only-at-home"):
+        job("'only-at-home' in table.read()", True)
+
+
 run_test(globals()["test_" + sys.argv[1]])

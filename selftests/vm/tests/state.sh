@@ -161,7 +161,7 @@ state_tests() {
 	add debug            "state: channels" test_channels
 	add -                "state: channels in a checkpoint" test_channels_restored
 	add -                "state: channels that cannot be copied" test_channels_refused
-	add -                "state: the holder of a flock" travels exact locked
+	add -                "state: the holder of a flock" exact_abroad locked
 	add debug            "state: other users, a terminal's owner" test_exact_as_root users,pty
 	add -                "state: a privileged member" test_privileged_member home
 	add -                "state: a privileged member with --fs host" test_privileged_member host
