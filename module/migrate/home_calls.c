@@ -36,6 +36,7 @@
 #include "remote/proc.h"
 #include "remote/sock.h"
 
+#define NR_FCHMODAT2	452		/* since Linux 6.6 */
 #define GUARD_WAIT	(10 * HZ)
 #define SEMOPS_MAX	64		/* a longer semop(2) is not examined, but runs at home */
 
@@ -563,6 +564,23 @@ static bool lists_objects(const struct home_call *c, struct ctm_process *p, stru
 	       ctm_proc_lists_objects(ctm_proc_name(((struct file *)regs->si)->f_path.dentry, buf));
 }
 
+/* Only root can change the attributes of these. The job's standard devices are the host's. */
+static bool changes_host_file(const struct vfsmount *mnt)
+{
+	unsigned long fs = mnt->mnt_sb->s_magic;
+
+	if (!uid_eq(current_fsuid(), GLOBAL_ROOT_UID) ||
+	    (fs != SYSFS_MAGIC && fs != CGROUP2_SUPER_MAGIC && !d_is_special(mnt->mnt_root)))
+		return false;
+	switch ((u32)task_pt_regs(current)->orig_ax) {
+	case __NR_chmod: case __NR_fchmod: case __NR_fchmodat: case NR_FCHMODAT2:
+	case __NR_chown: case __NR_fchown: case __NR_fchownat: case __NR_lchown:
+	case __NR_mkdir: case __NR_mkdirat: case __NR_rmdir: case __NR_unlinkat:
+		return true;
+	}
+	return false;
+}
+
 /* ---- System V objects ---- */
 
 /* Return the namespace with the objects that @p has borrowed, or NULL if @p is at home. */
@@ -650,7 +668,7 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 	return ns->ids[CTM_IPC_SEMAPHORES].in_use;
 }
 
-/* ---- home's disk: these calls are only noted ---- */
+/* ---- home's disk: most of these calls are only noted ---- */
 
 static bool opens_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
@@ -670,13 +688,15 @@ static long use_protected(struct ctm_process *p, const struct pt_regs *a)
 static bool changes_mount(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	ctm_home_disk_change(p, (struct vfsmount *)regs->di);
-	return false;
+	return runs_in_view(c, p, regs) && changes_host_file((struct vfsmount *)regs->di);
 }
 
 static bool changes_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	ctm_home_disk_change(p, ((struct file *)regs->di)->f_path.mnt);
-	return false;
+	struct vfsmount *mnt = ((struct file *)regs->di)->f_path.mnt;
+
+	ctm_home_disk_change(p, mnt);
+	return runs_in_view(c, p, regs) && changes_host_file(mnt);
 }
 
 /* A lookup gets here too, but with a dentry that is not hashed yet. tmpfs has no such lookups. */
@@ -713,6 +733,7 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define PAIR		"uses a name with a socket pair"
 #define SYSV		"uses System V IPC"
 #define PIPE		"uses the buffer of a pipe that stays at home"
+#define HOST_FILE	"changes a file of /sys or a standard device"
 #define KEYS		"uses the kernel's keys"
 #define NETWORK		"reads /proc/net or /sys/class/net"
 
@@ -738,8 +759,8 @@ static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
 	ASK("security_file_open", opens_file,	use_protected),
 	ASK("security_inode_follow_link", follows_protected, use_protected),
-	FUNCTION("mnt_want_write", changes_mount, NULL),
-	FUNCTION("mnt_want_write_file", changes_file, NULL),
+	FUNCTION("mnt_want_write", changes_mount, HOST_FILE),
+	FUNCTION("mnt_want_write_file", changes_file, HOST_FILE),
 	FUNCTION("security_d_instantiate", makes_name, NULL),
 	FUNCTION("security_inode_rename", renames_file, NULL),
 	FUNCTION("drop_nlink",	drops_name,	NULL),

@@ -54,6 +54,12 @@ def test_settings(job):
         assert open(path).read() == "44\n"
         with open(path, "w") as f:
             f.write(old)
+    for path in "/dev/full", "/sys/kernel/uevent_seqnum":
+        old = os.stat(path).st_mode
+        job.move(AWAY)
+        job(f"os.chmod('{path}', 0o440)")
+        assert stat.S_IMODE(os.stat(path).st_mode) == 0o440, path
+        os.chmod(path, old)
     job.move(AWAY)
     job("fd = must(libc.fanotify_init(0, 0))")
     job("libc.fanotify_mark(fd, 1, ctypes.c_long(0x20), -100, b'.')", 0)
