@@ -14,6 +14,7 @@
 #include <linux/mman.h>
 #include <linux/namei.h>
 #include <linux/nsproxy.h>
+#include <linux/ptrace.h>
 #include <linux/sched/task_stack.h>
 #include <linux/sem.h>
 #include <linux/uaccess.h>
@@ -581,6 +582,29 @@ static bool changes_host_file(const struct vfsmount *mnt)
 	return false;
 }
 
+/* ---- state that cannot migrate ---- */
+
+/* It would prevent the host's drain, and each later recall. A child of vfork(2) cannot go home. */
+static bool would_strand(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+
+	if (!runs_in_view(c, p, regs) || current->vfork_done || ctm_recall_excused(p))
+		return false;
+	switch ((u32)a->orig_ax) {
+	case __NR_ptrace:
+		return a->di == PTRACE_TRACEME || a->di == PTRACE_ATTACH || a->di == PTRACE_SEIZE;
+	case __NR_landlock_create_ruleset:
+		return !(u32)a->dx;	/* flags ask for the version */
+	}
+	return true;
+}
+
+static long avoid_stranding(struct ctm_process *p, const struct pt_regs *a)
+{
+	return ctm_recall_if_movable(p, "creates state that cannot migrate");
+}
+
 /* ---- System V objects ---- */
 
 /* Return the namespace with the objects that @p has borrowed, or NULL if @p is at home. */
@@ -748,6 +772,7 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define MOUNT(name) \
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = changes_mounts, \
 	  .cap = CAP_SYS_ADMIN, .instead = prepare_mount }
+#define STRANDS(name)	ASK("__x64_sys_" name, would_strand, avoid_stranding)
 #define IPC(name, check, of, id) \
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = SYSV, \
 	  .kind = CTM_IPC_##of, .by_id = id, .by_name = !(id) }
@@ -799,6 +824,11 @@ static struct home_call calls[] = {
 	FUNCTION("security_file_open", opens_setting, "opens a setting or a namespace"),
 	FUNCTION("proc_reg_open", lists_objects, "lists locks, keys or System V objects"),
 	ASK("proc_sys_open",	reads_setting,	open_setting),
+	STRANDS("io_uring_setup"),
+	STRANDS("userfaultfd"),
+	STRANDS("perf_event_open"),
+	STRANDS("ptrace"),
+	STRANDS("landlock_create_ruleset"),
 	MOUNT("mount"),
 	MOUNT("umount"),
 	MOUNT("move_mount"),

@@ -129,6 +129,20 @@ int ctm_recall_caller(const char *why)
 	return err;
 }
 
+int ctm_recall_if_movable(struct ctm_process *p, const char *why)
+{
+	if (ctm_recall(p, why) == -EREMOTE)
+		WRITE_ONCE(p->recall.excused, jiffies ?: 1);
+	return restart_syscall();
+}
+
+bool ctm_recall_excused(const struct ctm_process *p)
+{
+	unsigned long excused = READ_ONCE(p->recall.excused);
+
+	return excused && jiffies - excused < msecs_to_jiffies(HOLD_MS);
+}
+
 int ctm_recall_init(void)
 {
 	workers = alloc_workqueue("ctm_recall", WQ_UNBOUND, 0);

@@ -28,6 +28,18 @@ int ctm_recall(struct ctm_process *p, const char *why);
 int ctm_recall_caller(const char *why);
 
 /**
+ * ctm_recall_if_movable() - like ctm_recall(), for a call that also works on a remote host
+ * @p: the process
+ * @why: a static string that completes "it ..."
+ *
+ * If the process cannot migrate, ctm_recall_excused() is true for a while.
+ *
+ * Return: -ERESTARTNOINTR.
+ */
+int ctm_recall_if_movable(struct ctm_process *p, const char *why);
+bool ctm_recall_excused(const struct ctm_process *p);
+
+/**
  * ctm_recall_note() - record that a process has made a call that needs its home
  * @p: the process
  * @why: a static string that completes "it ..."

@@ -278,4 +278,23 @@ def test_proc(job):
         job("'only-at-home' in table.read()", True)
 
 
+def test_stranding(job):
+    """A job goes home before it gets what would keep it on a remote host, if it still can."""
+    ring = "libc.syscall(425, 1, ctypes.create_string_buffer(120))"
+    ruleset = "libc.syscall(444, struct.pack('Q', 1), ctypes.c_long(8), 0)"
+    for call in ring, ruleset, "libc.syscall(323, 1)":      # userfaultfd
+        job.move(AWAY)
+        job(f"fd = must({call})")
+        job.is_on(HOME)
+        job("os.close(fd)")
+    job("child = subprocess.Popen(['sleep', '600'])")
+    job.move(AWAY)
+    job("libc.ptrace(0x4206, child.pid, None, None)", 0)    # PTRACE_SEIZE
+    job.is_on(HOME)
+    job("child.kill() or child.wait()", -9)
+    job.move(AWAY)
+    job(f"unmovable = open('/proc/self/oom_score_adj', 'w'); os.close(must({ring}))")
+    job.is_on(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -23,6 +23,7 @@ machine_tests() {
 	add debug "machine: O_PATH descriptors of renamed and removed files" test_machine root place
 	add debug "machine: statfs and the ioctls of a disk" test_machine "$USER" disk
 	add gate,smoke,debug "machine: locks and settings in /proc" test_machine root proc
+	add debug "machine: state that cannot migrate is made at home" test_machine "$USER" stranding
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
