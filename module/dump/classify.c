@@ -304,21 +304,25 @@ static void classify_place(struct ctm_files *t, struct ctm_open *o, const char *
 		o->kind = CTM_FILE_PATH;
 }
 
-/* The keeper's pty is the controlling terminal of the leader's session. */
+/* The keeper's pty is its controlling terminal. After a hangup it is no longer the members'. */
 static bool is_own_tty(struct ctm_files *t, const struct file *f)
 {
 	struct tty_struct *tty = ctm_tty_of(f);
+	struct task_struct *keeper;
 	struct sighand_struct *h;
 	unsigned long flags;
 	bool ret = false;
 
 	if (!tty || !(t->p->flags & CTM_ADOPT_TTY))
 		return false;
-	h = ctm_lock_sighand(t->tree->m[0].leader, &flags);
+	rcu_read_lock();
+	keeper = ctm_keeper_rcu(t->tree->m[0].leader);
+	h = keeper ? ctm_lock_sighand(keeper, &flags) : NULL;
 	if (h) {
-		ret = t->tree->m[0].leader->signal->tty == tty;
+		ret = keeper->signal->tty == tty;
 		ctm_unlock_sighand(h, &flags);
 	}
+	rcu_read_unlock();
 	return ret;
 }
 

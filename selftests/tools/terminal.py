@@ -369,17 +369,29 @@ def test_nohup(s):
     equal(s.line("cat file"), "done\n")
 
 
-def test_hangup(s):
-    """The shell's SIGHUP reaches a child for which the command waits."""
-    file = pathlib.Path(s.line("pwd").strip(), "file")
-    s.type("$RUN sh -c 'trap : HUP; sh -c \"echo go; exec sleep 600\"; echo $? >file'\n")
+def result_of_hangup(s, file):
     s.wait("go\r\n")
     with open(os.devnull) as null:
         os.dup2(null.fileno(), s.fd)
     end = time.monotonic() + SLOW
     while not (file.exists() and file.read_text()) and time.monotonic() < end:
         time.sleep(.1)
-    equal(file.exists() and file.read_text(), "129\n")
+    return file.exists() and file.read_text()
+
+
+def test_hangup(s):
+    """The shell's SIGHUP reaches a child for which the command waits."""
+    file = pathlib.Path(s.line("pwd").strip(), "file")
+    s.type("$RUN sh -c 'trap : HUP; sh -c \"echo go; exec sleep 600\"; echo $? >file'\n")
+    equal(result_of_hangup(s, file), "129\n")
+
+
+def test_survived_hangup(s):
+    """A command that ignores SIGHUP reads the end of file and cannot write, also after AFTER."""
+    file = pathlib.Path(s.line("pwd").strip(), "file")
+    s.type("$RUN sh -c 'trap \"\" HUP; echo go; read line; eval \"$AFTER\" && ! read line && "
+           "! echo; echo $? >file'\n")
+    equal(result_of_hangup(s, file), "0\n")
 
 
 def test_deputy_signalled(s):

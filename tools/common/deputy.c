@@ -45,7 +45,8 @@ struct session {
 	int signals;
 	bool interrupted;	/* Ctrl-C was typed, and only the process has seen it */
 	bool resized;		/* the window size changed since the last migration */
-	bool unwatched;		/* the keeper has yet to get WATCH_READERS */
+	bool unwatched;		/* the keeper has yet to get WATCH_READERS or HANG_UP */
+	bool hung_up;		/* the terminal is gone */
 	bool ended;		/* the device has hung up, all output was read */
 	bool have_status;
 	int status;		/* wait(2) status */
@@ -125,9 +126,12 @@ static void send_window_size(struct session *s)
 		.value = tty_window(s->tty),
 	};
 
-	if (s->tty->keys_only)
+	if (s->hung_up)
+		event.value |= HANG_UP;
+	else if (s->tty->keys_only)
 		event.value |= WATCH_READERS | (s->tty->was_cooked ? WATCH_MODES : 0);
-	s->unwatched = ioctl(s->deputy->device, CTM_IOC_TELL, &event) && s->tty->keys_only;
+	s->unwatched = ioctl(s->deputy->device, CTM_IOC_TELL, &event) &&
+		       event.value & (HANG_UP | WATCH_READERS);
 }
 
 /* Hold the terminal only while the process wants input. */
@@ -308,7 +312,7 @@ static void handle_event(struct session *s, const struct ctm_event *event)
 		handle_note(s, event->value);
 		return;
 	case CTM_EV_MOVED:	/* a size sent during the migration went to the old host */
-		if (s->tty && (s->resized || s->tty->keys_only))
+		if (s->tty && (s->resized || s->hung_up || s->tty->keys_only))
 			send_window_size(s);
 		s->resized = false;
 		return;
@@ -396,8 +400,8 @@ static void choose_polls(const struct session *s, struct pollfd polls[POLLED])
 	polls[SIGNALS] = (struct pollfd){ .fd = s->signals, .events = POLLIN };
 	polls[TTY_IN] = (struct pollfd){ .fd = reads ? s->tty->in : -1, .events = POLLIN };
 	polls[TTY_OUT] = (struct pollfd){
-		.fd = is_empty(&s->output) ? -1 : s->tty->out,
-		.events = POLLOUT,
+		.fd = !s->tty || (s->hung_up && is_empty(&s->output)) ? -1 : s->tty->out,
+		.events = is_empty(&s->output) ? 0 : POLLOUT,
 	};
 }
 
@@ -438,7 +442,7 @@ static void run_once(struct session *s)
 	 */
 	if (device & POLLHUP && s->tty && !is_empty(&s->output) && !(device & POLLPRI))
 		poll(&polls[TTY_OUT], 1, -1);
-	if (polls[TTY_OUT].revents)
+	if (polls[TTY_OUT].revents && !is_empty(&s->output))
 		write_output(s);
 	if (device)
 		device_ready(s, device);
@@ -446,6 +450,10 @@ static void run_once(struct session *s)
 		read_terminal(s);
 	if (polls[SIGNALS].revents)
 		handle_signals(s);
+	if (polls[TTY_OUT].revents & ~POLLOUT && !s->hung_up) {
+		s->hung_up = true;
+		send_window_size(s);
+	}
 	if (watches_foreground(s) && tty_in_foreground(s->tty)) {
 		tty_take(s->tty);
 		send_window_size(s);

@@ -10,6 +10,7 @@
 /* To the keeper, in CTM_EV_WINSIZE.  Each such event replaces the previous one. */
 #define WATCH_READERS	(1ull << 32)	/* send NOTE_DEMAND now, and after each change */
 #define WATCH_MODES	(1ull << 33)	/* the pty began with echo and line editing */
+#define HANG_UP		(1ull << 34)	/* the real terminal is gone */
 
 /* To the deputy, in CTM_EV_CONTINUED.  The top byte is the type, and the rest its argument. */
 #define NOTE_SHIFT	56

@@ -49,6 +49,7 @@ struct keeper {
 	bool again;		/* reused for another child; continuumd knows only the first */
 	bool gone;		/* the device reported a hangup */
 	bool paused;		/* the terminal state was saved, so input is held back */
+	bool hangs_up;		/* the deputy's HANG_UP is yet to be carried out */
 	struct grace grace;
 	__u64 watch;		/* WATCH_*, from the deputy */
 	enum demand demand;	/* as last reported */

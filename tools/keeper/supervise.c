@@ -10,6 +10,7 @@
 #include "restorer/str.h"
 #include "keeper.h"
 #include <asm/errno.h>
+#include <asm/ioctls.h>
 #include <linux/signalfd.h>
 
 #define TTY_SAVE_MS	3000		/* time allowed for draining pending output */
@@ -129,6 +130,24 @@ static void watch_demand(struct keeper *k)
 	send_note(k, NOTE_DEMAND, demand);
 }
 
+/*
+ * End the members' use of the pty, as the loss of a real terminal does.  The keeper takes it again,
+ * because a migration needs it.  The deputy then repeats its request.
+ */
+static void terminal_hang_up(struct keeper *k)
+{
+	int foreground = 0;
+
+	k->hangs_up = false;
+	SYS(ioctl, k->slave, TIOCGPGRP, &foreground);
+	if (SYS(ioctl, k->slave, TIOCVHANGUP, 0))
+		return;
+	SYS(close, k->slave);
+	k->slave = pty_slave(k->master, O_RDWR);
+	SYS(ioctl, k->slave, TIOCSCTTY, 0);
+	SYS(ioctl, k->slave, TIOCSPGRP, &foreground);
+}
+
 /* ---- terminal migration --------------------------------------------------------- */
 
 /* The terminal's users are frozen.  On failure, send nothing; the module then gives up. */
@@ -177,6 +196,7 @@ static void handle_event(struct keeper *k, const struct ctm_event *ev)
 		if (k->master >= 0)
 			pty_size(k->master, ev->value >> 16 & 0xffff, ev->value & 0xffff);
 		k->watch = ev->value & (WATCH_READERS | WATCH_MODES);
+		k->hangs_up = ev->value & HANG_UP;
 		k->repeat_at = 1;
 		break;
 	case CTM_EV_TTY_SAVE:
@@ -457,6 +477,8 @@ void keeper_supervise(struct keeper *k)
 			drain_daemon_socket(k);
 		if (p[0].revents & POLLPRI)
 			handle_events(k);
+		if (k->hangs_up && is_relaying(k))
+			terminal_hang_up(k);
 		if (relay && p[3].revents & POLLIN)
 			relay_read(&k->out, k->master, RELAY_BYTES);
 		if (is_watching(k))

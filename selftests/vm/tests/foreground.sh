@@ -119,6 +119,12 @@ test_password_after_move() {
 		python3 "$top/selftests/tools/terminal.py" "$ctl run"
 }
 
+test_move_after_hangup() {
+	as n1 env SLOW=$((30 * SLOW)) ONLY_RUN=1 ONLY="hangup survived_hangup" \
+		AFTER="$ctl migrate \$($ctl whereami -j | grep -o 'n1\.[0-9]*' | head -n 1) n2 >/dev/null" \
+		python3 "$top/selftests/tools/terminal.py" "$ctl run"
+}
+
 # follows_stops CASE: run a case of guest/stops.py with a job at home, and with one on another node.
 follows_stops() {
 	local to
@@ -144,4 +150,5 @@ foreground_tests() {
 	add slow "foreground: /dev/tty in a pipeline" asks_terminal
 	add slow "foreground: /dev/tty in a pipeline, on another node" asks_terminal --to n2
 	add -    "foreground: /dev/tty after a migration" test_password_after_move
+	add debug "run: a job survives a hangup, and moves" test_move_after_hangup
 }
