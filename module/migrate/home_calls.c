@@ -295,10 +295,9 @@ static long get_cwd(struct ctm_process *p, const struct pt_regs *a)
 	return ctm_homefs_getcwd((char __user *)a->di, a->si);
 }
 
-/* The restorer has to see which files are the view's. */
 static bool runs_in_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	return READ_ONCE(p->here) && !ctm_process_is_home(p) && has_view(c, p, regs);
+	return !ctm_process_is_home(p) && has_view(c, p, regs);
 }
 
 static long statfs_by_name(struct ctm_process *p, const struct pt_regs *a)
@@ -472,7 +471,7 @@ static long await_unguarded(struct ctm_process *p, const struct pt_regs *a)
 /* Home knows nothing of the capabilities in a new namespace, and the process could never return. */
 static bool leaves_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	return !ctm_process_is_home(p) && has_view(c, p, regs) && !ctm_is_rehomed(p->gpid);
+	return runs_in_view(c, p, regs) && !ctm_is_rehomed(p->gpid);
 }
 
 /* The socket layer handles SOL_SOCKET on the host, where home's security modules do not see it. */
@@ -561,7 +560,7 @@ static bool lists_objects(const struct home_call *c, struct ctm_process *p, stru
 {
 	char buf[CTM_PROC_NAME_MAX];
 
-	return READ_ONCE(p->here) && has_view(c, p, regs) &&
+	return has_view(c, p, regs) &&
 	       ctm_proc_lists_objects(ctm_proc_name(((struct file *)regs->si)->f_path.dentry, buf));
 }
 
