@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Brings a process home to execute a program that gains privileges, which a view does not grant,
- * or that the file server may not read.
+ * that the file server may not read, or that has another ABI than the probed system calls.
  *
  * This is a binary format that comes before the others and loads nothing itself. A child of
  * vfork(2) shares its parent's memory and cannot migrate. It therefore first executes a trampoline,
@@ -25,7 +25,7 @@
 
 #define LOAD_ADDRESS	0x400000
 #define WHY \
-	"runs a program that is set-user-ID, set-group-ID, unreadable or has capabilities"
+	"runs a program that is set-user-ID, set-group-ID, unreadable, 32-bit or has capabilities"
 
 /* execve(argv[0], argv + 1, envp). After a failure it exits with 126, like a shell. */
 asm(".pushsection .rodata\n"
@@ -44,7 +44,7 @@ asm(".pushsection .rodata\n"
 	"	mov $126, %edi\n"
 	"	mov $" __stringify(__NR_exit_group) ", %eax\n"
 	"	syscall\n"
-	"1:	.ascii \"continuum: cannot execute a privileged program at the job's home;\"\n"
+	"1:	.ascii \"continuum: cannot execute this program at the job's home;\"\n"
 	"	.ascii \" see continuumctl explain\\n\"\n"
 	"ctm_trampoline_end:\n"
 	".popsection");
@@ -118,6 +118,11 @@ static bool is_unreadable(const struct linux_binprm *bprm)
 	return !memcmp(bprm->buf, CTM_VIEW_UNREADABLE, sizeof(CTM_VIEW_UNREADABLE));
 }
 
+static bool is_32_bit(const struct linux_binprm *bprm)
+{
+	return !memcmp(bprm->buf, ELFMAG, SELFMAG) && bprm->buf[EI_CLASS] == ELFCLASS32;
+}
+
 static int check_program(struct linux_binprm *bprm)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
@@ -127,7 +132,7 @@ static int check_program(struct linux_binprm *bprm)
 		return ret;
 	ctm_home_disk_exec(p);
 	if (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS &&
-	    (gains_privileges(bprm) || is_unreadable(bprm))) {
+	    (gains_privileges(bprm) || is_unreadable(bprm) || is_32_bit(bprm))) {
 		if (ctm_process_is_home(p))
 			ctm_recall_note(p, WHY);
 		else if (current->vfork_done &&

@@ -297,4 +297,16 @@ def test_stranding(job):
     job.is_on(AWAY)
 
 
+def test_i386(job):
+    """A 32-bit program finds home's System V objects."""
+    key = os.getpid()
+    queue = must(libc.msgget(key, 0o1600))
+    with open("find.s", "w") as f:      # exit(msgget(key, 0) < 0)
+        print(f"mov $399, %eax; mov ${key}, %ebx; xor %ecx, %ecx; int $0x80;"
+              "shr $31, %eax; mov %eax, %ebx; mov $1, %eax; int $0x80", file=f)
+    assert not os.system("as --32 find.s && ld -m elf_i386 -e .text -o find a.out 2>/dev/null")
+    is_as_at_home(job, "subprocess.call('./find')")
+    must(libc.msgctl(queue, 0, None))
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -24,6 +24,7 @@ machine_tests() {
 	add debug "machine: statfs and the ioctls of a disk" test_machine "$USER" disk
 	add gate,smoke,debug "machine: locks and settings in /proc" test_machine root proc
 	add debug "machine: state that cannot migrate is made at home" test_machine "$USER" stranding
+	add -     "machine: a 32-bit program" test_machine "$USER" i386
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
