@@ -474,25 +474,35 @@ static bool leaves_view(const struct home_call *c, struct ctm_process *p, struct
 	return runs_in_view(c, p, regs) && !ctm_is_rehomed(p->gpid);
 }
 
-/* The socket layer handles SOL_SOCKET on the host, where home's security modules do not see it. */
+/* The socket layer handles SOL_SOCKET on the host, unseen by home and its security modules. */
 static bool uses_option(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	struct file *f = (int)arguments(regs)->si == SOL_SOCKET && !ctm_process_is_home(p) ?
-			 fget((unsigned int)arguments(regs)->di) : NULL;
-	bool ret = f && ctm_rsock_policy_unknown(f);
+	const struct pt_regs *a = arguments(regs);
+	struct file *f = (int)a->si == SOL_SOCKET && !ctm_process_is_home(p) ?
+			 fget((unsigned int)a->di) : NULL;
+	bool ret = f && (ctm_rsock_policy_unknown(f) ||
+			 ctm_rsock_forwards_option(f, a->dx, (u32)a->orig_ax == __NR_setsockopt));
 
 	if (f)
 		fput(f);
 	return ret;
 }
 
-static long ask_policy(struct ctm_process *p, const struct pt_regs *a)
+static long ask_option(struct ctm_process *p, const struct pt_regs *a)
 {
 	struct file *f = fget((unsigned int)a->di);
-	long ret = f ? ctm_rsock_ask_policy(f) : -EBADF;
+	bool sets = (u32)a->orig_ax == __NR_setsockopt;
+	long ret;
 
-	if (f)
-		fput(f);
+	if (!f)
+		return -EBADF;
+	if (ctm_rsock_policy_unknown(f) || !ctm_rsock_forwards_option(f, a->dx, sets))
+		ret = ctm_rsock_ask_policy(f);
+	else if (sets)
+		ret = ctm_rsock_set_option(f, a->dx, (void __user *)a->r10, a->r8);
+	else
+		ret = ctm_rsock_get_option(f, a->dx, (void __user *)a->r10, (int __user *)a->r8);
+	fput(f);
 	return ret;
 }
 
@@ -861,8 +871,8 @@ static struct home_call calls[] = {
 	ASK("__x64_sys_epoll_ctl", polls_view,	refuse_poll),
 	ASK("__x64_sys_ioctl",	counts_view,	count_unread),
 	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
-	ASK("__x64_sys_setsockopt", uses_option, ask_policy),
-	ASK("__x64_sys_getsockopt", uses_option, ask_policy),
+	ASK("__x64_sys_setsockopt", uses_option, ask_option),
+	ASK("__x64_sys_getsockopt", uses_option, ask_option),
 	QUEUE("mq_open",	opens_queue),
 	QUEUE("mq_unlink",	is_on_host),
 	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),

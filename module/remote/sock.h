@@ -207,6 +207,13 @@ bool ctm_rsock_policy_unknown(struct file *f);
 
 /* Is @f a remote socket whose proxy cannot get or, with @sets, set the SOL_SOCKET option @name? */
 bool ctm_rsock_lacks_option(struct file *f, int name, bool sets);
+
+/* Is @f a remote socket for whose SOL_SOCKET option @name the following must be used? */
+bool ctm_rsock_forwards_option(struct file *f, int name, bool sets);
+/* getsockopt(2) and setsockopt(2) with the socket at home. They sleep. */
+long ctm_rsock_get_option(struct file *f, int name, void __user *value, int __user *ulen);
+long ctm_rsock_set_option(struct file *f, int name, void __user *value, int len);
+
 /**
  * ctm_rsock_ask_policy() - ask home before a call that the host's socket layer answers itself
  * @f: the socket of the call

@@ -511,6 +511,13 @@ static s64 do_bind(struct ctm_hop *op, struct socket *sock)
 	return err;
 }
 
+static s64 do_listen(struct ctm_hop *op, struct socket *sock)
+{
+	u64 most = READ_ONCE(sock_net(sock->sk)->core.sysctl_somaxconn);
+
+	return note_member(op, kernel_listen(sock, min(op->a, most)));
+}
+
 static s64 do_name(struct ctm_hop *op, struct socket *sock)
 {
 	struct sockaddr_storage name = {};
@@ -695,7 +702,7 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	case CTM_RW_SOCK_BIND:
 		return set_result(op, do_bind(op, sock));
 	case CTM_RW_SOCK_LISTEN:
-		return set_result(op, note_member(op, kernel_listen(sock, min(op->a, 4096ull))));
+		return set_result(op, do_listen(op, sock));
 	case CTM_RW_SOCK_SHUTDOWN:
 		return set_result(op, op->a > SHUT_RDWR ?
 				  -EINVAL : kernel_sock_shutdown(sock, op->a));

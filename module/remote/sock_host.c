@@ -8,10 +8,10 @@
  * and the timeouts from it directly. It is as large as the largest structure that kernel code may
  * cast it to, given its family and protocol.
  *
- * Changes made by setsockopt(SOL_SOCKET) go to home with the next call (sync_options()). Timeouts
- * are enforced on the host. When poll reports an error at home, the error is copied into the proxy,
- * because getsockopt(SO_ERROR) does not call the protocol. Home clears the error only after the
- * program has seen it, which may be after a migration.
+ * The socket layer does not call the protocol for SOL_SOCKET, so migrate/home_calls.c redirects the
+ * options that concern home. For callers that its probes miss, such as io_uring, changes also go to
+ * home with the next call (sync_options()), and poll copies home's error into the proxy. Home
+ * clears the error only after the program has seen it. Timeouts are enforced on the host.
  *
  * This file has no locks of its own. lock_sock() protects only the options.
  */
@@ -240,7 +240,7 @@ static void send_option(struct socket *sock, int name, int value, bool wait)
 static void send_timeout(struct socket *sock, int name, long timeo, bool wait)
 {
 	struct __kernel_sock_timeval tv = {};
-	u64 us = timeo == MAX_SCHEDULE_TIMEOUT ? 0 : jiffies_to_usecs(timeo);
+	u64 us = ctm_sock_timeout_us(timeo);
 
 	tv.tv_sec = us / USEC_PER_SEC;
 	tv.tv_usec = us % USEC_PER_SEC;
@@ -324,6 +324,18 @@ static bool send_changes(struct socket *sock, bool wait)
 static void sync_options(struct socket *sock)
 {
 	send_changes(sock, true);
+}
+
+/*
+ * Take an error that only the proxy has. Home reports its own in the right place: after the data
+ * that has arrived, and with SIGPIPE.
+ */
+static int take_own_error(struct socket *sock)
+{
+	struct rsock *r = container_of(sock->sk, struct rsock, sk);
+	int err = sock_error(sock->sk);
+
+	return err && cmpxchg(&r->error, -err, 0) == -err ? 0 : err;
 }
 
 bool ctm_rsock_leaves(struct file *f)
@@ -563,7 +575,7 @@ static int rsock_bind(struct socket *sock, struct sockaddr_unsized *name, int le
 
 static int rsock_connect(struct socket *sock, struct sockaddr_unsized *name, int len, int flags)
 {
-	int err = sock_error(sock->sk);
+	int err = take_own_error(sock);
 
 	return err ?: call_with_addr(sock, CTM_RW_SOCK_CONNECT, name, len, flags);
 }
@@ -719,7 +731,7 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 		    ctm_rw_part(msg->msg_controllen);
 	u32 room = CTM_RW_DATA_MAX - CTM_RW_NAME_MAX - CTM_RW_CONTROL_MAX;
 	size_t done = 0;
-	int ret = sock_error(sock->sk);
+	int ret = take_own_error(sock);
 
 	if (ret)
 		return ret;
@@ -727,7 +739,7 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 		return -EINVAL;
 	if (msg->msg_controllen > CTM_RW_CONTROL_MAX ||
 	    front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX ||
-	    (sock->type != SOCK_STREAM && len > room))
+	    ((sock->type != SOCK_STREAM || msg->msg_flags & MSG_OOB) && len > room))
 		return ctm_recall_caller("sends a very long message");
 	if (msg->msg_flags & MSG_FASTOPEN)
 		return ctm_recall_caller("connects with MSG_FASTOPEN");
@@ -813,13 +825,17 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 	u32 room = CTM_RW_DATA_MAX - sizeof(struct ctm_rw_recv) - CTM_RW_NAME_MAX - CONTROL_ROOM;
 	bool all = flags & MSG_WAITALL && sock->type == SOCK_STREAM && !(flags & MSG_PEEK);
 	size_t done = 0;
-	int ret = flags & MSG_ERRQUEUE ? 0 : sock_error(sock->sk);
+	int ret = flags & MSG_ERRQUEUE ? 0 : take_own_error(sock);
 
 	if (ret)
 		return ret;
 	/* Any message may need the home, and after the first the call cannot be restarted. */
 	if (sock->sk->sk_family == AF_UNIX && (u32)task_pt_regs(current)->orig_ax == __NR_recvmmsg)
 		return ctm_recall_caller("uses recvmmsg on a unix socket");
+	if (sock->type == SOCK_STREAM &&
+	    (flags & MSG_TRUNC ||
+	     (!(flags & MSG_DONTWAIT) && READ_ONCE(sock->sk->sk_rcvlowat) > 1)))
+		return ctm_recall_caller("receives with MSG_TRUNC or SO_RCVLOWAT");
 	sync_options(sock);
 	do {
 		u32 piece = min_t(size_t, len - done, room);
@@ -891,7 +907,7 @@ static int rsock_ioctl(struct socket *sock, unsigned int cmd, unsigned long arg)
 	return ret;
 }
 
-/* These options are stored in the proxy and sent with the next call. Home handles all others. */
+/* These options are stored in the proxy too. Home handles all others. */
 static bool is_mirrored_option(int name)
 {
 	unsigned int i;
@@ -922,6 +938,78 @@ bool ctm_rsock_lacks_option(struct file *f, int name, bool sets)
 	return name > 0 && name <= U8_MAX;	/* no kernel has others */
 }
 
+bool ctm_rsock_forwards_option(struct file *f, int name, bool sets)
+{
+	if (!ctm_rsock_node(f))
+		return false;
+	if (sets)
+		return !CTM_SOCK_TAKES_OPTIONS && is_mirrored_option(name);
+	return name == SO_ERROR || name == SO_ACCEPTCONN || name == SO_SNDBUF ||
+	       name == SO_RCVBUF || name == SO_PRIORITY ||
+	       (name == SO_DOMAIN && ctm_sock_of(f)->sk_family == AF_UNSPEC);
+}
+
+static int pick_option(struct socket *sock, const struct ctm_rw_sock *info, int name)
+{
+	unsigned int i;
+	int own;
+
+	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
+		if (name == ctm_sock_option(i))
+			return le32_to_cpu(info->opts[i]);
+	if (name != SO_ERROR)
+		return name == SO_DOMAIN ? le16_to_cpu(info->family) : info->listens;
+	own = -take_own_error(sock);
+	if (!own && info->error)
+		call_with_arg(sock, CTM_RW_SOCK_ERROR, info->error);
+	return own ?: info->error;
+}
+
+long ctm_rsock_get_option(struct file *f, int name, void __user *value, int __user *ulen)
+{
+	struct ctm_rnode *n = ctm_rsock_node(f);
+	struct ctm_rw_sock info;
+	int len, ret;
+
+	if (!n)
+		return restart_syscall();
+	if (get_user(len, ulen))
+		return -EFAULT;
+	if (len < 0)
+		return -EINVAL;
+	sync_options(sock_from_file(f));
+	ret = fetch_sock_info(n->host, n->handle, &info);
+	if (ret == -ERESTARTSYS)
+		return restart_syscall();
+	if (ret && name != SO_ERROR)
+		return ret;
+	ret = ret ? EIO : pick_option(sock_from_file(f), &info, name);
+	len = min_t(u32, len, sizeof(ret));
+	return copy_to_user(value, &ret, len) || put_user(len, ulen) ? -EFAULT : 0;
+}
+
+/* Home has its own bounds for a buffer, and stops tuning one even if its size stays the same. */
+static int set_mirrored_option(struct socket *sock, int name, sockptr_t value, unsigned int len)
+{
+	int ret, bytes;
+
+	if ((name == SO_SNDBUF || name == SO_RCVBUF) && len >= sizeof(bytes))
+		return copy_from_sockptr(&bytes, value, sizeof(bytes)) ? -EFAULT :
+		       set_home_option(sock, SOL_SOCKET, name, &bytes, sizeof(bytes), true);
+	ret = sock_setsockopt(sock, SOL_SOCKET, name, value, len);
+	sync_options(sock);
+	return ret;
+}
+
+long ctm_rsock_set_option(struct file *f, int name, void __user *value, int len)
+{
+	if (!ctm_rsock_node(f))
+		return restart_syscall();
+	if (len < 0)
+		return -EINVAL;
+	return set_mirrored_option(sock_from_file(f), name, USER_SOCKPTR(value), len);
+}
+
 /* The value of SO_ATTACH_FILTER points to the instructions. Home gets those instead. */
 static int attach_filter(struct socket *sock, sockptr_t value, unsigned int len)
 {
@@ -949,7 +1037,7 @@ static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t 
 	int ret = -EFAULT;
 
 	if (level == SOL_SOCKET && is_mirrored_option(name))
-		return sock_setsockopt(sock, level, name, value, len);
+		return set_mirrored_option(sock, name, value, len);
 	if (level == SOL_SOCKET && name == SO_ATTACH_FILTER)
 		return attach_filter(sock, value, len);
 	if (len > CTM_RW_SOCKOPT_MAX)

@@ -3,10 +3,12 @@
 """Tests that a job on another node uses its home's devices, settings and network. See ipc.py."""
 
 import ctypes
+import errno
 import os
 import select
 import socket
 import stat
+import struct
 import subprocess
 import sys
 
@@ -307,6 +309,30 @@ def test_i386(job):
     assert not os.system("as --32 find.s && ld -m elf_i386 -e .text -o find a.out 2>/dev/null")
     is_as_at_home(job, "subprocess.call('./find')")
     must(libc.msgctl(queue, 0, None))
+
+
+def test_reset(job):
+    """The error of a connection comes in its place, and options are those of the real socket."""
+    door = socket.create_server(("127.0.0.1", 0))
+    job("from socket import *")
+    job.move(AWAY)
+    job(f"a, b, c = (create_connection({door.getsockname()}) for _ in 'abc')")
+    for _ in "ab":
+        with door.accept()[0] as s:
+            s.send(b"last words")
+            s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    job("select.select([a], [], []) and a.recv(99)", b"last words")
+    job("error_of(a.recv, 1)", "ECONNRESET")
+    job("[b.getsockopt(SOL_SOCKET, SO_ERROR) for _ in '12']", [errno.ECONNRESET, 0])
+    job("c.setsockopt(SOL_SOCKET, SO_KEEPALIVE, 1)")
+    assert "keepalive" in subprocess.getoutput(f"ss -tno dport = {door.getsockname()[1]}")
+    day = struct.pack("ll", 86400, 0)
+    job(f"c.setsockopt(SOL_SOCKET, SO_RCVTIMEO, {day})")
+    job.is_on(AWAY)
+    s = door.accept()[0]
+    s.send(b"dropped")
+    job("kept = bytearray(b'kept'); c.recv_into(kept, 4, MSG_TRUNC)")
+    job("bytes(kept), c.getsockopt(SOL_SOCKET, SO_RCVTIMEO, 16)", (b"kept", day))
 
 
 run_test(globals()["test_" + sys.argv[1]])
