@@ -147,6 +147,7 @@ static void finish_op(struct ctm_rfiles *rf, struct ctm_hop *op)
 	dead = op->dead;
 	spin_unlock(&rf->lock);
 	if (!dead) {
+		ctm_hfiles_send_ready(rf);
 		send_result(rf->conn, op);
 		if (!op->out) {
 			kvfree(op->data);
@@ -671,6 +672,7 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 	if (op->hf && op->op == CTM_RW_SOCK_INFO)
 		get_sock_info(op);
 	mutex_lock(&rf->send);
+	ctm_hfiles_send_ready(rf);
 	if (op->op == CTM_RW_POLL && !op->ret)
 		op->ret = (__force u32)ctm_hfile_poll(op->hf, NULL);
 	/* A full connection that has been replaced gets no more replies. */

@@ -397,6 +397,7 @@ __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_s
 	mask = n->mask;
 	good = n->armed && n->armed == READ_ONCE(n->host->gen) && !(mask & want) &&
 	       !n->host->stop && !n->host->dead && !n->host->expired;
+	good &= !xchg(&n->host->has_closed, false);	/* the answer follows the close's READY */
 	spin_unlock(&n->host->lock);
 	return good ? mask : poll_home(f, n);
 }
@@ -644,8 +645,10 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 	spin_unlock(&n->host->lock);
 	op = last && !capsule_exiting(n->host) ?
 		ctm_rop_new(CTM_RW_CLOSE, n->handle, oflags, 0, 0) : NULL;
-	if (op)
+	if (op) {
 		ctm_rop_post(n->host, op);
+		WRITE_ONCE(n->host->has_closed, true);
+	}
 }
 
 static int rfile_release(struct inode *inode, struct file *f)

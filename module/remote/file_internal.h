@@ -94,6 +94,7 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @nlockers: length of @lockers; protected by @send
  * @memcg: memory cgroup of the deputy, which pays for queued operations; a reference, set once
  * @locks_left: the module has taken over the locks of @lockers; protected by @send
+ * @ready_due: one of @files may have its own ready_due set; no lock
  * @passes_creds: one of @files is a unix socket that asks for the credentials of senders
  * @mounts: mount namespaces that @files were opened in (mounts.c); protected by @send
  * @nviews: how many of @files are served through the view
@@ -142,6 +143,7 @@ struct ctm_rfiles {
 	unsigned int nlockers;
 	struct mem_cgroup *memcg;
 	bool locks_left;
+	bool ready_due;
 	bool passes_creds;
 	struct list_head mounts;
 	unsigned int nviews;
@@ -209,6 +211,7 @@ struct ctm_hwait {
  * @gone: removed from the table and never armed again; also read under rf->lock
  * @armed: the entries in @wait are on the file's wait queues
  * @subscribed: the host wants READY frames
+ * @ready_due: it has had a wakeup since its last READY frame; no lock
  * @pt: poll table that fills @wait
  * @nwaits: entries used in @wait
  * @wait: wait queue entries
@@ -242,6 +245,7 @@ struct ctm_hfile {
 	bool gone;
 	bool armed;
 	bool subscribed;
+	bool ready_due;
 	struct poll_table_struct pt;
 	unsigned int nwaits;
 	struct ctm_hwait wait[CTM_HFILE_WAITS];
@@ -395,6 +399,8 @@ void ctm_hfile_close_all(struct ctm_rfiles *rf);
 __poll_t ctm_hfile_poll(struct ctm_hfile *hf, struct poll_table_struct *pt);
 /* Requeue the operations that are parked on @hf: now, at each wakeup, or in @ms milliseconds. */
 void ctm_hfile_unpark(struct ctm_hfile *hf);
+/* Send the READY frames that are due, so that no result overtakes them. Needs rf->send. */
+void ctm_hfiles_send_ready(struct ctm_rfiles *rf);
 int ctm_hfile_arm(struct ctm_hfile *hf);	/* -EIO if the file has left the table */
 void ctm_hfile_retry(struct ctm_hfile *hf, unsigned int ms);
 
@@ -623,6 +629,7 @@ struct ctm_rlog {
  * @asked: attribute requests that ctm_remote_settle() has yet to check
  * @nasked: length of @asked
  * @thread: the link thread is running
+ * @has_closed: a file was closed since the last poll, which may have made another one ready
  * @watching: a task has polled a file, so the connection must stay up
  * @expected: the process is being restored, so connect before the first operation
  * @wake: the link thread waits here
@@ -663,6 +670,7 @@ struct ctm_rhost {
 	struct list_head asked;
 	unsigned int nasked;
 	bool thread;
+	bool has_closed;
 	bool watching;
 	bool expected;
 	wait_queue_head_t wake;

@@ -100,21 +100,57 @@ __poll_t ctm_hfile_poll(struct ctm_hfile *hf, struct poll_table_struct *pt)
 	return vfs_poll(hf->file, pt);
 }
 
+/* Poll under rf->send, so that the last mask sent is the newest. */
+static void send_ready(struct ctm_hfile *hf)
+{
+	struct ctm_rw_ready ready = { .handle = cpu_to_le64(hf->handle) };
+
+	if (!xchg(&hf->ready_due, false) || !hf->rf->conn)
+		return;
+	ready.mask = cpu_to_le32((__force u32)ctm_hfile_poll(hf, NULL));
+	ctm_rw_send(hf->rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0, false);
+}
+
+static struct ctm_hfile *next_due(struct ctm_rfiles *rf, u64 after)
+{
+	struct ctm_hfile *hf, *found = NULL;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		if (hf->handle > after && READ_ONCE(hf->ready_due)) {
+			kref_get(&hf->ref);
+			found = hf;
+			break;
+		}
+	}
+	spin_unlock(&rf->lock);
+	return found;
+}
+
+void ctm_hfiles_send_ready(struct ctm_rfiles *rf)
+{
+	struct ctm_hfile *hf;
+	u64 after = 0;
+
+	if (!xchg(&rf->ready_due, false))
+		return;
+	while ((hf = next_due(rf, after))) {
+		after = hf->handle;
+		send_ready(hf);
+		ctm_hfile_put(hf);
+	}
+}
+
 /* Runs after a wakeup on the file: requeues parked operations and notifies the host. */
 static void hfile_work(struct work_struct *work)
 {
 	struct ctm_hfile *hf = container_of(work, struct ctm_hfile, work);
 	struct ctm_rfiles *rf = hf->rf;
-	struct ctm_rw_ready ready = { .handle = cpu_to_le64(hf->handle) };
 
 	ctm_hfile_unpark(hf);
-	if (READ_ONCE(hf->subscribed)) {
+	if (READ_ONCE(hf->ready_due)) {
 		mutex_lock(&rf->send);
-		/* Poll under rf->send, so that the last mask sent is the newest. */
-		ready.mask = cpu_to_le32((__force u32)ctm_hfile_poll(hf, NULL));
-		if (rf->conn)
-			ctm_rw_send(rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0,
-				    false);
+		send_ready(hf);
 		mutex_unlock(&rf->send);
 	}
 	ctm_hfile_put(hf);
@@ -130,6 +166,12 @@ static int hfile_wake(wait_queue_entry_t *entry, unsigned int mode, int sync, vo
 		/* after the unlink; pairs with the acquire of head */
 		smp_store_release(&w->head, NULL);
 		return 1;
+	}
+	smp_mb();	/* either this sees the subscription, or its poll sees the event */
+	if (READ_ONCE(w->hf->subscribed)) {
+		WRITE_ONCE(w->hf->ready_due, true);
+		/* pairs with the xchg() in ctm_hfiles_send_ready() */
+		smp_store_release(&w->hf->rf->ready_due, true);
 	}
 	kref_get(&w->hf->ref);
 	if (!queue_work(ctm_rfile_wq, &w->hf->work))

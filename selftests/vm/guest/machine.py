@@ -335,4 +335,15 @@ def test_reset(job):
     job("bytes(kept), c.getsockopt(SOL_SOCKET, SO_RCVTIMEO, 16)", (b"kept", day))
 
 
+def test_ready(job):
+    """A socket is ready as soon as the job's own send or close has returned."""
+    job.move(AWAY)
+    job("door = socket.create_server(('127.0.0.1', 0))")
+    job("def ready(s): return len(select.select([s], [], [], 0)[0])")
+    job("def talk():\n a = socket.create_connection(door.getsockname()); b = door.accept()[0]\n"
+        " return ready(b), a.send(b'.'), ready(b), b.recv(1), ready(b), a.close(), ready(b)")
+    job("{talk() for _ in range(50)}", {(0, 1, 1, b".", 0, None, 1)})
+    job.is_on(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -26,6 +26,7 @@ machine_tests() {
 	add debug "machine: state that cannot migrate is made at home" test_machine "$USER" stranding
 	add -     "machine: a 32-bit program" test_machine "$USER" i386
 	add gate,debug "machine: errors and options of connections" test_machine "$USER" reset
+	add debug "machine: poll follows the job's own calls" test_machine "$USER" ready
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
