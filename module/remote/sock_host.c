@@ -23,6 +23,7 @@
 #include <linux/module.h>
 #include <linux/namei.h>
 #include <linux/net.h>
+#include <linux/netlink.h>
 #include <linux/pid_namespace.h>
 #include <linux/poll.h>
 #include <linux/sched/task_stack.h>
@@ -61,6 +62,7 @@ struct rsock {
 	long rcvtimeo, sndtimeo;
 	u32 filter;			/* hash of the filter that home has from here, or 0 */
 	int error;			/* error copied from home; accessed atomically */
+	bool has_port;			/* for netlink: claim_port() is done */
 	unsigned long asked;		/* when home last had no policy, in jiffies */
 };
 
@@ -568,14 +570,61 @@ static int call_with_addr(struct socket *sock, enum ctm_rw_op_code code, const v
 	return ctm_or_recall(ret);
 }
 
+static int ask_name(struct socket *sock, struct sockaddr *name, int peer, bool checked)
+{
+	struct ctm_rop *op = new_op(CTM_RW_SOCK_NAME, sock, 0, CTM_RW_NAME_MAX);
+	s64 ret;
+
+	if (!op)
+		return -ENOMEM;
+	op->w.a = cpu_to_le64(!!peer);
+	op->w.b = cpu_to_le64(checked);
+	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
+	if (ret > (s64)op->got)
+		ret = -EIO;
+	if (ret > 0)
+		memcpy(name, op->data, ret);	/* @name is a struct sockaddr_storage */
+	ctm_rop_put(op);
+	return ret;
+}
+
+/* Netlink would choose the deputy's pid as the port. Programs expect their own in the replies. */
+static int claim_port(struct socket *sock)
+{
+	struct rsock *r = container_of(sock->sk, struct rsock, sk);
+	struct sockaddr_storage name = {};
+	struct sockaddr_nl *nl = (struct sockaddr_nl *)&name;
+	int err;
+
+	if (r->sk.sk_family != AF_UNSPEC || READ_ONCE(r->has_port) ||
+	    ask_name(sock, (struct sockaddr *)nl, 0, false) < 0)
+		return 0;
+	WRITE_ONCE(r->has_port, nl->nl_pid);
+	if (nl->nl_pid)
+		return 0;
+	nl->nl_pid = task_tgid_vnr(current);
+	err = call_with_addr(sock, CTM_RW_SOCK_BIND, nl, sizeof(*nl), 0);
+	return err == -EADDRINUSE || err == -EINVAL ? 0 : err;
+}
+
 static int rsock_bind(struct socket *sock, struct sockaddr_unsized *name, int len)
 {
+	struct sockaddr_nl nl;
+	int err;
+
+	if (sock->sk->sk_family == AF_UNSPEC && len >= (int)sizeof(nl)) {
+		memcpy(&nl, name, sizeof(nl));
+		nl.nl_pid = nl.nl_pid ?: task_tgid_vnr(current);
+		err = call_with_addr(sock, CTM_RW_SOCK_BIND, &nl, sizeof(nl), 0);
+		if (err != -EADDRINUSE)
+			return err;
+	}
 	return call_with_addr(sock, CTM_RW_SOCK_BIND, name, len, 0);
 }
 
 static int rsock_connect(struct socket *sock, struct sockaddr_unsized *name, int len, int flags)
 {
-	int err = take_own_error(sock);
+	int err = take_own_error(sock) ?: claim_port(sock);
 
 	return err ?: call_with_addr(sock, CTM_RW_SOCK_CONNECT, name, len, flags);
 }
@@ -621,24 +670,6 @@ static int accept_at_home(struct socket *sock, struct socket *new, int flags)
 static int rsock_accept(struct socket *sock, struct socket *new, CTM_ACCEPT_PARAMS)
 {
 	return ctm_or_recall(accept_at_home(sock, new, CTM_ACCEPT_FLAGS));
-}
-
-static int ask_name(struct socket *sock, struct sockaddr *name, int peer, bool checked)
-{
-	struct ctm_rop *op = new_op(CTM_RW_SOCK_NAME, sock, 0, CTM_RW_NAME_MAX);
-	s64 ret;
-
-	if (!op)
-		return -ENOMEM;
-	op->w.a = cpu_to_le64(!!peer);
-	op->w.b = cpu_to_le64(checked);
-	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
-	if (ret > (s64)op->got)
-		ret = -EIO;
-	if (ret > 0)
-		memcpy(name, op->data, ret);	/* @name is a struct sockaddr_storage */
-	ctm_rop_put(op);
-	return ret;
 }
 
 /* accept(2) gets here too, when it can no longer be repeated. */
@@ -731,7 +762,7 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 		    ctm_rw_part(msg->msg_controllen);
 	u32 room = CTM_RW_DATA_MAX - CTM_RW_NAME_MAX - CTM_RW_CONTROL_MAX;
 	size_t done = 0;
-	int ret = take_own_error(sock);
+	int ret = take_own_error(sock) ?: claim_port(sock);
 
 	if (ret)
 		return ret;

@@ -346,4 +346,13 @@ def test_ready(job):
     job.is_on(AWAY)
 
 
+def test_netlink(job):
+    """A netlink socket gets the caller's pid as its port."""
+    job.move(AWAY)
+    for call in "bind((0, 0))", "connect((0, 0))", "send(struct.pack('IHH8x', 16, 1, 1))":
+        job(f"s = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW); s.{call}")
+        job("s.getsockname()[0] - os.getpid(), s.close()", (0, None))
+    job.is_on(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])
