@@ -299,6 +299,16 @@ static int migrate_self(struct ctm_migrate *arg)
 	return err;
 }
 
+/* The freeze would interrupt a member that waits as other callers do. */
+static bool is_own(u64 gpid)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	bool ret = p && p->gpid == gpid;
+
+	ctm_process_put(p);
+	return ret;
+}
+
 /* A recall is not the caller's doing, so the request waits for it and follows the process home. */
 static int route_request(struct ctm_migrate_call *c, struct ctm_migrate *out, size_t *len)
 {
@@ -331,7 +341,7 @@ int ctm_migrate(struct ctm_migrate *arg)
 		return -EPERM;
 	if (arg->bandwidth && arg->bandwidth < CTM_BANDWIDTH_MIN)
 		return -EINVAL;
-	if (!arg->gpid)
+	if (!arg->gpid || is_own(arg->gpid))
 		return migrate_self(arg);
 	out = kzalloc(sizeof(*out), GFP_KERNEL_ACCOUNT);
 	if (!out)

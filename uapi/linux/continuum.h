@@ -263,7 +263,7 @@ struct ctm_progress {
  * migrate together; see CTM_IOC_TREE. The call blocks until the process runs on the destination or
  * the migration is aborted. A signal interrupts the call, but the migration continues.
  *
- * Any thread of any member can migrate its own process (@gpid 0). The call returns 0 on the
+ * Any thread of any member can migrate its own process. The call then returns 0 on the
  * destination, where @node is the only output field that is filled in. If the process has other
  * threads or members, only SIGKILL interrupts the call.
  *
