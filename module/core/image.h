@@ -434,6 +434,7 @@ struct ctm_rec_mark {
  *      u[1] has that. In a stream, off in a FILEDATA may have a CTM_DATA_* flag.
  * @CTM_FILE_SOCKET: Any other unix socket; u[] as for CTM_FILE_SOCKPAIR. path is its name, if any,
  *      and begins with NUL if abstract. mode is that of the socket file, or 0 if it was unlinked.
+ *      ino is 1 + (gid << 32 | uid) of that file, or 0 if they are not known.
  *      For a listening socket, size is the backlog plus 1. For a datagram socket, peer is the
  *      SOCKET that it is connected to, and off in each FILEDATA is the sending SOCKET, or 0.
  *      With CTM_SOCKET_SAVED in u[4], missing directories are created, and more is allowed. A

@@ -161,7 +161,8 @@ enum ctm_sock_link {
  * @peer: the address of its peer
  * @refusal: why it cannot be saved, or ""
  * @options: length of @option
- * @option: of a network socket
+ * @option: of a network socket. A unix socket with a @mode may have one, with its file's uid and
+ *	gid.
  */
 struct ctm_sock_state {
 	__u64 ino, peer_ino;

@@ -444,6 +444,10 @@ static void fill_single(const struct ctm_open *o, struct ctm_rec_file *r)
 
 	r->u[4] |= CTM_SOCKET_SAVED;
 	r->mode = s->mode;
+	if (s->mode && s->options) {
+		memcpy(&r->ino, s->option[0].value, sizeof(r->ino));
+		r->ino++;
+	}
 	add_name(r, &s->name, s->name_len);
 	if (s->link == CTM_LINK_LISTENS) {
 		r->size = s->backlog + 1ull;

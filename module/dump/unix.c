@@ -356,6 +356,9 @@ int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 		r->u[4] |= CTM_SOCKET_SAVED;
 	r->path_len = ctm_unix_name(sk, r->path);
 	r->mode = file ? d_inode(file->dentry)->i_mode : 0;
+	if (file)
+		r->ino = 1 + ((u64)i_gid_read(d_inode(file->dentry)) << 32 |
+			      i_uid_read(d_inode(file->dentry)));
 	return 0;
 }
 

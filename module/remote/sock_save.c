@@ -624,7 +624,7 @@ static void resolve_name(struct ctm_sock_state *s, struct sock *sk)
 	const struct path *path = &unix_sk(sk)->path;
 	char buf[UNIX_PATH_MAX + 1];
 	const char *now;
-	u32 len;
+	u32 ids[2], len;
 
 	if (!s->name_len || !s->name.path[0])
 		return;
@@ -639,6 +639,9 @@ static void resolve_name(struct ctm_sock_state *s, struct sock *sk)
 		return;
 	}
 	s->mode = d_inode(path->dentry)->i_mode;
+	ids[0] = i_uid_read(d_inode(path->dentry));
+	ids[1] = i_gid_read(d_inode(path->dentry));
+	add_option(s, 0, 0, ids, sizeof(ids));
 	len = strlen(now);
 	if (has_whole_path(path)) {
 		s->name_len = len;

@@ -40,8 +40,8 @@ static int socket_new(struct restore *r, int type)
 	return restore_must(r, SYS(socket, AF_UNIX, type | O_NONBLOCK, 0), "unix socket");
 }
 
-/* Is this a dead socket of the same user?  A datagram probe does not disturb a live server. */
-static bool is_stale(struct restore *r, const struct unix_name *name)
+/* Is this a dead socket of the user or of @owner?  The probe does not disturb a live server. */
+static bool is_stale(struct restore *r, const struct unix_name *name, __u32 owner)
 {
 	int probe = socket_new(r, SOCK_DGRAM);
 	long ret = SYS(connect, probe, &name->addr, name->len);
@@ -49,17 +49,34 @@ static bool is_stale(struct restore *r, const struct unix_name *name)
 
 	SYS(close, probe);
 	return ret == -ECONNREFUSED && !SYS(lstat, name->addr.path, &st) && (st.st_mode & S_IFMT) == S_IFSOCK &&
-	       st.st_uid == SYS(setfsuid, -1);
+	       (st.st_uid == owner || st.st_uid == SYS(setfsuid, -1));
 }
 
-static void name_take(struct restore *r, int fd, const struct unix_name *name, __u32 mode)
+/* Someone may have replaced the new file.  EPERM means that the program had not set the ids. */
+static void name_give(struct restore *r, const struct unix_name *name, __u32 uid, __u32 gid)
+{
+	int fd = must(r, sys_open(name->addr.path, O_PATH | O_NOFOLLOW | O_CLOEXEC), name);
+	struct stat st;
+	long ret;
+
+	must(r, SYS(fstat, fd, &st), name);
+	if (st.st_uid != uid || st.st_gid != gid) {
+		ret = (st.st_mode & S_IFMT) != S_IFSOCK || st.st_nlink != 1 ? -ESTALE :
+		      SYS(fchownat, fd, "", uid, gid, AT_EMPTY_PATH);
+		must(r, ret == -EPERM ? 0 : ret, name);
+	}
+	SYS(close, fd);
+}
+
+static void name_take(struct restore *r, int fd, const struct unix_name *name, __u32 mode,
+		      __u32 owner)
 {
 	long ret, before = SYS(umask, mode ? ~mode & 0777 : 0077);
 	int tries = BIND_TRIES;
 
 	if (name->addr.path[0])
 		path_check(r, name->addr.path);
-	if (name->addr.path[0] && is_stale(r, name))
+	if (name->addr.path[0] && is_stale(r, name, owner))
 		SYS(unlink, name->addr.path);
 	while ((ret = SYS(bind, fd, &name->addr, name->len)) == -EADDRINUSE && !name->addr.path[0] && --tries)
 		sys_nap(BIND_PAUSE_US);
@@ -86,7 +103,9 @@ int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 	name_from(r, rec, &name);
 	if (rec->u[4] & CTM_SOCKET_SAVED)
 		files_parents_make(r, name.addr.path);
-	name_take(r, fd, &name, rec->mode);
+	name_take(r, fd, &name, rec->mode, rec->ino - 1);
+	if (name.addr.path[0] && rec->ino)
+		name_give(r, &name, rec->ino - 1, (rec->ino - 1) >> 32);
 	if (rec->size)
 		must(r, SYS(listen, fd, rec->size - 1), &name);
 	name_settle(r, &name, rec->mode);

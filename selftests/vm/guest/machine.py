@@ -355,4 +355,16 @@ def test_netlink(job):
     job.is_on(AWAY)
 
 
+def test_socket_owner(job):
+    """A restored server has its socket file with the owner and group that it had set."""
+    job("door = bound(os.path.abspath('door')); os.chown('door', 1, 2)")
+    job.ctl("checkpoint", "--kill", job.gpid, "image")
+    job.run.wait()
+    for _ in "with the old file", "without it":
+        said = subprocess.run([sys.argv[2], "restore", "image"], stdout=subprocess.PIPE,
+                              input=b'"os.stat(door.getsockname())[4:6]"\n').stdout
+        assert said == b"(1, 2)\n", said
+        os.unlink("door")
+
+
 run_test(globals()["test_" + sys.argv[1]])
