@@ -231,6 +231,45 @@ static bool wants_signals(const struct home_call *c, struct ctm_process *p, stru
 	return ret;
 }
 
+/* Return the file if the call changes its O_NONBLOCK, which programs at home must see at once. */
+static struct file *get_changing(const struct pt_regs *a, int *nonblocking)
+{
+	struct file *f;
+
+	*nonblocking = a->dx & O_NONBLOCK;
+	if ((u32)a->orig_ax == __NR_fcntl ? (u32)a->si != F_SETFL :
+	    (u32)a->si != FIONBIO ||
+	    copy_from_user_nofault(nonblocking, (int __user *)a->dx, sizeof(*nonblocking)))
+		return NULL;
+	f = fget((unsigned int)a->di);
+	if (!f || ctm_rfile_changes_mode(f, *nonblocking))
+		return f;
+	fput(f);
+	return NULL;
+}
+
+static bool changes_mode(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	int nonblocking;
+	struct file *f = get_changing(arguments(regs), &nonblocking);
+
+	if (f)
+		fput(f);
+	return f;
+}
+
+static long announce_mode(struct ctm_process *p, const struct pt_regs *a)
+{
+	int nonblocking;
+	struct file *f = get_changing(a, &nonblocking);
+
+	if (f) {
+		ctm_rfile_set_mode(f, nonblocking);
+		fput(f);
+	}
+	return restart_syscall();
+}
+
 static bool needs_real_socket(struct pt_regs *regs, bool sets)
 {
 	const struct pt_regs *a = arguments(regs);
@@ -870,6 +909,8 @@ static struct home_call calls[] = {
 	ASK("fcntl_setlease",	leases_guarded,	await_unguarded),
 	ASK("__x64_sys_epoll_ctl", polls_view,	refuse_poll),
 	ASK("__x64_sys_ioctl",	counts_view,	count_unread),
+	ASK("__x64_sys_ioctl",	changes_mode,	announce_mode),
+	ASK("__x64_sys_fcntl",	changes_mode,	announce_mode),
 	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
 	ASK("__x64_sys_setsockopt", uses_option, ask_option),
 	ASK("__x64_sys_getsockopt", uses_option, ask_option),

@@ -85,6 +85,12 @@ u64 ctm_rfile_handle(struct file *f);
  * Return: True if all calls on @f fail, and no other node could take it over.
  */
 bool ctm_rfile_lost(struct file *f);
+
+/* Is @f a remote stream that others may share, and @nonblocking news to home? Does not sleep. */
+bool ctm_rfile_changes_mode(struct file *f, bool nonblocking);
+/* Set or clear O_NONBLOCK of such a file at home. Sleeps. */
+void ctm_rfile_set_mode(struct file *f, bool nonblocking);
+
 struct ctm_rw_state;
 /**
  * ctm_rfile_describe() - get what home has last reported about a remote regular file

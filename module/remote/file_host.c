@@ -54,16 +54,21 @@ static bool is_remote(const struct file *f)
 	return f->f_op == &stream_fops || f->f_op == &plain_fops;
 }
 
+static struct ctm_rnode *find_node(struct file *f)
+{
+	return is_remote(f) ? ctm_rnode_of(f) : ctm_rsock_node(f);
+}
+
 u64 ctm_rfile_handle(struct file *f)
 {
-	struct ctm_rnode *n = is_remote(f) ? ctm_rnode_of(f) : ctm_rsock_node(f);
+	struct ctm_rnode *n = find_node(f);
 
 	return n ? n->handle : 0;
 }
 
 bool ctm_rfile_lost(struct file *f)
 {
-	struct ctm_rnode *n = is_remote(f) ? ctm_rnode_of(f) : ctm_rsock_node(f);
+	struct ctm_rnode *n = find_node(f);
 
 	return n && ctm_rnode_lost(n);
 }
@@ -80,6 +85,28 @@ static s64 call_and_put(struct ctm_rnode *n, struct ctm_rop *op, bool intr)
 
 	ctm_rop_put(op);
 	return ret;
+}
+
+bool ctm_rfile_changes_mode(struct file *f, bool nonblocking)
+{
+	struct ctm_rnode *n = find_node(f);
+
+	return n && n->stream && n->inherited && READ_ONCE(n->nonblocking) != nonblocking;
+}
+
+/* Each operation carries the flags. This one has no other effect. */
+void ctm_rfile_set_mode(struct file *f, bool nonblocking)
+{
+	unsigned int flags = (f->f_flags & ~O_NONBLOCK) | (nonblocking ? O_NONBLOCK : 0);
+	struct ctm_rnode *n = find_node(f);
+	struct ctm_rop *op = ctm_rop_new(CTM_RW_LSEEK, n->handle, flags, 0, 0);
+
+	if (op) {
+		op->w.b = cpu_to_le64(SEEK_CUR);
+		op->restartable = true;
+	}
+	if (!ctm_interrupted(call_and_put(n, op, false)))
+		WRITE_ONCE(n->nonblocking, nonblocking);
 }
 
 /* ---- reading and writing ---- */
@@ -676,6 +703,7 @@ static int rfile_reopen(struct inode *inode, struct file *f)
 	if (!ctm_rhost_member(n->host))
 		return -ENXIO;
 	if ((had == O_RDWR || had == (f->f_flags & O_ACCMODE)) &&
+	    !ctm_rfile_changes_mode(f, f->f_flags & O_NONBLOCK) &&
 	    (n->stream || (n->oflags & f->f_flags & O_APPEND && !(f->f_mode & FMODE_READ)))) {
 		f->f_pos = POS_HERE;
 		f->f_mode &= ~FMODE_ATOMIC_POS;
@@ -984,6 +1012,8 @@ struct file *ctm_remote_open(struct ctm_rhost *host, u64 handle, unsigned int of
 		return f;
 	}
 	n->oflags = f->f_flags;
+	n->inherited = true;
+	n->nonblocking = oflags & O_NONBLOCK;
 	f->f_mode |= FMODE_PREAD | FMODE_PWRITE;	/* home rejects them if unsupported */
 	f->f_pos = POS_HERE;
 	ctm_rnode_add(n);

@@ -978,6 +978,8 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
  * @told: number of READY frames received, protected by host->lock
  * @armed: value of host->gen for which home sends READY frames, or 0
  * @oflags: for a regular file, its flags when it was opened here
+ * @inherited: it has come with the process, so programs at home may share it
+ * @nonblocking: then, whether home has been told O_NONBLOCK; no lock
  */
 struct ctm_rnode {
 	struct ctm_rhost *host;
@@ -990,6 +992,7 @@ struct ctm_rnode {
 	u32 told;
 	u32 armed;
 	unsigned int oflags;
+	bool inherited, nonblocking;
 };
 
 static inline struct ctm_rnode *ctm_rnode_of(const struct file *f)

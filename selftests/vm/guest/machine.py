@@ -367,4 +367,21 @@ def test_socket_owner(job):
         os.unlink("door")
 
 
+def test_blocking(job):
+    """The next program finds a shared pipe or socket in the mode that the job has left it in."""
+    door = bound(os.getcwd() + "/door")
+    job(f"import fcntl; s = connected('{door.getsockname()}')")
+    pair = socket.socketpair()
+    shared = [os.pipe()[0], pair[0].fileno()]
+    socket.send_fds(door.accept()[0], [b"x"], shared)
+    theirs = job.value("socket.recv_fds(s, 1, 2)[1]")
+    job.move(AWAY)
+    for own, fd in zip(shared, theirs):
+        job(f"os.set_blocking({fd}, False) or error_of(os.read, {fd}, 1)", "EAGAIN")
+        assert not os.get_blocking(own)
+        job(f"fcntl.fcntl({fd}, fcntl.F_SETFL, 0)", 0)
+        assert os.get_blocking(own)
+    job.is_on(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -29,6 +29,7 @@ machine_tests() {
 	add debug "machine: poll follows the job's own calls" test_machine "$USER" ready
 	add -     "machine: the port of a netlink socket" test_machine "$USER" netlink
 	add -     "machine: the owner of a socket file in a checkpoint" test_machine root socket_owner
+	add debug "machine: O_NONBLOCK of a shared pipe" test_machine "$USER" blocking
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
