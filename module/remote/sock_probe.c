@@ -262,6 +262,20 @@ static int send_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(send_pre_handler);
 
+/*
+ * A socket that is in flight in one of a job's is closed by the worker of fput(), which serves the
+ * whole machine. No task waits for such a close, so it must not linger. A time of 0 means a reset.
+ */
+static int close_pre_handler(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct sock *sk = SOCKET_I((struct inode *)regs->di)->sk;
+
+	if (current->flags & PF_KTHREAD && sk && !sk->sk_kern_sock && sk->sk_lingertime)
+		WRITE_ONCE(sk->sk_lingertime, 1);
+	return 0;
+}
+NOKPROBE_SYMBOL(close_pre_handler);
+
 static struct kprobe *send_probe = &(struct kprobe){
 	.symbol_name = "security_socket_sendmsg", .pre_handler = send_pre_handler,
 };
@@ -278,6 +292,7 @@ static struct kprobe *probes[] = {
 	&(struct kprobe){ .symbol_name = "security_socket_connect",
 			  .pre_handler = connect_pre_handler },
 	&(struct kprobe){ .symbol_name = "__sock_create", .pre_handler = create_pre_handler },
+	&(struct kprobe){ .symbol_name = "sock_close", .pre_handler = close_pre_handler },
 	&(struct kprobe){ .symbol_name = "sock_ioctl", .pre_handler = ioctl_pre_handler },
 };
 

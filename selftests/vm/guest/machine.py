@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
-from ipc import AWAY, HOME, OTHER, bound, libc, must, run_test  # noqa: E402
+from ipc import AWAY, HOME, OTHER, bound, error_of, libc, must, run_test  # noqa: E402
 
 ADD_KEY, KEYCTL, KEYCTL_READ, KEYCTL_INVALIDATE, USER_KEYRING = 248, 250, 11, 21, -4
 
@@ -382,6 +382,22 @@ def test_blocking(job):
         job(f"fcntl.fcntl({fd}, fcntl.F_SETFL, 0)", 0)
         assert os.get_blocking(own)
     job.is_on(AWAY)
+
+
+def test_linger(job):
+    """A lingering socket in one that the job closes holds up nobody's pipe."""
+    door, server = bound(os.getcwd() + "/door"), socket.create_server(("127.0.0.1", 0))
+    job.move(AWAY)
+    job(f"s = connected('{door.getsockname()}')")
+    carrier = door.accept()[0]
+    with socket.create_connection(server.getsockname()) as full:
+        while not error_of(full.send, bytes(1 << 20), socket.MSG_DONTWAIT):
+            pass
+        full.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 600))
+        socket.send_fds(carrier, [b"x"], [full.fileno()])
+    job("s.close()")
+    said = subprocess.check_output([sys.argv[2], "run", "--to", AWAY, "echo"], timeout=60)
+    assert said == b"\n", said
 
 
 run_test(globals()["test_" + sys.argv[1]])

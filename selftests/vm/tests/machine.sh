@@ -30,6 +30,7 @@ machine_tests() {
 	add -     "machine: the port of a netlink socket" test_machine "$USER" netlink
 	add -     "machine: the owner of a socket file in a checkpoint" test_machine root socket_owner
 	add debug "machine: O_NONBLOCK of a shared pipe" test_machine "$USER" blocking
+	add debug "security: a lingering socket in flight" test_machine "$USER" linger
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
