@@ -24,6 +24,7 @@
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
+#define TRY_MS		500u		/* for a stopped deputy, before a call is interrupted */
 #define RETRY_MIN_MS	5u	/* first interval of timer retries */
 #define RETRY_MAX_MS	40u	/* the interval doubles up to this */
 #define PAUSE_MS	5000u	/* a pause waits this long for operations, and then for hosts */
@@ -260,9 +261,14 @@ int ctm_home_run(struct ctm_rfiles *rf, struct ctm_hop *op, const struct ctm_hsc
 	return 0;
 }
 
+static bool is_overdue(const struct ctm_hop *op)
+{
+	return op->try_until && time_after_eq(jiffies, op->try_until);
+}
+
 /*
- * Cancels operation @id, or all operations if @id is 0. Queued and parked ones finish with @err.
- * Running ones finish as soon as they can.
+ * Cancels operation @id. If that is 0, cancels all operations, or with -ECANCELED the overdue ones.
+ * Queued and parked ones finish with @err. Running ones finish as soon as they can.
  */
 static void cancel_ops(struct ctm_rfiles *rf, u64 id, int err)
 {
@@ -272,7 +278,8 @@ static void cancel_ops(struct ctm_rfiles *rf, u64 id, int err)
 		found = NULL;
 		spin_lock(&rf->lock);
 		list_for_each_entry(op, &rf->ops, all) {
-			if ((id && op->id != id) || op->state == CTM_HOP_DONE)
+			if ((id && op->id != id) || op->state == CTM_HOP_DONE ||
+			    (!id && err == -ECANCELED && !is_overdue(op)))
 				continue;
 			mark_cancelled(op);
 			if (op->state == CTM_HOP_RUNNING)
@@ -288,6 +295,21 @@ static void cancel_ops(struct ctm_rfiles *rf, u64 id, int err)
 		if (found)
 			finish_cancelled(rf, found, err);
 	} while (found);
+}
+
+void ctm_hfile_cancel_overdue(struct ctm_hfile *hf)
+{
+	struct ctm_rfiles *rf = hf->rf;
+	bool more = false;
+	struct ctm_hop *op;
+
+	cancel_ops(rf, 0, -ECANCELED);
+	spin_lock(&rf->lock);
+	list_for_each_entry(op, &rf->ops, all)
+		more |= op->hf == hf && op->try_until && op->state == CTM_HOP_QUEUED;
+	spin_unlock(&rf->lock);
+	if (more)
+		ctm_hfile_retry(hf, RETRY_MAX_MS);
 }
 
 void ctm_home_fail(struct ctm_rfiles *rf)
@@ -694,6 +716,29 @@ static struct ctm_hop *find_op(struct ctm_rfiles *rf, u64 id)
 	return NULL;
 }
 
+/* A signal interrupts only a call that has to wait, so the deputy gets some time to try it. */
+static void interrupt_op(struct ctm_rfiles *rf, u64 id)
+{
+	struct ctm_hfile *hf = NULL;
+	struct ctm_hop *op;
+
+	spin_lock(&rf->lock);
+	op = find_op(rf, id);
+	if (op && op->state == CTM_HOP_QUEUED && !op->cancelled && op->hf && op->hf->pollable) {
+		mark_cancelled(op);
+		op->try_until = jiffies + msecs_to_jiffies(TRY_MS) ?: 1;
+		hf = op->hf;
+		kref_get(&hf->ref);
+	}
+	spin_unlock(&rf->lock);
+	if (!hf) {
+		cancel_ops(rf, id, -ECANCELED);
+		return;
+	}
+	ctm_hfile_retry(hf, RETRY_MAX_MS);
+	ctm_hfile_put(hf);
+}
+
 /*
  * On a new connection the host first resends its pending operations, in ID order. An old operation
  * that it skips is no longer needed: its ACK was lost with the previous connection.
@@ -830,7 +875,7 @@ static int on_frame(struct hlink *l, const struct ctm_rw_head *head)
 	case CTM_RW_CANCEL:
 		if (!l->full || !id)
 			return -EBADMSG;
-		cancel_ops(l->rf, id, -ECANCELED);
+		interrupt_op(l->rf, id);
 		return 0;
 	case CTM_RW_ACK:
 		return l->full ? on_ack(l, len) : -EBADMSG;

@@ -264,6 +264,7 @@ enum ctm_hop_state { CTM_HOP_QUEUED, CTM_HOP_RUNNING, CTM_HOP_PARKED, CTM_HOP_DO
  * @cancelled: finish the operation instead of parking it
  * @dead: removed from rf->ops; the result is no longer wanted
  * @old: arrived on an earlier connection and has not been resent
+ * @try_until: jiffies until which it may stay queued although it is cancelled, or 0
  * @sleeper: the serving thread, while it waits for the other end of a named pipe
  * @id: ID assigned by the host
  * @op: enum ctm_rw_op_code
@@ -295,6 +296,7 @@ struct ctm_hop {
 	bool cancelled;
 	bool dead;
 	bool old;
+	unsigned long try_until;
 	struct task_struct *sleeper;
 	u64 id;
 	u32 op, oflags;
@@ -401,6 +403,8 @@ __poll_t ctm_hfile_poll(struct ctm_hfile *hf, struct poll_table_struct *pt);
 void ctm_hfile_unpark(struct ctm_hfile *hf);
 /* Send the READY frames that are due, so that no result overtakes them. Needs rf->send. */
 void ctm_hfiles_send_ready(struct ctm_rfiles *rf);
+/* Cancel the interrupted operations that the deputy has not tried in time. */
+void ctm_hfile_cancel_overdue(struct ctm_hfile *hf);
 int ctm_hfile_arm(struct ctm_hfile *hf);	/* -EIO if the file has left the table */
 void ctm_hfile_retry(struct ctm_hfile *hf, unsigned int ms);
 

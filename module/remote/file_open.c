@@ -133,6 +133,8 @@ static struct file *ask_deputy(struct ctm_rhost *host, const char *name, int fla
 	memcpy(op->data, name, op->len);
 	op->w.a = cpu_to_le64(flags);
 	handle = ctm_rop_call(host, op, true);
+	if (handle == -ERESTARTSYS && str_has_prefix(name, "/proc/") && !READ_ONCE(host->away))
+		handle = restart_syscall();	/* only a named pipe waits */
 	f = handle > 0 ? ctm_remote_open(host, handle, flags | O_LARGEFILE, 0, NULL) :
 			 ERR_PTR(handle ?: -EIO);
 	if (handle > 0 && IS_ERR(f))

@@ -89,6 +89,7 @@ static void retry_work(struct work_struct *work)
 	struct ctm_hfile *hf = container_of(to_delayed_work(work), struct ctm_hfile, retry);
 
 	ctm_hfile_unpark(hf);
+	ctm_hfile_cancel_overdue(hf);
 	ctm_hfile_put(hf);
 }
 

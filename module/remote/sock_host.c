@@ -529,7 +529,8 @@ out:
 	if (ret) {
 		if (sock)
 			sock_release(sock);
-		return ctm_or_recall(ret);
+		return ret == -ERESTARTSYS && !READ_ONCE(host->away) ? restart_syscall() :
+		       ctm_or_recall(ret);
 	}
 	__module_get(THIS_MODULE);
 	sock->ops = &rsock_ops;

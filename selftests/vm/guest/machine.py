@@ -400,4 +400,18 @@ def test_linger(job):
     assert said == b"\n", said
 
 
+def test_interrupted(job):
+    """A signal does not interrupt a call that need not wait."""
+    job("import signal; signal.signal(signal.SIGALRM, lambda *_: None)")
+    job("s = socket.socket(type=socket.SOCK_DGRAM); s.bind(('127.0.0.1', 0))")
+    job("s.connect(s.getsockname()); fd = s.fileno(); b = ctypes.create_string_buffer(1)")
+    job.move(AWAY)
+    job("s.getsockname(); signal.setitimer(signal.ITIMER_REAL, .005, .005)")
+    job("{(libc.write(fd, b, 1), libc.read(fd, b, 1)) for _ in range(300)}", {(1, 1)})
+    job("{libc.close(libc.socket(2, 1, 0)) for _ in range(100)}", {0})
+    job("libc.read(fd, b, 1), ctypes.get_errno()", (-1, errno.EINTR))
+    job("left = signal.setitimer(signal.ITIMER_REAL, 0)")
+    job.is_on(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -31,6 +31,7 @@ machine_tests() {
 	add -     "machine: the owner of a socket file in a checkpoint" test_machine root socket_owner
 	add debug "machine: O_NONBLOCK of a shared pipe" test_machine "$USER" blocking
 	add debug "security: a lingering socket in flight" test_machine "$USER" linger
+	add gate,debug "machine: signals during calls that do not wait" test_machine "$USER" interrupted
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
