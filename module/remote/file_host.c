@@ -173,7 +173,7 @@ static ssize_t rfile_read(struct kiocb *iocb, struct iov_iter *to)
 		if (ret <= 0)
 			break;
 		done += ret;
-		if (n->stream || ret < len)
+		if (ret < len || (n->stream && !(iocb->ki_filp->f_flags & O_NONBLOCK)))
 			break;
 	}
 	advance_pos(iocb, done);

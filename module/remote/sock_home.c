@@ -521,8 +521,8 @@ static s64 do_listen(struct ctm_hop *op, struct socket *sock)
 static s64 do_name(struct ctm_hop *op, struct socket *sock)
 {
 	struct sockaddr_storage name = {};
-	int len = op->a ? kernel_getpeername(sock, (struct sockaddr *)&name) :
-			  kernel_getsockname(sock, (struct sockaddr *)&name);
+	/* accept(2) passes 2, which gives the peer even after a reset. */
+	int len = sock->ops->getname(sock, (struct sockaddr *)&name, min(op->a, 2ull));
 
 	if (len < 0)
 		return len;

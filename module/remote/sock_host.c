@@ -562,7 +562,7 @@ static int call_with_addr(struct socket *sock, enum ctm_rw_op_code code, const v
 			      task_tgid_vnr(current));
 	op->w.a = cpu_to_le64(flags & O_NONBLOCK ? MSG_DONTWAIT : 0);
 	ret = ctm_rop_call_for(sock_node(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
-	if (ret == -EAGAIN && op->flags & CTM_RW_CANCELLED)
+	if (ret == -EAGAIN && op->flags & CTM_RW_CANCELLED && sock->sk->sk_family != AF_UNIX)
 		ret = -EINPROGRESS;
 	/* A restarted connect(2) continues the first, which hides a migration from the program. */
 	if (ret == -EINTR && op->flags & CTM_RW_CANCELLED)
@@ -580,7 +580,7 @@ static int ask_name(struct socket *sock, struct sockaddr *name, int peer, bool c
 
 	if (!op)
 		return -ENOMEM;
-	op->w.a = cpu_to_le64(!!peer);
+	op->w.a = cpu_to_le64(peer);
 	op->w.b = cpu_to_le64(checked);
 	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
 	if (ret > (s64)op->got)
@@ -858,7 +858,7 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 {
 	u32 room = CTM_RW_DATA_MAX - sizeof(struct ctm_rw_recv) - CTM_RW_NAME_MAX - CONTROL_ROOM;
 	bool all = flags & MSG_WAITALL && sock->type == SOCK_STREAM && !(flags & MSG_PEEK);
-	size_t done = 0;
+	size_t done = 0, control = msg->msg_controllen;
 	int ret = flags & MSG_ERRQUEUE ? 0 : take_own_error(sock);
 
 	if (ret)
@@ -886,7 +886,13 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 		done += ret;
 		if (ret < piece)
 			break;
-	} while (all && done < len);
+		/* A short count tells the program that nothing is left. */
+		if (done < len && sock->type == SOCK_STREAM && flags & MSG_PEEK)
+			return ctm_recall_caller("peeks at very much data");
+		if (!all)
+			flags |= MSG_DONTWAIT;
+	} while (done < len && sock->type == SOCK_STREAM &&
+		 (all || msg->msg_controllen == control));
 	/* The deputy gets no wakeup that it could tell from the data which is there already. */
 	if (done && done < len && sock->type == SOCK_STREAM && !(sock_oflags(sock) & O_NONBLOCK) &&
 	    (flags & (MSG_PEEK | MSG_WAITALL | MSG_DONTWAIT)) == (MSG_PEEK | MSG_WAITALL))
@@ -909,6 +915,7 @@ static void fetch_error(struct socket *sock)
 
 static __poll_t rsock_poll(struct file *f, struct socket *sock, struct poll_table_struct *pt)
 {
+	struct rsock *r = container_of(sock->sk, struct rsock, sk);
 	struct ctm_rnode *n = sock_node(sock->sk);
 	__poll_t mask;
 
@@ -917,7 +924,9 @@ static __poll_t rsock_poll(struct file *f, struct socket *sock, struct poll_tabl
 	mask = ctm_rnode_poll(n, f, pt);
 	if (!READ_ONCE(n->host->live))
 		return mask;
-	if (mask & EPOLLERR && !READ_ONCE(sock->sk->sk_err))
+	if (!(mask & EPOLLERR))		/* reading the error queue clears it too */
+		cmpxchg(&r->sk.sk_err, xchg(&r->error, 0), 0);
+	else if (!READ_ONCE(sock->sk->sk_err))
 		fetch_error(sock);
 	return READ_ONCE(sock->sk->sk_err) ? mask | EPOLLERR : mask;
 }
@@ -1022,14 +1031,14 @@ long ctm_rsock_get_option(struct file *f, int name, void __user *value, int __us
 	return copy_to_user(value, &ret, len) || put_user(len, ulen) ? -EFAULT : 0;
 }
 
-/* Home has its own bounds for a buffer, and stops tuning one even if its size stays the same. */
+/* Home changes the buffers and the priority by itself, so the proxy's copies say nothing. */
 static int set_mirrored_option(struct socket *sock, int name, sockptr_t value, unsigned int len)
 {
-	int ret, bytes;
+	int ret, number;
 
-	if ((name == SO_SNDBUF || name == SO_RCVBUF) && len >= sizeof(bytes))
-		return copy_from_sockptr(&bytes, value, sizeof(bytes)) ? -EFAULT :
-		       set_home_option(sock, SOL_SOCKET, name, &bytes, sizeof(bytes), true);
+	if ((name == SO_SNDBUF || name == SO_RCVBUF || name == SO_PRIORITY) && len >= sizeof(int))
+		return copy_from_sockptr(&number, value, sizeof(number)) ? -EFAULT :
+		       set_home_option(sock, SOL_SOCKET, name, &number, sizeof(number), true);
 	ret = sock_setsockopt(sock, SOL_SOCKET, name, value, len);
 	sync_options(sock);
 	return ret;

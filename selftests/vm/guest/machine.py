@@ -414,4 +414,21 @@ def test_interrupted(job):
     job.is_on(AWAY)
 
 
+def test_event_loop(job):
+    """A short read means an empty socket, and an error is reported once."""
+    job("from socket import *; door = create_server(('127.0.0.1', 0))")
+    job("door.setsockopt(SOL_SOCKET, SO_RCVBUF, 1 << 20)")
+    job.move(AWAY)
+    job("a = create_connection(door.getsockname()); b = door.accept()[0]; a.send(bytes(200000))")
+    job("import fcntl\nwhile fcntl.ioctl(b, 0x541b, bytes(4)) != struct.pack('i', 200000): pass")
+    job("len(b.recv(1 << 20))", 200000)
+    job("a = create_connection(door.getsockname()); name = a.getsockname()")
+    job("a.setsockopt(SOL_SOCKET, SO_LINGER, struct.pack('ii', 1, 0)); a.close()")
+    job("door.accept()[1] == name", True)
+    job("u = socket(type=SOCK_DGRAM); u.setsockopt(SOL_IP, 11, 1)")     # IP_RECVERR
+    job("u.sendto(b'.', ('127.0.0.1', 1)); select.select([u], [], [])")
+    job("u.recv(1, MSG_ERRQUEUE), select.select([u], [], [], 0)[0]", (b".", []))
+    job.is_on(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

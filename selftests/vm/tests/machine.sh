@@ -32,6 +32,7 @@ machine_tests() {
 	add debug "machine: O_NONBLOCK of a shared pipe" test_machine "$USER" blocking
 	add debug "security: a lingering socket in flight" test_machine "$USER" linger
 	add gate,debug "machine: signals during calls that do not wait" test_machine "$USER" interrupted
+	add debug "machine: what an event loop relies on" test_machine "$USER" event_loop
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
