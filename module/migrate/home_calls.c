@@ -175,19 +175,18 @@ static bool controls_disk(const struct home_call *c, struct ctm_process *p, stru
 	       (is_view_file(fd, S_IFREG, 0) || is_view_file(fd, S_IFDIR, 0));
 }
 
-/* With a local pipe, splice(2) works. grep splices to /dev/null, and reads if that fails. */
+/* grep splices to /dev/null, and reads if that fails. */
 static bool splices_here(unsigned int fd)
 {
 	struct file *f = fget(fd);
-	bool ret = f && !ctm_rfile_handle(f) &&
-		   (S_ISFIFO(file_inode(f)->i_mode) || S_ISCHR(file_inode(f)->i_mode));
+	bool ret = f && !ctm_rfile_handle(f) && S_ISCHR(file_inode(f)->i_mode);
 
 	if (f)
 		fput(f);
 	return ret;
 }
 
-/* These calls work on the buffer of a pipe. splice(2) needs that of only one side. */
+/* These calls work on the buffer of a pipe. splice(2) would wait with a local pipe locked. */
 static bool needs_real_pipe(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	const struct pt_regs *a = arguments(regs);

@@ -156,7 +156,8 @@ def test_inherited(job):
                   "os.readlink(f'/proc/self/fd/{shared}')", "os.fstatvfs(shared).f_blocks",
                   "error_of(os.setxattr, shared, 'user.name', b'1')",
                   "error_of(os.getxattr, shared, 'user.name')", "os.listxattr(shared)")
-    is_as_at_home(job, "os.readlink(f'/proc/self/fd/{r}')")
+    job("empty = lambda: os.splice(0, own[1], 1, flags=os.SPLICE_F_NONBLOCK)")
+    is_as_at_home(job, "error_of(empty)", "os.readlink(f'/proc/self/fd/{r}')")
     os.write(w, b"match\n")
     job("os.close(w)")
     os.close(w)
