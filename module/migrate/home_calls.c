@@ -631,12 +631,23 @@ static bool changes_host_file(const struct vfsmount *mnt)
 
 /* ---- state that cannot migrate ---- */
 
-/* It would prevent the host's drain, and each later recall. A child of vfork(2) cannot go home. */
+/* Has the leader exited, or does the task use its parent's memory, as after vfork(2)? */
+static bool cannot_leave(struct ctm_process *p)
+{
+	bool ended;
+
+	spin_lock(&p->lock);
+	ended = !pid_task(p->leader, PIDTYPE_TGID);
+	spin_unlock(&p->lock);
+	return ended || READ_ONCE(rcu_dereference(current->real_parent)->mm) == current->mm;
+}
+
+/* It would prevent the host's drain, and each later recall. */
 static bool would_strand(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	const struct pt_regs *a = arguments(regs);
 
-	if (!runs_in_view(c, p, regs) || current->vfork_done || ctm_recall_excused(p))
+	if (!runs_in_view(c, p, regs) || cannot_leave(p) || ctm_recall_excused(p))
 		return false;
 	switch ((u32)a->orig_ax) {
 	case __NR_ptrace:

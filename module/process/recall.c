@@ -131,8 +131,16 @@ int ctm_recall_caller(const char *why)
 
 int ctm_recall_if_movable(struct ctm_process *p, const char *why)
 {
-	if (ctm_recall(p, why) == -EREMOTE)
-		WRITE_ONCE(p->recall.excused, jiffies ?: 1);
+	struct ctm_recall *r = &p->recall;
+	int err = ctm_recall(p, why);
+
+	spin_lock(&p->lock);
+	if (err == -EREMOTE || r->failures >= REFUSALS_MAX) {
+		r->failures = 0;
+		r->refusals = 0;
+		WRITE_ONCE(r->excused, jiffies ?: 1);
+	}
+	spin_unlock(&p->lock);
 	return restart_syscall();
 }
 

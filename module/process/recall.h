@@ -32,7 +32,7 @@ int ctm_recall_caller(const char *why);
  * @p: the process
  * @why: a static string that completes "it ..."
  *
- * If the process cannot migrate, ctm_recall_excused() is true for a while.
+ * If the migration fails a few times, ctm_recall_excused() is true for a while.
  *
  * Return: -ERESTARTNOINTR.
  */

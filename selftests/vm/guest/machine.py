@@ -298,6 +298,9 @@ def test_stranding(job):
     job.move(AWAY)
     job(f"unmovable = open('/proc/self/oom_score_adj', 'w'); os.close(must({ring}))")
     job.is_on(AWAY)
+    orphan = ("import ctypes, os; libc = ctypes.CDLL(None); os.fork() and os._exit(0)\n"
+              f"while os.getppid() > 1: pass\nprint({ring} > 0)")
+    assert job.ctl("run", "--to", AWAY, sys.executable, "-c", orphan) == "True\n"
 
 
 def test_i386(job):
