@@ -215,7 +215,8 @@ static void classify_proc(struct ctm_files *t, struct ctm_open *o)
 
 	if (t->at_home && (ctm_proc_lists_objects(name) || strstr(name, "/fdinfo/")))
 		refuse_file(o, "a file of /proc that lists locks or other objects of its home");
-	else if (t->at_home && (ctm_proc_is_home_setting(name) || strstr(name, "/net/")))
+	else if (t->at_home && (ctm_proc_is_home_setting(name) || strstr(name, "/net/") ||
+				(ctm_is_proc_pid_file(o->file) && strstr(name, "/mount"))))
 		ctm_stay_home(t, o, "a file of /proc");
 	else
 		o->kind = CTM_FILE_PATH;

@@ -275,8 +275,9 @@ def test_proc(job):
         job(f"open({path}).read().count('WRITE %d ' % os.getpid())", 2)
     job("table = open('/proc/net/unix'); locks = open('/proc/locks')")
     assert "lists locks" in job.ctl("migrate", job.gpid, AWAY)
-    job("locks.close()")
+    job("locks.close(); mounts = open('/proc/self/mounts')")
     job.move(AWAY)
+    job("' /local ' in mounts.read()", True)
     with bound("only-at-home"):
         job("'only-at-home' in table.read()", True)
 
