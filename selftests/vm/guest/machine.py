@@ -213,19 +213,21 @@ def test_kernel_files(job):
 
 
 def test_close(job):
-    """close(2) of a locked file or of a new program waits for a slow file server."""
+    """The last close of a locked file or of a new program waits for a slow file server."""
     job.move(AWAY)
-    job("import fcntl; lock = open('lock', 'w'); fcntl.flock(lock, fcntl.LOCK_EX)")
+    job("import fcntl; lock = os.open('lock', os.O_CREAT); fcntl.flock(lock, fcntl.LOCK_EX)")
+    job("page = ctypes.c_long(1 << 32); libc.mmap(page, 4096, 1, 0x12, lock, None); os.close(lock)")
     job("script = open('script', 'w'); print('#!/bin/sh', file=script, flush=True)")
     job("os.chmod('script', 0o755)")
-    for name, check in ("lock", "flock -n lock true"), ("script", "./script"):
-        subprocess.check_call(["pkill", "-STOP", "continuum-view"])
+    for close, check in (("assert not libc.munmap(page, 4096)", "flock -n lock true"),
+                         ("script.close()", "./script")):
+        subprocess.check_call(["pkill", "-STOP", "continuum-files"])
         try:
-            job.begin(name + ".close()")
+            job.begin(close)
             early = select.select([job.run.stdout], [], [], 1)[0] and os.system(check)
         finally:
-            subprocess.check_call(["pkill", "-CONT", "continuum-view"])
-        assert job.result() == "None" and not early and not os.system(check), name
+            subprocess.check_call(["pkill", "-CONT", "continuum-files"])
+        assert job.result() == "None" and not early and not os.system(check), close
     job.is_on(AWAY)
 
 
