@@ -317,7 +317,7 @@ def test_mpi(job):
 def test_stranded(job):
     """A call that needs home fails if the job cannot go there."""
     job.move(AWAY)
-    job("ring = must(libc.syscall(425, 1, ctypes.create_string_buffer(120)))")  # io_uring_setup
+    job("unmovable = open('/proc/self/oom_score_adj', 'w')")
     job("error_of(lambda: must(libc.msgget(0, 0o600)))", "EREMOTE")
 
 
