@@ -256,7 +256,8 @@ def test_disk(job):
     is_as_at_home(job, "subprocess.getoutput('stat -f -c %T,%i . /dev/shm missing')",
                   "os.fstatvfs(fd).f_flag")
     job.is_on(AWAY)
-    is_as_at_home(job, "fcntl.ioctl(fd, 0xc020660b, struct.pack('4Q', 0, 9, 0, 0))")  # FIEMAP
+    job("def fiemap(): return fcntl.ioctl(fd, 0xc020660b, struct.pack('4Q', 0, 9, 0, 0))")
+    is_as_at_home(job, "error_of(fiemap) or fiemap()")
 
 
 def test_proc(job):
@@ -345,9 +346,9 @@ def test_reset(job):
 def test_ready(job):
     """A socket is ready as soon as the job's own send or close has returned."""
     job.move(AWAY)
-    job("door = socket.create_server(('127.0.0.1', 0))")
+    job("door = bound(os.path.abspath('door'))")    # TCP may leave its packets to ksoftirqd
     job("def ready(s): return len(select.select([s], [], [], 0)[0])")
-    job("def talk():\n a = socket.create_connection(door.getsockname()); b = door.accept()[0]\n"
+    job("def talk():\n a = connected(door.getsockname()); b = door.accept()[0]\n"
         " return ready(b), a.send(b'.'), ready(b), b.recv(1), ready(b), a.close(), ready(b)")
     job("{talk() for _ in range(50)}", {(0, 1, 1, b".", 0, None, 1)})
     job.is_on(AWAY)
