@@ -439,4 +439,25 @@ def test_event_loop(job):
     job.is_on(AWAY)
 
 
+def check_travelled_files(job, *route):
+    """A checkpoint with files of /proc that have stayed at home can be restored."""
+    job("files = [os.open('/proc/' + name, 0) for name in ('net/dev', 'sys/net/core/somaxconn')]")
+    job.move(*route)
+    job("files += [os.open('/proc/sys/kernel/shmmax', 0)]")
+    said = job.ctl("checkpoint", "--kill", job.gpid, "image")
+    assert os.path.exists("image"), said
+    job.run.wait()
+    said = subprocess.run([sys.argv[2], "restore", "image"], stdout=subprocess.PIPE,
+                          input=b'"[len(os.read(fd, 1)) for fd in files]"\n').stdout
+    assert said == b"[1, 1, 1]\n", said
+
+
+def test_proc_returned(job):
+    check_travelled_files(job, AWAY, HOME)
+
+
+def test_proc_abroad(job):
+    check_travelled_files(job, AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

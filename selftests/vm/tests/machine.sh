@@ -33,6 +33,8 @@ machine_tests() {
 	add debug "security: a lingering socket in flight" test_machine "$USER" linger
 	add gate,debug "machine: signals during calls that do not wait" test_machine "$USER" interrupted
 	add debug "machine: what an event loop relies on" test_machine "$USER" event_loop
+	add -     "machine: home's /proc in a checkpoint after a return" test_machine "$USER" proc_returned
+	add -     "machine: home's /proc in a guest's checkpoint" test_machine "$USER" proc_abroad
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
