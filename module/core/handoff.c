@@ -922,6 +922,15 @@ s64 ctm_ho_clock_offset(u64 a_tx, u64 b_rx, u64 b_tx, u64 a_rx)
 	return (least + most) / 2;
 }
 
+s64 ctm_ho_wall_skew(u32 here, u32 there, u32 round_trip)
+{
+	s64 least = (s32)(there - here), most = least + round_trip;
+
+	if (least > CTM_HO_SKEW_MAX)
+		return least;
+	return most < -CTM_HO_SKEW_MAX ? most : 0;
+}
+
 static const struct { u32 least, most; } frame_len[CTM_HO_FRAME_MAX] = {
 	[CTM_HO_FRAME_OFFER]	= { sizeof(struct ctm_ho_offer),
 				    sizeof(struct ctm_ho_offer) + CTM_HO_IDENT_BYTES_MAX },
@@ -998,7 +1007,7 @@ static int check_accept(const struct ctm_ho_accept *a, u32 len, const char **why
 
 	if (n > CTM_HO_IDENTS_MAX || len != sizeof(*a) + (n + 7) / 8)
 		return reject(why, "accept: length does not match the bitmap");
-	if (a->pad || (n % 8 && a->bits[n / 8] >> (n % 8)))
+	if (n % 8 && a->bits[n / 8] >> (n % 8))
 		return reject(why, "accept: padding not zero");
 	if (le64_to_cpu(a->mono_rx) >= CLOCK_LIMIT || le64_to_cpu(a->boot_rx) >= CLOCK_LIMIT ||
 	    le64_to_cpu(a->mono_tx) >= CLOCK_LIMIT || le64_to_cpu(a->boot_tx) >= CLOCK_LIMIT ||

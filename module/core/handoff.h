@@ -645,7 +645,7 @@ static_assert(sizeof(struct ctm_ho_offer) == 664, "wire");
  * @mono_tx: the destination's CLOCK_MONOTONIC when this frame was sent
  * @boot_tx: the same for CLOCK_BOOTTIME
  * @nidents: as in the OFFER
- * @pad: must be 0
+ * @wall_s: the destination's CLOCK_REALTIME in seconds, modulo 2^32
  * @bits: bit i is set if the destination has file i. The low bit of each byte comes first, and
  *        unused bits are zero.
  */
@@ -655,7 +655,7 @@ struct ctm_ho_accept {
 	__le64 mono_tx;
 	__le64 boot_tx;
 	__le32 nidents;
-	__le32 pad;
+	__le32 wall_s;
 	__u8 bits[];
 };
 static_assert(sizeof(struct ctm_ho_accept) == 40, "wire");
@@ -836,5 +836,18 @@ int ctm_ho_frame_check(const void *buf, size_t len, const char **why);
  * Return: A minus B. The error is at most half the total time in transit.
  */
 s64 ctm_ho_clock_offset(u64 a_tx, u64 b_rx, u64 b_tx, u64 a_rx);
+
+#define CTM_HO_SKEW_MAX	60	/* seconds by which the wall clocks of two nodes may differ */
+
+/**
+ * ctm_ho_wall_skew() - compare the wall clocks of two nodes
+ * @here: this node's clock when the answer arrived, in seconds modulo 2^32
+ * @there: the clock in the answer
+ * @round_trip: seconds between the request and the answer
+ *
+ * Return: the seconds by which @there is certainly ahead, or behind if negative. 0 if that is
+ * within CTM_HO_SKEW_MAX.
+ */
+s64 ctm_ho_wall_skew(u32 here, u32 there, u32 round_trip);
 
 #endif /* CTM_CORE_HANDOFF_H */

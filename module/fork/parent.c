@@ -458,7 +458,13 @@ static void handle_accept(struct fork_dest *l, const struct ctm_ho_frame *fr)
 	const struct ctm_ho_accept *a = (const void *)(fr + 1);
 	struct dist_fork *f = l->f;
 	u64 mono_rx = ktime_get_ns() + f->mono_ns, boot_rx = ktime_get_boottime_ns() + f->boot_ns;
+	char why[CTM_REASON_MAX];
 
+	if (l->node.id != ctm_home_of(f->p->gpid) &&
+	    ctm_ho_check_clock(a, mono_rx - l->mono_tx, l->node.name, why)) {
+		dest_failed(l, -EXDEV, "%s", why);
+		return;
+	}
 	if (le32_to_cpu(a->nidents) != f->cap.nidents) {
 		dest_failed(l, -EPROTO, "%s answered for a different number of files",
 			    l->node.name);

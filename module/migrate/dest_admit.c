@@ -199,6 +199,7 @@ int ctm_dest_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct
 	a->boot_rx = cpu_to_le64(boot_rx);
 	a->mono_tx = cpu_to_le64(ktime_get_ns());
 	a->boot_tx = cpu_to_le64(ktime_get_boottime_ns());
+	a->wall_s = cpu_to_le32(ktime_get_real_seconds());
 	if (mono_rx)
 		trace_handoff_phase(id, CTM_PHASE_ACCEPT);
 	err = ctm_ho_send(c, CTM_HO_FRAME_ACCEPT, id, a, len, NULL, 0);

@@ -135,6 +135,20 @@ int ctm_ho_text_get(const struct ctm_ho_frame *f, char *why)
 	return error > 0 && error < 4096 ? error : EPROTO;
 }
 
+int ctm_ho_check_clock(const struct ctm_ho_accept *a, u64 round_trip_ns, const char *node,
+		       char *why)
+{
+	s64 skew = ctm_ho_wall_skew(ktime_get_real_seconds(), le32_to_cpu(a->wall_s),
+				    round_trip_ns / NSEC_PER_SEC);
+
+	if (!skew)
+		return 0;
+	snprintf(why, CTM_REASON_MAX,
+		 "the clock of %s is %lld s %s that of %s: synchronize them (NTP)", node, abs(skew),
+		 skew < 0 ? "behind" : "ahead of", ctm_node_name());
+	return -EXDEV;
+}
+
 /* ---- actions ---- */
 
 void ctm_todo_init(struct ctm_todo *t)

@@ -58,6 +58,19 @@ struct ctm_ho_frame *ctm_ho_recv(struct ctm_conn *c);
  * Return: the frame's errno, positive.
  */
 int ctm_ho_text_get(const struct ctm_ho_frame *f, char *why);
+/**
+ * ctm_ho_check_clock() - check that the time of day would not jump for a process
+ * @a: the ACCEPT that has just arrived
+ * @round_trip_ns: the time since the OFFER was sent
+ * @node: the name of the destination
+ * @why: buffer of CTM_REASON_MAX bytes for the reason of a refusal
+ *
+ * Time namespaces have no offset for CLOCK_REALTIME.
+ *
+ * Return: 0 or -EXDEV.
+ */
+int ctm_ho_check_clock(const struct ctm_ho_accept *a, u64 round_trip_ns, const char *node,
+		       char *why);
 
 /* ---- pending actions ---- */
 

@@ -202,6 +202,11 @@ static void handle_accept(struct ctm_mig_src *j, const struct ctm_ho_frame *f,
 	u64 boot_rx = ktime_get_boottime_ns() + j->boot_ns;
 	int err = ctm_source_take_files(j, f);
 
+	/* The home's time is the right one for the process, whatever it is. */
+	if (!err && !j->cap.forced && j->target.id != ctm_home_of(j->p->gpid)) {
+		err = ctm_ho_check_clock(a, mono_rx - j->mono_tx, j->target.name, j->why);
+		j->refused = err;
+	}
 	if (err) {
 		source_fail(j, err, "");
 		ev->type = CTM_HO_EV_MAX;

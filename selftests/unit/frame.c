@@ -124,7 +124,6 @@ static void payloads(void)
 	AC(nidents, 8);
 	AC(nidents, 17);
 	AC(nidents, 0xffffffff);
-	AC(pad, 1);
 	AC(bits[1], 8);			/* beyond the last identity */
 	AC(mono_rx, 1ull << 62);
 	AC(mono_tx, 0);			/* sent before it was received */

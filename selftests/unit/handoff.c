@@ -594,6 +594,17 @@ static void clock_offsets(void)
 	CHECK(ctm_ho_clock_offset(0, (1ull << 62) - 1, (1ull << 62) - 1, 0) == -(1ll << 62) + 1);
 }
 
+static void wall_skew(void)
+{
+	CHECK(ctm_ho_wall_skew(1000, 1060, 0) == 0);
+	CHECK(ctm_ho_wall_skew(1000, 1061, 500) == 61);
+	CHECK(ctm_ho_wall_skew(1000, 939, 0) == -61);
+	/* A late answer is no evidence of a wrong clock. */
+	CHECK(ctm_ho_wall_skew(1000, 700, 300) == 0);
+	CHECK(ctm_ho_wall_skew(5, 0xffffffff, 0) == 0);
+	CHECK(ctm_ho_wall_skew(1800000000, 0, 0) == -1800000000);
+}
+
 static const struct ktap_test tests[] = {
 	{ "handoff: source, every named cell", source_named_cells },
 	{ "handoff: source, all other cells change nothing", source_other_cells },
@@ -608,5 +619,6 @@ static const struct ktap_test tests[] = {
 	{ "handoff: no place for outcomes", outcomes_full },
 	{ "handoff: outcomes of both roles", outcomes_of_both_roles },
 	{ "handoff: clock offsets", clock_offsets },
+	{ "handoff: wall clocks", wall_skew },
 };
 KTAP_MAIN(tests)

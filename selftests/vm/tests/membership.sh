@@ -65,7 +65,7 @@ test_busy() {
 	[ "$(deaths)" = "$before" ] || { echo "somebody was held for dead"; return 1; }
 }
 
-# Setting the wall clock of a node does not affect membership or migration.
+# Setting the wall clock of a node does not affect membership, or a process that runs there.
 test_clock_jumps() {
 	local before jumps status
 
@@ -84,6 +84,25 @@ test_clock_jumps() {
 	(($(counter n2 clock_jumps) >= jumps + 2)) && on n2 dmesg | grep -q "clock of n2 was set" || { echo "it does not say so"; return 1; }
 	[ "$(deaths)" = "$before" ] || { echo "somebody was held for dead"; return 1; }
 	move n1 && stop
+}
+
+wrong_clock_refused() {
+	local reason='the clock of n2 is 3[56].. s behind that of n1'
+
+	start counter && fails as n1 "$ctl" migrate "$GPID" n2 2>"$work/said" &&
+		grep "$reason" "$work/said" && [ "$(host) $(state)" = "n1 running" ] &&
+		grep "$reason" <(as n1 "$ctl" explain "$GPID" n2) &&
+		as n1 "$ctl" migrate --force "$GPID" n2 && move n1 || return
+	ctl n1 drain && [ "$(host)" = n3 ] && stop
+}
+
+# A node may boot with a wrong time. The time of day must not jump for a job.
+test_wrong_clock() {
+	local status=0
+
+	on n2 date -s "-1 hour" || return
+	wrong_clock_refused || status=1
+	on n2 date -s "+1 hour" && ctl n1 drain off && return $status
 }
 
 # A node that joins with a name already in use is told so, and the cluster is unaffected.
@@ -122,6 +141,7 @@ membership_tests() {
 	add slow             "two halves" test_halves
 	add slow             "a busy node" test_busy
 	add -                "a clock that jumps" test_clock_jumps
+	add -                "a node with a wrong clock gets no job" test_wrong_clock
 	add -                "two nodes with one name" test_same_name
 	add -                "discovery" test_discovery
 }
