@@ -438,7 +438,7 @@ static int explain_without_waiting(struct ctm_explain_ctx *x)
 }
 
 /* A process that cannot leave a stopping node gets a checkpoint. Say what would prevent that. */
-static int explain_unsaved(struct ctm_explain_ctx *x)
+static noinline_for_stack int explain_unsaved(struct ctm_explain_ctx *x)
 {
 	char *buf = kmalloc(CTM_REASON_MAX, GFP_KERNEL);
 	struct ctm_explain_ctx saving = {
