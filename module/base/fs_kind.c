@@ -55,3 +55,14 @@ bool ctm_is_proc_pid_file(const struct file *f)
 		d = d->d_parent;
 	return isdigit(d->d_name.name[0]);
 }
+
+const char *ctm_link_target(struct dentry *link, struct delayed_call *done)
+{
+	if (!d_is_symlink(link))
+		return ERR_PTR(-EINVAL);
+	/* A magic link needs a method of its own for readlink(2). So do the links of AFS. */
+	if (link->d_sb->s_magic == PROC_SUPER_MAGIC ||
+	    (d_inode(link)->i_op->readlink && !ctm_fs_holds_files(link->d_sb)))
+		return ERR_PTR(-ELOOP);
+	return vfs_get_link(link, done);
+}

@@ -5,6 +5,8 @@
 
 #include <linux/types.h>
 
+struct delayed_call;
+struct dentry;
 struct file;
 struct super_block;
 
@@ -21,6 +23,19 @@ bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by t
  * Return: true for FUSE and for file systems that were mounted in a user namespace.
  */
 bool ctm_fs_users(const struct super_block *sb);
+
+/**
+ * ctm_link_target() - read an ordinary symbolic link
+ * @link: the link
+ * @done: releases the text; see do_delayed_call()
+ *
+ * Use this instead of vfs_get_link(). A magic link has no text: it moves the path walk of the
+ * current task, and does not check that there is one.
+ *
+ * Return: the text, or an ERR_PTR(): -EINVAL if @link is no link, and -ELOOP for a magic link or
+ * any other link of /proc.
+ */
+const char *ctm_link_target(struct dentry *link, struct delayed_call *done);
 
 /**
  * ctm_is_proc_pid_file() - check whether a file of procfs belongs to a process

@@ -14,6 +14,7 @@
 #include <linux/seq_file.h>
 #include <linux/slab.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "dump/file_id.h"
 #include "process/deadline.h"
@@ -47,10 +48,7 @@ static int expand_link(const struct path *link, char *todo, char **rest)
 	size_t len, more = strlen(*rest);
 	int err = -ELOOP;
 
-	/* A link into /proc/PID could lead to anything that the user has opened or mounted. */
-	if (link->dentry->d_sb->s_magic == PROC_SUPER_MAGIC)
-		return err;
-	target = vfs_get_link(link->dentry, &done);
+	target = ctm_link_target(link->dentry, &done);
 	if (IS_ERR(target))
 		return PTR_ERR(target);
 	len = strlen(target);

@@ -21,6 +21,7 @@
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
+#include "base/fs_kind.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "remote/changes.h"
@@ -137,7 +138,7 @@ static char *follow_dangling(char *text, char *room)
 
 	for (i = 0; text && i < MAXSYMLINKS && !kern_path(text, 0, &link); i++) {
 		DEFINE_DELAYED_CALL(done);
-		const char *target = vfs_get_link(link.dentry, &done);
+		const char *target = ctm_link_target(link.dentry, &done);
 		size_t kept;
 
 		if (!IS_ERR_OR_NULL(target)) {
@@ -148,6 +149,8 @@ static char *follow_dangling(char *text, char *room)
 		}
 		do_delayed_call(&done);
 		path_put(&link);
+		if (IS_ERR_OR_NULL(target))
+			break;
 	}
 	return text;
 }
@@ -281,7 +284,7 @@ static int note_removal(struct ctm_writer *w, const struct path *path)
 	if (!IS_ERR_OR_NULL(a) && has_acl(d_inode(path->dentry)))
 		a->flags |= CTM_APPEND_ACL;
 	if (!IS_ERR_OR_NULL(a) && d_is_symlink(path->dentry)) {
-		target = vfs_get_link(path->dentry, &done);
+		target = ctm_link_target(path->dentry, &done);
 		add_text(a, IS_ERR_OR_NULL(target) ? "" : target);
 		do_delayed_call(&done);
 	}
@@ -298,7 +301,8 @@ static struct ctm_append *note_target(struct ctm_writer *w, const struct request
 
 	if (err)
 		return err == -ENOENT ? describe_missing(w, &r->other) : NULL;
-	if (!(r->flags & RENAME_NOREPLACE) && d_inode(path.dentry) != d_inode(from->dentry) &&
+	if (path.mnt == from->mnt && !(r->flags & RENAME_NOREPLACE) &&
+	    d_inode(path.dentry) != d_inode(from->dentry) &&
 	    (r->flags & RENAME_EXCHANGE || d_is_dir(path.dentry) == d_is_dir(from->dentry))) {
 		err = r->flags & RENAME_EXCHANGE ? 0 : note_removal(w, &path);
 		to = err ? ERR_PTR(err) : ctm_changes_describe(w, &path, CTM_CHANGE_RENAME);

@@ -460,4 +460,14 @@ def test_proc_abroad(job):
     check_travelled_files(job, AWAY)
 
 
+def test_magic_link(job):
+    """The journal looks for the target of a new name, in the middle of the kernel's path walk."""
+    said = job.ctl("checkpoint", job.gpid, "image")
+    assert os.path.exists("image"), said
+    job("os.mkdir('d'); gone = os.open('d', 0); os.rmdir('d'); os.mkdir('d (deleted)')")
+    job("os.mkdir('other'); os.symlink('/proc/self/fd/%d' % os.open('other', 0), 'd (deleted)/x')")
+    job("error_of(lambda: os.open('x', os.O_CREAT, dir_fd=gone))", errno.ENOENT)
+    assert not os.listdir("other")
+
+
 run_test(globals()["test_" + sys.argv[1]])

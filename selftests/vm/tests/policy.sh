@@ -93,7 +93,20 @@ test_cgroup_program_at_home() {
 		call_gives connect-after allowed n2 && stop && leaves_no_cgroup
 }
 
+# The destination looks up the files of a job in a kernel thread.
+test_apparmor_link() {
+	local dir=/tmp/magic.$count link=/sys/kernel/security/apparmor/policy
+
+	on n2 sh -c 'mountpoint -q "$0" || mount -t securityfs none "$0"' /sys/kernel/security &&
+		on n2 test -L $link || { echo "this kernel has no AppArmor"; return 4; }
+	as n2 ln -s $link "$dir" && as n1 sh -c 'mkdir "$0" && cp /bin/sleep "$0"' "$dir" &&
+		GPID=$(as n1 "$ctl" run -d --fs host -- "$dir/sleep" 600) || return
+	as n1 "$ctl" migrate "$GPID" n2
+	! on n2 dmesg | grep -A20 'NULL pointer' && [ "$(state)" = running ] && put_down
+}
+
 policy_tests() {
+	add debug "security: the destination follows no magic link" test_apparmor_link
 	add - "security: the home's security module checks the socket calls of a job abroad" \
 		test_lsm_at_home
 	add - "security: the home's security module checks the locks and files of a job abroad" \
