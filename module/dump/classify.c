@@ -92,11 +92,13 @@ static bool has_parent(struct path *at, const struct path *root)
 bool ctm_may_reach(struct task_struct *task, const struct path *path)
 {
 	struct path at = *path, root = { };
+	unsigned int depth = 0;
 	bool ret = true;
 
 	ctm_root_of(task, &root);
 	path_get(&at);
-	while (ret && has_parent(&at, &root)) {
+	/* A deeper file is refused for the length of its path. */
+	while (ret && depth++ < PATH_MAX / 2 && has_parent(&at, &root)) {
 		struct dentry *parent = dget_parent(at.dentry);
 
 		dput(at.dentry);
