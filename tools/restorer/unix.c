@@ -55,16 +55,17 @@ static bool is_stale(struct restore *r, const struct unix_name *name, __u32 owne
 /* Someone may have replaced the new file.  EPERM means that the program had not set the ids. */
 static void name_give(struct restore *r, const struct unix_name *name, __u32 uid, __u32 gid)
 {
-	int fd = must(r, sys_open(name->addr.path, O_PATH | O_NOFOLLOW | O_CLOEXEC), name);
 	struct stat st;
-	long ret;
+	long fd, ret;
 
+	must(r, SYS(lstat, name->addr.path, &st), name);
+	if (st.st_uid == uid && st.st_gid == gid)
+		return;
+	fd = must(r, path_open(r, name->addr.path, O_PATH | O_NOFOLLOW | O_CLOEXEC), name);
 	must(r, SYS(fstat, fd, &st), name);
-	if (st.st_uid != uid || st.st_gid != gid) {
-		ret = (st.st_mode & S_IFMT) != S_IFSOCK || st.st_nlink != 1 ? -ESTALE :
-		      SYS(fchownat, fd, "", uid, gid, AT_EMPTY_PATH);
-		must(r, ret == -EPERM ? 0 : ret, name);
-	}
+	ret = (st.st_mode & S_IFMT) != S_IFSOCK || st.st_nlink != 1 ? -ESTALE :
+	      SYS(fchownat, fd, "", uid, gid, AT_EMPTY_PATH);
+	must(r, ret == -EPERM ? 0 : ret, name);
 	SYS(close, fd);
 }
 
