@@ -466,7 +466,7 @@ def test_magic_link(job):
     assert os.path.exists("image"), said
     job("os.mkdir('d'); gone = os.open('d', 0); os.rmdir('d'); os.mkdir('d (deleted)')")
     job("os.mkdir('other'); os.symlink('/proc/self/fd/%d' % os.open('other', 0), 'd (deleted)/x')")
-    job("error_of(lambda: os.open('x', os.O_CREAT, dir_fd=gone))", errno.ENOENT)
+    job("error_of(lambda: os.open('x', os.O_CREAT, dir_fd=gone))", "ENOENT")
     assert not os.listdir("other")
 
 
