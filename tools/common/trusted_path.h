@@ -82,15 +82,19 @@ static inline long trusted_open(const char *path, unsigned int uid, unsigned int
 				unsigned int mode)
 {
 	struct open_how how = { .flags = flags, .mode = mode, .resolve = RESOLVE_NO_SYMLINKS };
+	struct open_how start = { .flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_MAGICLINKS };
 	long dir, fd = trusted_call(__NR_openat2, AT_FDCWD, path, (long)&how, sizeof(how), 0);
 	char prefix[PATH_MAX];
 
 	if (fd != -ELOOP)
 		return fd;
 	path = trusted_prefix(path, uid, prefix);
-	if (!*path)
-		return trusted_call(__NR_openat, AT_FDCWD, prefix, flags, mode, 0);
-	dir = trusted_call(__NR_openat, AT_FDCWD, prefix, O_PATH | O_CLOEXEC, 0, 0);
+	/* Even a trusted user's link must not lead to the descriptors of this process. */
+	if (!*path) {
+		how.resolve = start.resolve;
+		return trusted_call(__NR_openat2, AT_FDCWD, prefix, (long)&how, sizeof(how), 0);
+	}
+	dir = trusted_call(__NR_openat2, AT_FDCWD, prefix, (long)&start, sizeof(start), 0);
 	if (dir < 0)
 		return dir;
 	fd = trusted_call(__NR_openat2, dir, path, (long)&how, sizeof(how), 0);

@@ -297,7 +297,20 @@ test_changes_other_semaphores() {
 		bring_back n2 && ctl n2 kill -s KILL "$GPID" && ! ctl n2 wait "$GPID" && on n2 ipcrm -s "$id"
 }
 
+# Root restores the job, as after the loss of a host. The user has replaced its mapped file by a link.
+test_changes_sysctl() {
+	local file=/local/mapped.$count setting=/proc/sys/kernel/core_pattern before
+
+	IMAGE=/local/root-image.$count
+	before=$(on n1 cat $setting) && as n1 sh -c 'echo hostile >"$0"' "$file" &&
+		start_python "import mmap; m = mmap.mmap(os.open('$file', os.O_RDWR), 0)" &&
+		ctl n1 checkpoint "$GPID" "$IMAGE" && put_down && as n1 ln -sf $setting "$file" || return
+	! ctl n1 restore -d "$IMAGE" || put_down || return
+	[ "$(on n1 cat $setting)" = "$before" ] || { on n1 cat $setting; return 1; }
+}
+
 changes_tests() {
+	add gate  "security: root's restore writes no setting for a user" test_changes_sysctl
 	add slow,debug "changes: a busy batch job loses power" test_changes_batch_power
 	add slow       "changes: a busy protected job loses power" test_changes_protected_power n1 n1
 	add slow,debug "changes: the home of a busy protected job loses power" \

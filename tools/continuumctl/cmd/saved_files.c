@@ -16,7 +16,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/fsuid.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -55,7 +54,7 @@ static char piece[PIECE];
 
 /* ---- the rights of the process ---- */
 
-static gid_t own_groups[NGROUPS_MAX];
+static gid_t own_gid, own_groups[NGROUPS_MAX];
 static int own_group_count = -1;	/* while the rights are the caller's */
 static const struct ctm_rec_creds *taken_rights;
 static bool (*cut_guard)(void);
@@ -72,18 +71,22 @@ int saved_files_use_capabilities(uint64_t wanted)
 	return syscall(SYS_capset, &header, sets) ? -errno : 0;
 }
 
-/* Root's other capabilities would open the links in /proc, and lift disk quotas. */
+/*
+ * Root's other capabilities would open the links in /proc, and lift disk quotas. /proc/sys goes by
+ * the effective ids. The C library's wrappers would change the other threads too.
+ */
 int saved_files_take_rights(const struct ctm_rec_creds *c)
 {
+	saved_files_return_rights();
 	if (geteuid())
 		return 0;
 	taken_rights = c;
 	own_group_count = getgroups(NGROUPS_MAX, own_groups);
-	if (setgroups(c->ngroups, c->groups))
+	own_gid = getegid();
+	if (syscall(SYS_setgroups, c->ngroups, c->groups) ||
+	    syscall(SYS_setresgid, -1, c->fsgid, -1) || syscall(SYS_setresuid, -1, c->fsuid, -1))
 		return -errno;
-	setfsgid(c->fsgid);
-	setfsuid(c->fsuid);
-	return (uid_t)setfsuid((uid_t)-1) == c->fsuid ?
+	return geteuid() == c->fsuid && getegid() == c->fsgid ?
 	       saved_files_use_capabilities(c->cap_effective) : -EPERM;
 }
 
@@ -92,10 +95,10 @@ void saved_files_return_rights(void)
 	taken_rights = NULL;
 	if (own_group_count < 0)
 		return;
+	syscall(SYS_setresuid, -1, 0, -1);
 	saved_files_use_capabilities(UINT64_MAX);
-	setfsuid(0);
-	setfsgid(getegid());
-	setgroups((size_t)own_group_count, own_groups);
+	syscall(SYS_setresgid, -1, own_gid, -1);
+	syscall(SYS_setgroups, own_group_count, own_groups);
 	own_group_count = -1;
 }
 
@@ -560,6 +563,17 @@ static void edit_task(const struct saved_files *s, struct ctm_rec *rec)
 	}
 }
 
+static int write_contents(const struct saved_file *f, const struct ctm_rec_filedata *data)
+{
+	int error = saved_files_take_rights(f->creds);
+
+	errno = ENOSPC;		/* for a short write */
+	if (!error && pwrite(f->fd, data->data, data->len, (off_t)data->off) != data->len)
+		error = -errno;
+	saved_files_return_rights();
+	return error ? refuse(f, error, "it is gone, and cannot be made again") : 0;
+}
+
 static int edit_contents(struct saved_files *s, struct ctm_rec_filedata *data)
 {
 	const struct saved_file *f = s->file[data->id - 1];
@@ -570,11 +584,8 @@ static int edit_contents(struct saved_files *s, struct ctm_rec_filedata *data)
 		data->id = f->memfd;
 		return 1;
 	}
-	errno = ENOSPC;		/* for a short write */
-	if (f->made && pwrite(f->fd, data->data, data->len, (off_t)data->off) != data->len)
-		return refuse(f, -errno, "it is gone, and cannot be made again");
 	s->dropped++;
-	return 0;
+	return f->made ? write_contents(f, data) : 0;
 }
 
 static void finish_made(struct saved_files *s)
@@ -588,7 +599,9 @@ static void finish_made(struct saved_files *s)
 		times[0].tv_sec = (time_t)(f->rec->u[2] / 1000000000);
 		times[0].tv_nsec = (long)(f->rec->u[2] % 1000000000);
 		times[1] = times[0];
-		futimens(f->fd, times);
+		if (!saved_files_take_rights(f->creds))
+			futimens(f->fd, times);
+		saved_files_return_rights();
 		close(f->fd);
 		f->fd = -1;
 		f->made = false;
@@ -731,7 +744,7 @@ static int check_size(struct saved_file *f, enum later_output how)
 	bool replaced;
 
 	/* Root cannot look into a user's FUSE mount. The restorer reports all other errors. */
-	if (fd == -EACCES && !geteuid())
+	if (fd == -EACCES && taken_rights)
 		fprintf(stderr, "continuumctl: %s: root cannot check its size\n", f->name);
 	if (fd < 0)
 		return 0;

@@ -56,19 +56,11 @@ static struct {
 	struct left_list left[2];	/* for the homes of the checkpoint and of the journal */
 } annex;
 
-/* common/kept_file.h goes by the effective user. */
 static int become_user(const struct ctm_rec_creds *c)
 {
 	if (geteuid() || !c->fsuid)
 		return 0;
-	return saved_files_take_rights(c) ?: saved_files_use_capabilities(UINT64_MAX) ?:
-	       seteuid(c->fsuid) ? -errno : 0;
-}
-
-static void return_to_caller(void)
-{
-	if (!seteuid(getuid()))
-		saved_files_return_rights();
+	return saved_files_take_rights(c) ?: saved_files_use_capabilities(0);
 }
 
 /* ---- the list ---- */
@@ -503,7 +495,7 @@ int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mod
 		fail(error, "cannot act as the user of the process: %s", strerror(-error));
 	for (size_t top = 0; !error && top < annex.count; top = annex.item[top].tree_end)
 		error = revive_tree(s, &annex.item[top]);
-	return_to_caller();
+	saved_files_return_rights();
 	if (!error && annex.said > NAMED_MAX)
 		fprintf(stderr, "continuumctl: %u more temporary files are made again or differ\n",
 			annex.said - NAMED_MAX);
