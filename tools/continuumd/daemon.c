@@ -508,7 +508,7 @@ static bool is_left_over(void)
 	       kill(atoi(pid), 0) && errno == ESRCH;
 }
 
-/* The lock on the pid file allows only one continuumd per machine. */
+/* The lock on the pid file allows only one continuumd per machine. Any reader could take it. */
 static int lock_pid_file(char *error, size_t room)
 {
 	char pid[16];
@@ -516,12 +516,12 @@ static int lock_pid_file(char *error, size_t room)
 	bool locked;
 
 	if (daemon_state.pid_file < 0)
-		daemon_state.pid_file = open(PID_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+		daemon_state.pid_file = open(PID_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	locked = daemon_state.pid_file >= 0 && !flock(daemon_state.pid_file, LOCK_EX | LOCK_NB);
 	if (daemon_state.pid_file >= 0 && !locked && is_left_over()) {
 		close(daemon_state.pid_file);
 		unlink(PID_FILE);
-		daemon_state.pid_file = open(PID_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+		daemon_state.pid_file = open(PID_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 		locked = daemon_state.pid_file >= 0 && !flock(daemon_state.pid_file, LOCK_EX | LOCK_NB);
 	}
 	if (daemon_state.pid_file < 0) {

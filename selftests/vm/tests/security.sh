@@ -324,7 +324,17 @@ test_protected_files() {
 	on n1 sysctl -q $before && on n1 umount -l "$dir/plain" && return $status
 }
 
+# A reader can lock a file, and continuumd would then not start or not record anything.
+test_daemon_files() {
+	local file
+
+	for file in /run/continuum/{continuumd.pid,start.lock} /var/lib/continuum/state.db; do
+		on n1 test -e $file && fails as n1 test -r $file || return
+	done
+}
+
 security_tests() {
+	add - "security: a user cannot lock the files of continuumd" test_daemon_files
 	add gate,debug       "security: rseq does not steer the restorer" \
 		test_rseq_in_restorer
 	add gate,debug       "security: a lock is closed by a sibling that shares the table" \
