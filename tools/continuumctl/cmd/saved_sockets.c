@@ -103,8 +103,10 @@ static bool is_only_closing(unsigned int port)
 
 static void await_port(const struct ctm_inet_name *n, int fd)
 {
-	for (int i = 0; i < TIME_WAIT_S && try_bind(n, SOCK_STREAM) == -EADDRINUSE &&
-	     is_only_closing(ntohs(n->port)); i++) {
+	static int waited;		/* for all sockets: they were closed together */
+
+	for (int i = 0; waited < TIME_WAIT_S && try_bind(n, SOCK_STREAM) == -EADDRINUSE &&
+	     is_only_closing(ntohs(n->port)); i++, waited++) {
 		if (!i)
 			fprintf(stderr,
 				"continuumctl: fd %d: a closed connection holds TCP port %u: waiting for that, about a minute\n",
