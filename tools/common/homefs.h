@@ -35,4 +35,13 @@ int rehome_call(int device, struct ctm_home *arg);
 /* Get one job's entry in that way. Return 0, -ESRCH if this node has none, or another -errno. */
 int home_describe(int device, __u64 gpid, struct ctm_entry *entry);
 
+/* Give @entry the ids of the job's user. The leader's may be those of a set-user-ID program. */
+static inline void home_use_owner(struct ctm_entry *entry)
+{
+	if (!entry->confinement.uid)
+		return;
+	entry->uid = entry->confinement.uid;
+	entry->gid = entry->confinement.gid;
+}
+
 #endif /* COMMON_HOMEFS_H */

@@ -211,13 +211,17 @@ static int write_files(void *data)
 static int write_as_user(struct writer *w)
 {
 	static gid_t groups[NGROUPS_MAX];
-	const struct passwd *user = getpwuid(w->job.uid);
+	const struct passwd *user;
 	struct copier copier = {
-		.uid = w->job.uid, .gid = w->job.gid, .groups = groups, .store = w->fd,
+		.groups = groups, .store = w->fd,
 		.table = w->table,
 	};
 	int count = NGROUPS_MAX;
 
+	home_use_owner(&w->job);
+	copier.uid = w->job.uid;
+	copier.gid = w->job.gid;
+	user = getpwuid(w->job.uid);
 	if (user && getgrouplist(user->pw_name, w->job.gid, groups, &count) > 0)
 		copier.group_count = (size_t)count;
 	return temporary_as_user(&copier, write_files, w);

@@ -37,8 +37,14 @@
 /* The store of a protected job is collected in memory at each checkpoint, so it has to be small. */
 #define PROTECTED_BYTES	(34u << 20)
 #define DISK_SHARE	128	/* it takes at most this part of the free space */
-#define HEAD_SIZE	sizeof(uint64_t)
+#define HEAD_SIZE	sizeof(struct protected_head)
 #define RIVALS_MAX	256
+
+/* The files are made again with the ids that have read them, whichever the job has by then. */
+struct protected_head {
+	uint64_t boot;
+	uint32_t uid, gid;
+};
 
 /* The descriptors that a copier keeps: its own two, then the tables from open_rivals(). */
 static int kept_fds[2 + RIVALS_MAX];
@@ -429,7 +435,7 @@ static void open_rivals(const struct ctm_entry *job)
 int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 {
 	struct work *w = work_new();
-	uint64_t boot = read_boot_id();
+	struct protected_head head;
 	struct statvfs disk;
 	int error;
 
@@ -445,7 +451,10 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 	};
 	if (w->limits.bytes > PROTECTED_BYTES)
 		w->limits.bytes = PROTECTED_BYTES;
-	error = home_describe(-1, gpid, &w->job) ?: write_full(w->fd, &boot, HEAD_SIZE);
+	error = home_describe(-1, gpid, &w->job);
+	home_use_owner(&w->job);
+	head = (struct protected_head){ read_boot_id(), w->job.uid, w->job.gid };
+	error = error ?: write_full(w->fd, &head, HEAD_SIZE);
 	if (!error) {
 		open_rivals(&w->job);
 		error = work_as(&(struct copier){ .uid = w->job.uid, .gid = w->job.gid },
@@ -473,9 +482,9 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 {
 	static gid_t groups[NGROUPS_MAX];
 	char path[80];
-	uint64_t boot;
-	const struct passwd *user = getpwuid(job->uid);
-	struct copier copier = { .uid = job->uid, .gid = job->gid, .groups = groups };
+	struct protected_head head;
+	const struct passwd *user;
+	struct copier copier;
 	struct work *w = work_new();
 	int count = NGROUPS_MAX, error;
 
@@ -485,11 +494,13 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 	w->fd = open(store_path(job->gpid, "", path), O_RDONLY | O_CLOEXEC);
 	if (w->fd < 0)
 		return work_end(w, errno == ENOENT ? 0 : -errno, lost);
-	if (read_full(w->fd, &boot, HEAD_SIZE) != HEAD_SIZE)
+	if (read_full(w->fd, &head, HEAD_SIZE) != HEAD_SIZE)
 		return work_end(w, -EIO, lost);
-	if (boot == read_boot_id())
+	if (head.boot == read_boot_id())
 		return work_end(w, 0, lost);
-	if (user && getgrouplist(user->pw_name, job->gid, groups, &count) > 0)
+	copier = (struct copier){ .uid = head.uid, .gid = head.gid, .groups = groups };
+	user = getpwuid(head.uid);
+	if (user && getgrouplist(user->pw_name, head.gid, groups, &count) > 0)
 		copier.group_count = (size_t)count;
 	error = work_as(&copier, read_files, w, job->gpid);
 	revived->count = w->revived.count;

@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/homefs.h"
 #include "calls.h"
 #include "common/journal_copy.h"
 #include "common/temporary_store.h"
@@ -83,11 +84,14 @@ static bool is_own(const struct ctm_entry *entry)
 /* Without a record of the start, take the groups that the administrator has given the user. */
 static void guess_owner(const struct ctm_entry *entry, struct owner *owner)
 {
-	const struct passwd *user = getpwuid(entry->uid);
+	struct ctm_entry job = *entry;
+	const struct passwd *user;
 	int count = KEEPER_GROUPS_MAX;
 
-	*owner = (struct owner){ .gpid = entry->gpid, .uid = entry->uid, .gid = entry->gid };
-	if (user && getgrouplist(user->pw_name, entry->gid, owner->groups, &count) > 0)
+	home_use_owner(&job);
+	user = getpwuid(job.uid);
+	*owner = (struct owner){ .gpid = job.gpid, .uid = job.uid, .gid = job.gid };
+	if (user && getgrouplist(user->pw_name, job.gid, owner->groups, &count) > 0)
 		owner->group_count = (unsigned int)count;
 }
 

@@ -142,9 +142,11 @@ static struct ctm_entry *find_jobs(const struct config *config, size_t *count)
 	*count = 0;
 	if (!jobs || rehome_call(-1, &arg))
 		return jobs;
-	for (size_t i = 0; i < arg.count; i++)
+	for (size_t i = 0; i < arg.count; i++) {
+		home_use_owner(&jobs[i]);
 		if (!jobs[i].end)
 			jobs[(*count)++] = jobs[i];
+	}
 	qsort(jobs, *count, sizeof(*jobs), by_user_and_age);
 	return jobs;
 }
