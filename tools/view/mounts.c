@@ -50,14 +50,14 @@ static void add_entry(struct list *list, char kind, const char *path, const char
 }
 
 /* A file system with another mounted in or on it does not show all that lies below its path. */
-static void remove_covered(struct list *list, const char *mount_point)
+static void remove_covered(struct list *list, const char *mount_point, bool below)
 {
 	char *entry = list->text;
 
 	while (entry < list->text + list->used) {
-		size_t size = strlen(entry) + 1;
+		size_t size = strlen(entry) + 1, length = strcspn(entry + 1, "\n");
 
-		if (is_within(mount_point, entry + 1, strcspn(entry + 1, "\n"))) {
+		if (is_within(mount_point, entry + 1, length) && (below || !mount_point[length])) {
 			list->used -= size;
 			memmove(entry, entry + size, list->used - (size_t)(entry - list->text));
 		} else {
@@ -66,7 +66,14 @@ static void remove_covered(struct list *list, const char *mount_point)
 	}
 }
 
-static void add_shared(struct list *list)
+static bool is_users_mount(const struct mntent *mount)
+{
+	const char *option = hasmntopt(mount, "user_id");
+
+	return option && strtoul(option + strlen("user_id="), NULL, 10);
+}
+
+static void add_shared(struct list *list, bool as_host)
 {
 	FILE *table = setmntent("/proc/self/mounts", "re");
 	char identity[PATH_MAX];
@@ -74,7 +81,8 @@ static void add_shared(struct list *list)
 	struct statx root;
 
 	while (table && (mount = getmntent(table))) {
-		remove_covered(list, mount->mnt_dir);
+		/* A host binds a tree without the mounts in it. No user may take it from others. */
+		remove_covered(list, mount->mnt_dir, !as_host || !is_users_mount(mount));
 		/* Do not ask the server, which may be down. */
 		if (!is_network_type(mount->mnt_type) ||
 		    statx(AT_FDCWD, mount->mnt_dir, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_INO,
@@ -91,13 +99,13 @@ static void add_shared(struct list *list)
 		endmntent(table);
 }
 
-size_t mounts_describe(char *text, size_t room)
+static size_t describe(char *text, size_t room, bool as_host)
 {
 	struct list list = { .text = text, .room = room };
 	char words[sizeof(local_paths)], path[PATH_MAX], *state = NULL;
 	struct statvfs fs;
 
-	add_shared(&list);
+	add_shared(&list, as_host);
 	strcpy(words, local_paths);
 	for (char *word = strtok_r(words, " ", &state); word; word = strtok_r(NULL, " ", &state))
 		if (realpath(word, path))
@@ -107,12 +115,17 @@ size_t mounts_describe(char *text, size_t room)
 	return list.used + 1;
 }
 
+size_t mounts_describe(char *text, size_t room)
+{
+	return describe(text, room, false);
+}
+
 void mounts_in_common(const char *theirs, size_t size, char list[VIEW_TEXT_MAX])
 {
 	static char own[16 * VIEW_TEXT_MAX];
 	size_t used = 0;
 
-	mounts_describe(own, sizeof(own));
+	describe(own, sizeof(own), true);
 	for (const char *entry = own; *entry; entry += strlen(entry) + 1) {
 		const char *at = memmem(theirs, size, entry, strlen(entry) + 1);
 		size_t length = strcspn(entry, "\n");
