@@ -313,13 +313,30 @@ static int identify(struct client *client)
 	return 0;
 }
 
-static bool has_room(uid_t uid)
+/* With subordinate uids, one user can fill the table. A real client sends its request at once. */
+static bool drop_silent(void)
+{
+	static unsigned int next;
+
+	for (unsigned int i = 0; i < server.count; i++) {
+		struct client *client = server.clients[next++ % server.count];
+
+		if (client->peer.uid && !client->head.version) {
+			client_end(client);
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool make_room(uid_t uid)
 {
 	unsigned int own = helper_count(HELPER_DESCRIPTORS, uid);
 
 	for (unsigned int i = 0; i < server.count; i++)
 		own += server.clients[i]->peer.uid == uid;
-	return server.count < CLIENTS_MAX - (uid ? CLIENTS_OF_ROOT : 0) && (!uid || own < CLIENTS_PER_USER);
+	return (!uid || own < CLIENTS_PER_USER) &&
+	       (server.count < CLIENTS_MAX - (uid ? CLIENTS_OF_ROOT : 0) || drop_silent());
 }
 
 static void accept_client(struct source *source, uint32_t events)
@@ -336,7 +353,7 @@ static void accept_client(struct source *source, uint32_t events)
 	client->source.fd = fd;
 	client->source.ready = client_ready;
 	client->timer.expired = client_silent;
-	if (identify(client) || !has_room(client->peer.uid) || loop_add(&client->source, EPOLLIN))
+	if (identify(client) || !make_room(client->peer.uid) || loop_add(&client->source, EPOLLIN))
 		goto err_close;
 	timer_set(&client->timer, REQUEST_MS);
 	server.clients[server.count++] = client;
