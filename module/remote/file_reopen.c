@@ -63,7 +63,7 @@ void ctm_hfile_classify(struct ctm_hfile *hf)
 	if (f->f_flags & O_APPEND) {
 		/* continuumd names the log of "run -d" after the process. */
 		snprintf(name, sizeof(name), "%pd", f->f_path.dentry);
-		hf->log = !(f->f_mode & FMODE_READ) &&
+		hf->log = hf->rf->p && !(f->f_mode & FMODE_READ) &&
 			  !strcmp(name, ctm_gpid_string(hf->rf->p->family));
 	} else {
 		hf->rewritten = f->f_mode & FMODE_READ || f->f_pos != i_size_read(file_inode(f));

@@ -470,4 +470,15 @@ def test_magic_link(job):
     assert not os.listdir("other")
 
 
+def test_fork_appends(job):
+    """The children of a fork share a table of files at home, which belongs to no process."""
+    job(f"""import array, fcntl
+node, child = array.array('B', b'{AWAY}'.ljust(64, bytes(1))), array.array('Q', (0, 0))
+call = struct.pack('4I2Q', 296, 0, 1, 1, node.buffer_info()[0], child.buffer_info()[0])
+device = os.open('/dev/continuum', os.O_RDWR)
+if not fcntl.ioctl(device, 0x4312, bytearray(call.ljust(296, bytes(1)))):     # DIST_FORK
+    os._exit(os.write(os.open('log', os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600), b'x'))""")
+    subprocess.run("until test -s log; do sleep .1; done", shell=True, timeout=60)
+
+
 run_test(globals()["test_" + sys.argv[1]])
