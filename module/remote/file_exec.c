@@ -567,8 +567,9 @@ static int assume_ids(struct cred *new, kuid_t uid, kgid_t gid)
 		return -ENOMEM;
 	set_groups(new, none);
 	put_group_info(none);
-	new->euid = new->fsuid = uid;
-	new->egid = new->fsgid = gid;
+	/* SCM_CREDENTIALS has the real ids. */
+	new->uid = new->suid = new->euid = new->fsuid = uid;
+	new->gid = new->sgid = new->egid = new->fsgid = gid;
 	return uid_valid(uid) && gid_valid(gid) ? 0 : -EINVAL;
 }
 

@@ -481,4 +481,15 @@ if not fcntl.ioctl(device, 0x4312, bytearray(call.ljust(296, bytes(1)))):     # 
     subprocess.run("until test -s log; do sleep .1; done", shell=True, timeout=60)
 
 
+def test_sender(job):
+    """A service at home learns who has sent a message. The deputy is root's."""
+    service = bound(os.getcwd() + "/service", socket.SOCK_DGRAM)
+    service.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
+    job(f"s = unix(socket.SOCK_DGRAM); s.connect('{service.getsockname()}')")
+    job.move(AWAY)
+    job("if not os.fork(): os.setgid(4001); os.setuid(4000); os._exit(s.send(b'x'))")
+    ids = struct.unpack("3i", service.recvmsg(1, 64)[1][0][2])[1:]
+    assert ids == (4000, 4001), ids
+
+
 run_test(globals()["test_" + sys.argv[1]])

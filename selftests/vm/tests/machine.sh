@@ -37,6 +37,7 @@ machine_tests() {
 	add -     "machine: home's /proc in a guest's checkpoint" test_machine "$USER" proc_abroad
 	add gate,debug "security: the journal follows no magic link" test_machine "$USER" magic_link
 	add gate,debug "machine: a child of a fork appends to a file at home" test_machine "$USER" fork_appends
+	add debug "security: a member that has dropped root does not send as root" test_machine root sender
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
