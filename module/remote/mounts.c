@@ -120,6 +120,14 @@ static int find_own_mount(const struct file *f, struct path *found)
 	return err;
 }
 
+/* A user can lead the path to another mount of the file system, which shows or allows more. */
+static bool is_twin(const struct vfsmount *new, const struct vfsmount *old)
+{
+	return new->mnt_root == old->mnt_root &&
+	       !(READ_ONCE(old->mnt_flags) & ~READ_ONCE(new->mnt_flags) &
+		 (MNT_READONLY | MNT_NOEXEC | MNT_NOSUID | MNT_NODEV | MNT_NOSYMFOLLOW));
+}
+
 struct file *ctm_home_remount(struct file *f, unsigned int flags)
 {
 	struct path own, path = { .dentry = f->f_path.dentry };
@@ -128,7 +136,7 @@ struct file *ctm_home_remount(struct file *f, unsigned int flags)
 	if (find_own_mount(f, &own))
 		return get_file(f);
 	path.mnt = own.mnt;
-	if (own.mnt->mnt_sb == path.dentry->d_sb && is_subdir(path.dentry, own.mnt->mnt_root))
+	if (is_twin(own.mnt, f->f_path.mnt) && is_subdir(path.dentry, own.mnt->mnt_root))
 		new = dentry_open(&path, flags, f->f_cred);
 	path_put(&own);
 	return IS_ERR_OR_NULL(new) ? get_file(f) : new;

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
-from ipc import AWAY, HOME, OTHER, bound, error_of, libc, must, run_test  # noqa: E402
+from ipc import AWAY, HOME, OTHER, Job, bound, error_of, libc, must, run_test  # noqa: E402
 
 ADD_KEY, KEYCTL, KEYCTL_READ, KEYCTL_INVALIDATE, USER_KEYRING = 248, 250, 11, 21, -4
 
@@ -490,6 +490,21 @@ def test_sender(job):
     job("if not os.fork(): os.setgid(4001); os.setuid(4000); os._exit(s.send(b'x'))")
     ids = struct.unpack("3i", service.recvmsg(1, 64)[1][0][2])[1:]
     assert ids == (4000, 4001), ids
+
+
+def test_bind_mount(job):
+    """A file without a name keeps its mount, wherever the path of its directory leads."""
+    job.end()
+    subprocess.check_call("mkdir -p a/d && mount -o bind,noexec a a", shell=True)
+    job = Job()
+    job("fd = os.open('a/d', os.O_TMPFILE | os.O_RDWR)")
+    job.move(AWAY)
+    os.rmdir("a/d")
+    os.symlink("..", "a/d")
+    job.move(HOME)
+    job("os.fstatvfs(fd).f_flag & os.ST_NOEXEC", os.ST_NOEXEC)
+    job.end()
+    subprocess.check_call(["umount", "-l", "a"])
 
 
 run_test(globals()["test_" + sys.argv[1]])
