@@ -40,6 +40,7 @@
 #include "remote/journal.h"
 #include "remote/lock_check.h"
 #include "remote/nfs.h"
+#include "remote/pipe_close.h"
 #include "remote/sock_probe.h"
 #include "remote/sock_save.h"
 #include "remote/tty.h"
@@ -102,6 +103,7 @@ static const struct part parts[] = {
 	{ "usage",	ctm_usage_selftest,	no_exit },
 	{ "locks",	ctm_locks_selftest,	no_exit },
 	{ "nfs",	no_init,		ctm_nfs_exit },
+	{ "pipes",	ctm_pipe_close_init,	ctm_pipe_close_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
 	{ "journal",	ctm_journal_init,	ctm_journal_exit },
 	{ "permit",	ctm_permit_init,	ctm_permit_exit },

@@ -9,6 +9,7 @@
 
 #include "compat/compat.h"
 #include "remote/file_internal.h"
+#include "remote/pipe_close.h"
 #include "remote/sock.h"
 #include "remote/sock_save.h"
 
@@ -50,7 +51,7 @@ static void hfile_release(struct kref *ref)
 	if (sk)
 		__fput_sync(hf->file);
 	else
-		fput(hf->file);
+		ctm_fput_pipe(hf->file);
 	kfree(hf->path);
 	kfree(hf);
 }

@@ -507,4 +507,21 @@ def test_bind_mount(job):
     subprocess.check_call(["umount", "-l", "a"])
 
 
+def test_locked_pipe(job):
+    """The job closes a pipe whose mutex splice(2) holds. That holds up nobody else's pipe."""
+    os.mkfifo("fifo")
+    pipe, (idle, peer) = os.open("fifo", os.O_RDWR), socket.socketpair()
+    job("fd = os.open('fifo', os.O_RDONLY)")
+    job.move(AWAY)
+    locker = os.fork() or os._exit(os.splice(idle.fileno(), pipe, 1))
+    try:
+        while not open(f"/proc/{locker}/syscall").read().startswith("275 "):
+            os.sched_yield()
+        job("os.close(fd)")
+        said = subprocess.check_output([sys.argv[2], "run", "--to", AWAY, "echo"], timeout=60)
+    finally:
+        peer.send(b"x")
+    assert said == b"\n", said
+
+
 run_test(globals()["test_" + sys.argv[1]])

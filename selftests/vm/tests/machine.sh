@@ -39,6 +39,7 @@ machine_tests() {
 	add gate,debug "machine: a child of a fork appends to a file at home" test_machine "$USER" fork_appends
 	add debug "security: a member that has dropped root does not send as root" test_machine root sender
 	add debug "security: a file that comes home keeps its mount" test_machine root bind_mount
+	add debug "security: a job closes a locked pipe" test_machine "$USER" locked_pipe
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Closes a user's pipe for a kernel thread.
+ *
+ * The last close takes the pipe's mutex, which splice(2) holds while it waits for input. fput()
+ * would leave that wait to the one worker that closes files for all kernel threads.
+ */
+#include <linux/file.h>
+#include <linux/pipe_fs_i.h>
+#include <linux/slab.h>
+#include <linux/workqueue.h>
+
+#include "remote/pipe_close.h"
+
+#define RETRY	(HZ / 10)
+
+struct closing {
+	struct delayed_work work;
+	struct file *file;
+};
+
+static struct workqueue_struct *closers;
+static DECLARE_WAIT_QUEUE_HEAD(all_closed);
+static atomic_t pending;
+static bool unloading;
+
+static void close_work(struct work_struct *work)
+{
+	struct closing *c = container_of(to_delayed_work(work), struct closing, work);
+
+	if (READ_ONCE(unloading)) {
+		fput(c->file);
+	} else if (mutex_is_locked(&file_inode(c->file)->i_pipe->mutex)) {
+		queue_delayed_work(closers, &c->work, RETRY);
+		return;
+	} else {
+		__fput_sync(c->file);
+	}
+	kfree(c);
+	if (atomic_dec_and_test(&pending))
+		wake_up(&all_closed);
+}
+
+void ctm_fput_pipe(struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+	struct closing *c = NULL;
+
+	if (current->flags & PF_KTHREAD && S_ISFIFO(inode->i_mode) && file_count(f) == 1 &&
+	    f->private_data && f->private_data == inode->i_pipe)
+		c = kmalloc(sizeof(*c), GFP_NOWAIT | __GFP_NOWARN);
+	if (!c) {
+		fput(f);
+		return;
+	}
+	c->file = f;
+	atomic_inc(&pending);
+	INIT_DELAYED_WORK(&c->work, close_work);
+	queue_delayed_work(closers, &c->work, 0);
+}
+
+int ctm_pipe_close_init(void)
+{
+	closers = alloc_workqueue("ctm_close", WQ_UNBOUND, 0);
+	return closers ? 0 : -ENOMEM;
+}
+
+void ctm_pipe_close_exit(void)
+{
+	WRITE_ONCE(unloading, true);
+	wait_event(all_closed, !atomic_read(&pending));
+	destroy_workqueue(closers);
+}

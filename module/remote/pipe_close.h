@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Closes a user's pipe for a kernel thread. */
+#ifndef CTM_REMOTE_PIPE_CLOSE_H
+#define CTM_REMOTE_PIPE_CLOSE_H
+
+struct file;
+
+/**
+ * ctm_fput_pipe() - fput() that holds up no other file if this one is a locked pipe
+ * @f: any file
+ *
+ * Context: does not sleep.
+ */
+void ctm_fput_pipe(struct file *f);
+
+int ctm_pipe_close_init(void);
+void ctm_pipe_close_exit(void);
+
+#endif /* CTM_REMOTE_PIPE_CLOSE_H */
