@@ -120,22 +120,10 @@ static u32 anon_kind(const char *name)
 #define OUTSIDE	0
 #define GONE	-1
 
-/* Open a file in the capsule's own /proc. Returns an ERR_PTR() on failure. */
-static struct file *proc_open(struct task_struct *leader)
-{
-	struct file *f = ctm_open_as(leader, "proc/version", O_RDONLY);
-
-	if (!IS_ERR(f) && file_inode(f)->i_sb->s_magic != PROC_SUPER_MAGIC) {
-		fput(f);
-		return ERR_PTR(-ENOENT);
-	}
-	return f;
-}
-
 /* Return the target's pid in the capsule's PID namespace, OUTSIDE or GONE. */
 static int pidfd_number(struct file *f, struct task_struct *leader)
 {
-	struct file *proc = proc_open(leader);
+	struct file *proc = ctm_open_proc(leader, "proc/version");
 	int nr = OUTSIDE;
 	const char *value;
 	char *info;

@@ -35,16 +35,27 @@ char *ctm_path(const struct path *path, char *buf)
 	return name;
 }
 
-struct file *ctm_open_as(struct task_struct *t, const char *name, int flags)
+struct file *ctm_open_proc(struct task_struct *member, const char *name)
 {
+	struct task_struct *keeper;
 	struct path root;
 	struct file *f;
+	struct pid *pid;
+	bool found;
 
-	if (!ctm_root_of(t, &root))
+	rcu_read_lock();
+	pid = READ_ONCE(member->thread_pid);
+	keeper = pid ? pid_task(find_pid_ns(1, pid->numbers[!!pid->level].ns), PIDTYPE_PID) : NULL;
+	found = keeper && ctm_root_of(keeper, &root);
+	rcu_read_unlock();
+	if (!found)
 		return ERR_PTR(-ESRCH);
-	f = file_open_root(&root, name, flags, 0);
+	f = file_open_root(&root, name, O_RDONLY | O_NONBLOCK, 0);
 	path_put(&root);
-	return f;
+	if (IS_ERR(f) || file_inode(f)->i_sb->s_magic == PROC_SUPER_MAGIC)
+		return f;
+	fput(f);
+	return ERR_PTR(-ENOENT);
 }
 
 /* ---- identifying a file ---- */

@@ -167,7 +167,7 @@ static int read_mounts(struct walk *w)
 
 	snprintf(w->path, sizeof(w->path), "proc/%d/mountinfo",
 		 task_pid_nr_ns(w->c->leader, ctm_state(w->c)->ns));
-	f = ctm_open_as(w->c->leader, w->path, O_RDONLY);
+	f = ctm_open_proc(w->c->leader, w->path);
 	if (IS_ERR(f))
 		return PTR_ERR(f);
 	do

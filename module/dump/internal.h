@@ -907,15 +907,16 @@ bool ctm_is_constant(struct file *f);
  */
 char *ctm_path(const struct path *path, char *buf);
 /**
- * ctm_open_as() - open a file below a task's root directory, with the caller's credentials
- * @t: task
- * @name: path
- * @flags: open flags
+ * ctm_open_proc() - open a file of a capsule's /proc for reading, with the caller's credentials
+ * @member: a task of the capsule
+ * @name: the path, which starts with "proc/"
+ *
+ * The lookup starts at the keeper's root, because a member can choose its own root and mounts.
  *
  * Context: May sleep.
  * Return: the file or an ERR_PTR().
  */
-struct file *ctm_open_as(struct task_struct *t, const char *name, int flags);
+struct file *ctm_open_proc(struct task_struct *member, const char *name);
 
 /* ---- sig.c ---- */
 /**

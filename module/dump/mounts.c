@@ -9,11 +9,11 @@
 #include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/jhash.h>
-#include <linux/magic.h>
 #include <linux/nsproxy.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/task.h>
 
+#include "dump/internal.h"
 #include "dump/mounts.h"
 #include "process/origin.h"
 
@@ -33,22 +33,16 @@ static struct task_struct *own_keeper(void)
 /* Return the hash, or -errno. */
 static s64 hash_mounts(struct task_struct *keeper)
 {
-	struct path root;
+	struct file *f = ctm_open_proc(keeper, "proc/1/mountinfo");
 	char piece[256];
-	struct file *f;
 	loff_t pos = 0;
 	u32 hash = 0;
-	ssize_t n = -ESTALE;
+	ssize_t n;
 
-	if (!ctm_root_of(keeper, &root))
-		return -ESRCH;
-	f = file_open_root(&root, "/proc/1/mountinfo", O_RDONLY | O_NONBLOCK, 0);
-	path_put(&root);
 	if (IS_ERR(f))
 		return PTR_ERR(f);
-	if (file_inode(f)->i_sb->s_magic == PROC_SUPER_MAGIC)
-		while ((n = kernel_read(f, piece, sizeof(piece), &pos)) > 0)
-			hash = jhash(piece, n, hash);
+	while ((n = kernel_read(f, piece, sizeof(piece), &pos)) > 0)
+		hash = jhash(piece, n, hash);
 	fput(f);
 	return n ?: hash;
 }

@@ -524,4 +524,15 @@ def test_locked_pipe(job):
     assert said == b"\n", said
 
 
+def test_own_proc(job):
+    """The module looks at a pidfd through /proc. It must not open what the job has put there."""
+    os.mkdir("proc")
+    open("proc/version", "w").close()
+    watcher = must(libc.inotify_init())
+    must(libc.inotify_add_watch(watcher, b"proc/version", 0x20))    # IN_OPEN
+    job("fd = os.pidfd_open(os.getpid()); must(libc.unshare(0x10000000)); os.chroot('.')")
+    assert "downtime_us" not in job.ctl("migrate", job.gpid, AWAY)
+    assert not select.select([watcher], [], [], 0)[0], "root has opened it"
+
+
 run_test(globals()["test_" + sys.argv[1]])
