@@ -85,6 +85,7 @@ static int search_members(struct search *s, struct ctm_batch *b)
 	const struct ctm_area *a;
 	int err = ctm_mark_inherited(s->tree);
 
+	b->running = !s->common;
 	xa_init(&s->seen);
 	ctm_each_tgroup(b->m, s->tree)
 		for (a = b->m->areas.a; !err && a < b->m->areas.a + b->m->areas.n; a++)

@@ -248,6 +248,7 @@ u64 ctm_area_content_end(const struct ctm_area *a);
  * struct ctm_batch - pages of one area, each referenced
  * @c: the dump, or NULL if the pages are only counted
  * @m: the member that maps them
+ * @running: the member may have changed its areas, so take only pages that need no fault
  * @n: number of pages
  * @done: the address up to which DROP records have been considered
  * @at: their addresses, ascending
@@ -260,6 +261,7 @@ u64 ctm_area_content_end(const struct ctm_area *a);
 struct ctm_batch {
 	struct ctm_dump *c;
 	const struct ctm_tgroup *m;
+	bool running;
 	unsigned int n;
 	u64 done;
 	u64 at[CTM_PAGES_MAX];

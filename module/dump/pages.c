@@ -40,6 +40,7 @@ static bool is_looked_for(pte_t pte, enum looked_for what)
 
 u64 ctm_table_lock(struct mm_struct *mm, u64 addr, struct ctm_table *t)
 {
+	struct vm_area_struct *vma = find_vma(mm, addr & PMD_MASK);
 	pgd_t *pgd = pgd_offset(mm, addr);
 	pud_t *pud, pudv;
 	p4d_t *p4d;
@@ -47,6 +48,11 @@ u64 ctm_table_lock(struct mm_struct *mm, u64 addr, struct ctm_table *t)
 
 	lockdep_assert_held(&mm->mmap_lock);
 	memset(t, 0, sizeof(*t));
+	/* munmap(2) frees tables under the read lock, but none that a mapping still uses. */
+	if (!vma || vma->vm_start >= next_of(addr, PMD_SIZE))
+		return vma ? vma->vm_start : U64_MAX;
+	if (!(~vma->vm_flags & (VM_HUGETLB | VM_MAYSHARE)))	/* others can free its tables */
+		return vma->vm_end;
 	if (pgd_none(READ_ONCE(*pgd)))
 		return next_of(addr, PGDIR_SIZE);
 	p4d = p4d_offset(pgd, addr);
@@ -273,6 +279,8 @@ static long get_users_pages(struct ctm_batch *b, u64 addr, unsigned int run)
 
 	if (n > 0)
 		return n;
+	if (b->running)
+		return -ENODATA;
 	next_run(mm, addr, addr + PAGE_SIZE, 1, CONTENTS, &run);
 	return run ? get_user_pages_remote(mm, addr, 1, FOLL_FORCE, b->got, NULL) : -ENODATA;
 }
@@ -284,7 +292,7 @@ static long get_users_pages(struct ctm_batch *b, u64 addr, unsigned int run)
 static int get_page_run(struct ctm_batch *b, const struct ctm_area *a, u64 *addr, unsigned int run,
 			bool copied_only)
 {
-	bool users = copied_only && ctm_fs_users(file_inode(a->file)->i_sb);
+	bool users = b->running || (copied_only && ctm_fs_users(file_inode(a->file)->i_sb));
 	long i, n = users ? get_users_pages(b, *addr, run) :
 		    get_user_pages_remote(b->m->areas.mm, *addr, run, FOLL_FORCE, b->got, NULL);
 
@@ -331,7 +339,7 @@ static int fill_batch(struct ctm_batch *b, const struct ctm_area *a, u64 *addr, 
 		return fail_unreadable(b, *addr, err);
 	while (!err && *addr < end && b->n < CTM_PAGES_MAX) {
 		run = min_t(u64, CTM_PAGES_MAX - b->n, (end - *addr) >> PAGE_SHIFT);
-		if (!is_sent_in_full(a))
+		if (b->running || !is_sent_in_full(a))
 			*addr = next_run(b->m->areas.mm, *addr, end, run, CONTENTS, &run);
 		if (*addr >= end)
 			break;
@@ -424,6 +432,7 @@ int ctm_memory_digest(struct mm_struct *mm, u64 start, u64 end, u64 *digest)
 		return -ENOMEM;
 	b->c = NULL;
 	b->m = &m;
+	b->running = false;
 	b->n = 0;
 	*digest = 0;
 	err = ctm_area_walk(b, &a, digest_batch, digest);
@@ -453,6 +462,7 @@ int ctm_dump_pages(struct ctm_dump *c)
 		return -ENOMEM;
 	b->c = c;
 	b->m = ctm_present(c);
+	b->running = false;
 	b->n = 0;
 	for (i = 0; !err && !c->trial && i < as->n; i++)
 		if (has_contents(c, &as->a[i]))
