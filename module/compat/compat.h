@@ -588,6 +588,9 @@ static inline void ctm_sock_take_options(struct socket *sock)
 #endif
 }
 
+/* a08c7193e4f1 "mm/filemap: remove hugetlb special casing in filemap.c" (6.7) */
+#define CTM_HUGETLB_HUGE_INDEX	(LINUX_VERSION_CODE < KERNEL_VERSION(6, 7, 0))
+
 /* The last parameters of proto_ops.accept: 92ef0fd55ac8 "net: change proto and proto_ops accept" */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 10, 0)
 #define CTM_ACCEPT_PARAMS	struct proto_accept_arg *arg

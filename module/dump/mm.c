@@ -223,6 +223,7 @@ void ctm_areas_fork(struct ctm_areas *as)
 /* ---- finding a free address range (the hole) for the restorer ---- */
 
 #define HOLE_ALIGN	(2ull << 20)
+#define HOLE_PASSES	64	/* members can interleave their areas so that a pass gains one */
 #define HOLE_GUARD	(1ull << 20)	/* gap on each side of the hole */
 
 /* Return the first address from @at on where the hole does not overlap the keeper. */
@@ -242,16 +243,20 @@ static u64 skip_areas(const struct ctm_areas *as, u64 at, u64 len)
 	for (i = 0; i < as->n; i++)
 		if (as->a[i].start < at + len + HOLE_GUARD && at < as->a[i].end + HOLE_GUARD)
 			at = ALIGN(as->a[i].end + HOLE_GUARD, HOLE_ALIGN);
+	cond_resched();
 	return at;
 }
 
 int ctm_tgroups_hole(const struct ctm_tgroups *tree, u64 len, u64 *hole)
 {
 	u64 at = ALIGN(CTM_HOLE_BOTTOM, HOLE_ALIGN), before;
+	unsigned int passes = 0;
 	struct ctm_tgroup *m;
 
 	len = ALIGN(len, PAGE_SIZE);
 	do {
+		if (++passes > HOLE_PASSES)
+			return -ENOMEM;
 		before = at;
 		at = skip_keeper(at, len);
 		ctm_each_tgroup(m, tree)

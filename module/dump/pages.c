@@ -360,6 +360,8 @@ int ctm_area_walk(struct ctm_batch *b, const struct ctm_area *a, ctm_batch_fn *f
 		err = fill_batch(b, a, &addr, end) ?: fn(b, a, arg);
 		while (b->n)
 			put_page(b->page[--b->n]);
+		if (!err && b->c)
+			err = ctm_dump_killed(b->c);
 		cond_resched();
 	}
 	return err;

@@ -157,3 +157,11 @@ int ctm_put_filedata(struct ctm_dump *c, u32 id, u64 off, u32 len)
 	r->off = off;
 	return ctm_put_buf(c, CTM_REC_FILEDATA, sizeof(*r) + len);
 }
+
+int ctm_dump_killed(struct ctm_dump *c)
+{
+	if (fatal_signal_pending(current))
+		return -EINTR;
+	return READ_ONCE(c->leader->signal->flags) & SIGNAL_GROUP_EXIT ?
+	       ctm_fail(c, -ESRCH, "the process was killed") : 0;
+}

@@ -176,27 +176,33 @@ static int put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *
 		/* Skip zeros, because not every file system reports holes. */
 		if (memchr_inv(ctm_filedata_buf(c), 0, n))
 			err = ctm_put_filedata(c, o->id, at - n, n);
+		else
+			err = ctm_dump_killed(c);
 	}
 	return err;
 }
 
-/* Like lseek(2), which on tmpfs waits for a lock that a writer holds during its page faults. */
+/*
+ * Like lseek(2), which on tmpfs waits for a lock that a writer holds during its page faults.
+ * hugetlbfs reports no holes at all.
+ */
 static loff_t seek_file(struct file *f, loff_t at, int whence)
 {
 	struct xarray *pages = &f->f_mapping->i_pages;
 	loff_t size = i_size_read(file_inode(f));
-	unsigned long index = at >> PAGE_SHIFT;
+	unsigned int shift = (CTM_HUGETLB_HUGE_INDEX ? ctm_huge_shift(f) : 0) ?: PAGE_SHIFT;
+	unsigned long index = at >> shift;
 
-	if (file_inode(f)->i_sb->s_magic != TMPFS_MAGIC)
+	if (file_inode(f)->i_sb->s_magic != TMPFS_MAGIC && !ctm_huge_shift(f))
 		return vfs_llseek(f, at, whence);
 	if (at >= size)
 		return -ENXIO;
 	if (whence == SEEK_DATA)	/* a page in swap has an entry too */
-		return xa_find(pages, &index, (size - 1) >> PAGE_SHIFT, XA_PRESENT) ?
-		       max_t(loff_t, at, index << PAGE_SHIFT) : -ENXIO;
+		return xa_find(pages, &index, (size - 1) >> shift, XA_PRESENT) ?
+		       max_t(loff_t, at, index << shift) : -ENXIO;
 	while (xa_load(pages, ++index))
 		cond_resched();
-	return min_t(loff_t, size, index << PAGE_SHIFT);
+	return min_t(loff_t, size, index << shift);
 }
 
 /* Seeking changes f_pos, which is restored afterwards. The process is not running meanwhile. */
@@ -282,6 +288,8 @@ static int digest_data(struct file *f, void *page, u64 *digest)
 		ctm_page_scan_many(&scan, 1, true);
 		if (!scan.zero)
 			*digest += siphash_2u64(at, scan.hash, &(siphash_key_t){});
+		if (fatal_signal_pending(current))
+			return -EINTR;
 		cond_resched();
 	}
 	return at == -ENXIO ? 0 : at;

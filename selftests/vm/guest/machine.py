@@ -535,4 +535,15 @@ def test_own_proc(job):
     assert not select.select([watcher], [], [], 0)[0], "root has opened it"
 
 
+def test_sparse_huge(job):
+    """Nobody reads the holes of a memfd with huge pages."""
+    job("import mmap; fd = os.memfd_create('huge', os.MFD_HUGETLB); os.ftruncate(fd, 1 << 46)")
+    job("m = mmap.mmap(fd, 4 << 20, offset=6 << 20); m[0], m[3 << 20], m[-1] = 1, 2, 3")
+    said = job.ctl("migrate", job.gpid, AWAY)
+    assert "downtime_us" in said or "nr_hugepages" in said, said
+    job("os.ftruncate(fd, 12 << 20)")
+    job.move(AWAY, HOME)
+    job("m[0], m[3 << 20], m[-1]", (1, 2, 3))
+
+
 run_test(globals()["test_" + sys.argv[1]])

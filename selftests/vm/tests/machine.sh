@@ -8,7 +8,15 @@ test_machine() {
 		"${NODES[-1]}"
 }
 
+test_sparse_huge() {
+	local status=0
+
+	huge_pages 12 n1 n2 && test_machine "$USER" sparse_huge || status=1
+	huge_pages 0 n1 n2 && return $status
+}
+
 machine_tests() {
+	add debug "security: a vast memfd with huge pages" test_sparse_huge
 	add gate,smoke,debug "machine: devices" test_machine root devices
 	add debug "machine: root's job changes the settings of its home" test_machine root settings
 	add debug "machine: a job that mounts a file system" test_machine root mounts
