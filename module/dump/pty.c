@@ -23,6 +23,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/deadline.h"
 
 #define BYTES_MAX	(64u << 10)	/* per direction; the kernel buffers about 20 KiB */
 #define PTMX		MKDEV(TTYAUX_MAJOR, 2)
@@ -142,13 +143,16 @@ static size_t ldisc_drain(struct tty_struct *tty, struct tty_ldisc *ld, struct f
 {
 	void *cookie = NULL;
 	size_t have = from;
+	struct ctm_alarm alarm;
 	ssize_t n;
 
+	ctm_alarm_set(&alarm);		/* another process can still flush the data */
 	do {
 		n = ld->ops->read(tty, f, to + have, CTM_PTY_COOKED - have, &cookie, have - from);
 		if (n > 0)
 			have += n;
 	} while (cookie);
+	ctm_alarm_clear(&alarm);
 	return have;
 }
 

@@ -20,6 +20,8 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
+#define REOPEN_FLAGS	(O_RDONLY | O_LARGEFILE | O_NONBLOCK)	/* do not wait for a lease */
+
 /* An unlinked file could stay on the home node, but that is far too slow for shared memory. */
 static bool is_unlinked_mapping(const struct inode *inode)
 {
@@ -258,7 +260,7 @@ int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
 	/* Reopen the file if it is write-only (see ctm_may_read()) or needs aligned buffers. */
 	if (!f || o->kind == CTM_FILE_MAPPED || o->kind == CTM_FILE_PATH ||
 	    (o->removed && f->f_flags & O_DIRECT)) {
-		own = dentry_open(file_user_path(o->file), O_RDONLY | O_LARGEFILE, current_cred());
+		own = dentry_open(file_user_path(o->file), REOPEN_FLAGS, current_cred());
 		if (IS_ERR(own))
 			return ctm_fail(c, PTR_ERR(own), "fd %d (%pD): cannot be read", o->fd,
 					o->file);
@@ -304,7 +306,7 @@ int ctm_shmem_digest(struct file *of, u64 *digest)
 
 	if (!S_ISREG(file_inode(of)->i_mode) || ctm_fs_users(file_inode(of)->i_sb))
 		return -EINVAL;
-	f = dentry_open(file_user_path(of), O_RDONLY | O_LARGEFILE | O_NOATIME, current_cred());
+	f = dentry_open(file_user_path(of), REOPEN_FLAGS | O_NOATIME, current_cred());
 	if (IS_ERR(f))
 		return PTR_ERR(f);
 	*digest = 0;

@@ -276,7 +276,10 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 	/* The file server must see the file of the overlay, as its lookups do. */
 	if (o->apart || d_inode(path->dentry) != file_inode(f))
 		f = !ctm_may_wait_for(path->dentry->d_sb) ? ERR_PTR(-EOPNOTSUPP) :
-		    dentry_open(path, (f->f_flags & O_ACCMODE) | O_LARGEFILE, f->f_cred);
+		    dentry_open(path, (f->f_flags & O_ACCMODE) | O_LARGEFILE | O_NONBLOCK,
+				f->f_cred);
+	if (f != o->file && !IS_ERR(f))
+		f->f_flags &= ~O_NONBLOCK;	/* that was only against a lease */
 	err = IS_ERR(f) ? PTR_ERR(f) :
 	      ctm_homefs_export(c->p, f, o->file->f_flags & __FMODE_EXEC,
 				f != o->file && !o->apart, &o->handle);

@@ -72,7 +72,9 @@ static void ring_alarm(struct work_struct *work)
 
 void ctm_alarm_set(struct ctm_alarm *a)
 {
-	a->task = current;
+	a->task = current->flags & PF_KTHREAD ? current : NULL;
+	if (!a->task)
+		return;
 	allow_kernel_signal(SIGKILL);
 	INIT_DELAYED_WORK_ONSTACK(&a->work, ring_alarm);
 	schedule_delayed_work(&a->work, msecs_to_jiffies(MMAP_MS));
@@ -80,6 +82,8 @@ void ctm_alarm_set(struct ctm_alarm *a)
 
 void ctm_alarm_clear(struct ctm_alarm *a)
 {
+	if (!a->task)
+		return;
 	cancel_delayed_work_sync(&a->work);
 	destroy_delayed_work_on_stack(&a->work);
 	disallow_signal(SIGKILL);	/* this also discards a pending one */

@@ -57,7 +57,8 @@ struct ctm_alarm {
  * ctm_alarm_set() - limit the killable waits of the current worker, until ctm_alarm_clear()
  * @a: on the caller's stack
  *
- * This is for kernel functions that take mmap_lock for writing. They then fail with -EINTR.
+ * This is for kernel functions that take mmap_lock for writing. They then fail with -EINTR. It has
+ * no effect on a user task, which can be killed anyway.
  */
 void ctm_alarm_set(struct ctm_alarm *a);
 void ctm_alarm_clear(struct ctm_alarm *a);

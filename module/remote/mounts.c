@@ -175,7 +175,6 @@ static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_
 int ctm_dir_unread(struct file *f)
 {
 	struct dir_probe rest = { .ctx.actor = note_entry };
-	bool worker = current->flags & PF_KTHREAD;
 	struct ctm_alarm alarm;
 	int err;
 
@@ -184,11 +183,9 @@ int ctm_dir_unread(struct file *f)
 	inode_unlock_shared(file_inode(f));
 	if (!ctm_mutex_lock(&f->f_pos_lock, MSEC_PER_SEC))
 		return 1;	/* another process is reading it */
-	if (worker)
-		ctm_alarm_set(&alarm);	/* the directory may have been locked since */
+	ctm_alarm_set(&alarm);	/* the directory may have been locked since */
 	err = iterate_dir(f, &rest.ctx);
-	if (worker)
-		ctm_alarm_clear(&alarm);
+	ctm_alarm_clear(&alarm);
 	mutex_unlock(&f->f_pos_lock);
 	return err ?: rest.any;
 }
