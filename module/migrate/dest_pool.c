@@ -408,7 +408,10 @@ struct ctm_mig_dst *ctm_pool_take_for_child(const struct ctm_restore_batch *o,
 	return l;
 }
 
-/* This overestimates: these restores have already allocated part of their memory. */
+/*
+ * This overestimates: these restores have already allocated part of their memory. Local restores
+ * get no promise, because a user's image can claim any size.
+ */
 u64 ctm_pool_promised_bytes(const struct ctm_mig_dst *but)
 {
 	struct ctm_mig_dst *l;
@@ -416,7 +419,7 @@ u64 ctm_pool_promised_bytes(const struct ctm_mig_dst *but)
 
 	mutex_lock(&pool_lock);
 	list_for_each_entry(l, &active_restores, list)
-		if (l != but && READ_ONCE(l->verdict) == UNDECIDED)
+		if (l != but && l->source != ctm_node_id() && READ_ONCE(l->verdict) == UNDECIDED)
 			rss += le64_to_cpu(l->offer.rss);
 	mutex_unlock(&pool_lock);
 	return rss;
