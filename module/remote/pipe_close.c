@@ -6,7 +6,9 @@
  * would leave that wait to the one worker that closes files for all kernel threads.
  */
 #include <linux/file.h>
+#include <linux/fs.h>
 #include <linux/pipe_fs_i.h>
+#include <linux/sched.h>
 #include <linux/slab.h>
 #include <linux/workqueue.h>
 
