@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #define XXH_INLINE_ALL		/* header-only, so there is no library to link */
 #include <xxhash.h>
@@ -46,12 +47,33 @@ bool is_mapped_file(const struct mapped_file *m, const struct ctm_rec_file *file
 	       m->path_len == file->path_len && !memcmp(m->path, file->path, file->path_len);
 }
 
-/* The seed is secret, so that the job's input cannot be chosen to make two pages look equal. */
 static struct page_hash hash_page(const char *page)
 {
 	XXH128_hash_t hash = XXH3_128bits_withSeed(page, CTM_PAGE, job.known.entry.protection.id);
 
 	return (struct page_hash){ hash.low64, hash.high64 };
+}
+
+/*
+ * Pages with the same identity are stored once. The job's clients may choose their contents, and
+ * XXH3 has collisions that hold for many seeds. So add NH with a secret key (J. Black et al., "UMAC:
+ * Fast and Secure Message Authentication", CRYPTO 1999): any two pages then collide with a
+ * probability of at most 2^-64.
+ */
+static struct page_hash identify_page(const char *page, struct page_hash hash)
+{
+	static uint64_t key[CTM_PAGE / sizeof(uint64_t)];
+	static bool has_key;
+	__uint128_t sum = (__uint128_t)hash.high << 64 | hash.low;
+	uint64_t word[2];
+
+	while (!has_key)
+		has_key = getrandom(key, sizeof(key), 0) == sizeof(key);
+	for (size_t i = 0; i < CTM_PAGE / sizeof(*key); i += 2) {
+		memcpy(word, page + i * sizeof(*key), sizeof(word));
+		sum += (__uint128_t)(word[0] + key[i]) * (word[1] + key[i + 1]);
+	}
+	return (struct page_hash){ (uint64_t)sum, (uint64_t)(sum >> 64) };
 }
 
 /* A part is valid only in its own place. */
@@ -147,10 +169,11 @@ int chain_add_pages(struct chain *c, char *pages, size_t count)
 		widen_table(c);
 	for (size_t i = 0; i < count; i++) {
 		struct page_hash hash = hash_page(pages + i * CTM_PAGE);
-		struct known_page *slot = slot_of(c, hash);
+		struct page_hash identity = identify_page(pages + i * CTM_PAGE, hash);
+		struct known_page *slot = slot_of(c, identity);
 
 		if (!slot->number) {
-			*slot = (struct known_page){ hash, ++c->pages };
+			*slot = (struct known_page){ identity, ++c->pages };
 			if (fresh != i)
 				memcpy(pages + fresh * CTM_PAGE, pages + i * CTM_PAGE, CTM_PAGE);
 			hashes[fresh++] = hash;
