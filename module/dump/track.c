@@ -8,7 +8,8 @@
  * enough: MADV_DONTNEED, mremap and KSM change the contents of an address without setting it.
  *
  * A write between a scan and the clearing of the bits would be lost, so the process is frozen for
- * both. The freeze also waits for direct I/O, which writes to pages without a page fault.
+ * both. The freeze also waits for direct I/O, which writes to pages without a page fault. It does
+ * not wait for asynchronous I/O, so no page of a member that has a ring for that stays clean.
  *
  * Members that were forked from one another share pages. Such a page is sent once, to a common
  * window, and each member that maps the same page frame at that address is marked as its user.
@@ -18,6 +19,7 @@
 #include <linux/kthread.h>
 #include <linux/magic.h>
 #include <linux/sched/mm.h>
+#include <linux/siphash.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 #include <linux/vmalloc.h>
@@ -461,6 +463,19 @@ static void read_entries(struct ctm_chunk *chunk, const struct ctm_table *table,
 	ctm_chunk_forget(chunk, written);
 }
 
+/*
+ * While a read-only area has VM_SOFTDIRTY, a write through /proc/PID/mem takes no fault. One merge
+ * with a neighbour can set that flag and another clear it, so new bounds count as a change too.
+ */
+static void note_read_only(struct ctm_chunk *chunk, const struct ctm_area *a,
+			   const unsigned long *mask)
+{
+	bitmap_or(chunk->read_only, chunk->read_only, mask, CHUNK_PAGES);
+	chunk->layout += siphash_2u64(a->start, a->end, &(siphash_key_t){});
+	if (a->vm_flags & VM_SOFTDIRTY)
+		ctm_chunk_forget(chunk, mask);
+}
+
 /* The caller holds mmap_lock. A chunk is allocated only where there is a page table. */
 static int scan_area(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_area *a)
 {
@@ -480,9 +495,8 @@ static int scan_area(struct ctm_tracker *t, struct ctm_space *space, const struc
 		if (chunk) {
 			ctm_chunk_mask(chunk, a->start, a->end, mask);
 			read_entries(chunk, &table, mask);
-			/* In such an area, a write through /proc/PID/mem takes no fault. */
-			if ((a->vm_flags & (VM_SOFTDIRTY | VM_WRITE)) == VM_SOFTDIRTY)
-				ctm_chunk_forget(chunk, mask);
+			if (!(a->vm_flags & VM_WRITE))
+				note_read_only(chunk, a, mask);
 			next = chunk->start + CHUNK_BYTES;
 		}
 		ctm_table_unlock(&table);
@@ -529,21 +543,36 @@ static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const s
 
 #define each_area(a, as)	for ((a) = (as)->a; (a) < (as)->a + (as)->n; (a)++)
 
-/* All windows come first, so that the dump later finds exactly the scanned areas in windows. */
-static int scan_member(struct ctm_tracker *t, struct ctm_track *track, const struct ctm_areas *as)
+static void begin_scan(struct ctm_track *track, const struct ctm_areas *as)
 {
 	const struct ctm_area *a;
 	struct ctm_space *space;
 	struct ctm_chunk *chunk;
 	unsigned long i;
-	int err = 0;
 
 	each_space(space, track) {
 		xa_for_each(&space->chunks, i, chunk) {
+			if (track->has_ring)
+				ctm_chunk_forget(chunk, chunk->present);
 			bitmap_zero(chunk->present, CHUNK_PAGES);
 			bitmap_zero(chunk->may_share, CHUNK_PAGES);
+			bitmap_zero(chunk->read_only, CHUNK_PAGES);
+			chunk->last_layout = chunk->layout;
+			chunk->layout = 0;
 		}
 	}
+	track->has_ring = false;
+	each_area(a, as)
+		track->has_ring |= !!a->refused;
+}
+
+/* All windows come first, so that the dump later finds exactly the scanned areas in windows. */
+static int scan_member(struct ctm_tracker *t, struct ctm_track *track, const struct ctm_areas *as)
+{
+	const struct ctm_area *a;
+	int err = 0;
+
+	begin_scan(track, as);
 	each_area(a, as)
 		if (!err && may_track(a))
 			err = add_window(t, space_for(track, a), as, a);
@@ -588,6 +617,8 @@ static int list_changed(struct ctm_tracker *t, struct ctm_chunk *chunk)
 {
 	DECLARE_BITMAP(unshared, CHUNK_PAGES);
 
+	if (chunk->layout != chunk->last_layout)
+		ctm_chunk_forget(chunk, chunk->read_only);
 	bitmap_andnot(unshared, chunk->common, chunk->may_share, CHUNK_PAGES);
 	spin_lock(&chunk->space->track->lock);
 	bitmap_andnot(chunk->clean, chunk->clean, unshared, CHUNK_PAGES);

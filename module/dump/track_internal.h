@@ -72,6 +72,9 @@ struct ctm_owners {
  * @may_share: the last scan allowed the page to be a common one
  * @common: the member has the common page of this address; its own window does not count
  * @copied: @copy has what the window has
+ * @read_only: the page is in an area that is not writable
+ * @layout: a hash of the bounds of those areas
+ * @last_layout: the same at the scan before
  * @copy: 2 MiB, or NULL. A write dirties a whole huge page; this tells which parts have changed.
  * @owners: for a common chunk only
  */
@@ -87,6 +90,8 @@ struct ctm_chunk {
 	DECLARE_BITMAP(may_share, CHUNK_PAGES);
 	DECLARE_BITMAP(common, CHUNK_PAGES);
 	DECLARE_BITMAP(copied, CHUNK_PAGES);
+	DECLARE_BITMAP(read_only, CHUNK_PAGES);
+	u64 layout, last_layout;
 	void *copy;
 	struct ctm_owners *owners;
 };
@@ -99,6 +104,7 @@ struct ctm_chunk {
  * @pid: the member's pid in its capsule
  * @host_tid: one of its threads at the last scan, as this node numbers it
  * @seen: the last scan found the member
+ * @has_ring: it found an area that cannot migrate, such as the ring of AIO or io_uring
  * @clearer: the task that is clearing the soft-dirty bits for us, or NULL
  * @space: areas without and with CTM_VMA_NORESERVE
  */
@@ -108,7 +114,7 @@ struct ctm_track {
 	spinlock_t lock;	/* see above */
 	u32 pid;
 	pid_t host_tid;
-	bool seen;
+	bool seen, has_ring;
 	struct task_struct *clearer;
 	struct ctm_space space[2];
 };
