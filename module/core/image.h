@@ -731,7 +731,7 @@ struct ctm_rec_vma {
  * struct ctm_rec_range - COMMON, DROP, JOIN or COPY: a range of pages
  * @start: first address
  * @end: address after the last page
- * @flags: for COMMON, CTM_VMA_NORESERVE or CTM_VMA_STAGED may be set; otherwise 0
+ * @flags: for COMMON, CTM_VMA_NORESERVE and CTM_VMA_STAGED may be set; otherwise 0
  * @window: for JOIN, COPY and with CTM_VMA_STAGED, the window that has the pages; otherwise 0
  *
  * COMMON ranges ascend and do not overlap. The leader maps them and fills them from the PAGES that

@@ -136,7 +136,8 @@ static size_t list_ranges(struct ctm_dump *c, struct ctm_rec_range *v)
 				continue;
 			if (v && a->tracked)
 				v[n] = (struct ctm_rec_range){
-					a->start, a->end, CTM_VMA_STAGED,
+					a->start, a->end,
+					CTM_VMA_STAGED | (a->flags & CTM_VMA_NORESERVE),
 					ctm_stage_common_window(c, a)
 				};
 			else if (v)
@@ -172,8 +173,12 @@ static int put_ranges(struct ctm_dump *c)
 		for (k = i + 1; k < n && v[k].start < v[i].end; k++) {
 			v[i].end = max(v[i].end, v[k].end);
 			v[i].flags |= v[k].flags;
+			if (v[k].window != v[i].window)
+				err = ctm_fail(c, -EAGAIN,
+					       "its members share two kinds of memory at %llx",
+					       v[k].start);
 		}
-		err = ctm_put(c, CTM_REC_COMMON, &v[i], sizeof(v[i]));
+		err = err ?: ctm_put(c, CTM_REC_COMMON, &v[i], sizeof(v[i]));
 	}
 	kvfree(v);
 	return err;

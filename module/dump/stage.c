@@ -226,7 +226,7 @@ int ctm_tracker_send(struct ctm_tracker *t, bool last)
 	t->missed = false;
 	list_for_each_entry(w, &t->windows, list)
 		err = err ?: update_window(t, w);
-	err = err ?: send_space(t, &t->common, last);
+	err = err ?: send_space(t, &t->common[0], last) ?: send_space(t, &t->common[1], last);
 	list_for_each_entry(track, &t->tracks, list)
 		err = err ?: send_space(t, &track->space[0], last) ?:
 		      send_space(t, &track->space[1], last);
@@ -259,7 +259,7 @@ void ctm_stage_classify(struct ctm_dump *c, const struct ctm_tgroup *m, struct c
 
 u32 ctm_stage_common_window(struct ctm_dump *c, const struct ctm_area *a)
 {
-	const struct ctm_window *w = ctm_space_window(&c->tracker->common, a);
+	const struct ctm_window *w = ctm_space_window(ctm_common_space(c->tracker, a->flags), a);
 
 	/* Areas may have merged since the last scan. The validator then refuses the image. */
 	return w ? w->id : U32_MAX;
@@ -297,7 +297,7 @@ int ctm_stage_differences(struct ctm_dump *c, const struct ctm_area *a)
 
 	if (!(a->flags & CTM_VMA_COMMON))
 		return 0;
-	ctm_each_chunk_in(chunk, i, &c->tracker->common, a->start, a->end) {
+	ctm_each_chunk_in(chunk, i, ctm_common_space(c->tracker, a->flags), a->start, a->end) {
 		own = xa_load(&space->chunks, i);
 		ctm_chunk_mask(chunk, a->start, a->end, mask);
 		bitmap_and(mask, mask, chunk->staged, CHUNK_PAGES);

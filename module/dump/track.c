@@ -531,8 +531,8 @@ static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const s
 	}
 	if (!nshared || nshared * SHARED_MIN < npresent)
 		return 0;
-	err = add_window(t, &t->common, as, a);
-	if (err || !ctm_space_window(&t->common, a))
+	err = add_window(t, ctm_common_space(t, a->flags), as, a);
+	if (err || !ctm_space_window(ctm_common_space(t, a->flags), a))
 		return err;
 	ctm_each_chunk_in(chunk, i, space, a->start, a->end) {
 		ctm_chunk_mask(chunk, a->start, a->end, mask);
@@ -641,7 +641,8 @@ static void set_owner(struct ctm_chunk *common, unsigned int i, struct ctm_chunk
 /* A common page stays as long as one member still has it unchanged. */
 static int keep_common(struct ctm_tracker *t, struct ctm_chunk *chunk)
 {
-	struct ctm_chunk *common = find_chunk(&t->common, chunk->start);
+	struct ctm_space *space = ctm_common_space(t, chunk->space->flags);
+	struct ctm_chunk *common = find_chunk(space, chunk->start);
 	DECLARE_BITMAP(shared, CHUNK_PAGES);
 	DECLARE_BITMAP(mask, CHUNK_PAGES);
 	unsigned int i;
@@ -665,6 +666,7 @@ static bool is_common_page(const struct ctm_chunk *common, unsigned int i, unsig
 /* A changed page that is shared becomes the common page of its address, or is that already. */
 static int share_changed(struct ctm_tracker *t, struct ctm_chunk *chunk)
 {
+	struct ctm_space *space = ctm_common_space(t, chunk->space->flags);
 	struct ctm_chunk *common;
 	DECLARE_BITMAP(shared, CHUNK_PAGES);
 	DECLARE_BITMAP(mask, CHUNK_PAGES);
@@ -676,10 +678,10 @@ static int share_changed(struct ctm_tracker *t, struct ctm_chunk *chunk)
 	err = read_frames(chunk, mask, t->pfn, shared);
 	if (err || bitmap_empty(shared, CHUNK_PAGES))
 		return err;
-	err = find_chunk(&t->common, chunk->start) ? 0 : add_chunk(t, &t->common, chunk->start);
+	err = find_chunk(space, chunk->start) ? 0 : add_chunk(t, space, chunk->start);
 	if (err)
 		return err;
-	common = find_chunk(&t->common, chunk->start);
+	common = find_chunk(space, chunk->start);
 	for_each_set_bit(i, shared, CHUNK_PAGES) {
 		if (!test_bit(i, common->present)) {
 			set_owner(common, i, chunk, t->pfn[i]);
@@ -719,11 +721,12 @@ static int count_changed(struct ctm_tracker *t, struct ctm_chunk *chunk)
 static int list_todo(struct ctm_tracker *t)
 {
 	struct ctm_chunk *common;
-	unsigned long i;
+	unsigned long i, k;
 
 	t->todo = 0;
-	xa_for_each(&t->common.chunks, i, common)
-		bitmap_zero(common->present, CHUNK_PAGES);
+	for (k = 0; k < ARRAY_SIZE(t->common); k++)
+		xa_for_each(&t->common[k].chunks, i, common)
+			bitmap_zero(common->present, CHUNK_PAGES);
 	return each_member_chunk(t, list_changed) ?: each_member_chunk(t, keep_common) ?:
 	       each_member_chunk(t, share_changed) ?: each_member_chunk(t, count_changed);
 }
@@ -900,7 +903,8 @@ struct ctm_tracker *ctm_tracker_new(struct ctm_dump *c)
 	INIT_LIST_HEAD(&t->dead);
 	INIT_LIST_HEAD(&t->windows);
 	t->next_at = CTM_STAGE_START;
-	space_init(&t->common, NULL, CTM_VMA_NORESERVE);
+	space_init(&t->common[0], NULL, 0);
+	space_init(&t->common[1], NULL, CTM_VMA_NORESERVE);
 	return t;
 }
 
@@ -919,7 +923,8 @@ void ctm_tracker_free(struct ctm_tracker *t)
 			space_free(space);
 		kfree(track);
 	}
-	space_free(&t->common);
+	space_free(&t->common[0]);
+	space_free(&t->common[1]);
 	ctm_objects_free(t->objects);
 	list_for_each_entry_safe(w, next_window, &t->windows, list)
 		kfree(w);

@@ -127,7 +127,7 @@ struct ctm_track {
  * @windows: all windows, in the order of their ids
  * @nwindows: their number
  * @next_at: the free part of the stage begins here
- * @common: the pages that several members share since a fork
+ * @common: the pages that several members share since a fork, divided like ctm_track.space
  * @objects: shared memory, or NULL; see track_shmem.c
  * @todo: number of private pages to send after the last scan
  * @size: the anonymous memory of the members at the last scan, in bytes
@@ -144,7 +144,7 @@ struct ctm_tracker {
 	struct list_head tracks, dead, windows;
 	u32 nwindows;
 	u64 next_at;
-	struct ctm_space common;
+	struct ctm_space common[2];
 	struct ctm_objects *objects;
 	u64 todo;
 	u64 size, used;
@@ -160,6 +160,12 @@ struct ctm_tracker {
 static inline u64 ctm_tracker_allowance(const struct ctm_tracker *t)
 {
 	return SZ_8M + t->size / 4;
+}
+
+/* Return the common space for an area or a space that has these CTM_VMA_* flags. */
+static inline struct ctm_space *ctm_common_space(struct ctm_tracker *t, u32 flags)
+{
+	return &t->common[!!(flags & CTM_VMA_NORESERVE)];
 }
 
 /* Visit the chunks of a space that overlap the addresses from @start up to @end. */

@@ -421,7 +421,7 @@ static void put_common(const struct ctm_rec *rec)
 
 	if (range.flags & CTM_VMA_STAGED) {
 		put_off(range.start, range.end, range.window);
-		range.flags = CTM_VMA_NORESERVE;
+		range.flags &= ~CTM_VMA_STAGED;
 		range.window = 0;
 	}
 	put_record(rec, &range, sizeof(range), 0);
