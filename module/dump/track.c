@@ -33,6 +33,7 @@
 
 #define CHUNK_BYTES	(1ull << CHUNK_SHIFT)
 #define SLACK_MIN	(1ull << 30)	/* room for an area to grow inside its window */
+#define OUTGROWN_MIN	SZ_16M		/* a smaller area without a window goes into the image */
 #define SHARED_MIN	8		/* an area uses common pages if one in so many is shared */
 
 /* A kernel without MMU notifiers gets no tracker; see ctm_trackable_bytes(). */
@@ -44,6 +45,7 @@
 #define mmu_notifier_unregister(n, mm)	do { } while (0)
 #endif
 
+#define each_area(a, as)	for ((a) = (as)->a; (a) < (as)->a + (as)->n; (a)++)
 #define each_space(space, track) \
 	for ((space) = (track)->space; (space) < (track)->space + 2; (space)++)
 
@@ -396,6 +398,44 @@ static int add_window(struct ctm_tracker *t, struct ctm_space *space, const stru
 	return 0;
 }
 
+static bool straddles_window(struct ctm_track *track, const struct ctm_areas *as)
+{
+	const struct ctm_window *w;
+	const struct ctm_area *a;
+
+	each_area(a, as) {
+		if (!may_track(a) || a->end - a->start < OUTGROWN_MIN || tracked_in(track, a))
+			continue;
+		w = window_from(space_for(track, a), a->start);
+		if (w && w->rec.start < a->end)
+			return true;
+	}
+	return false;
+}
+
+/* A window cannot grow. A member that has outgrown one starts anew, as after an exec. */
+static void retire_outgrown(struct ctm_tracker *t, struct ctm_tgroups *tree)
+{
+	struct ctm_track *track;
+	struct ctm_tgroup *m;
+
+	t->started_anew = false;
+	if (t->nwindows > CTM_WINDOWS_MAX / 2 || t->next_at > (CTM_STAGE_START + CTM_STAGE_END) / 2)
+		return;
+	ctm_each_tgroup(m, tree) {
+		track = find_track(t, m);
+		if (track && track->fitted && straddles_window(track, &m->areas)) {
+			retire(t, track);
+			t->started_anew = true;
+		}
+	}
+}
+
+bool ctm_tracker_started_anew(const struct ctm_tracker *t)
+{
+	return t->started_anew;
+}
+
 /* ---- reading page tables ---- */
 
 /* The caller holds the table's locks. Return the page frame of an anonymous page, or 0. */
@@ -541,8 +581,6 @@ static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const s
 	return 0;
 }
 
-#define each_area(a, as)	for ((a) = (as)->a; (a) < (as)->a + (as)->n; (a)++)
-
 static void begin_scan(struct ctm_track *track, const struct ctm_areas *as)
 {
 	const struct ctm_area *a;
@@ -576,6 +614,7 @@ static int scan_member(struct ctm_tracker *t, struct ctm_track *track, const str
 	each_area(a, as)
 		if (!err && may_track(a))
 			err = add_window(t, space_for(track, a), as, a);
+	track->fitted = !straddles_window(track, as);
 	err = err ?: ctm_mmap_lock(as->mm);
 	if (err)
 		return err;
@@ -824,6 +863,7 @@ int ctm_tracker_scan(struct ctm_tracker *t, u64 *rest, u64 *untracked)
 		goto out;
 	*untracked = 0;
 	t->size = tree_bytes(&tree);
+	retire_outgrown(t, &tree);
 	err = see_members(t, &tree);
 	if (!err && tree.n > 1)
 		err = ctm_mark_inherited(&tree);

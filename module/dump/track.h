@@ -58,6 +58,9 @@ int ctm_tracker_survey(struct ctm_tracker *t, bool frozen);
  */
 int ctm_tracker_scan(struct ctm_tracker *t, u64 *rest, u64 *untracked);
 
+/* Did the last scan list all pages of a member again, because it had outgrown its window? */
+bool ctm_tracker_started_anew(const struct ctm_tracker *t);
+
 /**
  * ctm_tracker_arm() - write-protect the memory, so that the next scan sees only new writes
  * @t: the tracker; its process has been frozen since the scan

@@ -105,6 +105,7 @@ struct ctm_chunk {
  * @host_tid: one of its threads at the last scan, as this node numbers it
  * @seen: the last scan found the member
  * @has_ring: it found an area that cannot migrate, such as the ring of AIO or io_uring
+ * @fitted: it found no large area that lies only partly in a window
  * @clearer: the task that is clearing the soft-dirty bits for us, or NULL
  * @space: areas without and with CTM_VMA_NORESERVE
  */
@@ -114,7 +115,7 @@ struct ctm_track {
 	spinlock_t lock;	/* see above */
 	u32 pid;
 	pid_t host_tid;
-	bool seen, has_ring;
+	bool seen, has_ring, fitted;
 	struct task_struct *clearer;
 	struct ctm_space space[2];
 };
@@ -135,6 +136,7 @@ struct ctm_track {
  * @copies: number of chunks that have a copy
  * @rounds: number of ROUND records sent
  * @missed: a page of the current round could not be read
+ * @started_anew: see ctm_tracker_started_anew()
  * @blind: an injected fault; no page is sent twice
  * @batch: scratch
  * @pfn: scratch
@@ -151,6 +153,7 @@ struct ctm_tracker {
 	unsigned int copies;
 	u32 rounds;
 	bool missed;
+	bool started_anew;
 	bool blind;
 	struct ctm_batch batch;
 	unsigned long pfn[PTRS_PER_PTE];

@@ -329,6 +329,8 @@ int ctm_precopy_converge(struct ctm_mig_src *j)
 		err = freeze_and_scan(j, &rest, &untracked);
 		if (err)
 			break;
+		if (ctm_tracker_started_anew(j->cap.tracker))
+			pre->pc.rest = U64_MAX;		/* this says nothing about convergence */
 		switch (ctm_pc_decide(&pre->pc, rest, untracked, pre->survey_us +
 				      ktime_us_delta(ktime_get(), pre->frozen_at))) {
 		case CTM_PC_GIVE_UP:
