@@ -199,6 +199,8 @@ static void name_range(struct mmu_notifier *n, const struct mmu_notifier_range *
 	if (range->start >= range->end ||
 	    (is_clearing(range) && READ_ONCE(track->clearer) == current))
 		return;
+	if (is_clearing(range) && current->mm == n->mm)
+		WRITE_ONCE(track->p->uses_soft_dirty, true);
 	each_space(space, track) {
 		ctm_each_chunk_in(chunk, i, space, range->start, range->end) {
 			ctm_chunk_mask(chunk, range->start & PAGE_MASK, range->end, mask);
@@ -255,6 +257,7 @@ static int see_member(struct ctm_tracker *t, const struct ctm_tgroup *m)
 		if (!track)
 			return -ENOMEM;
 		spin_lock_init(&track->lock);
+		track->p = t->c->p;
 		track->pid = m->e.pid;
 		space_init(&track->space[0], track, 0);
 		space_init(&track->space[1], track, CTM_VMA_NORESERVE);
@@ -781,7 +784,7 @@ static int is_soft_dirty_file(const void *unused, struct file *f, unsigned int f
 	       (!strcmp(name, "clear_refs") || !strcmp(name, "pagemap"));
 }
 
-static const char *check_member(const struct ctm_tgroup *m)
+static const char *check_member(const struct ctm_process *p, const struct ctm_tgroup *m)
 {
 	bool found;
 
@@ -790,6 +793,7 @@ static const char *check_member(const struct ctm_tgroup *m)
 	task_lock(m->leader);
 	found = m->leader->files && iterate_fd(m->leader->files, 0, is_soft_dirty_file, NULL);
 	task_unlock(m->leader);
+	found |= READ_ONCE(p->uses_soft_dirty);
 	return found ? "it uses the soft-dirty bits of its pages itself" : NULL;
 }
 
@@ -805,7 +809,7 @@ static int get_members(struct ctm_dump *c, struct ctm_tgroups *tree, const char 
 	err = ctm_tgroups_areas(tree, false);
 	ctm_each_tgroup(m, tree)
 		if (!err && !*why)
-			*why = check_member(m);
+			*why = check_member(c->p, m);
 	if (!err && *why)
 		err = -EAGAIN;
 	if (err)

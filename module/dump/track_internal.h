@@ -99,6 +99,7 @@ struct ctm_chunk {
 /**
  * struct ctm_track - the address space of one member
  * @list: in ctm_tracker.tracks or ctm_tracker.dead
+ * @p: the process
  * @notifier: registered with @notifier.mm; it does not keep that memory alive
  * @lock: protects the @clean bitmaps; nests inside the page table locks
  * @pid: the member's pid in its capsule
@@ -111,6 +112,7 @@ struct ctm_chunk {
  */
 struct ctm_track {
 	struct list_head list;
+	struct ctm_process *p;
 	struct mmu_notifier notifier;
 	spinlock_t lock;	/* see above */
 	u32 pid;

@@ -144,6 +144,7 @@ struct ctm_process {
 	u64 copy_cpu_ns;		/* that copy's CPU time */
 	bool arriving;			/* restored, but the source has not sent RELEASED */
 	u32 attempt;			/* handoffs tried in this epoch */
+	bool uses_soft_dirty;		/* no lock: a member has cleared its soft-dirty bits */
 	u32 precopy_failures;		/* failed attempts with rounds since the last request */
 	struct ctm_mig_src *under_way;	/* the outgoing handoff; holds no reference */
 	bool sockets_saved;		/* no lock: a checkpoint has sockets of it that are here */
