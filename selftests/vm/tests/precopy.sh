@@ -24,12 +24,25 @@ has_freed() { (($(available_kib "$1") > $2 - 8192)); }
 test_precopy() {
 	local before frozen
 
-	start heap 12 warm || return
+	(($#)) || set -- heap 12 warm
+	start "$@" || return
 	before=$(counter_of n1 precopy_bytes)
 	precopy n2 || return
 	frozen=$((bytes - $(counter_of n1 precopy_bytes) + before))
 	((bytes > 12 << 20 && frozen < 3 << 20)) || { echo "$frozen bytes while frozen"; return 1; }
 	stop
+}
+
+test_precopy_unseen() { start unseen "$@" && precopy n2 --bandwidth 2M && stop; }
+
+test_precopy_async() {
+	local status=0 limit='cd /sys/fs/cgroup; echo +io >cgroup.subtree_control
+		echo "$(stat -c %Hd:%Ld /local) riops=5" >"$(cut -d/ -f2 /proc/"$(pgrep -nx unseen)"/cgroup)/io.max"'
+
+	as n1 sh -c 'yes N | head -c 4096 >"$0"; sync' "/local/async.$count" &&
+		start unseen async "/local/async.$count" && on n1 sh -ec "$limit" &&
+		precopy n2 --bandwidth 2M && stop || status=1
+	on n1 sh -c 'echo -io >/sys/fs/cgroup/cgroup.subtree_control' && return $status
 }
 
 # The job is small when its migration begins, and large when the destination has answered.
@@ -265,6 +278,10 @@ precopy_tests() {
 	add - "pre-copy: a job that grows before it is frozen" test_precopy_grown
 	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
+	add debug "pre-copy: a heap outgrows its window" test_precopy unseen growing
+	add - "pre-copy: a forced write between two merges" test_precopy_unseen forced
+	add gate "pre-copy: inherited memory merges with its reserve" test_precopy_unseen reserved
+	add - "pre-copy: asynchronous reads" test_precopy_async
 	add debug "pre-copy: shared memory" test_precopy_shared
 	add debug,soak,slow "pre-copy: random changes" test_precopy_random
 	add debug,slow "pre-copy: lanes, random changes" with_lanes test_precopy_random

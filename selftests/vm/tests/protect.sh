@@ -67,6 +67,18 @@ test_protect_increments() {
 	fails as n1 ls $protect_dir && stop && poll 20 protect_has_nothing
 }
 
+test_protect_twins() {
+	local run_options=(--protect 1s --to n2)
+
+	start unseen twins && is_saved && loses n2 && protect_recovers && regains n2 && stop
+}
+
+test_protect_watcher() {
+	local run_options=(--protect 1s)
+
+	start unseen watcher && says "$OUT" ^written && is_saved && is_saved && stop
+}
+
 # The host loses power and comes back. Nobody helps.
 test_protect_crash() {
 	local waiter status=0
@@ -372,6 +384,8 @@ test_protect_folds() {
 }
 
 protect_tests() {
+	add slow "protect: pages that are made to collide" test_protect_twins
+	add - "protect: a job that clears its soft-dirty bits" test_protect_watcher
 	add gate,debug "protect: increments" test_protect_increments
 	add slow "protect: the host crashes" test_protect_crash
 	add slow "protect: a listener and appends, and the host crashes" test_protect_socket

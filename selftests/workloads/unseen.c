@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Changes of memory that a dirty page tracker can miss.
+ *
+ *   unseen STOP forced|reserved|growing|watcher|twins
+ *   unseen STOP async FILE     FILE starts with a page of 'N', and is on a slow disk
+ */
+#include "workload.h"
+#include <fcntl.h>
+#include <linux/aio_abi.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#define PAGE	4096ul
+#define MIB	(1ul << 20)
+#define BASE	((char *)0x200000000ul)
+#define RW	(PROT_READ | PROT_WRITE)
+#define PROBES	8
+#define TWINS	4096
+
+static volatile char *probes;
+
+static char *map(void *at, size_t size, int prot, int flags)
+{
+	char *p = mmap(at, size, prot, MAP_PRIVATE | MAP_ANONYMOUS | flags | (at ? MAP_FIXED : 0),
+		       -1, 0);
+
+	MUST(p != MAP_FAILED);
+	return p;
+}
+
+static uint64_t random_word(void)
+{
+	static uint64_t count;
+
+	count++;
+	return XXH64(&count, sizeof(count), 0);
+}
+
+static char *fill(char *p, size_t size)
+{
+	for (size_t i = 0; i < size / 8; i++)
+		((uint64_t *)p)[i] = random_word();
+	return p;
+}
+
+/* Has the tracker write-protected the memory since the last call? */
+static bool round_began(void)
+{
+	struct rusage before, after;
+
+	getrusage(RUSAGE_SELF, &before);
+	for (int i = 0; i < PROBES; i++)
+		probes[i * PAGE]++;
+	getrusage(RUSAGE_SELF, &after);
+	return after.ru_minflt - before.ru_minflt >= PROBES / 2;
+}
+
+static void await_first_round(void)
+{
+	probes = map(BASE - 4 * MIB, PROBES * PAGE, RW, 0);
+	round_began();
+	work_ready();
+	while (!round_began() && VERIFY(working()))
+		pause_ms(20);
+}
+
+/* One merge sets VM_SOFTDIRTY before a forced write, and another clears it. */
+static void forced(void)
+{
+	int fd;
+
+	fill(map(NULL, 12 * MIB, RW, MAP_NORESERVE), 12 * MIB);
+	memset(map(BASE, 8 * PAGE, RW, MAP_NORESERVE), 'o', 8 * PAGE);
+	MUST(!mprotect(BASE, 8 * PAGE, PROT_READ) && !mprotect(BASE, PAGE, PROT_NONE));
+	await_first_round();
+	pause_ms(2000);		/* for the round to pass these pages */
+	map(BASE + 8 * PAGE, PAGE, PROT_READ, MAP_NORESERVE);
+	fd = open("/proc/self/mem", O_RDWR);
+	if (pwrite(fd, "N", 1, (off_t)BASE + 4 * PAGE) != 1)
+		MUST(errno == EIO);	/* this kernel forbids it */
+	close(fd);
+	MUST(!mprotect(BASE, PAGE, PROT_READ));
+}
+
+/* The committed and the reserved half must still merge after the move. */
+static void reserved(void)
+{
+	pid_t child;
+
+	MUST(!mprotect(map(BASE, 16 * MIB, PROT_NONE, 0), 8 * MIB, RW));
+	fill(BASE, 8 * MIB);
+	MUST((child = fork()) >= 0);
+	while (!child)
+		pause();
+	work_ready();
+	work_idle();
+	kill(child, SIGKILL);
+	MUST(!mprotect(BASE, 16 * MIB, RW));
+	VERIFY(mremap(BASE, 16 * MIB, 32 * MIB, MREMAP_MAYMOVE) != MAP_FAILED);
+}
+
+static void growing(void)
+{
+	fill(map(BASE, 12 * MIB, RW, MAP_NORESERVE), 12 * MIB);
+	await_first_round();
+	map(BASE + 12 * MIB, 1200 * MIB, RW, MAP_NORESERVE);
+}
+
+/* Reads are in flight at the second scan, and the context is gone by the third. */
+static void async(const char *path)
+{
+	char *ballast = fill(map(NULL, 20 * MIB, RW, 0), 20 * MIB);
+	struct iocb read = { .aio_nbytes = PAGE }, *list = &read;
+	aio_context_t context = 0;
+	struct io_event event;
+
+	memset(map(BASE, MIB, RW, 0), 'o', MIB);
+	await_first_round();
+	fill(ballast, 12 * MIB);
+	read.aio_fildes = open(path, O_RDONLY | O_DIRECT);
+	MUST(!syscall(SYS_io_setup, 16, &context));
+	for (size_t i = 0; i < MIB / PAGE && !round_began(); i++) {
+		read.aio_buf = (uintptr_t)BASE + i * PAGE;
+		MUST(syscall(SYS_io_submit, context, 1, &list) == 1);
+		if (i >= 8)
+			syscall(SYS_io_getevents, context, 1, 1, &event, NULL);
+	}
+	syscall(SYS_io_destroy, context);
+	close(read.aio_fildes);
+}
+
+/* The files of /proc are open only for a moment. */
+static void watcher(void)
+{
+	uint64_t entry;
+	int fd;
+
+	await_first_round();
+	MUST(write(fd = open("/proc/self/clear_refs", O_WRONLY), "4", 1) == 1 && !close(fd));
+	probes[0]++;
+	puts("written");
+	fflush(stdout);
+	work_idle();
+	MUST(pread(open("/proc/self/pagemap", O_RDONLY), &entry, 8, (off_t)probes / PAGE * 8) == 8);
+	VERIFY(entry >> 55 & 1);
+}
+
+/*
+ * XXH3 adds its seed to public keys, so their difference is known. Each pair of pages guesses the
+ * XOR of two keys, and collides if that is right.
+ */
+static void twins(void)
+{
+	uint64_t key[24], (*page)[PAGE / 8] = (void *)map(BASE, 2 * TWINS * PAGE, RW, 0);
+	int a = 0, b = 0, least = 64, lane;
+
+	memcpy(key, XXH3_kSecret, sizeof(key));
+	for (int i = 0; i < 23; i++) {
+		for (int k = i + 2; k < 23 && k < i + 16; k += 2) {
+			uint32_t d = (key[i] - key[k]) >> 32;
+
+			if (!((key[i] ^ key[k]) & 1) && __builtin_popcount(d ^ 3 * d) < least)
+				least = __builtin_popcount(d ^ 3 * d), a = i, b = k;
+		}
+	}
+	lane = b > 15 ? b - 15 : 0;
+	for (int i = 0; i < 2 * TWINS; i += 2) {
+		uint64_t seed = random_word(), guess = ((key[a] + seed) ^ (key[b] + seed)) >> 32 << 32;
+
+		for (int k = 0; k < 2; k++) {
+			page[i + k][300] = i + 1;
+			page[i + k][(a - lane) * 8 + lane] = k;
+			page[i + k][(b - lane) * 8 + lane] = guess | !k;
+		}
+	}
+	work_ready();
+	work_idle();
+	for (int i = 0; i < 2 * TWINS; i += 2)
+		VERIFY(memcmp(page[i], page[i + 1], PAGE));
+}
+
+/* Where a mode checks nothing itself, the migration's verify mode does. */
+int main(int argc, char **argv)
+{
+	work_begin(argc, argv);
+	MUST(argc > 2);
+	if (!strcmp(argv[2], "forced"))
+		forced();
+	else if (!strcmp(argv[2], "reserved"))
+		reserved();
+	else if (!strcmp(argv[2], "growing"))
+		growing();
+	else if (!strcmp(argv[2], "watcher"))
+		watcher();
+	else if (!strcmp(argv[2], "twins"))
+		twins();
+	else
+		async(argv[3]);
+	work_idle();
+	return work_end();
+}
