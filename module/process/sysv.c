@@ -23,6 +23,7 @@
 
 struct claim {
 	struct ctm_process *p;		/* holds no reference; see ctm_ipc_forget() */
+	kuid_t creator;			/* the id may pass to another user's object */
 	bool shared, lent;
 	bool dormant;			/* @p has only created the object; it stays at home */
 	u64 lost_with;			/* a process; @p is NULL from then on */
@@ -55,12 +56,15 @@ struct kern_ipc_perm *ctm_ipc_find(struct ipc_namespace *ns, enum ctm_ipc_kind k
 	return o && o->id == id && !READ_ONCE(o->deleted) ? o : NULL;
 }
 
-static bool exists(unsigned long key)
+/* Does the object exist? Unless @c is NULL, it must be one that this claim can mean. */
+static bool exists(unsigned long key, const struct claim *c)
 {
+	const struct kern_ipc_perm *o;
 	bool ret;
 
 	rcu_read_lock();
-	ret = ctm_ipc_find(ctm_ipc_node(), (key >> 32) - 1, (u32)key);
+	o = ctm_ipc_find(ctm_ipc_node(), (key >> 32) - 1, (u32)key);
+	ret = o && (!c || uid_eq(o->cuid, c->creator));
 	rcu_read_unlock();
 	return ret;
 }
@@ -82,7 +86,7 @@ static void drop_claims(struct ctm_process *p, bool all)
 	struct claim *c;
 
 	xa_for_each(&claims, key, c)
-		if (c->p == p && (all || !exists(key)))
+		if (c->p == p && (all || !exists(key, c)))
 			drop_claim(key, c);
 }
 
@@ -90,13 +94,13 @@ static struct claim *find_claim(unsigned long key)
 {
 	struct claim *c = xa_load(&claims, key);
 
-	if (!c || !c->p || !READ_ONCE(c->p->ended))
+	if (!c || (exists(key, c) && (!c->p || !READ_ONCE(c->p->ended))))
 		return c;
 	drop_claim(key, c);
 	return NULL;
 }
 
-static struct claim *add_claim(struct ctm_process *p, unsigned long key)
+static struct claim *add_claim(struct ctm_process *p, unsigned long key, kuid_t creator)
 {
 	struct claim *c;
 
@@ -108,6 +112,7 @@ static struct claim *add_claim(struct ctm_process *p, unsigned long key)
 		return NULL;
 	}
 	c->p = p;
+	c->creator = creator;
 	p->ipc_claims++;
 	return c;
 }
@@ -176,7 +181,7 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 	if (c)
 		c->dormant = false;
 	else if (unused)
-		c = add_claim(p, key);
+		c = add_claim(p, key, o->cuid);
 	if (c && !c->p) {
 		borrower = ERR_PTR(-EIDRM);
 	} else if (c && c->p != p) {
@@ -201,7 +206,7 @@ void ctm_ipc_attached(struct ctm_process *p, int id)
 	o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEGMENTS, id);
 	xa_lock(&claims);
 	if (o && from_kuid(&init_user_ns, o->cuid) == READ_ONCE(p->uid) && !find_claim(key))
-		add_claim(p, key);
+		add_claim(p, key, o->cuid);
 	xa_unlock(&claims);
 	rcu_read_unlock();
 }
@@ -231,7 +236,7 @@ void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
 			continue;
 		key = key_of(CTM_IPC_SEGMENTS, o->id);
 		xa_lock(&claims);
-		c = find_claim(key) ? NULL : add_claim(p, key);
+		c = find_claim(key) ? NULL : add_claim(p, key, o->cuid);
 		if (c)
 			c->dormant = true;
 		xa_unlock(&claims);
@@ -246,7 +251,7 @@ bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool l
 
 	xa_lock(&claims);
 	c = xa_load(&claims, key_of(kind, id));
-	ret = c && c->p == p && !c->shared && !c->dormant;
+	ret = c && c->p == p && !c->shared && !c->dormant && exists(key_of(kind, id), c);
 	if (ret && lend)
 		c->lent = true;
 	xa_unlock(&claims);
@@ -258,7 +263,7 @@ int ctm_ipc_shared(const struct ctm_process *p, int *id)
 	unsigned long key = READ_ONCE(p->ipc_shared);
 
 	*id = (u32)key;
-	return key && exists(key) ? (key >> 32) - 1 : -ENOENT;
+	return key && exists(key, NULL) ? (key >> 32) - 1 : -ENOENT;
 }
 
 bool ctm_ipc_return(struct ctm_process *p, u32 kind, int id, bool test)
@@ -268,7 +273,7 @@ bool ctm_ipc_return(struct ctm_process *p, u32 kind, int id, bool test)
 
 	xa_lock(&claims);
 	c = xa_load(&claims, key_of(kind, id));
-	ret = c && c->p == p && c->lent && !READ_ONCE(p->here);
+	ret = c && c->p == p && c->lent && !READ_ONCE(p->here) && exists(key_of(kind, id), c);
 	if (ret && !test)
 		c->lent = false;
 	xa_unlock(&claims);
@@ -285,7 +290,7 @@ bool ctm_ipc_abandon(struct ctm_process *p)
 		return false;
 	xa_lock(&claims);
 	xa_for_each(&claims, key, c) {
-		if (c->p != p || !c->lent || !exists(key))
+		if (c->p != p || !c->lent || !exists(key, c))
 			continue;
 		p->ipc_claims--;
 		c->p = NULL;
@@ -313,7 +318,7 @@ bool ctm_ipc_next_lost(u32 *kind, u64 *id, u64 *gpid)
 	xa_for_each(&claims, key, c) {
 		if (c->p)
 			continue;
-		if (!c->told && exists(key)) {
+		if (!c->told && exists(key, c)) {
 			c->told = true;
 			*kind = (key >> 32) - 1;
 			*id = (u32)key;

@@ -134,6 +134,7 @@ struct restore {
 	struct rights *rights;	/* descriptors for the next socket message */
 	struct pty_obj *ptys;	/* newest first */
 
+	struct segment *segments;
 	struct attachment *attachments;	/* System V shared memory; see sysv.c */
 	struct file_copy *copies;	/* mapped files that came by content; see mm.c */
 	struct area *areas;	/* sorted by address */

@@ -5,6 +5,8 @@
  * On a remote host the IPC namespace is new, and each object is created with its old id, which is
  * requested through /proc/sys/kernel/{shm,sem}_next_id.  At home the namespace is the node's.  The
  * original usually still exists there, and gets the contents back.
+ *
+ * The user can remove an object at any moment, and its id can then name anybody's new one.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -18,8 +20,6 @@
 
 /* A call on an object that does not wait for the return of the process that is being restored. */
 #define IPC(call, a, b, c, d)	SYS(call, a, b, c, d, 0, CTM_IPC_RESTORER)
-/* A call on an object of the program. Its mode may deny access even to its creator. */
-#define OWN_IPC(r, ...)	retry_with_cap(r, CAP_IPC_OWNER, IPC(__VA_ARGS__))
 
 /* An image may name any id, so only an object that the program's user has created is accepted. */
 static bool is_original(const struct ipc64_perm *perm, __u32 key)
@@ -49,6 +49,51 @@ static void id_check(struct restore *r, const char *what, __u32 id, long got)
 
 /* ---- segments ---------------------------------------------------------------- */
 
+/* What a FILE record has made or found under an id. */
+struct segment {
+	struct segment *next;
+	__u32 id, creator;
+	__u64 size;
+};
+
+static void segment_add(struct restore *r, __u32 id, __u64 size)
+{
+	struct segment *s = restore_alloc(r, sizeof(*s));
+
+	*s = (struct segment){ r->segments, id, SYS(geteuid), size };
+	r->segments = s;
+}
+
+static const struct segment *segment_of(struct restore *r, __u32 id)
+{
+	for (const struct segment *s = r->segments; s; s = s->next)
+		if (s->id == id)
+			return s;
+	restore_fail(r, EBADMSG, "shared memory %u: unknown", id);
+}
+
+static bool segment_stat(__u32 id, struct shmid64_ds *ds)
+{
+	return IPC(shmctl, id, SHM_STAT_ANY, ds, 0) == id;
+}
+
+/*
+ * The mode may deny access even to the creator.  Only an attached segment keeps its id, so the
+ * check has to follow.  Return the address, or -errno.
+ */
+static long segment_map(struct restore *r, __u32 id, __u64 address, int flags)
+{
+	const struct segment *s = segment_of(r, id);
+	long at = retry_with_cap(r, CAP_IPC_OWNER, IPC(shmat, id, address, flags, 0));
+	struct shmid64_ds ds;
+
+	if (sys_failed(at) ||
+	    (segment_stat(id, &ds) && ds.shm_perm.cuid == s->creator && ds.shm_segsz == s->size))
+		return at;
+	SYS(shmdt, at);
+	restore_fail(r, ESTALE, "shared memory %u: it has been replaced", id);
+}
+
 /* Clear the original of a segment for its new contents.  Return false if there is none. */
 static bool segment_reuse(struct restore *r, const struct ctm_rec_file *rec)
 {
@@ -57,7 +102,7 @@ static bool segment_reuse(struct restore *r, const struct ctm_rec_file *rec)
 	long at;
 
 	for (int tries = DETACH_TRIES; ; tries--) {
-		if (OWN_IPC(r, shmctl, id, IPC_STAT, &ds, 0) || !is_original(&ds.shm_perm, rec->u[1]) ||
+		if (!segment_stat(id, &ds) || !is_original(&ds.shm_perm, rec->u[1]) ||
 		    ds.shm_segsz != rec->size)
 			return false;
 		if (!ds.shm_nattch)
@@ -66,7 +111,8 @@ static bool segment_reuse(struct restore *r, const struct ctm_rec_file *rec)
 			restore_fail(r, EBUSY, "shared memory %u: another process has it attached", id);
 		sys_nap(DETACH_PAUSE_US);
 	}
-	at = restore_must(r, OWN_IPC(r, shmat, id, 0, 0, 0), "shared memory %u", id);
+	segment_add(r, id, rec->size);
+	at = restore_must(r, segment_map(r, id, 0, 0), "shared memory %u", id);
 	restore_must(r, SYS(madvise, at, rec->size, MADV_REMOVE), "shared memory %u: old contents", id);
 	SYS(shmdt, at);
 	return true;
@@ -87,6 +133,7 @@ __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
 		if (!removed && id >= 0 && id != (long)rec->u[0])
 			IPC(shmctl, id, IPC_RMID, 0, 0);
 		id_check(r, "shared memory", removed && id >= 0 ? id : (long)rec->u[0], id);
+		segment_add(r, id, rec->size);
 	}
 	restore_must(r, IPC(shmctl, id, IPC_SET, &ds, 0), "shared memory %u: owner", (__u32)id);
 	return id;
@@ -94,15 +141,12 @@ __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
 
 static __u64 segment_bytes(struct restore *r, __u32 id)
 {
-	struct shmid64_ds ds;
-
-	restore_must(r, OWN_IPC(r, shmctl, id, IPC_STAT, &ds, 0), "shared memory %u", id);
-	return (ds.shm_segsz + CTM_PAGE - 1) & ~(__u64)(CTM_PAGE - 1);
+	return (segment_of(r, id)->size + CTM_PAGE - 1) & ~(__u64)(CTM_PAGE - 1);
 }
 
 void sysv_early(struct restore *r, __u32 id, const struct ctm_rec_file *rec)
 {
-	long at = restore_must(r, OWN_IPC(r, shmat, id, 0, 0, 0), "shared memory %u: contents", id);
+	long at = restore_must(r, segment_map(r, id, 0, 0), "shared memory %u: contents", id);
 
 	early_fill(r, rec, segment_bytes(r, id), -1, (char *)at);
 	SYS(shmdt, at);
@@ -115,7 +159,7 @@ void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec)
 
 	if (rec->off > len || rec->len > len - rec->off)
 		restore_fail(r, EBADMSG, "shared memory %u: contents past its end", id);
-	at = restore_must(r, OWN_IPC(r, shmat, id, 0, 0, 0), "shared memory %u: contents", id);
+	at = restore_must(r, segment_map(r, id, 0, 0), "shared memory %u: contents", id);
 	memcpy((char *)at + rec->off, rec->data, rec->len);
 	SYS(shmdt, at);
 }
@@ -193,10 +237,10 @@ void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec)
 		return;
 	}
 	if (rec->off < rec->start)
-		at = OWN_IPC(r, shmat, id, base, flags, 0);
+		at = segment_map(r, id, base, flags);
 	if (sys_failed(at)) {
 		place_keep(r, rec);
-		at = restore_must(r, OWN_IPC(r, shmat, id, 0, flags, 0), "memory at %llx: shared memory %u", rec->start, id);
+		at = restore_must(r, segment_map(r, id, 0, flags), "memory at %llx: shared memory %u", rec->start, id);
 	}
 	part_place(r, rec, at, rec->off, all);
 	attachment_add(r, id, base, rec->start);
@@ -218,7 +262,7 @@ void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec)
 	struct semid64_ds old;
 	long id;
 
-	if (OWN_IPC(r, semctl, rec->id, 0, IPC_STAT, &old) || !is_original(&old.sem_perm, rec->key) ||
+	if (IPC(semctl, rec->id, 0, SEM_STAT_ANY, &old) != rec->id || !is_original(&old.sem_perm, rec->key) ||
 	    old.sem_nsems != rec->n) {
 		id_choose(r, "/proc/sys/kernel/sem_next_id", rec->id);
 		id = SYS(semget, (int)rec->key, rec->n, IPC_CREAT | IPC_EXCL | (rec->mode & IPC_RIGHTS));
@@ -226,11 +270,15 @@ void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec)
 			IPC(semctl, id, 0, IPC_RMID, 0);
 		id_check(r, "semaphores", rec->id, id);
 	}
+	/* Nothing can pin a set, so no capability is used: its creator may change the mode. */
+	ds.sem_perm.mode |= 0600;
+	restore_must(r, IPC(semctl, rec->id, 0, IPC_SET, &ds), "semaphores %u: mode", rec->id);
+	ds.sem_perm.mode = rec->mode & IPC_RIGHTS;
 	if (rec->mode & CTM_SEMAPHORES_USED) {	/* a successful operation sets sem_otime */
-		OWN_IPC(r, semctl, rec->id, 0, SETVAL, 0);
-		OWN_IPC(r, semop, rec->id, &zero, 1, 0);
+		IPC(semctl, rec->id, 0, SETVAL, 0);
+		IPC(semop, rec->id, &zero, 1, 0);
 	}
-	restore_must(r, OWN_IPC(r, semctl, rec->id, 0, SETALL, rec->value),
+	restore_must(r, IPC(semctl, rec->id, 0, SETALL, rec->value),
 		     "semaphores %u: values", rec->id);
 	restore_must(r, IPC(semctl, rec->id, 0, IPC_SET, &ds), "semaphores %u: owner", rec->id);
 }

@@ -9,6 +9,8 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
 #include <sys/sem.h>
 #include <sys/shm.h>
 #include <sys/stat.h>
@@ -119,6 +121,22 @@ static void send_data(void)
 	}
 }
 
+/* GETALL takes no length, and a larger set may have the id by now. A guard page ends the copy. */
+static bool get_values(int id, void *to, size_t size)
+{
+	size_t room = (size + PAGE - 1) / PAGE * PAGE;
+	char *at = mmap(NULL, room + PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	bool got;
+
+	if (at == MAP_FAILED)
+		return false;
+	got = !mprotect(at, room, PROT_READ | PROT_WRITE) && !semctl(id, 0, GETALL, at);
+	if (got)
+		memcpy(to, at, size);
+	munmap(at, room + PAGE);
+	return got;
+}
+
 static void send_set(void)
 {
 	struct semid_ds ds;
@@ -128,7 +146,7 @@ static void send_set(void)
 	if (id < 0 || ds.sem_nsems > FRAME_DATA_MAX / sizeof(unsigned short))
 		return;
 	frame = new_part(CTM_HOMEFS_SEMAPHORES, id, 0, ds.sem_nsems * sizeof(unsigned short));
-	if (semctl(id, 0, GETALL, data_of(frame)))
+	if (!get_values(id, data_of(frame), ds.sem_nsems * sizeof(unsigned short)))
 		frame_put(frame);
 	else
 		link_queue(&relay.link, frame);

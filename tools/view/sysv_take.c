@@ -39,17 +39,20 @@ static void clear_segment(const struct object_frame *object)
 	long at;
 
 	detach_segment();
-	if (!return_object(object, CTM_HOMEFS_TEST) ||
-	    lent_ipc(SYS_shmctl, object->id, IPC_STAT, &ds, 0))
+	if (!return_object(object, CTM_HOMEFS_TEST))
 		return;
 	at = lent_ipc(SYS_shmat, object->id, 0, 0, 0);
 	if (at == -1)
 		return;
 	segment.id = object->id;
 	segment.at = (char *)at;
-	segment.size = ds.shm_segsz;
-	if (madvise(segment.at, segment.size, MADV_REMOVE))
+	/* Only now can the id not pass to another segment. */
+	if (!return_object(object, CTM_HOMEFS_TEST) ||
+	    lent_ipc(SYS_shmctl, object->id, IPC_STAT, &ds, 0) ||
+	    madvise(segment.at, ds.shm_segsz, MADV_REMOVE))
 		detach_segment();
+	else
+		segment.size = ds.shm_segsz;
 }
 
 static void take_segment(const struct object_frame *object, size_t size, uint16_t flags)
