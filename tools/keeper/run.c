@@ -211,7 +211,10 @@ static void child_credentials(struct start_request *req)
 	child_restrict(req);
 	child_must(req, SYS(setgroups, s->ngroups, s->groups), "groups");
 	child_must(req, SYS(setresgid, s->gid, s->gid, s->gid), "gid");
+	/* With fs.suid_dumpable=1 the user could take the keeper's descriptors before the exec. */
+	sys_prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0);
 	child_must(req, SYS(setresuid, s->uid, s->uid, s->uid), "uid");
+	child_must(req, sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0), "dumpable");
 	if (s->uid)
 		child_drop_capabilities(req);
 	ret = SYS(chdir, req->cwd);

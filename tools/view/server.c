@@ -98,7 +98,8 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 	if (server.uid) {
 		failed = set_capabilities(1u << CAP_SETGID, 1u << CAP_SETGID) ||
 			 setgroups(count, creds->groups) ||
-			 setresgid(creds->gid, creds->gid, creds->gid) || set_capabilities(0, 0);
+			 setresgid(creds->gid, creds->gid, creds->gid) ||
+			 prctl(PR_SET_DUMPABLE, 0) || set_capabilities(0, 0);
 	} else {
 		/* The C library would wait for the other threads. */
 		failed = raise_capabilities(UINT64_MAX) ||
