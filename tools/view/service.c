@@ -28,6 +28,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/descriptors.h"
@@ -501,6 +502,7 @@ static int start(void)
 	watch_start(&service.socket, STDERR_FILENO + 1, accept_client);
 	watch_start(&service.listener, listener.fd, accept_stream);
 	watch_start(&service.signals, open_signals(), read_signal);
+	tzset();	/* the log must not open a file later: this process may be guarding it */
 	watch_start(&service.fanotify,
 		    fanotify_init(FAN_CLASS_CONTENT | FAN_CLOEXEC | FAN_NONBLOCK |
 					  FAN_UNLIMITED_MARKS | FAN_UNLIMITED_QUEUE,
