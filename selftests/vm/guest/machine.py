@@ -546,4 +546,31 @@ def test_sparse_huge(job):
     job("m[0], m[3 << 20], m[-1]", (1, 2, 3))
 
 
+def test_replaced_segment(job):
+    """During a restore, the id of the user's segment passes to a secret of root."""
+    os.chmod(".", 0o777)
+    job("os.setgroups([]); os.setgid(4000); os.setuid(4000); libc.prctl(4, 1)")     # dumpable
+    segment = job.value("libc.shmget(0, 4096, 0o600)")
+    job(f"memory = libc.shmat({segment}, ctypes.c_long(1 << 33), 0)")
+    job("fd = os.open('gate', os.O_CREAT, 0o600); libc.mmap(None, 1, 1, 2, fd, 0); os.close(fd)")
+    assert "bytes=" in job.ctl("checkpoint", "--kill", job.gpid, "image")
+    job.run.wait()
+    libc.shmctl(segment, 0, None)       # IPC_RMID
+    gate, replaced = must(libc.fanotify_init(4, 0)), False
+    must(libc.fanotify_mark(gate, 1, ctypes.c_long(0x10000), -100, b"gate"))    # FAN_OPEN_PERM
+    restore = subprocess.Popen([sys.argv[2], "restore", "image"], stdin=subprocess.DEVNULL,
+                               stderr=subprocess.PIPE, text=True)
+    while restore.poll() is None:
+        if not select.select([gate], [], [], .1)[0]:
+            continue
+        (fd,) = struct.unpack_from("i", os.read(gate, 24), 16)
+        if not replaced and not libc.shmctl(segment, 0, None):
+            os.system(f"echo {segment} >/proc/sys/kernel/shm_next_id")
+            replaced = libc.shmget(0, 4096, 0o600) == segment
+        os.write(gate, struct.pack("ii", fd, 1))
+    libc.shmctl(segment, 0, None)
+    said = restore.stderr.read()
+    assert replaced and "it has been replaced" in said, (replaced, restore.returncode, said)
+
+
 run_test(globals()["test_" + sys.argv[1]])
