@@ -41,6 +41,7 @@
 #include <linux/mm.h>
 #include <linux/personality.h>
 #include <linux/sched.h>
+#include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
@@ -55,11 +56,13 @@
 
 #define MARK		(0x43544dull << 32)
 #define PROBES		3	/* tries for a thread that is awake in such a call */
+#define PATIENCE	(10 * HZ)	/* for the memory of all threads together */
 #define RED_ZONE	128
 
 struct wait {
 	const struct ctm_timeout *to;	/* describes the interrupted call, or NULL */
 	s64 deadline;
+	u64 exec_id, ip, sp, arg;	/* identify that call; @arg is its timeout */
 	bool marked;			/* its saved system call number has MARK set */
 	bool found;			/* @deadline belongs to the marked call */
 };
@@ -219,9 +222,8 @@ static unsigned long *pt_reg(struct pt_regs *regs, enum ctm_timeout_reg reg)
 	}
 }
 
-/* Identify the interrupted call of @t. @arg receives its timeout argument. Needs task_lock(). */
-static const struct ctm_timeout *find_interrupted_call(struct task_struct *t, struct wait *w,
-						       u64 *arg)
+/* Identify the interrupted call of @t. Needs task_lock(). */
+static const struct ctm_timeout *find_interrupted_call(struct task_struct *t, struct wait *w)
 {
 	struct pt_regs *regs = saved_regs(t);
 	const struct ctm_timeout *to = NULL;
@@ -236,8 +238,12 @@ static const struct ctm_timeout *find_interrupted_call(struct task_struct *t, st
 	/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 	if (t->frozen && !smp_load_acquire(&t->on_cpu) && interrupted(regs))
 		to = ctm_call_timeout(nr);
-	if (to)
-		*arg = *pt_reg(regs, to->reg);
+	if (to) {
+		w->exec_id = t->self_exec_id;
+		w->ip = regs->ip;
+		w->sp = regs->sp;
+		w->arg = *pt_reg(regs, to->reg);
+	}
 	return to;
 }
 
@@ -254,19 +260,20 @@ static s64 requested_timeout(struct task_struct *t, const struct ctm_timeout *to
 
 void ctm_waits_settle(struct ctm_waits *ws)
 {
+	unsigned long until = jiffies + PATIENCE;
 	const struct ctm_timeout *to;
 	unsigned int i;
-	u64 arg = 0;
 	s64 ns, latest;
 
 	for (i = 0; ws && i < ws->n; i++) {
 		struct wait *w = &ws->w[i];
 
 		task_lock(ws->tasks[i]);
-		to = find_interrupted_call(ws->tasks[i], w, &arg);
+		to = find_interrupted_call(ws->tasks[i], w);
 		task_unlock(ws->tasks[i]);
 		if (to) {
-			ns = requested_timeout(ws->tasks[i], to, arg);
+			ns = time_after(jiffies, until) ? -1 :
+			     requested_timeout(ws->tasks[i], to, w->arg);
 			latest = ktime_get_ns() + ns;	/* as if the call had just begun */
 			if (!w->found || (ns >= 0 && w->deadline > latest))
 				w->deadline = latest;
@@ -334,34 +341,49 @@ int ctm_sleep_set(u32 nr, s64 ns)
 	return 0;
 }
 
+/*
+ * Return the registers of @t if it is still frozen in the call of @w. Its user can have thawed it
+ * by moving it to another cgroup, and it may run a set-user-ID program by now. Needs task_lock().
+ */
+static struct pt_regs *regs_of_call(struct task_struct *t, const struct wait *w)
+{
+	struct pt_regs *regs = saved_regs(t);
+
+	return regs && t->frozen && t->self_exec_id == w->exec_id && interrupted(regs) &&
+	       ctm_call_timeout((u32)regs->orig_ax) == w->to && regs->ip == w->ip &&
+	       regs->sp == w->sp && *pt_reg(regs, w->to->reg) == w->arg ? regs : NULL;
+}
+
 static void store_remaining(struct task_struct *t, const struct wait *w)
 {
 	struct pt_regs *regs;
-	u64 reg = 0, sp = 0;
+	u64 reg = w->arg;
 
 	task_lock(t);
-	regs = saved_regs(t);
-	if (regs) {
-		reg = *pt_reg(regs, w->to->reg);
-		sp = regs->sp;
-	}
+	regs = regs_of_call(t, w);
 	task_unlock(t);
-	if (!regs || ctm_timeout_set(t, w->to, &reg, sp, w->deadline - (s64)ktime_get_ns()))
+	if (!regs || ctm_timeout_set(t, w->to, &reg, w->sp, w->deadline - (s64)ktime_get_ns()))
 		return;
 	task_lock(t);
-	regs = saved_regs(t);
-	if (regs)			/* still frozen, or exiting */
+	regs = regs_of_call(t, w);
+	if (regs)
 		*pt_reg(regs, w->to->reg) = reg;
 	task_unlock(t);
 }
 
 void ctm_waits_go_on(struct ctm_waits *ws)
 {
+	unsigned long until = jiffies + PATIENCE;
 	unsigned int i;
 
-	for (i = 0; ws && i < ws->n; i++)
-		if (ws->w[i].to)
-			store_remaining(ws->tasks[i], &ws->w[i]);
+	for (i = 0; ws && i < ws->n && time_before(jiffies, until); i++) {
+		struct rw_semaphore *no_exec = &ws->tasks[i]->signal->exec_update_lock;
+
+		if (!ws->w[i].to || !down_read_trylock(no_exec))
+			continue;
+		store_remaining(ws->tasks[i], &ws->w[i]);
+		up_read(no_exec);
+	}
 }
 
 void ctm_waits_free(struct ctm_waits *ws)

@@ -573,4 +573,37 @@ def test_replaced_segment(job):
     assert replaced and "it has been replaced" in said, (replaced, restore.returncode, said)
 
 
+def sleeping_member(job, then):
+    """Start a member that sleeps in select(2) until it is thawed. Return its pid on this node."""
+    job("import signal")
+    job(f"""if not os.fork():
+    signal.signal(signal.SIGUSR1, lambda *_: ({then}, libc.prctl(15, b'thawed')))
+    libc.prctl(15, b'sleeper')
+    select.select([], [], [], 900)""")
+    return await_call("sleeper", 270)
+
+
+def await_call(name, number):
+    subprocess.run(f"until grep -qs '^{number} ' /proc/$(pgrep -x {name})/syscall; do :; done",
+                   shell=True, timeout=60)
+    return int(subprocess.getoutput(f"pgrep -x {name}"))
+
+
+def thaw(pid):
+    """A user can do this if the job is in a delegated cgroup, as under systemd."""
+    os.system(f"kill -USR1 {pid}; echo {pid} >/sys/fs/cgroup/cgroup.procs")
+
+
+def test_thawed_exec(job):
+    """The resume must not store the old call's timeout in the member's next program."""
+    pid = sleeping_member(job, "os.execlp('sleep', 'sleep', '900')")
+    job.ctl("suspend", job.gpid)
+    thaw(pid)
+    await_call("sleep", 230)
+    registers = open(f"/proc/{pid}/syscall").read()
+    job.ctl("resume", job.gpid)
+    assert open(f"/proc/{pid}/syscall").read() == registers, registers
+    os.kill(pid, 9)
+
+
 run_test(globals()["test_" + sys.argv[1]])
