@@ -316,13 +316,14 @@ static int check_ptrace_policy(struct task_struct *t)
  * The image exposes the memory of every member. A member that is not dumpable hides its memory
  * even from its own user.
  */
-static int check_memory_access(struct checkpoint_ctx *m, struct task_struct **tasks, unsigned int n)
+static int check_memory_access(struct ctm_dump *c)
 {
+	struct checkpoint_ctx *m = container_of(c, struct checkpoint_ctx, cap);
 	unsigned int i;
 	int err;
 
-	for (i = 0; i < n; i++) {
-		struct task_struct *t = tasks[i];
+	for (i = 0; i < c->ntasks; i++) {
+		struct task_struct *t = c->tasks[i];
 
 		if (!represents_member(t))
 			continue;
@@ -354,9 +355,8 @@ static int dump_tasks(struct checkpoint_ctx *m)
 		return n;
 	m->cap.tasks = tasks;
 	m->cap.ntasks = n;
-	err = m->step ? 0 : check_memory_access(m, tasks, n);
-	if (!err)
-		err = ctm_dump_hole(&m->cap);
+	m->cap.may_read = m->step ? NULL : check_memory_access;
+	err = ctm_dump_hole(&m->cap);
 	if (!err)
 		err = ctm_dump_process(&m->cap);
 	ctm_dump_done(&m->cap);

@@ -380,6 +380,10 @@ static int put_set(struct ctm_dump *c, struct task_struct *t)
 		return ctm_fail(c, -EOPNOTSUPP, "has more than %u different credentials: %s",
 				CTM_CREDS_MAX, ctm_refusal_text(c->checkpoint));
 	cred = get_task_cred(t);
+	if (ctm_identities_check(c)) {
+		put_cred(cred);
+		return -EAGAIN;
+	}
 	if (cred->group_info->ngroups > CTM_GROUPS_MAX) {
 		put_cred(cred);
 		return ctm_fail(c, -EOPNOTSUPP, "thread %.16s is in more than %u groups: %s",

@@ -372,7 +372,7 @@ static int put_end(struct ctm_dump *c)
 {
 	struct ctm_rec_end end = { .records = c->records, .pages = c->pages };
 
-	return ctm_put(c, CTM_REC_END, &end, sizeof(end));
+	return ctm_identities_check(c) ?: ctm_put(c, CTM_REC_END, &end, sizeof(end));
 }
 
 typedef int (*step_fn)(struct ctm_dump *c);
@@ -455,11 +455,15 @@ int ctm_dump_process(struct ctm_dump *c)
 	xa_init(&s->common);
 	c->records = 0;
 	c->pages = 0;
-	err = check_again(c);
+	err = ctm_identities_take(c);
+	if (!err && c->may_read)
+		err = c->may_read(c);
+	if (!err)
+		err = check_again(c);
 	if (!err)
 		err = hold_members(c, s);
 	if (!err)
-		err = gather_state(c, s);
+		err = gather_state(c, s) ?: ctm_identities_check(c);
 	if (!err)
 		err = ctm_platform_check(c);
 	if (!err)
@@ -482,6 +486,7 @@ void ctm_dump_done(struct ctm_dump *c)
 	c->priv = NULL;
 	ctm_files_put(&s->files);
 	ctm_creds_put(s);
+	ctm_identities_put(s);
 	ctm_tgroups_put(&s->tree);
 	ctm_tasks_put(s->tasks, s->ntasks);
 	xa_destroy(&s->sent);

@@ -113,6 +113,8 @@ struct ctm_dump {
 	u64 records, pages;		/* counted by ctm_put_* */
 	void *buf;			/* CTM_REC_MAX bytes of scratch for records */
 	void *priv;			/* struct ctm_dump_state, until ctm_dump_done() */
+	/* Optional. Checks the right to read @tasks, once a change of them would be noticed. */
+	int (*may_read)(struct ctm_dump *c);
 };
 
 /* Write a record. For ctm_put_buf(), the payload is already in c->buf after the header. */

@@ -210,6 +210,16 @@ void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
 int ctm_dump_tree(struct ctm_dump *c);
 int ctm_dump_next(struct ctm_dump *c);
 
+/* ---- identity.c ---- */
+
+struct ctm_dump_state;
+
+/* Record the credentials and programs of c->tasks, before any check. Return 0 or -errno. */
+int ctm_identities_take(struct ctm_dump *c);
+/* Return 0 if no task has changed them since, or -EAGAIN. */
+int ctm_identities_check(struct ctm_dump *c);
+void ctm_identities_put(struct ctm_dump_state *s);
+
 /* ---- pages.c ---- */
 
 /**
@@ -1045,6 +1055,8 @@ struct ctm_dump_state {
 	unsigned int ncreds, creds_used;
 	struct xarray common;		/* common.c: the common pages by number; referenced */
 	struct xarray sent;		/* pages.c: first sender of each shared page, by pfn */
+	struct ctm_identity *identities;
+	unsigned int nidentities;
 };
 
 static inline struct ctm_dump_state *ctm_state(const struct ctm_dump *c)

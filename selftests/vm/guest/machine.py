@@ -606,4 +606,20 @@ def test_thawed_exec(job):
     os.kill(pid, 9)
 
 
+def test_thawed_dump(job):
+    """A member enters a user namespace while the dump waits to read a mapped file."""
+    job("import mmap; f = open('gate', 'wb+', 0); f.write(b'x'); m = mmap.mmap(f.fileno(), 1)")
+    pid = sleeping_member(job, "must(libc.unshare(0x10000000))")
+    gate = must(libc.fanotify_init(5, 0))
+    must(libc.fanotify_mark(gate, 1, ctypes.c_long(0x10000), -100, b"gate"))    # FAN_OPEN_PERM
+    dump = subprocess.Popen([sys.argv[2], "checkpoint", job.gpid, "image"], stderr=subprocess.PIPE)
+    os.read(gate, 24)
+    thaw(pid)
+    await_call("thawed", 270)
+    os.close(gate)
+    said = dump.stderr.read()
+    os.kill(pid, 9)
+    assert b"has run although" in said, said
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -51,6 +51,7 @@ machine_tests() {
 	add debug "security: root opens nothing below the root directory of a job" test_machine "$USER" own_proc
 	add debug "security: a segment is replaced during a restore" test_machine root replaced_segment
 	add debug "security: a thawed member runs another program" test_machine root thawed_exec
+	add debug "security: a thawed member changes during a dump" test_machine root thawed_dump
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
