@@ -40,12 +40,10 @@ struct file *ctm_open_proc(struct task_struct *member, const char *name)
 	struct task_struct *keeper;
 	struct path root;
 	struct file *f;
-	struct pid *pid;
 	bool found;
 
 	rcu_read_lock();
-	pid = READ_ONCE(member->thread_pid);
-	keeper = pid ? pid_task(find_pid_ns(1, pid->numbers[!!pid->level].ns), PIDTYPE_PID) : NULL;
+	keeper = ctm_keeper_rcu(member);
 	found = keeper && ctm_root_of(keeper, &root);
 	rcu_read_unlock();
 	if (!found)

@@ -197,7 +197,7 @@ struct ctm_tgroup *ctm_tgroups_table(const struct ctm_tgroups *tree, struct ctm_
  */
 int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still);
 /**
- * ctm_keeper_rcu() - find the keeper, which is PID 1 in a task's namespace
+ * ctm_keeper_rcu() - find the keeper, which is PID 1 in a task's capsule
  * @t: task in a capsule
  *
  * The keeper has the settings that every capsule inherits from the node.

@@ -22,14 +22,6 @@ static u32 id_of(const struct task_struct *keeper)
 	return keeper->start_time | 1;
 }
 
-/* Runs under RCU. The task may be in a PID namespace below the capsule's. */
-static struct task_struct *own_keeper(void)
-{
-	const struct pid *pid = task_pid(current);
-
-	return pid->numbers[!!pid->level].ns->child_reaper;
-}
-
 /* Return the hash, or -errno. */
 static s64 hash_mounts(struct task_struct *keeper)
 {
@@ -49,7 +41,7 @@ static s64 hash_mounts(struct task_struct *keeper)
 
 bool ctm_mounts_unnoted(const struct ctm_process *p)
 {
-	struct task_struct *keeper = own_keeper();
+	struct task_struct *keeper = ctm_keeper_rcu(current);
 	struct nsproxy ns;
 
 	return upper_32_bits(READ_ONCE(p->mounts)) != id_of(keeper) && ctm_ns_of(keeper, &ns) &&
@@ -63,7 +55,7 @@ int ctm_mounts_note(struct ctm_process *p)
 	s64 hash;
 
 	rcu_read_lock();
-	keeper = get_task_struct(own_keeper());
+	keeper = get_task_struct(ctm_keeper_rcu(current));
 	rcu_read_unlock();
 	hash = hash_mounts(keeper);
 	/* Another member may have been faster, and may have mounted something since. */

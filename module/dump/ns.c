@@ -68,9 +68,10 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 		return;
 	if (ns.net_ns != &init_net)
 		ctm_stop(x, "is in a network namespace of its own: cannot move");
-	/* The keeper is the leader's parent, both after a start and after a restore. */
 	rcu_read_lock();
-	keeper = pid_alive(x->top) ? get_task_struct(rcu_dereference(x->top->real_parent)) : NULL;
+	keeper = ctm_keeper_rcu(x->top);
+	if (keeper)
+		get_task_struct(keeper);
 	rcu_read_unlock();
 	if (!keeper)
 		return;

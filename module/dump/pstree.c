@@ -440,9 +440,11 @@ struct ctm_tgroup *ctm_tgroups_table(const struct ctm_tgroups *tree, struct ctm_
 
 struct task_struct *ctm_keeper_rcu(struct task_struct *t)
 {
-	struct pid_namespace *ns = task_active_pid_ns(t);
+	const struct pid *pid = READ_ONCE(t->thread_pid);
 
-	return ns ? pid_task(find_pid_ns(KEEPER, ns), PIDTYPE_PID) : NULL;
+	/* The task may be in a namespace below the capsule's. */
+	return pid ? pid_task(find_pid_ns(KEEPER, pid->numbers[!!pid->level].ns), PIDTYPE_PID) :
+		     NULL;
 }
 
 int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still)
