@@ -104,7 +104,7 @@ int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *res
 	err = ctm_route_pass(CTM_RPC_SET, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (err != 1)
 		return err;
-	why[0] = 0;
+	memset(why, 0, CTM_REASON_MAX);
 	err = ctm_may_act(p, &c->route.by);
 	if (err == -EPERM)
 		strscpy(why, "only its owner or root may do that", CTM_REASON_MAX);
