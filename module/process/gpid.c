@@ -93,15 +93,21 @@ static void reserve_work(struct work_struct *work)
 }
 
 /* Use a worker, so that the caller's root directory and credentials do not matter. */
-static int reserve_by_worker(u32 n)
+static int call_worker(work_func_t fn, u32 *n)
 {
-	struct reservation r = { .n = n };
+	struct reservation r = { .n = *n };
 
-	INIT_WORK_ONSTACK(&r.work, reserve_work);
+	INIT_WORK_ONSTACK(&r.work, fn);
 	schedule_work(&r.work);
 	flush_work(&r.work);
 	destroy_work_on_stack(&r.work);
+	*n = r.n;
 	return r.err;
+}
+
+static int reserve_by_worker(u32 n)
+{
+	return call_worker(reserve_work, &n);
 }
 
 int ctm_sequence_many(u32 n, u32 *first)
@@ -126,18 +132,23 @@ int ctm_sequence_next(u32 *seq)
 	return ctm_sequence_many(1, seq);
 }
 
+static void peek_work(struct work_struct *work)
+{
+	struct reservation *r = container_of(work, struct reservation, work);
+	struct file *f = filp_open(SEQUENCE_FILE, O_RDONLY, 0);
+
+	r->err = PTR_ERR_OR_ZERO(f) ?: read_first(f, &r->n);
+	if (!IS_ERR(f))
+		filp_close(f, NULL);
+}
+
 /* Read the first unreserved number without reserving. Return 0 on error. */
 static u32 peek_sequence(void)
 {
-	struct file *f = filp_open(SEQUENCE_FILE, O_RDONLY, 0);
 	u32 first = 0;
+	int err = call_worker(peek_work, &first);
 
-	if (IS_ERR(f))
-		return PTR_ERR(f) == -ENOENT ? 1 : 0;
-	if (read_first(f, &first))
-		first = 0;
-	filp_close(f, NULL);
-	return first;
+	return err ? err == -ENOENT : first;
 }
 
 void ctm_sequence_skip(u32 seq)
