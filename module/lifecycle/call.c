@@ -17,6 +17,7 @@
 
 #define CONNECT_MS	5000
 #define ACCEPT_MS	10000
+#define PIECE		SZ_64K
 #define IDLE		(600 * HZ)
 
 struct call {
@@ -61,11 +62,35 @@ static void call_free(struct kref *ref)
 	kfree(c);
 }
 
+/* The user can stall a page fault, which must not happen under the lock of the socket. */
+static ssize_t transfer(struct call *c, struct iov_iter *user)
+{
+	struct kvec v = { .iov_len = min_t(size_t, iov_iter_count(user), PIECE) };
+	struct iov_iter own;
+	ssize_t n = -EFAULT;
+
+	if (!v.iov_len)
+		return 0;
+	v.iov_base = kvmalloc(v.iov_len, GFP_KERNEL_ACCOUNT);
+	if (!v.iov_base)
+		return -ENOMEM;
+	iov_iter_kvec(&own, iov_iter_rw(user), &v, 1, v.iov_len);
+	if (iov_iter_rw(user) == READ) {
+		n = ctm_conn_read(c->conn, &own, true);
+		if (n > 0 && copy_to_iter(v.iov_base, n, user) != n)
+			n = -EFAULT;
+	} else if (copy_from_iter_full(v.iov_base, v.iov_len, user)) {
+		n = ctm_conn_write(c->conn, &own, true);
+	}
+	kvfree(v.iov_base);
+	return n;
+}
+
 static ssize_t call_read(struct kiocb *iocb, struct iov_iter *to)
 {
 	struct call *c = iocb->ki_filp->private_data;
 
-	return iov_iter_count(to) ? ctm_conn_read(c->conn, to, true) : 0;
+	return transfer(c, to);
 }
 
 static ssize_t call_write(struct kiocb *iocb, struct iov_iter *from)
@@ -73,7 +98,7 @@ static ssize_t call_write(struct kiocb *iocb, struct iov_iter *from)
 	struct call *c = iocb->ki_filp->private_data;
 
 	WRITE_ONCE(c->used, jiffies);
-	return iov_iter_count(from) ? ctm_conn_write(c->conn, from, true) : 0;
+	return transfer(c, from);
 }
 
 static int call_release(struct inode *inode, struct file *f)
