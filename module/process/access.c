@@ -42,6 +42,8 @@ int ctm_owned_by(struct task_struct *leader, const struct ctm_caller *by)
 	if (by->flags & CTM_CALLER_ADMIN)
 		return 0;
 	rcu_read_lock();
+	if (!owns(__task_cred(leader), by))	/* a reaped task has no list of threads */
+		err = -EPERM;
 	for_each_thread(leader, t)
 		if (!owns(__task_cred(t), by))
 			err = -EPERM;

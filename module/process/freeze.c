@@ -366,17 +366,22 @@ static unsigned int kill_all(struct ctm_process *p)
 {
 	struct task_struct *g, *t;
 	unsigned int left = 0;
+	struct pid *leader;
 
+	spin_lock(&p->lock);		/* the caller may lack op_lock */
+	leader = get_pid(p->leader);
+	spin_unlock(&p->lock);
 	rcu_read_lock();
 	for_each_process_thread(g, t) {
 		if (t->exit_state ||
-		    (!in_capsule(t, p) && !is_stray(t, p->cgrp, ns_of_pid(p->leader))))
+		    (!in_capsule(t, p) && !is_stray(t, READ_ONCE(p->cgrp), ns_of_pid(leader))))
 			continue;
 		left++;
 		if (is_live(t) && !(t->signal->flags & SIGNAL_GROUP_EXIT))
 			kill_pid(task_tgid(t), SIGKILL, 1);
 	}
 	rcu_read_unlock();
+	put_pid(leader);
 	return left;
 }
 
