@@ -1055,7 +1055,7 @@ struct ctm_dump_state {
 	unsigned int ncreds, creds_used;
 	struct xarray common;		/* common.c: the common pages by number; referenced */
 	struct xarray sent;		/* pages.c: first sender of each shared page, by pfn */
-	struct ctm_identity *identities;
+	struct ctm_identity *identities;	/* one for each of ctm_dump.tasks */
 	unsigned int nidentities;
 };
 
