@@ -96,9 +96,14 @@ static ssize_t call_read(struct kiocb *iocb, struct iov_iter *to)
 static ssize_t call_write(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct call *c = iocb->ki_filp->private_data;
+	ssize_t n, done = 0;
 
 	WRITE_ONCE(c->used, jiffies);
-	return transfer(c, from);
+	do {
+		n = transfer(c, from);
+		done += max(n, 0l);
+	} while (n == PIECE);
+	return done ?: n;
 }
 
 static int call_release(struct inode *inode, struct file *f)
