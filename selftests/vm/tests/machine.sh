@@ -48,7 +48,7 @@ machine_tests() {
 	add debug "security: a member that has dropped root does not send as root" test_machine root sender
 	add debug "security: a file that comes home keeps its mount" test_machine root bind_mount
 	add debug "security: a job closes a locked pipe" test_machine "$USER" locked_pipe
-	add debug "security: root opens nothing below the root directory of a job" test_machine "$USER" own_proc
+	add debug "security: root opens nothing below the root directory of a job" test_machine root own_proc
 	add debug "security: a segment is replaced during a restore" test_machine root replaced_segment
 	add debug "security: a thawed member runs another program" test_machine root thawed_exec
 	add debug "security: a thawed member changes during a dump" test_machine root thawed_dump
