@@ -529,7 +529,7 @@ def test_own_proc(job):
     os.mkdir("proc")
     open("proc/version", "w").close()
     watcher = must(libc.inotify_init())
-    must(libc.inotify_add_watch(watcher, b"proc/version", 0x20))    # IN_OPEN
+    must(libc.inotify_add_watch(watcher, b"proc/version", 0x30))    # IN_OPEN, IN_CLOSE_NOWRITE
     job("fd = os.pidfd_open(os.getpid()); must(libc.unshare(0x10000000)); os.chroot('.')")
     assert "downtime_us" not in job.ctl("migrate", job.gpid, AWAY)
     assert not select.select([watcher], [], [], 0)[0], "root has opened it"
