@@ -120,10 +120,11 @@ static void async(const char *path)
 	aio_context_t context = 0;
 	struct io_event event;
 
+	/* The first use of the home's disk would make the migration start again. */
+	read.aio_fildes = open(path, O_RDONLY | O_DIRECT);
 	memset(map(BASE, MIB, RW, 0), 'o', MIB);
 	await_first_round();
 	fill(ballast, 12 * MIB);
-	read.aio_fildes = open(path, O_RDONLY | O_DIRECT);
 	MUST(!syscall(SYS_io_setup, 16, &context));
 	for (size_t i = 0; i < MIB / PAGE && !round_began(); i++) {
 		read.aio_buf = (uintptr_t)BASE + i * PAGE;
