@@ -30,13 +30,13 @@ static void close_work(struct work_struct *work)
 {
 	struct closing *c = container_of(to_delayed_work(work), struct closing, work);
 
-	if (READ_ONCE(unloading)) {
+	if (!mutex_is_locked(&file_inode(c->file)->i_pipe->mutex)) {
+		__fput_sync(c->file);
+	} else if (READ_ONCE(unloading)) {
 		fput(c->file);
-	} else if (mutex_is_locked(&file_inode(c->file)->i_pipe->mutex)) {
+	} else {
 		queue_delayed_work(closers, &c->work, RETRY);
 		return;
-	} else {
-		__fput_sync(c->file);
 	}
 	kfree(c);
 	if (atomic_dec_and_test(&pending))
