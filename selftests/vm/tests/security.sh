@@ -329,7 +329,7 @@ test_daemon_files() {
 	local file
 
 	for file in /run/continuum/{continuumd.pid,start.lock} /var/lib/continuum/state.db; do
-		on n1 test -e $file && fails as n1 test -r $file || return
+		on n1 test -e "$file" && fails as n1 test -r "$file" || return
 	done
 }
 
