@@ -38,11 +38,12 @@
 #define PROTECTED_BYTES	(34u << 20)
 #define DISK_SHARE	128	/* it takes at most this part of the free space */
 #define HEAD_SIZE	sizeof(struct protected_head)
+#define HEAD_MAGIC	0x31504d544d544301ull	/* "\1CTMTMP1" */
 #define RIVALS_MAX	256
 
 /* The files are made again with the ids that have read them, whichever the job has by then. */
 struct protected_head {
-	uint64_t boot;
+	uint64_t magic, boot;
 	uint32_t uid, gid;
 };
 
@@ -421,8 +422,10 @@ static void open_rivals(const struct ctm_entry *job)
 	while (stores && rival_count < RIVALS_MAX && (e = readdir(stores))) {
 		__u64 gpid = strtoull(e->d_name, &end, 10);
 
-		if (*end || gpid == job->gpid || home_describe(-1, gpid, &other) || other.end ||
-		    other.uid != job->uid)
+		if (*end || gpid == job->gpid || home_describe(-1, gpid, &other) || other.end)
+			continue;
+		home_use_owner(&other);
+		if (other.uid != job->uid)
 			continue;
 		rivals[rival_count] = homefs_table(&(struct ctm_homefs){ .gpid = gpid });
 		rival_count += rivals[rival_count] >= 0;
@@ -453,7 +456,7 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 		w->limits.bytes = PROTECTED_BYTES;
 	error = home_describe(-1, gpid, &w->job);
 	home_use_owner(&w->job);
-	head = (struct protected_head){ read_boot_id(), w->job.uid, w->job.gid };
+	head = (struct protected_head){ HEAD_MAGIC, read_boot_id(), w->job.uid, w->job.gid };
 	error = error ?: write_full(w->fd, &head, HEAD_SIZE);
 	if (!error) {
 		open_rivals(&w->job);
@@ -494,7 +497,7 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 	w->fd = open(store_path(job->gpid, "", path), O_RDONLY | O_CLOEXEC);
 	if (w->fd < 0)
 		return work_end(w, errno == ENOENT ? 0 : -errno, lost);
-	if (read_full(w->fd, &head, HEAD_SIZE) != HEAD_SIZE)
+	if (read_full(w->fd, &head, HEAD_SIZE) != HEAD_SIZE || head.magic != HEAD_MAGIC)
 		return work_end(w, -EIO, lost);
 	if (head.boot == read_boot_id())
 		return work_end(w, 0, lost);
