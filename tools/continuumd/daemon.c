@@ -532,7 +532,7 @@ static int lock_pid_file(char *error, size_t room)
 		snprintf(error, room, "continuumd is running already");
 		return -1;
 	}
-	if (ftruncate(daemon_state.pid_file, 0) ||
+	if (fchmod(daemon_state.pid_file, 0600) || ftruncate(daemon_state.pid_file, 0) ||
 	    pwrite(daemon_state.pid_file, pid, (size_t)length, 0) != length) {
 		snprintf(error, room, PID_FILE ": %s", strerror(errno));
 		return -1;
