@@ -215,6 +215,7 @@ static void child_credentials(struct start_request *req)
 	sys_prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0);
 	child_must(req, SYS(setresuid, s->uid, s->uid, s->uid), "uid");
 	child_must(req, sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0), "dumpable");
+	sys_prctl(PR_SET_KEEPCAPS, 0, 0, 0, 0);
 	if (s->uid)
 		child_drop_capabilities(req);
 	ret = SYS(chdir, req->cwd);
