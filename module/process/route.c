@@ -86,6 +86,8 @@ static int forward_rpc(struct ctm_process *p, enum ctm_rpc_type type, const void
 			break;
 		msleep(IN_TRANSIT_STEP_MS);	/* it has left that node, or not yet arrived */
 	} while (time_before(jiffies, give_up));
+	if (err == 1)		/* it has come here meanwhile, and the caller answers */
+		*resp_len = room;
 	kfree(copy);
 	return err;
 }
