@@ -27,6 +27,7 @@
 #include "migrate/home_exec.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
+#include "process/freeze.h"
 #include "process/partial.h"
 #include "process/permit.h"
 #include "process/pids.h"
@@ -105,6 +106,7 @@ static const struct part parts[] = {
 	{ "nfs",	no_init,		ctm_nfs_exit },
 	{ "pipes",	ctm_pipe_close_init,	ctm_pipe_close_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
+	{ "freeze",	ctm_freeze_guard_init,	ctm_freeze_guard_exit },
 	{ "journal",	ctm_journal_init,	ctm_journal_exit },
 	{ "permit",	ctm_permit_init,	ctm_permit_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },

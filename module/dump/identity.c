@@ -2,8 +2,9 @@
 /*
  * Makes sure that the tasks in an image are those that were checked.
  *
- * The user can thaw a task by moving it to another cgroup. It can then execute a set-user-ID
- * program or enter a user namespace, in the middle of the dump.
+ * A move to another cgroup thaws a task. It can then execute a set-user-ID program or enter a user
+ * namespace, in the middle of the dump. process/freeze_guard.c prevents that only for users, and
+ * only on kernels with kprobes.
  */
 #include <linux/cred.h>
 #include <linux/sched/mm.h>

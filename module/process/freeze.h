@@ -105,4 +105,7 @@ const char *ctm_unsettled(struct task_struct *t);
  */
 bool ctm_task_regs(struct task_struct *t, struct pt_regs *regs);
 
+int ctm_freeze_guard_init(void);
+void ctm_freeze_guard_exit(void);
+
 #endif /* CTM_PROCESS_FREEZE_H */

@@ -342,8 +342,8 @@ int ctm_sleep_set(u32 nr, s64 ns)
 }
 
 /*
- * Return the registers of @t if it is still frozen in the call of @w. Its user can have thawed it
- * by moving it to another cgroup, and it may run a set-user-ID program by now. Needs task_lock().
+ * Return the registers of @t if it is still frozen in the call of @w. A move to another cgroup
+ * can have thawed it, and it may run a set-user-ID program by now. Needs task_lock().
  */
 static struct pt_regs *regs_of_call(struct task_struct *t, const struct wait *w)
 {

@@ -590,7 +590,7 @@ def await_call(name, number):
 
 
 def thaw(pid):
-    """A user can do this if the job is in a delegated cgroup, as under systemd."""
+    """Root can do this. So can a user with a delegated cgroup, on a kernel without kprobes."""
     os.system(f"kill -USR1 {pid}; echo {pid} >/sys/fs/cgroup/cgroup.procs")
 
 
@@ -620,6 +620,17 @@ def test_thawed_dump(job):
     said = dump.stderr.read()
     os.kill(pid, 9)
     assert b"has run although" in said, said
+
+
+def test_stays_frozen(job):
+    """The right to write cgroup.procs is not enough to thaw a member."""
+    pid = sleeping_member(job, "0")
+    move = f"echo {pid} | setpriv --bounding-set -sys_admin tee /sys/fs/cgroup/cgroup.procs"
+    job.ctl("suspend", job.gpid)
+    assert "busy" in subprocess.getoutput(move)
+    job.ctl("resume", job.gpid)
+    subprocess.check_call(move, shell=True)
+    os.kill(pid, 9)
 
 
 run_test(globals()["test_" + sys.argv[1]])

@@ -52,6 +52,7 @@ machine_tests() {
 	add debug "security: a segment is replaced during a restore" test_machine root replaced_segment
 	add debug "security: a thawed member runs another program" test_machine root thawed_exec
 	add debug "security: a thawed member changes during a dump" test_machine root thawed_dump
+	add gate,smoke,debug "security: a frozen member stays in its cgroup" test_machine root stays_frozen
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }

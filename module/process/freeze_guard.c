@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Keeps the tasks of a frozen capsule in their cgroup.
+ *
+ * If the capsule lies in a delegated cgroup, its user may move a task out, and that thaws it. All
+ * that follows a freeze relies on the tasks standing still. No hook can veto such a move.
+ */
+#include <linux/cgroup.h>
+#include <linux/cred.h>
+
+#include "base/redirect.h"
+#include "process/freeze.h"
+
+static long refuse_move(void)
+{
+	return ctm_redirect_end(-EBUSY);
+}
+
+/* systemd moves processes when their user asks it to. */
+static bool is_administrator(void)
+{
+	return current_user_ns() == &init_user_ns && cap_raised(current_cap(), CAP_SYS_ADMIN) &&
+	       !is_global_init(current);
+}
+
+/* The caller holds cgroup_mutex, so no freeze can begin before the move is complete. */
+static int on_attach(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct cgroup *to = (const struct cgroup *)regs->di, *from;
+	bool thaws;
+
+	rcu_read_lock();
+	from = task_dfl_cgroup((struct task_struct *)regs->si);
+	thaws = to->root == from->root && from->freezer.freeze && ctm_process_in_cgroup(from);
+	rcu_read_unlock();
+	return thaws && !is_administrator() && ctm_redirect(regs, refuse_move);
+}
+NOKPROBE_SYMBOL(on_attach);
+
+static struct kprobe *probe =
+	&(struct kprobe){ .symbol_name = "cgroup_attach_task", .pre_handler = on_attach };
+static bool guarding;
+
+int ctm_freeze_guard_init(void)
+{
+	guarding = !ctm_redirects_register(&probe, 1);
+	if (!guarding)
+		pr_warn("continuum: cannot probe cgroups: users can thaw frozen jobs, so do not set allow_root\n");
+	return 0;
+}
+
+void ctm_freeze_guard_exit(void)
+{
+	if (guarding)
+		ctm_redirects_unregister(&probe, 1);
+}
