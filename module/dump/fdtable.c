@@ -232,9 +232,9 @@ void ctm_dump_left(struct ctm_dump *c)
 	const struct cred *cred;
 	unsigned int i;
 
-	if (!t || t->homefs)
+	if (!t || t->homefs || !t->n)
 		return;
-	cred = get_task_cred(t->tree->m[0].leader);	/* remove only what the process could */
+	cred = get_cred(ctm_state(c)->creds[0].cred);	/* remove only what the process could */
 	for (i = 0; i < t->n; i++) {
 		const struct path *name = t->o[i].named ? &t->o[i].file->f_path :
 			ctm_sock_file(&t->o[i]);

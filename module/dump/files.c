@@ -434,7 +434,7 @@ static int put_files(struct ctm_dump *c, struct ctm_files *t)
 		err = ctm_use_creds_for(c, &t->o[i]) ?: put_file(c, &t->o[i], scratch, &room);
 	kvfree(scratch);
 	if (!err && t->at_home && !t->checkpoint && !t->fork)
-		err = ctm_rfiles_keep_mounts(c->p, c->leader);
+		err = ctm_identities_check(c) ?: ctm_rfiles_keep_mounts(c->p, c->leader);
 	return err;
 }
 
@@ -541,7 +541,7 @@ void ctm_explain_offered(struct ctm_explain_ctx *x, struct ctm_files *t)
 int ctm_dump_files(struct ctm_dump *c)
 {
 	struct ctm_files *t = &ctm_state(c)->files;
-	int err = classify_or_fail(c, t);
+	int err = classify_or_fail(c, t) ?: ctm_identities_check(c);
 
 	if (err)
 		return err;
