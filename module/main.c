@@ -12,6 +12,7 @@
 #include "api/netlink.h"
 #include "asm/asm.h"
 #include "base/node.h"
+#include "base/redirect.h"
 #include "base/strerror.h"
 #include "checkpoint/increment.h"
 #include "dump/dump.h"
@@ -97,6 +98,7 @@ static void no_exit(void)
 
 static const struct part parts[] = {
 	{ "asm",	ctm_asm_selftest,	no_exit },
+	{ "redirect",	ctm_redirect_init,	no_exit },
 	{ "node",	ctm_node_init,		ctm_node_exit },
 	{ "sighook",	ctm_sighook_init,	ctm_sighook_exit },
 	{ "timeouts",	ctm_timeouts_selftest,	no_exit },

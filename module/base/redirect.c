@@ -6,6 +6,7 @@
  * that reference and returning, so synchronize_rcu_tasks() covers the gap.
  */
 #include <linux/module.h>
+#include <linux/random.h>
 #include <linux/rcupdate.h>
 
 #include "base/redirect.h"
@@ -47,4 +48,13 @@ long ctm_redirect_end(long ret)
 {
 	module_put(THIS_MODULE);
 	return ret;
+}
+
+u64 ctm_pass __ro_after_init;
+
+/* The upper bits differ from those of addresses and of small numbers. */
+int ctm_redirect_init(void)
+{
+	ctm_pass = (u64)(get_random_u32() >> 2 | BIT(30)) << 32;
+	return 0;
 }

@@ -13,9 +13,13 @@
 
 /*
  * A replacement that calls the original passes this in the upper half of an int argument, or in one
- * more argument. The handler then lets the call through.
+ * more argument. The handler then lets the call through. The value is secret, because a register
+ * without an argument can hold a user's data.
  */
-#define CTM_PASS	(0x43544d31ull << 32)
+extern u64 ctm_pass;
+#define CTM_PASS	ctm_pass
+
+int ctm_redirect_init(void);
 
 static inline bool ctm_take_pass(unsigned long *reg)
 {
