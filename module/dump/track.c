@@ -170,7 +170,7 @@ void ctm_chunk_get_pages(struct ctm_chunk *chunk, unsigned long *mask, struct pa
 	unsigned int i = 0, end;
 	long got = 0;
 
-	if (!mmget_not_zero(mm)) {
+	if (chunk->space->track->stalled || !mmget_not_zero(mm)) {
 		bitmap_zero(mask, CHUNK_PAGES);
 		return;
 	}
@@ -182,6 +182,7 @@ void ctm_chunk_get_pages(struct ctm_chunk *chunk, unsigned long *mask, struct pa
 		else
 			bitmap_clear(mask, i, got ? CHUNK_PAGES - i : 1);
 	}
+	chunk->space->track->stalled = got < 0;
 	mmput_async(mm);
 	forget_pinned(chunk, mask, pages);
 }
@@ -602,6 +603,7 @@ static void begin_scan(struct ctm_track *track, const struct ctm_areas *as)
 			chunk->layout = 0;
 		}
 	}
+	track->stalled = false;
 	track->has_ring = false;
 	each_area(a, as)
 		track->has_ring |= !!a->refused;

@@ -107,6 +107,7 @@ struct ctm_chunk {
  * @seen: the last scan found the member
  * @has_ring: it found an area that cannot migrate, such as the ring of AIO or io_uring
  * @fitted: it found no large area that lies only partly in a window
+ * @stalled: mmap_lock has timed out since that scan, so no further page is tried
  * @clearer: the task that is clearing the soft-dirty bits for us, or NULL
  * @space: areas without and with CTM_VMA_NORESERVE
  */
@@ -117,7 +118,7 @@ struct ctm_track {
 	spinlock_t lock;	/* see above */
 	u32 pid;
 	pid_t host_tid;
-	bool seen, has_ring, fitted;
+	bool seen, has_ring, fitted, stalled;
 	struct task_struct *clearer;
 	struct ctm_space space[2];
 };
