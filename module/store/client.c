@@ -46,6 +46,7 @@ struct node_link {
 /* The state of one block of the request. */
 struct block_item {
 	struct ctm_block u;
+	bool hashed;			/* for a put: the name is no longer what the caller chose */
 	struct ctm_span span;
 	int err;
 	struct ctm_short what;			/* details of -ENOSPC */
@@ -549,18 +550,21 @@ static void put_begin(struct store_op *op, struct block_item *it)
 
 static void put_hash_block(struct block_item *it)
 {
+	it->hashed = false;
 	if (!it->err && it->u.len > CTM_BLOCK_MAX)
 		it->err = -E2BIG;
 	if (it->err)
 		return;
 	it->span = (struct ctm_span){ .user = true, .at = it->u.buf, .len = it->u.len };
 	it->err = ctm_span_hash(&it->span, it->u.name);
+	it->hashed = !it->err;
 }
 
 static void put_end(struct store_op *op, struct block_item *it)
 {
 	/* If the request itself is faulty, trying other nodes cannot help. */
-	if (it->err == -EFAULT || it->err == -EBADMSG || it->err == -EINVAL || it->err == -E2BIG)
+	if (!it->hashed || it->err == -EFAULT || it->err == -EBADMSG || it->err == -EINVAL ||
+	    it->err == -E2BIG)
 		goto undo;
 	put_retry(op, it);
 	it->u.copies = it->held_n;

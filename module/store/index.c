@@ -1039,6 +1039,18 @@ static size_t fill_list_row(struct ctm_bw_row *r, const struct ctm_block_here *b
 	return ctm_bw_row_len(r);
 }
 
+/* The block may be another user's, so give only as much of its name as sets it apart. */
+static void set_cursor(u8 *cursor, const struct ctm_block_here *b)
+{
+	const struct ctm_block_here *before =
+		rb_entry_safe(rb_prev(&b->ordered), struct ctm_block_here, ordered);
+	unsigned int n = 1;
+
+	while (before && n < CTM_BLOCK_NAME && !memcmp(before->name, b->name, n))
+		n++;
+	memcpy(cursor, b->name, n);
+}
+
 size_t ctm_block_list(const struct ctm_bw_list *q, struct ctm_bw_listed *l, size_t room)
 {
 	unsigned int looked = 0, count = 0;
@@ -1054,7 +1066,7 @@ size_t ctm_block_list(const struct ctm_bw_list *q, struct ctm_bw_listed *l, size
 		    room - at <
 		    sizeof(struct ctm_bw_row) + b->owned * sizeof(struct ctm_bw_owner)) {
 			l->flags = cpu_to_le32(CTM_BW_MORE);
-			memcpy(l->next, b->name, sizeof(l->next));
+			set_cursor(l->next, b);
 			break;
 		}
 		if (may_read(b, &q->by))
