@@ -4,9 +4,12 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -116,4 +119,18 @@ int64_t monotonic_ms(void)
 
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* The capabilities keep the user from attaching until the process is undumpable again. */
+int drop_to_uid(uid_t uid)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct none[2] = { 0 };
+
+	prctl(PR_SET_KEEPCAPS, 1);
+	if (setresuid(uid, uid, uid) || prctl(PR_SET_DUMPABLE, 0) ||
+	    syscall(SYS_capset, &header, none))
+		return -errno;
+	prctl(PR_SET_KEEPCAPS, 0);
+	return 0;
 }

@@ -65,6 +65,9 @@ bool is_open_as(int fd, const struct stat *st);
  */
 int reopen_as_owner(int path_fd, int flags);
 
+/* Take @uid for good, without capabilities, and untraceable even with fs.suid_dumpable=1. */
+int drop_to_uid(uid_t uid);
+
 /* Return a number, not 0, that identifies this boot of the machine. */
 uint64_t read_boot_id(void);
 

@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <linux/capability.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
@@ -132,16 +131,13 @@ static void serve_annex(const struct call_request *request)
 /* The groups decide whether the caller may open /dev/continuum here (allow_group). */
 static int become_caller(const struct ctm_call *call)
 {
-	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-	struct __user_cap_data_struct none[2] = { 0 };
 	const struct passwd *user;
 
 	if (call->flags & CTM_CALL_ADMIN)
 		return 0;
 	user = getpwuid(call->uid);
 	return (user ? initgroups(user->pw_name, call->gid) : setgroups(0, NULL)) ||
-	       setresgid(call->gid, call->gid, call->gid) || setresuid(call->uid, call->uid, call->uid) ||
-	       syscall(SYS_capset, &header, none) || prctl(PR_SET_DUMPABLE, 0);
+	       setresgid(call->gid, call->gid, call->gid) || drop_to_uid(call->uid);
 }
 
 static _Noreturn void serve_call(const struct config *config, const struct ctm_call *call)

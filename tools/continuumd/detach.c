@@ -312,7 +312,7 @@ void detach_main(int device, const char *uid)
 	struct deputy deputy = { .device = device, .log = getenv(LOG_VARIABLE) };
 	uid_t id = uid ? (uid_t)strtoul(uid, NULL, 10) : 0;
 
-	if (id && (prctl(PR_SET_DUMPABLE, 0) || setresuid(id, id, id) || prctl(PR_SET_DUMPABLE, 0)))
+	if (id && drop_to_uid(id))
 		exit(125);
 	exit(deputy_run(&deputy));
 }

@@ -578,7 +578,7 @@ static int become_owner(const struct restoring *r)
 	if (gid == (gid_t)-1)
 		return failed(-EPERM, "%s: its user %u is unknown here", r->path, st.st_uid);
 	if ((user ? initgroups(user->pw_name, gid) : setgroups(0, NULL)) ||
-	    setresgid(gid, gid, gid) || setresuid(st.st_uid, st.st_uid, st.st_uid))
+	    setresgid(gid, gid, gid) || drop_to_uid(st.st_uid))
 		return failed(-errno, "%s: cannot restore it as its owner: %s", r->path, strerror(errno));
 	if (r->source.in_blocks && !are_own_blocks(r))
 		return failed(-EPERM, "%s: the user whom it names has not stored it", r->path);
