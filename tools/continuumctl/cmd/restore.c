@@ -21,6 +21,7 @@
 
 #include "common/config.h"
 #include "common/deputy.h"
+#include "common/io.h"
 #include "common/tty.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/image_source.h"
