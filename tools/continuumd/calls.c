@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "common/call_proto.h"
+#include "common/io.h"
 #include "common/reboot.h"
 #include "common/stalled_fuse.h"
 #include "common/temporary_annex.h"
