@@ -400,7 +400,7 @@ static void undo_freeze(struct ctm_mig_src *j)
 {
 	ctm_rfiles_here(j->p);		/* before any thread can use a remote file */
 	ctm_dump_done(&j->cap);		/* drop the dump's references, so close() works again */
-	if (!j->self && j->p->freezers)
+	if (!j->self && j->p->freezers > j->outer_freezers)
 		ctm_thaw(j->p);
 	if (j->tty)
 		ctm_keeper_post(j->p, CTM_EV_TTY_KEEP, 0);
@@ -978,6 +978,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 		strscpy(j->why, "a checkpoint or fork of it is still in progress: try again",
 			sizeof(j->why));
 	suspended = READ_ONCE(p->state) == CTM_STATE_SUSPENDED;
+	j->outer_freezers = suspended;
 	if (!err && suspended && !j->resume) {	/* while we waited */
 		strscpy(j->why, "it is suspended", sizeof(j->why));
 		err = -EINVAL;
@@ -999,7 +1000,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 		if (p->here && !j->trial)
 			set_state(p, suspended ? CTM_STATE_SUSPENDED : CTM_STATE_RUNNING);
 	}
-	if (j->held && j->holds && p->here && p->freezers)
+	if (j->held && j->holds && p->here && p->freezers > j->outer_freezers)
 		ctm_thaw(p);
 	if (j->holds)
 		mutex_unlock(&p->op_lock);
