@@ -62,7 +62,7 @@ struct ctm_sessions {
 	struct ctm_session *tx;
 	u64 age;
 	unsigned long second;
-	unsigned int came;
+	unsigned int came[2];
 };
 
 void ctm_sessions_init(struct ctm_sessions *s);

@@ -158,13 +158,14 @@ static struct ctm_session *find_session(const struct ctm_sessions *s,
 	return NULL;
 }
 
-static bool exceeds_rate_limit(struct ctm_sessions *all)
+/* Users cause signals, so those must not use up the quota of the heartbeats. */
+static bool exceeds_rate_limit(struct ctm_sessions *all, const struct ctm_wire_dgram *d)
 {
 	if (time_after_eq(jiffies, all->second + HZ)) {
 		all->second = jiffies;
-		all->came = 0;
+		memset(all->came, 0, sizeof(all->came));
 	}
-	return ++all->came > RATE_MAX;
+	return ++all->came[le16_to_cpu(d->kind) >= CTM_DGRAM_SIGNAL] > RATE_MAX;
 }
 
 static int check_locked(struct ctm_sessions *all, const struct ctm_wire_dgram *d,
@@ -181,7 +182,7 @@ static int check_locked(struct ctm_sessions *all, const struct ctm_wire_dgram *d
 	if (!ctm_replay_accept(&s->seen, le64_to_cpu(d->counter)))
 		return -EEXIST;
 	/* Count only authentic, new datagrams, so an attacker cannot use up the peer's quota. */
-	if (exceeds_rate_limit(all))
+	if (exceeds_rate_limit(all, d))
 		return -EDQUOT;
 	/* The peer has proved that it has this session's keys. */
 	if (!all->tx || s->age > all->tx->age)
