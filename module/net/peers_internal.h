@@ -54,7 +54,7 @@ struct ctm_session {
  * @tx: the session used for sending
  * @age: age of the newest session
  * @second: start of the current rate limit interval, in jiffies
- * @came: datagrams received in that interval
+ * @came: datagrams received in that interval: the others, and those of the membership
  */
 struct ctm_sessions {
 	spinlock_t lock;
