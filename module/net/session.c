@@ -165,7 +165,7 @@ static bool exceeds_rate_limit(struct ctm_sessions *all, const struct ctm_wire_d
 		all->second = jiffies;
 		memset(all->came, 0, sizeof(all->came));
 	}
-	return ++all->came[le16_to_cpu(d->kind) >= CTM_DGRAM_SIGNAL] > RATE_MAX;
+	return ++all->came[le16_to_cpu(d->kind) == CTM_DGRAM_MEMBER] > RATE_MAX;
 }
 
 static int check_locked(struct ctm_sessions *all, const struct ctm_wire_dgram *d,
