@@ -7,6 +7,7 @@
  */
 #include <linux/cgroup.h>
 #include <linux/cred.h>
+#include <linux/sched/signal.h>
 
 #include "base/redirect.h"
 #include "process/freeze.h"
@@ -27,11 +28,16 @@ static bool is_administrator(void)
 static int on_attach(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct cgroup *to = (const struct cgroup *)regs->di, *from;
-	bool thaws;
+	struct task_struct *t;
+	bool thaws = false;
 
+	/* A main thread that has exited can be in another cgroup than the rest. */
 	rcu_read_lock();
-	from = task_dfl_cgroup((struct task_struct *)regs->si);
-	thaws = to->root == from->root && from->freezer.freeze && ctm_process_in_cgroup(from);
+	for_each_thread((struct task_struct *)regs->si, t) {
+		from = task_dfl_cgroup(t);
+		thaws |= to->root == from->root && from->freezer.freeze &&
+			 ctm_process_in_cgroup(from);
+	}
 	rcu_read_unlock();
 	return thaws && !is_administrator() && ctm_redirect(regs, refuse_move);
 }
