@@ -19,6 +19,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "common/trusted_path.h"
 #include "common/io.h"
 #include "server.h"
 
@@ -318,6 +319,20 @@ static bool is_successor(const struct node *node, int fd, const struct statx *st
 	return server.adopted && device_of(st) == node_of(FUSE_ROOT_ID)->device;
 }
 
+/*
+ * Through a proc file system, the job could read and write the memory of this server. Only the root
+ * directory is served, as a mount point.
+ */
+static bool is_forbidden(int fd, const struct statx *st, const struct node *parent)
+{
+	struct statfs fs;
+
+	return !st->stx_dev_major && st->stx_ino != PROC_ROOT_INODE &&
+	       (!parent || parent->device != device_of(st) ||
+		parent->by_ino.key == PROC_ROOT_INODE) &&
+	       !fstatfs(fd, &fs) && fs.f_type == PROC_SUPER_MAGIC;
+}
+
 static int open_by_name(struct node *node)
 {
 	/* O_DIRECTORY triggers an automount. */
@@ -327,7 +342,8 @@ static int open_by_name(struct node *node)
 
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
-	if (get_statx(fd, "", &st) || !(is_same(node, &st) || is_successor(node, fd, &st))) {
+	if (get_statx(fd, "", &st) || !(is_same(node, &st) || is_successor(node, fd, &st)) ||
+	    is_forbidden(fd, &st, node->parent)) {
 		close(fd);
 		return -ESTALE;
 	}
@@ -354,7 +370,8 @@ static int open_by_path(struct node *node)
 		start = (char *)memcpy(start - length, step->name, length) - 1;
 		*start = '/';
 	}
-	fd = open(start, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	/* A user's link could lead to the same file in the user's own mount namespace. */
+	fd = (int)trusted_open(start, 0, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0);
 	if (fd >= 0 && !get_statx(fd, "", &st) && is_same(node, &st)) {
 		node->fd = fd;
 		update_node(node, &st);
@@ -492,20 +509,6 @@ int node_stat(struct node *node, struct stat *st)
 		report_node(node);
 	convert_stat(node, &now, st);
 	return 0;
-}
-
-/*
- * Through a proc file system, the job could read and write the memory of this server. Only the root
- * directory is served, as a mount point.
- */
-static bool is_forbidden(int fd, const struct statx *st, const struct node *parent)
-{
-	struct statfs fs;
-
-	return !st->stx_dev_major && st->stx_ino != PROC_ROOT_INODE &&
-	       (!parent || parent->device != device_of(st) ||
-		parent->by_ino.key == PROC_ROOT_INODE) &&
-	       !fstatfs(fd, &fs) && fs.f_type == PROC_SUPER_MAGIC;
 }
 
 /*
