@@ -477,7 +477,7 @@ static bool is_protected(const struct node *node)
 	       protection_level(S_ISREG(node->mode) ? "regular" : "fifos") > !(parent->mode & S_IWOTH);
 }
 
-static void convert_stat(const struct node *node, const struct statx *from, struct stat *to)
+static void convert_stat(struct node *node, const struct statx *from, struct stat *to)
 {
 	uint64_t device =
 		(uint64_t)from->stx_dev_major << CTM_VIEW_MINOR_BITS | from->stx_dev_minor;
@@ -485,13 +485,16 @@ static void convert_stat(const struct node *node, const struct statx *from, stru
 	if (!server.devices || from->stx_dev_minor >> CTM_VIEW_MINOR_BITS ||
 	    device >> (64 - CTM_VIEW_DEVICE_SHIFT))
 		device = 0;
+	/* One member could clear the mark, by another name, just before root's follows a link. */
+	node->protected = is_protected(node) ||
+			  (node->protected && !server.uid && !S_ISDIR(node->mode));
 	*to = (struct stat){
 		.st_ino = from->stx_ino, .st_mode = from->stx_mode, .st_nlink = from->stx_nlink,
 		.st_uid = from->stx_uid, .st_gid = from->stx_gid, .st_size = (off_t)from->stx_size,
 		.st_rdev = makedev(from->stx_rdev_major, from->stx_rdev_minor),
 		.st_blksize = from->stx_blksize,
 		.st_blocks = (blkcnt_t)(from->stx_blocks | device << CTM_VIEW_DEVICE_SHIFT |
-					(is_protected(node) ? CTM_VIEW_PROTECTED : 0)),
+					(node->protected ? CTM_VIEW_PROTECTED : 0)),
 		.st_atim = to_timespec(from->stx_atime), .st_mtim = to_timespec(from->stx_mtime),
 		.st_ctim = to_timespec(from->stx_ctime),
 	};

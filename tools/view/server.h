@@ -52,6 +52,7 @@
  * @locked: the job may hold locks on it
  * @mapped: the job may have a mapping of it
  * @held: the job may have an O_PATH descriptor of it, so @fd stays open
+ * @protected: the host was last told CTM_VIEW_PROTECTED
  * @guard: which processes the service should hold up when they open it
  * @unguarded: it needs a guard that the service could not give
  * @opened_until: until then, assume that another process is about to have it open
@@ -79,7 +80,7 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
-	bool stale, locked, mapped, held, unguarded;
+	bool stale, locked, mapped, held, protected, unguarded;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	unsigned int unchecked;
