@@ -382,7 +382,7 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 
 	if (fd < 0)
 		return;
-	if (!server.runs && !strncmp(name, VIEW_ADOPT, strlen(VIEW_ADOPT)))
+	if (!server.runs && !server.has_run && !strncmp(name, VIEW_ADOPT, strlen(VIEW_ADOPT)))
 		reply_value(req, adopt_begin(name + strlen(VIEW_ADOPT), value), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_PATH))
 		reply_value(req, find_path(node_of(id), fd), room);

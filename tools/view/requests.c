@@ -703,7 +703,8 @@ void requests_replay(void)
 	/* Each server has its own range of ids, because the kernel may know some that have no
 	 * record. */
 	begin = &link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head;
-	begin->flags = FRAME_F_DEVICES | (relay.unsynced ? FRAME_F_UNSYNCED : 0);
+	begin->flags = FRAME_F_DEVICES | (relay.unsynced ? FRAME_F_UNSYNCED : 0) |
+		       (relay.has_run ? FRAME_F_HAS_RUN : 0);
 	begin->ino = relay.unsynced;
 	if (relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS)
 		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);

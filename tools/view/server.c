@@ -277,6 +277,7 @@ static void begin(const struct frame_head *head)
 	server.undone = head->ino && head->ino != server.boot && !server.adopted &&
 			protection->interval_ms && !(protection->flags & CTM_PROTECTION_FORKED);
 	server.next_id = head->node;
+	server.has_run = head->flags & FRAME_F_HAS_RUN;
 	server.devices = head->flags & FRAME_F_DEVICES;
 	if (!server.undone)
 		nodes_connect();

@@ -125,6 +125,7 @@ struct file {
  * @adopted: this node is not the job's first home, and serves only its estate
  * @begun: FRAME_BEGIN has been answered
  * @runs: the restore has been committed
+ * @has_run: programs have used this view before this server began; the job may have left it
  * @undone: a crash has lost changes of a protected job, which will go back to its checkpoint
  * @unique: of the request that is being executed
  * @hint: for the next reply: the flags, node and ino of its frame
@@ -140,7 +141,7 @@ struct server {
 	uint64_t table_id, boot;
 	int calls, news;
 	uint64_t next_id;
-	bool devices, adopted, begun, runs, undone;
+	bool devices, adopted, begun, runs, has_run, undone;
 	uint64_t unique;
 	struct frame_head hint;
 	char mounts[16 * VIEW_TEXT_MAX];

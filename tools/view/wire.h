@@ -65,6 +65,7 @@ enum frame_type {
 #define FRAME_F_ADOPTED		(1u << 8)	/* READY: the job has lost its first home */
 #define FRAME_F_LOST		(1u << 9)	/* READY: a written or locked file is lost */
 #define FRAME_F_RESTORED	(1u << 10)	/* READY: its temporary files are back */
+#define FRAME_F_HAS_RUN		(1u << 11)	/* BEGIN: the restore of this view is over */
 
 /**
  * struct frame_head - the start of each frame
