@@ -476,7 +476,9 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 	o->handle = ctm_rfile_handle(o->file);
 	if (o->handle) {
 		o->kind = CTM_FILE_HOME;
-		if (t->checkpoint && S_ISSOCK(file_inode(o->file)->i_mode))
+		if (!ctm_rfile_is_of(o->file, t->p))
+			refuse_file(o, "a remote file of another job");
+		else if (t->checkpoint && S_ISSOCK(file_inode(o->file)->i_mode))
 			ctm_saved_sock_classify(o);
 		else if (t->checkpoint)
 			classify_remote_for_checkpoint(t, o);

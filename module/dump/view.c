@@ -224,6 +224,19 @@ static bool take_home_locks(struct ctm_open *o, long handle)
 	return false;
 }
 
+/* A handle of another job's view would name one of this job's own files. */
+static bool is_in_own_view(const struct ctm_files *t, const struct file *f)
+{
+	struct path root;
+	bool ret;
+
+	if (!ctm_root_of(t->tree->m[0].leader, &root))
+		return true;		/* it is exiting, which fails the dump */
+	ret = root.dentry->d_sb == f->f_path.dentry->d_sb;
+	path_put(&root);
+	return ret;
+}
+
 /* Returns false if a checkpoint is to record the file like any other. */
 static bool classify_on_host(struct ctm_files *t, struct ctm_open *o)
 {
@@ -232,7 +245,9 @@ static bool classify_on_host(struct ctm_files *t, struct ctm_open *o)
 		      ctm_homefs_handle(o->file, !!t->c);
 	bool by_path = t->fork || t->checkpoint || !(handle & ~CTM_VIEW_HANDLE_LOCKED);
 
-	if (handle == -EAGAIN)
+	if (!is_in_own_view(t, o->file))
+		refuse(o, "a remote file of another job");
+	else if (handle == -EAGAIN)
 		refuse(o, "a file of its home, which does not answer");
 	else if (handle == -ENOLCK)
 		refuse(o, "POSIX locks of a descriptor table that another process shared");

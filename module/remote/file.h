@@ -78,6 +78,8 @@ int ctm_dir_unread(struct file *f);
  * Return: The handle, or 0 if @f is not remote.
  */
 u64 ctm_rfile_handle(struct file *f);
+/* Is the handle of the remote file @f one of @p? Descriptors can be passed between jobs. */
+bool ctm_rfile_is_of(struct file *f, struct ctm_process *p);
 /**
  * ctm_rfile_lost() - check whether a remote file or socket was lost in a reboot of home
  * @f: any open file

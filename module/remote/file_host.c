@@ -66,6 +66,14 @@ u64 ctm_rfile_handle(struct file *f)
 	return n ? n->handle : 0;
 }
 
+bool ctm_rfile_is_of(struct file *f, struct ctm_process *p)
+{
+	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+
+	return rf && find_node(f)->host == READ_ONCE(rf->host);
+}
+
 bool ctm_rfile_lost(struct file *f)
 {
 	struct ctm_rnode *n = find_node(f);

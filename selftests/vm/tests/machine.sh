@@ -15,7 +15,26 @@ test_sparse_huge() {
 	huge_pages 0 n1 n2 && return $status
 }
 
+# A process on the host passes a file of one job to another, where its handle means another file.
+# test_foreign_file FD: 50 is a file of the view, and 51 a remote socket
+test_foreign_file() {
+	local giver pid pass='import ctypes, os, socket, sys
+def take(pid, fd): return ctypes.CDLL(None).syscall(438, os.pidfd_open(int(pid)), int(fd), 0)
+socket.send_fds(socket.socket(fileno=take(sys.argv[1], 52)), [b"x"], [take(*sys.argv[2:])])'
+	local program="os.dup2(os.open('/local/foreign.$count', os.O_CREAT, 0o600), 50)
+udp, pair = s.socket(type=s.SOCK_DGRAM), s.socketpair()
+os.dup2(udp.fileno(), 51); os.dup2(pair[0].fileno(), 52)"
+
+	start_python "$program" && move n2 && giver=$GPID && pid=$(field pid n2) &&
+		start_python "$program" && move n2 &&
+		on n2 python3 -c "$pass" "$(field pid n2)" "$pid" "$1" &&
+		fails as n1 "$ctl" migrate "$GPID" n1 2>"$work/said" &&
+		grep 'a remote file of another job' "$work/said" && put_down && GPID=$giver put_down
+}
+
 machine_tests() {
+	add debug "security: a file of another job's view" test_foreign_file 50
+	add debug "security: a remote socket of another job" test_foreign_file 51
 	add debug "security: a vast memfd with huge pages" test_sparse_huge
 	add gate,smoke,debug "machine: devices" test_machine root devices
 	add debug "machine: root's job changes the settings of its home" test_machine root settings
