@@ -436,6 +436,8 @@ long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg)
 	if (arg.buf) {
 		scratch.buf = u64_to_user_ptr(arg.buf);
 		scratch.len = min(arg.buf_len, CTM_RW_DATA_MAX);
+		if (!access_ok(scratch.buf, scratch.len))	/* a file's methods rely on that */
+			return -EFAULT;
 	}
 	spin_lock(&rf->lock);
 	rf->servers++;

@@ -382,13 +382,13 @@ static bool find_served(const struct dentry *file, struct ctm_writer *w)
 	return false;
 }
 
-/* A set-group-ID program, or one with file capabilities, reaches names that its user cannot. */
+/* A set-ID program, or one with capabilities, reaches or has opened what its user cannot. */
 static bool has_more_rights(void)
 {
 	const struct cred *c = current_real_cred();
 
-	return !gid_eq(c->fsgid, c->gid) ||
-	       (c->user_ns == &init_user_ns && !cap_isclear(c->cap_effective));
+	return !ctm_cred_one_identity(c) ||
+	       (c->user_ns == &init_user_ns && !cap_isclear(c->cap_permitted));
 }
 
 bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)

@@ -106,6 +106,8 @@ static int check_name(struct ctm_hop *op, const struct socket *sock,
 
 	if (is_inet(sock) || name->ss_family != AF_UNIX || !path[0])
 		return 0;
+	if (op->stronger)		/* the user chooses the deputy's mounts */
+		return recall(op, "names a unix socket with more rights than its user");
 	if (path[0] == '/' && !str_has_prefix(path, "/proc/") && !str_has_prefix(path, "/dev/fd/"))
 		return 0;
 	return recall(op, "uses a relative name for a unix socket");
