@@ -81,6 +81,9 @@ test_image_owner() {
 		on n1 sh -c 'cp "$0" "$1" && chown "$2" "$1"' "$IMAGE" "/tmp/image.$count" "$USER" || return
 	! on n1 "$ctl" restore -d "/tmp/image.$count" 2>"$work/said" &&
 		grep -q 'groups' "$work/said" || { cat "$work/said"; return 1; }
+	on n1 sh -c 'chown root "$0" && chmod 666 "$0"' "/tmp/image.$count" &&
+		! on n1 "$ctl" restore -d "/tmp/image.$count" 2>"$work/said" &&
+		grep 'a user can change it' "$work/said"
 }
 
 # Root treats a checkpoint in the block store like a file of the user who has stored it.

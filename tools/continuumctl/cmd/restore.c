@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -17,6 +18,8 @@
 #include <sys/sem.h>
 #include <sys/shm.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "common/config.h"
@@ -561,6 +564,43 @@ static bool are_own_blocks(const struct restoring *r)
 	return own;
 }
 
+/* A FUSE server can claim any owner for its files. */
+static bool is_served_by_user(int fd, const struct stat *st)
+{
+	unsigned int major_number, minor_number;
+	bool by_root = false;
+	char *line = NULL, *option;
+	struct statfs fs;
+	size_t room;
+	FILE *table;
+
+	if (!fstatfs(fd, &fs) && fs.f_type != FUSE_SUPER_MAGIC)
+		return false;
+	table = fopen("/proc/self/mountinfo", "re");
+	while (table && getline(&line, &room, table) > 0) {
+		if (sscanf(line, "%*u %*u %u:%u", &major_number, &minor_number) != 2 ||
+		    makedev(major_number, minor_number) != st->st_dev)
+			continue;
+		option = strstr(strrchr(line, ' '), ",user_id=");
+		by_root = !option || !atoi(option + strlen(",user_id="));
+	}
+	free(line);
+	if (table)
+		fclose(table);
+	return !by_root;
+}
+
+/* Check that a file which seems to be root's cannot have come from a user. */
+static int check_roots_file(const struct restoring *r, const struct stat *st)
+{
+	if (S_ISREG(st->st_mode) && st->st_nlink &&
+	    (st->st_mode & (st->st_gid ? S_IWGRP | S_IWOTH : S_IWOTH) ||
+	     is_served_by_user(r->source.fd, st)))
+		return failed(-EPERM, "%s: a user can change it: restore it as that user, or a private copy",
+			      r->path);
+	return DONE;
+}
+
 /* The owner of a checkpoint can make it claim any credentials, and root's would be believed. */
 static int become_owner(const struct restoring *r)
 {
@@ -569,9 +609,12 @@ static int become_owner(const struct restoring *r)
 	struct stat st = { .st_uid = head->uid, .st_gid = (gid_t)-1 };
 	gid_t gid;
 
-	if (geteuid() ||
-	    (r->source.in_blocks ? are_own_blocks(r) : fstat(r->source.fd, &st) || !st.st_uid))
+	if (geteuid() || (r->source.in_blocks && are_own_blocks(r)))
 		return DONE;
+	if (!r->source.in_blocks && fstat(r->source.fd, &st))
+		return failed(-errno, "%s: %s", r->path, strerror(errno));
+	if (!r->source.in_blocks && !st.st_uid)
+		return check_roots_file(r, &st);
 	if (!st.st_uid)
 		return failed(-EPERM, "%s: it claims to be root's, but a user has stored it", r->path);
 	user = getpwuid(st.st_uid);
