@@ -28,6 +28,7 @@
 #include "compat/compat.h"
 #include "process/format.h"
 #include "remote/changes.h"
+#include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
 
