@@ -340,7 +340,7 @@ m = mmap.mmap(fd, 1); m[0] = 1; print(1); time.sleep(600)' "$file" &&
 
 # A descriptor that no checkpoint can have is named, for as long as it is open.
 test_protect_refusal() {
-	step_dirs && protected -- sh -c "exec 3>$DIR/file; chmod 444 $DIR/file
+	step_dirs && protected -- sh -c "mkdir $DIR/a; exec 3>$DIR/a/file; chmod 0 $DIR/a
 		until [ -e $STEP.1 ]; do sleep 0.2; done; exec 3>&-; $steps" "$STEP" &&
 		told_problem 'is unprotected: fd 3.*may not open again' &&
 		told_event unprotected 'fd 3' && allow_step 1 && is_saved &&
