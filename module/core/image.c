@@ -713,7 +713,7 @@ static int check_vma(struct ctm_image_state *st, const void *data, u32 len, cons
 		return reject(why, "vma: cannot be common memory");
 	if (v->flags & CTM_VMA_STAGED &&
 	    (!anon || v->huge || v->off >= st->windows ||
-	     v->flags & (CTM_VMA_GROWSDOWN | CTM_VMA_COMMON | CTM_VMA_DROPPABLE)))
+	     v->flags & (CTM_VMA_COMMON | CTM_VMA_DROPPABLE)))
 		return reject(why, "vma: cannot have early pages");
 	st->last_end = v->end;
 	return 0;
@@ -779,7 +779,7 @@ static int check_window(struct ctm_image_state *st, const void *data, u32 len, c
 	if ((w->start | w->end | w->at) % CTM_WINDOW_ALIGN || !w->start || w->start >= w->end ||
 	    w->end > CTM_WINDOW_TOP || w->pid > CTM_TID_MAX ||
 	    (w->flags == CTM_WINDOW_SHARED ? len - sizeof(*w) > MEMFD_NAME_MAX :
-					     len != sizeof(*w) || w->flags & ~CTM_VMA_NORESERVE))
+	     len != sizeof(*w) || w->flags & ~(CTM_VMA_NORESERVE | CTM_VMA_GROWSDOWN)))
 		return reject(why, "window: value out of range");
 	if (st->windows == CTM_WINDOWS_MAX || w->at < CTM_STAGE_START + st->stage_used ||
 	    w->at > CTM_STAGE_END || w->end - w->start > CTM_STAGE_END - w->at)

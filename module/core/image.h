@@ -749,7 +749,7 @@ struct ctm_rec_range {
 #define CTM_STAGE_START		0x0000410000000000ull
 #define CTM_STAGE_END		0x0000540000000000ull
 #define CTM_WINDOW_ALIGN	(2ull << 20)
-#define CTM_WINDOW_TOP		0x00007fffffe00000ull
+#define CTM_WINDOW_TOP		0x0000800000000000ull
 #define CTM_WINDOWS_MAX		4096u
 #define CTM_WINDOW_SHARED	(1u << 31)
 #define CTM_SHARED_BASE		CTM_WINDOW_ALIGN	/* the start of such a window */
@@ -774,7 +774,7 @@ struct ctm_rec_round {
  * @end: the address after the last
  * @at: where @start lies in the stage; after the previous window
  * @pid: the member, or 0 for pages that several members have in common
- * @flags: 0, CTM_VMA_NORESERVE or CTM_WINDOW_SHARED
+ * @flags: 0, CTM_VMA_NORESERVE, CTM_VMA_GROWSDOWN or CTM_WINDOW_SHARED
  *
  * The addresses are multiples of CTM_WINDOW_ALIGN. A VMA or COMMON record with CTM_VMA_STAGED moves
  * its part of a window into place. In a tree, a JOIN record announces each such VMA before the

@@ -219,7 +219,7 @@ int ctm_tracker_send(struct ctm_tracker *t, bool last)
 	struct ctm_track *track;
 	struct ctm_window *w;
 	u64 covered;
-	int err;
+	int i, err;
 
 	r.pages += ctm_objects_todo(t->objects, &covered);
 	err = ctm_put(t->c, CTM_REC_ROUND, &r, sizeof(r));
@@ -228,8 +228,8 @@ int ctm_tracker_send(struct ctm_tracker *t, bool last)
 		err = err ?: update_window(t, w);
 	err = err ?: send_space(t, &t->common[0], last) ?: send_space(t, &t->common[1], last);
 	list_for_each_entry(track, &t->tracks, list)
-		err = err ?: send_space(t, &track->space[0], last) ?:
-		      send_space(t, &track->space[1], last);
+		for (i = 0; !err && i < CTM_SPACES; i++)
+			err = send_space(t, &track->space[i], last);
 	return err ?: ctm_objects_send(t) ?: t->missed;
 }
 

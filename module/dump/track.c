@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The dirty page tracker. It covers private anonymous memory, except stacks and hugetlb pages.
- * track_shmem.c adds shared memory.
+ * The dirty page tracker. It covers private anonymous memory, except small stacks and hugetlb
+ * pages. track_shmem.c adds shared memory.
  *
  * A page must be sent again if its entry is soft-dirty or writable, or if an MMU notifier has named
  * it since the last scan. It must be dropped if its entry is empty. The soft-dirty bit alone is not
@@ -34,6 +34,7 @@
 #define CHUNK_BYTES	(1ull << CHUNK_SHIFT)
 #define SLACK_MIN	(1ull << 30)	/* room for an area to grow inside its window */
 #define OUTGROWN_MIN	SZ_16M		/* a smaller area without a window goes into the image */
+#define STACK_MIN	SZ_1M		/* a smaller main stack is not worth a window */
 #define SHARED_MIN	8		/* an area uses common pages if one in so many is shared */
 
 /* A kernel without MMU notifiers gets no tracker; see ctm_trackable_bytes(). */
@@ -47,7 +48,7 @@
 
 #define each_area(a, as)	for ((a) = (as)->a; (a) < (as)->a + (as)->n; (a)++)
 #define each_space(space, track) \
-	for ((space) = (track)->space; (space) < (track)->space + 2; (space)++)
+	for ((space) = (track)->space; (space) < (track)->space + CTM_SPACES; (space)++)
 
 /* ---- spaces and chunks ---- */
 
@@ -262,6 +263,7 @@ static int see_member(struct ctm_tracker *t, const struct ctm_tgroup *m)
 		track->pid = m->e.pid;
 		space_init(&track->space[0], track, 0);
 		space_init(&track->space[1], track, CTM_VMA_NORESERVE);
+		space_init(&track->space[2], track, CTM_VMA_GROWSDOWN);
 		err = register_notifier(track, m->areas.mm);
 		if (err) {
 			kfree(track);
@@ -309,13 +311,16 @@ static int see_members(struct ctm_tracker *t, struct ctm_tgroups *tree)
 
 static bool may_track(const struct ctm_area *a)
 {
+	if (a->flags & CTM_VMA_GROWSDOWN &&
+	    (a->flags & CTM_VMA_NORESERVE || a->end - a->start < STACK_MIN))
+		return false;
 	return a->kind == CTM_VMA_ANON && a->has_anon && !a->huge && !a->refused &&
-	       !(a->flags & (CTM_VMA_GROWSDOWN | CTM_VMA_DROPPABLE));
+	       !(a->flags & CTM_VMA_DROPPABLE);
 }
 
 static struct ctm_space *space_for(struct ctm_track *track, const struct ctm_area *a)
 {
-	return &track->space[!!(a->flags & CTM_VMA_NORESERVE)];
+	return &track->space[a->flags & CTM_VMA_GROWSDOWN ? 2 : !!(a->flags & CTM_VMA_NORESERVE)];
 }
 
 static struct ctm_space *tracked_in(struct ctm_track *track, const struct ctm_area *a)
@@ -628,7 +633,7 @@ static int scan_member(struct ctm_tracker *t, struct ctm_track *track, const str
 			err = scan_area(t, space_for(track, a), a);
 	mmap_read_unlock(as->mm);
 	each_area(a, as)
-		if (!err && a->inherited && tracked_in(track, a))
+		if (!err && a->inherited && !(a->flags & CTM_VMA_GROWSDOWN) && tracked_in(track, a))
 			err = allow_sharing(t, space_for(track, a), as, a);
 	return err;
 }

@@ -40,7 +40,7 @@ struct ctm_window {
  * @windows: struct ctm_window, by the number of its last chunk
  * @chunks: struct ctm_chunk, by number; a chunk is never removed
  * @track: the member, or NULL for the pages that members have in common
- * @flags: CTM_VMA_NORESERVE or 0, which a mapping cannot change later
+ * @flags: CTM_VMA_NORESERVE, CTM_VMA_GROWSDOWN or 0, which a mapping cannot change later
  */
 struct ctm_space {
 	struct xarray windows;
@@ -96,6 +96,8 @@ struct ctm_chunk {
 	struct ctm_owners *owners;
 };
 
+#define CTM_SPACES	3
+
 /**
  * struct ctm_track - the address space of one member
  * @list: in ctm_tracker.tracks or ctm_tracker.dead
@@ -109,7 +111,7 @@ struct ctm_chunk {
  * @fitted: it found no large area that lies only partly in a window
  * @stalled: mmap_lock has timed out since that scan, so no further page is tried
  * @clearer: the task that is clearing the soft-dirty bits for us, or NULL
- * @space: areas without and with CTM_VMA_NORESERVE
+ * @space: areas without and with CTM_VMA_NORESERVE, and those with CTM_VMA_GROWSDOWN
  */
 struct ctm_track {
 	struct list_head list;
@@ -120,7 +122,7 @@ struct ctm_track {
 	pid_t host_tid;
 	bool seen, has_ring, fitted, stalled;
 	struct task_struct *clearer;
-	struct ctm_space space[2];
+	struct ctm_space space[CTM_SPACES];
 };
 
 /**

@@ -371,6 +371,7 @@ static int check_named_pipe(struct ctm_mig_dst *l, const struct ctm_rec_file *f)
 static int handle_window(struct ctm_mig_dst *l, const struct ctm_rec_window *w)
 {
 	unsigned long flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE |
+			      (w->flags & CTM_VMA_GROWSDOWN ? MAP_GROWSDOWN : 0) |
 			      (w->flags & CTM_VMA_NORESERVE ? MAP_NORESERVE : 0);
 	char zero = 0;
 

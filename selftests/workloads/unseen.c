@@ -2,7 +2,7 @@
 /*
  * Changes of memory that a dirty page tracker can miss.
  *
- *   unseen STOP forced|reserved|growing|watcher|twins
+ *   unseen STOP forced|reserved|growing|stack|watcher|twins
  *   unseen STOP async FILE     FILE starts with a page of 'N', and is on a slow disk
  */
 #include "workload.h"
@@ -112,6 +112,24 @@ static void growing(void)
 	map(BASE + 12 * MIB, 1200 * MIB, RW, MAP_NORESERVE);
 }
 
+/* Fortran programs keep their arrays on the stack. It must still grow after the move. */
+static void stack(void)
+{
+	struct rlimit limit = { 64 * MIB, 64 * MIB };
+	uint64_t hash;
+	char *array;
+
+	MUST(!setrlimit(RLIMIT_STACK, &limit));
+	array = fill(alloca(12 * MIB), 12 * MIB);
+	hash = XXH64(array, 12 * MIB, 0);
+	await_first_round();
+	probes = fill(alloca(MIB), MIB);
+	work_idle();
+	probes = fill(alloca(8 * MIB), 8 * MIB);
+	round_began();
+	VERIFY(hash == XXH64(array, 12 * MIB, 0));
+}
+
 /* Reads are in flight at the second scan, and the context is gone by the third. */
 static void async(const char *path)
 {
@@ -197,6 +215,8 @@ int main(int argc, char **argv)
 		reserved();
 	else if (!strcmp(argv[2], "growing"))
 		growing();
+	else if (!strcmp(argv[2], "stack"))
+		stack();
 	else if (!strcmp(argv[2], "watcher"))
 		watcher();
 	else if (!strcmp(argv[2], "twins"))

@@ -35,6 +35,12 @@ test_precopy() {
 
 test_precopy_unseen() { start unseen "$@" && precopy n2 --bandwidth 2M && stop; }
 
+test_precopy_top() {
+	OUT=$SHARED/top.$count.out STOP=$SHARED/top.$count.stop
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec setarch -R "$@" >>"$0" 2>&1' "$OUT" \
+		"$bin/unseen" "$STOP" stack) && says "$OUT" ^ready && precopy n2 && precopy n1 && stop
+}
+
 test_precopy_async() {
 	local status=0 limit='cd /sys/fs/cgroup; echo +io >cgroup.subtree_control
 		echo "$(stat -c %Hd:%Ld /local) riops=5" >"$(cut -d/ -f2 /proc/"$(pgrep -nx unseen)"/cgroup)/io.max"'
@@ -279,6 +285,8 @@ precopy_tests() {
 	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
 	add debug "pre-copy: a heap outgrows its window" test_precopy unseen growing
+	add gate,debug "pre-copy: a large stack" test_precopy unseen stack
+	add - "pre-copy: a large stack at the highest address" test_precopy_top
 	add - "pre-copy: a forced write between two merges" test_precopy_unseen forced
 	add gate "pre-copy: inherited memory merges with its reserve" test_precopy_unseen reserved
 	add - "pre-copy: asynchronous reads" test_precopy_async

@@ -67,10 +67,10 @@ test_protect_increments() {
 	fails as n1 ls $protect_dir && stop && poll 20 protect_has_nothing
 }
 
-test_protect_twins() {
+test_protect_unseen() {
 	local run_options=(--protect 1s --to n2)
 
-	start unseen twins && is_saved && loses n2 && protect_recovers && regains n2 && stop
+	start unseen "$1" && is_saved && loses n2 && protect_recovers && regains n2 && stop
 }
 
 test_protect_watcher() {
@@ -384,7 +384,8 @@ test_protect_folds() {
 }
 
 protect_tests() {
-	add slow "protect: pages that are made to collide" test_protect_twins
+	add slow "protect: pages that are made to collide" test_protect_unseen twins
+	add slow "protect: a large stack" test_protect_unseen stack
 	add - "protect: a job that clears its soft-dirty bits" test_protect_watcher
 	add gate,debug "protect: increments" test_protect_increments
 	add slow "protect: the host crashes" test_protect_crash
