@@ -271,6 +271,42 @@ static bool may_share_port(const struct inet_sock *s)
 	return false;
 }
 
+static long claim(int fd, const struct inet_sock *s, bool listen)
+{
+	return listen ? SYS(listen, fd, s->rec.number) : bind_to(fd, &s->rec.name);
+}
+
+static void reuse_port_set(int fd, const struct inet_sock *s, bool on)
+{
+	for (const struct ctm_sock_option *o = s->rec.option; o < s->rec.option + s->rec.options; o++)
+		on |= o->level == SOL_SOCKET && o->name == SO_REUSEPORT && o->value[0];
+	set_int(fd, SOL_SOCKET, SO_REUSEPORT, on);
+}
+
+/* Let the program's sockets on the port of @s share it, or give them their own option back. */
+static void port_share(struct restore *r, int fd, const struct inet_sock *s, bool on)
+{
+	for (const struct inet_sock *o = r->inets; o; o = o->next) {
+		if (o == s || o->udp != s->udp || o->rec.name.port != s->rec.name.port)
+			continue;
+		reuse_port_set(obj_of(r, o->id)->fd, o, on);
+		reuse_port_set(fd, s, on);
+	}
+}
+
+/* Bind or listen. The program may have cleared the option with which its sockets got one port. */
+static long port_claim(struct restore *r, int fd, const struct inet_sock *s, bool listen)
+{
+	long ret = claim(fd, s, listen);
+
+	if (ret != -EADDRINUSE)
+		return ret;
+	port_share(r, fd, s, true);
+	ret = claim(fd, s, listen);
+	port_share(r, fd, s, false);
+	return ret;
+}
+
 static int single_make(struct restore *r, const struct inet_sock *s)
 {
 	struct ctm_inet_name n = s->rec.name;
@@ -280,7 +316,7 @@ static int single_make(struct restore *r, const struct inet_sock *s)
 	options_take(r, s, fd, false);
 	if (!n.port && is_wildcard(&n))
 		return fd;
-	ret = bind_to(fd, &n);
+	ret = port_claim(r, fd, s, false);
 	/* connect(2) has chosen this port, and another one is as good. */
 	if (ret == -EADDRINUSE && s->udp && s->rec.peer.family && is_wildcard(&n) &&
 	    !(s->rec.flags & CTM_INET_LOCAL))
@@ -327,7 +363,7 @@ void inet_listen(struct restore *r)
 
 	for (s = r->inets; s; s = s->next)
 		if (s->rec.state == CTM_INET_LISTENS)
-			restore_must(r, SYS(listen, obj_of(r, s->id)->fd, s->rec.number),
+			restore_must(r, port_claim(r, obj_of(r, s->id)->fd, s, true),
 				     "TCP port %u", port_of(&s->rec.name));
 	for (s = r->inets; s; s = s->next)	/* before any connection inherits them */
 		if (s->rec.state == CTM_INET_LISTENS)

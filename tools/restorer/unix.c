@@ -5,9 +5,10 @@
  * Everything runs with the program's own privileges.  Any process on this node can reach a name
  * once it is bound, so the sockets are non-blocking.
  */
-#include "restore.h"
+#include "files_internal.h"
 #include <asm/errno.h>
 #include <asm/socket.h>
+#include <linux/fs.h>
 
 #define BIND_TRIES	50	/* a copy that just migrated away may still hold an abstract name */
 #define BIND_PAUSE_US	20000
@@ -94,22 +95,48 @@ static void name_settle(struct restore *r, const struct unix_name *name, __u32 m
 		must(r, SYS(unlink, name->addr.path), name);
 }
 
+/* Has the program unlinked this name, and given it to a socket that is restored already? */
+static bool is_passed_on(struct restore *r, const struct ctm_rec_file *rec, const char *path)
+{
+	struct unix_name other;
+
+	for (__u32 id = 1; path[0] && !rec->mode && id < rec->id; id++) {
+		if (obj_of(r, id)->kind != CTM_FILE_SOCKET)
+			continue;
+		unix_name_of(r, obj_of(r, id)->fd, &other);
+		if (!memcmp(other.addr.path, path, strlen(path) + 1))
+			return true;
+	}
+	return false;
+}
+
+static long name_move(const char *from, const char *to)
+{
+	return SYS(renameat2, AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE);
+}
+
 int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 {
 	int fd = socket_new(r, rec->u[0]);
+	char aside[CTM_SOCKET_NAME_MAX + sizeof(".restore")];
 	struct unix_name name;
+	bool moved;
 
 	if (!rec->path_len)
 		return fd;
 	name_from(r, rec, &name);
 	if (rec->u[4] & CTM_SOCKET_SAVED)
 		files_parents_make(r, name.addr.path);
+	text_format(aside, sizeof(aside), "%s.restore", name.addr.path);
+	moved = is_passed_on(r, rec, name.addr.path) && !name_move(name.addr.path, aside);
 	name_take(r, fd, &name, rec->mode, rec->ino - 1);
 	if (name.addr.path[0] && rec->ino)
 		name_give(r, &name, rec->ino - 1, (rec->ino - 1) >> 32);
 	if (rec->size)
 		must(r, SYS(listen, fd, rec->size - 1), &name);
 	name_settle(r, &name, rec->mode);
+	if (moved)
+		must(r, name_move(aside, name.addr.path), &name);
 	return fd;
 }
 

@@ -4,6 +4,7 @@
 
 import ctypes
 import errno
+import json
 import os
 import select
 import socket
@@ -24,6 +25,15 @@ def is_as_at_home(job, *expressions):
         expected = job.value(code)
         job.move(AWAY)
         job(code, expected)
+
+
+def restored(job, code, expected):
+    said = job.ctl("checkpoint", "--kill", job.gpid, "image")
+    assert os.path.exists("image"), said
+    job.run.wait()
+    said = subprocess.run([sys.argv[2], "restore", "image"], stdout=subprocess.PIPE, text=True,
+                          input=json.dumps(code) + "\n").stdout
+    assert said == repr(expected) + "\n", said
 
 
 def test_devices(job):
@@ -205,11 +215,7 @@ def test_kernel_files(job):
     """A checkpoint with open files of /proc and /sys can be restored."""
     job("files = [os.open(path, 0) for path in ('/proc/sys/fs/nr_open', '/proc/meminfo', "
         "'/sys/devices/system/cpu/online', '/sys/fs/cgroup/cgroup.stat')]")
-    job.ctl("checkpoint", "--kill", job.gpid, "image")
-    job.run.wait()
-    said = subprocess.run([sys.argv[2], "restore", "image"], stdout=subprocess.PIPE,
-                          input=b'"[len(os.read(fd, 1)) for fd in files]"\n').stdout
-    assert said == b"[1, 1, 1, 1]\n", said
+    restored(job, "[len(os.read(fd, 1)) for fd in files]", [1, 1, 1, 1])
 
 
 def test_close(job):
@@ -631,6 +637,21 @@ def test_stays_frozen(job):
     job.ctl("resume", job.gpid)
     subprocess.check_call(move, shell=True)
     os.kill(pid, 9)
+
+
+def test_same_name(job):
+    """A server has bound its name anew, and still has the old socket."""
+    job("path = os.path.abspath('name'); new, old, client = [socket.socket(1) for _ in 'abc']")
+    job("old.bind(path); os.unlink(path); new.bind(path); new.listen()")
+    restored(job, "client.connect(path), old.getsockname() == path", (None, True))
+
+
+def test_same_port(job):
+    """Sockets share a port, and no longer have the option that allowed it."""
+    job("all = [socket.socket(type=t) for t in (1, 1, 2, 2)]; reuse = 1, socket.SO_REUSEPORT")
+    job("for s in all: s.setsockopt(*reuse, 1); s.bind(('', 7411)); s.type == 1 and s.listen()")
+    job("for s in all: s.setsockopt(*reuse, 0)")
+    restored(job, "[(s.getsockname()[1], s.getsockopt(*reuse)) for s in all]", [(7411, 0)] * 4)
 
 
 run_test(globals()["test_" + sys.argv[1]])

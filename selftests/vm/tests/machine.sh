@@ -72,6 +72,8 @@ machine_tests() {
 	add debug "security: a thawed member runs another program" test_machine root thawed_exec
 	add debug "security: a thawed member changes during a dump" test_machine root thawed_dump
 	add gate,smoke,debug "security: a frozen member stays in its cgroup" test_machine root stays_frozen
+	add -     "saved sockets: two with one name" test_machine "$USER" same_name
+	add -     "saved sockets: two with one port" test_machine "$USER" same_port
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
