@@ -40,6 +40,35 @@ static unsigned int family_records = 16384;	/* tests lower the limit */
 module_param(family_records, uint, 0644);
 MODULE_PARM_DESC(family_records, "Exit records that a home keeps for one family (default: 16384)");
 
+/* ---- GPIDs that were reserved in vain ---- */
+
+/* A GPID is never used twice, and a failed fork costs its user almost nothing. */
+#define WASTE_NS	(NSEC_PER_SEC / 20)	/* a user may waste one in this time */
+#define WASTE_BURST	(8ull * CTM_FORK_MAX)
+
+static DEFINE_SPINLOCK(waste_lock);
+static struct waste {
+	u32 uid;
+	u64 paid_at;
+} wastes[64];
+
+/* Charge @n GPIDs to a user. Return true if the user has wasted too many. */
+static bool charge_waste(u32 uid, unsigned int n)
+{
+	struct waste *w, *least = wastes, *end = wastes + ARRAY_SIZE(wastes);
+	u64 now = ktime_get_ns(), paid_at;
+
+	spin_lock(&waste_lock);
+	for (w = wastes; w < end && w->uid != uid; w++)
+		if (w->paid_at < least->paid_at)
+			least = w;
+	paid_at = (w < end ? max(w->paid_at, now) : now) + n * WASTE_NS;
+	if (n)
+		*(w < end ? w : least) = (struct waste){ uid, paid_at };
+	spin_unlock(&waste_lock);
+	return paid_at - now > WASTE_BURST * WASTE_NS;
+}
+
 /* ---- registry entries ---- */
 
 static bool is_live_member(struct ctm_process *p, void *arg)
@@ -113,6 +142,7 @@ static bool close_entry(struct ctm_process *p)
 		p->fork_over = true;
 	spin_unlock(&p->lock);
 	if (!exists) {
+		charge_waste(READ_ONCE(p->uid), 1);
 		ctm_rfiles_ended(p);
 		ctm_process_forget(p);
 	}
@@ -151,7 +181,7 @@ static int reserve_children(struct ctm_process *parent, const struct ctm_fork_re
 	unsigned int records_max = READ_ONCE(family_records);
 	struct ctm_pids_hold hold = {};
 	struct ctm_process *p;
-	u32 i, seq;
+	u32 i, seq = 0;
 	int err;
 
 	ctm_process_each(count_member, &t);
@@ -165,9 +195,12 @@ static int reserve_children(struct ctm_process *parent, const struct ctm_fork_re
 		return -EAGAIN;
 	if (t.user_live + c->count > max(USER_LIVE_MAX, ctm_fork_budget()))
 		return -EUSERS;
-	err = ctm_sequence_many(c->count, &seq) ?: ctm_pids_hold(&hold, c->count, 0);
+	if (charge_waste(t.uid, 0))
+		return -EDQUOT;
+	err = ctm_pids_hold(&hold, c->count, 0);
 	if (err)
 		return err;
+	err = ctm_sequence_many(c->count, &seq);
 	out->first = CTM_GPID(ctm_node_id(), seq);
 	out->pids = hold.range;
 	for (i = 0; i < c->count && !err; i++) {
@@ -180,6 +213,8 @@ static int reserve_children(struct ctm_process *parent, const struct ctm_fork_re
 		ctm_process_put(p);
 	}
 	ctm_pids_release(&hold);
+	if (err && i)
+		charge_waste(t.uid, c->count);
 	while (err && i--) {
 		p = ctm_process_find(out->first + i);
 		if (p)

@@ -364,6 +364,9 @@ static int reserve_gpids(struct dist_fork *f)
 	else if (err == -ENOBUFS)
 		snprintf(f->why, sizeof(f->why),
 			 "too many children of this family or user have ended and were not waited for");
+	else if (err == -EDQUOT)
+		snprintf(f->why, sizeof(f->why),
+			 "too many children of this user have failed to start; try again in some minutes");
 	else if (err == -EUSERS)
 		snprintf(f->why, sizeof(f->why),
 			 "%s has too many processes, or too many of this user", home);

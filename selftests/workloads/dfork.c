@@ -19,6 +19,7 @@
  *   print     children print to the standard output that they inherited
  *   errors    calls that must fail completely or in part
  *   refuse X  hold X, which a child cannot inherit; "nothing": X is held from the start
+ *   waste     fork to a node that refuses, until the home refuses too
  *   sleep     children live until they are killed, the parent until STOP
  *   lost      like sleep, and print how each child ended
  *   bomb      every process forks until the call fails with a reason
@@ -622,6 +623,14 @@ static void refuse(const char *what)
 
 /* ---- other modes ---- */
 
+static void waste(uint32_t count)
+{
+	for (uint32_t wasted = 0; wasted < 65536; wasted += count)
+		if (dist_fork(count) == -EDQUOT && strstr(call.reason, "failed to start"))
+			return;
+	fail("no limit: %s", call.reason);
+}
+
 static void sleepers(uint32_t count, bool wait)
 {
 	struct ctm_wait w;
@@ -726,6 +735,8 @@ int main(int argc, char **argv)
 		each(count);
 	else if (!strcmp(mode, "time"))
 		timed(count);
+	else if (!strcmp(mode, "waste"))
+		waste(count);
 	else if (!strcmp(mode, "crash"))
 		crash(count);
 	else if (!strcmp(mode, "unheard"))

@@ -27,6 +27,13 @@ test_image_quotas() {
 # A checkpoint on another node passes through an image buffer.
 holds_image() { as_other n2 "$ctl" checkpoint "$GPID" "$SHARED/quota.$count.$((run_nr += 1))"; }
 
+test_gpid_quota() {
+	local status=0
+
+	ctl n2 set accept off && USER=daemon forks waste 256 n2 || status=1
+	ctl n2 set accept on && forks each 1 n1 && return $status
+}
+
 test_call_quota() {
 	USER=daemon start counter &&
 		while_greedy n2 calls "$GPID" '64: Disk quota' as_other n2 "$ctl" logs "$GPID" &&
@@ -296,6 +303,7 @@ test_log_inodes() {
 }
 
 quotas_tests() {
+	add debug "security: GPIDs that failed forks waste" test_gpid_quota
 	add debug "security: a user gets a share of the images and of their memory" \
 		test_image_quotas
 	add debug "security: a user gets a share of the calls to another node" test_call_quota
