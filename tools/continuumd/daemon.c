@@ -222,7 +222,7 @@ static bool park_more(void)
 {
 	bool more = park_all(&daemon_state.config, daemon_state.shutdown);
 
-	if (park_is_busy())
+	if (park_is_busy() || park_awaits_migration())
 		return true;
 	if (!daemon_state.closed) {
 		daemon_state.closed = true;

@@ -43,6 +43,8 @@
 #define PATIENCE_MS	20000
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
+#define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
+#define LEAVE_MAX_MS	(15 * 60000)	/* systemd forces a reboot after 30 minutes */
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
@@ -219,6 +221,20 @@ static void restore_files(__u64 gpid, const char *name)
 
 /* ---- at the stop ---- */
 
+/* The processes that were found migrating away, and the time that they have for it. */
+static struct {
+	struct list seen;
+	uint64_t since, until;
+	bool any;
+} leaving;
+
+bool park_awaits_migration(void)
+{
+	uint64_t now = loop_now_ms();
+
+	return leaving.any && now < leaving.until && now < leaving.since + LEAVE_MAX_MS;
+}
+
 /* This node will be fenced, but no survivor may restart the process from an older checkpoint. */
 static bool reserve(int device, __u64 gpid, bool parked)
 {
@@ -284,6 +300,8 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	if (continuum_info(device, p->gpid, &now))
 		return -EIO;
+	if (now.state == CTM_STATE_MOVING)
+		continuum_migrate_as(device, p->gpid, "", CTM_MIGRATE_CANCEL, NULL);
 	*suspended &= now.state == CTM_STATE_SUSPENDED;
 	if (*suspended)
 		close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
@@ -306,7 +324,10 @@ static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 	char name[NAME_ROOM], path[PATH_ROOM], reason[CTM_REASON_MAX] = "";
 	int error = -EAGAIN;
 	bool suspended = true;
+	struct ctm_info now;
 
+	if (!continuum_info(device, p->gpid, &now) && now.host != p->host)
+		return false;
 	continuum_gpid_print(p->gpid, name);
 	for (int i = 0; i < SAVE_TRIES && error == -EAGAIN; i++)
 		error = save_image(device, p, name, &suspended, reason);
@@ -488,18 +509,46 @@ const char *park_obstacle(__u64 gpid, uint64_t bytes)
 }
 
 /* Return true the first time for each @gpid, so that the stop comes to an end. */
-static bool is_new(__u64 gpid)
+static bool is_new(struct list *seen, __u64 gpid)
 {
-	static struct list tried;
 	__u64 *item;
 
-	for (size_t i = 0; i < tried.count; i++)
-		if (((__u64 *)tried.items)[i] == gpid)
+	for (size_t i = 0; i < seen->count; i++)
+		if (((__u64 *)seen->items)[i] == gpid)
 			return false;
-	item = list_grow(&tried, sizeof(*item));
+	item = list_grow(seen, sizeof(*item));
 	if (item)
 		*item = gpid;
 	return item;
+}
+
+/* Is the process migrating, and in time?  Its user can stall it, so its size sets a deadline. */
+static bool note_leaving(const struct ctm_info *p)
+{
+	uint64_t now = loop_now_ms();
+	char name[NAME_ROOM];
+
+	if (p->state != CTM_STATE_MOVING)
+		return false;
+	leaving.any = true;
+	leaving.since = leaving.since ?: now;
+	if (is_new(&leaving.seen, p->gpid)) {
+		leaving.until = now + less(leaving.until, now) + p->rss / LEAVE_RATE;
+		log_info("waiting for the migration of process %s",
+			 continuum_gpid_print(p->gpid, name));
+	}
+	return park_awaits_migration();
+}
+
+/* The drain may have taken the process just before its turn, so a migration earns another one. */
+static bool has_turn(__u64 gpid)
+{
+	static struct list tried, tried_again;
+
+	for (size_t i = 0; i < leaving.seen.count; i++)
+		if (((__u64 *)leaving.seen.items)[i] == gpid)
+			return is_new(&tried_again, gpid);
+	return is_new(&tried, gpid);
 }
 
 bool park_all(const struct config *config, bool shutdown)
@@ -513,6 +562,7 @@ bool park_all(const struct config *config, bool shutdown)
 
 	configuration = config;
 	shuts_down = shutdown;
+	leaving.any = false;
 	record_save();		/* if it fails, an earlier entry and the image are enough */
 	if (node_processes(&list))
 		return true;
@@ -520,9 +570,9 @@ bool park_all(const struct config *config, bool shutdown)
 	chosen = calloc(list.count + 1, sizeof(*chosen));
 	owners = calloc(list.count + 1, sizeof(*owners));
 	for (size_t i = 0; chosen && owners && i < list.count; i++) {
-		count += chosen[i] = p[i].host == node &&
+		count += chosen[i] = p[i].host == node && !note_leaving(&p[i]) &&
 				     can_be_parked(&list, &p[i], node, &owners[count]) &&
-				     is_new(p[i].gpid);
+				     has_turn(p[i].gpid);
 		moving |= p[i].home == node && p[i].state == CTM_STATE_MOVING;
 	}
 	if (count && (device = start_worker()) >= 0) {

@@ -23,6 +23,9 @@
  */
 bool park_all(const struct config *config, bool shutdown);
 
+/* Has park_all() found a process that is migrating away, and deserves more time? */
+bool park_awaits_migration(void);
+
 /* Why could park_all() not save @gpid, if it needs @bytes in all?  Returns NULL if it could. */
 const char *park_obstacle(__u64 gpid, uint64_t bytes);
 

@@ -378,6 +378,17 @@ test_home_random_crashes() {
 	for ((i = 0; i < ${CRASHES:-4}; i++)); do home_crashes_once || return; done
 }
 
+# The job's migration takes longer than drain_seconds and all other steps of the stop.
+test_home_slow_drain() {
+	local status=0
+
+	needs_disks && start heap 32 warm && on n1 sysctl -qw net.ipv4.tcp_wmem='4096 16384 65536' &&
+		lab net n1 delay 100ms || return
+	protect_sets n1 'drain_seconds = 1' lab reboot n1 || status=1
+	lab net n1 heal && booted n1 && [ $status = 0 ] && stop ||
+		{ on n1 tail /var/log/continuum/continuumd.log; return 1; }
+}
+
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -401,6 +412,7 @@ home_tests() {
 	add slow             "home: a family outlives a crash" test_home_family
 	add slow             "home: a copy that was given up stays given up" test_home_given_up
 	add slow             "home: a crash after a move without continuumd" test_home_unrecorded_move
+	add slow             "home: a reboot waits for a slow migration" test_home_slow_drain
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk
