@@ -11,7 +11,7 @@
  *   mounts the view
  *   VIEW_MOUNTED      --->
  *   ... the job exits
- *   VIEW_SETTLE       --->
+ *   VIEW_SETTLE       --->     error is the exit status
  *                     <---     once home has all changes; error if some were lost
  */
 #ifndef COMMON_VIEW_PROTO_H

@@ -124,8 +124,8 @@ void keeper_standby_again(struct keeper *k);
 void view_enter(struct keeper *k, const struct ctm_land *land);
 /* At a new home, make the estate the root instead.  Fills in missing names of @land. */
 void view_enter_estate(struct keeper *k, struct ctm_land *land);
-/* Wait until home has the changes to mapped files.  Return false if it has refused some. */
-bool view_settle(struct keeper *k);
+/* Wait until home has the changes to files.  Return false if some may be lost. */
+bool view_settle(struct keeper *k, int status);
 /* Run as a capsule's keeper.  The caller is its PID 1 and has the keeper's descriptors. */
 __attribute__((noreturn)) void keeper_begin(struct keeper *k, bool land);
 /* Create keepers until continuumd exits. */

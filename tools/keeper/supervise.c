@@ -292,7 +292,7 @@ static void leader_ended(struct keeper *k, int status)
 	if (k->master >= 0)
 		output_drain(k, k->flags & CTM_ADOPT_LINGER ? LAST_REAP_MS : -1);
 	/* On a full disk at home, the process would have got this signal before it could exit. */
-	if (!view_settle(k) && !(status & 0x7f))
+	if (!view_settle(k, status) && !(status & 0x7f))
 		status = SIGBUS;
 	send_event(k, CTM_EV_EXITED, (__u32)status, cpu_time(k), NULL, 0);
 	if (k->flags & CTM_ADOPT_LINGER) {

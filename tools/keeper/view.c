@@ -176,9 +176,9 @@ void view_enter_estate(struct keeper *k, struct ctm_land *land)
 	SYS(close, tree);
 }
 
-bool view_settle(struct keeper *k)
+bool view_settle(struct keeper *k, int status)
 {
-	struct view_msg m = { .type = VIEW_SETTLE };
+	struct view_msg m = { .type = VIEW_SETTLE, .error = (__u32)status };
 	int unused;
 
 	return k->view < 0 || ask_relay(k, &m, &unused) < 0 || !m.error;

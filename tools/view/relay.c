@@ -39,6 +39,7 @@ struct keeper {
 	int fd;
 	pid_t pid;
 	enum keeper_state state;
+	uint64_t ping;		/* the number that home must echo before the job has succeeded */
 };
 
 struct aside {
@@ -49,6 +50,7 @@ struct aside {
 
 static struct keeper *keepers;
 static size_t keeper_count;
+static uint64_t pinged, echoed;
 static int service;
 static int finished[2];		/* a pipe of pointers to struct aside */
 static unsigned int asides;
@@ -187,6 +189,10 @@ static void read_keeper(size_t i)
 		relay.mounting = false;
 	if (result > 0) {
 		keepers[i].state = message.type == VIEW_SETTLE ? KEEPER_SETTLES : KEEPER_RUNS;
+		if (message.type == VIEW_SETTLE && !message.error && relay.unsynced) {
+			keepers[i].ping = ++pinged;
+			link_send(&relay.link, FRAME_PING, pinged, NULL, 0);
+		}
 		return;
 	}
 	close(keepers[i].fd);
@@ -196,6 +202,19 @@ static void read_keeper(size_t i)
 		while (read_service())
 			;
 	}
+}
+
+/* Home may have crashed before the job ended, and lost what the job had written and closed. */
+static bool is_in_doubt(uint64_t ping)
+{
+	return relay.unsynced && ping > echoed;
+}
+
+static bool has_settled(const struct keeper *keeper)
+{
+	if (is_in_doubt(keeper->ping) && !relay.expired && !relay_abandoned())
+		return false;
+	return requests_settled() || (requests_stalled(WAITING_MS) && relay_abandoned());
 }
 
 /* Call this right after requests_read(), so that no write is still on its way to the relay. */
@@ -210,10 +229,11 @@ static void answer_keepers(void)
 			keeper->state = KEEPER_MOUNTS;
 			send_with_fd(keeper->fd, &offer, sizeof(offer), relay.fuse);
 		} else if (keeper->state == KEEPER_SETTLES && sysv_send(keeper->pid) &&
-			   (requests_settled() ||
-			    (requests_stalled(WAITING_MS) && relay_abandoned()))) {
-			const struct view_msg reply = { .type = VIEW_SETTLE,
-							.error = relay.lost ? EIO : 0 };
+			   has_settled(keeper)) {
+			const struct view_msg reply = {
+				.type = VIEW_SETTLE,
+				.error = relay.lost || is_in_doubt(keeper->ping) ? EIO : 0,
+			};
 
 			keeper->state = KEEPER_RUNS;
 			send_with_fd(keeper->fd, &reply, sizeof(reply), -1);
@@ -241,7 +261,8 @@ static void report_state(void)
 {
 	static unsigned int waiting, loss;
 
-	set_property(CTM_SET_WAITING, !relay.ready && requests_stalled(WAITING_MS), &waiting);
+	set_property(CTM_SET_WAITING,
+		     !relay.ready && (is_in_doubt(pinged) || requests_stalled(WAITING_MS)), &waiting);
 	set_property(CTM_SET_LOSS, relay.lost ? CTM_LOSS_LIKELY :
 		     (relay.unsynced || relay.saving) && !relay.ready ? CTM_LOSS_UNKNOWN :
 		     relay.file_lost ? CTM_LOSS_FILE : CTM_LOSS_NONE, &loss);
@@ -391,6 +412,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 		if (!(head->flags & FRAME_F_ADOPTED) || adopted)
 			judge_boot(head);
 		adopted = head->flags & FRAME_F_ADOPTED;
+		echoed = pinged;
 		relay.unsynced = 0;
 		relay.saving = 0;
 		relay.file_lost |= !!(head->flags & FRAME_F_LOST);
@@ -402,6 +424,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 	case FRAME_UNSYNCED:
 		relay.unsynced = head->node;
 		relay.saving = head->ino;
+		break;
+	case FRAME_PING:
+		echoed = head->node > echoed ? head->node : echoed;
 		break;
 	case FRAME_DEVICE:
 		take_device(head, data);
@@ -508,7 +533,7 @@ static int do_chores(void)
 	answer_keepers();
 	if (now >= next_watch || !watching) {
 		next_watch = now + WATCH_MS;
-		watching = requests_watch();
+		watching = requests_watch() || is_in_doubt(pinged);
 		requests_note_running();
 		report_state();
 		if (!keeper_count && requests_stalled(ABANDON_MS))

@@ -334,6 +334,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 	case FRAME_OBJECT:
 		sysv_take(head, data);
 		break;
+	case FRAME_PING:
+		link_send(&server.link, FRAME_PING, head->node, NULL, 0);
+		break;
 	case FRAME_BYE:
 		exit(0);
 	}

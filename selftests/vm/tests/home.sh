@@ -389,6 +389,15 @@ test_home_slow_drain() {
 		{ on n1 tail /var/log/continuum/continuumd.log; return 1; }
 }
 
+# test_home_unsynced_exit STATUS BREAK MEND: a job closes its result, and exits after the lab's BREAK.
+test_home_unsynced_exit() {
+	needs_disks || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'cd /; trap "kill \$!; wait; exit 0" USR1
+		sleep 1000 & sleep 2; echo result >"$0"; echo closed; wait' "/local/result.$count") &&
+		poll 60 has_logged closed && eval "lab $2" && as n2 "$ctl" kill -s USR1 "$GPID" &&
+		poll 60 fails on n2 pgrep -u "$USER" -x sh && eval "$3" && home_status "$1"
+}
+
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -413,6 +422,8 @@ home_tests() {
 	add slow             "home: a copy that was given up stays given up" test_home_given_up
 	add slow             "home: a crash after a move without continuumd" test_home_unrecorded_move
 	add slow             "home: a reboot waits for a slow migration" test_home_slow_drain
+	add slow             "home: a job ends after a crash that has lost its result" test_home_unsynced_exit 135 'crash n1' 'boots n1'
+	add slow             "home: a job ends during a cut, and keeps its result" test_home_unsynced_exit 0 'net n2 cut' 'lab net n2 heal && all_alive'
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk
