@@ -398,6 +398,18 @@ test_home_unsynced_exit() {
 		poll 60 fails on n2 pgrep -u "$USER" -x sh && eval "$3" && home_status "$1"
 }
 
+home_objects() { fails ctl n1 "${@:2}" >"$work/said" 2>&1 && grep "$1" "$work/said"; }
+
+test_home_check_silent() {
+	local status=0
+
+	home_job n2 && lab net n2 cut && home_finds "n2 limbo" &&
+		home_objects 'its host does not answer' drain --check || status=1
+	lab net n2 heal && all_alive && home_finds "n2 running" && kill_daemon n1 &&
+		home_objects 'no temporary files' drain || status=1
+	ctl n1 up && ctl n1 drain off && home_ends && return $status
+}
+
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -424,6 +436,7 @@ home_tests() {
 	add slow             "home: a reboot waits for a slow migration" test_home_slow_drain
 	add slow             "home: a job ends after a crash that has lost its result" test_home_unsynced_exit 135 'crash n1' 'boots n1'
 	add slow             "home: a job ends during a cut, and keeps its result" test_home_unsynced_exit 0 'net n2 cut' 'lab net n2 heal && all_alive'
+	add -                "home: drain names a silent host and a dead daemon" test_home_check_silent
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk

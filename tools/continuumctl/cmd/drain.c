@@ -331,21 +331,51 @@ static unsigned int count_users(const struct list *list, uint32_t node)
 	return users;
 }
 
+/* Send DAEMON_CHECK. Return: 0, or -errno with the reason in @reply */
+static int ask_about_stop(uint64_t gpid, uint64_t bytes, struct daemon_reply *reply)
+{
+	const struct daemon_request request = {
+		.version = DAEMON_VERSION, .type = DAEMON_CHECK, .gpid = gpid,
+		.flags = (uint32_t)(bytes >> 20) + 1,
+	};
+	int none, error = daemon_ask_with(&request, NULL, 0, reply, &none);
+
+	if (error == -ENOENT || error == -ECONNREFUSED)
+		strcpy(reply->text, "continuumd is not running (run continuumctl up)");
+	else if (error)
+		snprintf(reply->text, sizeof(reply->text), "continuumd: %s", strerror(-error));
+	return error ?: -(int)reply->error;
+}
+
+/* A host that does not hear of the stop takes the reboot for a crash. */
+static bool is_out_of_reach(const struct ctm_info *p)
+{
+	if (p->state != CTM_STATE_LIMBO || p->host == p->home)
+		return false;
+	report_loss(p, "what it has been writing, because its host does not answer (continuumctl recover gives it up)");
+	return true;
+}
+
 int check_reboot(int device, const struct list *list, uint32_t node)
 {
-	struct temporary_limits limits = temporary_share(count_users(list, node));
+	unsigned int users = count_users(list, node), count = 0;
+	struct temporary_limits limits = temporary_share(users);
 	const struct ctm_info *p = list->items;
 	struct list stalled = { 0 };
-	unsigned int count = 0;
+	struct daemon_reply stop;
+	int error = users ? ask_about_stop(0, 0, &stop) : 0;
 
 	/* Until the stop, the files may grow, and checkpoints may take some of the free space. */
 	limits.bytes -= limits.bytes / 4;
 	for (size_t i = 0; i < list->count; i++)
 		if (lives_at(&p[i], node))
-			count += reboot_losses(device, &p[i], report_loss) ||
+			count += reboot_losses(device, &p[i], report_loss) || is_out_of_reach(&p[i]) ||
 				 loses_files(&p[i], &limits, &stalled);
 	free(stalled.items);
 	fflush(stdout);
+	/* Even a daemon that does not drain (EBUSY) saves the temporary files. */
+	if (error && error != -EBUSY)
+		return fail(-EBUSY, "no temporary files would be saved: %s", stop.text);
 	if (!count)
 		return DONE;
 	return fail(-EBUSY, "%u process%s on this node staying up: let %s end first", count,
@@ -606,22 +636,6 @@ static bool may_go_home(int device, const struct ctm_info *p)
 		(explain.blockers == 1 && strstr(text, "does not accept processes now")));
 }
 
-/* Send DAEMON_CHECK. Return: 0, or -errno with the reason in @reply */
-static int ask_about_stop(uint64_t gpid, uint64_t bytes, struct daemon_reply *reply)
-{
-	const struct daemon_request request = {
-		.version = DAEMON_VERSION, .type = DAEMON_CHECK, .gpid = gpid,
-		.flags = (uint32_t)(bytes >> 20) + 1,
-	};
-	int none, error = daemon_ask_with(&request, NULL, 0, reply, &none);
-
-	if (error == -ENOENT || error == -ECONNREFUSED)
-		strcpy(reply->text, "continuumd is not running (run continuumctl up)");
-	else if (error)
-		snprintf(reply->text, sizeof(reply->text), "continuumd: %s", strerror(-error));
-	return error ?: -(int)reply->error;
-}
-
 /* The memory of the processes that the stop would save to disk. */
 struct parked {
 	uint64_t sum, largest;
@@ -685,7 +699,6 @@ static int check(struct netlink *nl, bool force, bool retires)
 	struct daemon_reply stop;
 	const struct ctm_info *p;
 	unsigned int left = 0;
-	bool needs_daemon = false;
 	struct node node;
 	int device, status, error = cluster_node(nl, &node) ?: cluster_processes(nl, false, &list);
 
@@ -700,8 +713,6 @@ static int check(struct netlink *nl, bool force, bool retires)
 	cluster_peers(nl, &peers);	/* without the list, no process can leave */
 	error = retires ? 0 : ask_about_stop(0, 0, &stop);
 	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++) {
-		/* Even a daemon that does not drain (EBUSY) saves the temporary files. */
-		needs_daemon |= error && error != -EBUSY && lives_at(p, node.id);
 		if (!is_hosted_on(p, node.id))
 			continue;
 		if (error)
@@ -711,8 +722,6 @@ static int check(struct netlink *nl, bool force, bool retires)
 	}
 	status = retires ? retire(nl, device, node.id, REHOME_CHECK | (force ? REHOME_FORCE : 0)) :
 			   check_reboot(device, &list, node.id);
-	if (needs_daemon)
-		status = fail(-EBUSY, "no temporary files would be saved: %s", stop.text);
 	if (left)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
