@@ -910,6 +910,8 @@ bool ctm_rops_fail(struct ctm_rhost *host, bool (*which)(const struct ctm_rop *o
 void ctm_outage_report(u64 gpid, const char *path, const char *what);
 /* The same for a file that could not be opened again, because of @err. */
 void ctm_outage_unopened(u64 gpid, const char *path, int err);
+/* Note that the process has lost data of a file, so that it cannot end with status 0. */
+void ctm_outage_loss(struct ctm_rhost *host);
 /* Returns true if the link has to be connected. */
 bool ctm_rhost_needs_home(struct ctm_rhost *host);
 /* Returns true if home is away, or at least suspected. */

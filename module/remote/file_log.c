@@ -112,6 +112,8 @@ void ctm_rlog_done(struct ctm_rhost *host, const struct ctm_rop *op)
 			     op->ret < 0 ? op->ret : -EIO;
 		log->sig = op->sig;
 		log->failed |= dropped > 0;
+		if (dropped)		/* before the exit report can leave */
+			ctm_outage_loss(host);
 		WRITE_ONCE(log->head, log->acked);
 		WRITE_ONCE(log->promised, log->acked);
 	}

@@ -85,14 +85,18 @@ bool ctm_rhost_cut_off(struct ctm_rhost *host)
 void ctm_rhost_show_waiting(struct ctm_rhost *host)
 {
 	struct ctm_process *p = ctm_process_find(host->gpid);
-	bool waits;
+	struct ctm_peer_info home;
+	bool waits, patient;
 
 	if (!p)
 		return;
+	/* Output is kept beyond home_timeout, as long as the home belongs to the cluster. */
+	patient = !READ_ONCE(p->here) && !ctm_peer_by_id(ctm_home_of(host->gpid), &home);
 	spin_lock(&host->lock);
 	waits = READ_ONCE(p->here) ? host->away && atomic_read(&host->callers) :
 				     ctm_rlog_owes(host);
-	assign_bit(CTM_AWAITS_FILES, &p->awaits, waits && !host->expired && !ctm_rhost_lost(host));
+	assign_bit(CTM_AWAITS_FILES, &p->awaits,
+		   waits && (patient || !host->expired) && !ctm_rhost_lost(host));
 	spin_unlock(&host->lock);
 	ctm_process_put(p);
 }
@@ -304,7 +308,7 @@ static bool is_in_doubt(const struct ctm_rop *op, void *arg)
 }
 
 /* The process may never use the file again, and must not then end as if all were well. */
-static void note_loss(struct ctm_rhost *host)
+void ctm_outage_loss(struct ctm_rhost *host)
 {
 	struct ctm_process *p = ctm_process_find(host->gpid);
 
@@ -322,7 +326,7 @@ static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struc
 	    !ctm_rlog_resume(host, &k->file.state, v.found, le64_to_cpu(op->state.size)) :
 	    ctm_reopen_has_lost(&k->file.state, v.found)) {
 		ctm_outage_report(host->gpid, k->path, CTM_OUTAGE_LOST);
-		note_loss(host);
+		ctm_outage_loss(host);
 	}
 	if (ctm_rops_fail(host, is_in_doubt, &v))
 		ctm_outage_report(host->gpid, k->path,
@@ -363,7 +367,7 @@ static int reopen_file(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm
 	} else if (!err) {
 		ctm_outage_unopened(host->gpid, k->path, op->ret);
 		if (op->ret == -ENOLCK || ctm_rw_has(&k->file.state, CTM_RW_WRITABLE))
-			note_loss(host);
+			ctm_outage_loss(host);
 		drop_kept(host, k);
 	}
 	ctm_rop_put(op);

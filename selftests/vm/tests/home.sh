@@ -410,6 +410,24 @@ test_home_check_silent() {
 	ctl n1 up && ctl n1 drain off && home_ends && return $status
 }
 
+test_home_refused_output() {
+	local log status=0
+
+	needs_disks && home_owed && log=$(on n1 find /var/log/continuum -name "$GPID*") &&
+		lab net n2 cut && home_is_owed && on n1 chattr +i "$log" || status=1
+	lab net n2 heal && all_alive && home_status 135 || status=1
+	on n1 chattr -i "$log" && return $status
+}
+
+home_is_still_owed() {
+	local status=0
+
+	home_owed && ctl n1 down || return
+	home_is_owed && poll 60 on n2 sh -c 'dmesg | grep "$0:.*longer than home_timeout"' "$GPID" &&
+		fails ctl n2 drain --check && ctl n2 leave n1 && poll 30 ctl n2 drain --check || status=1
+	goes_up n1 && all_alive && return $status
+}
+
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -437,6 +455,8 @@ home_tests() {
 	add slow             "home: a job ends after a crash that has lost its result" test_home_unsynced_exit 135 'crash n1' 'boots n1'
 	add slow             "home: a job ends during a cut, and keeps its result" test_home_unsynced_exit 0 'net n2 cut' 'lab net n2 heal && all_alive'
 	add -                "home: drain names a silent host and a dead daemon" test_home_check_silent
+	add slow             "home: buffered output that home refuses changes the status 0" test_home_refused_output
+	add -                "home: output is owed beyond home_timeout" protect_sets n2 'home_timeout = 5' home_is_still_owed
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk
