@@ -528,6 +528,11 @@ needs_disks() {
 	on n1 grep -q ' /local ext4 ' /proc/mounts || { echo "this kernel cannot mount a disk"; return 4; }
 }
 
+# The debug kernel has no io controller.
+needs_io_limits() {
+	on n1 grep -qw io /sys/fs/cgroup/cgroup.controllers || { echo "this kernel has no io.max"; return 4; }
+}
+
 # needs_kernel KERNEL: skip the test unless the module is built for KERNEL too.
 needs_kernel() {
 	[ -r "$top/build/$("$top/tools/kernels/kernel" version "$1")/$BUILD/continuum.ko" ] ||

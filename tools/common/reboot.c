@@ -3,8 +3,6 @@
  * Reads the "reboot:" and "kept:" findings of CTM_IOC_EXPLAIN.
  */
 #include <errno.h>
-#include <fcntl.h>
-#include <mntent.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,30 +55,6 @@ void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path))
 {
 	read_findings(device, p, "kept: ", each);
-}
-
-/* sync(2) would also wait for network file systems and for users' FUSE servers. */
-int reboot_sync_disks(void)
-{
-	FILE *mounts = setmntent("/proc/self/mounts", "re");
-	const struct mntent *m;
-	int error = 0, fd;
-
-	if (!mounts)
-		return -errno;
-	while ((m = getmntent(mounts))) {
-		if ((strncmp(m->mnt_fsname, "/dev/", 5) && strcmp(m->mnt_type, "zfs")) ||
-		    !strncmp(m->mnt_type, "fuse", 4) || hasmntopt(m, MNTOPT_RO))
-			continue;
-		fd = open(m->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-		if (fd < 0)
-			continue;
-		if (syncfs(fd))
-			error = -errno;
-		close(fd);
-	}
-	endmntent(mounts);
-	return error;
 }
 
 int reboot_sync_job(__u64 gpid, char lost[PATH_MAX])

@@ -22,7 +22,7 @@
 #define PROGRAM		"continuum-view"	/* lies beside the keeper */
 #define SOCKET_FD	3
 #define RESTART_MS	1000
-#define STOP_MS		20000
+#define STOP_S		600	/* it takes more than 20 only while the disks are being written */
 
 static const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = VIEW_SOCKET };
 static const struct config *configuration;
@@ -111,8 +111,10 @@ void view_stop(void)
 
 	if (send(service.fd, &message, sizeof(message), MSG_NOSIGNAL) < 0)
 		return;
-	notify("EXTEND_TIMEOUT_USEC=30000000");
-	poll(&end, 1, STOP_MS);
+	for (int i = 0; i < STOP_S && !end.revents; i++) {
+		notify("EXTEND_TIMEOUT_USEC=30000000\nWATCHDOG=1");
+		poll(&end, 1, 1000);
+	}
 	service_ended(&service, 0);
 	timer_cancel(&restart);
 }

@@ -350,9 +350,10 @@ static void ignore_frame(const struct frame_head *head, void *data)
 /* Tell the relay that its unanswered requests were not executed, and wait until it hangs up. */
 static _Noreturn void stop_serving(bool node_stops)
 {
-	uint64_t until = now_ms() + BYE_MS;
+	uint64_t until;
 
 	files_sync(node_stops);
+	until = now_ms() + BYE_MS;
 	link_send(&server.link, FRAME_BYE, 0, NULL, 0);
 	for (link_flush(&server.link); server.link.fd >= 0 && now_ms() < until;
 	     link_flush(&server.link)) {

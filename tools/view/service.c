@@ -32,6 +32,7 @@
 #include <unistd.h>
 
 #include "common/descriptors.h"
+#include "common/reboot.h"
 #include "continuumd/cgroup.h"
 #include "lib/continuum.h"
 #include "mounts.h"
@@ -39,7 +40,8 @@
 
 #define GUARD_MS	10000
 #define GUARDS_MAX	16384	/* for each user */
-#define STOP_MS		19000	/* the servers write their files to disk */
+#define STOP_MS		14000	/* the servers write their files to disk */
+#define SYNCED_MS	5000	/* and get this much more once the disks have been written */
 
 struct watch {
 	int fd;
@@ -515,6 +517,25 @@ static int start(void)
 	return 0;
 }
 
+/* A server that is cut short loses its files.  A user can stall a server, but not the disks. */
+static bool is_patient(void)
+{
+	static pid_t syncer;
+
+	if (!syncer && now_ms() >= service.stop_by) {
+		syncer = fork();
+		if (!syncer) {
+			close_range(STDERR_FILENO + 1, ~0U, 0);
+			_exit(reboot_sync_disks());
+		}
+	}
+	if (syncer > 0 && !kill(syncer, 0))
+		service.stop_by = now_ms() + SYNCED_MS;
+	else if (syncer)
+		syncer = -1;
+	return now_ms() < service.stop_by;
+}
+
 int main(int argc, char **argv)
 {
 	struct epoll_event event;
@@ -533,7 +554,7 @@ int main(int argc, char **argv)
 		log_error("view: cannot start: %s", strerror(-result));
 		return 1;
 	}
-	while (!service.stop_by || (has_servers() && now_ms() < service.stop_by)) {
+	while (!service.stop_by || (has_servers() && is_patient())) {
 		/* One event at a time, because a handler may free the watch of another. */
 		if (epoll_wait(service.epoll, &event, 1,
 			       service.openers || service.stop_by ? 100 : -1) == 1)

@@ -428,6 +428,18 @@ home_is_still_owed() {
 	goes_up n1 && all_alive && return $status
 }
 
+# The disk needs 40 s for what the job has written to its open file.
+test_home_slow_disk() {
+	local file=/local/slow.$count
+
+	needs_io_limits && on n1 sh -c 'cd /sys/fs/cgroup; echo +io >cgroup.subtree_control
+		echo "$(stat -c %Hd:%Ld /local) wbps=100000" >continuum/io.max' || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'exec 3>"$0"; trap "echo end >&3 && exit 7" USR1
+		head -c 4000000 /dev/zero >&3; sleep 1000 & echo ready; wait' "$file") &&
+		poll 60 has_logged ready && reboots n1 && home_ends &&
+		[ "$(on n1 stat -c %s "$file")" = 4000004 ]
+}
+
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -457,6 +469,7 @@ home_tests() {
 	add -                "home: drain names a silent host and a dead daemon" test_home_check_silent
 	add slow             "home: buffered output that home refuses changes the status 0" test_home_refused_output
 	add -                "home: output is owed beyond home_timeout" protect_sets n2 'home_timeout = 5' home_is_still_owed
+	add slow             "home: a reboot waits for a slow disk" test_home_slow_disk
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk

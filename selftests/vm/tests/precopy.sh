@@ -45,6 +45,7 @@ test_precopy_async() {
 	local status=0 limit='cd /sys/fs/cgroup; echo +io >cgroup.subtree_control
 		echo "$(stat -c %Hd:%Ld /local) riops=5" >"$(cut -d/ -f2 /proc/"$(pgrep -nx unseen)"/cgroup)/io.max"'
 
+	needs_io_limits || return
 	as n1 sh -c 'yes N | head -c 4096 >"$0"; sync' "/local/async.$count" &&
 		start unseen async "/local/async.$count" && on n1 sh -ec "$limit" &&
 		precopy n2 --bandwidth 2M && stop || status=1
