@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -41,6 +42,7 @@
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PATIENCE_MS	20000
+#define ORPHAN_MS	200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
@@ -50,12 +52,13 @@
 #define PATH_ROOM	(NAME_ROOM + 64)
 
 static const struct config *configuration;
-static pid_t worker;
+static pid_t worker, daemon_pid;
+static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static bool shuts_down;		/* a process that is not parked is lost */
 
 bool park_is_busy(void)
 {
-	return worker > 0;
+	return worker > 0 || awaits_orphan;
 }
 
 void park_reaped(pid_t pid)
@@ -78,12 +81,33 @@ bool park_has_image(const struct config *config, __u64 gpid)
 	return !access(image_path(gpid, "", path), F_OK);
 }
 
+/* A worker outlives a daemon that is killed.  It finishes its process, and leaves the others. */
+static bool is_orphan(void)
+{
+	return getppid() != daemon_pid;
+}
+
+/* Each worker has a shared lock.  Return its descriptor, or -errno. */
+static int lock_images(int how)
+{
+	int fd, error;
+
+	mkdir(PARK_DIR, 0700);
+	fd = open(PARK_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd >= 0 && !flock(fd, how))
+		return fd;
+	error = -errno;
+	close(fd);
+	return error;
+}
+
 /* Fork the worker.  Return /dev/continuum in the worker, and -1 in the daemon. */
 static int start_worker(void)
 {
 	sigset_t none;
 	int device;
 
+	daemon_pid = getpid();
 	worker = fork();
 	if (worker < 0)
 		log_error("cannot save or restore processes: %s", strerror(errno));
@@ -93,6 +117,7 @@ static int start_worker(void)
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_NAME, "continuum-park");
 	close_range(STDERR_FILENO + 1, ~0U, 0);
+	lock_images(LOCK_SH);
 	device = continuum_open();
 	if (device < 0)
 		_exit(1);
@@ -326,7 +351,7 @@ static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 	bool suspended = true;
 	struct ctm_info now;
 
-	if (!continuum_info(device, p->gpid, &now) && now.host != p->host)
+	if (is_orphan() || (!continuum_info(device, p->gpid, &now) && now.host != p->host))
 		return false;
 	continuum_gpid_print(p->gpid, name);
 	for (int i = 0; i < SAVE_TRIES && error == -EAGAIN; i++)
@@ -576,7 +601,6 @@ bool park_all(const struct config *config, bool shutdown)
 		moving |= p[i].home == node && p[i].state == CTM_STATE_MOVING;
 	}
 	if (count && (device = start_worker()) >= 0) {
-		mkdir(PARK_DIR, 0700);
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));
 		park_fairly(device, &list, chosen);
@@ -590,11 +614,17 @@ bool park_all(const struct config *config, bool shutdown)
 
 /* ---- at the start ---- */
 
+static bool is_parked(int device, __u64 gpid, struct ctm_info *info)
+{
+	return !continuum_info(device, gpid, info) && info->state == CTM_STATE_SUSPENDED &&
+	       !info->pid;
+}
+
 static void restore_one(const struct config *config, int device, __u64 gpid)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], kept[PATH_ROOM], reason[CTM_REASON_MAX];
 	struct ctm_info info = { 0 };
-	bool parked = !continuum_info(device, gpid, &info) && info.state == CTM_STATE_SUSPENDED && !info.pid;
+	bool parked = is_parked(device, gpid, &info);
 	bool suspended = !unlink(image_path(gpid, SUSPENDED, path));
 	bool whole = temporary_unpark(gpid);
 
@@ -612,6 +642,13 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 			continuum_suspend(device, gpid, reason);
 		unlink(kept);
 		log_info("process %s is restored", name);
+		return;
+	}
+	/* A restore needs the daemon.  The next one tries again. */
+	if (whole && is_orphan() && is_parked(device, gpid, &info) && !rename(kept, path)) {
+		if (suspended)
+			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
+		sync_images();
 		return;
 	}
 	/* It stays root's: it may have the memory of a member that its user may not trace. */
@@ -633,17 +670,31 @@ static __u64 gpid_of(const struct config *config, const struct dirent *image)
 	return CTM_GPID_NODE(number) ? number : CTM_GPID(node_id(config), number);
 }
 
+static void restore_later(struct timer *timer)
+{
+	(void)timer;
+	park_restore_all(configuration);
+}
+
 void park_restore_all(const struct config *config)
 {
+	static struct timer later = { .expired = restore_later };
+	int device, count, lock = lock_images(LOCK_EX | LOCK_NB);
 	struct dirent **images;
-	int device, count = scandir(PARK_DIR, &images, is_image, versionsort);
 
 	configuration = config;
+	close(lock);
+	awaits_orphan = lock == -EWOULDBLOCK;
+	if (awaits_orphan) {
+		timer_set(&later, ORPHAN_MS);
+		return;
+	}
+	count = scandir(PARK_DIR, &images, is_image, versionsort);
 	owners = count > 0 ? calloc((size_t)count + 1, sizeof(*owners)) : NULL;
 	for (int i = 0, found = 0; owners && i < count; i++)
 		found += database_find_owner(gpid_of(config, images[i]), &owners[found]);
 	if (owners && (device = start_worker()) >= 0) {
-		for (int i = 0; i < count; i++)
+		for (int i = 0; i < count && !is_orphan(); i++)
 			restore_one(config, device, gpid_of(config, images[i]));
 		_exit(0);
 	}

@@ -440,6 +440,20 @@ test_home_slow_disk() {
 		[ "$(on n1 stat -c %s "$file")" = 4000004 ]
 }
 
+# home_is_killed_in checkpoint|restore: n1's daemon is killed when its worker first runs that command.
+home_is_killed_in() {
+	local dir=/tmp/hook.$count status=0
+
+	on n1 sh -c 'mkdir "$1" && cp "$0" "$1" && printf "%s\n" "#!/bin/sh" \
+		"[ \$1 = $2 ] && mkdir $1/once && kill -9 \$(cat /run/continuum/continuumd.pid) &&" \
+		"until [ -e $1/on ]; do sleep 0.1; done" "exec $1/continuumctl \"\$@\"" >"$1/hook" &&
+		chmod 755 "$1/hook" && mount --bind "$1/hook" "$0"' "$ctl" "$dir" "$1" || return
+	home_stops
+	[ "$1" = checkpoint ] || { on n1 touch "$dir/on" && on n1 "${ctl%/*}/continuumd" --daemon &&
+		poll 30 on n1 test -e "$dir/once" && poll 30 fails on n1 pgrep continuum-park; } || status=1
+	on n1 umount -l "$ctl" && ctl n1 up && on n1 touch "$dir/on" && all_alive && return $status
+}
+
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -470,6 +484,8 @@ home_tests() {
 	add slow             "home: buffered output that home refuses changes the status 0" test_home_refused_output
 	add -                "home: output is owed beyond home_timeout" protect_sets n2 'home_timeout = 5' home_is_still_owed
 	add slow             "home: a reboot waits for a slow disk" test_home_slow_disk
+	add -                "home: continuumd is killed while it saves a job" home_parks home_is_killed_in checkpoint
+	add -                "home: continuumd is killed while it restores a job" home_parks home_is_killed_in restore
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk
