@@ -593,7 +593,7 @@ static bool is_served_by_user(int fd, const struct stat *st)
 /* Check that a file which seems to be root's cannot have come from a user. */
 static int check_roots_file(const struct restoring *r, const struct stat *st)
 {
-	if (S_ISREG(st->st_mode) && st->st_nlink &&
+	if ((S_ISREG(st->st_mode) || S_ISFIFO(st->st_mode)) &&
 	    (st->st_mode & (st->st_gid ? S_IWGRP | S_IWOTH : S_IWOTH) ||
 	     is_served_by_user(r->source.fd, st)))
 		return failed(-EPERM, "%s: a user can change it: restore it as that user, or a private copy",
