@@ -384,10 +384,8 @@ static bool find_served(const struct dentry *file, struct ctm_writer *w)
 }
 
 /* A set-ID program, or one with capabilities, reaches or has opened what its user cannot. */
-static bool has_more_rights(void)
+static bool has_more_rights(const struct cred *c)
 {
-	const struct cred *c = current_real_cred();
-
 	return !ctm_cred_one_identity(c) ||
 	       (c->user_ns == &init_user_ns && !cap_isclear(c->cap_permitted));
 }
@@ -411,7 +409,9 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 		spin_unlock(&lock);
 		w->in_memory = file->d_sb->s_magic == TMPFS_MAGIC;
 		/* An entry has some of the data, and the process's owner can read it. */
-		w->more_rights = ret && w->uid && (w->fsuid != w->uid || (p && has_more_rights()));
+		w->more_rights = ret && w->uid &&
+				 (w->fsuid != w->uid ||
+				  (p && has_more_rights(current_real_cred())));
 	}
 	rcu_read_unlock();
 	return ret && !w->more_rights;
@@ -637,6 +637,13 @@ static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 	return ctm_redirect_end(ctm_journal_wait(&w) ?: ret);
 }
 
+/* The member has other credentials than its file after each fork or change of ids. */
+static bool is_callers_output(const struct file *f, const struct ctm_writer *w)
+{
+	return f->f_cred != current_cred() &&
+	       (__kuid_val(f->f_cred->uid) != w->uid || !has_more_rights(f->f_cred));
+}
+
 static int on_write(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct kiocb *iocb = (const void *)regs->di;
@@ -648,8 +655,7 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 		return 0;
 	found = ctm_writer_find(file, &w);
 	ctm_changes_note_writer(d_inode(file), found ? w.gpid : 0);
-	/* A file that the member has not opened itself is its caller's output. */
-	if (w.more_rights && iocb->ki_filp->f_cred == current_cred() && !d_unlinked(file) &&
+	if (w.more_rights && !is_callers_output(iocb->ki_filp, &w) && !d_unlinked(file) &&
 	    ctm_changes_concern(&w, file->d_sb))
 		ctm_journal_add_gap(&w, CTM_GAP_RIGHTS);
 	return found &&
