@@ -113,7 +113,8 @@ static int send_round(struct ctm_series *s)
 
 static int scan_and_arm(struct ctm_series *s)
 {
-	int err = ctm_tracker_scan(s->step.tracker, &s->arg->rest, &s->arg->untracked);
+	int err = ctm_tracker_scan(s->step.tracker, s->arg->limit == U64_MAX, &s->arg->rest,
+				   &s->arg->untracked);
 
 	if (err == -ESRCH)		/* a member is exiting, and nothing has been scanned */
 		return -EAGAIN;

@@ -428,7 +428,6 @@ static void retire_outgrown(struct ctm_tracker *t, struct ctm_tgroups *tree)
 	struct ctm_track *track;
 	struct ctm_tgroup *m;
 
-	t->started_anew = false;
 	if (t->nwindows > CTM_WINDOWS_MAX / 2 || t->next_at > (CTM_STAGE_START + CTM_STAGE_END) / 2)
 		return;
 	ctm_each_tgroup(m, tree) {
@@ -624,7 +623,7 @@ static int scan_member(struct ctm_tracker *t, struct ctm_track *track, const str
 	each_area(a, as)
 		if (!err && may_track(a))
 			err = add_window(t, space_for(track, a), as, a);
-	track->fitted = !straddles_window(track, as);
+	track->fitted |= !straddles_window(track, as);
 	err = err ?: ctm_mmap_lock(as->mm);
 	if (err)
 		return err;
@@ -861,7 +860,7 @@ static u64 untracked_bytes(struct mm_struct *mm)
 	return pages << PAGE_SHIFT;
 }
 
-int ctm_tracker_scan(struct ctm_tracker *t, u64 *rest, u64 *untracked)
+int ctm_tracker_scan(struct ctm_tracker *t, bool last, u64 *rest, u64 *untracked)
 {
 	struct ctm_track *track;
 	struct ctm_tgroups tree;
@@ -874,7 +873,9 @@ int ctm_tracker_scan(struct ctm_tracker *t, u64 *rest, u64 *untracked)
 		goto out;
 	*untracked = 0;
 	t->size = tree_bytes(&tree);
-	retire_outgrown(t, &tree);
+	t->started_anew = false;
+	if (!last)
+		retire_outgrown(t, &tree);
 	err = see_members(t, &tree);
 	if (!err && tree.n > 1)
 		err = ctm_mark_inherited(&tree);

@@ -50,13 +50,14 @@ int ctm_tracker_survey(struct ctm_tracker *t, bool frozen);
 /**
  * ctm_tracker_scan() - find the pages that the destination lacks
  * @t: the tracker; its process is frozen
+ * @last: the process stays frozen until these pages are sent, so no member starts anew
  * @rest: receives their size in bytes; ctm_tracker_send() must follow, unless the tracker is freed
  * @untracked: receives an estimate of the bytes that go into the image instead
  *
  * Return: 0, or a negative errno with c->why set. -EAGAIN means that the process has become
  * untrackable.
  */
-int ctm_tracker_scan(struct ctm_tracker *t, u64 *rest, u64 *untracked);
+int ctm_tracker_scan(struct ctm_tracker *t, bool last, u64 *rest, u64 *untracked);
 
 /* Did the last scan list all pages of a member again, because it had outgrown its window? */
 bool ctm_tracker_started_anew(const struct ctm_tracker *t);

@@ -108,8 +108,8 @@ struct ctm_chunk {
  * @host_tid: one of its threads at the last scan, as this node numbers it
  * @seen: the last scan found the member
  * @has_ring: it found an area that cannot migrate, such as the ring of AIO or io_uring
- * @fitted: it found no large area that lies only partly in a window
- * @stalled: mmap_lock has timed out since that scan, so no further page is tried
+ * @fitted: some scan has found no large area that lies only partly in a window
+ * @stalled: mmap_lock has timed out since the last scan, so no further page is tried
  * @clearer: the task that is clearing the soft-dirty bits for us, or NULL
  * @space: areas without and with CTM_VMA_NORESERVE, and those with CTM_VMA_GROWSDOWN
  */

@@ -277,7 +277,8 @@ static int send_last_round(struct ctm_mig_src *j)
 	while (!err && (err = ctm_tracker_send(j->cap.tracker, true)) > 0) {
 		if (!--tries)
 			return stop_rounds(j, -EAGAIN, "some pages cannot be read: try again");
-		err = sync_destination(j) ?: ctm_tracker_scan(j->cap.tracker, &rest, &untracked);
+		err = sync_destination(j) ?:
+		      ctm_tracker_scan(j->cap.tracker, true, &rest, &untracked);
 	}
 	return err;
 }
@@ -316,7 +317,8 @@ static int freeze_and_scan(struct ctm_mig_src *j, u64 *rest, u64 *untracked)
 	err = err ?: renew_files(j) ?:
 	      is_throttled(j) ? run_briefly(j, pause_us(&j->pre)) : freeze(j);
 	j->pre.running = false;
-	return err ?: ctm_tracker_scan(j->cap.tracker, rest, untracked);
+	return err ?: ctm_tracker_scan(j->cap.tracker, j->pre.pc.rounds >= CTM_PC_ROUNDS_MAX, rest,
+				       untracked);
 }
 
 int ctm_precopy_converge(struct ctm_mig_src *j)
