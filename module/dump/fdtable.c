@@ -23,6 +23,7 @@
 #include "compat/compat.h"
 #include "dump/bound_names.h"
 #include "dump/internal.h"
+#include "remote/pipe_close.h"
 
 struct fill {
 	struct ctm_files *t;
@@ -121,7 +122,7 @@ int ctm_files_flying(struct ctm_files *t, struct file *f)
 static void files_clear(struct ctm_files *t)
 {
 	while (t->n) {
-		fput(t->o[--t->n].file);
+		ctm_fput_pipe(t->o[--t->n].file);
 		kfree(t->o[t->n].sock);
 	}
 	t->nfds = 0;

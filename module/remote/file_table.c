@@ -399,7 +399,7 @@ int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from)
 		err = inherit_one(rf, &v[i]);
 	mutex_unlock(&rf->send);
 	for (i = 0; i < n; i++)
-		fput(v[i].file);
+		ctm_fput_pipe(v[i].file);
 	kvfree(v);
 	return err;
 }
