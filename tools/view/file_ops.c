@@ -338,9 +338,9 @@ static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *
 
 /* ---- directories ---- */
 
-/* Convert as many entries as fit. *@offset is advanced behind the last one. */
+/* Convert as many entries as fit. */
 static size_t convert_entries(fuse_req_t req, const char *entries, size_t size, char *to,
-			      size_t room, off_t *offset)
+			      size_t room)
 {
 	size_t used = 0;
 
@@ -356,7 +356,6 @@ static size_t convert_entries(fuse_req_t req, const char *entries, size_t size, 
 		if (need > room - used)
 			break;
 		used += need;
-		*offset = entry->d_off;
 	}
 	return used;
 }
@@ -379,16 +378,15 @@ static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 		return;
 	size = size < sizeof(buffer) / 2 ? size : sizeof(buffer) / 2;
 	seek_directory(fd, offset);
-	got = checked(getdents64(fd, buffer, size));
-	if (got < 0) {
+	/*
+	 * All that is read must fit, and an entry grows from 24 bytes to 32 at worst. Going back would
+	 * skip entries on tmpfs, where an offset counts those that the job has not removed.
+	 */
+	got = checked(getdents64(fd, buffer, size / 4 * 3));
+	if (got < 0)
 		reply_result(req, got);
-	} else {
-		fuse_reply_buf(req, reply,
-			       convert_entries(req, buffer, (size_t)got, reply, size, &offset));
-		/* Go back now. On tmpfs an offset counts entries, which the job may remove. */
-		if (got)
-			seek_directory(fd, offset);
-	}
+	else
+		fuse_reply_buf(req, reply, convert_entries(req, buffer, (size_t)got, reply, size));
 	close(fd);
 }
 

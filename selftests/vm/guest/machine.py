@@ -654,4 +654,15 @@ def test_same_port(job):
     restored(job, "[(s.getsockname()[1], s.getsockopt(*reuse)) for s in all]", [(7411, 0)] * 4)
 
 
+def test_emptied(job):
+    """The job removes each entry of a directory on tmpfs as it reads it."""
+    top = f"/dev/shm/emptied.{os.getpid()}"
+    os.mkdir(top)
+    for i in range(400):
+        os.mknod(f"{top}/{i:04}")
+    job.move(AWAY)
+    job(f"len([os.unlink(entry) for entry in os.scandir('{top}')])", 400)
+    os.rmdir(top)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -74,6 +74,7 @@ machine_tests() {
 	add gate,smoke,debug "security: a frozen member stays in its cgroup" test_machine root stays_frozen
 	add -     "saved sockets: two with one name" test_machine "$USER" same_name
 	add -     "saved sockets: two with one port" test_machine "$USER" same_port
+	add gate  "machine: a directory is emptied while it is read" test_machine "$USER" emptied
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
