@@ -85,7 +85,7 @@ static bool may_map_shared(const struct node *node)
 }
 
 /* The service must not touch a file system whose server may fail to answer. */
-static bool is_local(int fd)
+bool is_local(int fd)
 {
 	struct statfs fs;
 

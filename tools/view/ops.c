@@ -17,6 +17,7 @@
 #include "common/io.h"
 #include "server.h"
 
+#define SMALL_BLOCKS	512	/* of 512 bytes */
 #define AHEAD_MAX	8
 
 long checked(long result)
@@ -171,13 +172,26 @@ static void do_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t parent, const char
 	reply_entry(req, result, parent, name);
 }
 
+/*
+ * Another task may have looked the file up, and be about to open it. So it stays until the host
+ * forgets it, unless its room is worth having at once.
+ */
+static void prepare_removal(int directory, const char *name)
+{
+	struct stat st;
+
+	if (!is_local(directory) ||
+	    (!fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW) && st.st_blocks > SMALL_BLOCKS))
+		nodes_close_files();
+}
+
 static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int flags)
 {
 	int fd = fd_or_reply(req, parent), held;
 
 	if (fd < 0)
 		return;
-	nodes_close_files();
+	prepare_removal(fd, name);
 	held = sync_begin_removal(fd, name);
 	reply_result(req, adopt_unlink(name) ? 0 : checked(unlinkat(fd, name, flags)));
 	sync_end_removal(held);
@@ -202,7 +216,7 @@ static void do_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_
 
 	if (to < 0)
 		return;
-	nodes_close_files();
+	prepare_removal(to, new_name);
 	held = sync_begin_removal(to, new_name);
 	result = checked(renameat2(from, name, to, new_name, flags));
 	sync_end_removal(held);

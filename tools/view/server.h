@@ -222,6 +222,8 @@ void file_release(struct file *file);
 bool file_bypasses_cache(const struct file *file);
 /* Store the value of CTM_VIEW_XATTR_PATH for @fd. Return its size, or -errno. */
 int file_path(int fd, char reply[CTM_VIEW_PATH_AT + PATH_MAX]);
+/* Is @fd on a file system that has no server? */
+bool is_local(int fd);
 /* Handle CTM_VIEW_XATTR_MAP. Return 0 or -EBUSY. */
 int files_map(struct node *node);
 /* Note that the file has, or no longer has, data that is only in this machine's memory. */

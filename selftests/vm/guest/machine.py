@@ -665,4 +665,14 @@ def test_emptied(job):
     os.rmdir(top)
 
 
+def test_replaced(job):
+    """A file that threads replace atomically always exists."""
+    job("import threading; os.mknod('status'); done = False")
+    job("def write(name):\n while not done: os.mknod(name); os.replace(name, 'status')")
+    job.move(AWAY)
+    job("for name in 'abcd': threading.Thread(target=write, args=name, daemon=True).start()")
+    job("for _ in range(150): os.stat('status'); open('status').close()")
+    job("done = True")
+
+
 run_test(globals()["test_" + sys.argv[1]])
