@@ -99,11 +99,18 @@ bool is_local(int fd)
 	return true;
 }
 
+static bool has_name(const struct node *node)
+{
+	struct stat st;
+
+	return node->parent || (!fstat(node->fd, &st) && st.st_nlink);
+}
+
 /*
  * Any file that is open for reading and writing has a guard. One that is only read gets it with its
  * first mapping. A file without a name needs none.
  */
-static void update_guard(struct node *node)
+void files_update_guard(struct node *node)
 {
 	struct service_msg message = { .type = SERVICE_UNGUARD, .node = node->by_id.key };
 	unsigned int wanted, had = node->guard;
@@ -112,7 +119,7 @@ static void update_guard(struct node *node)
 	if (!cached_file(node))
 		node_set_mapped(node, false);
 	wanted = may_map_shared(node) ? GUARD_ALL : node->mapped ? GUARD_WRITERS : GUARD_NONE;
-	if (wanted == had || (wanted && (!node->parent || !is_local(node->fd))))
+	if (wanted == had || (wanted && (!has_name(node) || !is_local(node->fd))))
 		return;
 	node->guard = wanted;
 	node->unguarded = false;
@@ -233,10 +240,10 @@ int files_map(struct node *node)
 	if (has_huge_pages(node))
 		return -EBUSY;
 	node_set_mapped(node, true);
-	update_guard(node);
+	files_update_guard(node);
 	files_hint(node, PAGES_VALIDATE);
-	if (may_map_shared(node))	/* the first page fault finds out */
-		return 0;
+	if (may_map_shared(node))	/* the first page fault finds out about other users */
+		return node->guard || !has_name(node) ? 0 : -EBUSY;
 	if (server.hint.flags & FRAME_F_WRITTEN)
 		return -EBUSY;
 	return node->parent && has_free_writers(node) && !is_constant(node) ? -EBUSY : 0;
@@ -371,7 +378,7 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 		return;
 	if (adopted && (info->flags & O_ACCMODE) != O_RDONLY)
 		file_set_dirty(file, true);
-	update_guard(node);
+	files_update_guard(node);
 	info->direct_io = file_bypasses_cache(file);
 	/* While another file uses the pages, they are validated before each read anyway. */
 	info->keep_cache = !first || !(take_staleness(node, &st) || other_users(node));
@@ -405,7 +412,7 @@ void file_release(struct file *file)
 	*at = file->next;
 	map_remove(&by_id, &file->by_id);
 	free(file);
-	update_guard(node);
+	files_update_guard(node);
 	node_files_changed(node);
 	node_put(node, 1);
 }
@@ -589,7 +596,7 @@ bool files_reopen(void)
 			file_set_dirty(file, true);
 		file->record.table = server.table_id;
 		report_file(file);
-		update_guard(file->node);
+		files_update_guard(file->node);
 		kept_refresh(file->node);
 	}
 	return harm;

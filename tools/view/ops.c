@@ -169,6 +169,7 @@ static void do_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t parent, const char
 		return;
 	result = checked(linkat(AT_FDCWD, fd_path(from), to, name, AT_SYMLINK_FOLLOW));
 	node_stat(node_of(id), &st);	/* overlayfs may have given it a new identity */
+	files_update_guard(node_of(id));
 	reply_entry(req, result, parent, name);
 }
 

@@ -224,6 +224,8 @@ bool file_bypasses_cache(const struct file *file);
 int file_path(int fd, char reply[CTM_VIEW_PATH_AT + PATH_MAX]);
 /* Is @fd on a file system that has no server? */
 bool is_local(int fd);
+/* Set or remove the guard of @node, whose open files, mappings or names have changed. */
+void files_update_guard(struct node *node);
 /* Handle CTM_VIEW_XATTR_MAP. Return 0 or -EBUSY. */
 int files_map(struct node *node);
 /* Note that the file has, or no longer has, data that is only in this machine's memory. */

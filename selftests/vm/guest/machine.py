@@ -675,4 +675,14 @@ def test_replaced(job):
     job("done = True")
 
 
+def test_published(job):
+    """A program at home reads a mapped file that had no name at first."""
+    job.move(AWAY)
+    job("import mmap; fd = os.open('.', os.O_TMPFILE | os.O_RDWR); os.ftruncate(fd, 2)")
+    job("m = mmap.mmap(fd, 2)")
+    job("libc.linkat(-100, b'/proc/self/fd/%d' % fd, -100, b'name', 0x400)", 0)
+    job("import time; time.sleep(2); m[:] = b'ok'")
+    assert open("name").read() == "ok"
+
+
 run_test(globals()["test_" + sys.argv[1]])

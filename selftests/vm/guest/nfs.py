@@ -149,4 +149,12 @@ def test_reused(job):
 
 
 assert tempfile.gettempdir() == os.environ["TMPDIR"], "the mount cannot be written"
+def test_unguarded(job):
+    """Nothing would tell the host that a program at home opens the file."""
+    job.move(AWAY)
+    job("import mmap, time; f = open('file', 'w+b'); f.truncate(2); m = mmap.mmap(f.fileno(), 2)")
+    job("time.sleep(2); m[:] = b'ok'")
+    assert text("file") == "ok"
+
+
 run_test(globals()["test_" + sys.argv[1]])

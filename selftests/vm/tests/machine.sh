@@ -76,6 +76,7 @@ machine_tests() {
 	add -     "saved sockets: two with one port" test_machine "$USER" same_port
 	add gate  "machine: a directory is emptied while it is read" test_machine "$USER" emptied
 	add -     "machine: a file is replaced while it is opened" test_machine "$USER" replaced
+	add -     "machine: a mapped file gets a name" test_machine "$USER" published
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
