@@ -6,6 +6,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -15,6 +18,9 @@
 
 /* O_DIRECT concerns the host's cache. The others would make no sense for the path in /proc. */
 #define FLAGS_PASSED (O_ACCMODE | O_APPEND | O_TRUNC | O_SYNC | O_DSYNC | O_NOATIME | O_DIRECTORY)
+
+#define OPEN_MS		20	/* other requests wait this long for an open */
+#define STACK_SIZE	(64 << 10)
 
 static char buffer[FRAME_DATA_MAX] __attribute__((aligned(4096)));
 
@@ -58,15 +64,100 @@ static int open_node(struct node *node, struct fuse_file_info *info)
 	return file_enter(node, fd, info);
 }
 
-static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
+static void reply_open(fuse_req_t req, int result, const struct fuse_file_info *info)
 {
-	struct node *node = node_of(id);
-	int result = node && adopt_open(node, info) ? 0 : open_node(node, info);
-
 	if (result)
 		reply_result(req, result);
 	else
 		fuse_reply_open(req, info);
+}
+
+/* An open(2) in a thread. @fd is first an O_PATH descriptor, and then the result. */
+static struct opening {
+	struct opening *next;
+	fuse_req_t req;
+	struct fuse_file_info info;
+	struct node *node;
+	pthread_t thread;
+	int fd;
+	atomic_bool done;
+} *openings;
+
+static void *open_in_thread(void *argument)
+{
+	struct opening *o = argument;
+	int path = o->fd;
+
+	o->fd = (int)checked(open(fd_path(path), (o->info.flags & FLAGS_PASSED) | O_CLOEXEC));
+	close(path);
+	o->done = true;
+	server_wake();
+	return NULL;
+}
+
+static void finish_opening(struct opening *o)
+{
+	if (o->fd >= 0 && o->info.flags & O_TRUNC) {
+		sync_note_written(o->node);
+		sync_note_change(o->node);
+	}
+	reply_open(o->req, file_enter(o->node, o->fd, &o->info), &o->info);
+	node_put(o->node, 1);
+	free(o);
+}
+
+void file_ops_continue(void)
+{
+	for (struct opening **at = &openings, *o; (o = *at); ) {
+		if (!o->done) {
+			at = &o->next;
+			continue;
+		}
+		*at = o->next;
+		pthread_join(o->thread, NULL);
+		finish_opening(o);
+	}
+}
+
+/*
+ * The open may wait for the guard of another server, which may itself be waiting for a guard of
+ * this one. So the main loop has to go on. Return false if there is no thread.
+ */
+static bool open_aside(fuse_req_t req, struct node *node, const struct fuse_file_info *info)
+{
+	struct opening *o = must_alloc(sizeof(*o));
+	uint64_t due = now_ms() + OPEN_MS;
+	struct timespec until = { (time_t)(due / 1000), (long)(due % 1000) * 1000000 };
+	pthread_attr_t attributes;
+	bool started;
+
+	*o = (struct opening){ openings, req, *info, node, .fd = dup(node_fd(node)) };
+	pthread_attr_init(&attributes);
+	pthread_attr_setstacksize(&attributes, STACK_SIZE);
+	started = o->fd >= 0 && !pthread_create(&o->thread, &attributes, open_in_thread, o);
+	pthread_attr_destroy(&attributes);
+	if (!started) {
+		close(o->fd);
+		free(o);
+		return false;
+	}
+	node->users++;
+	if (pthread_clockjoin_np(o->thread, NULL, CLOCK_MONOTONIC, &until))
+		openings = o;
+	else
+		finish_opening(o);
+	return true;
+}
+
+static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
+{
+	struct node *node = node_of(id);
+
+	if (node && adopt_open(node, info))
+		reply_open(req, 0, info);
+	else if (!files_guarded() || !node || !S_ISREG(node->mode) || info->flags & OPEN_FOR_EXEC ||
+		 !open_aside(req, node, info))
+		reply_open(req, open_node(node, info), info);
 }
 
 /* Return a descriptor for a file that the host has not found, or -errno. */

@@ -99,6 +99,13 @@ bool is_local(int fd)
 	return true;
 }
 
+static int guards;
+
+bool files_guarded(void)
+{
+	return guards;
+}
+
 static bool has_name(const struct node *node)
 {
 	struct stat st;
@@ -121,6 +128,7 @@ void files_update_guard(struct node *node)
 	wanted = may_map_shared(node) ? GUARD_ALL : node->mapped ? GUARD_WRITERS : GUARD_NONE;
 	if (wanted == had || (wanted && (!has_name(node) || !is_local(node->fd))))
 		return;
+	guards += !had - !wanted;
 	node->guard = wanted;
 	node->unguarded = false;
 	if (!wanted) {

@@ -403,6 +403,7 @@ static int do_chores(void)
 	bool trimming = nodes_trim();
 	bool unsynced = sync_continue();
 
+	file_ops_continue();
 	if (now >= next_poll) {
 		watching = !server.link.up || !server.runs || files_poll();
 		next_poll = now + POLL_MS;

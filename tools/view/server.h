@@ -226,6 +226,8 @@ int file_path(int fd, char reply[CTM_VIEW_PATH_AT + PATH_MAX]);
 bool is_local(int fd);
 /* Set or remove the guard of @node, whose open files, mappings or names have changed. */
 void files_update_guard(struct node *node);
+/* Does any file have a guard? */
+bool files_guarded(void);
 /* Handle CTM_VIEW_XATTR_MAP. Return 0 or -EBUSY. */
 int files_map(struct node *node);
 /* Note that the file has, or no longer has, data that is only in this machine's memory. */
@@ -345,6 +347,8 @@ void sysv_take(const struct frame_head *head, const struct object_frame *object)
 
 void ops_fill(struct fuse_lowlevel_ops *ops);
 void file_ops_fill(struct fuse_lowlevel_ops *ops);
+/* Answer the opens that have had to wait. */
+void file_ops_continue(void);
 void lock_ops_fill(struct fuse_lowlevel_ops *ops);
 /* Reply with 0 or the error in @result, which is -errno if it is negative. */
 void reply_result(fuse_req_t req, long result);

@@ -685,4 +685,18 @@ def test_published(job):
     assert open("name").read() == "ok"
 
 
+def test_crosswise(job):
+    """Two jobs each open the file that the other has open. Each deadlock would last ten seconds."""
+    code = """import os, sys, time
+mine, other = sys.argv[1:]
+f = open(mine, 'w+')
+while not os.path.exists(other): pass
+while not (os.path.getsize(mine) > 50 < os.path.getsize(other)):
+    began = time.time(); open(other).close(); f.write('x'); f.flush()
+    assert time.time() - began < 9.9, f.write('x' * 50)"""
+    jobs = [subprocess.Popen([sys.argv[2], "run", "--to", AWAY, sys.executable, "-c", code, *names],
+                             stdin=subprocess.DEVNULL) for names in ("ab", "ba")]
+    assert [each.wait() for each in jobs] == [0, 0]
+
+
 run_test(globals()["test_" + sys.argv[1]])

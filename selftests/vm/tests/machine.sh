@@ -77,6 +77,7 @@ machine_tests() {
 	add gate  "machine: a directory is emptied while it is read" test_machine "$USER" emptied
 	add -     "machine: a file is replaced while it is opened" test_machine "$USER" replaced
 	add -     "machine: a mapped file gets a name" test_machine "$USER" published
+	add -     "machine: two jobs open each other's files" test_machine "$USER" crosswise
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
