@@ -414,6 +414,8 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 		refuse_file(o, "holds a file lock (fcntl) that a server knows of");
 	else if (held & CTM_HELD_POSIX)
 		refuse_file(o, "holds a file lock (fcntl) on a file that would stay at home");
+	else if (ctm_process_is_protected(t->p))
+		refuse_file(o, "holds a lock that no checkpoint on another node could record");
 	else
 		o->kind = CTM_FILE_HOME;
 	o->locked = !o->refused[0] && !o->relock;

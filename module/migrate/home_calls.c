@@ -12,6 +12,7 @@
 #include <linux/fsnotify_backend.h>
 #include <linux/kernfs.h>
 #include <linux/mman.h>
+#include <linux/mount.h>
 #include <linux/namei.h>
 #include <linux/nsproxy.h>
 #include <linux/ptrace.h>
@@ -34,10 +35,12 @@
 #include "process/temporary.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/nfs.h"
 #include "remote/proc.h"
 #include "remote/sock.h"
 
 #define NR_FCHMODAT2	452		/* since Linux 6.6 */
+#define LOCKS		"locks a directory, or a file that each node opens directly"
 #define GUARD_WAIT	(10 * HZ)
 #define SEMOPS_MAX	64		/* a longer semop(2) is not examined, but runs at home */
 
@@ -106,12 +109,6 @@ static bool follows_protected(const struct home_call *c, struct ctm_process *p,
 			      struct pt_regs *regs)
 {
 	return !(u8)regs->dx && is_protected((const struct inode *)regs->si);
-}
-
-/* FUSE keeps the locks of directories to itself. */
-static bool locks_directory(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
-{
-	return is_view_file(arguments(regs)->di, S_IFDIR, 0);
 }
 
 /* The view does not cache a file that is open for appending. */
@@ -658,6 +655,69 @@ static bool would_strand(const struct home_call *c, struct ctm_process *p, struc
 	return true;
 }
 
+/* Who would know of a lock that is taken on a remote host? */
+enum lock_scope { LOCK_AT_HOME, LOCK_ON_SERVER, LOCK_ON_HOST };
+
+static enum lock_scope scope_of(const struct file *f, bool is_flock)
+{
+	const struct inode *inode = file_inode(f);
+	bool is_dir = S_ISDIR(inode->i_mode);
+
+	if (ctm_fs_view(inode->i_sb))	/* FUSE keeps the locks of directories to itself */
+		return is_dir && is_flock ? LOCK_ON_HOST : LOCK_AT_HOME;
+	if (!is_dir && !S_ISREG(inode->i_mode))
+		return LOCK_AT_HOME;
+	/* In local_paths, only flock(2) can take a lock that excludes another. */
+	if (!ctm_fs_shared(inode->i_sb))
+		return is_flock && READ_ONCE(f->f_path.mnt->mnt_flags) & MNT_READONLY ?
+		       LOCK_ON_HOST : LOCK_AT_HOME;
+	return is_dir || ctm_nfs_locks_locally(inode->i_sb, is_flock) ? LOCK_ON_HOST :
+									LOCK_ON_SERVER;
+}
+
+/* Return LOCK_AT_HOME also if this call of flock(2) or fcntl(2) needs nothing. */
+static enum lock_scope lock_scope(const struct pt_regs *a)
+{
+	bool is_flock = (u32)a->orig_ax == __NR_flock;
+	bool tests = !is_flock && ((u32)a->si == F_GETLK || (u32)a->si == F_OFD_GETLK);
+	enum lock_scope scope;
+	struct file *f;
+	short type;
+
+	if (!is_flock && !tests && (u32)a->si != F_SETLK && (u32)a->si != F_SETLKW &&
+	    (u32)a->si != F_OFD_SETLK && (u32)a->si != F_OFD_SETLKW)
+		return LOCK_AT_HOME;
+	f = fget((unsigned int)a->di);
+	if (!f)
+		return LOCK_AT_HOME;
+	scope = scope_of(f, is_flock);
+	fput(f);
+	if (scope == LOCK_ON_SERVER &&
+	    (is_flock ? a->si & LOCK_UN :
+	     tests || (!copy_from_user_nofault(&type, (short __user *)a->dx, sizeof(type)) &&
+		       type == F_UNLCK)))
+		return LOCK_AT_HOME;
+	return scope;
+}
+
+/* At home, the call keeps the load balancer from sending the job away again. */
+static bool locks_host_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	enum lock_scope scope = has_view(c, p, regs) ? lock_scope(arguments(regs)) : LOCK_AT_HOME;
+
+	if (scope != LOCK_AT_HOME && ctm_process_is_home(p)) {
+		ctm_recall_note(p, LOCKS);
+		return false;
+	}
+	return scope == LOCK_ON_HOST || (scope == LOCK_ON_SERVER && would_strand(c, p, regs));
+}
+
+static long lock_at_home(struct ctm_process *p, const struct pt_regs *a)
+{
+	return lock_scope(a) == LOCK_ON_HOST ? ctm_recall(p, LOCKS) :
+					       ctm_recall_if_movable(p, LOCKS);
+}
+
 static long avoid_stranding(struct ctm_process *p, const struct pt_regs *a)
 {
 	return ctm_recall_if_movable(p, "creates state that cannot migrate");
@@ -847,7 +907,8 @@ static struct home_call calls[] = {
 	FUNCTION("security_d_instantiate", makes_name, NULL),
 	FUNCTION("security_inode_rename", renames_file, NULL),
 	FUNCTION("drop_nlink",	drops_name,	NULL),
-	CALL("flock",		locks_directory, "locks a directory"),
+	ASK("__x64_sys_flock",	locks_host_file, lock_at_home),
+	ASK("__x64_sys_fcntl",	locks_host_file, lock_at_home),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),
 	CALL("mmap",		maps_shared_fs,	"maps a file of a network file system for writing"),
@@ -882,6 +943,7 @@ static struct home_call calls[] = {
 	FUNCTION("security_file_open", opens_setting, "opens a setting or a namespace"),
 	FUNCTION("proc_reg_open", lists_objects, "lists locks, keys or System V objects"),
 	ASK("proc_sys_open",	reads_setting,	open_setting),
+	STRANDS("io_setup"),
 	STRANDS("io_uring_setup"),
 	STRANDS("userfaultfd"),
 	STRANDS("perf_event_open"),

@@ -399,8 +399,11 @@ static int set_lock(struct ctm_hfile *hf, struct file_lock *fl, u32 type)
 	int err;
 
 	/* A lock server would not learn of the change of owner when the process returns. */
-	if (type != F_UNLCK && f->f_op->lock)
-		return -ENOLCK;
+	if (type != F_UNLCK && f->f_op->lock) {
+		if (hf->rf->p)
+			ctm_recall_note(hf->rf->p, "locks a file of a network or FUSE mount");
+		return CTM_RW_RECALL;
+	}
 	if (type != F_UNLCK && !(f->f_mode & (type == F_RDLCK ? FMODE_READ : FMODE_WRITE)))
 		return -EBADF;
 	if (type != F_UNLCK && ctm_home_file_policy(hf->rf))

@@ -530,6 +530,12 @@ void ctm_nfs_expire(void)
 	await_pass(&expiry);
 }
 
+bool ctm_nfs_locks_locally(const struct super_block *sb, bool is_flock)
+{
+	return sb->s_magic == NFS_SUPER_MAGIC &&
+	       NFS_SB(sb)->flags & (is_flock ? NFS_MOUNT_LOCAL_FLOCK : NFS_MOUNT_LOCAL_FCNTL);
+}
+
 void ctm_nfs_exit(void)
 {
 	struct hlist_node *next;

@@ -28,6 +28,11 @@ void ctm_nfs_publish(void);
  */
 void ctm_nfs_expire(void);
 
+struct super_block;
+
+/* Is @sb an NFS mount that hides the locks of flock(2), or else of fcntl(2), from its server? */
+bool ctm_nfs_locks_locally(const struct super_block *sb, bool is_flock);
+
 /* Runs after the network has stopped. */
 void ctm_nfs_exit(void);
 

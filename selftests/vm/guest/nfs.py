@@ -157,4 +157,18 @@ def test_unguarded(job):
     assert text("file") == "ok"
 
 
+def test_locked(job):
+    """A lock excludes the programs at home, and does not tie the job to its host."""
+    os.mknod("file")
+    job("import fcntl, sqlite3")
+    for path in ".", "file", "/usr/bin/true":
+        job.move(AWAY)
+        job(f"fd = os.open('{path}', 0); fcntl.flock(fd, fcntl.LOCK_SH)")
+        assert subprocess.call(["flock", "-n", path, "true"]) == 1, path
+        job("os.close(fd)")
+    job.move(AWAY)
+    job("db = sqlite3.connect('db'); db.executescript('pragma journal_mode=wal; create table t(x)')")
+    job("db.close()")
+
+
 run_test(globals()["test_" + sys.argv[1]])
