@@ -48,16 +48,6 @@ static bool has_watches(const struct ctm_open *o)
 	return !list_empty(&group_of(o)->marks_list);
 }
 
-/* An instance without watches is recreated, because watches cannot be added to a remote file. */
-void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o)
-{
-	if (ctm_open_outside(t, o))
-		ctm_stay_home(t, o, "an inotify shared with another process");
-	else if ((has_watches(o) || has_events(o)) &&
-		 ((t->at_home && !t->checkpoint) || !CTM_LAYOUTS_KNOWN))
-		ctm_stay_home(t, o, "an inotify that watches files");
-}
-
 void ctm_inotify_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	r->u[0] = min_t(u32, idr_get_cursor(&group_of(o)->inotify_data.idr), INT_MAX);
@@ -78,6 +68,37 @@ static struct fsnotify_mark *next_mark(struct fsnotify_group *group, int *wd)
 		mark = ERR_PTR(-EAGAIN);	/* being removed, which will queue an event */
 	spin_unlock(&group->inotify_data.idr_lock);
 	return mark;
+}
+
+/* The process would change such a file through its host, and home would see no event. */
+static bool watches_shared(struct fsnotify_group *group)
+{
+	struct fsnotify_mark *mark;
+	bool found = false;
+	int wd = 0;
+
+	fsnotify_group_lock(group);
+	while (CTM_LAYOUTS_KNOWN && !found && (mark = next_mark(group, &wd))) {
+		found = !IS_ERR(mark) && ctm_fs_shared(ctm_mark_inode(mark)->i_sb) &&
+			!sb_rdonly(ctm_mark_inode(mark)->i_sb);
+		if (wd++ == INT_MAX)
+			break;
+	}
+	fsnotify_group_unlock(group);
+	return found;
+}
+
+/* An instance without watches is recreated, because watches cannot be added to a remote file. */
+void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	if (t->at_home && !t->checkpoint && watches_shared(group_of(o)))
+		strscpy(o->refused, "an inotify that watches a network file system",
+			sizeof(o->refused));
+	else if (ctm_open_outside(t, o))
+		ctm_stay_home(t, o, "an inotify shared with another process");
+	else if ((has_watches(o) || has_events(o)) &&
+		 ((t->at_home && !t->checkpoint) || !CTM_LAYOUTS_KNOWN))
+		ctm_stay_home(t, o, "an inotify that watches files");
 }
 
 /*

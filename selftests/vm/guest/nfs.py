@@ -171,4 +171,12 @@ def test_locked(job):
     job("db.close()")
 
 
+def test_watched(job):
+    """Home would not see what the job does through another NFS client."""
+    job("fd = libc.inotify_init(); libc.inotify_add_watch(fd, b'.', 0x100)")
+    assert "watches a network file system" in job.ctl("migrate", job.gpid, AWAY)
+    job("libc.inotify_rm_watch(fd, 1)", 0)
+    job.move(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])
