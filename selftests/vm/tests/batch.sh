@@ -231,6 +231,18 @@ test_batch_crash() {
 		has_lines "$DIR/out" '1 2 3' && on n1 test ! -e "$DIR/state"
 }
 
+# The job catches SIGTERM. It cannot be saved while the directory of its file is closed.
+test_batch_unwilling() {
+	step_dirs || return
+	local steps="trap 'exit 0' TERM; mkdir $DIR/a; exec 3>$DIR/a/file; $steps"
+
+	begin_batch && has_lines "$DIR/out" 1 && as n1 chmod 0 "$DIR/a" && signal_batch USR1 &&
+		says "$DIR/said" 'not saved' && as n1 chmod 700 "$DIR/a" && batch_exits 85 || return
+	allow_step 2 && begin_batch && has_lines "$DIR/out" '1 2' && as n1 chmod 0 "$DIR/a" &&
+		signal_batch TERM && batch_exits 85 && as n1 chmod 700 "$DIR/a" &&
+		allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
 test_batch_unsaved() {
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch KILL && batch_exits 137 &&
 		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && says "$DIR/said" 'never saved'
@@ -457,6 +469,7 @@ test_batch_temporary() {
 batch_tests() {
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: killed during a checkpoint" test_batch_crash
+	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add debug "batch: closed temporary files come back" test_batch_temporary
 	add -     "restored: closed temporary files are put back" test_scratch stay n1

@@ -44,6 +44,8 @@
 #define UNFINISHED	CHECKPOINT ".??????"	/* left by a crash during a checkpoint */
 #define MESSAGE_MAX	1024
 #define RETRY_MS	10000
+#define STOP_RETRY_MS	500		/* after a stop signal, whose checkpoint has failed */
+#define TERM_PATIENCE_MS 3000		/* then SIGTERM goes on to the job */
 #define REST_FACTOR	20		/* early checkpoints take at most a 20th of the time */
 
 /* scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then. */
@@ -66,8 +68,11 @@ struct batch {
 	int deputy_status;		/* as from wait(2), once @deputy is 0 */
 	uint64_t gpid;			/* 0 if the job has not started */
 	bool stopping;			/* SIGUSR1 or SIGTERM has come */
+	bool terminated;		/* SIGTERM has, and may have reached the job too */
+	bool forwarded;			/* the job is shutting down, and is not to be saved so */
 	bool saved;			/* the job was ended at its checkpoint */
 	char said[MESSAGE_MAX];		/* by the last checkpoint */
+	bool refused;			/* that has failed */
 };
 
 /* ---- the state directory ---- */
@@ -278,9 +283,10 @@ static void report_checkpoint(struct batch *b, int errors, bool saved)
 	struct ctm_wait record;
 
 	if (pread(errors, said, sizeof(said) - 1, 0) < 0 || (!saved && has_ended(b, &record)) ||
-	    ((saved || !b->stopping) && !strcmp(said, b->said)))
+	    !strcmp(said, b->said))
 		return;
 	strcpy(b->said, said);
+	b->refused = !saved;
 	fputs(said, stderr);
 	if (!saved)
 		fprintf(stderr, "continuumctl: the job is not saved%s\n",
@@ -308,23 +314,44 @@ static bool save_job(struct batch *b, bool ends)
 
 /* ---- while the job runs ---- */
 
+/* An obstacle often passes, so a failure makes the next attempt due. */
+static void save_and_end(struct batch *b)
+{
+	int64_t start = monotonic_ms(), end;
+
+	b->saved = save_job(b, true);
+	end = monotonic_ms();
+	b->due = b->saved ? INT64_MAX : end + 4 * (end - start) + STOP_RETRY_MS;
+	if (b->saved)
+		close(openat(b->directory, STOPPED,
+			     O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+}
+
 static void stop_job(struct batch *b, int sig)
 {
+	int64_t until = monotonic_ms() + TERM_PATIENCE_MS;
 	char reason[CTM_REASON_MAX];
+	struct ctm_wait record;
 	int device;
 
 	b->stopping = true;
-	if (b->saved || !b->gpid)
-		return;
-	b->saved = save_job(b, true);
-	if (b->saved) {
-		close(openat(b->directory, STOPPED,
-			     O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-	} else if (sig == SIGTERM) {
-		device = continuum_open();
-		continuum_signal(device, b->gpid, SIGTERM, 0, 0, reason);
-		close(device);
+	b->terminated |= sig == SIGTERM;
+	if (b->saved || !b->gpid || b->forwarded)
+		goto forward;
+	if (b->refused)		/* say again why */
+		b->said[0] = '\0';
+	save_and_end(b);
+	while (!b->saved && sig == SIGTERM && monotonic_ms() < until && !has_ended(b, &record)) {
+		poll(NULL, 0, STOP_RETRY_MS);
+		save_and_end(b);
 	}
+forward:
+	if (b->saved || !b->gpid || sig != SIGTERM)
+		return;
+	b->forwarded = true;
+	device = continuum_open();
+	continuum_signal(device, b->gpid, SIGTERM, 0, 0, reason);
+	close(device);
 }
 
 static void handle_signal(struct batch *b)
@@ -363,8 +390,13 @@ static void *keep_journal(void *batch)
 static void save_when_due(struct batch *b)
 {
 	int64_t start = monotonic_ms(), end;
-	bool failed = b->gpid && !b->saved && !save_job(b, false);
+	bool failed, runs = b->gpid && !b->saved && !b->forwarded;
 
+	if (runs && b->stopping) {
+		save_and_end(b);
+		return;
+	}
+	failed = runs && !save_job(b, false);
 	end = monotonic_ms();
 	eventfd_read(b->lacks, &(eventfd_t){ 0 });
 	b->rested = start + REST_FACTOR * (end - start);
@@ -418,10 +450,16 @@ static bool is_finished(const struct batch *b, int status)
 {
 	struct ctm_wait record;
 
-	if (!b->gpid || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
+	/* A job that catches SIGTERM may exit with any status. */
+	if (!b->gpid || b->terminated || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
 		return false;
-	return status != 128 + SIGKILL && status != 128 + SIGHUP &&
-	       !(b->stopping && (status == 128 + SIGTERM || status == 128 + SIGUSR1));
+	switch (status - 128) {
+	case SIGKILL: case SIGHUP: case SIGINT: case SIGPIPE: case SIGXCPU: case SIGXFSZ:
+		return false;
+	case SIGTERM: case SIGUSR1:
+		return !b->stopping;
+	}
+	return true;
 }
 
 static int finish(struct batch *b)
