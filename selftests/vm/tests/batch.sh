@@ -243,6 +243,13 @@ test_batch_unwilling() {
 		allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
 }
 
+test_batch_elsewhere() {
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		allow_step 2 && allow_step 3 || return
+	as n1 env -C "$DIR" "$ctl" batch --state state -- sh -c "$steps" "$STEP" 2>&1 |
+		grep 'checkpoint of a job in /' && begin_batch && batch_exits 7
+}
+
 test_batch_unsaved() {
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch KILL && batch_exits 137 &&
 		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && says "$DIR/said" 'never saved'
@@ -470,6 +477,7 @@ batch_tests() {
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling
+	add -     "batch: the same command in another directory" test_batch_elsewhere
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add debug "batch: closed temporary files come back" test_batch_temporary
 	add -     "restored: closed temporary files are put back" test_scratch stay n1

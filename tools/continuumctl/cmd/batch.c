@@ -38,6 +38,7 @@
 #define LOCK		"lock"
 #define CHECKPOINT	"checkpoint"
 #define COMMAND		"command"	/* the arguments, each with its NUL */
+#define DIRECTORY	"directory"	/* the working directory of that command, likewise */
 #define STOPPED		"stopped"	/* the job has not run since the checkpoint */
 #define APPENDS		"appends"	/* a copy of the journal, in case that is lost with the node */
 
@@ -132,7 +133,7 @@ static int lock_state(struct batch *b)
 static void remove_state(const struct batch *b)
 {
 	static const char *const names[] = {
-		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, LOCK,
+		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, LOCK,
 	};
 
 	if (has_file(b, CHECKPOINT))
@@ -147,19 +148,44 @@ static void remove_state(const struct batch *b)
 	rmdir(b->state);	/* unless the user has other files there */
 }
 
-static int write_command(const struct batch *b)
+static int write_words(const struct batch *b, const char *name, char **words)
 {
-	int fd = openat(b->directory, COMMAND,
+	int fd = openat(b->directory, name,
 			O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 	int error = fd < 0 ? -errno : 0;
 
-	for (char **word = b->command; !error && *word; word++)
+	for (char **word = words; !error && *word; word++)
 		error = write_full(fd, *word, strlen(*word) + 1);
 	if (!error && fsync(fd))
 		error = -errno;
 	close(fd);
 	errno = -error;
-	return error ? state_error(b, COMMAND) : DONE;
+	return error ? state_error(b, name) : DONE;
+}
+
+static int write_command(const struct batch *b)
+{
+	char here[PATH_MAX];
+
+	return write_words(b, DIRECTORY, (char *[]){ getcwd(here, sizeof(here)), NULL }) ?:
+	       write_words(b, COMMAND, b->command);
+}
+
+/* The same words mean another job in another directory. */
+static int check_directory(const struct batch *b)
+{
+	int fd = openat(b->directory, DIRECTORY, O_RDONLY | O_CLOEXEC);
+	char first[PATH_MAX] = "";
+	bool known = read_full(fd, first, sizeof(first) - 1) > 0;
+	struct stat then, now;
+
+	close(fd);
+	if (!known || stat(first, &then) || stat(".", &now) ||
+	    (then.st_dev == now.st_dev && then.st_ino == now.st_ino))
+		return DONE;
+	fail(-EEXIST, "%s has the checkpoint of a job in %s: resume it there, or use another --state",
+	     b->state, first);
+	return RUN_FAILED;
 }
 
 /* A checkpoint runs with the caller's rights, and stands for one command only. */
@@ -185,7 +211,7 @@ static int check_checkpoint(const struct batch *b)
 	free(saved);
 	fclose(file);
 	if (same && !*word)
-		return DONE;
+		return check_directory(b);
 	fail(-EEXIST, "%s has the checkpoint of another command: remove it, or use another --state",
 	     b->state);
 	return RUN_FAILED;
@@ -441,7 +467,8 @@ static int requeue(const struct batch *b)
 	flock(b->lock, LOCK_UN);	/* the next run may start before this one has ended */
 	if (getenv("SLURM_JOB_ID") && !run_program(b, "/bin/sh", argv, STDERR_FILENO))
 		fprintf(stderr,
-			"continuumctl: the job is saved, but not requeued: submit it again\n");
+			"continuumctl: the job is saved, but not requeued: submit it again with --state %s\n",
+			b->state);
 	return CHECKPOINTED;
 }
 

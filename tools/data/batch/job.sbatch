@@ -8,9 +8,11 @@
 # and after the loss of the node, it goes on from the last periodic checkpoint. All nodes have to see
 # the working directory.
 #
+# A new submission has a new id. To resume an old one: CONTINUUM_STATE=continuum-ID sbatch ...
+#
 #SBATCH --time=1:00:00
 #SBATCH --signal=B:USR1@120
 #SBATCH --requeue
 #SBATCH --open-mode=append
 
-exec continuumctl batch --state "continuum-$SLURM_JOB_ID" --every 15m -- "$@"
+exec continuumctl batch --state "${CONTINUUM_STATE:-continuum-$SLURM_JOB_ID}" --every 15m -- "$@"
