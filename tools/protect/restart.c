@@ -234,6 +234,15 @@ static bool user_may_read(void)
 	return open_to_all && !state.privileged;
 }
 
+static void sync_file_system(const char *file)
+{
+	int fd = open(file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	if (syncfs(fd))
+		log_error("%s: %s", file, strerror(errno));
+	close(fd);
+}
+
 /* The store is removed with the job, so leave its work where "restore" can use it. */
 static void keep_work(void)
 {
@@ -250,6 +259,7 @@ static void keep_work(void)
 	} else if (user_may_read() && chown(kept, job.known.entry.protection.uid, (gid_t)-1)) {
 		log_error("%s: %s", kept, strerror(errno));
 	}
+	sync_file_system(kept);
 	job_tell(CTM_PROTECT_NOTE, "its last checkpoint is kept for continuumctl restore: %s",
 		 kept);
 }
