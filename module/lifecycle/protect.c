@@ -179,6 +179,8 @@ int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t 
 	spin_lock(&p->lock);
 	c->protection = p->protection;
 	spin_unlock(&p->lock);
+	if (READ_ONCE(p->checkpoint_outdated))
+		c->op = CTM_PROTECT_OUTDATED;
 	c->home_ns = ktime_get_boottime_ns();
 	*resp_len = sizeof(*c);
 out:
@@ -214,6 +216,7 @@ static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 	arg->node = p->lost.undone ? ctm_node_id() : p->lost.node;
 	arg->silent_ns = p->lost.silent_ns;
 	spin_unlock(&p->lock);
+	arg->count = reply.op == CTM_PROTECT_OUTDATED;
 	arg->home_ns = reply.home_ns;
 	ctm_record_describe(p, &arg->entry);
 	return 0;
@@ -311,6 +314,9 @@ static int call_on_process(struct ctm_process *p, struct ctm_protect *arg)
 		if (!ctm_process_is_home(p))
 			return -ESTALE;
 		ctm_permit_confirm(p, arg->count);
+		return 0;
+	case CTM_PROTECT_OUTDATED:
+		WRITE_ONCE(p->checkpoint_outdated, arg->count);
 		return 0;
 	case CTM_PROTECT_RESTARTED:
 	case CTM_PROTECT_NOTE:

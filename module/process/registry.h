@@ -222,6 +222,7 @@ struct ctm_process {
 	struct ctm_term *term;
 
 	/* changes to home's files that a crash would lose; see CTM_HOMEFS_UNSYNCED */
+	bool checkpoint_outdated;	/* at home: CTM_PROTECT_OUTDATED */
 	bool loss_unknown;		/* on the host: CTM_LOSS_UNKNOWN */
 	bool synced;			/* at home: there are none; no lock */
 	u64 unsynced_by;		/* at home: the table descriptor that has reported them */

@@ -32,6 +32,9 @@ extern volatile sig_atomic_t stopping;	/* continuumd has sent SIGTERM */
 
 /* Issue CTM_IOC_PROTECT with job.known as the argument.  Returns 0 or -errno. */
 int job_call(enum ctm_protect_op op);
+/* See CTM_PROTECT_OUTDATED.  The helper at home sets it, and the one on the host asks. */
+void job_set_outdated(bool outdated);
+bool job_is_outdated(void);
 
 /* Issue an operation whose only input is a text.  Any thread may call this. */
 int job_tell(enum ctm_protect_op op, const char *format, ...) __attribute__((format(printf, 2, 3)));

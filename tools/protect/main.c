@@ -40,6 +40,22 @@ int job_call(enum ctm_protect_op op)
 	return error;
 }
 
+void job_set_outdated(bool outdated)
+{
+	static int told = -1;
+
+	if (told != outdated &&
+	    !call(&(struct ctm_protect){ .count = outdated }, CTM_PROTECT_OUTDATED))
+		told = outdated;
+}
+
+bool job_is_outdated(void)
+{
+	struct ctm_protect arg = { 0 };
+
+	return !call(&arg, CTM_PROTECT_GET) && arg.count;
+}
+
 int job_tell(enum ctm_protect_op op, const char *format, ...)
 {
 	struct ctm_protect arg = { 0 };

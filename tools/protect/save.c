@@ -35,6 +35,8 @@
 #define PIPE_BYTES	(1 << 20)
 #define RETRY_MS	250
 #define LOOK_MS		250
+#define ASK_MS		5000		/* between questions to home, whether a checkpoint is due */
+#define REST_FACTOR	20		/* such early ones take at most a 20th of the time */
 #define FAILURES_TOLD	3		/* a shell often has a descriptor for just a moment */
 #define PATIENCE_NS	(30 * NS_PER_S)	/* with what usually passes, such as a migration */
 #define PROVEN_NS	(600 * NS_PER_S) /* after this time, the last restart no longer counts */
@@ -482,9 +484,13 @@ static void *watch_progress(void *unused)
 	return unused;
 }
 
-/* A restart must know whether the job is suspended, so a change ends the interval. */
-static void await_change(uint64_t ms)
+/*
+ * A restart must know whether the job is suspended, so a change ends the interval.  So does, after
+ * @rest ms, a change to a file that a restart could not take back.
+ */
+static void await_change(uint64_t ms, uint64_t rest)
 {
+	uint64_t waited = 0;
 	struct ctm_info info;
 
 	for (uint64_t step; ms && !stopping; ms -= step) {
@@ -493,6 +499,9 @@ static void await_change(uint64_t ms)
 			return;
 		step = ms < LOOK_MS ? ms : LOOK_MS;
 		rest_ms(step);
+		waited += step;
+		if (waited >= rest && !(waited % ASK_MS) && job_is_outdated())
+			return;
 	}
 }
 
@@ -545,7 +554,11 @@ int save_regularly(void)
 						      2 : failures);
 		/* Root's work for a user's job takes half of the time at most. */
 		rest_ms(took);
-		(error ? rest_ms : await_change)(wait > 2 * took ? wait - 2 * took : 0);
+		wait = wait > 2 * took ? wait - 2 * took : 0;
+		if (error)
+			rest_ms(wait);
+		else
+			await_change(wait, REST_FACTOR * took);
 	}
 	end_series();
 	will_stop_watching();

@@ -301,6 +301,7 @@ static void copy_journal(void)
 		journal_copy_update(&watched.journal, path);
 	range.l_type = F_UNLCK;
 	fcntl(locks, F_SETLK, &range);
+	job_set_outdated(watched.journal.lacking);
 }
 
 /* Return true if this helper keeps a copy of the journal. */

@@ -2271,6 +2271,8 @@ struct ctm_duty {
  *	EAGAIN if the node has no permit.
  * @CTM_PROTECT_CLAIMED: Home. The process has had no other home up to now, and may run here for as
  *	long as CTM_PROTECT_STINT returns count.
+ * @CTM_PROTECT_OUTDATED: Home. count is 1 if the process has made a change that a restart from its
+ *	last checkpoint cannot take back, and else 0. CTM_PROTECT_GET returns that in count.
  */
 enum ctm_protect_op {
 	CTM_PROTECT_LIST	= 1,
@@ -2285,6 +2287,7 @@ enum ctm_protect_op {
 	CTM_PROTECT_NOTE	= 10,
 	CTM_PROTECT_STINT	= 11,
 	CTM_PROTECT_CLAIMED	= 12,
+	CTM_PROTECT_OUTDATED	= 13,
 };
 
 /**

@@ -348,6 +348,16 @@ test_protect_refusal() {
 		fails as n1 "$ctl" run --protect 10ms -- true
 }
 
+# The job rewrites a file that is too large for the journal, long before its interval is over.
+test_protect_outdated() {
+	step_dirs && as n1 sh -c 'yes | head -c 8M >"$0"' "$DIR/large" &&
+		GPID=$(as n1 "$ctl" run -d --protect 1h --to n2 -- sh -c "until [ -e $STEP.1 ]; do sleep 0.2; done
+			head -1 $DIR/large; echo new >$DIR/large; $steps" "$STEP") &&
+		told_event protect 'has a checkpoint' && allow_step 1 && has_lines "$DIR/large" new &&
+		is_saved && loses n2 && protect_recovers && regains n2 && allow_step 2 && allow_step 3 &&
+		ends_with_7
+}
+
 protect_refused() {
 	protected "${@:2}" -- sleep 300 && told_problem "$1" && as n1 "$ctl" kill "$GPID"
 }
@@ -403,6 +413,7 @@ protect_tests() {
 	add slow "protect: the temporary files of another job" test_protect_others_temporary_files
 	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file
 	add - "protect: a mapped temporary file" test_protect_mapped_temporary_file
+	add slow "protect: an early checkpoint after a large change" test_protect_outdated
 	add - "protect: a refusal is told" test_protect_refusal
 	add - "protect: quotas" test_protect_quotas
 	add - "protect: a wrong protect_dir" test_protect_bad_directory
