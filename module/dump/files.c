@@ -220,6 +220,26 @@ static bool keeps_contents(struct ctm_dump *c, const struct file *f)
 	return inode->i_mode & (uid_eq(inode->i_uid, task_uid(c->leader)) ? 0400 : 0004);
 }
 
+/* As in fill_common(), a file that has no writer must be unchanged at the restore. */
+static int fill_unchanged(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	struct ctm_rw_state state;
+	struct kstat st;
+	int err = vfs_getattr(&o->file->f_path, &st, STATX_BASIC_STATS, AT_STATX_SYNC_AS_STAT);
+
+	if (err)
+		return ctm_fail(c, err, "fd %d: its home cannot identify it: %s", o->fd,
+				ctm_error_string(err));
+	/* That call has brought the state up to date. */
+	if (!ctm_rfile_describe(o->file, &state, NULL) ||
+	    !(le32_to_cpu(state.flags) & CTM_RW_STILL))
+		return 0;
+	r->isize = st.size;
+	r->u[1] = (u64)__kuid_val(st.uid) + 1;
+	r->mtime_ns = timespec64_to_ns(&st.mtime);
+	return 0;
+}
+
 /* Record a file that stays at home by its path there. Otherwise it remains a standard stream. */
 static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
@@ -244,7 +264,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 		r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
 		r->u[4] = CTM_SAVED_WRITTEN;
 	}
-	return 0;
+	return le32_to_cpu(state.flags) & CTM_RW_WRITABLE ? 0 : fill_unchanged(c, o, r);
 }
 
 static int fill_checkpoint(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)

@@ -133,6 +133,8 @@ void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 				 (f->f_mode & FMODE_WRITE ? CTM_RW_WRITABLE : 0) |
 				 (READ_ONCE(hf->rewritten) ? CTM_RW_REWRITTEN : 0) |
 				 (READ_ONCE(hf->inherited) && !hf->log ? CTM_RW_INHERITED : 0) |
+				 (ctm_fs_holds_files(file_inode(f)->i_sb) &&
+				  !inode_is_open_for_write(file_inode(f)) ? CTM_RW_STILL : 0) |
 				 (file_count(f) > 1 ? CTM_RW_SHARED : 0) |
 				 (is_locked(f) ? CTM_RW_HAS_LOCKS : 0));
 }

@@ -66,6 +66,13 @@ test_written_in_place() {
 		restore_said "$DIR/db has been changed" && has_lines "$DIR/db" newer && stop
 }
 
+test_input_at_home() {
+	step_dirs && as n1 sh -c 'echo old >"$0"' "$DIR/in" &&
+		GPID=$(as n1 "$ctl" run -d --fs host -- sh -c "exec 3<$DIR/in; $steps" "$STEP") &&
+		becomes 60 1 logged_lines && move n2 && keep && put_down && bring_back n1 && put_down &&
+		as n1 sh -c 'echo new >"$0"' "$DIR/in" && refused n1 "$DIR/in" "$IMAGE"
+}
+
 test_cannot_reopen() {
 	step_dirs && start_after "exec 3>$DIR/file" && on n1 chown root "$DIR/file" &&
 		as n1 "$ctl" set "$GPID" pin on && no_checkpoint 'fd 3.*may not open again' &&
@@ -474,6 +481,7 @@ test_batch_temporary() {
 }
 
 batch_tests() {
+	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling

@@ -133,8 +133,13 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 	const struct ctm_rec_file *f = (void *)(rec + 1);
 	uint32_t fd = CTM_HELD_FD(f->peer);
 	char link[32], path[PATH_MAX];
+	struct stat st;
 
 	if (f->kind != CTM_FILE_PATH || !f->peer || fd >= CTM_STREAMS)
+		return;
+	/* An input that has changed keeps its path, by which it is refused. */
+	if (f->mtime_ns && !fstat(r->streams[fd], &st) &&
+	    st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec != f->mtime_ns)
 		return;
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", r->streams[fd]);
 	if (readlink(link, path, sizeof(path)) == f->path_len &&
