@@ -43,6 +43,7 @@
 #define VIEW_ADOPT		"user.continuum.adopt."
 #define VIEW_ADOPT_PATH		'P'	/* the file's own path */
 #define VIEW_ADOPT_ALIAS	'A'	/* a temporary name, which the restorer then removes */
+#define VIEW_ADOPT_SERVED	'S'	/* its own path, where a host's copy would not do */
 #define VIEW_ADOPT_TMPFILE	'T'	/* a directory, to be opened with O_TMPFILE */
 #define VIEW_ADOPT_COPY		'C'	/* its own path, where the host may have a copy */
 

@@ -718,6 +718,10 @@ int adopt_begin(const char *request, char reply[PATH_MAX + 1])
 	covered = mounts_cover(server.mounts, path);
 	if (is_adopted(path) && (!covered || *end == 'c')) {
 		reply[0] = covered ? VIEW_ADOPT_COPY : VIEW_ADOPT_PATH;
+	} else if (S_ISDIR(st.st_mode) && is_adopted(path)) {
+		/* A removed alias would be empty. Only a server's positions hold on all nodes. */
+		reply[0] = mounts_share(server.mounts, path) && !(get.state & CTM_HOMEFS_LOCKED) ?
+			   VIEW_ADOPT_PATH : VIEW_ADOPT_SERVED;
 	} else if (unnamed) {
 		reply[0] = VIEW_ADOPT_TMPFILE;
 		choose_alias(path, covered);

@@ -149,6 +149,14 @@ bool mounts_device(const char *path, uint64_t *device)
 	return true;
 }
 
+bool mounts_share(const char *list, const char *path)
+{
+	for (; *list; list += strlen(list) + 1)
+		if (*list == VIEW_PATH_SHARED && is_within(path, list + 1, strcspn(list + 1, "\n")))
+			return true;
+	return false;
+}
+
 bool mounts_cover(const char *list, const char *path)
 {
 	for (; *list; list += strlen(list) + 1)

@@ -39,6 +39,8 @@ bool mounts_device(const char *path, uint64_t *device);
 /* Could a host hide @path of this node below a mount of its own? @list is from mounts_describe().
  */
 bool mounts_cover(const char *list, const char *path);
+/* The same, but only for network file systems. */
+bool mounts_share(const char *list, const char *path);
 /* The same for an estate, which has no devices of its own. */
 bool mounts_cover_estate(const char *list, const char *path);
 

@@ -699,4 +699,19 @@ while not (os.path.getsize(mine) > 50 < os.path.getsize(other)):
     assert [each.wait() for each in jobs] == [0, 0]
 
 
+def test_listing(job):
+    """The job is in the middle of a directory. In local_paths, that keeps it from moving."""
+    for i in range(300):
+        os.mknod(f"{i:0200}")
+    subprocess.check_call([sys.argv[2], "run", "--fs", "host", "--to", AWAY, "sh", "-c",
+                           'mkdir -p "$0" 2>&-; :', os.getcwd()], cwd="/", stdin=subprocess.DEVNULL)
+    job("entries = os.scandir(); next(entries)")
+    for node in AWAY, OTHER:
+        said = job.ctl("migrate", job.gpid, node)
+        assert ("read in part" if os.getcwd().startswith("/local") else "downtime") in said, said
+        if OTHER == AWAY or "part" in said:
+            break
+    job("len(list(entries))", 299)
+
+
 run_test(globals()["test_" + sys.argv[1]])

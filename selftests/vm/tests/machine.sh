@@ -8,6 +8,13 @@ test_machine() {
 		"${NODES[-1]}"
 }
 
+test_local_listing() {
+	local status=0
+
+	edit_configuration 's|^ *local_paths.*|& /local|' n1 n2 && test_machine "$USER" listing || status=1
+	edit_configuration '/^ *local_paths/s| /local$||' n1 n2 && return $status
+}
+
 test_sparse_huge() {
 	local status=0
 
@@ -78,6 +85,7 @@ machine_tests() {
 	add -     "machine: a file is replaced while it is opened" test_machine "$USER" replaced
 	add -     "machine: a mapped file gets a name" test_machine "$USER" published
 	add -     "machine: two jobs open each other's files" test_machine "$USER" crosswise
+	add -     "machine: a directory of local_paths that is read in part" test_local_listing
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
