@@ -69,13 +69,14 @@ ssize_t ctm_idents_collect(const struct ctm_dump *c, void *buf, size_t room, uns
  * @buf: the list from ctm_idents_collect()
  * @len: its length
  * @count: the number of files
+ * @user: for the files of a network file system that root does not find
  * @bits: bit i is set if file i is here
  * @why: buffer of CTM_REASON_MAX bytes; set if something required, such as the cwd, is missing
  *
  * Return: 0, or -EBADMSG if the list is malformed.
  */
-int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned long *bits,
-		     char *why);
+int ctm_idents_check(const void *buf, size_t len, unsigned int count, const struct cred *user,
+		     unsigned long *bits, char *why);
 
 struct ctm_dump {
 	struct ctm_process *p;

@@ -332,8 +332,18 @@ static bool exists_here(const struct ctm_file_ident *want, char *name, unsigned 
 	return ret;
 }
 
-int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned long *bits,
-		     char *why)
+static bool exists_for(const struct cred *user, const struct ctm_file_ident *want, char *name,
+		       unsigned long hash_until)
+{
+	const struct cred *own = override_creds(user);
+	bool ret = exists_here(want, name, hash_until);
+
+	revert_creds(own);
+	return ret;
+}
+
+int ctm_idents_check(const void *buf, size_t len, unsigned int count, const struct cred *user,
+		     unsigned long *bits, char *why)
 {
 	unsigned long hash_until = (jiffies + HASHING_TIME) | 1;
 	const struct ctm_file_ident *id;
@@ -350,7 +360,9 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned l
 			err = -EBADMSG;
 			break;
 		}
-		if (exists_here(id, name, hash_until))
+		if (exists_here(id, name, hash_until) ||
+		    (id->flags & (CTM_IDENT_SHARED_FS | CTM_IDENT_DIR) &&
+		     exists_for(user, id, name, hash_until)))
 			__set_bit(i, bits);
 		else if (id->flags & CTM_IDENT_CWD && !why[0])
 			snprintf(why, CTM_REASON_MAX,

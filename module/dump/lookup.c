@@ -84,13 +84,36 @@ static int descend(const struct path *at, const char *name, unsigned int flags, 
 	return err;
 }
 
+/* A file server knows no capabilities, and an OFFER has no supplementary groups. */
+static int descend_in_group(const struct path *at, const char *name, unsigned int flags,
+			    struct path *next)
+{
+	int err = descend(at, name, flags, next);
+	const struct cred *own;
+	struct cred *member;
+
+	if (err != -EACCES || !ctm_fs_shared(at->dentry->d_sb) || !(current->flags & PF_KTHREAD) ||
+	    uid_eq(current_fsuid(), GLOBAL_ROOT_UID) || current_user_ns() != &init_user_ns ||
+	    !cap_raised(current_cap(), CAP_DAC_READ_SEARCH))
+		return err;
+	member = prepare_creds();
+	if (!member)
+		return -ENOMEM;
+	member->fsgid = d_inode(at->dentry)->i_gid;
+	own = override_creds(member);
+	err = descend(at, name, flags, next);
+	revert_creds(own);
+	put_cred(member);
+	return err;
+}
+
 /* Look up one component in @at. */
 static int step(const struct path *at, const char *name, bool last, struct path *next)
 {
 	struct dentry *parent;
 
 	if (strcmp(name, ".."))
-		return descend(at, name, last ? 0 : LOOKUP_AUTOMOUNT, next);
+		return descend_in_group(at, name, last ? 0 : LOOKUP_AUTOMOUNT, next);
 	*next = *at;
 	path_get(next);
 	while (next->dentry == next->mnt->mnt_root && follow_up(next))

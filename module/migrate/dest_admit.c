@@ -2,6 +2,7 @@
 /*
  * Admission at the destination: validates an OFFER, and answers it with ACCEPT or REFUSE.
  */
+#include <linux/cred.h>
 #include <linux/delay.h>
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -174,6 +175,22 @@ int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why)
 	return -EBUSY;
 }
 
+/* A file server may give root no rights. The capabilities stay, for the way to its mount. */
+static int check_files(const struct ctm_ho_offer *o, unsigned long *bits, char *why)
+{
+	struct cred *user = prepare_creds();
+	int err;
+
+	if (!user)
+		return -ENOMEM;
+	user->fsuid = KUIDT_INIT(le32_to_cpu(o->uid));
+	user->fsgid = KGIDT_INIT(le32_to_cpu(o->gid));
+	err = ctm_idents_check(o->idents, le32_to_cpu(o->ident_bytes), le32_to_cpu(o->nidents),
+			       user, bits, why);
+	put_cred(user);
+	return err;
+}
+
 int ctm_dest_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct ctm_ho_offer *o,
 		    u64 mono_rx, u64 boot_rx, char *why)
 {
@@ -188,7 +205,7 @@ int ctm_dest_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct
 	if (!bits || !a)
 		goto out;
 	ctm_nfs_expire();
-	err = ctm_idents_check(o->idents, le32_to_cpu(o->ident_bytes), n, bits, why);
+	err = check_files(o, bits, why);
 	if (!err && why[0])
 		err = -EXDEV;		/* a required file is missing here */
 	if (err)

@@ -179,4 +179,12 @@ def test_watched(job):
     job.move(AWAY)
 
 
+def test_private(job):
+    """Root cannot look into this directory. An open file and its name need the same client."""
+    job("fd = os.open('file', os.O_RDWR | os.O_CREAT)")
+    job.move(AWAY)
+    job("os.unlink('file')")
+    job("os.write(fd, b'x'), os.fsync(fd), os.close(fd)", (1, None, None))
+
+
 run_test(globals()["test_" + sys.argv[1]])
