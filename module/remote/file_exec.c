@@ -20,6 +20,7 @@
 #include <linux/uaccess.h>
 #include <linux/uio.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "remote/file_internal.h"
 #include "remote/journal.h"
@@ -360,6 +361,10 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	if (n >= 0)
 		n = rw_once(op, sc, data, n, ppos, flags);
 	ctm_appender_end(&appender);
+	/* The program reads through its host's client, and its close(2) hears of no full quota. */
+	if (n > 0 && op->op == CTM_RW_WRITE && op->hf->regular && f->f_op->flush &&
+	    ctm_fs_shared(file_inode(f)->i_sb))
+		n = f->f_op->flush(f, NULL) ?: n;
 	end_pos(op, pos, n);
 	return n;
 }

@@ -148,7 +148,6 @@ def test_reused(job):
     assert len(numbers) < 4, f"no number was used again: {numbers}"
 
 
-assert tempfile.gettempdir() == os.environ["TMPDIR"], "the mount cannot be written"
 def test_unguarded(job):
     """Nothing would tell the host that a program at home opens the file."""
     job.move(AWAY)
@@ -167,8 +166,8 @@ def test_locked(job):
         assert subprocess.call(["flock", "-n", path, "true"]) == 1, path
         job("os.close(fd)")
     job.move(AWAY)
-    job("db = sqlite3.connect('db'); db.executescript('pragma journal_mode=wal; create table t(x)')")
-    job("db.close()")
+    job("db = sqlite3.connect('db')")
+    job("db.executescript('pragma journal_mode=wal; create table t(x)'); db.close()")
 
 
 def test_watched(job):
@@ -187,4 +186,12 @@ def test_private(job):
     job("os.write(fd, b'x'), os.fsync(fd), os.close(fd)", (1, None, None))
 
 
+def test_redirected(job):
+    """The job reads what it has written to its standard output, which stays at home."""
+    with open("log", "w") as log:
+        subprocess.run([CTL, "run", "--to", AWAY, "sh", "-c", "/bin/echo done; grep -q done log"],
+                       stdout=log, check=True)
+
+
+assert tempfile.gettempdir() == os.environ["TMPDIR"], "the mount cannot be written"
 run_test(globals()["test_" + sys.argv[1]])
