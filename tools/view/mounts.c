@@ -73,6 +73,13 @@ static bool is_users_mount(const struct mntent *mount)
 	return option && strtoul(option + strlen("user_id="), NULL, 10);
 }
 
+/* The user's Kerberos tickets or passwords are at home. */
+static bool needs_secret(const struct mntent *mount)
+{
+	return hasmntopt(mount, "multiuser") ||
+	       (!strncmp(mount->mnt_type, "nfs", 3) && strstr(mount->mnt_opts, "sec=krb5"));
+}
+
 static void add_shared(struct list *list, bool as_host)
 {
 	FILE *table = setmntent("/proc/self/mounts", "re");
@@ -84,7 +91,7 @@ static void add_shared(struct list *list, bool as_host)
 		/* A host binds a tree without the mounts in it. No user may take it from others. */
 		remove_covered(list, mount->mnt_dir, !as_host || !is_users_mount(mount));
 		/* Do not ask the server, which may be down. */
-		if (!is_network_type(mount->mnt_type) ||
+		if (!is_network_type(mount->mnt_type) || needs_secret(mount) ||
 		    statx(AT_FDCWD, mount->mnt_dir, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_INO,
 			  &root))
 			continue;
@@ -118,6 +125,47 @@ static size_t describe(char *text, size_t room, bool as_host)
 size_t mounts_describe(char *text, size_t room)
 {
 	return describe(text, room, false);
+}
+
+/* Any lookup can mount a part of an export, such as a snapshot, and does so on a host too. */
+static bool is_submount(const struct mntent *mount, const char *entry)
+{
+	const char *type = strchr(entry, '\n') + 1;
+	size_t length = strlen(mount->mnt_type);
+
+	return mount->mnt_dir[type - entry - 2] && !strncmp(type, mount->mnt_type, length) &&
+	       type[length] == ' ';
+}
+
+static bool is_same_export(const struct mntent *mount, const char *entry)
+{
+	char start[2 * PATH_MAX];
+
+	snprintf(start, sizeof(start), "%s\n%s %s ", mount->mnt_dir, mount->mnt_type,
+		 mount->mnt_fsname);
+	return !strncmp(entry + 1, start, strlen(start));
+}
+
+/* A mount that has merely gone may have expired, and autofs would bring it back. */
+bool mounts_replaced(const char *entry)
+{
+	const struct mntent *mount;
+	bool found = false;
+	FILE *table;
+
+	if (*entry != VIEW_PATH_SHARED)
+		return false;
+	table = setmntent("/proc/self/mounts", "re");
+	while (table && (mount = getmntent(table))) {
+		if (is_same_export(mount, entry))
+			found = false;		/* it hides the earlier ones */
+		else if (is_within(mount->mnt_dir, entry + 1, strcspn(entry + 1, "\n")))
+			found |= strcmp(mount->mnt_type, "autofs") && !is_users_mount(mount) &&
+				 !is_submount(mount, entry);
+	}
+	if (table)
+		endmntent(table);
+	return found;
 }
 
 void mounts_in_common(const char *theirs, size_t size, char list[VIEW_TEXT_MAX])

@@ -33,6 +33,9 @@ size_t mounts_describe(char *list, size_t room);
  */
 void mounts_in_common(const char *theirs, size_t size, char list[VIEW_TEXT_MAX]);
 
+/* Has root mounted something else at or below the path of this @entry of mounts_describe()? */
+bool mounts_replaced(const char *entry);
+
 /* Get the st_dev of a path from a list, without asking its server. Return false if that fails. */
 bool mounts_device(const char *path, uint64_t *device);
 

@@ -154,6 +154,32 @@ static void start_recall(void)
 	run_aside(freeze_jobs, jobs_frozen, trip);
 }
 
+static bool remounting;
+
+static void move_running(void *gpids)
+{
+	for (const uint64_t *gpid = gpids; *gpid; gpid++)
+		continuum_migrate_as(relay.device, *gpid, "home", CTM_MIGRATE_FORCE, NULL);
+}
+
+static void running_moved(void *gpids)
+{
+	free(gpids);
+	remounting = false;
+}
+
+void recall_for_mount(const char *path)
+{
+	uint64_t *gpids;
+
+	if (remounting)
+		return;
+	log_warning("process %s is sent home, where the mounts at %s have changed", relay.job, path);
+	remounting = true;
+	relay_jobs(&gpids, NULL);
+	run_aside(move_running, running_moved, gpids);
+}
+
 /* ---- chores ---- */
 
 static struct chore *new_chore(const struct frame_head *head, const void *reply)

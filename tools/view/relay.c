@@ -431,6 +431,11 @@ static void handle_frame(const struct frame_head *head, void *data)
 	case FRAME_DEVICE:
 		take_device(head, data);
 		break;
+	case FRAME_REPLACED:
+		for (const char *entry = offer.text; *entry; entry += strlen(entry) + 1)
+			if (strlen(entry) + 1 == head->size && !memcmp(entry, data, head->size))
+				recall_for_mount(entry + 1);
+		break;
 	case FRAME_AHEAD:
 		ahead_store(head, data);
 		break;

@@ -148,6 +148,8 @@ size_t task_rights(uint32_t tid, uint64_t *capabilities, uint32_t groups[CREDS_G
 void recall_reply(const struct frame_head *head, const struct fuse_out_header *out);
 /* Answer a FRAME_CHECK once they are. */
 void recall_check(const struct frame_head *head);
+/* Send the jobs home, where @path no longer is the file system that this node gives them. */
+void recall_for_mount(const char *path);
 /* Give the cached inode of a FRAME_RENUMBERED its new number. */
 void recall_renumber(const struct frame_head *head, uint64_t ino);
 /* The server was replaced, and expects no answers to its predecessor's checks. */

@@ -35,6 +35,8 @@
 
 #define NO_GROUP	65534
 #define POLL_MS		500
+#define MOUNTS_MS	1000	/* users can mount and unmount all the time */
+#define REPLACED_MS	30000	/* until the job is asked again to come home */
 #define BYE_MS		10000
 #define UNLOCK_MS	5000	/* a server that stops waits this long for the end of a transaction */
 #define QUEUED_MAX	(128u << 20)
@@ -47,6 +49,8 @@ static bool is_shared;
 static uint32_t opcode;		/* of the request that is being executed */
 static const struct fuse_in_header *request;
 static int wake;		/* an eventfd */
+static int mount_table;		/* reports changes by POLLPRI */
+static uint64_t mounts_due;	/* when to look at them, or 0 */
 static uint64_t stop_by;	/* 0 until the node stops */
 static uint32_t kernel_flags;	/* from its FUSE_INIT */
 
@@ -268,6 +272,22 @@ static void send_devices(void)
 	}
 }
 
+/* Return true if a host would show the job other files than this node now has. */
+static bool send_replaced(void)
+{
+	char path[PATH_MAX];
+	bool any = false;
+
+	for (const char *entry = server.mounts; *entry; entry += strlen(entry) + 1) {
+		if (server.adopted || !mounts_replaced(entry))
+			continue;
+		snprintf(path, sizeof(path), "%.*s", (int)strcspn(entry, "\n"), entry);
+		link_send(&server.link, FRAME_REPLACED, 0, path, strlen(path) + 1);
+		any = true;
+	}
+	return any;
+}
+
 static void begin(const struct frame_head *head)
 {
 	const struct ctm_protection *protection = &server.entry.protection;
@@ -386,7 +406,7 @@ static void read_news(void)
 
 /* ---- the main loop ---- */
 
-enum { STREAM, NEWS, SIGNALS, TABLE, WAKE, POLLED };
+enum { STREAM, NEWS, SIGNALS, TABLE, WAKE, MOUNTS, POLLED };
 
 void server_wake(void)
 {
@@ -404,6 +424,8 @@ static int do_chores(void)
 	bool unsynced = sync_continue();
 
 	file_ops_continue();
+	if (mounts_due && now >= mounts_due && server.runs && server.link.up)
+		mounts_due = send_replaced() ? now + REPLACED_MS : 0;
 	if (now >= next_poll) {
 		watching = !server.link.up || !server.runs || files_poll();
 		next_poll = now + POLL_MS;
@@ -415,7 +437,8 @@ static int do_chores(void)
 	down_since = server.link.fd >= 0 ? 0 : down_since ?: now;
 	if (down_since && now - down_since > home_timeout_ms())
 		exit(0);
-	return wait >= 0 ? wait : watching || trimming || unsynced || stop_by ? POLL_MS : -1;
+	return wait >= 0 ? wait :
+	       watching || trimming || unsynced || stop_by || mounts_due ? POLL_MS : -1;
 }
 
 static _Noreturn void serve(int signals)
@@ -433,8 +456,12 @@ static _Noreturn void serve(int signals)
 		polls[TABLE] = (struct pollfd){ .fd = server.link.fd < 0 ? server.table : -1,
 						.events = POLLIN };
 		polls[WAKE] = (struct pollfd){ .fd = wake, .events = POLLIN };
+		polls[MOUNTS] = (struct pollfd){ .fd = mounts_due ? -1 : mount_table,
+						 .events = POLLPRI };
 		if (poll(polls, POLLED, wait) <= 0)
 			continue;
+		if (polls[MOUNTS].revents)
+			mounts_due = now_ms() + MOUNTS_MS;
 		if (polls[WAKE].revents)
 			eventfd_read(wake, &count);
 		if (polls[TABLE].revents || server.link.queued > QUEUED_MAX)
@@ -492,6 +519,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	server.news = news;
 	snprintf(server.job, sizeof(server.job), "%s", continuum_gpid_print(stream->gpid, job));
 	is_shared = stream->flags & CTM_HOMEFS_SHARED;
+	mount_table = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
 	mounts_describe(server.mounts, sizeof(server.mounts));
 	removed_init();
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

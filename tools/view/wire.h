@@ -51,6 +51,7 @@ enum frame_type {
 	FRAME_AHEAD	= 52,	/* struct fuse_direntplus in the directory @node; see ahead.c */
 	FRAME_APPENDED	= 53,	/* the append of the task @node has ended at the offset @ino */
 	FRAME_DEVICE	= 54,	/* a path from the list of FRAME_READY; @node is its st_dev */
+	FRAME_REPLACED	= 55,	/* an entry of that list, up to its newline, that no longer holds */
 };
 
 #define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */
