@@ -28,6 +28,8 @@
 #define LOOK_MS		10000
 #define ARRIVAL_MS	100
 #define PREPARE_MS	10000
+#define SEARCHERS_MAX	4
+#define JOIN_MS		30000
 #define SEARCH_MIN_MS	1000			/* pause between searches for orphans */
 #define SEARCH_MAX_MS	60000
 #define TASK_S		600
@@ -255,8 +257,21 @@ static bool rescue(uint64_t gpid)
 	return true;
 }
 
-/* A fence may mean only that the node cannot reach the arbiter. */
-static void rescue_guests(uint32_t node)
+/*
+ * A fence may mean only that the node cannot reach the arbiter.  One that has stopped in order is
+ * probably rebooting, and a new home would take its disk from its jobs for good.
+ */
+static bool is_lost(const struct list *peers, uint32_t node, uint64_t age_ms)
+{
+	const struct peer *peer = peers->items;
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (peer[i].id == node && peer[i].state == CTM_NL_PEER_LEFT)
+			return age_ms / 1000 >= configuration->home_timeout / 2;
+	return !answers(peers, node);
+}
+
+static void rescue_guests(uint32_t node, uint64_t age_ms)
 {
 	static struct ctm_entry guests[GUESTS_MAX];
 	struct ctm_home arg = {
@@ -268,7 +283,7 @@ static void rescue_guests(uint32_t node)
 
 	if (rehome_call(-1, &arg) || !arg.count || !start_task("fenced", node, LOCK_NB))
 		return;
-	if (!list_peers(&peers) || answers(&peers, node))
+	if (!list_peers(&peers) || !is_lost(&peers, node, age_ms))
 		_exit(0);
 	for (__u32 i = 0; i < arg.count; i++)
 		tied |= guests[i].family == guests[i].gpid && !rescue(guests[i].gpid);
@@ -276,43 +291,56 @@ static void rescue_guests(uint32_t node)
 	_exit(0);
 }
 
-/* A fence may stand for ever, so the searches become rarer with its age. */
-static bool search_is_due(const struct ctm_fence *fence)
+/* When this node has first seen a fence, and when it next searches for that node's orphans. */
+struct search {
+	struct ctm_fence fence;
+	uint64_t first, next;
+};
+
+static struct search *search_of(const struct ctm_fence *fence)
 {
-	static struct search {
-		struct ctm_fence fence;
-		uint64_t first, next;
-	} searches[CTM_FENCES_MAX];
+	static struct search searches[CTM_FENCES_MAX];
 	struct search *s = searches;
-	uint64_t now = loop_now_ms(), pause;
 
 	while (s < searches + CTM_FENCES_MAX - 1 && s->fence.node && s->fence.node != fence->node)
 		s++;
 	if (memcmp(&s->fence, fence, sizeof(*fence)))
-		*s = (struct search){ .fence = *fence, .first = now };
+		*s = (struct search){ .fence = *fence, .first = loop_now_ms() };
+	return s;
+}
+
+/* A fence may stand for ever, so the searches become rarer with its age. */
+static bool search_is_due(struct search *s)
+{
+	uint64_t now = loop_now_ms(), pause = SEARCH_MIN_MS + (now - s->first) / 8;
+
 	if (now < s->next)
 		return false;
-	pause = SEARCH_MIN_MS + (now - s->first) / 8;
 	s->next = now + (pause < SEARCH_MAX_MS ? pause : SEARCH_MAX_MS);
 	return true;
 }
 
-/* The node that has written the fence searches.  If that is gone, the one with the lowest id does. */
-static bool should_search(const struct list *peers, const struct ctm_fence *fence, uint32_t self)
+/*
+ * The node that has written the fence searches.  It may be gone, or lack protect_dir, so those with
+ * the lowest ids join in one by one.
+ */
+static bool should_search(const struct list *peers, const struct ctm_fence *fence, uint32_t self,
+			  uint64_t age_ms)
 {
 	const struct peer *peer = peers->items;
+	uint64_t before = answers(peers, fence->by);
 
-	if (fence->by == self || answers(peers, fence->by))
-		return fence->by == self;
 	for (size_t i = 0; i < peers->count; i++)
-		if (peer[i].state == CTM_NL_PEER_ALIVE && peer[i].id < self)
-			return false;
-	return true;
+		before += peer[i].state == CTM_NL_PEER_ALIVE && peer[i].id < self &&
+			  peer[i].id != fence->by;
+	return fence->by == self || (before < SEARCHERS_MAX && age_ms >= before * JOIN_MS);
 }
 
 void rehome_fenced(const struct ctm_fence *fence)
 {
 	struct list peers = { 0 };
+	struct search *search = search_of(fence);
+	uint64_t age_ms = loop_now_ms() - search->first;
 	uint32_t self;
 
 	if (!configuration)
@@ -320,11 +348,12 @@ void rehome_fenced(const struct ctm_fence *fence)
 	self = node_id(configuration);
 	if (fence->node == self)
 		return;
-	rescue_guests(fence->node);
-	if (!configuration->protect_dir[0] || !search_is_due(fence) ||
+	rescue_guests(fence->node, age_ms);
+	if (!configuration->protect_dir[0] || !search_is_due(search) ||
 	    !start_task("orphans", fence->node, LOCK_NB))
 		return;
-	if (list_peers(&peers) && !answers(&peers, fence->node) && should_search(&peers, fence, self))
+	if (list_peers(&peers) && is_lost(&peers, fence->node, age_ms) &&
+	    should_search(&peers, fence, self, age_ms))
 		orphans_adopt(configuration, fence, &peers, self);
 	_exit(0);
 }
