@@ -612,6 +612,7 @@ int rehome_draft(const struct config *config, uint64_t gpid, struct will *will,
 		return refuse(-ESRCH, why, "it has left its host");
 	estate = rehome_estate(config, gpid, max_age);
 	max_age = DRAFT_FRESH_S;
+	will->entry.host_boot = self.boot;
 	error = draw_up(config, will, estate, true, why) ?: check_job(will, 0, why);
 	if (!error && (will->entry.uid != will->entry.protection.uid || !(will->flags & WILL_ORIGIN)))
 		error = refuse(-EBUSY, why, "it has changed its user, or is ending");

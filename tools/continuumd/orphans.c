@@ -88,6 +88,18 @@ static int seek_on(const struct search *s, const struct claim *last, uint32_t no
 	return error;
 }
 
+/* After a power cut, no peer table has the host's boot id, by which its fence is checked. */
+static bool host_is_fenced(const struct will *will)
+{
+	const struct ctm_fence fence = { .node = will->entry.host, .boot = will->entry.host_boot };
+	struct ctm_home arg = {
+		.op = CTM_HOME_SEEK, .gpid = will->entry.gpid, .serial = fence.node,
+		.entries = (uintptr_t)&fence,
+	};
+
+	return !rehome_call(-1, &arg);
+}
+
 /* Gossip may lack a node if this one is cut off, and etcd lacks those without an arbiter. */
 static int seek(const struct search *s, const struct claim *last, char *why)
 {
@@ -140,8 +152,9 @@ static void adopt_job(const struct search *s, int directory, const struct claim 
 		      struct will *will)
 {
 	char why[CTM_REASON_MAX] = "", name[NAME_ROOM], home[CTM_NAME_MAX] = "";
-	int estate, error = seek_on(s, last, will->entry.host, why) ?: seek(s, last, why);
+	int estate, error = host_is_fenced(will) ? 0 : seek_on(s, last, will->entry.host, why);
 
+	error = error ?: seek(s, last, why);
 	if (!error) {
 		snprintf(name, sizeof(name), LEFT_ESTATE, (unsigned long long)will->estate);
 		estate = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
