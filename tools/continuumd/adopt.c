@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/call.h"
@@ -104,7 +106,9 @@ static int fetch_log(const struct will *will, int fd, bool *gap)
 
 	for (; !error && reply.length; request.offset += reply.length) {
 		alarm(CALL_S);
-		error = call_ask(stream, &request, &reply) ?: copy_full(fd, stream, reply.length);
+		error = call_ask(stream, &request, &reply);
+		if (!error && (error = copy_full(fd, stream, reply.length)) == -EIO)
+			error = -ECONNRESET;	/* a short read */
 		*gap |= !error && reply.flags & CALL_F_GAP;
 	}
 	close(stream);
@@ -126,6 +130,28 @@ static int copy_left_log(const struct config *config, const struct will *will, i
 	return error;
 }
 
+#define ZFS_MAGIC	0x2fc12fc1
+
+static bool may_be_shared(const char *directory)
+{
+	struct statfs fs;
+
+	if (statfs(directory, &fs))
+		return true;
+	switch ((uint32_t)fs.f_type) {
+	case EXT4_SUPER_MAGIC: case XFS_SUPER_MAGIC: case BTRFS_SUPER_MAGIC: case TMPFS_MAGIC:
+	case OVERLAYFS_SUPER_MAGIC: case ZFS_MAGIC:
+		return false;
+	}
+	return true;
+}
+
+/* The former home has the log, and the will is delivered again. */
+static bool is_worth_retry(int error)
+{
+	return error == -ENOSPC || error == -EDQUOT || error == -ECONNRESET || error == -EPIPE;
+}
+
 /* The host extends the log to the point from which it can write it again. */
 static int take_log(const struct config *config, const struct will *will)
 {
@@ -144,7 +170,7 @@ static int take_log(const struct config *config, const struct will *will)
 		error = will->flags & WILL_LOG ? copy_left_log(config, will, fd, &gap) : -ENOENT;
 	else
 		error = fetch_log(will, fd, &gap);
-	if (error && error != -ENOSPC && error != -EDQUOT &&
+	if (error && !is_worth_retry(error) &&
 	    (will->flags & (WILL_LOG | WILL_ORPHAN)) == WILL_LOG) {
 		gap = true;
 		error = ftruncate(fd, 0) ? -errno : 0;
@@ -152,7 +178,8 @@ static int take_log(const struct config *config, const struct will *will)
 	/* With a shared log_dir, the log is there already. */
 	if (!error && (fchown(fd, will->entry.uid, will->entry.gid) || fsync(fd) ||
 		       renameat2(AT_FDCWD, fresh, AT_FDCWD, path,
-				 gap && will->forward.tenure == 1 && !access(path, F_OK) ?
+				 gap && !access(path, F_OK) &&
+				 (will->forward.tenure == 1 || may_be_shared(config->log_dir)) ?
 				 RENAME_NOREPLACE : 0)) && errno != EEXIST)
 		error = -errno;
 	unlink(fresh);
@@ -162,7 +189,7 @@ static int take_log(const struct config *config, const struct will *will)
 	fd = open(config->log_dir, O_DIRECTORY | O_CLOEXEC);
 	fsync(fd);
 	close(fd);
-	return will->flags & WILL_LOG || error == -ENOSPC ? error : 0;
+	return will->flags & WILL_LOG || is_worth_retry(error) ? error : 0;
 }
 
 /* ---- the adoption ---- */

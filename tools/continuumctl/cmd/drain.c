@@ -444,9 +444,12 @@ static int retire(struct netlink *nl, int device, uint32_t node, unsigned int fl
 	struct list list = { 0 };
 	const struct ctm_info *p;
 	unsigned int count = 0;
+	struct daemon_reply stop;
 	char text[512];
-	int error;
+	int error = ask_about_stop(0, 0, &stop);
 
+	if (error && error != -EBUSY)
+		return fail(-EBUSY, "no logs would be handed over: %s", stop.text);
 	if (config_read(CONFIG_FILE, &config, text, sizeof(text)))
 		return fail(-EINVAL, "%s", text);
 	error = cluster_processes(nl, !(flags & REHOME_CHECK), &list);
