@@ -300,23 +300,28 @@ static int try_restart(void)
 	error = job_claim();
 	if (error)
 		return error == -ESTALE ? -EALREADY : -EINPROGRESS;
-	return revive_files() ?: take_streams() ?: restore();
+	error = revive_files() ?: take_streams() ?: restore();
+	return error == -EAGAIN && !job_is_claimed() ? -EINPROGRESS : error;
 }
 
 /* The restore of an earlier helper may outlive its daemon.  It has inherited the lock. */
 int restart(void)
 {
-	uint64_t end = clock_ns(CLOCK_MONOTONIC) + PATIENCE_NS;
+	uint64_t slow = clock_ns(CLOCK_MONOTONIC) + PATIENCE_NS, end = 0;
 	char lock[PATH_MAX];
 	int error;
 
 	snprintf(lock, sizeof(lock), "/run/continuum/%s.restarting", job.name);
 	if (flock(open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX | LOCK_NB))
 		return 1;
-	while ((error = try_restart()) == -EINPROGRESS ||
-	       (error == -EAGAIN && clock_ns(CLOCK_MONOTONIC) < end)) {
+	while ((error = try_restart()) == -EINPROGRESS || error == -EAGAIN) {
+		uint64_t now = clock_ns(CLOCK_MONOTONIC);
+
+		end = error == -EAGAIN ? end ?: now + PATIENCE_NS : 0;
+		if (end && now >= end)
+			break;
 		job_tell(CTM_PROTECT_PROBLEM, "its restart waits: %s", job.why);
-		rest_ms(clock_ns(CLOCK_MONOTONIC) < end ? RETRY_MS : 10 * RETRY_MS);
+		rest_ms(now < slow ? RETRY_MS : 10 * RETRY_MS);
 		if (stopping)
 			return 1;
 	}
