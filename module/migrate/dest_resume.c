@@ -27,6 +27,7 @@
 #include "remote/changes.h"
 #include "remote/file.h"
 
+#define STACK_ROOM_MAX	(512ul << 30)	/* within the range of address randomization */
 #define GO_MS		10000
 #define STOP_MS		1000
 #define RSEQ_MIN_LEN	32	/* the smallest rseq area; all kernels accept it */
@@ -372,6 +373,18 @@ static bool comes_home(const struct ctm_mig_dst *l)
 	return !l->order && READ_ONCE(l->p->flags) & CTM_ADOPT_SAVED && ctm_process_is_home(l->p);
 }
 
+/* execve(2) has left room for the keeper's stack limit. New mappings must respect the program's. */
+static void leave_stack_room(struct mm_struct *mm)
+{
+	unsigned long room = min_t(unsigned long, rlimit(RLIMIT_STACK), STACK_ROOM_MAX) + SZ_2M;
+	unsigned long stack = READ_ONCE(mm->start_stack);
+
+	if (stack < DEFAULT_MAP_WINDOW / 2 || mmap_write_lock_killable(mm))
+		return;
+	mm->mmap_base = min(mm->mmap_base, (stack - room) & PAGE_MASK);
+	mmap_write_unlock(mm);
+}
+
 /* The first thread to leave does this for its process, so the program never sees the restorer. */
 static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, struct file *file)
 {
@@ -381,6 +394,7 @@ static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, str
 	g->table->closed = true;
 	if (!g->unmapped) {
 		vm_munmap(l->head.hole, l->head.hole_len);
+		leave_stack_room(current->mm);
 		if (g->dumpable)
 			ctm_make_dumpable();
 		ctm_changes_note_mappings(comes_home(l));

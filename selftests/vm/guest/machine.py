@@ -714,4 +714,12 @@ def test_listing(job):
     job("len(list(entries))", 299)
 
 
+def test_stack_room(job):
+    """New mappings stay out of the stack's way."""
+    job("import resource; resource.setrlimit(resource.RLIMIT_STACK, (500 << 30, -1))")
+    job.move(AWAY)
+    job("libc.mmap.restype = ctypes.c_long; at = libc.mmap(None, 1 << 20, 3, 0x22, -1, None)")
+    job("int(open('/proc/self/stat').read().split()[27]) - at > 500 << 30", True)
+
+
 run_test(globals()["test_" + sys.argv[1]])
