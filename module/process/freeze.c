@@ -22,6 +22,7 @@
 #include <asm/ptrace.h>
 #include <asm/syscall.h>
 #include <asm/vdso.h>
+#include <asm/ioctls.h>
 
 #include "base/strerror.h"
 #include "compat/compat.h"
@@ -115,6 +116,11 @@ bool ctm_task_regs(struct task_struct *t, struct pt_regs *regs)
 	return alive;
 }
 
+static bool is_tcdrain(const struct pt_regs *regs)
+{
+	return (u32)regs->orig_ax == __NR_ioctl && (u32)regs->si == TCSBRK && regs->dx;
+}
+
 /*
  * Restart the system calls that returned EINTR, and go on with those that were cut short. A signal
  * with a handler still ends them. Nothing else accesses the registers of a frozen task.
@@ -134,7 +140,7 @@ static void hide_interrupts(struct ctm_process *p)
 			ctm_partial_catch(t);
 			regs = task_pt_regs(t);
 			if (user_64bit_mode(regs) && (long)regs->ax == -EINTR &&
-			    ctm_call_repeats((u32)regs->orig_ax))
+			    (ctm_call_repeats((u32)regs->orig_ax) || is_tcdrain(regs)))
 				regs->ax = -ERESTARTNOHAND;
 		}
 		task_unlock(t);

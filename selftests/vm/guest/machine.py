@@ -722,4 +722,15 @@ def test_stack_room(job):
     job("int(open('/proc/self/stat').read().split()[27]) - at > 500 << 30", True)
 
 
+def test_tcdrain(job):
+    """A freeze does not make tcdrain(3) fail."""
+    job("import termios, threading; master, slave = os.openpty()")
+    job("def drain():\n while True: termios.tcdrain(slave)")
+    job("thread = threading.Thread(target=drain, daemon=True); thread.start()")
+    for _ in range(40):
+        job.ctl("suspend", job.gpid)
+        job.ctl("resume", job.gpid)
+    job("thread.is_alive()", True)
+
+
 run_test(globals()["test_" + sys.argv[1]])

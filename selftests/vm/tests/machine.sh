@@ -87,6 +87,7 @@ machine_tests() {
 	add -     "machine: two jobs open each other's files" test_machine "$USER" crosswise
 	add -     "machine: a directory of local_paths that is read in part" test_local_listing
 	add -     "machine: room for a large stack" test_machine "$USER" stack_room
+	add -     "machine: tcdrain during freezes" test_machine "$USER" tcdrain
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
