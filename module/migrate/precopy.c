@@ -87,7 +87,7 @@ static int freeze(struct ctm_mig_src *j)
 {
 	renew_leader(j);
 	j->pre.frozen_at = ktime_get();
-	return ctm_freeze_but(j->p, j->cap.caller, FREEZE_MS, j->why);
+	return ctm_source_freeze(j, FREEZE_MS);
 }
 
 /*

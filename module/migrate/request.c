@@ -428,11 +428,15 @@ static int explain_destination(struct ctm_explain_ctx *x, const char *node)
 
 static int explain_without_waiting(struct ctm_explain_ctx *x)
 {
-	int err;
+	int err, fd;
 
 	if (!mutex_trylock(&x->p->op_lock))
 		return ctm_explain_process(x);
 	err = ctm_source_explain(x);
+	/* A stopping node suspends a process before it saves it. */
+	fd = err || x->checkpoint ? -1 : ctm_reused_fd(x->p);
+	if (fd >= 0)
+		ctm_stop(x, CTM_REUSED_FD, fd);
 	mutex_unlock(&x->p->op_lock);
 	return err;
 }

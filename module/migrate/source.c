@@ -315,7 +315,7 @@ static int freeze_at_once(struct ctm_mig_src *j)
 	if (!j->held)
 		j->t_freeze = ktime_get();
 	j->down = true;
-	return j->self ? 0 : ctm_freeze_but(j->p, j->cap.caller, FREEZE_MS, j->why);
+	return j->self ? 0 : ctm_source_freeze(j, FREEZE_MS);
 }
 
 static int freeze_for_dump(struct ctm_mig_src *j)
@@ -949,7 +949,7 @@ static int freeze_early(struct ctm_mig_src *j)
 	if (!j->late || j->self)
 		return 0;
 	j->t_freeze = ktime_get();
-	err = ctm_freeze_but(j->p, j->cap.caller, FREEZE_MS, j->why);
+	err = ctm_source_freeze(j, FREEZE_MS);
 	j->held = !err;
 	return err;
 }

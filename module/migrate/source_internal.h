@@ -15,6 +15,7 @@
 #include "migrate/frame.h"
 #include "migrate/source.h"
 #include "net/peers.h"
+#include "process/freeze.h"
 #include "signal/probe.h"
 
 #define FREEZE_MS	10000
@@ -220,6 +221,12 @@ extern const struct ctm_sink ctm_source_sink;	/* for struct ctm_mig_src.sink */
  * @files_ms: the time for those files, or 0 at the start of a dump
  */
 void ctm_source_allow(struct ctm_mig_src *j, unsigned int files_ms);
+
+static inline int ctm_source_freeze(struct ctm_mig_src *j, unsigned int timeout_ms)
+{
+	return j->cap.forced ? ctm_freeze_as_stop(j->p, j->cap.caller, timeout_ms, j->why) :
+			       ctm_freeze_but(j->p, j->cap.caller, timeout_ms, j->why);
+}
 
 /**
  * ctm_source_check() - check between two records whether the attempt must stop

@@ -285,21 +285,28 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 }
 
 /* Without the deadlines of its threads, their timeouts would start again after the freeze. */
-static int begin_freeze(struct ctm_process *p, char *why)
+static int begin_freeze(struct ctm_process *p, bool unnoticed, char *why)
 {
-	int err = ctm_waits_find(p, &p->waits) ?: set_frozen(p, true);
+	int err = ctm_waits_find(p, &p->waits);
+	/* A call that waits for a recall may not hold its file. */
+	int fd = unnoticed && (ctm_process_is_home(p) || !READ_ONCE(p->recall.running)) ?
+		 ctm_waits_reused_fd(p->waits) : -1;
 
+	err = err ?: fd >= 0 ? -EOPNOTSUPP : set_frozen(p, true);
 	if (!err)
 		return 0;
 	ctm_waits_settle(p->waits);
 	ctm_waits_free(p->waits);
 	p->waits = NULL;
-	snprintf(why, CTM_REASON_MAX, "cannot freeze it: %s", ctm_error_string(err));
+	if (fd >= 0)
+		snprintf(why, CTM_REASON_MAX, CTM_REUSED_FD, fd);
+	else
+		snprintf(why, CTM_REASON_MAX, "cannot freeze it: %s", ctm_error_string(err));
 	return err;
 }
 
-int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
-		   char *why)
+static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
+		  bool unnoticed, char *why)
 {
 	ktime_t deadline = ktime_add_ms(ktime_get(), timeout_ms);
 	unsigned int tries;
@@ -315,7 +322,7 @@ int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned i
 		return -EBUSY;
 	}
 	for (tries = 1; ; tries++) {
-		err = begin_freeze(p, why);
+		err = begin_freeze(p, unnoticed, why);
 		if (err)
 			return err;
 		err = wait_frozen(p, caller, deadline, why);
@@ -338,6 +345,32 @@ err_thaw:
 	return err;
 }
 
+int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
+		   char *why)
+{
+	return freeze(p, caller, timeout_ms, true, why);
+}
+
+int ctm_freeze_as_stop(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
+		       char *why)
+{
+	return freeze(p, caller, timeout_ms, false, why);
+}
+
+int ctm_reused_fd(struct ctm_process *p)
+{
+	struct ctm_waits *waits;
+	int fd;
+
+	lockdep_assert_held(&p->op_lock);
+	if (!p->here || p->freezers || READ_ONCE(p->held) || ctm_waits_find(p, &waits))
+		return -1;
+	fd = ctm_waits_reused_fd(waits);
+	ctm_waits_settle(waits);
+	ctm_waits_free(waits);
+	return fd;
+}
+
 void ctm_thaw(struct ctm_process *p)
 {
 	lockdep_assert_held(&p->op_lock);
@@ -350,7 +383,7 @@ void ctm_thaw(struct ctm_process *p)
 int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		      char *why)
 {
-	int err = begin_freeze(p, why);
+	int err = begin_freeze(p, true, why);
 
 	if (err)
 		return err;

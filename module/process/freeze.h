@@ -17,9 +17,16 @@
  * restarted.
  *
  * Context: may sleep. The caller holds p->op_lock.
- * Return: 0, -ETIMEDOUT, -ESRCH, -EBUSY if the process is held, or an error of the freezer.
+ * Return: 0, -ETIMEDOUT, -ESRCH, -EBUSY if the process is held, -EOPNOTSUPP if a call would restart
+ * on another file, or an error of the freezer.
  */
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why);
+/* Like ctm_freeze_but(), even if a call will restart on another file, as it does after SIGSTOP. */
+int ctm_freeze_as_stop(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
+		       char *why);
+/* Return the descriptor of such a call, or -1. The caller holds p->op_lock. */
+int ctm_reused_fd(struct ctm_process *p);
+#define CTM_REUSED_FD	"fd %d: a thread still waits for a closed file that had this number"
 /**
  * ctm_freeze_but() - like ctm_freeze(), but count one thread as frozen
  * @p: the process

@@ -36,6 +36,7 @@
  * The process owns the list, under p->op_lock, from ctm_freeze() until it is thawed or leaves.
  */
 #include <linux/delay.h>
+#include <linux/fdtable.h>
 #include <linux/hrtimer.h>
 #include <linux/kallsyms.h>
 #include <linux/mm.h>
@@ -57,6 +58,7 @@
 #define MARK		(0x43544dull << 32)
 #define PROBES		3	/* tries for a thread that is awake in such a call */
 #define PATIENCE	(10 * HZ)	/* for the memory of all threads together */
+#define NO_RESULT	(-38ul)	/* the kernel entry puts -ENOSYS there */
 #define RED_ZONE	128
 
 struct wait {
@@ -65,6 +67,10 @@ struct wait {
 	u64 exec_id, ip, sp, arg;	/* identify that call; @arg is its timeout */
 	bool marked;			/* its saved system call number has MARK set */
 	bool found;			/* @deadline belongs to the marked call */
+	const struct file *reads;	/* what its descriptor names now; only compared */
+	unsigned int fd;
+	unsigned long switches;
+	long holders;			/* the references to that file */
 };
 
 struct ctm_waits {
@@ -195,6 +201,76 @@ int ctm_waits_find(struct ctm_process *p, struct ctm_waits **out)
 		usleep_range(50, 100);
 	*out = ws;
 	return 0;
+}
+
+/* ---- descriptors that have changed under a call ---- */
+
+static bool is_receiving(u32 nr)
+{
+	return nr == __NR_read || nr == __NR_readv || nr == __NR_recvfrom || nr == __NR_recvmsg ||
+	       nr == __NR_accept || nr == __NR_accept4;
+}
+
+static int note_file(const void *wait, struct file *f, unsigned int fd)
+{
+	struct wait *w = (struct wait *)wait;
+
+	w->reads = fd == w->fd ? f : NULL;
+	w->holders = file_count(f);
+	return 1;
+}
+
+/* Return how often @t has been switched out, if it waits for input. */
+static unsigned long note_reader(struct task_struct *t, struct wait *w)
+{
+	struct pt_regs *regs;
+
+	w->reads = NULL;
+	task_lock(t);
+	regs = saved_regs(t);
+	if (regs && t->files && atomic_read(&t->files->count) > 1 && asleep(t) && !t->frozen &&
+	    user_64bit_mode(regs) && is_receiving(READ_ONCE(regs->orig_ax)) &&
+	    READ_ONCE(regs->ax) == NO_RESULT) {
+		w->fd = READ_ONCE(regs->di);
+		iterate_fd(t->files, w->fd, note_file, w);
+	}
+	task_unlock(t);
+	return w->reads ? READ_ONCE(t->nvcsw) + READ_ONCE(t->nivcsw) : 0;
+}
+
+/* In a shared table, each call holds its file. One with too few references is not the call's. */
+static const struct wait *find_misled(struct ctm_waits *ws, unsigned long *switches)
+{
+	const struct wait *w, *other, *end = ws->w + ws->n;
+	unsigned int i;
+	long readers;
+
+	for (i = 0; i < ws->n; i++)
+		ws->w[i].switches = note_reader(ws->tasks[i], &ws->w[i]);
+	for (w = ws->w; w < end; w++) {
+		*switches = 0;
+		for (readers = 0, other = w; w->reads && other < end; other++) {
+			readers += other->reads == w->reads;
+			*switches += other->reads == w->reads ? other->switches : 0;
+		}
+		if (w->reads && w->holders <= readers)
+			return w;
+		cond_resched();
+	}
+	return NULL;
+}
+
+int ctm_waits_reused_fd(struct ctm_waits *ws)
+{
+	unsigned long before, after;
+	const struct wait *w = ws ? find_misled(ws, &before) : NULL;
+	int i;
+
+	/* The count is right only if none of these threads has run meanwhile. */
+	for (i = 1; w && i < PROBES; i++)
+		if (find_misled(ws, &after) != w || after != before)
+			return -1;
+	return w ? w->fd : -1;
 }
 
 /* ---- frozen ---- */

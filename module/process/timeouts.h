@@ -28,6 +28,18 @@ struct task_struct;
 int ctm_waits_find(struct ctm_process *p, struct ctm_waits **out);
 
 /**
+ * ctm_waits_reused_fd() - find a call that would restart on another file
+ * @ws: from ctm_waits_find(), or NULL; the process is not frozen yet
+ *
+ * A blocked call keeps its file when another thread closes the descriptor. A restart looks the
+ * number up again. This misses a new file that has further descriptors, or other
+ * calls that hold it.
+ *
+ * Return: the descriptor, or -1.
+ */
+int ctm_waits_reused_fd(struct ctm_waits *ws);
+
+/**
  * ctm_waits_settle() - determine, after the freeze, which calls were interrupted
  * @w: the list
  */

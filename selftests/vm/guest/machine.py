@@ -733,4 +733,18 @@ def test_tcdrain(job):
     job("thread.is_alive()", True)
 
 
+def test_reused(job):
+    """A thread waits for a closed socket. It must not get the data of the next one."""
+    job("import threading; a, b = socket.socketpair()")
+    job("old = threading.Thread(target=a.recv, args=(9,), daemon=True); old.start()")
+    job("while open(f'/proc/self/task/{old.native_id}/syscall').read()[:3] != '45 ': pass")
+    job("a.close(); c, d = socket.socketpair(); d.send(b'one')")
+    said = job.ctl("migrate", job.gpid, AWAY)
+    job("d.send(b'two') and c.recv(9)", b"onetwo")
+    assert "waits for a closed file" in said, said
+    job.explains("waits for a closed file")
+    job("b.close(); old.join()")
+    job.move(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

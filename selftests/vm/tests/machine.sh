@@ -88,6 +88,7 @@ machine_tests() {
 	add -     "machine: a directory of local_paths that is read in part" test_local_listing
 	add -     "machine: room for a large stack" test_machine "$USER" stack_room
 	add -     "machine: tcdrain during freezes" test_machine "$USER" tcdrain
+	add debug "machine: a descriptor is reused under a blocked call" test_machine "$USER" reused
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
