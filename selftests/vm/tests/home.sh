@@ -378,15 +378,16 @@ test_home_random_crashes() {
 	for ((i = 0; i < ${CRASHES:-4}; i++)); do home_crashes_once || return; done
 }
 
-# The job's migration takes longer than drain_seconds and all other steps of the stop.
+# test_home_slow_drain NODE DELAY: the migration from NODE outlasts drain_seconds and all other
+# steps of the stop. Only its home n1 could save the job instead.
 test_home_slow_drain() {
 	local status=0
 
-	needs_disks && start heap 32 warm && on n1 sysctl -qw net.ipv4.tcp_wmem='4096 16384 65536' &&
-		lab net n1 delay 100ms || return
-	protect_sets n1 'drain_seconds = 1' lab reboot n1 || status=1
-	lab net n1 heal && booted n1 && [ $status = 0 ] && stop ||
-		{ on n1 tail /var/log/continuum/continuumd.log; return 1; }
+	needs_disks && start heap 32 warm && { [ "$1" = n1 ] || move "$1"; } &&
+		on "$1" sysctl -qw net.ipv4.tcp_wmem='4096 16384 65536' && lab net "$1" delay "$2" || return
+	protect_sets "$1" 'drain_seconds = 1' lab reboot "$1" || status=1
+	lab net "$1" heal && booted "$1" && [ $status = 0 ] && stop ||
+		{ on "$1" tail /var/log/continuum/continuumd.log; return 1; }
 }
 
 # test_home_unsynced_exit STATUS BREAK MEND: a job closes its result, and exits after the lab's BREAK.
@@ -422,7 +423,7 @@ test_home_refused_output() {
 home_is_still_owed() {
 	local status=0
 
-	home_owed && ctl n1 down || return
+	needs_disks && home_owed && ctl n1 down || return
 	home_is_owed && poll 60 on n2 sh -c 'dmesg | grep "$0:.*longer than home_timeout"' "$GPID" &&
 		fails ctl n2 drain --check && ctl n2 leave n1 && poll 30 ctl n2 drain --check || status=1
 	goes_up n1 && all_alive && return $status
@@ -477,7 +478,8 @@ home_tests() {
 	add slow             "home: a family outlives a crash" test_home_family
 	add slow             "home: a copy that was given up stays given up" test_home_given_up
 	add slow             "home: a crash after a move without continuumd" test_home_unrecorded_move
-	add slow             "home: a reboot waits for a slow migration" test_home_slow_drain
+	add slow             "home: a reboot waits for a slow migration" test_home_slow_drain n2 20ms
+	add slow             "home: a reboot saves a job whose migration is too slow" test_home_slow_drain n1 100ms
 	add slow             "home: a job ends after a crash that has lost its result" test_home_unsynced_exit 135 'crash n1' 'boots n1'
 	add slow             "home: a job ends during a cut, and keeps its result" test_home_unsynced_exit 0 'net n2 cut' 'lab net n2 heal && all_alive'
 	add -                "home: drain names a silent host and a dead daemon" test_home_check_silent
