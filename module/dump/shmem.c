@@ -249,7 +249,7 @@ static int put_tail(struct ctm_dump *c, const struct ctm_open *o)
 	return memchr_inv(ctm_filedata_buf(c), 0, n) ? ctm_put_filedata(c, o->id, size, n) : 0;
 }
 
-int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
+static int put_contents(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
 {
 	struct file *f, *own = NULL;
 	int err;
@@ -271,6 +271,20 @@ int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
 		err = put_tail(c, o);
 	if (own)
 		fput(own);
+	return err;
+}
+
+/* A file server may give root no rights. */
+int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
+{
+	const struct cred *own;
+	int err;
+
+	if (!ctm_fs_shared(file_inode(o->file)->i_sb))
+		return put_contents(c, o, from);
+	own = override_creds(o->file->f_cred);
+	err = put_contents(c, o, from);
+	revert_creds(own);
 	return err;
 }
 
