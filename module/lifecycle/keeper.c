@@ -35,6 +35,7 @@
 #include "remote/tty.h"
 
 #define TTY_FLUSH_MS	5000
+#define TTY_FLUSH_TRIES	6
 #define EVENT_CALL_MS	2000
 
 struct ctm_keeper *ctm_keeper_new(struct ctm_process *p)
@@ -280,16 +281,20 @@ static int notify_deputy(struct ctm_process *p, u32 type, u64 value)
 
 /* ---- events from the keeper ---- */
 
-/* Outlasts an outage. A home that has just returned gets the full time to take the output. */
+/*
+ * Outlasts an outage. That may have ended just before this call, so a home that seems well gets
+ * time to replace a stale connection.
+ */
 static void flush_terminal(struct ctm_process *p)
 {
-	bool away = false, was_away;
+	unsigned int tries = 0;
 
-	while (ctm_term_flush(p, TTY_FLUSH_MS) == -ETIMEDOUT) {
-		was_away = away;
-		away = ctm_term_awaits_home(p);
-		if (!away && !was_away)
+	while (ctm_term_flush(p, TTY_FLUSH_MS) == -ETIMEDOUT && !ctm_term_hung_up(p)) {
+		tries = ctm_term_awaits_home(p) ? 0 : tries + 1;
+		if (tries == TTY_FLUSH_TRIES || READ_ONCE(p->killed) || !READ_ONCE(p->here)) {
+			ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 			return;
+		}
 	}
 }
 

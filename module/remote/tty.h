@@ -64,6 +64,8 @@ int ctm_term_flush(struct ctm_process *p, unsigned int timeout_ms);
  * Return: True while home may still come back for the output.
  */
 bool ctm_term_awaits_home(struct ctm_process *p);
+/* Has the terminal of @p, which has one, been hung up? Nobody then expects its output. */
+bool ctm_term_hung_up(struct ctm_process *p);
 
 /**
  * struct ctm_term_pos - stream offsets, which a migration carries in its handoff frames

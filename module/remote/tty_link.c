@@ -531,6 +531,11 @@ static void watch_home(struct ctm_term *t)
 	queue_delayed_work(watch_wq, &t->home_lost, msecs_to_jiffies(HOME_LOST_MS));
 }
 
+bool ctm_term_hung_up(struct ctm_process *p)
+{
+	return READ_ONCE(p->term->hungup);
+}
+
 bool ctm_term_awaits_home(struct ctm_process *p)
 {
 	struct ctm_term *t = p->term;
