@@ -45,6 +45,7 @@
 #define ORPHAN_MS	200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
+#define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
 #define LEAVE_MAX_MS	(15 * 60000)	/* systemd forces a reboot after 30 minutes */
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
@@ -311,6 +312,28 @@ static unsigned long long pending_signals(pid_t pid)
 }
 
 /*
+ * Suspend the process, and cancel its migration for that.  On a slow network the cancellation takes
+ * longer than a suspension waits, and the drain may then start another migration.
+ */
+static int suspend_here(int device, const struct ctm_info *p, char reason[CTM_REASON_MAX])
+{
+	static int waits = CANCEL_WAITS;
+	struct ctm_info now;
+	bool moving;
+	int error;
+
+	do {
+		moving = !continuum_migrate_as(device, p->gpid, "", CTM_MIGRATE_CANCEL, NULL);
+		error = continuum_suspend(device, p->gpid, reason);
+		if (continuum_info(device, p->gpid, &now))
+			return -ESRCH;
+		if (now.host != p->host)
+			return -EREMOTE;
+	} while (error && (moving || now.state == CTM_STATE_MOVING) && waits-- > 0);
+	return error;
+}
+
+/*
  * Suspend the process and write its image.  @suspended is cleared if the process is found running.
  * Return 0, -EAGAIN if the image lacks a resume or a signal that has come since, or -EIO.
  */
@@ -325,12 +348,10 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	if (continuum_info(device, p->gpid, &now))
 		return -EIO;
-	if (now.state == CTM_STATE_MOVING)
-		continuum_migrate_as(device, p->gpid, "", CTM_MIGRATE_CANCEL, NULL);
 	*suspended &= now.state == CTM_STATE_SUSPENDED;
 	if (*suspended)
 		close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-	if (continuum_suspend(device, p->gpid, reason))
+	if (suspend_here(device, p, reason))
 		return -EIO;
 	save_files(device, p);
 	pending = pending_signals((pid_t)now.pid);
