@@ -132,7 +132,9 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 			 ctm_node_name());
 		return -EXDEV;
 	}
-	p->flags = le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS;
+	/* The home's file server can know of a use of the disk that the host has not seen. */
+	p->flags = (le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS) |
+		   (ctm_is_rehomed(p->gpid) ? 0 : p->flags & CTM_ADOPT_USED_DISK);
 	if (!ctm_process_is_protected(p) && l->offer.protect_ms) {
 		p->protection.uid = le32_to_cpu(l->offer.uid);
 		p->protection.interval_ms = le32_to_cpu(l->offer.protect_ms);

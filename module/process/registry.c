@@ -358,7 +358,9 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 	p->keeper = keeper;
 	p->committed = false;
 	p->copy_end = 0;
-	p->synced = false;
+	/* A process that has used its home's disk may bring open files, which it writes unseen. */
+	if (p->restarting || p->flags & CTM_ADOPT_USED_DISK)
+		p->synced = false;
 	p->unsynced_by = 0;
 	p->loss_unknown = false;
 	p->exit_told = false;

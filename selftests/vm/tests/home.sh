@@ -455,6 +455,15 @@ home_is_killed_in() {
 	on n1 umount -l "$ctl" && ctl n1 up && on n1 touch "$dir/on" && all_alive && return $status
 }
 
+# The job has never used its home's disk. That disk is too slow for a sync before the crash.
+test_home_visit() {
+	needs_disks && needs_io_limits && home_job n2 && move n1 || return
+	on n1 sh -ec 'cd /sys/fs/cgroup; echo +io +memory >cgroup.subtree_control; mkdir slow
+		echo "$(stat -c %Hd:%Ld /local) wbps=10000" >slow/io.max; echo 0 >slow/cgroup.procs
+		head -c 4000000 /dev/zero >/local/backlog' && move n2 && lab crash n1 && boots n1 &&
+		home_finds "n2 running" && home_ends
+}
+
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -488,6 +497,7 @@ home_tests() {
 	add slow             "home: a reboot waits for a slow disk" test_home_slow_disk
 	add -                "home: continuumd is killed while it saves a job" home_parks home_is_killed_in checkpoint
 	add -                "home: continuumd is killed while it restores a job" home_parks home_is_killed_in restore
+	add slow             "home: a crash does not harm a job that has only visited" test_home_visit
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk
