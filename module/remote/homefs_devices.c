@@ -6,7 +6,11 @@
  * with numbers that they read earlier, possibly on another node. The file server sends the number
  * of each of its files. For the file systems that the host provides, the relay registers a pair of
  * numbers, which is applied when the result is copied to the program.
+ *
+ * The host's copy of local_paths has inode numbers of its own. They get a tag of this node, or
+ * dlopen(3) would take a library for another one that the job has loaded on another node.
  */
+#include <linux/bitfield.h>
 #include <linux/file.h>
 #include <linux/fs_struct.h>
 #include <linux/hashtable.h>
@@ -14,18 +18,24 @@
 #include <linux/slab.h>
 #include <linux/xattr.h>
 
+#include "base/node.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "remote/homefs_internal.h"
 
 #define FROM_HOME	BIT_ULL(63)	/* in kstat.attributes: the number is final */
 
-/* In the view @sb, the host's device @host has the number @home. */
+/*
+ * In the view @sb, the host's device @host has the number @home. Its inodes get @tag if their
+ * ctime, in seconds, is after @cloned.
+ */
 struct device_pair {
 	struct hlist_node link;
 	struct rcu_head rcu;
 	const struct super_block *sb;
 	dev_t host, home;
+	u64 tag;
+	time64_t cloned;
 };
 
 static DEFINE_HASHTABLE(pairs, 8);
@@ -89,7 +99,7 @@ static struct kprobe *getattr_probe = &(struct kprobe){
 static int on_copy(struct kprobe *kp, struct pt_regs *regs)
 {
 	struct kstat *st = (struct kstat *)regs->di;
-	const struct device_pair *pair;
+	const struct device_pair *pair, *best = NULL;
 	const struct super_block *root;
 
 	if (st->attributes & FROM_HOME) {
@@ -99,10 +109,15 @@ static int on_copy(struct kprobe *kp, struct pt_regs *regs)
 	rcu_read_lock();
 	root = READ_ONCE(current->fs->root.dentry)->d_sb;
 	hash_for_each_possible_rcu(pairs, pair, link, (unsigned long)root) {
-		if (pair->sb == root && pair->host == st->dev) {
-			st->dev = pair->home;
-			break;
-		}
+		if (pair->sb != root || pair->host != st->dev)
+			continue;
+		/* Each tree of a device has a pair. One proof of a common image is enough. */
+		if (!best || pair->cloned > best->cloned)
+			best = pair;
+	}
+	if (best) {
+		st->dev = best->home;
+		st->ino ^= st->ctime.tv_sec > best->cloned ? best->tag : 0;
 	}
 	rcu_read_unlock();
 	return 0;
@@ -148,6 +163,11 @@ static int add_pair(struct device_pair *pair)
 	return err;
 }
 
+static u64 node_tag(void)
+{
+	return FIELD_PREP(CTM_VIEW_INO_TAG, 1 + ctm_node_id() % FIELD_MAX(CTM_VIEW_INO_TAG));
+}
+
 int ctm_homefs_device(struct ctm_homefs *arg)
 {
 	struct device_pair *pair = kzalloc(sizeof(*pair), GFP_KERNEL);
@@ -158,6 +178,8 @@ int ctm_homefs_device(struct ctm_homefs *arg)
 		pair->sb = file_inode(view)->i_sb;
 		pair->host = huge_decode_dev(arg->start);
 		pair->home = huge_decode_dev(arg->end);
+		pair->tag = arg->type ? node_tag() : 0;
+		pair->cloned = arg->handle;
 		err = add_pair(pair);
 	}
 	if (view)

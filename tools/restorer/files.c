@@ -134,6 +134,12 @@ static struct file_obj *obj_new(struct restore *r, __u32 id)
 	return &r->files[id - 1];
 }
 
+/* In local_paths, the module may have tagged the number. */
+static bool is_inode(__u64 wanted, __u64 found)
+{
+	return wanted == found || wanted == (found & ~CTM_VIEW_INO_TAG);
+}
+
 static void obj_verify(struct restore *r, const struct ctm_rec_file *rec, long fd)
 {
 	struct stat st;
@@ -142,7 +148,7 @@ static void obj_verify(struct restore *r, const struct ctm_rec_file *rec, long f
 	restore_must(r, SYS(fstat, fd, &st), "file %s", rec->path);
 	mtime = (__s64)(st.st_mtime * NS + st.st_mtime_nsec);
 	if ((rec->mode && (rec->mode ^ st.st_mode) & S_IFMT) ||
-	    (rec->ino && rec->ino != st.st_ino) ||
+	    (rec->ino && !is_inode(rec->ino, st.st_ino)) ||
 	    (rec->isize && !(rec->isize & CTM_FILE_OWNED_BY) && rec->isize != (__u64)st.st_size) ||
 	    (rec->u[1] && st.st_uid && st.st_uid != rec->u[1] - 1) ||
 	    (rec->mtime_ns && rec->mtime_ns != mtime))

@@ -2,17 +2,23 @@
 /*
  * The parts of home's file tree that a host can provide itself.
  */
+#include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
 #include "mounts.h"
+
+#define ZFS_SUPER_MAGIC	0x2fc12fc1
+#define NS		1000000000LL
 
 char local_paths[VIEW_TEXT_MAX];
 
@@ -195,6 +201,57 @@ bool mounts_device(const char *path, uint64_t *device)
 		return false;
 	*device = makedev(root.stx_dev_major, root.stx_dev_minor);
 	return true;
+}
+
+static bool has_own_numbers(const char *path)
+{
+	struct statfs fs;
+
+	if (statfs(path, &fs))
+		return false;
+	switch (fs.f_type) {
+	case EXT4_SUPER_MAGIC: case XFS_SUPER_MAGIC: case BTRFS_SUPER_MAGIC:
+	case F2FS_SUPER_MAGIC: case ZFS_SUPER_MAGIC: case TMPFS_MAGIC: case RAMFS_MAGIC:
+		return true;
+	}
+	return false;
+}
+
+bool mounts_sample(const char *path, struct tree_sample *sample)
+{
+	const struct dirent *entry;
+	size_t count = 0;
+	struct statx st;
+	DIR *directory;
+
+	memset(sample, 0, sizeof(*sample));
+	if (!has_own_numbers(path))
+		return false;
+	directory = opendir(path);
+	while (directory && count < SAMPLE_SIZE && (entry = readdir(directory))) {
+		if (!strcmp(entry->d_name, "..") ||
+		    statx(dirfd(directory), entry->d_name,
+			  AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT | AT_SYMLINK_NOFOLLOW,
+			  STATX_INO | STATX_CTIME, &st) || st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+			continue;
+		sample->entry[count].ino = st.stx_ino;
+		sample->entry[count++].changed_ns = st.stx_ctime.tv_sec * NS + st.stx_ctime.tv_nsec;
+	}
+	if (directory)
+		closedir(directory);
+	return true;
+}
+
+int64_t mounts_cloned_at(const struct tree_sample *a, const struct tree_sample *b)
+{
+	int64_t latest = 0;
+
+	for (size_t i = 0; i < SAMPLE_SIZE; i++)
+		for (size_t k = 0; k < SAMPLE_SIZE; k++)
+			if (a->entry[i].changed_ns > latest &&
+			    !memcmp(&a->entry[i], &b->entry[k], sizeof(a->entry[i])))
+				latest = a->entry[i].changed_ns;
+	return latest / NS;
 }
 
 bool mounts_share(const char *list, const char *path)

@@ -39,6 +39,25 @@ bool mounts_replaced(const char *entry);
 /* Get the st_dev of a path from a list, without asking its server. Return false if that fails. */
 bool mounts_device(const char *path, uint64_t *device);
 
+#define SAMPLE_SIZE	32
+
+/* Some inodes of a tree. Those that are equal on two nodes are from a common disk image. */
+struct tree_sample {
+	struct { uint64_t ino; int64_t changed_ns; } entry[SAMPLE_SIZE];
+};
+
+/**
+ * mounts_sample() - take a sample of a tree of local_paths
+ * @path: the tree
+ * @sample: receives its top entries; the rest is zero
+ *
+ * Return: false if its inode numbers are not this node's own, as in a read-only image.
+ */
+bool mounts_sample(const char *path, struct tree_sample *sample);
+
+/* Return a time in seconds up to which two trees were certainly one, or 0. */
+int64_t mounts_cloned_at(const struct tree_sample *a, const struct tree_sample *b);
+
 /* Could a host hide @path of this node below a mount of its own? @list is from mounts_describe().
  */
 bool mounts_cover(const char *list, const char *path);

@@ -350,21 +350,37 @@ static void keep_connected(uint64_t now)
 	}
 }
 
+/* Ask for a tag on the inode numbers of the tree @path, unless they are known to be the home's. */
+static void choose_tag(struct ctm_homefs *pair, const char *path, const void *sample, size_t size)
+{
+	struct tree_sample own, homes = { 0 };
+
+	if (size == sizeof(homes))
+		memcpy(&homes, sample, size);
+	pair->type = mounts_sample(path, &own) || size;
+	pair->handle = (uint64_t)mounts_cloned_at(&own, &homes);
+}
+
 /* A tree that this node provides gets home's device number. The descriptors are never closed. */
 static void take_device(const struct frame_head *head, const char *path)
 {
 	static bool taken[VIEW_TEXT_MAX];
 	struct ctm_homefs pair = { .fd = relay.mount, .end = head->node };
 	const char *entry = offer.text;
+	size_t size = strnlen(path, head->size) + 1;
 	uint64_t own;
 	int result;
 
-	while (*entry && (strlen(entry) != head->size || memcmp(entry + 1, path, head->size)))
+	if (size > head->size)
+		return;
+	while (*entry && strcmp(entry + 1, path))
 		entry += strlen(entry) + 1;
 	if (!*entry || taken[entry - offer.text])
 		return;
 	taken[entry - offer.text] = true;
-	if (!mounts_device(entry + 1, &own) || own == head->node)
+	if (*entry == VIEW_PATH_LOCAL)
+		choose_tag(&pair, entry + 1, path + size, head->size - size);
+	if (!mounts_device(entry + 1, &own) || (own == head->node && !pair.type))
 		return;
 	pair.start = own;
 	result = homefs_call(relay.device, CTM_HOMEFS_DEVICE, &pair);

@@ -262,13 +262,21 @@ static void execute_request(struct fuse_in_header *in, size_t size)
 
 static void send_devices(void)
 {
-	char path[PATH_MAX];
+	struct tree_sample sample;
+	char path[PATH_MAX + sizeof(sample)];
 	uint64_t device;
+	size_t size;
 
 	for (const char *entry = server.mounts; *entry; entry += strlen(entry) + 1) {
-		snprintf(path, sizeof(path), "%.*s", (int)strcspn(entry + 1, "\n"), entry + 1);
-		if (mounts_device(path, &device))
-			link_send(&server.link, FRAME_DEVICE, device, path, strlen(path) + 1);
+		snprintf(path, PATH_MAX, "%.*s", (int)strcspn(entry + 1, "\n"), entry + 1);
+		if (!mounts_device(path, &device))
+			continue;
+		size = strlen(path) + 1;
+		if (*entry == VIEW_PATH_LOCAL && mounts_sample(path, &sample)) {
+			memcpy(path + size, &sample, sizeof(sample));
+			size += sizeof(sample);
+		}
+		link_send(&server.link, FRAME_DEVICE, device, path, size);
 	}
 }
 

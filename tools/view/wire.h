@@ -50,7 +50,9 @@ enum frame_type {
 	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is its new inode number */
 	FRAME_AHEAD	= 52,	/* struct fuse_direntplus in the directory @node; see ahead.c */
 	FRAME_APPENDED	= 53,	/* the append of the task @node has ended at the offset @ino */
-	FRAME_DEVICE	= 54,	/* a path from the list of FRAME_READY; @node is its st_dev */
+	FRAME_DEVICE	= 54,	/* a path from the list of FRAME_READY, its NUL, and perhaps a
+				 * struct tree_sample; @node is its st_dev
+				 */
 	FRAME_REPLACED	= 55,	/* an entry of that list, up to its newline, that no longer holds */
 };
 

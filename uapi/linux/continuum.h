@@ -2441,7 +2441,9 @@ struct ctm_serve {
  *	can read the inode of fd. No guard sees that, and it is not another user of the inode. The
  *	caller must own the inode or have CAP_SYS_ADMIN. ENOENT if there is no such open file.
  * @CTM_HOMEFS_DEVICE: Host. For tasks whose root is the view fd, stat(2) reports the host's device
- *	number start as end. Returns in fd a descriptor; closing it ends that.
+ *	number start as end. If type is not 0, it also changes the bits CTM_VIEW_INO_TAG of the inode
+ *	numbers of that device, for files whose ctime is after handle (seconds). Returns in fd a
+ *	descriptor; closing it ends that.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2509,6 +2511,8 @@ struct ctm_homefs {
 	__u64 start;
 	__u64 end;
 };
+
+#define CTM_VIEW_INO_TAG	(0x1fffull << 40)	/* the result still fits a double */
 
 #define CTM_HOMEFS_SHARED	(1u << 0)	/* one view for a fork's children on a host */
 #define CTM_HOMEFS_TEST		(1u << 1)

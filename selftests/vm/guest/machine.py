@@ -747,4 +747,15 @@ def test_reused(job):
     job.move(AWAY)
 
 
+def test_local_inodes(job):
+    """On the host, the second library has the inode number that the first has at home."""
+    job("first = ctypes.CDLL('/media/libblkid.so.1'); fd = os.open('/media/libblkid.so.1', 0)")
+    job("os.chdir('/media'); place = os.open('.', 0)")
+    job.move(AWAY)
+    job("hasattr(ctypes.CDLL('/media/libuuid.so.1'), 'uuid_generate')", True)
+    job("os.path.samefile(os.open('libuuid.so.1', 0, dir_fd=place), 'libuuid.so.1')", True)
+    job.move(HOME, AWAY)
+    job("os.read(fd, 4)", b"\x7fELF")
+
+
 run_test(globals()["test_" + sys.argv[1]])

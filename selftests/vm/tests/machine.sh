@@ -15,6 +15,22 @@ test_local_listing() {
 	edit_configuration '/^ *local_paths/s| /local$||' n1 n2 && return $status
 }
 
+# local_libraries NODE NAME...: copy these libraries, in this order, into a new tree of local_paths.
+local_libraries() {
+	on "$1" sh -ec 'mount -t tmpfs -o mode=755 none /media
+		for name; do cp -pL "/lib/x86_64-linux-gnu/$name" /media; done' sh "${@:2}" &&
+		edit_configuration 's|^ *local_paths.*|& /media|' "$1"
+}
+
+test_local_inodes() {
+	local status=0
+
+	local_libraries n1 libblkid.so.1 libuuid.so.1 && local_libraries n2 libuuid.so.1 libblkid.so.1 &&
+		test_machine "$USER" local_inodes || status=1
+	edit_configuration '/^ *local_paths/s| /media$||' n1 n2 && on n1 umount -l /media &&
+		on n2 umount -l /media && return $status
+}
+
 test_sparse_huge() {
 	local status=0
 
@@ -89,6 +105,7 @@ machine_tests() {
 	add -     "machine: room for a large stack" test_machine "$USER" stack_room
 	add -     "machine: tcdrain during freezes" test_machine "$USER" tcdrain
 	add debug "machine: a descriptor is reused under a blocked call" test_machine "$USER" reused
+	add debug "machine: two files of local_paths never look like one" test_local_inodes
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 }
