@@ -13,6 +13,7 @@
 #include <linux/cred.h>
 #include <linux/file.h>
 #include <linux/ioprio.h>
+#include <linux/membarrier.h>
 #include <linux/mm.h>
 #include <linux/mman.h>
 #include <linux/sched/signal.h>
@@ -270,6 +271,16 @@ static int accept_head(struct ctm_image_file *s, const struct ctm_rec_head *h)
 	return s->error;
 }
 
+static int accept_mm(struct ctm_image_file *s, const struct ctm_rec_mm *mm)
+{
+	u32 needs = s->head.flags | (s->needs & CTM_NEEDS_FORCED) | CTM_NEEDS_PER_CPU;
+
+	if (!(mm->barriers & MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED_RSEQ))
+		return 0;
+	s->error = ctm_abi_may_take(&s->abi, needs, s->why);
+	return s->error;
+}
+
 static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 {
 	const void *p = rec + 1;
@@ -287,6 +298,8 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 		s->uid = creds->ruid;
 		s->gid = creds->rgid;
 		return 0;
+	case CTM_REC_MM:
+		return accept_mm(s, p);
 	case CTM_REC_THREAD:
 		s->threads++;
 		if (memchr_inv(thread->cpus, 0, sizeof(thread->cpus)))

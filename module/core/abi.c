@@ -119,6 +119,11 @@ static int check_cpu(const struct ctm_abi *from, const struct ctm_abi *to, u32 n
 	return 0;
 }
 
+static bool has_cpus_of(const struct ctm_abi *a, const struct ctm_abi *other)
+{
+	return a->cpus >= other->cpus && !(other->cpu_set & ~a->cpu_set);
+}
+
 int ctm_abi_check(const struct ctm_abi *from, const struct ctm_abi *to, u32 needs, char *why)
 {
 	int err;
@@ -142,7 +147,11 @@ int ctm_abi_check(const struct ctm_abi *from, const struct ctm_abi *to, u32 need
 	if (needs & CTM_NEEDS_CPUSET)
 		return refuse(why,
 			      "the program binds threads to CPUs of its cpuset, which has other CPUs on another node; --force overrides this");
-	if (needs & CTM_NEEDS_CPUS && (to->cpus < from->cpus || from->cpu_set & ~to->cpu_set))
+	if (needs & CTM_NEEDS_PER_CPU && !has_cpus_of(from, to))
+		return refuse(why,
+			      "further CPUs (%u online after %u), and the program keeps data for each CPU (rseq); --force overrides this",
+			      to->cpus, from->cpus);
+	if (needs & CTM_NEEDS_CPUS && !has_cpus_of(to, from))
 		return refuse(why,
 			      "some CPUs are missing (%u online after %u), and the program binds threads to CPUs; --force overrides this",
 			      to->cpus, from->cpus);

@@ -41,9 +41,11 @@ static_assert(sizeof(struct ctm_abi) == 72, "wire format");
 
 /* The needs of a process are its CTM_ADOPT_* flags together with these. */
 #define CTM_NEEDS_CPUS		(1u << 24)	/* a thread is bound, so it knows CPU numbers */
-#define CTM_NEEDS_FORCED	(1u << 25)	/* the user accepts an older kernel or fewer CPUs */
+#define CTM_NEEDS_FORCED	(1u << 25)	/* the user accepts an older kernel or other CPUs */
 #define CTM_NEEDS_CPUSET	(1u << 26)	/* it knows the CPU numbers of a cpuset */
-#define CTM_NEEDS_FLAGS		(CTM_NEEDS_CPUS | CTM_NEEDS_FORCED)	/* those in an OFFER */
+#define CTM_NEEDS_PER_CPU	(1u << 27)	/* it has an array with an entry for each CPU */
+/* Those in an OFFER. */
+#define CTM_NEEDS_FLAGS		(CTM_NEEDS_CPUS | CTM_NEEDS_FORCED | CTM_NEEDS_PER_CPU)
 
 /**
  * ctm_abi_check() - check whether a process can move from one node to another

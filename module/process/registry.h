@@ -136,6 +136,7 @@ struct ctm_process {
 	unsigned int tasks;		/* threads in its capsule at the last load sample */
 	unsigned int running_now;	/* runnable threads at that sample */
 	bool bound;			/* a thread was bound to some CPUs at that sample */
+	bool per_cpu_data;		/* a member kept data for each CPU */
 	u32 running;			/* balance.c: recent average of that, times 1000 */
 	struct ctm_keeper *keeper;	/* NULL once the keeper's file is closed */
 	bool committed;			/* its outgoing handoff has been committed */

@@ -6,6 +6,7 @@
 #include <linux/idr.h>
 #include <linux/mm.h>
 #include <linux/pid_namespace.h>
+#include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 
@@ -188,6 +189,20 @@ bool ctm_thread_is_bound(const struct ctm_process *p, const struct task_struct *
 	       cpumask_weight(&t->cpus_mask) < cpuset_size(p);
 }
 
+/* glibc registers rseq for every program. Only one with per-CPU data also needs its barrier. */
+static bool has_per_cpu_data(struct task_struct *t)
+{
+	bool has = false;
+
+#ifdef CONFIG_MEMBARRIER
+	task_lock(t);			/* pins t->mm */
+	has = t->mm &&
+	      atomic_read(&t->mm->membarrier_state) & MEMBARRIER_STATE_PRIVATE_EXPEDITED_RSEQ;
+	task_unlock(t);
+#endif
+	return has;
+}
+
 /*
  * A module cannot list the tasks of a cgroup, and scanning all tasks would be too slow. So walk the
  * leader's PID namespace and skip the keeper, which is in a different cgroup.
@@ -197,7 +212,7 @@ static unsigned int survey_tasks(struct ctm_process *p)
 	struct pid_namespace *ns;
 	struct task_struct *t;
 	unsigned int n = 0, tasks = 0;
-	bool bound = false;
+	bool bound = false, per_cpu = false;
 	struct pid *pid;
 	int nr;
 
@@ -211,6 +226,7 @@ static unsigned int survey_tasks(struct ctm_process *p)
 				continue;
 			n += task_is_running(t);
 			bound = bound || ctm_thread_is_bound(p, t);
+			per_cpu = per_cpu || has_per_cpu_data(t);
 			tasks++;
 		}
 	else if (t)
@@ -219,21 +235,25 @@ static unsigned int survey_tasks(struct ctm_process *p)
 	WRITE_ONCE(p->tasks, tasks);
 	WRITE_ONCE(p->running_now, n);
 	WRITE_ONCE(p->bound, bound);
+	WRITE_ONCE(p->per_cpu_data, per_cpu);
 	return n;
 }
 
 u32 ctm_process_needs(struct ctm_process *p, bool fresh)
 {
+	u32 needs = READ_ONCE(p->flags);
+
 	if (fresh) {
 		spin_lock(&p->lock);
 		if (p->here)
 			survey_tasks(p);
 		spin_unlock(&p->lock);
 	}
-	if (!READ_ONCE(p->bound))
-		return READ_ONCE(p->flags);
-	return READ_ONCE(p->flags) | CTM_NEEDS_CPUS |
-	       (cpuset_size(p) == CTM_UNLIMITED ? 0 : CTM_NEEDS_CPUSET);
+	if (READ_ONCE(p->per_cpu_data))
+		needs |= CTM_NEEDS_PER_CPU;
+	if (READ_ONCE(p->bound))
+		needs |= CTM_NEEDS_CPUS | (cpuset_size(p) == CTM_UNLIMITED ? 0 : CTM_NEEDS_CPUSET);
+	return needs;
 }
 
 static bool count_runnable(struct ctm_process *p, void *arg)

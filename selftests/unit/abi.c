@@ -105,6 +105,8 @@ static void bound_threads(void)
 	to.cpus = 96;
 	CHECK(!moves(&from, &to, CTM_NEEDS_CPUS) && moves(&to, &from, CTM_NEEDS_CPUS));
 	CHECK(moves(&from, &to, CTM_NEEDS_CPUS | CTM_NEEDS_FORCED));
+	CHECK(moves(&from, &to, CTM_NEEDS_PER_CPU) && stays(&to, &from, CTM_NEEDS_PER_CPU, "rseq"));
+	CHECK(moves(&to, &to, CTM_NEEDS_PER_CPU | CTM_NEEDS_CPUS));
 }
 
 static void no_stranding(void)
