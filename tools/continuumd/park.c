@@ -419,13 +419,27 @@ static void send_home(int device, __u64 gpid)
 {
 	char name[CONTINUUM_GPID_MAX];
 	struct ctm_migrate result = { 0 };
+	uint32_t flags = CTM_MIGRATE_STOP_AND_COPY;
 	struct ctm_info info;
+	int error;
 
-	for (int i = 0; i < HOME_TRIES; i++, sleep(1))
+	for (int i = 0; i < HOME_TRIES; i++, sleep(1)) {
 		if (continuum_info(device, gpid, &info) || info.host == info.home ||
-		    info.state == CTM_STATE_ENDED ||
-		    !continuum_migrate_as(device, gpid, "home", CTM_MIGRATE_STOP_AND_COPY, &result))
+		    info.state == CTM_STATE_ENDED)
 			return;
+		error = continuum_migrate_as(device, gpid, "home", flags, &result);
+		if (!error)
+			return;
+		/* A call on a closed descriptor then restarts as after SIGSTOP, but the job lives. */
+		if (error == -EOPNOTSUPP && !(flags & CTM_MIGRATE_RESUME) &&
+		    !continuum_suspend(device, gpid, NULL)) {
+			log_warning("process %s is suspended for another try: %s",
+				    continuum_gpid_print(gpid, name), result.reason);
+			flags |= CTM_MIGRATE_RESUME;
+		}
+	}
+	if (flags & CTM_MIGRATE_RESUME)
+		continuum_resume(device, gpid, NULL);
 	log_error("process %s cannot go to its home: %s", continuum_gpid_print(gpid, name),
 		  result.reason);
 }

@@ -464,6 +464,20 @@ test_home_visit() {
 		home_finds "n2 running" && home_ends
 }
 
+test_home_stale_reader() {
+	local program='import signal, socket, sys, threading
+signal.signal(signal.SIGUSR1, lambda *_: sys.exit(7)); a, b = socket.socketpair()
+old = threading.Thread(target=a.recv, args=(9,), daemon=True); old.start()
+while open(f"/proc/self/task/{old.native_id}/syscall").read()[:3] != "45 ": pass
+a.close(); c, d = socket.socketpair(); print("ready", flush=True)
+while True: old.join(0.2)'
+
+	needs_disks || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -c "$program") && poll 90 has_logged ready &&
+		protect_sets n2 'drain_seconds = 1' reboots n2 && home_finds "n1 running" && home_ends ||
+		{ on n2 tail /var/log/continuum/continuumd.log; return 1; }
+}
+
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -498,6 +512,7 @@ home_tests() {
 	add -                "home: continuumd is killed while it saves a job" home_parks home_is_killed_in checkpoint
 	add -                "home: continuumd is killed while it restores a job" home_parks home_is_killed_in restore
 	add slow             "home: a crash does not harm a job that has only visited" test_home_visit
+	add slow             "home: a guest with a reused descriptor outlives its host" test_home_stale_reader
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk
