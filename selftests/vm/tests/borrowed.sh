@@ -26,12 +26,15 @@ borrowed_unsaved() {
 	root_ends
 }
 
+# Without a copy of the temporary files, the restorer itself has to notice who has taken their names.
+keep_bare() { IMAGE=$SHARED/image.$count && as n1 "$ctl" checkpoint --skip-temporary "$GPID" "$IMAGE"; }
+
 # Root's job writes into a user's directory. The user redirects the name, and then the directory.
 test_borrowed_link() {
 	local dir=/tmp/users.$count secret=/tmp/secret.$count
 
 	as n1 mkdir "$dir" && on n1 sh -c 'mkdir -m 700 "$0" && echo secret >"$0/out"' "$secret" &&
-		USER=root start_after "exec 3>$dir/out" && USER=root keep && root_ends &&
+		USER=root start_after "exec 3>$dir/out" && USER=root keep_bare && root_ends &&
 		as n1 ln -sf "$secret/out" "$dir/out" && USER=root refused n1 'symbolic links' "$IMAGE" &&
 		as n1 sh -c 'mv "$0" "$0.old" && ln -s "$1" "$0"' "$dir" "$secret" &&
 		USER=root refused n1 'symbolic links' "$IMAGE" &&
@@ -45,8 +48,9 @@ test_borrowed_link() {
 test_borrowed_squatter() {
 	local dir=/tmp/victim.$count other=(setpriv --reuid 4242 --regid 4242 --clear-groups)
 
-	start_after "mkdir -p $dir/in; exec 3>$dir.out; cd $dir/in" && keep && put_down || return
+	start_after "mkdir -p $dir/in; exec 3>$dir.out; cd $dir/in" && keep && keep_bare && put_down || return
 	on n1 rm "$dir.out" && on n1 "${other[@]}" install -m 666 /dev/null "$dir.out" &&
+		refused n1 "$dir.out: another user has that name" "$IMAGE.a" &&
 		refused n1 "$dir.out: it belongs to another user" "$IMAGE" &&
 		on n1 chown "$USER" "$dir.out" && on n1 mv "$dir" "$dir.own" &&
 		on n1 "${other[@]}" mkdir -pm 777 "$dir/in" &&
