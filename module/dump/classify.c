@@ -197,9 +197,16 @@ static void classify_by_home_path(struct ctm_open *o)
 /*
  * A file of this host's local_paths is a copy of home's, so every node can open it. The destination
  * may still not have confirmed it: hashing a large mapped file takes too long, or it was not asked.
+ * During an upgrade the destination has another version. The process then keeps a copy of its own.
  */
-static void classify_local_copy(struct ctm_open *o)
+static void classify_local_copy(struct ctm_files *t, struct ctm_open *o, bool asked)
 {
+	if (asked && ctm_is_packaged(o->file) && !o->relock &&
+	    i_size_read(file_inode(o->file)) <= CTM_COPY_MAX &&
+	    !ctm_ident_alike(t->c, file_user_path(o->file))) {
+		ctm_removed_copy(o);
+		return;
+	}
 	o->kind = CTM_FILE_PATH;
 	o->local_copy = true;
 }
@@ -276,7 +283,7 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		 (!t->at_home || is_elf(o->file)))
 		o->kind = CTM_FILE_PATH;
 	else if (alone && read_only(o->file) && t->homefs && !t->at_home && !ctm_fs_shared(sb))
-		classify_local_copy(o);
+		classify_local_copy(t, o, asked);
 	else if (alone && read_only(o->file) && !asked && is_elf(o->file))
 		refuse_file(o, "a program that is just being loaded");	/* retried */
 	else if (alone && t->c && t->c->may_retry && ctm_fs_shared(sb))

@@ -147,13 +147,14 @@ static bool same_path(const struct ctm_file_ident *id, const char *path, u32 len
 	return id->path_len == len && !memcmp(id->path, path, len);
 }
 
-static bool is_listed(const struct ident_list *l, const char *path, u32 len)
+/* A file that is mapped and open gets a second entry, which needs no hash. */
+static bool is_listed(const struct ident_list *l, const char *path, u32 len, u32 flags)
 {
 	const struct ctm_file_ident *id;
 	size_t at = 0;
 
 	while (at < l->len && (id = ident_next(l->buf, l->len, &at)))
-		if (same_path(id, path, len))
+		if (same_path(id, path, len) && !(id->flags & ~flags & CTM_IDENT_MAPPED))
 			return true;
 	return false;
 }
@@ -178,7 +179,7 @@ static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 	if (IS_ERR(name))
 		return;
 	len = strlen(name);
-	if (l->room - l->len < ident_size(len) || is_listed(l, name, len))
+	if (l->room - l->len < ident_size(len) || is_listed(l, name, len, flags))
 		return;
 	memset(id, 0, ident_size(len));
 	if (has_failed(l, identify_file(path, flags & CTM_IDENT_MAPPED ? l->hash_until : 0, id)))
@@ -375,7 +376,7 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, const stru
 
 /* ---- using the answer, on the source ---- */
 
-static const struct ctm_file_ident *find_ident(struct ctm_dump *c, const char *name)
+static const struct ctm_file_ident *find_ident(struct ctm_dump *c, const char *name, u32 without)
 {
 	const struct ctm_file_ident *id;
 	u32 len = strlen(name);
@@ -386,14 +387,16 @@ static const struct ctm_file_ident *find_ident(struct ctm_dump *c, const char *n
 		id = ident_next(c->idents, c->idents_len, &at);
 		if (!id)
 			break;
-		if (same_path(id, name, len))
+		if (same_path(id, name, len) && !(id->flags & without))
 			return test_bit(i, c->ident_bits) ? id : NULL;
 	}
 	c->unasked++;
 	return NULL;
 }
 
-const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct path *path)
+/* Entries with a flag of @without do not count. */
+static const struct ctm_file_ident *get_answer(struct ctm_dump *c, const struct path *path,
+					       u32 without)
 {
 	const struct ctm_file_ident *id = NULL;
 	char *buf, *name;
@@ -404,7 +407,7 @@ const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct pat
 	buf = kmalloc(CTM_PATH_MAX, GFP_KERNEL | __GFP_NOFAIL);
 	name = ctm_path(path, buf);
 	if (!IS_ERR(name))
-		id = find_ident(c, name);
+		id = find_ident(c, name, without);
 	kfree(buf);
 	if (id && c->may_retry && id->flags & CTM_IDENT_SHARED_FS &&
 	    id->ino != d_inode(path->dentry)->i_ino) {
@@ -412,4 +415,14 @@ const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct pat
 		return NULL;
 	}
 	return id;
+}
+
+const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct path *path)
+{
+	return get_answer(c, path, 0);
+}
+
+bool ctm_ident_alike(struct ctm_dump *c, const struct path *path)
+{
+	return get_answer(c, path, CTM_IDENT_MAPPED);
 }

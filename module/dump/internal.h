@@ -424,6 +424,7 @@ struct ctm_open {
 	char refused[96];
 };
 
+#define CTM_COPY_MAX	(256 << 20)	/* of a packaged file that the destination lacks */
 #define CTM_FDS_MAX	(1u << 20)	/* descriptors of all members together */
 
 struct ctm_fdent {
@@ -616,6 +617,10 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o);
 /* Returns false if the file is not unlinked, or if it stays on the home node. */
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o);
+/* Is @f like a file of a package: root's, readable for all, and without a writer? */
+bool ctm_is_packaged(const struct file *f);
+/* Send the file's contents. The restorer makes an unlinked file of them. */
+void ctm_removed_copy(struct ctm_open *o);
 /**
  * ctm_other_name() - find the name of a POSIX semaphore that was opened by a temporary one
  * @d: dentry of an open file
@@ -901,6 +906,8 @@ int ctm_put_lockers(struct ctm_dump *c, struct ctm_files *t);
  * Return: its entry in the identity list if the destination has it, otherwise NULL.
  */
 const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct path *path);
+/* Does the destination have a file with the path, size and time of this open file? */
+bool ctm_ident_alike(struct ctm_dump *c, const struct path *path);
 /* Will paths on the destination refer to the home node's files? */
 static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool checkpoint)
 {

@@ -7,6 +7,8 @@
  * opened on a remote host, or in a checkpoint. Such a file is dumped with its contents, like a
  * memfd (see shmem.c), provided that only members have it open. So is a file that can still be
  * written and has a private mapping, because a copy of that mapping would miss later writes.
+ *
+ * An upgrade of a package leaves such files too. Nobody writes them, so others may have them open.
  */
 #include <linux/dcache.h>
 #include <linux/fs.h>
@@ -105,6 +107,21 @@ static bool is_open_elsewhere(const struct ctm_files *t, const struct file *f)
 	return d_count(d) > n * dentry_refs_per_open(d);
 }
 
+bool ctm_is_packaged(const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	return uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && (inode->i_mode & 0026) == 0004 &&
+	       f->f_mode & FMODE_READ && !inode_is_open_for_write(inode) &&
+	       !ctm_fs_users(inode->i_sb) && ctm_fs_holds_files(inode->i_sb);
+}
+
+void ctm_removed_copy(struct ctm_open *o)
+{
+	o->kind = CTM_FILE_MEMFD;
+	o->removed = true;
+}
+
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	const struct dentry *d = file_user_path(o->file)->dentry;
@@ -112,7 +129,9 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 	if (!ctm_removed_goes(o->file, t->at_home && !t->checkpoint, t->fork) &&
 	    !ctm_removed_mapped(t, o->file))
 		return false;
-	if (ctm_open_outside(t, o) || is_open_elsewhere(t, o->file)) {
+	if (ctm_is_packaged(o->file) && !o->relock && !ctm_open_outside(t, o)) {
+		ctm_removed_copy(o);
+	} else if (ctm_open_outside(t, o) || is_open_elsewhere(t, o->file)) {
 		t->unsure = true;	/* a reader of /proc/PID/fd holds it briefly */
 		strscpy(o->refused, "a removed file that another process also has open",
 			sizeof(o->refused));
@@ -132,8 +151,7 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 		strscpy(o->refused, "a removed file that still has another name",
 			sizeof(o->refused));
 	} else {
-		o->kind = CTM_FILE_MEMFD;
-		o->removed = true;
+		ctm_removed_copy(o);
 	}
 	return true;
 }

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# Packages are upgraded while jobs use their files, and not on all nodes at once.
+
+# test_packages TEST [local]: each node has its own /media, which may be one of local_paths.
+test_packages() {
+	local status=0 n
+
+	for n in n1 n2; do on $n mount -t tmpfs -o mode=755 none /media || return; done
+	[ $# = 1 ] || edit_configuration 's|^ *local_paths.*|& /media|' n1 n2 || return
+	STEP=$SHARED/step.$count
+	"packages_$1" || { status=1; logged_lines; }
+	edit_configuration '/^ *local_paths/s| /media$||' n1 n2 && on n1 umount -l /media &&
+		on n2 umount -l /media && return $status
+}
+
+# installs FILE NODE...: replace /media/file with a copy of FILE, as dpkg does.
+installs() {
+	local n
+
+	for n in "${@:2}"; do
+		on "$n" sh -c 'cp -pL "$0" /media/new && mv /media/new /media/file' "$1" || return
+	done
+}
+
+# packages_job SHELL FIRST LAST [OPTION...]: a job that runs the commands FIRST, and LAST at step 2.
+packages_job() {
+	GPID=$(as n1 "$ctl" run -d "${@:4}" -- "$1" -c "$2"'; echo ready
+		until [ -e "$0.2" ]; do sleep 0.5; done; '"$3 && exit 7" "$STEP") && poll 60 has_logged ready
+}
+
+packages_reader() { packages_job sh 'exec 3</media/file' 'cmp - /bin/true <&3' "$@"; }
+packages_ends() { allow_step 2 && ends_with_7; }
+
+# Each job is a reason why the other's removed file is open elsewhere.
+packages_readers() {
+	local first
+
+	installs /bin/true n1 n2 && packages_reader --to n2 && first=$GPID && packages_reader --to n2 &&
+		installs /bin/false n2 && move n1 && packages_ends && GPID=$first ends_with_7
+}
+
+packages_parked() {
+	local first
+
+	installs /bin/true n1 && packages_reader --pin && first=$GPID && packages_reader --pin &&
+		installs /bin/false n1 && home_restarts && packages_ends && GPID=$first ends_with_7
+}
+
+packages_last_host() {
+	installs /bin/true n1 n2 && packages_reader --to n2 && installs /bin/cat n1 && move n1 &&
+		packages_ends
+}
+
+packages_tests() {
+	add debug "packages: two guests read a replaced file" test_packages readers local
+	add -     "packages: two jobs with a replaced file wait on disk" test_packages parked
+	add debug "packages: a job leaves the last host that has its open file" test_packages last_host local
+}
