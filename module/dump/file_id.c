@@ -147,14 +147,23 @@ static bool same_path(const struct ctm_file_ident *id, const char *path, u32 len
 	return id->path_len == len && !memcmp(id->path, path, len);
 }
 
+/* On a remote host, a path can stand for the host's copy and for a later version at home. */
+static bool same_side(const struct ctm_file_ident *id, const struct path *path)
+{
+	return (id->fstype == FUSE_SUPER_MAGIC) ==
+	       (path->dentry->d_sb->s_magic == FUSE_SUPER_MAGIC);
+}
+
 /* A file that is mapped and open gets a second entry, which needs no hash. */
-static bool is_listed(const struct ident_list *l, const char *path, u32 len, u32 flags)
+static bool is_listed(const struct ident_list *l, const struct path *path, const char *name,
+		      u32 len, u32 flags)
 {
 	const struct ctm_file_ident *id;
 	size_t at = 0;
 
 	while (at < l->len && (id = ident_next(l->buf, l->len, &at)))
-		if (same_path(id, path, len) && !(id->flags & ~flags & CTM_IDENT_MAPPED))
+		if (same_path(id, name, len) && same_side(id, path) &&
+		    !(id->flags & ~flags & CTM_IDENT_MAPPED))
 			return true;
 	return false;
 }
@@ -179,7 +188,7 @@ static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 	if (IS_ERR(name))
 		return;
 	len = strlen(name);
-	if (l->room - l->len < ident_size(len) || is_listed(l, name, len, flags))
+	if (l->room - l->len < ident_size(len) || is_listed(l, path, name, len, flags))
 		return;
 	memset(id, 0, ident_size(len));
 	if (has_failed(l, identify_file(path, flags & CTM_IDENT_MAPPED ? l->hash_until : 0, id)))
@@ -376,7 +385,8 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, const stru
 
 /* ---- using the answer, on the source ---- */
 
-static const struct ctm_file_ident *find_ident(struct ctm_dump *c, const char *name, u32 without)
+static const struct ctm_file_ident *find_ident(struct ctm_dump *c, const struct path *path,
+					       const char *name, u32 without)
 {
 	const struct ctm_file_ident *id;
 	u32 len = strlen(name);
@@ -387,7 +397,8 @@ static const struct ctm_file_ident *find_ident(struct ctm_dump *c, const char *n
 		id = ident_next(c->idents, c->idents_len, &at);
 		if (!id)
 			break;
-		if (same_path(id, name, len) && !(id->flags & without))
+		if (same_path(id, name, len) && !(id->flags & without) &&
+		    (!c->checkpoint || same_side(id, path)))
 			return test_bit(i, c->ident_bits) ? id : NULL;
 	}
 	c->unasked++;
@@ -407,7 +418,7 @@ static const struct ctm_file_ident *get_answer(struct ctm_dump *c, const struct 
 	buf = kmalloc(CTM_PATH_MAX, GFP_KERNEL | __GFP_NOFAIL);
 	name = ctm_path(path, buf);
 	if (!IS_ERR(name))
-		id = find_ident(c, name, without);
+		id = find_ident(c, path, name, without);
 	kfree(buf);
 	if (id && c->may_retry && id->flags & CTM_IDENT_SHARED_FS &&
 	    id->ino != d_inode(path->dentry)->i_ino) {

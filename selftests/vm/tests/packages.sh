@@ -52,8 +52,17 @@ packages_last_host() {
 		packages_ends
 }
 
+# The shell maps its host's copy, and its child the next version through the view.
+packages_two_versions() {
+	installs /bin/dash n1 n2 && packages_job /media/file : \
+		'/media/file -c "echo both; until [ -e $0.3 ]; do sleep 0.5; done; [[ bash ]]"' &&
+		move n2 && installs /bin/bash n1 && allow_step 2 && poll 60 has_logged both && keep &&
+		put_down && as n1 "$ctl" restore -d "$IMAGE" && allow_step 3 && ends_with_7
+}
+
 packages_tests() {
 	add debug "packages: two guests read a replaced file" test_packages readers local
 	add -     "packages: two jobs with a replaced file wait on disk" test_packages parked
 	add debug "packages: a job leaves the last host that has its open file" test_packages last_host local
+	add -     "packages: a checkpoint has two versions of a program" test_packages two_versions
 }

@@ -389,7 +389,7 @@ int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
 
 /* ---- mapped files ---- */
 
-/* All open files of that path become one memfd. Its first FILE has to get the contents. */
+/* All open files of that version become one memfd. Its first FILE has to get the contents. */
 static void use_memfd(struct saved_files *s, const struct saved_file *mapped)
 {
 	uint32_t first = 0;
@@ -397,7 +397,8 @@ static void use_memfd(struct saved_files *s, const struct saved_file *mapped)
 	for (uint32_t i = 0; i < s->count; i++) {
 		struct saved_file *f = s->file[i];
 
-		if (!f || !was_constant(f) || strcmp(f->rec->path, mapped->rec->path))
+		if (!f || !was_constant(f) || strcmp(f->rec->path, mapped->rec->path) ||
+		    f->rec->isize != mapped->rec->isize || f->rec->mtime_ns != mapped->rec->mtime_ns)
 			continue;
 		first = first ?: f->rec->id;
 		f->memfd = first;
