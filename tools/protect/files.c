@@ -22,7 +22,8 @@
 #define MAPPED_FILES	65536
 
 /* Call become_root() afterwards.  Return: a descriptor of a regular file, or -1 */
-static int open_as_job(const struct job_files *f, const struct ctm_rec_file *file, struct stat *st)
+static int open_as_job(const struct job_files *f, int root, const struct ctm_rec_file *file,
+		       struct stat *st)
 {
 	const struct ctm_rec_creds *creds = f->creds[f->selected];
 	struct open_how how = {
@@ -34,7 +35,7 @@ static int open_as_job(const struct job_files *f, const struct ctm_rec_file *fil
 
 	snprintf(path, sizeof(path), "%.*s", (int)file->path_len, file->path);
 	if (!saved_files_take_rights(creds))
-		fd = (int)syscall(SYS_openat2, f->root, path, &how, sizeof(how));
+		fd = (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
 	if (fd >= 0 && (fstat(fd, st) || !S_ISREG(st->st_mode))) {
 		close(fd);
 		fd = -1;
@@ -55,7 +56,7 @@ static void become_root(void)
 static int sync_output(const struct job_files *f, const struct ctm_rec_file *file)
 {
 	struct stat st;
-	int fd = open_as_job(f, file, &st), error = 0;
+	int fd = open_as_job(f, f->root, file, &st), error = 0;
 
 	if (fd >= 0 && fdatasync(fd) && errno != EINVAL)
 		error = job_fail(-errno, "%.*s cannot be written: %s", (int)file->path_len,
@@ -94,10 +95,31 @@ static int copy_mapped(struct chain *c, int fd, const struct mapped_file *m)
 	return error;
 }
 
+/* A guest maps its host's copy of a library.  The home may have another version by now. */
+static int open_mapped(const struct job_files *f, const struct ctm_rec_file *file,
+		       const struct mapped_file *m)
+{
+	struct stat st;
+	int fd = open_as_job(f, f->root, file, &st);
+
+	if (!is_unchanged(fd, m)) {
+		int host = open("/", O_PATH | O_CLOEXEC);
+
+		close(fd);
+		fd = open_as_job(f, host, file, &st);
+		close(host);
+		if (fd >= 0 && st.st_uid && st.st_uid != file->u[1] - 1) {
+			close(fd);
+			fd = -1;
+		}
+	}
+	become_root();
+	return fd;
+}
+
 static int keep_mapped(struct job_files *f, struct chain *c, const struct ctm_rec_file *file)
 {
 	struct mapped_file *m;
-	struct stat st;
 	int fd, error;
 
 	if (file->u[4] || !file->u[1] || !file->isize || file->isize > MAPPED_MAX ||
@@ -110,8 +132,7 @@ static int keep_mapped(struct job_files *f, struct chain *c, const struct ctm_re
 	*m = (struct mapped_file){ file->isize, file->mtime_ns, file->path_len };
 	memcpy(m->path, file->path, file->path_len);
 	*(struct mapped_file **)grow(&f->mapped, f->count++, 1, sizeof(m)) = m;
-	fd = open_as_job(f, file, &st);
-	become_root();
+	fd = open_mapped(f, file, m);
 	if (fd < 0)
 		return 0;
 	error = copy_mapped(c, fd, m);

@@ -60,9 +60,17 @@ packages_two_versions() {
 		put_down && as n1 "$ctl" restore -d "$IMAGE" && allow_step 3 && ends_with_7
 }
 
+# The restart of n2's daemon begins a new chain after the upgrade.
+packages_protected() {
+	installs /bin/dash n1 n2 && packages_job /media/file : : --protect 1s && move n2 &&
+		kill_daemon n2 && installs /bin/false n1 && ctl n2 up && is_saved && is_saved &&
+		loses n2 && as n1 "$ctl" recover "$GPID" && regains n2 && packages_ends
+}
+
 packages_tests() {
 	add debug "packages: two guests read a replaced file" test_packages readers local
 	add -     "packages: two jobs with a replaced file wait on disk" test_packages parked
 	add debug "packages: a job leaves the last host that has its open file" test_packages last_host local
 	add -     "packages: a checkpoint has two versions of a program" test_packages two_versions
+	add -     "packages: a protected job outlives an upgrade of its home" test_packages protected
 }
