@@ -23,7 +23,6 @@
 #include "compat/compat.h"
 #include "core/rwire.h"
 #include "dump/internal.h"
-#include "process/recall.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/proc.h"
@@ -201,7 +200,7 @@ static void classify_by_home_path(struct ctm_open *o)
  */
 static void classify_local_copy(struct ctm_files *t, struct ctm_open *o, bool asked)
 {
-	if (asked && ctm_is_packaged(o->file) && !o->relock &&
+	if (asked && ctm_is_packaged(t, o->file) && !o->relock &&
 	    i_size_read(file_inode(o->file)) <= CTM_COPY_MAX &&
 	    !ctm_ident_alike(t->c, file_user_path(o->file))) {
 		ctm_removed_copy(o);
@@ -721,7 +720,7 @@ static struct ctm_open *find_segment(struct ctm_files *t, struct ctm_area *a)
 }
 
 /* Shared memory uses the same entry as the memfd's descriptors. */
-static void map_shmem(struct ctm_files *t, const struct ctm_areas *as, struct ctm_area *a)
+static void map_shmem(struct ctm_files *t, struct ctm_area *a)
 {
 	struct ctm_open *o = find_segment(t, a) ?: ctm_files_find(t, a->file);
 
@@ -731,16 +730,13 @@ static void map_shmem(struct ctm_files *t, const struct ctm_areas *as, struct ct
 		return;
 	count_area(o);
 	a->id = o->id;
-	/* The trampoline need not be /proc/self/exe again, so the mm's reference is no obstacle. */
-	if (a->file == rcu_access_pointer(as->mm->exe_file) &&
-	    !strcmp(a->file->f_path.dentry->d_name.name, CTM_TRAMPOLINE_NAME))
-		o->own++;
 }
 
 /* Check whether the contents go in the image: shared memory, or a shared unlinked file. */
 static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
 {
 	return ctm_is_shmem(a->file) || ctm_removed_mapped(t, a->file) ||
+	       ctm_removed_program(t, a->file) ||
 	       (a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
 		ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));
 }
@@ -757,7 +753,7 @@ static void map_areas(struct ctm_files *t, struct ctm_areas *as)
 		if (!a->file || a->refused || map_view(t, a))
 			continue;
 		if (is_carried(t, a)) {
-			map_shmem(t, as, a);
+			map_shmem(t, a);
 			continue;
 		}
 		o = ctm_files_find(t, a->file);	/* a descriptor for the same open file */
@@ -766,6 +762,20 @@ static void map_areas(struct ctm_files *t, struct ctm_areas *as)
 		if (t->c)
 			map_area(t, a, o);
 	}
+}
+
+/* An address space holds a reference to its executable. */
+static void count_program(struct ctm_files *t, const struct ctm_areas *as)
+{
+	struct file *exe = as->mm ? ctm_mm_exe_file(as->mm) : NULL;
+	struct ctm_open *o;
+
+	if (!exe)
+		return;
+	o = ctm_files_find(t, exe);
+	if (o)
+		o->own++;
+	fput(exe);
 }
 
 int ctm_files_classify(struct ctm_files *t)
@@ -782,6 +792,9 @@ int ctm_files_classify(struct ctm_files *t)
 	if (!err)
 		ctm_each_tgroup(m, t->tree)
 			map_areas(t, &m->areas);
+	if (!err)
+		ctm_each_tgroup(m, t->tree)
+			count_program(t, &m->areas);
 	for (i = 0; !err && i < t->n; i++)
 		ctm_view_separate(t, &t->o[i]);
 	for (i = 0; !err && i < t->n; i++) {

@@ -137,7 +137,7 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 	case CTM_FILE_MEMFD:
 		if (!o->removed)
 			return ctm_shmem_fill(o, r, name);
-		ctm_removed_fill(o, r);
+		ctm_removed_fill(o, r, name);
 		return 0;
 	case CTM_FILE_EVENTFD:
 	case CTM_FILE_TIMERFD:

@@ -379,6 +379,7 @@ struct ctm_segment {
  * @in_memory: it has a mapping that the view serves
  * @apart: with @in_memory: the mappings get an open file of their own at home
  * @removed: MEMFD: it is an unlinked file (see unlinked.c)
+ * @program: with @removed: see ctm_removed_program()
  * @again: PIPE: it has other opens than the two that pipe(2) creates
  * @named: PIPE: it is a FIFO that still has its name
  * @carries: it is a socket with descriptors in its receive queue
@@ -414,6 +415,7 @@ struct ctm_open {
 	bool in_memory;
 	bool apart;
 	bool removed;
+	bool program;
 	bool again;
 	bool named;
 	bool carries;
@@ -424,6 +426,7 @@ struct ctm_open {
 	char refused[96];
 };
 
+#define CTM_SEALS_ALL	(F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE)
 #define CTM_COPY_MAX	(256 << 20)	/* of a packaged file that the destination lacks */
 #define CTM_FDS_MAX	(1u << 20)	/* descriptors of all members together */
 
@@ -617,8 +620,10 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o);
 /* Returns false if the file is not unlinked, or if it stays on the home node. */
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o);
-/* Is @f like a file of a package: root's, readable for all, and without a writer? */
-bool ctm_is_packaged(const struct file *f);
+/* Is @f root's, readable for all and without a writer, and may these members get a copy of it? */
+bool ctm_is_packaged(const struct ctm_files *t, const struct file *f);
+/* Is @f a member's executable that an upgrade has replaced, and that is to be copied whole? */
+bool ctm_removed_program(const struct ctm_files *t, const struct file *f);
 /* Send the file's contents. The restorer makes an unlinked file of them. */
 void ctm_removed_copy(struct ctm_open *o);
 /**
@@ -668,7 +673,7 @@ int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name);
-void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r);
+void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name);
 /**
  * ctm_sock_file() - get the file that a CTM_FILE_SOCKET is bound to
  * @o: any open file

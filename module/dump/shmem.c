@@ -81,11 +81,14 @@ bool ctm_shmem_same(const struct file *a, const struct file *b)
 	return file_inode(a) == file_inode(b);
 }
 
+static bool is_sealed_mapping(const struct ctm_open *o)
+{
+	return !o->fds && !o->flying && !(CTM_SEALS_ALL & ~seals_of(o->file));
+}
+
 bool ctm_shmem_constant(const struct ctm_open *o)
 {
-	const unsigned int all = F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE;
-
-	return o->kind == CTM_FILE_MEMFD && !o->removed && !o->fds && !(all & ~seals_of(o->file));
+	return o->kind == CTM_FILE_MEMFD && !o->removed && is_sealed_mapping(o);
 }
 
 /* Count the members' open files of this inode. *@r receives a readable one, or NULL. */
@@ -136,6 +139,8 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
 	else if (!is_memfd(f) && !ctm_is_anon_shmem(f) && !is_unlinked_mapping(file_inode(f)))
 		snprintf(o->refused, sizeof(o->refused), "shared memory %.32s (of a driver)",
 			 name_of(f));
+	else if (t->fork && is_sealed_mapping(o))
+		o->kind = CTM_FILE_MEMFD;	/* the caller's relatives may map it too */
 	else if (ctm_open_outside(t, o))
 		snprintf(o->refused, sizeof(o->refused), "%s shared with another process",
 			 is_memfd(f) ? "a memfd" : "memory");

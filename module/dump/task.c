@@ -204,6 +204,10 @@ static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 
 	if (!exe)
 		return 0;
+	if (ctm_is_shmem(exe)) {	/* it has no path; the restorer finds it by its mapping */
+		fput(exe);
+		return 0;
+	}
 	/* The restore of a checkpoint refuses an executable that is not mapped. */
 	if (c->checkpoint ? is_mapped(&ctm_present(c)->areas, exe) : !view || !ctm_in_view(exe))
 		id = ctm_ident_have(c, file_user_path(exe));

@@ -107,13 +107,54 @@ static bool is_open_elsewhere(const struct ctm_files *t, const struct file *f)
 	return d_count(d) > n * dentry_refs_per_open(d);
 }
 
-bool ctm_is_packaged(const struct file *f)
+/* A copy will belong to one member, which must not get to change what another one trusts. */
+static bool members_are_equals(const struct ctm_files *t)
+{
+	struct task_struct *first = t->tree->m[0].leader;
+	struct ctm_tgroup *m;
+
+	ctm_each_tgroup(m, t->tree)
+		if (!uid_eq(task_euid(m->leader), task_euid(first)) ||
+		    !gid_eq(task_cred_xxx(m->leader, egid), task_cred_xxx(first, egid)) ||
+		    (m->areas.mm && ctm_task_dumpable(m->leader, m->areas.mm) != 1))
+			return false;
+	return true;
+}
+
+/* On a server, a file that seems removed may have been renamed, and have writers elsewhere. */
+bool ctm_is_packaged(const struct ctm_files *t, const struct file *f)
 {
 	const struct inode *inode = file_inode(f);
+	umode_t writers = gid_eq(inode->i_gid, GLOBAL_ROOT_GID) ? 0002 : 0022;
 
-	return uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && (inode->i_mode & 0026) == 0004 &&
+	return uid_eq(inode->i_uid, GLOBAL_ROOT_UID) &&
+	       (inode->i_mode & (writers | 0004)) == 0004 &&
 	       f->f_mode & FMODE_READ && !inode_is_open_for_write(inode) &&
-	       !ctm_fs_users(inode->i_sb) && ctm_fs_holds_files(inode->i_sb);
+	       !ctm_fs_users(inode->i_sb) && !ctm_fs_shared(inode->i_sb) &&
+	       ctm_fs_holds_files(inode->i_sb) && members_are_equals(t);
+}
+
+bool ctm_removed_program(const struct ctm_files *t, const struct file *f)
+{
+	const struct path *path = file_user_path(f);
+	struct ctm_tgroup *m;
+	struct file *exe;
+	bool runs;
+
+	if (t->fork || !ctm_is_removed(path) || ctm_is_shmem(f) ||
+	    !(file_inode(f)->i_mode & 0111) ||
+	    i_size_read(file_inode(f)) > CTM_COPY_MAX || path->dentry->d_name.len > NAME_MAX / 2)
+		return false;
+	ctm_each_tgroup(m, t->tree) {
+		exe = m->areas.mm ? ctm_mm_exe_file(m->areas.mm) : NULL;
+		if (!exe)
+			continue;
+		runs = path_equal(file_user_path(exe), path);
+		fput(exe);
+		if (runs)
+			return ctm_is_packaged(t, f);
+	}
+	return false;
 }
 
 void ctm_removed_copy(struct ctm_open *o)
@@ -126,10 +167,15 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	const struct dentry *d = file_user_path(o->file)->dentry;
 
+	o->program = ctm_removed_program(t, o->file);
+	if (o->program && (!o->fds || o->maps)) {
+		ctm_removed_copy(o);
+		return true;
+	}
 	if (!ctm_removed_goes(o->file, t->at_home && !t->checkpoint, t->fork) &&
 	    !ctm_removed_mapped(t, o->file))
 		return false;
-	if (ctm_is_packaged(o->file) && !o->relock && !ctm_open_outside(t, o)) {
+	if (ctm_is_packaged(t, o->file) && !o->relock && !ctm_open_outside(t, o)) {
 		ctm_removed_copy(o);
 	} else if (ctm_open_outside(t, o) || is_open_elsewhere(t, o->file)) {
 		t->unsure = true;	/* a reader of /proc/PID/fd holds it briefly */
@@ -157,12 +203,18 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 }
 
 /* The caller has stored the former path, which tells the restorer where to create the file. */
-void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r)
+void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name)
 {
 	const struct inode *inode = file_inode(o->file);
 
 	r->size = i_size_read(inode);
 	r->mode = inode->i_mode;
+	/* Only a memfd can become /proc/PID/exe while the restorer has it open for writing. */
+	if (o->program) {
+		*name = file_user_path(o->file)->dentry->d_name.name;
+		r->u[0] = CTM_SEALS_ALL;
+		return;
+	}
 	r->u[1] = CTM_MEMFD_FILE;
 	r->u[2] = from_kuid(&init_user_ns, inode->i_uid);
 	r->u[3] = from_kgid(&init_user_ns, inode->i_gid);

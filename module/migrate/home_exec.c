@@ -83,7 +83,7 @@ static int use_trampoline(struct linux_binprm *bprm)
 	if (err)
 		return err;
 	bprm->argc++;
-	f = shmem_file_setup(CTM_TRAMPOLINE_NAME, PAGE_SIZE, CTM_SHMEM_NORESERVE);
+	f = shmem_file_setup("memfd:continuum-exec", PAGE_SIZE, CTM_SHMEM_NORESERVE);
 	if (IS_ERR(f))
 		return PTR_ERR(f);
 	/* kernel_write() would obey RLIMIT_FSIZE. */

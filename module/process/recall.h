@@ -9,9 +9,6 @@
 
 #include "process/registry.h"
 
-/* The name of the program by which a child of vfork(2) goes home; see migrate/home_exec.c. */
-#define CTM_TRAMPOLINE_NAME	"memfd:continuum-exec"
-
 /**
  * ctm_recall() - start to bring a process home, and wait until the call should be restarted
  * @p: the process. The current task is a member on a remote host, or any task at home.

@@ -72,10 +72,10 @@ static __u32 auxv_bytes(const struct ctm_rec_mm *mm)
 	return i * 8;
 }
 
-void mm_exe(struct restore *r)
+/* @exe is the executable, or -1.  The kernel accepts only one that the program's user may execute. */
+static long layout_set(struct restore *r, int exe)
 {
 	const struct ctm_rec_mm *mm = r->mm;
-	char *path = restore_alloc(r, r->task->exe_len + 1);
 	struct prctl_mm_map map = {
 		.start_code = mm->start_code, .end_code = mm->end_code,
 		.start_data = mm->start_data, .end_data = mm->end_data,
@@ -83,8 +83,19 @@ void mm_exe(struct restore *r)
 		.start_stack = mm->start_stack,
 		.arg_start = mm->arg_start, .arg_end = mm->arg_end,
 		.env_start = mm->env_start, .env_end = mm->env_end,
-		.auxv = (__u64 *)mm->auxv, .auxv_size = auxv_bytes(mm),
+		.auxv = (__u64 *)mm->auxv, .auxv_size = auxv_bytes(mm), .exe_fd = exe,
 	};
+
+	if (!map.auxv_size)
+		map.auxv = NULL;
+	return with_cap(r, CAP_CHECKPOINT_RESTORE,
+			sys_prctl(PR_SET_MM, PR_SET_MM_MAP, (long)&map, sizeof(map), 0));
+}
+
+void mm_exe(struct restore *r)
+{
+	const struct ctm_rec_mm *mm = r->mm;
+	char *path = restore_alloc(r, r->task->exe_len + 1);
 	long fd = -1;
 
 	memcpy(path, r->task->paths + r->task->cwd_len, r->task->exe_len);
@@ -102,13 +113,9 @@ void mm_exe(struct restore *r)
 		fd = -1;		/* deleted at home; its mappings were sent as contents */
 	else if (path[0])
 		restore_must(r, fd, "program %s", path);
-	map.exe_fd = fd;
-	if (!map.auxv_size)
-		map.auxv = NULL;
-	/* The kernel accepts only a file that the program's user may execute. */
-	restore_must(r, with_cap(r, CAP_CHECKPOINT_RESTORE,
-				 sys_prctl(PR_SET_MM, PR_SET_MM_MAP, (long)&map, sizeof(map), 0)),
-		     "program %s: memory map", path);
+	restore_must(r, layout_set(r, fd), "program %s: memory map", path);
+	if (path[0] || !r->task->exe_len)
+		r->exe_unnamed = fd < 0;
 	r->exe_fd = fd;
 	r->exe = path;
 	if (r->me)			/* the leader has already opened all files */
@@ -256,6 +263,9 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 	if (fd >= 0 && !files_guard(r, rec->id, flags & MAP_SHARED))
 		restore_fail(r, EBUSY, "memory at %llx: its home cannot report changes to the mapped file",
 			     rec->start);
+	/* If the kernel refuses the file, the process can do without its /proc/PID/exe. */
+	if (r->exe_unnamed && fd >= 0 && r->mm->start_code - rec->start < rec->end - rec->start)
+		layout_set(r, fd);
 	if (rec->flags & CTM_VMA_COMMON)
 		common_claim(r, rec);
 	else if (rec->flags & CTM_VMA_STAGED)

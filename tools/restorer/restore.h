@@ -113,6 +113,7 @@ struct restore {
 	int oom_adj, oom_min;	/* /proc/self/oom_score_adj, and the lowest that it may be set to */
 	int dump_filter;	/* /proc/self/coredump_filter */
 
+	bool exe_unnamed;	/* no path leads to the executable: use the file that has the code */
 	int exe_fd;		/* the executable, until its FILE record claims it, or -1 */
 	const char *exe;	/* its path */
 	const char *exe_recorded;	/* the same as in TASK, where it may begin with two slashes */

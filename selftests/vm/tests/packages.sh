@@ -67,10 +67,29 @@ packages_protected() {
 		loses n2 && as n1 "$ctl" recover "$GPID" && regains n2 && packages_ends
 }
 
+# packages_itself COMMAND: the shell and its subshell still have their own program after COMMAND.
+packages_itself() {
+	local same='read -r me _ </proc/self/stat && cmp /proc/$me/exe /bin/dash && /proc/$me/exe -c :'
+
+	installs /bin/dash n1 n2 &&
+		packages_job /media/file "(until [ -e \$0.2 ]; do sleep 0.5; done; $same) & :" \
+			"$same && wait \$!" && eval "$1" && packages_ends
+}
+
+packages_restores() { as n1 "$ctl" restore -d "$IMAGE"; }
+packages_on_host() { packages_itself 'move n2 && installs /bin/false n2 && move n1 && move n2'; }
+packages_at_home() { packages_itself 'installs /bin/false n1 && move n2 && move n1'; }
+packages_before() { packages_itself 'installs /bin/false n1 && keep && put_down && packages_restores'; }
+packages_after() { packages_itself 'keep && put_down && installs /bin/false n1 && packages_restores && move n2'; }
+
 packages_tests() {
 	add debug "packages: two guests read a replaced file" test_packages readers local
 	add -     "packages: two jobs with a replaced file wait on disk" test_packages parked
 	add debug "packages: a job leaves the last host that has its open file" test_packages last_host local
 	add -     "packages: a checkpoint has two versions of a program" test_packages two_versions
 	add -     "packages: a protected job outlives an upgrade of its home" test_packages protected
+	add debug "packages: the program is replaced on its host" test_packages on_host
+	add -     "packages: the program is replaced at home" test_packages at_home
+	add -     "packages: the program is replaced before a checkpoint" test_packages before
+	add -     "packages: the program is replaced after a checkpoint" test_packages after
 }
