@@ -389,6 +389,21 @@ static void take_device(const struct frame_head *head, const char *path)
 			    relay.job, entry + 1, strerror(-result));
 }
 
+/* Each later server has to watch the mounts of the first, because the job has those. */
+static void take_mounts(const void *list, size_t size)
+{
+	static size_t first_size;
+	static void *first;
+
+	if (started) {
+		link_send(&relay.link, FRAME_MOUNTS, 0, first, first_size);
+		return;
+	}
+	mounts_in_common(list, size, offer.text);
+	first = memcpy(must_alloc(size + 1), list, size);
+	first_size = size;
+}
+
 /* A new server has answered. If its machine has booted since, was everything safe? */
 static void judge_boot(const struct frame_head *ready)
 {
@@ -422,8 +437,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 		relay.ready = begun;
 		break;
 	case FRAME_READY:
-		if (!started)
-			mounts_in_common(data, head->size, offer.text);
+		take_mounts(data, head->size);
 		/* The job does not need what it has left on its first home. */
 		if (!(head->flags & FRAME_F_ADOPTED) || adopted)
 			judge_boot(head);

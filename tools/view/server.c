@@ -50,6 +50,7 @@ static uint32_t opcode;		/* of the request that is being executed */
 static const struct fuse_in_header *request;
 static int wake;		/* an eventfd */
 static int mount_table;		/* reports changes by POLLPRI */
+static char *first_mounts;	/* from FRAME_MOUNTS, or NULL */
 static uint64_t mounts_due;	/* when to look at them, or 0 */
 static uint64_t stop_by;	/* 0 until the node stops */
 static uint32_t kernel_flags;	/* from its FUSE_INIT */
@@ -286,8 +287,8 @@ static bool send_replaced(void)
 	char path[PATH_MAX];
 	bool any = false;
 
-	for (const char *entry = server.mounts; *entry; entry += strlen(entry) + 1) {
-		if (server.adopted || !mounts_replaced(entry))
+	for (const char *entry = first_mounts ?: server.mounts; *entry; entry += strlen(entry) + 1) {
+		if (server.adopted || !strchr(entry, '\n') || !mounts_replaced(entry))
 			continue;
 		snprintf(path, sizeof(path), "%.*s", (int)strcspn(entry, "\n"), entry);
 		link_send(&server.link, FRAME_REPLACED, 0, path, strlen(path) + 1);
@@ -352,6 +353,11 @@ static void handle_frame(const struct frame_head *head, void *data)
 		break;
 	case FRAME_CREDS:
 		take_credentials(data, head->size);
+		break;
+	case FRAME_MOUNTS:
+		free(first_mounts);
+		first_mounts = memcpy(must_alloc(head->size + 2), data, head->size);
+		mounts_due = now_ms();
 		break;
 	case FRAME_RUNS:
 		note_running();

@@ -39,6 +39,7 @@ enum frame_type {
 	FRAME_CREDS	= 33,	/* struct creds_frame */
 	FRAME_RUNS	= 34,	/* the restore has been committed */
 	FRAME_CHECKED	= 35,	/* answers FRAME_CHECK */
+	FRAME_MOUNTS	= 36,	/* the list of the first FRAME_READY that this relay has had */
 	/* to the relay */
 	FRAME_READY	= 48,	/* answers FRAME_BEGIN, with the list of mounts_describe();
 				 * @node identifies the boot of its machine
