@@ -89,6 +89,15 @@ static bool removed_ok(const char *s, u32 len, u32 n)
 	return true;
 }
 
+bool ctm_file_is_installed(const struct ctm_rec_file *f)
+{
+	const u32 type = 0170000, regular = 0100000, o_path = 010000000;
+
+	return f->kind == CTM_FILE_PATH && (f->mode & type) == regular && !(f->oflags & o_path) &&
+	       f->u[1] == 1 && f->path_len > 5 &&
+	       (!memcmp(f->path, "/usr/", 5) || !memcmp(f->path, "/opt/", 5));
+}
+
 bool ctm_usage_ok(const struct ctm_usage *u, u64 *sum)
 {
 	const u64 *n;

@@ -1040,6 +1040,15 @@ struct ctm_rec_waits {
 	__u64 took;
 };
 
+#define CTM_INSTALLED_MAX	(256u << 20)	/* saved of all such files together */
+/**
+ * ctm_file_is_installed() - check whether a checkpoint's open file may belong to a package
+ * @f: a validated FILE record
+ *
+ * Return: true for a regular file of root's in /usr or /opt that had no writer.
+ */
+bool ctm_file_is_installed(const struct ctm_rec_file *f);
+
 /**
  * ctm_usage_ok() - check that usage counters are small enough to be added without overflow
  * @u: the counters

@@ -314,6 +314,24 @@ static bool keeps_settings(struct ctm_dump *c, const struct ctm_open *o, struct 
 	return true;
 }
 
+/* An upgrade may replace a script or an archive that is not mapped. */
+static bool keeps_installed(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	struct ctm_files *t = &ctm_state(c)->files;
+	const struct ctm_open *other;
+
+	if (!c->checkpoint || c->increment || !o->ident || !ctm_file_is_installed(r) ||
+	    r->isize > CTM_INSTALLED_MAX - t->installed_bytes || !keeps_contents(c, o->file))
+		return false;
+	for (other = t->o; other < t->o + t->n; other++)
+		if (other->ident == o->ident && (other->kind == CTM_FILE_MAPPED || other < o))
+			return false;		/* one copy serves all */
+	t->installed_bytes += r->isize;
+	r->size = r->isize;
+	r->u[2] = r->mtime_ns;
+	return true;
+}
+
 /* ---- the records ---- */
 
 /*
@@ -396,7 +414,8 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 		   (o->kind == CTM_FILE_MAPPED && r->u[4] == CTM_SAVED_CONTENTS);
 	if (contents && o->kind != CTM_FILE_MAPPED)
 		r->handle = ctm_stage_object(c, o->file, &staged);
-	if (keeps_temporary(c, o, r, name, room) || keeps_settings(c, o, r, name, room))
+	if (keeps_temporary(c, o, r, name, room) || keeps_settings(c, o, r, name, room) ||
+	    keeps_installed(c, o, r))
 		r->u[3] = contents = true;
 	err = ctm_put_buf(c, CTM_REC_FILE, sizeof(*r) + r->path_len);
 	if (!err && contents)

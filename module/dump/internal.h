@@ -453,6 +453,7 @@ struct ctm_files {
 	u32 *hash;			/* ids hashed by file, except for mapping-only entries */
 	u32 *inodes;			/* all ids, hashed by inode; allocated with @hash */
 	unsigned int hash_bits;
+	u64 installed_bytes;		/* of open files of packages that the checkpoint has */
 	struct ctm_fdent *fd;
 	unsigned int nfds, fd_room;
 	struct hlist_head late_entries;	/* of epolls; see ctm_epoll_late_entries() */

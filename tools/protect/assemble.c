@@ -370,6 +370,8 @@ static void put_file(const struct ctm_rec *rec, struct state *state)
 	static const struct ctm_rec like = { CTM_REC_FILEDATA, CTM_REC_F_MUST, 0 };
 	static uint64_t copy[(sizeof(struct ctm_rec_file) + CTM_PATH_MAX) / sizeof(uint64_t)];
 	struct ctm_rec_file *file = memcpy(copy, rec + 1, rec->len);
+	bool may_have_copy = !file->u[4] &&
+			     (file->kind == CTM_FILE_MAPPED || ctm_file_is_installed(file));
 	struct numbers numbers = { 0 };
 
 	if (file->kind == CTM_FILE_HOME && file->handle - CTM_STREAM(0) < CTM_STREAMS) {
@@ -380,8 +382,7 @@ static void put_file(const struct ctm_rec *rec, struct state *state)
 	if (file->kind == CTM_FILE_PATH && file->peer && CTM_HELD_FD(file->peer) < CTM_STREAMS &&
 	    !state->stream[CTM_HELD_FD(file->peer)].needed)
 		state->stream[CTM_HELD_FD(file->peer)].handle = CTM_HELD_HANDLE(file->peer);
-	for (size_t i = 0; file->kind == CTM_FILE_MAPPED && !file->u[4] && i < replay.mapped.count;
-	     i++) {
+	for (size_t i = 0; may_have_copy && i < replay.mapped.count; i++) {
 		const struct mapped_file *m = (const void *)(replay.mapped.items[i] + 1);
 
 		if (!is_mapped_file(m, file))
@@ -389,7 +390,11 @@ static void put_file(const struct ctm_rec *rec, struct state *state)
 		numbers = numbers_of(replay.mapped.items[i], sizeof(*m) + m->path_len);
 		file->size = m->size;
 		file->u[2] = (uint64_t)m->mtime_ns;
-		file->u[4] = CTM_SAVED_CONTENTS;
+		if (file->kind == CTM_FILE_MAPPED)
+			file->u[4] = CTM_SAVED_CONTENTS;
+		else
+			file->u[3] = 1;
+		break;
 	}
 	put_record(rec, file, rec->len, 0);
 	for (uint64_t at = 0; numbers.run && at < file->size; at += FILEDATA_MAX) {

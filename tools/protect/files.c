@@ -128,6 +128,11 @@ static int keep_mapped(struct job_files *f, struct chain *c, const struct ctm_re
 	for (size_t i = 0; i < f->count; i++)
 		if (is_mapped_file(f->mapped[i], file))
 			return 0;
+	if (file->kind == CTM_FILE_PATH) {
+		if (file->isize > CTM_INSTALLED_MAX - f->installed_bytes)
+			return 0;
+		f->installed_bytes += file->isize;
+	}
 	m = must(malloc(sizeof(*m) + file->path_len));
 	*m = (struct mapped_file){ file->isize, file->mtime_ns, file->path_len };
 	memcpy(m->path, file->path, file->path_len);
@@ -189,7 +194,8 @@ int files_take(struct job_files *f, struct chain *c, const struct ctm_rec *rec)
 	case CTM_REC_FILE:
 		if (file->kind == CTM_FILE_PATH && file->u[4] == CTM_SAVED_WRITTEN)
 			return sync_output(f, file);
-		return file->kind == CTM_FILE_MAPPED ? keep_mapped(f, c, file) : 0;
+		if (file->kind == CTM_FILE_MAPPED || ctm_file_is_installed(file))
+			return keep_mapped(f, c, file);
 	}
 	return 0;
 }
@@ -210,4 +216,5 @@ void files_free(struct job_files *f)
 		free(f->mapped[--f->count]);
 	free(f->mapped);
 	f->mapped = NULL;
+	f->installed_bytes = 0;
 }

@@ -2,24 +2,24 @@
 #
 # Packages are upgraded while jobs use their files, and not on all nodes at once.
 
-# test_packages TEST [local]: each node has its own /media, which may be one of local_paths.
+# test_packages TEST [local]: each node has its own /opt, which may be one of local_paths.
 test_packages() {
 	local status=0 n
 
-	for n in n1 n2; do on $n mount -t tmpfs -o mode=755 none /media || return; done
-	[ $# = 1 ] || edit_configuration 's|^ *local_paths.*|& /media|' n1 n2 || return
+	for n in n1 n2; do on $n mount -t tmpfs -o mode=755 none /opt || return; done
+	[ $# = 1 ] || edit_configuration 's|^ *local_paths.*|& /opt|' n1 n2 || return
 	STEP=$SHARED/step.$count
 	"packages_$1" || { status=1; logged_lines; }
-	edit_configuration '/^ *local_paths/s| /media$||' n1 n2 && on n1 umount -l /media &&
-		on n2 umount -l /media && return $status
+	edit_configuration '/^ *local_paths/s| /opt$||' n1 n2 && on n1 umount -l /opt &&
+		on n2 umount -l /opt && return $status
 }
 
-# installs FILE NODE...: replace /media/file with a copy of FILE, as dpkg does.
+# installs FILE NODE...: replace /opt/file with a copy of FILE, as dpkg does.
 installs() {
 	local n
 
 	for n in "${@:2}"; do
-		on "$n" sh -c 'cp -pL "$0" /media/new && mv /media/new /media/file' "$1" || return
+		on "$n" sh -c 'cp -pL "$0" /opt/new && mv /opt/new /opt/file' "$1" || return
 	done
 }
 
@@ -29,7 +29,7 @@ packages_job() {
 		until [ -e "$0.2" ]; do sleep 0.5; done; '"$3 && exit 7" "$STEP") && poll 60 has_logged ready
 }
 
-packages_reader() { packages_job sh 'exec 3</media/file' 'cmp - /bin/true <&3' "$@"; }
+packages_reader() { packages_job bash 'exec 3</opt/file' 'cmp - /bin/true <&3' "$@"; }
 packages_ends() { allow_step 2 && ends_with_7; }
 
 # Each job is a reason why the other's removed file is open elsewhere.
@@ -54,15 +54,15 @@ packages_last_host() {
 
 # The shell maps its host's copy, and its child the next version through the view.
 packages_two_versions() {
-	installs /bin/dash n1 n2 && packages_job /media/file : \
-		'/media/file -c "echo both; until [ -e $0.3 ]; do sleep 0.5; done; [[ bash ]]"' &&
+	installs /bin/dash n1 n2 && packages_job /opt/file : \
+		'/opt/file -c "echo both; until [ -e $0.3 ]; do sleep 0.5; done; [[ bash ]]"' &&
 		move n2 && installs /bin/bash n1 && allow_step 2 && poll 60 has_logged both && keep &&
 		put_down && as n1 "$ctl" restore -d "$IMAGE" && allow_step 3 && ends_with_7
 }
 
 # The restart of n2's daemon begins a new chain after the upgrade.
 packages_protected() {
-	installs /bin/dash n1 n2 && packages_job /media/file : : --protect 1s && move n2 &&
+	installs /bin/dash n1 n2 && packages_job /opt/file : : --protect 1s && move n2 &&
 		kill_daemon n2 && installs /bin/false n1 && ctl n2 up && is_saved && is_saved &&
 		loses n2 && as n1 "$ctl" recover "$GPID" && regains n2 && packages_ends
 }
@@ -72,7 +72,7 @@ packages_itself() {
 	local same='read -r me _ </proc/self/stat && cmp /proc/$me/exe /bin/dash && /proc/$me/exe -c :'
 
 	installs /bin/dash n1 n2 &&
-		packages_job /media/file "(until [ -e \$0.2 ]; do sleep 0.5; done; $same) & :" \
+		packages_job /opt/file "(until [ -e \$0.2 ]; do sleep 0.5; done; $same) & :" \
 			"$same && wait \$!" && eval "$1" && packages_ends
 }
 
@@ -81,6 +81,16 @@ packages_on_host() { packages_itself 'move n2 && installs /bin/false n2 && move 
 packages_at_home() { packages_itself 'installs /bin/false n1 && move n2 && move n1'; }
 packages_before() { packages_itself 'installs /bin/false n1 && keep && put_down && packages_restores'; }
 packages_after() { packages_itself 'keep && put_down && installs /bin/false n1 && packages_restores && move n2'; }
+
+packages_saved_reader() {
+	installs /bin/true n1 && packages_reader && keep && put_down && installs /bin/cat n1 &&
+		packages_restores && packages_ends
+}
+
+packages_protected_reader() {
+	installs /bin/true n1 n2 && packages_reader --protect 1s --to n2 && installs /bin/cat n1 &&
+		is_saved && loses n2 && as n1 "$ctl" recover "$GPID" && regains n2 && packages_ends
+}
 
 packages_tests() {
 	add debug "packages: two guests read a replaced file" test_packages readers local
@@ -92,4 +102,6 @@ packages_tests() {
 	add -     "packages: the program is replaced at home" test_packages at_home
 	add -     "packages: the program is replaced before a checkpoint" test_packages before
 	add -     "packages: the program is replaced after a checkpoint" test_packages after
+	add -     "packages: an open file is replaced after a checkpoint" test_packages saved_reader
+	add -     "packages: the home replaces a protected guest's open file" test_packages protected_reader local
 }

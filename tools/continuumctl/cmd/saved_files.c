@@ -2,8 +2,9 @@
 /*
  * The files of a checkpoint's process at the restore; see saved_files.h.
  *
- * A mapped file, or an open one in /etc, that has been replaced or removed becomes a memfd with the
- * saved contents. If it was being written, others may look for it, so it is created again under its
+ * A mapped file, or an open one in /etc, /usr or /opt, that has been replaced or removed becomes a
+ * memfd with the saved contents.
+ * If it was being written, others may look for it, so it is created again under its
  * name instead. So is a temporary file that was open for writing.
  */
 #include <errno.h>
@@ -494,7 +495,8 @@ int saved_files_accept_changes(struct saved_files *s, int64_t made_ns)
 	for (uint32_t i = 0; !error && i < s->count; i++) {
 		struct saved_file *f = s->file[i];
 
-		if (!f || f->rec->kind != CTM_FILE_PATH || !was_constant(f) || has_contents(f))
+		if (!f || f->rec->kind != CTM_FILE_PATH || !was_constant(f) ||
+		    (has_contents(f) && !ctm_file_is_installed(f->rec)))
 			continue;
 		f->made_ns = made_ns;
 		error = as_process(accept_change, f, OUTPUT_KEEP);
@@ -509,7 +511,7 @@ int saved_files_decide(struct saved_files *s)
 	for (uint32_t i = 0; !error && i < s->count; i++) {
 		struct saved_file *f = s->file[i];
 
-		if (!has_contents(f) || !f->differs || f->memfd)
+		if (!has_contents(f) || !f->differs || f->memfd || f->rewritten)
 			continue;
 		if (f->rec->kind == CTM_FILE_PATH && !f->gone && !was_constant(f))
 			continue;	/* saved_files_cut() looks at it */
