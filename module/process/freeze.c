@@ -34,6 +34,7 @@
 
 /* Limit on repeating a freeze because a thread stopped where it cannot be dumped. */
 #define SETTLE_TRIES	20
+#define IDLE_STEPS	100	/* in a row, in which no thread leaves the vDSO */
 #define RECAPTURES	8	/* of one process in a row, so that the others get their turn */
 #define STRAY_DEPTH	32	/* ancestors that are looked at; a user can nest any number */
 
@@ -148,7 +149,7 @@ static void hide_interrupts(struct ctm_process *p)
 	rcu_read_unlock();
 }
 
-static bool in_vdso(struct task_struct *t)
+bool ctm_in_vdso(struct task_struct *t)
 {
 	unsigned long ip = 0, start = 0, size = 0;
 
@@ -166,7 +167,7 @@ const char *ctm_unsettled(struct task_struct *t)
 {
 	if (t->vfork_done)
 		return "is between vfork and exec";
-	return in_vdso(t) ? "is reading the clock in the vDSO" : NULL;
+	return ctm_in_vdso(t) ? "is reading the clock in the vDSO" : NULL;
 }
 
 static bool all_settled(struct ctm_process *p)
@@ -305,6 +306,55 @@ static int begin_freeze(struct ctm_process *p, bool unnoticed, char *why)
 	return err;
 }
 
+/* A 32-bit program makes all its system calls from the vDSO. */
+static bool can_leave_vdso(struct task_struct *t)
+{
+	struct pt_regs regs;
+
+	return !task_is_stopped_or_traced(t) && ctm_in_vdso(t) && ctm_task_regs(t, &regs) &&
+	       user_64bit_mode(&regs);
+}
+
+static unsigned int count_in_vdso(struct ctm_process *p)
+{
+	struct task_struct *g, *t;
+	unsigned int n = 0;
+
+	rcu_read_lock();
+	for_each_process_thread(g, t)
+		n += in_capsule(t, p) && is_live(t) && can_leave_vdso(t);
+	rcu_read_unlock();
+	return n;
+}
+
+/*
+ * Many threads that read the clock are never all outside the vDSO by chance. So thaw and freeze
+ * repeatedly, while freeze_guard.c keeps those frozen that have got out.
+ */
+static int step_out_of_vdso(struct ctm_process *p, struct task_struct *caller,
+			    unsigned int timeout_ms, ktime_t until, char *why)
+{
+	unsigned int n, us, fewest = UINT_MAX, idle = 0;
+	int err = 0;
+
+	if (!ctm_freeze_can_step())
+		return 0;
+	WRITE_ONCE(p->stepping, true);
+	while (!err && !READ_ONCE(p->held) && ktime_before(ktime_get(), until) &&
+	       idle < IDLE_STEPS && (n = count_in_vdso(p)) && !set_frozen(p, false)) {
+		idle = n < fewest ? 0 : idle + 1;
+		fewest = min(n, fewest);
+		us = min(100 + 20 * n, 5000u);
+		usleep_range(us, 2 * us);
+		/* Only a thaw of the frozen cgroup releases the threads that were kept. */
+		while ((err = set_frozen(p, true)) == -ENOMEM)
+			msleep(20);
+		err = err ?: wait_frozen(p, caller, ktime_add_ms(ktime_get(), timeout_ms), why);
+	}
+	WRITE_ONCE(p->stepping, false);
+	return err;
+}
+
 static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		  bool unnoticed, char *why)
 {
@@ -325,7 +375,8 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		err = begin_freeze(p, unnoticed, why);
 		if (err)
 			return err;
-		err = wait_frozen(p, caller, deadline, why);
+		err = wait_frozen(p, caller, deadline, why) ?:
+		      step_out_of_vdso(p, caller, timeout_ms, deadline, why);
 		if (err)
 			goto err_thaw;
 		hide_interrupts(p);

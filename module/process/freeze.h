@@ -112,6 +112,11 @@ const char *ctm_unsettled(struct task_struct *t);
  */
 bool ctm_task_regs(struct task_struct *t, struct pt_regs *regs);
 
+/* Would @t, which is frozen or current, go on inside the vDSO? */
+bool ctm_in_vdso(struct task_struct *t);
+
+/* Does ctm_process.stepping work on this kernel? */
+bool ctm_freeze_can_step(void);
 int ctm_freeze_guard_init(void);
 void ctm_freeze_guard_exit(void);
 

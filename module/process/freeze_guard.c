@@ -4,6 +4,8 @@
  *
  * If the capsule lies in a delegated cgroup, its user may move a task out, and that thaws it. All
  * that follows a freeze relies on the tasks standing still. No hook can veto such a move.
+ *
+ * This file also keeps some tasks frozen during a thaw, because the freezer acts only on a cgroup.
  */
 #include <linux/cgroup.h>
 #include <linux/cred.h>
@@ -47,8 +49,45 @@ static struct kprobe *probe =
 	&(struct kprobe){ .symbol_name = "cgroup_attach_task", .pre_handler = on_attach };
 static bool guarding;
 
+/*
+ * cgroup_leave_frozen() does the same if the cgroup is freezing again. The last thaw takes the
+ * siglock after the end of the stepping, so it clears the flag for good.
+ */
+static int on_leave(struct kprobe *kp, struct pt_regs *regs)
+{
+	bool always_leave = (u8)regs->di;
+	struct ctm_process *p;
+	unsigned long flags;
+
+	if (always_leave)	/* the caller may hold the siglock */
+		return 0;
+	rcu_read_lock();
+	p = ctm_process_in_cgroup(task_dfl_cgroup(current));
+	if (p && READ_ONCE(p->stepping) && !ctm_in_vdso(current)) {
+		spin_lock_irqsave(&current->sighand->siglock, flags);
+		if (READ_ONCE(p->stepping)) {
+			current->jobctl |= JOBCTL_TRAP_FREEZE;
+			set_thread_flag(TIF_SIGPENDING);
+		}
+		spin_unlock_irqrestore(&current->sighand->siglock, flags);
+	}
+	rcu_read_unlock();
+	return 0;
+}
+NOKPROBE_SYMBOL(on_leave);
+
+static struct kprobe *leave_probe =
+	&(struct kprobe){ .symbol_name = "cgroup_leave_frozen", .pre_handler = on_leave };
+static bool can_step;
+
+bool ctm_freeze_can_step(void)
+{
+	return can_step;
+}
+
 int ctm_freeze_guard_init(void)
 {
+	can_step = !ctm_redirects_register(&leave_probe, 1);
 	guarding = !ctm_redirects_register(&probe, 1);
 	if (!guarding)
 		pr_warn("continuum: cannot probe cgroups: users can thaw frozen jobs, so do not set allow_root\n");
@@ -57,6 +96,8 @@ int ctm_freeze_guard_init(void)
 
 void ctm_freeze_guard_exit(void)
 {
+	if (can_step)
+		ctm_redirects_unregister(&leave_probe, 1);
 	if (guarding)
 		ctm_redirects_unregister(&probe, 1);
 }

@@ -67,7 +67,16 @@ test_baseline_option() {
 		{ cat "$work/said"; return 1; }
 }
 
+test_spinners() {
+	local image=$SHARED/image.$count
+
+	start spinners && as n1 "$ctl" migrate "$GPID" n2 >"$work/said" && note "$(cat "$work/said")" &&
+		move n1 && as n1 "$ctl" checkpoint --kill "$GPID" "$image" &&
+		as n1 "$ctl" restore -d "$image" && stop
+}
+
 abi_tests() {
+	add debug "abi: many threads in the vDSO" test_spinners
 	add gate,debug "abi: a checkpoint of another kernel build" test_other_build
 	add - "abi: no room in the vDSO, and a later version" test_no_room_for_jump
 	add - "abi: another layout of the extended state" test_other_layout
