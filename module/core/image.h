@@ -133,6 +133,7 @@ enum ctm_rec_type {
 	CTM_REC_RAW_CLOCK	= 63,
 	/* optional; read by the module; __u64: GPID of the latest child of a distributed fork */
 	CTM_REC_LAST_CHILD	= 64,
+	CTM_REC_ALIVE		= 65,	/* optional, empty; the source is still at work */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 

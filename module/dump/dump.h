@@ -112,6 +112,7 @@ struct ctm_dump {
 	const void *tty;		/* struct ctm_tty_state saved by the keeper, or NULL */
 	size_t tty_len;
 	u64 records, pages;		/* counted by ctm_put_* */
+	unsigned long alive_due;	/* jiffies at which to send ALIVE; 0 at first */
 	void *buf;			/* CTM_REC_MAX bytes of scratch for records */
 	void *priv;			/* struct ctm_dump_state, until ctm_dump_done() */
 	/* Optional. Checks the right to read @tasks, once a change of them would be noticed. */

@@ -1108,12 +1108,12 @@ static inline u64 ctm_from_head(const struct ctm_dump *c, u64 left)
 __printf(3, 4) int ctm_fail(struct ctm_dump *c, int err, const char *fmt, ...);
 
 /**
- * ctm_dump_killed() - check for the end of a dump, in a loop that may write no record for long
+ * ctm_dump_go_on() - check for a kill, and keep the connection alive, in a loop without records
  * @c: the dump
  *
  * Return: 0, -EINTR if the caller was killed, or -ESRCH if the process was.
  */
-int ctm_dump_killed(struct ctm_dump *c);
+int ctm_dump_go_on(struct ctm_dump *c);
 
 /**
  * ctm_put_record() - write the record whose payload is in c->buf, after the room for its header

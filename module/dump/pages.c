@@ -361,7 +361,7 @@ int ctm_area_walk(struct ctm_batch *b, const struct ctm_area *a, ctm_batch_fn *f
 		while (b->n)
 			put_page(b->page[--b->n]);
 		if (!err && b->c)
-			err = ctm_dump_killed(b->c);
+			err = ctm_dump_go_on(b->c);
 		cond_resched();
 	}
 	return err;

@@ -158,10 +158,28 @@ int ctm_put_filedata(struct ctm_dump *c, u32 id, u64 off, u32 len)
 	return ctm_put_buf(c, CTM_REC_FILEDATA, sizeof(*r) + len);
 }
 
-int ctm_dump_killed(struct ctm_dump *c)
+#define ALIVE_EVERY	(5 * HZ)
+
+/* The destination gives up a silent connection. With @c->verify, each stop-and-copy tries this. */
+static int keep_alive(struct ctm_dump *c)
+{
+	static const struct ctm_rec alive = { .type = CTM_REC_ALIVE };
+
+	if (!c->to || c->fork || !c->priv || !c->records)
+		return 0;
+	if (!c->alive_due)
+		c->alive_due = jiffies + (c->verify && !c->tracker ? 0 : ALIVE_EVERY);
+	if (time_before(jiffies, c->alive_due))
+		return 0;
+	c->alive_due = jiffies + ALIVE_EVERY;
+	c->records++;
+	return c->sink->record(c->sink, &alive, sizeof(alive));
+}
+
+int ctm_dump_go_on(struct ctm_dump *c)
 {
 	if (fatal_signal_pending(current))
 		return -EINTR;
 	return READ_ONCE(c->leader->signal->flags) & SIGNAL_GROUP_EXIT ?
-	       ctm_fail(c, -ESRCH, "the process was killed") : 0;
+	       ctm_fail(c, -ESRCH, "the process was killed") : keep_alive(c);
 }

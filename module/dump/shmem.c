@@ -184,7 +184,7 @@ static int put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *
 		if (memchr_inv(ctm_filedata_buf(c), 0, n))
 			err = ctm_put_filedata(c, o->id, at - n, n);
 		else
-			err = ctm_dump_killed(c);
+			err = ctm_dump_go_on(c);
 	}
 	return err;
 }

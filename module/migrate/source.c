@@ -941,6 +941,15 @@ static int choose_method(struct ctm_mig_src *j)
 	return j->held_back ? 0 : -ENOMEM;
 }
 
+/* This takes long for a large tree, so it comes before any timeout or freeze. */
+static void measure_size(struct ctm_mig_src *j)
+{
+	struct ctm_info info;
+
+	ctm_process_info(j->p, &info);
+	j->size = ctm_source_size(j->p, j->leader, info.rss);
+}
+
 /* Take an extra freeze, unknown to the state machine, from before the OFFER to the end. */
 static int freeze_early(struct ctm_mig_src *j)
 {
@@ -985,8 +994,10 @@ void ctm_source_run(struct ctm_mig_src *j)
 	}
 	if (!err)
 		err = preflight(j);
-	if (!err)
+	if (!err) {
+		measure_size(j);
 		err = choose_method(j) ?: freeze_early(j);
+	}
 	if (!err)
 		err = ctm_outcome_reserve(&j->m.id, true);
 	if (err) {

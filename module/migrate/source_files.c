@@ -105,7 +105,7 @@ static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o, bool first
 				(ctm_privileged(j->p) ? CTM_HO_OFFER_PRIVILEGED : 0) |
 				(j->cluster ? CTM_HO_OFFER_CLUSTER : 0));
 	if (first)
-		o->rss = cpu_to_le64(ctm_source_size(j->p, j->leader, le64_to_cpu(o->rss)));
+		o->rss = cpu_to_le64(j->size);
 	o->nidents = cpu_to_le32(j->cap.nidents);
 	o->ident_bytes = cpu_to_le32(j->cap.idents_len);
 	j->mono_tx = ktime_get_ns() + j->mono_ns;

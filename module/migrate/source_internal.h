@@ -92,6 +92,7 @@ struct ctm_mig_src {
 	bool more;			/* another attempt may follow */
 	bool resume;			/* a suspended process may migrate, and then runs */
 	bool cluster;			/* the cluster decided it, so it costs one TTL hop */
+	u64 size;			/* bytes of memory that the OFFER announces */
 	bool cancelled;			/* by CTM_MIGRATE_CANCEL */
 	u32 flags;			/* CTM_MIGRATE_* */
 	u32 max_downtime_ms;		/* or 0 for the node's setting */

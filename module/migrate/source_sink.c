@@ -78,7 +78,7 @@ static int release_held_back(struct ctm_mig_src *j)
 static bool hold_back(struct ctm_mig_src *j, const struct ctm_rec *rec, u32 len)
 {
 	if (rec->type == CTM_REC_FD || rec->type == CTM_REC_VMA || rec->type == CTM_REC_PAGES ||
-	    len > HELD_BACK_MAX - j->held_len)
+	    rec->type == CTM_REC_ALIVE || len > HELD_BACK_MAX - j->held_len)
 		return false;
 	memcpy(j->held_back + j->held_len, rec, len);
 	j->held_len += len;
@@ -115,8 +115,8 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 		return send_early(j, rec);
 	if (j->holding)
 		err = release_held_back(j);
-	return err ?: send_bytes(j, rec, len,
-				 rec->type != CTM_REC_END && rec->type != CTM_REC_SYNC);
+	return err ?: send_bytes(j, rec, len, rec->type != CTM_REC_END &&
+				 rec->type != CTM_REC_SYNC && rec->type != CTM_REC_ALIVE);
 }
 
 static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
