@@ -41,12 +41,13 @@
 #define PER_USER_MAX	1024u	/* incoming from one peer, on all channels that charge a user */
 
 /*
- * One AES-GCM key is safe for about 2^24 records of up to 16 KiB (RFC 8446, section 5.5). There is
- * no key update. A connection that reaches the limit is aborted, and its user must open another,
- * which has new keys. Long-lived links (remote files, terminals) reconnect by themselves and resend
- * unacknowledged data. A handoff of more than 256 GiB fails.
+ * After 2^30 records of 16 KiB under one AES-GCM key, an attacker's advantage is below 2^-48 (Luykx
+ * and Paterson, "Limits on Authenticated Encryption Use in TLS"). RFC 8446 suggests 2^24 records,
+ * but Linux 6.1 has no key update, and a handoff would then fail at 256 GiB, or at 32 GiB of single
+ * pages. A connection that reaches the limit is aborted, and its user must open another, which has
+ * new keys. Long-lived links (remote files, terminals) reconnect and resend unacknowledged data.
  */
-#define RECORDS_MAX	(1u << 24)
+#define RECORDS_MAX	(1u << 30)
 #define RECORD_BYTES	16384u
 #define CIPHER_BLOCK	16u
 
@@ -63,7 +64,7 @@ enum { CONN_ABORTED, CONN_HALF_OPEN, CONN_TLS };
 static unsigned int tls_records = RECORDS_MAX;	/* tests lower the limit */
 module_param(tls_records, uint, 0644);
 MODULE_PARM_DESC(tls_records,
-		 "TLS records that a connection may send before it is closed (default and maximum: 2^24)");
+		 "TLS records that a connection may send before it is closed (default and maximum: 2^30)");
 
 struct ctm_conn {
 	struct list_head all;		/* net.lock */

@@ -11,7 +11,7 @@ renewed() {
 	before=$(ports "$1")
 	for n in "${NODES[@]}"; do on "$n" sh -c 'echo 150 >/sys/module/continuum/parameters/tls_records'; done
 	sleep 4
-	for n in "${NODES[@]}"; do on "$n" sh -c 'echo 16777216 >/sys/module/continuum/parameters/tls_records'; done
+	for n in "${NODES[@]}"; do on "$n" sh -c 'echo 1073741824 >/sys/module/continuum/parameters/tls_records'; done
 	[ "$before" != "$(ports "$1")" ] || { echo "the same connections on $1: $before"; return 1; }
 }
 
