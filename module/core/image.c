@@ -101,12 +101,17 @@ bool ctm_file_is_installed(const struct ctm_rec_file *f)
 bool ctm_usage_ok(const struct ctm_usage *u, u64 *sum)
 {
 	const u64 *n;
+	u64 used;
 
 	for (n = &u->runtime; n <= &u->maxrss_kib; n++)
 		if (*n >= CTM_USAGE_MAX)
 			return false;
-	*sum += u->runtime + u->user + u->system;
-	return *sum < CTM_USAGE_MAX && u->dumped_core <= !!(u->who & CTM_USAGE_ZOMBIE);
+	/* The scheduler's count and the ticks measure the same time. */
+	used = u->user + u->system > u->runtime ? u->user + u->system : u->runtime;
+	if (used >= CTM_USAGE_MAX - *sum)
+		return false;
+	*sum += used;
+	return u->dumped_core <= !!(u->who & CTM_USAGE_ZOMBIE);
 }
 
 /* ---- one checker per record type; @data is aligned, and @len is at least record[].least ---- */

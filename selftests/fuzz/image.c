@@ -514,8 +514,9 @@ static const char *usage(struct seen *s, const void *data, u32 len)
 	PROMISED(u->who > CTM_USAGE_CHILDREN && u->who < CTM_USAGE_ZOMBIE ?
 		 s->threads && u->who == s->tid && !s->xstate_due : !s->threads);
 	PROMISED(u->runtime < CTM_USAGE_MAX && u->user < CTM_USAGE_MAX && u->system < CTM_USAGE_MAX);
-	s->used += u->runtime + u->user + u->system;
-	PROMISED(s->used < CTM_USAGE_MAX && u->told_user + u->told_system < 2 * CTM_USAGE_MAX);
+	PROMISED(u->user + u->system < CTM_USAGE_MAX);
+	s->used += u->user + u->system > u->runtime ? u->user + u->system : u->runtime;
+	PROMISED(s->used < CTM_USAGE_MAX && (u->told_user | u->told_system) < CTM_USAGE_MAX);
 	return NULL;
 }
 

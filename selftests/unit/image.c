@@ -442,7 +442,9 @@ static void threads(void)
 	OK(struct ctm_usage, CTM_REC_USAGE, 1, who, CTM_USAGE_ZOMBIE + 2 * 7);
 	US(3, dumped_core, 1);		/* not a zombie */
 	US(0, runtime, CTM_USAGE_MAX);
-	US(0, runtime, CTM_USAGE_MAX - 4000000);	/* the sum is too large */
+	US(0, runtime, CTM_USAGE_MAX - 1000);	/* the sum is too large */
+	/* A year on 256 CPUs. */
+	OK(struct ctm_usage, CTM_REC_USAGE, 0, runtime, 256ull * 365 * 86400 * 1000000000);
 	US(1, maxrss_kib, -1ull);
 	US(3, told_system, CTM_USAGE_MAX);
 	OK(struct ctm_usage, CTM_REC_USAGE, 2, system, CTM_USAGE_MAX / 2);

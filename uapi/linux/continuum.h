@@ -1617,7 +1617,7 @@ struct ctm_usage {
 #define CTM_USAGE_GONE		0u	/* exited threads; told_* cover the whole process */
 #define CTM_USAGE_CHILDREN	1u	/* reaped children and their descendants */
 #define CTM_USAGE_ZOMBIE	(1u << 31)	/* + twice a child's pid + one of the above */
-#define CTM_USAGE_MAX		(1ull << 61)	/* bound for each value and for total CPU time */
+#define CTM_USAGE_MAX		(1ull << 63)	/* bound for each value and for total CPU time */
 
 /**
  * struct ctm_land_usage - CTM_IOC_LAND_USAGE: restore the caller's resource usage (restorer)
@@ -2441,9 +2441,9 @@ struct ctm_serve {
  *	can read the inode of fd. No guard sees that, and it is not another user of the inode. The
  *	caller must own the inode or have CAP_SYS_ADMIN. ENOENT if there is no such open file.
  * @CTM_HOMEFS_DEVICE: Host. For tasks whose root is the view fd, stat(2) reports the host's device
- *	number start as end. If type is not 0, it also changes the bits CTM_VIEW_INO_TAG of the inode
- *	numbers of that device, for files whose ctime is after handle (seconds). Returns in fd a
- *	descriptor; closing it ends that.
+ *	number start as end. If type is not 0, it also changes the bits CTM_VIEW_INO_TAG of the
+ *	inode numbers of that device, for files whose ctime is after handle (seconds). Returns in fd
+ *	a descriptor; closing it ends that.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
