@@ -173,7 +173,8 @@ $(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/continuumd/mac
 	   $(O)/obj/continuumctl/cmd/ps_tree.o $(O)/obj/continuumctl/cmd/image_info.o \
 	   $(O)/obj/continuumctl/cmd/saved_sockets.o \
 	   $(O)/obj/continuumctl/cmd/peers.o $(O)/obj/continuumctl/util/baseline_peers.o \
-	   $(O)/libcontinuum.a
+	   $(O)/obj/view/records.o $(O)/obj/view/link.o $(O)/obj/view/util.o \
+	   $(O)/obj/common/message.o $(O)/obj/continuumd/log.o $(O)/libcontinuum.a
 	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lb2
 
 check-unit: $(O)/unit

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/config.h"
@@ -31,6 +32,7 @@
 #include "lib/base64.h"
 #include "lib/cluster.h"
 #include "lib/continuum.h"
+#include "view/relay.h"
 #include "../lib/ktap.h"
 #include "../unit/sample.h"
 
@@ -1184,6 +1186,34 @@ static int print_metrics(char **counters)
 	return 0;
 }
 
+struct relay relay;
+
+static void store_node(uint64_t id, uint32_t type)
+{
+	const struct node_record node = { .type = type, .born_ns = 1 };
+
+	records_store(&(struct frame_head){ .type = FRAME_NODE, .node = id, .size = sizeof(node) },
+		      &node);
+}
+
+/* A job looks at more files than the relay keeps. Those that it has open must stay known. */
+static void test_view_records(void)
+{
+	const uint64_t many = 1200000, every = 100000;
+
+	for (uint64_t id = 1; id <= many; id++) {
+		const struct file_record file = { .node = id };
+
+		if (id % every == 0)
+			records_store(&(struct frame_head){ .type = FRAME_FILE, .node = id,
+							    .size = sizeof(file) }, &file);
+		store_node(id, id % every == 1 ? S_IFDIR : S_IFREG);
+	}
+	for (uint64_t id = every; id <= many; id += every)
+		CHECK(records_birth(id) && records_birth(id - every + 1));
+	CHECK(!records_birth(2));
+}
+
 static const struct ktap_test tests[] = {
 	{ "gpid", test_gpid },
 	{ "base64", test_base64 },
@@ -1209,6 +1239,7 @@ static const struct ktap_test tests[] = {
 	{ "an event of a hostile name", test_hostile_event },
 	{ "peers fit on a screen", test_peers_fit },
 	{ "tree", test_tree },
+	{ "records of a view", test_view_records },
 	{ "image", test_image },
 	{ "image of a tree", test_image_of_tree },
 };

@@ -381,6 +381,8 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 
 	kept_withdraw(node);
 	report_file(file);
+	if (!S_ISDIR(node->mode))
+		node_report(node);	/* the relay may have dropped that record */
 	info->fh = file->by_id.key;
 	if (node_stat(node, &st) || !S_ISREG(node->mode))
 		return;
@@ -531,12 +533,15 @@ void files_sync(bool node_stops)
 
 /* ---- files of an earlier server ---- */
 
+static bool lacks_node;		/* of a file that is open for writing */
+
 void file_restore(uint64_t id, const struct file_record *record)
 {
 	struct node *node = node_of(record->node);
 
 	if (node && !file_of(id))
 		add_file(id, node, record);
+	lacks_node |= !node && record->flags & O_ACCMODE;
 }
 
 /* The table still has the file, so its node can be found without a name. */
@@ -584,8 +589,11 @@ static const char *reopen_file(struct file *file)
 
 bool files_reopen(void)
 {
-	bool harm = false;
+	bool harm = lacks_node;
 
+	if (lacks_node)
+		log_warning("process %s has lost an open file: it uses too many directories",
+			    server.job);
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
 		const char *lost;

@@ -91,6 +91,8 @@ int node_hold(struct node *node)
 {
 	node->held = true;
 	note_use(node);
+	if (node->parent && !S_ISDIR(node->mode))
+		node_report(node);
 	return 0;
 }
 
@@ -173,7 +175,7 @@ static bool is_same(const struct node *node, const struct statx *st)
 				  (!S_ISDIR(node->mode) || node->mount == st->stx_mnt_id)));
 }
 
-static void report_node(const struct node *node)
+void node_report(const struct node *node)
 {
 	size_t length = node->name ? strlen(node->name) : 0;
 	struct frame *frame = link_send(&server.link, FRAME_NODE, node->by_id.key, NULL,
@@ -183,7 +185,7 @@ static void report_node(const struct node *node)
 	*record = (struct node_record){
 		.parent = node->parent ? node->parent->by_id.key : 0, .ino = node->by_ino.key,
 		.born_ns = node->born_ns, .type = node->mode & S_IFMT, .locked = node->locked,
-		.mapped = node->mapped,
+		.mapped = node->mapped, .held = node->held,
 	};
 	strcpy(record->name, node->name ?: "");
 }
@@ -278,7 +280,7 @@ void node_set_locked(struct node *node, bool locked)
 	if (node->locked == locked)
 		return;
 	node->locked = locked;
-	report_node(node);
+	node_report(node);
 }
 
 void node_set_mapped(struct node *node, bool mapped)
@@ -286,7 +288,7 @@ void node_set_mapped(struct node *node, bool mapped)
 	if (node->mapped == mapped)
 		return;
 	node->mapped = mapped;
-	report_node(node);
+	node_report(node);
 }
 
 /* ---- finding a node again ---- */
@@ -349,7 +351,7 @@ static int open_by_name(struct node *node)
 	}
 	node->fd = fd;
 	if (update_node(node, &st))
-		report_node(node);
+		node_report(node);
 	note_use(node);
 	return 0;
 }
@@ -509,7 +511,7 @@ int node_stat(struct node *node, struct stat *st)
 	if (result)
 		return result;
 	if (update_node(node, &now))
-		report_node(node);
+		node_report(node);
 	convert_stat(node, &now, st);
 	return 0;
 }
@@ -568,7 +570,7 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	else
 		close(fd);
 	if (set_name(node, parent, name) || created)
-		report_node(node);
+		node_report(node);
 	note_use(node);
 	*entry = (struct fuse_entry_param){
 		.ino = node->by_id.key,
@@ -585,7 +587,7 @@ void node_renamed(struct node *parent, const char *name)
 		get_statx(node_fd(parent), name, &st) ? NULL : find_node(&st, parent, name);
 
 	if (node && set_name(node, parent, name))
-		report_node(node);
+		node_report(node);
 }
 
 struct node *node_enter_path(int fd)

@@ -2,23 +2,26 @@
 /*
  * The file server's records of nodes and open files, which the relay keeps for its successor.
  *
- * What exceeds the bound is not kept. After the loss of the server, the host's kernel then looks
- * the name up again, and an open file fails with EIO.
+ * When the bound is reached, the records of closed files go. After the loss of the server, the
+ * host's kernel looks their names up again. The server repeats a node's record at each open.
  */
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "relay.h"
 
 #define NODES_MAX	(512u << 10)
+#define DROP_MIN	4096		/* records that make a search worth its time */
 #define FILES_MAX	(128u << 10)
 #define KEPT_MAX	((CTM_KEPT_FILES + 8) * (size_t)FRAME_PAYLOAD_MAX)
 #define RECORD_MAX	(sizeof(struct node_record) + NAME_MAX + 1)
 
 struct record {
 	struct map_entry entry;
-	size_t size;
+	uint32_t size;
+	bool open;		/* of a node, during drop_closed() */
 	uint64_t data[];
 };
 
@@ -41,6 +44,34 @@ static void drop_record(struct map *map, struct record *record)
 	free(record);
 }
 
+static void drop_closed(void)
+{
+	static unsigned int rest;	/* the table may be full of directories */
+	struct map_entry *entry, *next;
+	struct record *record;
+
+	if (rest && --rest)
+		return;
+	for (entry = NULL; (entry = map_next(&files, entry)); ) {
+		record = find_record(&nodes, records_file(entry->key)->node);
+		if (record)
+			record->open = true;
+	}
+	for (entry = map_next(&nodes, NULL); entry; entry = next) {
+		const struct node_record *node;
+		bool open;
+
+		next = map_next(&nodes, entry);
+		record = container_of(entry, struct record, entry);
+		node = (const void *)record->data;
+		open = record->open || node->held;
+		record->open = false;
+		if (!open && node->type != S_IFDIR && !find_record(&kept, entry->key))
+			drop_record(&nodes, record);
+	}
+	rest = nodes.count > NODES_MAX - DROP_MIN ? DROP_MIN : 0;
+}
+
 static bool fits(const struct frame_head *head)
 {
 	if (head->type == FRAME_KEPT)
@@ -59,6 +90,8 @@ void records_store(const struct frame_head *head, const void *data)
 	struct record *record;
 
 	drop_record(map, find_record(map, head->node));
+	if (map == &nodes && nodes.count >= NODES_MAX)
+		drop_closed();
 	if (!fits(head))
 		return;
 	record = must_alloc(sizeof(*record) + head->size);

@@ -121,6 +121,7 @@ struct object_frame {
  * @type: the S_IFMT bits
  * @locked: 1 if the job may hold locks on it
  * @mapped: 1 if the job may have a mapping of it
+ * @held: 1 if the job may have opened it with O_PATH
  * @name: its name in @parent, with a NUL
  */
 struct node_record {
@@ -129,7 +130,8 @@ struct node_record {
 	int64_t born_ns;
 	uint32_t type;
 	uint16_t locked;
-	uint16_t mapped;
+	uint8_t mapped;
+	uint8_t held;
 	char name[];
 };
 
