@@ -690,6 +690,7 @@ static int serve(void)
 		return 1;
 	}
 	temporary_restore(&daemon_state.config);
+	park_init();
 	lsm_watch();
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);

@@ -146,7 +146,42 @@ static bool await_ctl(pid_t pid, uid_t uid)
 	return waitpid(pid, &status, 0) == pid && !status;
 }
 
-/* Run continuumctl, preferably the one that belongs to this program.  It logs its own errors. */
+static int first_ctl = -1;	/* continuumctl as it was at the daemon's start */
+
+static bool find_ctl(const char *name, char path[PATH_MAX])
+{
+	memset(path, 0, PATH_MAX);
+	if (readlink("/proc/self/exe", path, PATH_MAX - strlen(name) - 1) <= 0)
+		return false;
+	strcpy(strrchr(path, '/') + 1, name);
+	return !access(path, X_OK);
+}
+
+/* Find the continuumctl that belongs to this program, in a build tree or an installation. */
+static bool find_own_ctl(char path[PATH_MAX])
+{
+	return find_ctl("continuumctl", path) || find_ctl("../bin/continuumctl", path);
+}
+
+void park_init(void)
+{
+	char path[PATH_MAX];
+
+	if (find_own_ctl(path))
+		first_ctl = open(path, O_PATH | O_CLOEXEC);
+}
+
+/* After an upgrade, only the replaced continuumctl is sure to work with the loaded module. */
+static bool find_replaced_ctl(char path[PATH_MAX])
+{
+	char target[PATH_MAX] = "";
+
+	snprintf(path, PATH_MAX, "/proc/%d/fd/%d", daemon_pid, first_ctl);
+	return !is_orphan() && readlink(path, target, sizeof(target) - 1) > 0 &&
+	       strstr(target, " (deleted)");
+}
+
+/* Run continuumctl, which logs its own errors. */
 static bool run_ctl(uid_t uid, const char *command, const char *first, const char *second,
 		    const char *third)
 {
@@ -154,15 +189,14 @@ static bool run_ctl(uid_t uid, const char *command, const char *first, const cha
 		(char *)"continuumctl", (char *)command, (char *)first, (char *)second,
 		(char *)third, NULL,
 	};
+	bool found = find_replaced_ctl(path) || find_own_ctl(path);
 	pid_t pid = fork();
 
 	if (pid)
 		return pid > 0 && await_ctl(pid, uid);
 	dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
-	if (readlink("/proc/self/exe", path, sizeof(path) - sizeof("continuumctl")) > 0) {
-		strcpy(strrchr(path, '/') + 1, "continuumctl");
+	if (found)
 		execv(path, arguments);
-	}
 	execvp("continuumctl", arguments);
 	log_error("continuumctl: %s", strerror(errno));
 	_exit(127);

@@ -12,6 +12,9 @@
 
 #include "common/config.h"
 
+/* Call this at the start.  It keeps the present continuumctl for the stop. */
+void park_init(void);
+
 /**
  * park_all() - start to park this node's own detached processes that still run here
  * @config: the configuration

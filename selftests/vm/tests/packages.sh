@@ -92,6 +92,17 @@ packages_protected_reader() {
 		is_saved && loses n2 && as n1 "$ctl" recover "$GPID" && regains n2 && packages_ends
 }
 
+# The new continuumctl cannot work with the loaded module.
+packages_restarts_upgraded() {
+	local status=0
+
+	on n1 sh -c 'cp -p "$0" "$0.old" && cp /bin/false "$0.new" && mv "$0.new" "$0"' "$ctl" &&
+		home_stops || status=1
+	on n1 mv "$ctl.old" "$ctl" && ctl n1 up && all_alive && return $status
+}
+
+packages_own() { home_parks packages_restarts_upgraded; }
+
 packages_tests() {
 	add debug "packages: two guests read a replaced file" test_packages readers local
 	add -     "packages: two jobs with a replaced file wait on disk" test_packages parked
@@ -104,4 +115,5 @@ packages_tests() {
 	add -     "packages: the program is replaced after a checkpoint" test_packages after
 	add -     "packages: an open file is replaced after a checkpoint" test_packages saved_reader
 	add -     "packages: the home replaces a protected guest's open file" test_packages protected_reader local
+	add -     "packages: Continuum is upgraded before the stop" test_packages own
 }
