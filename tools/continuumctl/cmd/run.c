@@ -292,6 +292,9 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	int device = -1;
 	int status;
 
+	/* A job that maps sssd's cache could not leave, because sssd writes it. See sssd(8). */
+	if (!access("/var/lib/sss/mc/passwd", F_OK))
+		setenv("SSS_NSS_USE_MEMCACHE", "NO", 0);
 	if (check_target(opts->to) || launch_prepare(&launch, opts, argv))
 		return RUN_FAILED;
 	status = start_request_build(&req, opts, tty, launch.argv);
