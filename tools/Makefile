@@ -213,6 +213,10 @@ install: all
 	install -D -m 644 $(here)data/completion/_continuumctl $(DESTDIR)$(PREFIX)/share/zsh/vendor-completions/_continuumctl
 	install -D -m 644 $(here)data/system/stop-order.conf $(DESTDIR)$(PREFIX)/lib/systemd/system/session-.scope.d/continuum.conf
 	install -D -m 644 $(here)data/system/stop-order.conf $(DESTDIR)$(PREFIX)/lib/systemd/system/user@.service.d/continuum.conf
+	install -D -m 644 $(here)data/system/logind.conf $(DESTDIR)$(PREFIX)/lib/systemd/logind.conf.d/50-continuum.conf
+	install -D -m 755 $(here)data/system/continuum-generator $(DESTDIR)$(PREFIX)/lib/systemd/system-generators/continuum-generator
+	[ -e $(DESTDIR)/etc/needrestart/conf.d/continuum.conf ] || \
+	install -D -m 644 $(here)data/system/needrestart.conf $(DESTDIR)/etc/needrestart/conf.d/continuum.conf
 	install -D -m 644 $(here)data/system/modules-load.conf $(DESTDIR)$(PREFIX)/lib/modules-load.d/continuum.conf
 	[ -e $(DESTDIR)/etc/modprobe.d/continuum.conf ] || \
 	install -D -m 644 $(here)data/system/modprobe.conf $(DESTDIR)/etc/modprobe.d/continuum.conf
