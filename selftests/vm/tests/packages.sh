@@ -83,8 +83,9 @@ packages_before() { packages_itself 'installs /bin/false n1 && keep && put_down 
 packages_after() { packages_itself 'keep && put_down && installs /bin/false n1 && packages_restores && move n2'; }
 
 packages_saved_reader() {
-	installs /bin/true n1 && packages_reader && keep && put_down && installs /bin/cat n1 &&
-		packages_restores && packages_ends
+	installs /bin/true n1 &&
+		packages_job bash 'exec 3</opt/file' '! echo x >/dev/fd/3 && cmp - /bin/true <&3' &&
+		keep && put_down && installs /bin/cat n1 && packages_restores && packages_ends
 }
 
 packages_protected_reader() {

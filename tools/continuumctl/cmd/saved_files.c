@@ -545,6 +545,8 @@ static void edit_file(const struct saved_file *f, struct ctm_rec *rec)
 	*to = (struct ctm_rec_file){
 		.id = to->id, .kind = CTM_FILE_MEMFD, .oflags = to->oflags, .peer = f->memfd,
 		.pos = to->pos, .size = f->rec->size, .mode = to->mode,
+		/* One member will own it, and another may trust it. */
+		.u[0] = F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE,
 		.path_len = to->path_len < MEMFD_NAME_MAX ? to->path_len : MEMFD_NAME_MAX,
 	};
 	rec->len = (uint32_t)sizeof(*to) + to->path_len;
