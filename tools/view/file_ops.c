@@ -106,6 +106,14 @@ static void finish_opening(struct opening *o)
 	free(o);
 }
 
+bool file_ops_is_opening(const struct node *node)
+{
+	for (const struct opening *o = openings; o; o = o->next)
+		if (o->node == node)
+			return true;
+	return false;
+}
+
 void file_ops_continue(void)
 {
 	for (struct opening **at = &openings, *o; (o = *at); ) {

@@ -131,6 +131,7 @@ void files_update_guard(struct node *node)
 	guards += !had - !wanted;
 	node->guard = wanted;
 	node->unguarded = false;
+	node->alone = false;
 	if (!wanted) {
 		send_with_fd(server.calls, &message, sizeof(message), -1);
 		return;
@@ -142,15 +143,19 @@ void files_update_guard(struct node *node)
 }
 
 /* Return FRAME_F_OPENED and FRAME_F_WRITTEN. A file without its guard counts as opened. */
-static uint16_t other_users(const struct node *node)
+static uint16_t other_users(struct node *node)
 {
 	const struct file *file = cached_file(node);
 	struct ctm_homefs users = { .handle = file ? file->record.handle : 0 };
 	bool opened;
 
+	/* The job's own open counts as another user until it is in the table. */
+	if (node->alone && file_ops_is_opening(node))
+		return 0;
 	if (!file || homefs_call(server.table, CTM_HOMEFS_USERS, &users))
 		return 0;
 	opened = users.state || node->unguarded || now_ms() < node->opened_until;
+	node->alone = !opened && node->guard == GUARD_ALL;
 	return (users.state & CTM_HOMEFS_WRITERS ? FRAME_F_WRITTEN : 0) |
 	       (opened && may_map_shared(node) ? FRAME_F_OPENED : 0);
 }
@@ -293,6 +298,7 @@ void files_opened(uint64_t id)
 		return;
 	}
 	node->opened_until = now_ms() + OPENING_MS;
+	node->alone = false;
 	kept_withdraw(node);
 	/* The answer to an earlier check may be older than the job's mapping, so ask once more. */
 	if (node->waiting++ == 0)

@@ -55,6 +55,7 @@
  * @protected: the host was last told CTM_VIEW_PROTECTED
  * @guard: which processes the service should hold up when they open it
  * @unguarded: it needs a guard that the service could not give
+ * @alone: it had no other user at the last look, and its guard has reported none since
  * @opened_until: until then, assume that another process is about to have it open
  * @unchecked: FRAME_CHECKs that are unanswered
  * @checking_since: when the oldest of them was sent
@@ -80,7 +81,7 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
-	bool stale, locked, mapped, held, protected, unguarded;
+	bool stale, locked, mapped, held, protected, unguarded, alone;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	unsigned int unchecked;
@@ -351,6 +352,8 @@ void ops_fill(struct fuse_lowlevel_ops *ops);
 void file_ops_fill(struct fuse_lowlevel_ops *ops);
 /* Answer the opens that have had to wait. */
 void file_ops_continue(void);
+/* Is such an open of @node under way? */
+bool file_ops_is_opening(const struct node *node);
 void lock_ops_fill(struct fuse_lowlevel_ops *ops);
 /* Reply with 0 or the error in @result, which is -errno if it is negative. */
 void reply_result(fuse_req_t req, long result);
