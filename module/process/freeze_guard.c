@@ -64,12 +64,14 @@ static int on_leave(struct kprobe *kp, struct pt_regs *regs)
 	rcu_read_lock();
 	p = ctm_process_in_cgroup(task_dfl_cgroup(current));
 	if (p && READ_ONCE(p->stepping) && !ctm_in_vdso(current)) {
-		spin_lock_irqsave(&current->sighand->siglock, flags);
+		struct sighand_struct *hand = rcu_dereference(current->sighand);
+
+		spin_lock_irqsave(&hand->siglock, flags);
 		if (READ_ONCE(p->stepping)) {
 			current->jobctl |= JOBCTL_TRAP_FREEZE;
 			set_thread_flag(TIF_SIGPENDING);
 		}
-		spin_unlock_irqrestore(&current->sighand->siglock, flags);
+		spin_unlock_irqrestore(&hand->siglock, flags);
 	}
 	rcu_read_unlock();
 	return 0;
