@@ -59,13 +59,15 @@ map := map filter
 
 lib-objects := $(lib:%=$(O)/obj/lib/%.o)
 common-objects := $(common:%=$(O)/obj/common/%.o) $(O)/obj/view/mounts.o
-continuumd-objects := $(continuumd:%=$(O)/obj/continuumd/%.o) $(common-objects)
+continuumd-objects := $(continuumd:%=$(O)/obj/continuumd/%.o) $(common-objects) \
+		      $(O)/obj/common/devices.o
 continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-objects) \
 		       $(image:%=$(O)/obj/lib/%.o) $(O)/obj/core/image.o
 
 view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/continuumd/cgroup.o \
 		$(O)/obj/common/descriptors.o $(O)/obj/common/message.o $(O)/obj/common/kept_file.o \
 		$(O)/obj/common/estate.o $(O)/obj/common/io.o $(O)/obj/common/homefs.o \
+		$(O)/obj/common/devices.o $(O)/obj/core/devices.o \
 		$(O)/obj/common/disks.o $(O)/obj/common/temporary.o $(O)/obj/continuumd/placement.o
 
 arbiter-objects := $(addprefix $(O)/obj/,arbiter/main.o arbiter/etcd.o arbiter/txn.o core/fence.o \

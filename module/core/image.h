@@ -21,7 +21,7 @@
  *   FILTER*, CONFINED*, { PAGES, DROP, COPY, FILEDATA, DIGEST }*, PENDING*,
  *   for each further live member of the TREE:
  *     { NEXT, TASK, RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* },
- *   APPLIED*, RESULT?, WAITS?, END
+ *   APPLIED*, RESULT?, WAITS?, DEVICES?, END
  *
  * State that the members of a tree share (credentials, open files) is recorded once, with the
  * first member. A USE_CREDS record may come anywhere after the first MM.
@@ -134,6 +134,7 @@ enum ctm_rec_type {
 	/* optional; read by the module; __u64: GPID of the latest child of a distributed fork */
 	CTM_REC_LAST_CHILD	= 64,
 	CTM_REC_ALIVE		= 65,	/* optional, empty; the source is still at work */
+	CTM_REC_DEVICES		= 66,	/* optional; read by the module; struct ctm_devices */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 

@@ -13,11 +13,13 @@
 
 #include "base/strerror.h"
 #include "compat/compat.h"
+#include "core/devices.h"
 #include "dump/internal.h"
 #include "process/capsule.h"
 #include "process/clock.h"
 #include "process/freeze.h"
 #include "process/raw_clock.h"
+#include "remote/homefs.h"
 #include "remote/journal.h"
 #include "remote/nfs.h"
 #include "signal/deliver.h"
@@ -361,6 +363,17 @@ static int put_waits(struct ctm_dump *c)
 	return w.took ? ctm_put_spare(c, CTM_REC_WAITS, &w, sizeof(w)) : 0;
 }
 
+/* This comes last, so that the restorer has triggered the automounts of open files by then. */
+static int put_devices(struct ctm_dump *c)
+{
+	struct ctm_devices *known = c->buf + sizeof(struct ctm_rec);
+
+	ctm_devices_dump(c->p, c->leader, known);
+	if (c->checkpoint)	/* its file systems may be mounted anew before the restore */
+		known->boot = 0;
+	return ctm_put_record(c, CTM_REC_DEVICES, 0, ctm_devices_size(known->count));
+}
+
 static int put_last_child(struct ctm_dump *c)
 {
 	u64 gpid = READ_ONCE(c->p->last_child);
@@ -392,7 +405,8 @@ static int put_fork(struct ctm_dump *c)
 	static const step_fn steps[] = {
 		ctm_dump_creds, ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm, ctm_dump_platform,
 		ctm_dump_files, ctm_dump_fds, ctm_dump_vmas, ctm_dump_sighand,
-		ctm_dump_timers, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages, put_end,
+		ctm_dump_timers, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages, put_devices,
+		put_end,
 	};
 
 	return put_steps(c, steps, ARRAY_SIZE(steps));
@@ -413,7 +427,7 @@ static int put_all(struct ctm_dump *c)
 		ctm_dump_pending,
 	};
 	static const step_fn last[] = {
-		put_applied, put_result, put_waits, ctm_dump_seal, put_end,
+		put_applied, put_result, put_waits, ctm_dump_seal, put_devices, put_end,
 	};
 	struct ctm_dump_state *s = ctm_state(c);
 	struct ctm_tgroup *m;

@@ -25,6 +25,7 @@
 #include "migrate/image_buf.h"
 #include "process/raw_clock.h"
 #include "remote/file.h"
+#include "remote/homefs.h"
 #include "remote/nfs.h"
 #include "signal/deliver.h"
 
@@ -452,6 +453,16 @@ static int await_lanes(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 	return err ? -ECONNABORTED : 0;
 }
 
+static int handle_devices(struct ctm_mig_dst *l, const struct ctm_rec *rec)
+{
+	int err = ctm_devices_restore(l->p, (const void *)(rec + 1), rec->len);
+
+	if (err)
+		ctm_dest_fail(l, -err,
+			      err == -ENOMEM ? "out of memory" : "bad image: device numbers");
+	return err;
+}
+
 /* Process the parts of a record that the module needs itself. Return 0 or a negative errno. */
 static int handle_record(struct ctm_mig_dst *l)
 {
@@ -469,6 +480,8 @@ static int handle_record(struct ctm_mig_dst *l)
 		if (rec->len == sizeof(u64))
 			WRITE_ONCE(l->p->last_child, *(const u64 *)p);
 		return 0;
+	case CTM_REC_DEVICES:
+		return handle_devices(l, rec);
 	case CTM_REC_WINDOW:
 		return handle_window(l, p);
 	case CTM_REC_EARLY:

@@ -57,6 +57,7 @@ static void release_process(struct kref *ref)
 	process_ops->free(p);
 	ctm_temporary_close(p);
 	kvfree(p->applied);
+	kfree_rcu(rcu_dereference_protected(p->devices, true), rcu);
 	kfree(p->dirty_sample);
 	kfree_rcu(p, rcu);
 }

@@ -39,6 +39,12 @@ struct ctm_term;	/* remote/tty.c */
 struct ctm_waits;	/* process/timeouts.c */
 struct netlink_callback;
 
+/* See remote/homefs_devices.c. A struct ctm_devices follows. */
+struct ctm_job_devices {
+	struct rcu_head rcu;
+	bool differ;
+};
+
 #define CTM_PROCESSES_MAX	65536u	/* entries in the registry */
 
 /* The state of process/recall.c. */
@@ -176,6 +182,7 @@ struct ctm_process {
 	struct mutex wait_lock;		/* serialises waits for children; protects the next two */
 	u32 takes;			/* TAKEs sent by this host */
 	u64 took;			/* number of the last answered TAKE; migrates */
+	struct ctm_job_devices __rcu *devices;	/* those that it knew when it was restored */
 	u64 last_child;			/* the highest GPID that it has reserved, or 0; migrates */
 
 	/* home part: valid when ctm_home_of(gpid) == ctm_node_id() */

@@ -474,7 +474,14 @@ static dev_t get_rdev(const struct ctm_rw_attr *a)
 	return MKDEV(le32_to_cpu(a->rdev_major) & 0xfff, le32_to_cpu(a->rdev_minor) & MINORMASK);
 }
 
-static void fill_stat(struct kstat *st, const struct ctm_rw_attr *a)
+static dev_t get_dev(struct ctm_rnode *n, const struct ctm_rw_attr *a)
+{
+	dev_t dev = MKDEV(le32_to_cpu(a->dev_major) & 0xfff, le32_to_cpu(a->dev_minor) & MINORMASK);
+
+	return cmpxchg(&n->dev, 0, dev) ?: dev;
+}
+
+static void fill_stat(struct ctm_rnode *n, struct kstat *st, const struct ctm_rw_attr *a)
 {
 	st->result_mask = le32_to_cpu(a->mask) & (STATX_BASIC_STATS | STATX_BTIME);
 	st->mode = le32_to_cpu(a->mode);
@@ -482,7 +489,7 @@ static void fill_stat(struct kstat *st, const struct ctm_rw_attr *a)
 	st->blksize = le32_to_cpu(a->blksize);
 	st->uid = make_kuid(&init_user_ns, le32_to_cpu(a->uid));
 	st->gid = make_kgid(&init_user_ns, le32_to_cpu(a->gid));
-	st->dev = MKDEV(le32_to_cpu(a->dev_major) & 0xfff, le32_to_cpu(a->dev_minor) & MINORMASK);
+	st->dev = get_dev(n, a);
 	st->rdev = get_rdev(a);
 	st->ino = le64_to_cpu(a->ino);
 	st->size = le64_to_cpu(a->size);
@@ -521,7 +528,7 @@ static int rfile_getattr(struct ctm_idmap *idmap, const struct path *path, struc
 	int err;
 
 	if (ctm_rlog_guess_attr(n, &a)) {
-		fill_stat(st, &a);
+		fill_stat(n, st, &a);
 		return 0;
 	}
 	/*
@@ -533,7 +540,7 @@ static int rfile_getattr(struct ctm_idmap *idmap, const struct path *path, struc
 	if (err)
 		return err;
 	cache_attr(inode, &a);
-	fill_stat(st, &a);
+	fill_stat(n, st, &a);
 	return 0;
 }
 
@@ -954,6 +961,7 @@ static struct inode *new_remote_inode(struct ctm_rhost *host, u64 handle,
 	inode->i_op = &rfile_iops;
 	inode->i_mode = mode;
 	inode->i_rdev = get_rdev(a);
+	n->dev = get_dev(n, a);
 	n->stream = !S_ISREG(mode) && !S_ISBLK(mode);
 	inode->i_fop = n->stream ? &stream_fops : &plain_fops;
 	cache_attr(inode, a);

@@ -984,6 +984,7 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
  * @told: number of READY frames received, protected by host->lock
  * @armed: value of host->gen for which home sends READY frames, or 0
  * @oflags: for a regular file, its flags when it was opened here
+ * @dev: the first device number that home has reported, which a reboot must not change; or 0
  * @inherited: it has come with the process, so programs at home may share it
  * @nonblocking: then, whether home has been told O_NONBLOCK; no lock
  */
@@ -998,6 +999,7 @@ struct ctm_rnode {
 	u32 told;
 	u32 armed;
 	unsigned int oflags;
+	dev_t dev;
 	bool inherited, nonblocking;
 };
 

@@ -470,6 +470,8 @@ int ctm_homefs_call(struct ctm_homefs *arg)
 		return ctm_homefs_appended(arg);
 	case CTM_HOMEFS_DEVICE:
 		return ctm_homefs_device(arg);
+	case CTM_HOMEFS_MOUNTS:
+		return ctm_homefs_mounts(arg);
 	case CTM_HOMEFS_TASK:
 		return ctm_homefs_task(arg);
 	}

@@ -164,6 +164,27 @@ static inline struct inode *ctm_homefs_inode(const struct file *f)
 	return d_real_inode(f->f_path.dentry);
 }
 
+/**
+ * ctm_devices_dump() - get the device numbers that a process knows
+ * @p: the process
+ * @t: one of its tasks
+ * @out: the table, with room for CTM_DEVICES_MAX entries
+ *
+ * Context: may sleep.
+ */
+void ctm_devices_dump(struct ctm_process *p, struct task_struct *t, struct ctm_devices *out);
+
+/**
+ * ctm_devices_restore() - make stat(2) report the numbers that a process knows
+ * @p: the process, which does not run here yet
+ * @known: its table; untrusted input
+ * @size: of @known, in bytes
+ *
+ * Context: the restorer's, which has the root directory of @p. May sleep.
+ * Return: 0, -EBADMSG or -ENOMEM.
+ */
+int ctm_devices_restore(struct ctm_process *p, const struct ctm_devices *known, size_t size);
+
 int ctm_homefs_init(void);
 void ctm_homefs_exit(void);
 

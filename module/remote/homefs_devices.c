@@ -9,6 +9,9 @@
  *
  * The host's copy of local_paths has inode numbers of its own. They get a tag of this node, or
  * dlopen(3) would take a library for another one that the job has loaded on another node.
+ *
+ * The home's numbers change when it reboots, and when a checkpoint is restored on another node. As
+ * a last step, they are translated into those that the job knows (core/devices.h).
  */
 #include <linux/bitfield.h>
 #include <linux/file.h>
@@ -21,13 +24,15 @@
 #include "base/node.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
+#include "core/devices.h"
+#include "process/registry.h"
 #include "remote/homefs_internal.h"
 
-#define FROM_HOME	BIT_ULL(63)	/* in kstat.attributes: the number is final */
+#define FROM_HOME	BIT_ULL(63)	/* in kstat.attributes: the number is the home's */
 
 /*
  * In the view @sb, the host's device @host has the number @home. Its inodes get @tag if their
- * ctime, in seconds, is after @cloned.
+ * ctime, in seconds, is after @cloned. One pair of a view has only the home's @mounts.
  */
 struct device_pair {
 	struct hlist_node link;
@@ -36,11 +41,14 @@ struct device_pair {
 	dev_t host, home;
 	u64 tag;
 	time64_t cloned;
+	struct ctm_devices *mounts;
 };
 
 static DEFINE_HASHTABLE(pairs, 8);
-static DEFINE_MUTEX(pairs_lock);	/* for changes of the table, and of @copies_probed */
+/* For changes of the table and of p->devices, and for the next two variables. */
+static DEFINE_MUTEX(pairs_lock);
 static bool copies_probed;
+static struct ctm_devices *own_mounts;
 
 /* ---- files that home serves ---- */
 
@@ -96,18 +104,11 @@ static struct kprobe *getattr_probe = &(struct kprobe){
 
 /* ---- files that the host provides ---- */
 
-static int on_copy(struct kprobe *kp, struct pt_regs *regs)
+static void use_homes_number(struct kstat *st)
 {
-	struct kstat *st = (struct kstat *)regs->di;
+	const struct super_block *root = READ_ONCE(current->fs->root.dentry)->d_sb;
 	const struct device_pair *pair, *best = NULL;
-	const struct super_block *root;
 
-	if (st->attributes & FROM_HOME) {
-		st->attributes &= ~FROM_HOME;
-		return 0;
-	}
-	rcu_read_lock();
-	root = READ_ONCE(current->fs->root.dentry)->d_sb;
 	hash_for_each_possible_rcu(pairs, pair, link, (unsigned long)root) {
 		if (pair->sb != root || pair->host != st->dev)
 			continue;
@@ -119,12 +120,40 @@ static int on_copy(struct kprobe *kp, struct pt_regs *regs)
 		st->dev = best->home;
 		st->ino ^= st->ctime.tv_sec > best->cloned ? best->tag : 0;
 	}
+}
+
+static struct ctm_devices *table_of(struct ctm_job_devices *job)
+{
+	return (struct ctm_devices *)(job + 1);
+}
+
+/* A user can edit the table in a checkpoint, so it does not hold for set-user-ID programs. */
+static void use_known_number(struct kstat *st)
+{
+	struct ctm_process *p = ctm_process_under(current);
+	struct ctm_job_devices *job = p ? rcu_dereference(p->devices) : NULL;
+	u32 user = job ? READ_ONCE(p->confinement.uid) : 0;
+
+	if (job && job->differ && st->dev && (!user || user == __kuid_val(current_suid())))
+		st->dev = new_decode_dev(ctm_devices_translate(table_of(job),
+							       new_encode_dev(st->dev)));
+}
+
+static int on_copy(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct kstat *st = (struct kstat *)regs->di;
+
+	rcu_read_lock();
+	if (!(st->attributes & FROM_HOME))
+		use_homes_number(st);
+	st->attributes &= ~FROM_HOME;
+	use_known_number(st);
 	rcu_read_unlock();
 	return 0;
 }
 NOKPROBE_SYMBOL(on_copy);
 
-/* They see every stat(2) on the machine, so they are registered only for the first pair. */
+/* They see every stat(2) on the machine, so they are registered only when they are needed. */
 static struct kprobe *probes[] = {
 	&(struct kprobe){ .symbol_name = "cp_new_stat", .pre_handler = on_copy },
 	&(struct kprobe){ .symbol_name = "cp_statx", .pre_handler = on_copy },
@@ -135,6 +164,7 @@ static void remove_pair(struct device_pair *pair)
 	mutex_lock(&pairs_lock);
 	hash_del_rcu(&pair->link);
 	mutex_unlock(&pairs_lock);
+	kfree(pair->mounts);
 	kfree_rcu(pair, rcu);
 }
 
@@ -149,42 +179,36 @@ static const struct file_operations pair_fops = {
 	.release	= release_pair,
 };
 
-static int add_pair(struct device_pair *pair)
+static int probe_copies(void)
 {
 	static int err;
 
-	mutex_lock(&pairs_lock);
+	lockdep_assert_held(&pairs_lock);
 	if (!copies_probed && !err)
 		err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
 	WRITE_ONCE(copies_probed, !err);
-	if (!err)
-		hash_add_rcu(pairs, &pair->link, (unsigned long)pair->sb);
-	mutex_unlock(&pairs_lock);
 	return err;
 }
 
-static u64 node_tag(void)
+/* Add a copy of @like to the view in @arg. This takes over @like->mounts. */
+static int add_pair(struct ctm_homefs *arg, const struct device_pair *like)
 {
-	return FIELD_PREP(CTM_VIEW_INO_TAG, 1 + ctm_node_id() % FIELD_MAX(CTM_VIEW_INO_TAG));
-}
-
-int ctm_homefs_device(struct ctm_homefs *arg)
-{
-	struct device_pair *pair = kzalloc(sizeof(*pair), GFP_KERNEL);
+	struct device_pair *pair = kmemdup(like, sizeof(*pair), GFP_KERNEL);
 	struct file *view = fget_raw(arg->fd);
 	int err = !pair ? -ENOMEM : view && ctm_fs_view(file_inode(view)->i_sb) ? 0 : -EINVAL;
 
+	mutex_lock(&pairs_lock);
+	if (!err && !pair->mounts)
+		err = probe_copies();
 	if (!err) {
 		pair->sb = file_inode(view)->i_sb;
-		pair->host = huge_decode_dev(arg->start);
-		pair->home = huge_decode_dev(arg->end);
-		pair->tag = arg->type ? node_tag() : 0;
-		pair->cloned = arg->handle;
-		err = add_pair(pair);
+		hash_add_rcu(pairs, &pair->link, (unsigned long)pair->sb);
 	}
+	mutex_unlock(&pairs_lock);
 	if (view)
 		fput(view);
 	if (err) {
+		kfree(like->mounts);
 		kfree(pair);
 		return err;
 	}
@@ -194,14 +218,112 @@ int ctm_homefs_device(struct ctm_homefs *arg)
 	return min(arg->fd, 0);
 }
 
-int ctm_homefs_devices_init(void)
+static u64 node_tag(void)
+{
+	return FIELD_PREP(CTM_VIEW_INO_TAG, 1 + ctm_node_id() % FIELD_MAX(CTM_VIEW_INO_TAG));
+}
+
+int ctm_homefs_device(struct ctm_homefs *arg)
+{
+	const struct device_pair pair = {
+		.host = huge_decode_dev(arg->start), .home = huge_decode_dev(arg->end),
+		.tag = arg->type ? node_tag() : 0, .cloned = arg->handle,
+	};
+
+	return add_pair(arg, &pair);
+}
+
+/* ---- the numbers that a job knows ---- */
+
+int ctm_homefs_mounts(struct ctm_homefs *arg)
+{
+	struct device_pair pair = {};
+
+	if (arg->end > ctm_devices_size(CTM_DEVICES_MAX))
+		return -EINVAL;
+	pair.mounts = memdup_user(u64_to_user_ptr(arg->start), arg->end);
+	if (IS_ERR(pair.mounts))
+		return PTR_ERR(pair.mounts);
+	if (!ctm_devices_valid(pair.mounts, arg->end)) {
+		kfree(pair.mounts);
+		return -EINVAL;
+	}
+	if (arg->fd != -1)
+		return add_pair(arg, &pair);
+	mutex_lock(&pairs_lock);
+	kfree(own_mounts);
+	own_mounts = pair.mounts;
+	mutex_unlock(&pairs_lock);
+	return 0;
+}
+
+static const struct ctm_devices no_devices;
+
+/* The view of a job that has lost its first home has no table, and shows this node's numbers. */
+static const struct ctm_devices *mounts_of(struct task_struct *t)
+{
+	const struct super_block *root = NULL;
+	const struct device_pair *pair;
+
+	lockdep_assert_held(&pairs_lock);
+	task_lock(t);
+	rcu_read_lock();
+	if (t->fs)
+		root = READ_ONCE(t->fs->root.dentry)->d_sb;
+	rcu_read_unlock();
+	task_unlock(t);
+	hash_for_each_possible(pairs, pair, link, (unsigned long)root)
+		if (pair->sb == root && pair->mounts)
+			return pair->mounts;
+	return own_mounts ?: &no_devices;
+}
+
+void ctm_devices_dump(struct ctm_process *p, struct task_struct *t, struct ctm_devices *out)
+{
+	struct ctm_job_devices *job;
+
+	mutex_lock(&pairs_lock);
+	job = rcu_dereference_protected(p->devices, lockdep_is_held(&pairs_lock));
+	ctm_devices_merge(out, job ? table_of(job) : &no_devices, mounts_of(t));
+	mutex_unlock(&pairs_lock);
+}
+
+int ctm_devices_restore(struct ctm_process *p, const struct ctm_devices *known, size_t size)
+{
+	const struct ctm_devices *now;
+	struct ctm_job_devices *job, *old = NULL;
+
+	if (!ctm_devices_valid(known, size))
+		return -EBADMSG;
+	mutex_lock(&pairs_lock);
+	now = mounts_of(current);
+	/* Not accounted: the job's memory limit must not make others wait for the lock. */
+	job = kmalloc(sizeof(*job) + ctm_devices_size(known->count + now->count), GFP_KERNEL);
+	if (job) {
+		ctm_devices_merge(table_of(job), known, now);
+		job->differ = ctm_devices_differ(table_of(job));
+		if (job->differ && probe_copies())
+			pr_warn_once("continuum: cannot probe stat(2): jobs see device numbers change\n");
+		old = rcu_replace_pointer(p->devices, job, lockdep_is_held(&pairs_lock));
+	}
+	mutex_unlock(&pairs_lock);
+	kfree_rcu(old, rcu);
+	return job ? 0 : -ENOMEM;
+}
+
+int ctm_homefs_getattr_init(void)
 {
 	return ctm_redirects_register(&getattr_probe, 1);
 }
 
-void ctm_homefs_devices_exit(void)
+void ctm_homefs_getattr_exit(void)
 {
 	ctm_redirects_unregister(&getattr_probe, 1);
+}
+
+void ctm_homefs_devices_exit(void)
+{
 	if (copies_probed)
 		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+	kfree(own_mounts);
 }

@@ -35,13 +35,15 @@ int ctm_homefs_cache(struct ctm_homefs *arg);
 int ctm_homefs_charge(struct ctm_homefs *arg);
 int ctm_homefs_appended(struct ctm_homefs *arg);
 int ctm_homefs_device(struct ctm_homefs *arg);
+int ctm_homefs_mounts(struct ctm_homefs *arg);
 int ctm_homefs_task(struct ctm_homefs *arg);
 void ctm_homefs_mount_exit(void);
 void ctm_homefs_table_init(void);
 void ctm_homefs_table_exit(void);
 
 /* Register the probes of homefs_devices.c and homefs_io.c, once FUSE is loaded: 0 or -errno. */
-int ctm_homefs_devices_init(void);
+int ctm_homefs_getattr_init(void);
+void ctm_homefs_getattr_exit(void);
 void ctm_homefs_devices_exit(void);
 int ctm_homefs_io_init(void);
 void ctm_homefs_io_exit(void);

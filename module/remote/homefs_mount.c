@@ -187,7 +187,7 @@ static struct module *fuse_module;	/* referenced while PROBED; NULL if FUSE is b
 
 static int register_probes(void)
 {
-	int err = ctm_homefs_devices_init();
+	int err = ctm_homefs_getattr_init();
 
 	if (err)
 		return err;
@@ -199,7 +199,7 @@ static int register_probes(void)
 		return 0;
 	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
 err_getattr:
-	ctm_homefs_devices_exit();
+	ctm_homefs_getattr_exit();
 	return err;
 }
 
@@ -224,9 +224,10 @@ static bool probe_fuse(const struct super_block *sb)
 
 void ctm_homefs_mount_exit(void)
 {
+	ctm_homefs_devices_exit();
 	if (probe_state != PROBED)
 		return;
-	ctm_homefs_devices_exit();
+	ctm_homefs_getattr_exit();
 	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
 	ctm_homefs_io_exit();
 	module_put(fuse_module);

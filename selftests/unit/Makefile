@@ -14,6 +14,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 # Tests of the tools' code that needs no cluster.
 tool-tests := words inc imagefile imageblocks chunked proxy
 tests := abi call image handoff frame replay wire rwire sock sim policy signal ttl member place pids precopy spread home
+tests += devices
 tests += fence
 tests += forward
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
@@ -37,6 +38,7 @@ pids-core := pids.o
 precopy-core := precopy.o image.o handoff.o
 spread-core := spread.o
 home-core :=
+devices-core := devices.o
 fence-core := fence.o
 forward-core :=
 

@@ -68,6 +68,9 @@ int reopen_as_owner(int path_fd, int flags);
 /* Take @uid for good, without capabilities, and untraceable even with fs.suid_dumpable=1. */
 int drop_to_uid(uid_t uid);
 
+/* Decode a path of /proc/self/mountinfo, which has some characters in octal. */
+void unescape_mount(char *text);
+
 /* Return a number, not 0, that identifies this boot of the machine. */
 uint64_t read_boot_id(void);
 

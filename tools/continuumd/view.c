@@ -13,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/devices.h"
 #include "common/view_proto.h"
 #include "log.h"
 #include "loop.h"
@@ -90,6 +91,8 @@ void view_configure(const struct config *config)
 {
 	struct view_msg message = { .type = VIEW_CONFIG };
 
+	if (!configuration)	/* saved jobs need this before the service has started */
+		devices_publish();
 	configuration = config;
 	restart.expired = start_again;
 	service.ready = service_ended;

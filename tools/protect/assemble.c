@@ -362,7 +362,7 @@ static bool comes_after_pages(uint16_t type, bool common)
 		return type != CTM_REC_COMMON && type != CTM_REC_JOIN;
 	return type == CTM_REC_PAGES || type == CTM_REC_PENDING || type == CTM_REC_NEXT ||
 	       type == CTM_REC_APPLIED || type == CTM_REC_RESULT || type == CTM_REC_WAITS ||
-	       type == CTM_REC_SEAL || type == CTM_REC_END;
+	       type == CTM_REC_SEAL || type == CTM_REC_DEVICES || type == CTM_REC_END;
 }
 
 static void put_file(const struct ctm_rec *rec, struct state *state)

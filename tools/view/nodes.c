@@ -481,10 +481,10 @@ static bool is_protected(const struct node *node)
 
 static void convert_stat(struct node *node, const struct statx *from, struct stat *to)
 {
-	uint64_t device =
-		(uint64_t)from->stx_dev_major << CTM_VIEW_MINOR_BITS | from->stx_dev_minor;
+	dev_t known = server_device(device_of(from));
+	uint64_t device = (uint64_t)major(known) << CTM_VIEW_MINOR_BITS | minor(known);
 
-	if (!server.devices || from->stx_dev_minor >> CTM_VIEW_MINOR_BITS ||
+	if (!server.devices || minor(known) >> CTM_VIEW_MINOR_BITS ||
 	    device >> (64 - CTM_VIEW_DEVICE_SHIFT))
 		device = 0;
 	/* One member could clear the mark, by another name, just before root's follows a link. */

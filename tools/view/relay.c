@@ -389,6 +389,17 @@ static void take_device(const struct frame_head *head, const char *path)
 			    relay.job, entry + 1, strerror(-result));
 }
 
+/* The module validates the table. */
+static void take_numbers(const void *table, size_t size)
+{
+	struct ctm_homefs call = { .fd = relay.mount, .start = (uintptr_t)table, .end = size };
+
+	if (relay.numbers || homefs_call(relay.device, CTM_HOMEFS_MOUNTS, &call))
+		return;
+	relay.numbers = memcpy(must_alloc(size), table, size);
+	relay.numbers_size = size;
+}
+
 /* Each later server has to watch the mounts of the first, because the job has those. */
 static void take_mounts(const void *list, size_t size)
 {
@@ -457,6 +468,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 		break;
 	case FRAME_PING:
 		echoed = head->node > echoed ? head->node : echoed;
+		break;
+	case FRAME_NUMBERS:
+		take_numbers(data, head->size);
 		break;
 	case FRAME_DEVICE:
 		take_device(head, data);

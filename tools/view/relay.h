@@ -46,6 +46,8 @@
  * @heard: when the last frame arrived
  * @unsynced: the boot of home that has unwritten changes of the job, or 0
  * @saving: the boot of home whose stop has to save temporary files of the job, or 0
+ * @numbers: the first server's FRAME_NUMBERS, or NULL
+ * @numbers_size: its size
  */
 struct relay {
 	struct link link;
@@ -56,6 +58,8 @@ struct relay {
 	bool privileged;
 	bool shared, mounting, ready, has_run, said_bye, expired, lost, file_lost;
 	uint64_t heard, unsynced, saving;
+	void *numbers;
+	size_t numbers_size;
 };
 
 extern struct relay relay;

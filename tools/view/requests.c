@@ -698,6 +698,8 @@ void requests_replay(void)
 	recall_forget_checks();
 	if (init)
 		link_send(&relay.link, FRAME_FUSE, 0, init->data, init->head.size);
+	if (relay.numbers)
+		link_send(&relay.link, FRAME_NUMBERS, 0, relay.numbers, relay.numbers_size);
 	records_replay();
 	repeat_credentials(creds);
 	/* Each server has its own range of ids, because the kernel may know some that have no

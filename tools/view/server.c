@@ -25,6 +25,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "common/devices.h"
 #include "common/io.h"
 #include "common/temporary.h"
 #include "continuumd/cgroup.h"
@@ -261,6 +262,21 @@ static void execute_request(struct fuse_in_header *in, size_t size)
 
 /* ---- frames ---- */
 
+static union device_table numbers;
+
+static void take_numbers(const void *data, size_t size)
+{
+	union device_table first, now = numbers;
+
+	if (size <= sizeof(first) && ctm_devices_valid(memcpy(&first, data, size), size))
+		ctm_devices_merge(&numbers.head, &first.head, &now.head);
+}
+
+dev_t server_device(dev_t real)
+{
+	return real ? ctm_devices_translate(&numbers.head, (uint32_t)real) : 0;
+}
+
 static void send_devices(void)
 {
 	struct tree_sample sample;
@@ -277,7 +293,7 @@ static void send_devices(void)
 			memcpy(path + size, &sample, sizeof(sample));
 			size += sizeof(sample);
 		}
-		link_send(&server.link, FRAME_DEVICE, device, path, size);
+		link_send(&server.link, FRAME_DEVICE, server_device(device), path, size);
 	}
 }
 
@@ -313,6 +329,9 @@ static void begin(const struct frame_head *head)
 	lost = !server.undone && files_reopen();
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
+	if (!server.adopted)
+		link_send(&server.link, FRAME_NUMBERS, 0, &numbers,
+			  ctm_devices_size(numbers.head.count));
 	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size)->head.flags =
 		(server.adopted ? FRAME_F_ADOPTED : lost ? FRAME_F_LOST : 0) |
 		(temporary_are_back(server.entry.family) ? FRAME_F_RESTORED : 0);
@@ -358,6 +377,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 		free(first_mounts);
 		first_mounts = memcpy(must_alloc(head->size + 2), data, head->size);
 		mounts_due = now_ms();
+		break;
+	case FRAME_NUMBERS:
+		take_numbers(data, head->size);
 		break;
 	case FRAME_RUNS:
 		note_running();
@@ -535,6 +557,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	is_shared = stream->flags & CTM_HOMEFS_SHARED;
 	mount_table = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
 	mounts_describe(server.mounts, sizeof(server.mounts));
+	devices_list(&numbers);
 	removed_init();
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	result = wake < 0 ? -errno : describe_job() ?:

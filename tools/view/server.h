@@ -153,6 +153,9 @@ extern struct server server;
 /* End the main loop's wait. For other threads. */
 void server_wake(void);
 
+/* Return the number that a device had when the job arrived on its host. */
+dev_t server_device(dev_t real);
+
 #define DELETED		" (deleted)"	/* ends the path in /proc of a removed file */
 
 /* The path by which a descriptor's file can be named. It lasts until the end of the block. */

@@ -32,6 +32,7 @@
 #include <unistd.h>
 
 #include "common/descriptors.h"
+#include "common/devices.h"
 #include "common/reboot.h"
 #include "continuumd/cgroup.h"
 #include "lib/continuum.h"
@@ -81,7 +82,8 @@ struct opener {
 
 static struct {
 	int epoll, device;
-	struct watch socket, listener, fanotify, signals;
+	struct watch socket, listener, fanotify, signals, mounts, publisher;
+	bool mounts_changed;		/* since the publisher has started */
 	struct child *children;
 	struct map guards;		/* struct guard, by inode number */
 	struct opener *openers;
@@ -464,6 +466,48 @@ static void read_signal(struct watch *watch)
 		begin_stop();
 }
 
+/* ---- device numbers ---- */
+
+static void publish_devices(struct watch *watch);
+
+static void publisher_ended(struct watch *watch)
+{
+	watch_end(watch);
+	if (service.mounts_changed)
+		publish_devices(&service.mounts);
+}
+
+/* A child does this, because the path to a disk may lead through a file server. */
+static void publish_devices(struct watch *watch)
+{
+	int ends[2], result;
+
+	(void)watch;
+	service.mounts_changed = service.publisher.fd >= 0 || pipe2(ends, O_CLOEXEC);
+	if (service.mounts_changed)
+		return;
+	if (!fork()) {
+		close_all_but(&ends[1], 1);
+		result = devices_publish();
+		if (result)
+			log_warning("view: cannot list the device numbers: %s", strerror(-result));
+		_exit(0);
+	}
+	close(ends[1]);
+	watch_start(&service.publisher, ends[0], publisher_ended);
+}
+
+/* The file is always readable, so the first event comes at once. */
+static void watch_mounts(void)
+{
+	struct epoll_event event = { .events = EPOLLIN | EPOLLET, .data.ptr = &service.mounts };
+
+	service.publisher.fd = -1;
+	service.mounts.fd = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+	service.mounts.ready = publish_devices;
+	epoll_ctl(service.epoll, EPOLL_CTL_ADD, service.mounts.fd, &event);
+}
+
 /* ---- startup ---- */
 
 static int open_signals(void)
@@ -504,6 +548,7 @@ static int start(void)
 	watch_start(&service.socket, STDERR_FILENO + 1, accept_client);
 	watch_start(&service.listener, listener.fd, accept_stream);
 	watch_start(&service.signals, open_signals(), read_signal);
+	watch_mounts();
 	tzset();	/* the log must not open a file later: this process may be guarding it */
 	watch_start(&service.fanotify,
 		    fanotify_init(FAN_CLASS_CONTENT | FAN_CLOEXEC | FAN_NONBLOCK |

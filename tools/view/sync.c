@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/io.h"
 #include "common/kept_file.h"
 #include "common/temporary.h"
 #include "server.h"
@@ -262,22 +263,6 @@ static void search_temporaries(void)
 
 /* ---- the thread ---- */
 
-/* /proc/self/mountinfo writes some characters as a backslash and three octal digits. */
-static void unescape(char *text)
-{
-	char *to = text;
-
-	for (; *text; text++) {
-		if (*text == '\\' && strspn(text + 1, "01234567") >= 3) {
-			*to++ = (char)((text[1] & 7) << 6 | (text[2] & 7) << 3 | (text[3] & 7));
-			text += 3;
-		} else {
-			*to++ = *text;
-		}
-	}
-	*to = '\0';
-}
-
 static bool sync_mount(uint64_t id, const char *path)
 {
 	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -300,7 +285,7 @@ static bool sync_line(struct mounts *mounts, const char *line)
 	if (!rest || sscanf(line, "%llu %*s %*s %*s %4095s %2s", &id, path, options) != 3 ||
 	    sscanf(rest, " - %15s %5s", type, source) != 2)
 		return true;
-	unescape(path);
+	unescape_mount(path);
 	if (take_mount(mounts, id))
 		return sync_mount(id, path);
 	if (!mounts->all || strcmp(options, "rw") || !strncmp(type, "fuse.", 5) ||

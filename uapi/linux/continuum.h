@@ -2444,6 +2444,9 @@ struct ctm_serve {
  *	number start as end. If type is not 0, it also changes the bits CTM_VIEW_INO_TAG of the
  *	inode numbers of that device, for files whose ctime is after handle (seconds). Returns in fd
  *	a descriptor; closing it ends that.
+ * @CTM_HOMEFS_MOUNTS: start is the address of a struct ctm_devices of end bytes. With fd -1, that
+ *	lists this node's file systems. Otherwise it lists those of the view fd, and holds until the
+ *	descriptor that is returned in fd is closed. EINVAL if the table is malformed.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2468,6 +2471,36 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_TEMPORARY	= 20,
 	CTM_HOMEFS_BORROW	= 21,
 	CTM_HOMEFS_DEVICE	= 22,
+	CTM_HOMEFS_MOUNTS	= 23,
+};
+
+#define CTM_DEVICES_MAX		512
+#define CTM_DEVICE_DISK		1ull
+
+/**
+ * struct ctm_device - the device number of one mount
+ * @key: identifies the mount across boots and nodes; has CTM_DEVICE_DISK if it is a node's own
+ * @real: its st_dev, or 0 if this boot lacks it
+ * @seen: the st_dev that a process sees; not 0. In a node's table it equals @real.
+ */
+struct ctm_device {
+	__u64 key;
+	__u32 real;
+	__u32 seen;
+};
+
+/**
+ * struct ctm_devices - a table of device numbers
+ * @boot: identifies the boot that has assigned the real numbers, or 0
+ * @count: of entries, at most CTM_DEVICES_MAX
+ * @pad: 0
+ * @entry: two that have a real number agree in both numbers or in neither
+ */
+struct ctm_devices {
+	__u64 boot;
+	__u32 count;
+	__u32 pad;
+	struct ctm_device entry[];
 };
 
 #define CTM_HOMEFS_SEMAPHORES	0

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# A job keeps its device numbers when its file systems get others.
+
+# numbers_job DIRECTORY [OPTION...]: at steps 2 to 4, the job compares the number with the first.
+numbers_job() {
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d "${@:2}" -- sh -c 'first=$(stat -c %d "$1"); echo ready
+		for step in 2 3 4; do
+			until [ -e "$0.$step" ]; do sleep 0.5; done
+			echo "step $step: $(($(stat -c %d "$1") - first)), $(($(find "$1" -prune -printf %D) - first))"
+		done; exit 7' "$STEP" "$1") && poll 60 has_logged ready
+}
+
+numbers_kept() {
+	allow_step "$1" && poll 60 has_logged "step $1: .*" && has_logged "step $1: 0, 0" ||
+		{ logged_lines; return 1; }
+}
+
+# test_numbers_reboot FIRST SECOND [OPTION...]: after the reboot, the job moves to these nodes.
+# The lab always numbers its disks alike, so a loop device stands in for /local until the reboot.
+test_numbers_reboot() {
+	local before
+
+	needs_disks || return
+	on n1 modprobe loop || { echo "this kernel has no loop devices"; return 4; }
+	on n1 sh -c 'cd /var/lib/continuum && mkfs.ext4 -qF -I 256 stand-in 8M && born=$(stat -c %.9W /local) &&
+		printf "sif / crtime @%s\nsif / crtime_extra %s\n" "${born%.*}" $(((1${born#*.} - 1000000000) * 4)) |
+		debugfs -w stand-in && mount -o loop stand-in /local && rm stand-in' &&
+		before=$(on n1 stat -c %d /local) && numbers_job /local "${@:3}" && reboots n1 &&
+		[ "$(on n1 stat -c %d /local)" != "$before" ] &&
+		numbers_kept 2 && move "$1" && numbers_kept 3 && move "$2" && numbers_kept 4 && ends_with_7
+}
+
+# test_numbers_disks TEST: each node has a disk of its own at /opt.
+test_numbers_disks() {
+	local status=0 n
+
+	needs_disks || return
+	on n1 modprobe loop || { echo "this kernel has no loop devices"; return 4; }
+	for n in n1 n2; do
+		on $n sh -c 'modprobe loop && E2FSPROGS_FAKE_TIME=1700000000 mkfs.ext4 -q -I 256 /local/disk 8M &&
+			mount -o loop /local/disk /opt' || return
+	done
+	"numbers_$1" || status=1
+	for n in n1 n2; do on $n sh -c 'umount -l /opt && rm /local/disk' || return; done
+	return $status
+}
+
+# The walk waits in its first directory. Meanwhile the disk gets another device.
+numbers_walk() {
+	STEP=$SHARED/step.$count
+	on n1 mkdir -p /opt/{a,b,c}/deep && on n1 touch /opt/{a,b,c}/deep/file &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c '[ "$(find /opt -xdev -type f -exec sh -c "$1" "$0" \; \
+			-print | wc -l)" = 3 ] && exit 7' "$STEP" \
+			'echo ready >&2; until [ -e "$0.2" ]; do sleep 0.5; done') &&
+		poll 60 has_logged ready && keep && put_down &&
+		on n1 sh -c 'other=$(losetup -f --show /local/disk) && umount /opt && mount "$other" /opt &&
+			losetup -d "$other"' &&
+		as n1 "$ctl" restore -d "$IMAGE" && allow_step 2 && ends_with_7
+}
+
+# Two cloned disks have the same device number, and two libraries on them the same inode number.
+numbers_libraries() {
+	STEP=$SHARED/step.$count
+	on n1 cp -L /usr/lib/x86_64-linux-gnu/libzstd.so.1 /opt/first &&
+		on n2 cp -L /usr/lib/x86_64-linux-gnu/libmnl.so.0 /opt/second &&
+		[ "$(on n1 stat -c %d.%i /opt/first)" = "$(on n2 stat -c %d.%i /opt/second)" ] &&
+		GPID=$(as n1 "$ctl" run -d -- /usr/bin/python3 -uc 'if True:
+			import ctypes, os, sys, time
+			ctypes.CDLL("/opt/first")
+			print("ready")
+			while not os.path.exists(sys.argv[1]): time.sleep(0.5)
+			ctypes.CDLL("/opt/second").mnl_socket_open
+			sys.exit(7)' "$STEP.2") &&
+		poll 60 has_logged ready && keep && put_down && allow_step 2 || return
+	as n2 "$ctl" restore "$IMAGE"
+	[ $? = 7 ]
+}
+
+numbers_tests() {
+	add -     "numbers: a guest keeps them in its home's reboot" test_numbers_reboot n1 n2 --to n2
+	add -     "numbers: a job that waits on disk keeps them" test_numbers_reboot n2 n1 --pin
+	add debug "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk
+	add -     "numbers: dlopen tells the disks of two nodes apart" test_numbers_disks libraries
+}
