@@ -47,6 +47,11 @@ packages_parked() {
 		installs /bin/false n1 && home_restarts && packages_ends && GPID=$first ends_with_7
 }
 
+packages_unpacked() {
+	installs /bin/true n1 && on n1 cp /bin/cat /opt/next && packages_reader && keep && put_down &&
+		on n1 mv /opt/next /opt/file && as n1 "$ctl" restore -d --keep-output "$IMAGE" && packages_ends
+}
+
 packages_last_host() {
 	installs /bin/true n1 n2 && packages_reader --to n2 && installs /bin/cat n1 && move n1 &&
 		packages_ends
@@ -115,6 +120,7 @@ packages_tests() {
 	add -     "packages: the program is replaced before a checkpoint" test_packages before
 	add -     "packages: the program is replaced after a checkpoint" test_packages after
 	add -     "packages: an open file is replaced after a checkpoint" test_packages saved_reader
+	add -     "packages: the next version is unpacked before a checkpoint" test_packages unpacked
 	add -     "packages: the home replaces a protected guest's open file" test_packages protected_reader local
 	add -     "packages: Continuum is upgraded before the stop" test_packages own
 }

@@ -482,6 +482,9 @@ static int accept_change(struct saved_file *f, enum later_output how)
 	f->rewritten = fd >= 0 && !statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, &st) &&
 		       st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) <= f->made_ns &&
 		       (st.stx_size != f->rec->isize || statx_ns(st.stx_mtime) != f->rec->mtime_ns);
+	/* Another version of a package may have been unpacked before the checkpoint. */
+	if (f->rewritten && has_contents(f))
+		f->rewritten = statx_ns(st.stx_mtime) >= f->made_ns;
 	if (f->rewritten)
 		say_changed(f);
 	close(fd);
