@@ -153,8 +153,9 @@ int ctm_abi_check(const struct ctm_abi *from, const struct ctm_abi *to, u32 need
 			      to->cpus, from->cpus);
 	if (needs & CTM_NEEDS_CPUS && !has_cpus_of(to, from))
 		return refuse(why,
-			      "some CPUs are missing (%u online after %u), and the program binds threads to CPUs; --force overrides this",
-			      to->cpus, from->cpus);
+			      "some CPUs are missing (%u online after %u), and the program %s; --force overrides this",
+			      to->cpus, from->cpus, needs & CTM_NEEDS_PER_CPU ?
+			      "keeps data for each CPU (rseq)" : "binds threads to CPUs");
 	return 0;
 }
 

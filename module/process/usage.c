@@ -249,8 +249,8 @@ u32 ctm_process_needs(struct ctm_process *p, bool fresh)
 			survey_tasks(p);
 		spin_unlock(&p->lock);
 	}
-	if (READ_ONCE(p->per_cpu_data))
-		needs |= CTM_NEEDS_PER_CPU;
+	if (READ_ONCE(p->per_cpu_data))		/* it could not return from a smaller node */
+		needs |= CTM_NEEDS_PER_CPU | (ctm_process_is_home(p) ? CTM_NEEDS_CPUS : 0);
 	if (READ_ONCE(p->bound))
 		needs |= CTM_NEEDS_CPUS | (cpuset_size(p) == CTM_UNLIMITED ? 0 : CTM_NEEDS_CPUSET);
 	return needs;
