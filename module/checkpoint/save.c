@@ -127,14 +127,15 @@ static int append_checksum(struct checkpoint_ctx *m)
 
 /*
  * A restore holds the records in memory, without the pages and usually without the contents of
- * mapped files. Refuse an image that could never be restored.
+ * mapped and installed files. Refuse an image that could never be restored.
  */
 static int count_held(struct checkpoint_ctx *m, const struct ctm_rec *rec, u32 len)
 {
 	const struct ctm_rec_file *file = (const void *)(rec + 1);
 
 	if (rec->type != CTM_REC_FILEDATA)
-		m->in_mapped = rec->type == CTM_REC_FILE && file->kind == CTM_FILE_MAPPED;
+		m->in_mapped = rec->type == CTM_REC_FILE &&
+			       (file->kind == CTM_FILE_MAPPED || ctm_file_is_installed(file));
 	if (!m->in_mapped)
 		m->held += len;
 	if (m->held <= ctm_image_buf_share(m->image))

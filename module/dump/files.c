@@ -321,7 +321,8 @@ static bool keeps_installed(struct ctm_dump *c, const struct ctm_open *o, struct
 	const struct ctm_open *other;
 
 	if (!c->checkpoint || c->increment || !o->ident || !ctm_file_is_installed(r) ||
-	    r->isize > CTM_INSTALLED_MAX - t->installed_bytes || !keeps_contents(c, o->file))
+	    r->isize + t->installed_bytes > min_t(u64, CTM_INSTALLED_MAX, c->keep_max) ||
+	    !keeps_contents(c, o->file))
 		return false;
 	for (other = t->o; other < t->o + t->n; other++)
 		if (other->ident == o->ident && (other->kind == CTM_FILE_MAPPED || other < o))
