@@ -200,7 +200,7 @@ static void classify_by_home_path(struct ctm_open *o)
  */
 static void classify_local_copy(struct ctm_files *t, struct ctm_open *o, bool asked)
 {
-	if (asked && ctm_is_packaged(t, o->file) && !o->relock &&
+	if (asked && !t->fork && ctm_is_packaged(t, o->file) && !o->relock &&
 	    i_size_read(file_inode(o->file)) <= CTM_COPY_MAX &&
 	    !ctm_ident_alike(t->c, file_user_path(o->file))) {
 		ctm_removed_copy(o);
