@@ -163,6 +163,15 @@ void ctm_removed_copy(struct ctm_open *o)
 	o->removed = true;
 }
 
+/*
+ * The file may also have been renamed on a server, or be a transient entry such as those in
+ * /proc/net. 9p is exempt because its cached link count may be stale.
+ */
+static bool has_other_name(const struct dentry *d)
+{
+	return d->d_sb->s_magic != V9FS_MAGIC && d_inode(d)->i_nlink > is_renamed(d);
+}
+
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	const struct dentry *d = file_user_path(o->file)->dentry;
@@ -175,7 +184,9 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 	if (!ctm_removed_goes(o->file, t->at_home && !t->checkpoint, t->fork) &&
 	    !ctm_removed_mapped(t, o->file))
 		return false;
-	if (ctm_is_packaged(t, o->file) && !o->relock && !ctm_open_outside(t, o)) {
+	/* Under another name, a data file may still grow. */
+	if (ctm_is_packaged(t, o->file) && !o->relock && !ctm_open_outside(t, o) &&
+	    (!has_other_name(d) || d_inode(d)->i_mode & 0111)) {
 		ctm_removed_copy(o);
 	} else if (ctm_open_outside(t, o) || is_open_elsewhere(t, o->file)) {
 		t->unsure = true;	/* a reader of /proc/PID/fd holds it briefly */
@@ -189,11 +200,7 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 	} else if (had_other_name(d)) {
 		strscpy(o->refused, "a removed file that was opened by two names",
 			sizeof(o->refused));
-	} else if (d->d_sb->s_magic != V9FS_MAGIC && d_inode(d)->i_nlink > is_renamed(d)) {
-		/*
-		 * The file may also have been renamed on a server, or be a transient entry such as
-		 * those in /proc/net. 9p is exempt because its cached link count may be stale.
-		 */
+	} else if (has_other_name(d)) {
 		strscpy(o->refused, "a removed file that still has another name",
 			sizeof(o->refused));
 	} else {
