@@ -923,6 +923,8 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 	if (err == -EMFILE)
 		ctm_stop(x, "has more than %u open files or %u descriptors: %s", CTM_FILES_MAX,
 			 CTM_FDS_MAX, ctm_refusal_text(x->checkpoint));
+	else if (err == -ESRCH && tree->n > 1)
+		ctm_stop(x, "one of its processes is exiting: try again");
 	else if (err)
 		ctm_stop(x, err == -ESRCH ? "it is ending" : "its files cannot be read: %s",
 			 ctm_error_string(err));

@@ -410,9 +410,11 @@ static void undo_freeze(struct ctm_mig_src *j)
 	j->down = false;
 }
 
+/* A refusal that would tell the user to try again is tried again here first. */
 static bool is_transient(const struct ctm_mig_src *j, int err)
 {
-	return (err == -EOPNOTSUPP && j->cap.unasked) || err == -EAGAIN;
+	return err == -EAGAIN ||
+	       (err == -EOPNOTSUPP && (j->cap.unasked || strstr(j->why, "try again")));
 }
 
 /* Dump the frozen process. If that fails for a passing reason, let it run and try again. */
