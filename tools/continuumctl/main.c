@@ -242,10 +242,12 @@ static const struct command commands[] = {
 	  "connected to those of this command. The exit status is that of the process, or 125\n"
 	  "if Continuum failed.\n",
 	  command_restore, SHOWS },
-	{ "batch", "--state DIR [--every T] [--keep-output]\n                           [--skip-temporary] [--] COMMAND...",
+	{ "batch", "--state DIR [--every T] [--cpu LEVEL] [--force]\n                           [--keep-output] [--skip-temporary] [--] COMMAND...",
 	  "run a command that outlives time limits and reboots",
 	  "  --state DIR    keep the job's checkpoint in DIR; if there is one, resume it\n"
 	  "  --every T      also make a checkpoint after each T, such as 30s, 10m or 1h\n"
+	  "  --cpu LEVEL    as for run: it can then be resumed on other kinds of CPU\n"
+	  "  --force        as for restore\n"
 	  "  --keep-output  as for restore\n"
 	  "  --skip-temporary\n"
 	  "                 as for checkpoint\n"

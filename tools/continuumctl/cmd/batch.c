@@ -28,6 +28,7 @@
 #include "common/io.h"
 #include "common/journal_copy.h"
 #include "common/reboot.h"
+#include "continuumctl/util/baseline.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
@@ -55,9 +56,10 @@
 	"[ \"${state:-RUNNING}\" != RUNNING ] || exec scontrol requeue \"$SLURM_JOB_ID\""
 
 struct batch {
-	const char *state;
+	const char *state, *cpu;
+	unsigned int cpu_level;
 	uint32_t every_ms;
-	bool keep_output, skip_temporary;
+	bool keep_output, skip_temporary, force;
 	char **command;
 	char checkpoint[PATH_MAX], journal[PATH_MAX];
 	int lacks;			/* an eventfd: the last checkpoint may no longer be restored */
@@ -268,7 +270,7 @@ static void on_started(struct deputy *deputy)
 /* The job stays on this node: its checkpoints are made here, and a scheduler has placed it. */
 static int start_job(struct batch *b, bool resumes)
 {
-	struct run_options options = { .pin = true, .started = on_started };
+	struct run_options options = { .pin = true, .started = on_started, .cpu_level = b->cpu_level };
 	enum later_output output = b->keep_output ? OUTPUT_KEEP : OUTPUT_CUT;
 	int ends[2];
 
@@ -282,7 +284,8 @@ static int start_job(struct batch *b, bool resumes)
 	if (!b->deputy) {
 		gpid_pipe = ends[1];
 		sigprocmask(SIG_SETMASK, &b->first_mask, NULL);
-		_exit(resumes ? restore_batch_job(b->checkpoint, b->journal, output, on_started) :
+		_exit(resumes ? restore_batch_job(b->checkpoint, b->journal, output, b->force,
+						  on_started) :
 				run_process(&options, NULL, b->command));
 	}
 	close(ends[1]);
@@ -517,6 +520,8 @@ static int parse_batch(int argc, char **argv, struct batch *b)
 		{ "every", required_argument, NULL, 'e' },
 		{ "keep-output", no_argument, NULL, 'k' },
 		{ "skip-temporary", no_argument, NULL, 't' },
+		{ "cpu", required_argument, NULL, 'c' },
+		{ "force", no_argument, NULL, 'F' },
 		{ 0 }
 	};
 	int option;
@@ -528,6 +533,10 @@ static int parse_batch(int argc, char **argv, struct batch *b)
 			b->keep_output = true;
 		else if (option == 't')
 			b->skip_temporary = true;
+		else if (option == 'c')
+			b->cpu = optarg;
+		else if (option == 'F')
+			b->force = true;
 		else if (parse_time(optarg, &b->every_ms))
 			return usage_error("--every needs a time such as 30s, 10m or 1h, not \"%s\"",
 					   optarg);
@@ -573,7 +582,9 @@ int command_batch(int argc, char **argv)
 	if (!resumes && has_file(&b, COMMAND))
 		fprintf(stderr,
 			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
-	status = (resumes ? check_checkpoint(&b) : write_command(&b)) ?: start_job(&b, resumes);
+	status = resumes ? check_checkpoint(&b) :
+			   baseline_apply(b.cpu, &b.cpu_level) ?: write_command(&b);
+	status = status ?: start_job(&b, resumes);
 	if (status)
 		return status;
 	supervise(&b);

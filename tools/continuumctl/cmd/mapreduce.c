@@ -19,6 +19,7 @@
 
 #include "common/deputy.h"
 #include "common/io.h"
+#include "continuumctl/util/baseline.h"
 #include "continuumctl/util/libexec.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
@@ -311,10 +312,12 @@ static int by_name(const void *a, const void *b)
 
 static int run_with(struct job *job, char **argv, const int fds[3])
 {
-	const struct run_options opts = { .pin = true, .fds = fds };
+	struct run_options opts = { .pin = true, .fds = fds };
+	int status = baseline_apply(NULL, &opts.cpu_level);
 	pthread_t thread;
-	int status;
 
+	if (status)
+		return status;
 	job->bar = isatty(STDERR_FILENO);
 	deputy_block_signals();		/* before creating the thread: the deputy forwards them */
 	errno = pthread_create(&thread, NULL, listen_thread, job);

@@ -721,7 +721,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	return status;
 }
 
-int restore_batch_job(const char *path, const char *journal, enum later_output output,
+int restore_batch_job(const char *path, const char *journal, enum later_output output, bool force,
 		      void (*started)(struct deputy *deputy))
 {
 	static struct restoring r = { .device = -1, .log = -1 };
@@ -729,6 +729,7 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 	r.path = path;
 	r.journal = journal;
 	r.output = output;
+	r.force = force;
 	r.started = started;
 	return open_and_restore(&r, false);
 }

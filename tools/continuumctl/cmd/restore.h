@@ -13,11 +13,12 @@
  * restore_batch_job() - restore a process and act as its deputy
  * @path: the checkpoint; the caller has made sure that nobody else runs its process
  * @output: what becomes of later output
+ * @force: as the option of restore
  * @started: called when the process runs, before deputy_run()
  *
  * Return: the exit status of the process, or RUN_FAILED.
  */
-int restore_batch_job(const char *path, const char *journal, enum later_output output,
+int restore_batch_job(const char *path, const char *journal, enum later_output output, bool force,
 		      void (*started)(struct deputy *deputy));
 
 /**

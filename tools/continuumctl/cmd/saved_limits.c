@@ -104,7 +104,7 @@ static void fit_groups(struct ctm_rec *rec, bool force)
 		return;
 	if (!force && !has_all_groups(c, own, count)) {
 		fprintf(stderr,
-			"continuumctl: the process had a group that this command lacks; restore --force drops it\n");
+			"continuumctl: the process had a group that this command lacks; --force drops it\n");
 		return;
 	}
 	c->ngroups = (__u32)count;
