@@ -92,6 +92,12 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 		r->first_fd[fd->id - 1] = fd->fd;
 }
 
+/* continuumd restarts a job, or brings one back from disk. Nobody could give it other CPUs. */
+static bool is_unattended(const struct restoring *r)
+{
+	return r->streams || (r->detach && r->output == OUTPUT_KEEP && !getuid());
+}
+
 /* The validator has checked the file ids, and that there are at most CTM_FILES_MAX. */
 static int scan_image(struct restoring *r)
 {
@@ -102,6 +108,8 @@ static int scan_image(struct restoring *r)
 
 		scan_record(r, r->buffer);
 		more = saved_files_scan(&r->saved, r->buffer);
+		if (!more && !r->force && !is_unattended(r))
+			more = saved_limits_check(r->buffer);
 		r->reported = more;
 		if (more)
 			return more;

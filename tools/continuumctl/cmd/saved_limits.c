@@ -6,12 +6,15 @@
  * though. Some limits follow the size of memory, so they differ between nodes and between kernels.
  * Others depend on the kind of session. The job gets what it would get if it started now.
  */
+#include <errno.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "continuumctl/util/output.h"
 #include "saved_limits.h"
 
 /* @vital: a lower soft limit could kill the program, or make it fail in the middle of its work. */
@@ -117,6 +120,27 @@ static void fit_bounding_set(struct ctm_rec_creds *c)
 	for (unsigned long cap = 0; cap < 64; cap++)
 		if (prctl(PR_CAPBSET_READ, cap) != 1)
 			c->cap_bset &= ~(1ull << cap);
+}
+
+/* The kernel cuts a mask down to the cpuset, which the process will share with this command. */
+int saved_limits_check(const struct ctm_rec *rec)
+{
+	const struct ctm_rec_thread *t = (const void *)(rec + 1);
+	cpu_set_t own, wanted, got;
+	bool fits;
+
+	_Static_assert(sizeof(wanted) == sizeof(t->cpus), "the masks have one size");
+	if (rec->type != CTM_REC_THREAD)
+		return 0;
+	memcpy(&wanted, t->cpus, sizeof(wanted));
+	if (!CPU_COUNT(&wanted) || sched_getaffinity(0, sizeof(own), &own))
+		return 0;
+	fits = !sched_setaffinity(0, sizeof(wanted), &wanted) &&
+	       !sched_getaffinity(0, sizeof(got), &got) && CPU_EQUAL(&got, &wanted);
+	sched_setaffinity(0, sizeof(own), &own);
+	if (!fits)
+		fail(-EXDEV, "the program binds threads to CPUs that this command lacks, and could fail to start more; --force overrides this");
+	return fits ? 0 : -EXDEV;
 }
 
 void saved_limits_edit(struct ctm_rec *rec, bool force)

@@ -15,4 +15,7 @@
 #SBATCH --requeue
 #SBATCH --open-mode=append
 
+# The next run may get other cores, and a job with bound threads would be refused there.
+export OMP_PROC_BIND=false
+
 exec continuumctl batch --state "${CONTINUUM_STATE:-continuum-$SLURM_JOB_ID}" --every 15m -- "$@"
