@@ -203,7 +203,7 @@ bool mounts_device(const char *path, uint64_t *device)
 	return true;
 }
 
-static bool has_own_numbers(const char *path)
+bool mounts_is_own(const char *path)
 {
 	struct statfs fs;
 
@@ -225,7 +225,7 @@ bool mounts_sample(const char *path, struct tree_sample *sample)
 	DIR *directory;
 
 	memset(sample, 0, sizeof(*sample));
-	if (!has_own_numbers(path))
+	if (!mounts_is_own(path))
 		return false;
 	directory = opendir(path);
 	while (directory && count < SAMPLE_SIZE && (entry = readdir(directory))) {

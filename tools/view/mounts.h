@@ -39,6 +39,9 @@ bool mounts_replaced(const char *entry);
 /* Get the st_dev of a path from a list, without asking its server. Return false if that fails. */
 bool mounts_device(const char *path, uint64_t *device);
 
+/* Has this node numbered and ordered the files at @path itself, unlike those of an image? */
+bool mounts_is_own(const char *path);
+
 #define SAMPLE_SIZE	32
 
 /* Some inodes of a tree. Those that are equal on two nodes are from a common disk image. */

@@ -416,6 +416,15 @@ test_scratch_listing() {
 		scratch_prints "$2" "$1 $1"
 }
 
+test_listing_of_copy() {
+	local data=/local/data.$count n program='opendir my $d, shift; readdir $d; open my $f, ">", "$ENV{STEP}.1";
+		select undef, undef, undef, 0.2 until -e "$ENV{STEP}.2"; print @{[readdir $d]} - 1, "\n"'
+
+	for n in n1 n2; do on $n sh -c 'mkdir "$0" && cd "$0" && seq 2000 | xargs touch' "$data" || return; done
+	scratch_job n1 "perl -e '$program' $data" && refused n2 "has read a part of $data" "$IMAGE" &&
+		scratch_prints n1 2000
+}
+
 test_scratch_database() {
 	scratch_job n1 'sqlite3 $0 "create table t(a)" ".shell touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done" \
 			"insert into t values(1)" "select * from t"' &&
@@ -506,6 +515,7 @@ batch_tests() {
 	add -     "restored: a temporary directory that cannot be searched" test_scratch_closed_directory
 	add -     "restored: a small temporary directory that is being read" test_scratch_listing 50 n2
 	add -     "restored: a large temporary directory that is being read" test_scratch_listing 2000 n1
+	add -     "restored: a directory that is being read, with a copy on each node" test_listing_of_copy
 	add -     "restored: a temporary database that is open" test_scratch_database
 	add -     "restored: closed temporary files, by root" test_scratch_root
 	add -     "restored: closed temporary files that cannot be saved" test_scratch_unsaved

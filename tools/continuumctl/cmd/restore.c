@@ -37,6 +37,7 @@
 #include "saved_sockets.h"
 #include "saved_temporary.h"
 #include "saved_undo.h"
+#include "view/mounts.h"
 
 /* Like fail(), but evaluates to RUN_FAILED, since the other statuses belong to the process. */
 #define failed(error, ...)	(fail(error, __VA_ARGS__), RUN_FAILED)
@@ -245,6 +246,23 @@ static int check_private_object(struct restoring *r, const struct ctm_rec *rec)
 	return -EEXIST;
 }
 
+/* Each disk lists a directory in its own order. On ext4, the largest position is the end. */
+static int check_position(const struct restoring *r, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_file *f = (const void *)(rec + 1);
+	char path[CTM_PATH_MAX + 1];
+
+	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || !S_ISDIR(f->mode) || !f->pos ||
+	    f->u[0] || f->pos == INT64_MAX || r->force || is_at_home(r))
+		return 0;
+	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
+	if (saved_temporary_covers(path) || !mounts_is_own(path))
+		return 0;
+	fail(-ESTALE, "the process has read a part of %s, which has another order on this node; restore it on its home, or use --force",
+	     printable_path(path));
+	return -ESTALE;
+}
+
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
 static int send_records(struct restoring *r)
 {
@@ -253,8 +271,8 @@ static int send_records(struct restoring *r)
 
 	image_rewind(&r->source.reader);
 	while ((more = image_next(&r->source.reader, rec)) > 0) {
-		int sends = check_private_object(r, rec) ?: saved_temporary_edit(rec) ?:
-			    saved_files_edit(&r->saved, rec);
+		int sends = check_private_object(r, rec) ?: check_position(r, rec) ?:
+			    saved_temporary_edit(rec) ?: saved_files_edit(&r->saved, rec);
 
 		r->reported = sends < 0;
 		if (sends < 0)
