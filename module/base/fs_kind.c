@@ -42,6 +42,11 @@ bool ctm_fs_local(const struct super_block *sb)
 		(sb->s_magic == OVERLAYFS_SUPER_MAGIC && !ctm_fs_users(sb)));
 }
 
+bool ctm_fs_disk(const struct super_block *sb)
+{
+	return (ctm_fs_local(sb) && sb->s_magic != TMPFS_MAGIC) || !strcmp(sb->s_type->name, "zfs");
+}
+
 bool ctm_fs_users(const struct super_block *sb)
 {
 	return sb->s_magic == FUSE_SUPER_MAGIC || sb->s_user_ns != &init_user_ns;

@@ -14,6 +14,7 @@ bool ctm_fs_shared(const struct super_block *sb);
 /* Does the file system hold files, and not the state of this node's kernel? */
 bool ctm_fs_holds_files(const struct super_block *sb);
 bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by the kernel */
+bool ctm_fs_disk(const struct super_block *sb);	/* local, and outlasts a boot */
 /**
  * ctm_fs_users() - check whether a user may control a file system
  * @sb: super block

@@ -66,7 +66,8 @@ static bool is_below_public(const struct dentry *d)
 	return false;
 }
 
-void ctm_home_disk_name(struct ctm_process *p, const struct dentry *name, const struct inode *inode)
+static void note_file(struct ctm_process *p, const struct dentry *name, const struct inode *inode,
+		      const struct path *path)
 {
 	if (!inode || !inode->i_nlink || S_ISSOCK(inode->i_mode) || !ctm_process_is_home(p) ||
 	    !is_homes(p, inode->i_sb) || ctm_is_rehomed(p->gpid))
@@ -75,6 +76,13 @@ void ctm_home_disk_name(struct ctm_process *p, const struct dentry *name, const 
 	if (inode->i_sb->s_magic == TMPFS_MAGIC || is_below_public(name))
 		ctm_temporary_add(p, inode);
 	rcu_read_unlock();
+	if (ctm_fs_disk(inode->i_sb))
+		ctm_temporary_add_lasting(p, inode, path);
+}
+
+void ctm_home_disk_name(struct ctm_process *p, const struct dentry *name, const struct inode *inode)
+{
+	note_file(p, name, inode, NULL);
 }
 
 void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
@@ -85,7 +93,7 @@ void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 	    (f->f_mode & FMODE_WRITE || !is_system_file(f)))
 		note_use(p, f->f_mode & FMODE_WRITE);
 	if (S_ISREG(inode->i_mode) && f->f_mode & FMODE_WRITE)
-		ctm_home_disk_name(p, f->f_path.dentry, inode);
+		note_file(p, f->f_path.dentry, inode, &f->f_path);
 }
 
 /* An open of /dev/null with O_CREAT gets here too. Runs under RCU. */

@@ -8,7 +8,16 @@
 #include "process/registry.h"
 #include "process/temporary.h"
 
-#define ENTRIES_MAX	16384
+#define ENTRIES_MAX	16384	/* of each kind */
+#define PLACES_MAX	64
+#define GFP_PROBE	(GFP_NOWAIT | __GFP_ACCOUNT | __GFP_NOWARN)
+
+/* A directory in which @files of the set were opened. */
+struct ctm_file_place {
+	struct ctm_file_place *next;
+	unsigned int files;
+	char path[];
+};
 
 /* A file system that reuses inode numbers gives the next file another @generation. */
 struct identity {
@@ -16,6 +25,8 @@ struct identity {
 	u64 ino;
 	dev_t dev;
 	u32 generation;
+	struct ctm_file_place *place;
+	bool lasting;
 };
 
 #define identity_of(n)	rb_entry_safe(n, struct identity, node)
@@ -43,52 +54,136 @@ static struct identity *find_inode(struct ctm_temporaries *set, const struct ino
 	return identity_of(rb_find(inode, &set->root, compare_inode));
 }
 
-static struct identity *insert_inode(struct ctm_temporaries *set, const struct inode *inode)
+static unsigned int *counter_of(struct ctm_temporaries *set, bool lasting)
 {
-	struct identity *id;
+	return lasting ? &set->lasting : &set->count;
+}
 
-	if (set->closed || set->count == ENTRIES_MAX)
-		return NULL;
-	id = kmalloc(sizeof(*id), GFP_NOWAIT | __GFP_ACCOUNT | __GFP_NOWARN);
-	if (!id)
-		return NULL;
-	id->ino = inode->i_ino;
-	id->dev = inode->i_sb->s_dev;
-	rb_add(&id->node, &set->root, is_less);
-	set->count++;
-	return id;
+static void join_place(struct ctm_temporaries *set, struct identity *id, const char *path)
+{
+	struct ctm_file_place **at = &set->places;
+	unsigned int count = 0;
+
+	for (; *at && strcmp((*at)->path, path); at = &(*at)->next)
+		count++;
+	if (!*at && count < PLACES_MAX)
+		*at = kzalloc(struct_size(*at, path, strlen(path) + 1), GFP_PROBE);
+	id->place = *at;
+	if (id->place && !id->place->files++)
+		memcpy(id->place->path, path, strlen(path));
+}
+
+static void leave_place(struct ctm_temporaries *set, struct ctm_file_place *place)
+{
+	struct ctm_file_place **at = &set->places;
+
+	if (!place || --place->files)
+		return;
+	while (*at != place)
+		at = &(*at)->next;
+	*at = place->next;
+	kfree(place);
 }
 
 static void erase_identity(struct ctm_temporaries *set, struct identity *id)
 {
 	rb_erase(&id->node, &set->root);
-	set->count--;
+	--*counter_of(set, id->lasting);
+	leave_place(set, id->place);
 	kfree(id);
+}
+
+static struct identity *enter_inode(struct ctm_temporaries *set, const struct inode *inode,
+				    bool lasting)
+{
+	struct identity *id = find_inode(set, inode);
+
+	if (id && id->generation == inode->i_generation && (lasting || !id->lasting))
+		return id;
+	if (id)
+		erase_identity(set, id);
+	if (set->closed || *counter_of(set, lasting) == ENTRIES_MAX)
+		return NULL;
+	id = kzalloc(sizeof(*id), GFP_PROBE);
+	if (!id)
+		return NULL;
+	id->ino = inode->i_ino;
+	id->dev = inode->i_sb->s_dev;
+	id->generation = inode->i_generation;
+	id->lasting = lasting;
+	rb_add(&id->node, &set->root, is_less);
+	++*counter_of(set, lasting);
+	return id;
 }
 
 static void empty_set(struct ctm_temporaries *set)
 {
-	while (set->count)
+	while (set->root.rb_node)
 		erase_identity(set, identity_of(set->root.rb_node));
 }
 
 void ctm_temporary_add(struct ctm_process *p, const struct inode *inode)
 {
 	struct ctm_temporaries *set;
-	struct identity *id;
 
 	rcu_read_lock();
 	p = ctm_process_eldest(p);
 	set = &p->temporaries;
 	spin_lock(&set->lock);
-	id = inode ? find_inode(set, inode) ?: insert_inode(set, inode) : NULL;
-	if (id)
-		id->generation = inode->i_generation;
-	else
+	if (!inode || !enter_inode(set, inode, false))
 		set->incomplete = true;
 	spin_unlock(&set->lock);
 	ctm_process_add_flags(p, CTM_ADOPT_USED_DISK);
 	rcu_read_unlock();
+}
+
+/* A checkpoint searches /tmp anyway. */
+static const char *directory_of(const struct path *path, char *buf)
+{
+	char *name = buf ? d_path(path, buf, PATH_MAX) : NULL;
+
+	if (IS_ERR_OR_NULL(name) || name[0] != '/' || strstarts(name, "/tmp/"))
+		return NULL;
+	*strrchr(name, '/') = 0;
+	return name[0] ? name : "/";
+}
+
+void ctm_temporary_add_lasting(struct ctm_process *p, const struct inode *inode,
+			       const struct path *path)
+{
+	char *buf = path ? kmalloc(PATH_MAX, GFP_NOWAIT | __GFP_NOWARN) : NULL;
+	const char *directory = directory_of(path, buf);
+	struct ctm_temporaries *set;
+	struct identity *id;
+
+	rcu_read_lock();
+	set = &ctm_process_eldest(p)->temporaries;
+	spin_lock(&set->lock);
+	id = enter_inode(set, inode, true);
+	set->overflow |= !id;
+	if (id && !id->place && directory)
+		join_place(set, id, directory);
+	spin_unlock(&set->lock);
+	rcu_read_unlock();
+	kfree(buf);
+}
+
+u32 ctm_temporary_place(struct ctm_process *p, u64 index, char *to)
+{
+	const struct ctm_file_place *place;
+	struct ctm_temporaries *set;
+	u32 state;
+
+	rcu_read_lock();
+	set = &ctm_process_eldest(p)->temporaries;
+	spin_lock(&set->lock);
+	for (place = set->places; place && index; index--)
+		place = place->next;
+	strscpy(to, place ? place->path : "", PATH_MAX);
+	state = (set->lasting ? CTM_HOMEFS_OWN : 0) | (set->overflow ? CTM_HOMEFS_INCOMPLETE : 0);
+	spin_unlock(&set->lock);
+	rcu_read_unlock();
+	return state;
 }
 
 void ctm_temporary_remove(struct ctm_process *p, const struct inode *inode)
@@ -124,7 +219,7 @@ u32 ctm_temporary_test(struct ctm_process *p, const struct inode *inode)
 	return state;
 }
 
-unsigned int ctm_temporary_count(struct ctm_process *p, dev_t dev)
+unsigned int ctm_temporary_count(struct ctm_process *p, dev_t dev, bool all)
 {
 	struct ctm_temporaries *set;
 	unsigned int count = 0;
@@ -134,30 +229,31 @@ unsigned int ctm_temporary_count(struct ctm_process *p, dev_t dev)
 	set = &ctm_process_eldest(p)->temporaries;
 	spin_lock(&set->lock);
 	for (node = rb_first(&set->root); node; node = rb_next(node))
-		count += identity_of(node)->dev == dev;
+		count += identity_of(node)->dev == dev && (all || !identity_of(node)->lasting);
 	spin_unlock(&set->lock);
 	rcu_read_unlock();
 	return count;
 }
 
+static void swap_sets(struct ctm_temporaries *set, struct ctm_temporaries *private)
+{
+	spin_lock(&set->lock);
+	swap(set->root, private->root);
+	swap(set->count, private->count);
+	swap(set->lasting, private->lasting);
+	swap(set->places, private->places);
+	swap(set->incomplete, private->incomplete);
+	swap(set->overflow, private->overflow);
+	spin_unlock(&set->lock);
+}
+
 void ctm_temporary_move(struct ctm_process *to, struct ctm_process *from)
 {
-	struct ctm_temporaries *old = &from->temporaries, *new = &to->temporaries;
-	struct rb_root root = RB_ROOT;
-	unsigned int count = 0;
-	bool incomplete;
+	struct ctm_temporaries held = {};
 
-	spin_lock(&old->lock);
-	swap(root, old->root);
-	swap(count, old->count);
-	incomplete = old->incomplete;
-	spin_unlock(&old->lock);
-	spin_lock(&new->lock);
-	empty_set(new);
-	new->root = root;
-	new->count = count;
-	new->incomplete = incomplete;
-	spin_unlock(&new->lock);
+	swap_sets(&from->temporaries, &held);
+	swap_sets(&to->temporaries, &held);
+	empty_set(&held);
 }
 
 void ctm_temporary_close(struct ctm_process *p)

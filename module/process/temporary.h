@@ -6,6 +6,9 @@
  * It keeps their identities, which pin nothing and survive a rename. User space finds the files;
  * see CTM_HOMEFS_TEMPORARY. An entry may outlive its file.
  *
+ * The set also has the family's other files on the home's own disks. These are *lasting*: they
+ * survive a boot, but a restore on another node lacks them.
+ *
  * The functions take any process of the family, and do not sleep.
  */
 #ifndef CTM_PROCESS_TEMPORARY_H
@@ -15,21 +18,27 @@
 #include <linux/spinlock.h>
 
 struct ctm_process;
+struct ctm_file_place;
 struct inode;
+struct path;
 
 /**
  * struct ctm_temporaries - the set of one family, in the entry of its first process
  * @lock: protects the rest; nests inside all other locks
  * @root: the identities
- * @count: their number
- * @incomplete: some files could not be entered
+ * @count: the number of temporary ones
+ * @lasting: the number of the others
+ * @places: a list of directories on disks that have some of the files
+ * @incomplete: some temporary files could not be entered
+ * @overflow: some lasting ones could not
  * @closed: the family has ended
  */
 struct ctm_temporaries {
 	spinlock_t lock;	/* see above */
 	struct rb_root root;
-	unsigned int count;
-	bool incomplete, closed;
+	unsigned int count, lasting;
+	struct ctm_file_place *places;
+	bool incomplete, overflow, closed;
 };
 
 /**
@@ -38,6 +47,25 @@ struct ctm_temporaries {
  * @inode: the file, or NULL for files that cannot be identified
  */
 void ctm_temporary_add(struct ctm_process *p, const struct inode *inode);
+
+/**
+ * ctm_temporary_add_lasting() - enter a file of a disk; a temporary one stays temporary
+ * @p: a process of this home
+ * @inode: the file
+ * @path: where it is, or NULL
+ */
+void ctm_temporary_add_lasting(struct ctm_process *p, const struct inode *inode,
+			       const struct path *path);
+
+/**
+ * ctm_temporary_place() - get one of the directories that have files of the set
+ * @p: a process of this home
+ * @index: counts from 0
+ * @to: receives the path, or "" after the last one; has PATH_MAX bytes
+ *
+ * Return: CTM_HOMEFS_OWN if the set has lasting files, and CTM_HOMEFS_INCOMPLETE if it lacks some.
+ */
+u32 ctm_temporary_place(struct ctm_process *p, u64 index, char *to);
 
 /**
  * ctm_temporary_remove() - forget a file that loses its last name
@@ -49,14 +77,14 @@ void ctm_temporary_remove(struct ctm_process *p, const struct inode *inode);
 /**
  * ctm_temporary_test() - look a file up
  * @p: a process of this home
- * @inode: the file, or NULL for any
+ * @inode: the file, or NULL for any temporary one
  *
  * Return: CTM_HOMEFS_OWN if it is in the set, and CTM_HOMEFS_INCOMPLETE.
  */
 u32 ctm_temporary_test(struct ctm_process *p, const struct inode *inode);
 
-/* Return the number of entries in the set of @p for one file system. */
-unsigned int ctm_temporary_count(struct ctm_process *p, dev_t dev);
+/* Count the entries in the set of @p for one file system: @all of them, or the temporary ones. */
+unsigned int ctm_temporary_count(struct ctm_process *p, dev_t dev, bool all);
 
 /**
  * ctm_temporary_move() - pass the set on to the entry that replaces another

@@ -13,6 +13,7 @@
 #include <linux/mount.h>
 #include <linux/slab.h>
 
+#include "base/fs_kind.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/image.h"
@@ -220,6 +221,19 @@ static int mark_unsynced(struct table *t, struct ctm_homefs *arg)
 	return 0;
 }
 
+static int call_place(struct ctm_process *p, struct ctm_homefs *arg)
+{
+	char *path = kmalloc(PATH_MAX, GFP_KERNEL_ACCOUNT);
+	int err;
+
+	if (!path)
+		return -ENOMEM;
+	arg->state = ctm_temporary_place(p, arg->handle, path);
+	err = copy_to_user(u64_to_user_ptr(arg->start), path, strlen(path) + 1) ? -EFAULT : 0;
+	kfree(path);
+	return err;
+}
+
 static int call_temporary(struct table *t, struct ctm_homefs *arg)
 {
 	bool test = arg->flags & CTM_HOMEFS_TEST;
@@ -227,6 +241,8 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 
 	if (!t->member || ctm_is_rehomed(t->member->gpid))
 		return -ESRCH;
+	if (test && arg->fd == -1 && arg->type)
+		return call_place(t->member, arg);
 	if (test && arg->fd == -1) {
 		arg->state = ctm_temporary_test(t->member, NULL);
 		return 0;
@@ -235,13 +251,16 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 	if (!f)
 		return -EBADF;
 	if (test && arg->type)
-		arg->handle = ctm_temporary_count(t->member, file_inode(f)->i_sb->s_dev);
+		arg->handle = ctm_temporary_count(t->member, file_inode(f)->i_sb->s_dev,
+						  arg->type == 2);
 	else if (test)
 		arg->state = ctm_temporary_test(t->member, file_inode(f));
-	else if (file_inode(f)->i_nlink)
-		ctm_temporary_add(t->member, file_inode(f));
-	else
+	else if (!file_inode(f)->i_nlink)
 		ctm_temporary_remove(t->member, file_inode(f));
+	else if (!arg->type)
+		ctm_temporary_add(t->member, file_inode(f));
+	else if (ctm_fs_disk(file_inode(f)->i_sb))
+		ctm_temporary_add_lasting(t->member, file_inode(f), &f->f_path);
 	fput(f);
 	return 0;
 }

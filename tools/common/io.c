@@ -104,6 +104,13 @@ int reopen_as_owner(int path_fd, int flags)
 	return fd;
 }
 
+bool path_is_within(const char *path, const char *top)
+{
+	size_t length = strlen(top);
+
+	return !strncmp(path, top, length) && (!path[length] || path[length] == '/');
+}
+
 void unescape_mount(char *text)
 {
 	char *to = text;

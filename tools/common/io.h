@@ -68,6 +68,9 @@ int reopen_as_owner(int path_fd, int flags);
 /* Take @uid for good, without capabilities, and untraceable even with fs.suid_dumpable=1. */
 int drop_to_uid(uid_t uid);
 
+/* Is @path the directory @top, or below it? Neither may end with a slash. */
+bool path_is_within(const char *path, const char *top);
+
 /* Decode a path of /proc/self/mountinfo, which has some characters in octal. */
 void unescape_mount(char *text);
 

@@ -44,7 +44,7 @@ static bool outlasts_boot(const char *directory, const struct stat *st)
 
 	if (geteuid())
 		return st->st_uid != geteuid();
-	return !strcmp(directory, "/tmp") ||
+	return !strcmp(directory, "/tmp") || !strcmp(directory, "/var/tmp") ||
 	       (!statx(AT_FDCWD, directory, AT_SYMLINK_NOFOLLOW, 0, &more) &&
 		more.stx_attributes & STATX_ATTR_MOUNT_ROOT);
 }
@@ -70,10 +70,10 @@ static bool note_parents(struct kept_file *copy, bool anywhere)
 		/* Root must not make a file where a user could put a link in its way. */
 		if (st.st_uid != geteuid() || copy->depth == CTM_KEPT_DEPTH ||
 		    (!st.st_uid && st.st_mode & (S_IWGRP | S_IWOTH) && !(st.st_mode & S_ISVTX)))
-			break;
+			return false;
 		copy->parents[copy->depth++] = safe_mode(directory, &st) & ALLPERMS;
 	}
-	return false;
+	return anywhere && !ancestor(copy->path, copy->depth + 1, directory);
 }
 
 bool kept_file_path(int fd, char path[PATH_MAX])
@@ -115,7 +115,8 @@ static bool describe(int fd, struct kept_file *copy, bool anywhere)
 	memset(copy, 0, sizeof(*copy));
 	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && !st.st_nlink) ||
 	    S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
-	    !kept_file_path(fd, copy->path) || !note_parents(copy, anywhere))
+	    !(kept_file_path(fd, copy->path) || (anywhere && copy->path[0] == '/')) ||
+	    !note_parents(copy, anywhere))
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	if (!S_ISLNK(st.st_mode))

@@ -47,6 +47,7 @@ struct kept_file {
 #define KEPT_INODE	(1u << 26)	/* @contents is the inode number that @path had */
 #define KEPT_LINKED	(1u << 25)	/* the file has more names */
 #define KEPT_LINK	(1u << 24)	/* this is one of them, and @contents is the first */
+#define KEPT_LASTING	(1u << 23)	/* with KEPT_LOST and @times: it stays on its node's disk */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 

@@ -4,16 +4,20 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <mntent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "config.h"
 #include "homefs.h"
+#include "io.h"
 #include "kept_file.h"
 #include "temporary.h"
 
@@ -21,6 +25,8 @@
 #define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
 #define DEPTH_MAX	32
 #define PLACES_MAX	256
+#define SAMPLE_MAX	16	/* lasting files of each directory */
+#define VISITS_MAX	4096	/* in the search for those that have left it */
 #define SLACK_S		2	/* the job runs before its mark is made */
 #define PUBLIC		(S_ISVTX | ACCESSPERMS)
 
@@ -47,6 +53,9 @@ struct search {
 	/* for temporary_each_recorded() */
 	char *unlisted;
 	char suspect[PATH_MAX];		/* a directory on @device that cannot be searched, or "" */
+	bool on_disk;			/* in /var/tmp or TMPDIR, whose count has those of /tmp */
+	uint32_t lasting;		/* the module's state for lasting files */
+	unsigned int visits;		/* those that temporary_sample_lasting() has left */
 	unsigned int found;		/* own files on @device */
 };
 
@@ -83,7 +92,10 @@ static bool search_directory(struct search *s, int parent, const char *name, uns
 		if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") ||
 		    length + strlen(e->d_name) + 2 > sizeof(s->path) ||
 		    fstatat(dirfd(list), e->d_name, &st, AT_SYMLINK_NOFOLLOW) ||
-		    st.st_dev != s->device || S_ISSOCK(st.st_mode))
+		    S_ISSOCK(st.st_mode))
+			continue;
+		/* On overlayfs, other files have the device number of their layer. */
+		if (S_ISDIR(st.st_mode) && st.st_dev != s->device)
 			continue;
 		s->path[length] = '/';
 		strcpy(s->path + length + 1, e->d_name);
@@ -118,7 +130,7 @@ static void search_root(struct search *s, const char *path)
 	s->suspect[0] = '\0';
 	s->found = 0;
 	search_directory(s, AT_FDCWD, path, 0, false);
-	if (s->suspect[0] && (st.st_mode & PUBLIC) == PUBLIC)
+	if (s->suspect[0] && (st.st_mode & PUBLIC) == PUBLIC && !s->on_disk)
 		check_suspect(s, path);
 }
 
@@ -263,6 +275,31 @@ void temporary_note_own(int table, int fd)
 	homefs_call(table, CTM_HOMEFS_TEMPORARY, &(struct ctm_homefs){ .fd = fd });
 }
 
+void temporary_note_lasting(int table, int fd)
+{
+	homefs_call(table, CTM_HOMEFS_TEMPORARY, &(struct ctm_homefs){ .fd = fd, .type = 1 });
+}
+
+/* Put a directory with files of the job into s->path. Return false after the last one. */
+static bool get_place(struct search *s, unsigned int index)
+{
+	struct ctm_homefs get = {
+		.flags = CTM_HOMEFS_TEST, .fd = -1, .type = 1, .handle = index,
+		.start = (uintptr_t)s->path,
+	};
+
+	s->path[0] = '\0';
+	s->lasting = homefs_call(s->table, CTM_HOMEFS_TEMPORARY, &get) ? 0 : get.state;
+	return s->path[0];
+}
+
+bool temporary_has_lasting(int table)
+{
+	struct search s = { .table = table };
+
+	return get_place(&s, 0) || s.lasting;
+}
+
 /* The module also records a file that the job has only opened for writing. */
 static bool is_own(struct search *s, int directory, const char *name, const struct stat *st)
 {
@@ -277,7 +314,9 @@ static bool is_own(struct search *s, int directory, const char *name, const stru
 	state = test_file(s->table, fd);
 	close(fd);
 	s->found += !!(state & CTM_HOMEFS_OWN);
-	return state & CTM_HOMEFS_OWN || (state && st->st_uid == s->uid && is_recent(st, s->since));
+	return state & CTM_HOMEFS_OWN ||
+	       ((state || s->lasting & CTM_HOMEFS_INCOMPLETE) && st->st_uid == s->uid &&
+		is_recent(st, s->since));
 }
 
 /* libpam-tmpdir gives each user a directory in one that cannot be listed. */
@@ -324,6 +363,38 @@ void temporary_each_own(const struct ctm_entry *job, int table,
 		search_roots(&s);
 }
 
+/* Return $TMPDIR without links, or /tmp. */
+static const char *own_tmpdir(void)
+{
+	static char path[PATH_MAX];
+
+	if (!path[0] && (!realpath(getenv("TMPDIR") ?: "", path) || !path[1]))
+		strcpy(path, "/tmp");
+	return path;
+}
+
+bool temporary_is_scratch(const char *path)
+{
+	return path_is_within(path, "/tmp") || path_is_within(path, "/dev/shm") ||
+	       path_is_within(path, "/var/tmp") || path_is_within(path, own_tmpdir());
+}
+
+/* search_roots() has covered /tmp and each tmpfs. */
+static void search_if_used(struct search *s, const char *root)
+{
+	struct ctm_homefs count = {
+		.flags = CTM_HOMEFS_TEST, .type = 2, .fd = open(root, O_PATH | O_CLOEXEC),
+	};
+	struct statfs fs;
+
+	if (count.fd < 0)
+		return;
+	if (!homefs_call(s->table, CTM_HOMEFS_TEMPORARY, &count) && count.handle &&
+	    !path_is_within(root, "/tmp") && !fstatfs(count.fd, &fs) && fs.f_type != TMPFS_MAGIC)
+		search_root(s, root);
+	close(count.fd);
+}
+
 void temporary_each_recorded(const struct ctm_entry *job, int table,
 			     bool (*each)(const char *path, const struct stat *st, void *data),
 			     void *data, char unlisted[PATH_MAX])
@@ -334,7 +405,62 @@ void temporary_each_recorded(const struct ctm_entry *job, int table,
 	};
 
 	unlisted[0] = '\0';
-	search_roots(&s);
+	if (temporary_has_own(table))
+		search_roots(&s);
+	s.on_disk = true;
+	search_if_used(&s, "/var/tmp");
+	get_place(&s, 0);		/* for s.lasting */
+	if (!path_is_within(own_tmpdir(), "/var/tmp"))
+		search_if_used(&s, own_tmpdir());
+}
+
+/* A program makes its caches again, and a restored job gets a new log. */
+static bool is_dispensable(const char *path)
+{
+	return strstr(path, "/__pycache__") || strstr(path, "/.cache/") ||
+	       path_is_within(path, LOG_DIR);
+}
+
+static bool visit_lasting(struct search *s, int directory, const char *name, const struct stat *st,
+			  unsigned int depth, bool all)
+{
+	int fd;
+
+	if (temporary_is_scratch(s->path) || is_dispensable(s->path))
+		return false;
+	fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	if (temporary_is_surely_own(s->table, fd))
+		s->ended = !s->each_own(s->path, st, s->data) || ++s->found == SAMPLE_MAX;
+	close(fd);
+	s->ended |= s->visits && !--s->visits;
+	return s->visits && S_ISDIR(st->st_mode) &&
+	       search_directory(s, directory, name, depth + 1, all);
+}
+
+/* If the job has renamed the files or their directory, they are probably close by. */
+static void sample_place(struct search *s, char *place)
+{
+	s->ended = false;
+	s->found = 0;
+	s->visits = 0;
+	search_root(s, place);
+	s->visits = VISITS_MAX;
+	while (!s->found && !s->ended && strrchr(place, '/') > place) {
+		*strrchr(place, '/') = '\0';
+		search_root(s, place);
+	}
+}
+
+void temporary_sample_lasting(int table,
+			      bool (*each)(const char *path, const struct stat *st, void *data),
+			      void *data)
+{
+	struct search s = { .visit = visit_lasting, .table = table, .each_own = each, .data = data };
+	char place[PATH_MAX];
+
+	for (unsigned int i = 0; get_place(&s, i); i++)
+		if (!temporary_is_scratch(s.path) && !is_dispensable(s.path))
+			sample_place(&s, strcpy(place, s.path));
 }
 
 static char *back_path(__u64 family, char path[64])

@@ -77,10 +77,22 @@ void temporary_each_own(const struct ctm_entry *job, int table,
  * @each: as there
  * @data: as there
  * @unlisted: receives a directory that cannot be searched, if some files are not found; or ""
+ *
+ * This also searches /var/tmp and the caller's $TMPDIR, which another node would lack.
  */
 void temporary_each_recorded(const struct ctm_entry *job, int table,
 			     bool (*each)(const char *path, const struct stat *st, void *data),
 			     void *data, char unlisted[PATH_MAX]);
+
+/* Does @path lie in /tmp, /dev/shm, /var/tmp or $TMPDIR? */
+bool temporary_is_scratch(const char *path);
+
+/* A job's other files on this node's disks are lasting. Find some in each of their directories. */
+void temporary_sample_lasting(int table,
+			      bool (*each)(const char *path, const struct stat *st, void *data),
+			      void *data);
+bool temporary_has_lasting(int table);
+void temporary_note_lasting(int table, int fd);
 
 /* May the job with this table have own files? */
 bool temporary_has_own(int table);

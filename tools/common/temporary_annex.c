@@ -30,7 +30,7 @@ struct writer {
 	struct ctm_entry job;
 	int fd, table, error;
 	uint64_t room;
-	unsigned int lost_count;
+	unsigned int lost_count, lasting_count;
 	void *linked;			/* a tree of struct linked; NULL until one is needed */
 	char lost[PATH_MAX];
 };
@@ -172,6 +172,28 @@ static void write_name(struct writer *w, const char *path)
 		w->error = -ENOSPC;
 }
 
+static bool write_lasting(const char *path, const struct stat *st, void *data)
+{
+	struct kept_file name = { .mode = KEPT_LOST | KEPT_OWN | KEPT_LASTING, .times[1] = st->st_mtim };
+	struct writer *w = data;
+
+	strcpy(name.path, path);
+	kept_file_set_length(&name, 0);
+	if (!w->error && (!geteuid() || st->st_uid == geteuid()) && w->lasting_count++ < LOST_MAX)
+		write_record(w, &name, "");
+	return !w->error;
+}
+
+/* If the module has lost count, earlier checkpoints could pass for files of the job. */
+static bool is_beside_annex(const struct writer *w, const char *path)
+{
+	size_t length = (size_t)(strrchr(path, '/') - path) + 1;
+	char annex[PATH_MAX] = "";
+
+	return !kept_file_path(w->fd, annex) && !strncmp(annex, path, length) &&
+	       !strchr(annex + length, '/');
+}
+
 /* The file of another user is another program's, although the job has written to it. */
 static bool write_file(const char *path, const struct stat *st, void *data)
 {
@@ -180,7 +202,8 @@ static bool write_file(const char *path, const struct stat *st, void *data)
 	bool own = temporary_is_surely_own(w->table, place), saved;
 	struct kept_file copy;
 
-	if (place < 0 || (geteuid() && st->st_uid != geteuid())) {
+	if (place < 0 || (geteuid() && st->st_uid != geteuid()) ||
+	    (!own && is_beside_annex(w, path))) {
 		close(place);
 		return true;
 	}
@@ -189,7 +212,9 @@ static bool write_file(const char *path, const struct stat *st, void *data)
 	copy.mode |= own ? KEPT_OWN : 0;
 	saved = saved && (copy.mode & KEPT_LINKED ? save_linked(w, &copy, fd, st) :
 						    save_any(w, &copy, fd));
-	if (!saved && !w->error)
+	if (!saved && !kept_file_path(place, (char[PATH_MAX]){ 0 }))
+		write_lasting(strcpy(w->lost, path), st, w);
+	else if (!saved && !w->error)
 		write_name(w, path);
 	close(fd);
 	close(place);
@@ -204,6 +229,7 @@ static int write_files(void *data)
 	temporary_each_recorded(&w->job, w->table, write_file, w, unlisted);
 	if (!w->error && unlisted[0])
 		write_name(w, unlisted);
+	temporary_sample_lasting(w->table, write_lasting, w);
 	tdestroy(w->linked, free_linked);
 	return w->error;
 }
@@ -255,7 +281,7 @@ int temporary_annex_write(uint64_t gpid, int fd, uint64_t room, char lost[PATH_M
 int temporary_annex_is_needed(uint64_t gpid)
 {
 	int table = homefs_table(&(struct ctm_homefs){ .gpid = gpid });
-	int result = table < 0 ? table : temporary_has_own(table);
+	int result = table < 0 ? table : temporary_has_own(table) || temporary_has_lasting(table);
 
 	if (table >= 0)
 		close(table);

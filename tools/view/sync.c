@@ -193,7 +193,11 @@ void sync_note_written(struct node *node)
 	int fd = node_fd(node);
 	struct stat st;
 
-	if (!is_temporary(fd) || fstat(fd, &st) || !st.st_nlink)
+	if (!is_temporary(fd)) {
+		temporary_note_lasting(server.table, fd);
+		return;
+	}
+	if (fstat(fd, &st) || !st.st_nlink)
 		return;
 	temporary_note_own(server.table, fd);
 	if (!node->copied)

@@ -2437,6 +2437,11 @@ struct ctm_serve {
  *	CTM_HOMEFS_TEST, it sets CTM_HOMEFS_OWN in state if fd is recorded, or for fd -1 if any
  *	file is. It also sets CTM_HOMEFS_INCOMPLETE then. With type 1, it instead sets handle to
  *	the number of recorded files on the file system of fd. ESRCH if this is not the first home.
+ *	Type 1 without CTM_HOMEFS_TEST records a lasting file, on another part of the node's disks.
+ *	Only a test of that file finds it, and a count with type 2.
+ *	Type 1 with CTM_HOMEFS_TEST and fd -1 lists up to 64
+ *	directories of disks that have recorded files: it copies number handle, or "", to the
+ *	PATH_MAX bytes at the address start. The state then refers to lasting files.
  * @CTM_HOMEFS_BORROW: On a table. Returns in fd a descriptor for an open file, in any table, that
  *	can read the inode of fd. No guard sees that, and it is not another user of the inode. The
  *	caller must own the inode or have CAP_SYS_ADMIN. ENOENT if there is no such open file.

@@ -425,6 +425,61 @@ test_listing_of_copy() {
 		scratch_prints n1 2000
 }
 
+# Sets DISK, a directory of the user on each node's own disk, below none that everyone can write.
+own_disks() {
+	DISK=/var/lib/scratch.$count
+	on n1 install -d -o "$USER" "$DISK" && on n2 install -d -o "$USER" "$DISK"
+}
+
+# on_var_tmp TEST...: /var/tmp is on each node's disk, as on a real machine.
+on_var_tmp() {
+	local status=0 n
+
+	needs_disks || return
+	for n in n1 n2; do
+		on $n sh -c 'mkdir -m 1777 "$0" && mount --bind "$0" /var/tmp' "/local/tmp.$count" || return
+	done
+	"$@" || status=1
+	on n1 umount -l /var/tmp && on n2 umount -l /var/tmp && return $status
+}
+
+test_scratch_var_tmp() {
+	scratch_job n1 "mkdir /var\$0; echo 1 >/var\$0/a; pause; cat /var\$0/*" && scratch_prints n2 1
+}
+
+# disk_job DIRECTORY [OPTION...]: a job that writes its parts there, and adds them up at step 2.
+disk_job() {
+	step_dirs && IMAGE=$STEP.image && GPID=$(as n1 "$ctl" run -d "${@:2}" -- sh -c 'exec >"$0.out"
+		mkdir "$1/new"; echo 1 >"$1/new/a"; mv "$1/new" "$1/parts"; touch "$0.1"
+		until [ -e "$0.2" ]; do sleep 0.2; done
+		mkdir -p "$1/parts"; echo 2 >"$1/parts/b"; cat "$1"/parts/*; exit 7' "$STEP" "$1") && reached_step 1
+}
+
+test_scratch_tmpdir() {
+	own_disks && disk_job "$DISK" && as n1 env TMPDIR="$DISK" "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		bring_back n2 && as n2 env TMPDIR="$DISK" "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		on n1 rm -r "$DISK/parts" && allow_step 2 && scratch_prints n1 '1 2'
+}
+
+# The second checkpoint still knows of the files.
+test_own_disk() {
+	own_disks && disk_job "$DISK" "$@" && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		bring_back n1 && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && allow_step 2 &&
+		refused n2 "$DISK/parts .* another node" "$IMAGE" &&
+		as n1 tar -C "$DISK" -cf "$STEP.tar" parts && as n2 tar -C "$DISK" -xf "$STEP.tar" &&
+		scratch_prints n2 '1 2'
+}
+
+test_own_disk_renamed() {
+	own_disks && as n1 mkdir "$DISK"/{work,done} &&
+		scratch_job n1 "echo 1 >$DISK/work/a; mv $DISK/work/a $DISK/done; pause; echo 2" &&
+		refused n2 "$DISK/done/a .* another node" "$IMAGE" && bring_back n2 --force && ends_with_7
+}
+
+test_own_disk_cleared() {
+	own_disks && scratch_job n1 "echo 1 >$DISK/a; rm $DISK/a; pause; echo 2" && scratch_prints n2 2
+}
+
 test_scratch_database() {
 	scratch_job n1 'sqlite3 $0 "create table t(a)" ".shell touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done" \
 			"insert into t values(1)" "select * from t"' &&
@@ -442,7 +497,7 @@ stop_batch_on() { as "$1" sh -c 'kill -USR1 "$(cat "$0/pid")"' "$DIR" && batch_e
 
 # The job returns to a node that has its old files. Another job uses their directory meanwhile.
 test_batch_returns() {
-	local top=/tmp/scratch.$count
+	local top=${1:-/tmp}/scratch.$count
 	local steps="await() { echo \$1; until [ -e \$0.\$1 ]; do sleep 0.2; done; }
 		mkdir -p $top/job; echo a >>$top.sum; echo b >$top/job/b; echo c >$top/job/c; await 1
 		rm $top.sum $top/job/c; echo d >$top/job/b; await 2
@@ -457,7 +512,7 @@ test_batch_returns() {
 
 # Another program appends to one of the job's files before the job goes on elsewhere.
 test_batch_returns_to_shared() {
-	local file=/tmp/scratch.$count copy
+	local file=${1:-/tmp}/scratch.$count copy
 	local steps="await() { echo \$1; until [ -e \$0.\$1 ]; do sleep 0.2; done; }
 		echo a >>$file; await 1; echo b >>$file; await 2; cat $file; exit 7"
 
@@ -466,8 +521,8 @@ test_batch_returns_to_shared() {
 		as n1 sh -c 'echo other >>"$0"' "$file" &&
 		batch_on n2 "$DIR/out" && has_lines "$DIR/out" '1 2' && stop_batch_on n2 && allow_step 2 &&
 		batch_on n1 "$DIR/out" && batch_exits 7 && has_lines "$DIR/out" '1 2 a b' &&
-		copy=$(on n1 sed -n "s,.*$file has grown.* is in ,,p" "$DIR/said") && [ -n "$copy" ] &&
-		has_lines "$copy" other && as n1 rm "$copy"
+		copy=$(on n1 sed -n "s,.*$file has .* is in ,,p" "$DIR/said") && [ -n "$copy" ] &&
+		has_lines "$copy" "${2:-other}" && as n1 rm "$copy"
 }
 
 # The shell makes the job's output again, empty, before each run.
@@ -504,6 +559,8 @@ batch_tests() {
 	add -     "restored: closed temporary files of an earlier time" test_scratch_stale
 	add -     "batch: closed temporary files that it has left on a node" test_batch_returns
 	add -     "batch: what others have appended to a file that it has left" test_batch_returns_to_shared
+	add -     "batch: files that it has left in /var/tmp" on_var_tmp test_batch_returns /var/tmp
+	add -     "batch: a changed file in /var/tmp is set aside" on_var_tmp test_batch_returns_to_shared /var/tmp 'a other'
 	add -     "batch: its temporary output comes back" test_batch_temporary_output
 	add -     "restored: closed temporary files, twice on another node" test_scratch_twice
 	add debug "restored: closed temporary files, saved from another node" test_scratch_from_afar
@@ -516,6 +573,12 @@ batch_tests() {
 	add -     "restored: a small temporary directory that is being read" test_scratch_listing 50 n2
 	add -     "restored: a large temporary directory that is being read" test_scratch_listing 2000 n1
 	add -     "restored: a directory that is being read, with a copy on each node" test_listing_of_copy
+	add -     "restored: files in /var/tmp, on another node" on_var_tmp test_scratch_var_tmp
+	add debug "restored: files in TMPDIR on a disk, on another node" test_scratch_tmpdir
+	add debug "restored: closed files on its home's disk, on another node" test_own_disk
+	add -     "restored: a guest's closed files on its home's disk" test_own_disk --to n2
+	add -     "restored: a renamed file on its home's disk" test_own_disk_renamed
+	add -     "restored: files on its home's disk that it has removed" test_own_disk_cleared
 	add -     "restored: a temporary database that is open" test_scratch_database
 	add -     "restored: closed temporary files, by root" test_scratch_root
 	add -     "restored: closed temporary files that cannot be saved" test_scratch_unsaved

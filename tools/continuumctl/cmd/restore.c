@@ -477,7 +477,7 @@ static int put_files_back(struct restoring *r)
 	returned = change_node(r);
 	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
 	undone = undo_changes(r);
-	made = undone < 0 ? 0 : saved_temporary_revive(&r->saved, mode);
+	made = undone < 0 ? 0 : saved_temporary_revive(&r->saved, mode, is_at_home(r), r->force);
 	if (undone < 0 || made < 0 || ((returned || undone || made) && scan_files_again(r)))
 		return RUN_FAILED;
 	r->saved.ended_ns = r->changes.ended_ns;
@@ -708,7 +708,7 @@ static int restore(struct restoring *r)
 		return status;
 	deputy_block_signals();
 	status = commit_with_pages(r);
-	saved_temporary_end(status ? 0 : r->call.gpid);
+	saved_temporary_end(&r->saved, status ? 0 : r->call.gpid);
 	image_source_close(&r->source);		/* a foreground process may run for days */
 	saved_files_free(&r->saved);
 	return status || r->streams ? status : finish_restore(r, r->terminal ? &tty : NULL);

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,7 +53,7 @@ static struct {
 	size_t count;
 	enum saved_temporary_mode mode;
 	unsigned int said;
-	bool changed;
+	bool at_home, force, changed;
 	struct left_list left[2];	/* for the homes of the checkpoint and of the journal */
 } annex;
 
@@ -64,13 +65,6 @@ static int become_user(const struct ctm_rec_creds *c)
 }
 
 /* ---- the list ---- */
-
-static bool is_within(const char *path, const char *top)
-{
-	size_t length = strlen(top);
-
-	return !strncmp(path, top, length) && (!path[length] || path[length] == '/');
-}
 
 static int read_head(uint64_t at, struct kept_file *copy)
 {
@@ -133,7 +127,7 @@ int saved_temporary_list(struct image_reader *reader)
 			strcpy(reader->why, strerror(ENOMEM));
 			return -ENOMEM;
 		}
-		if (!is_within(copy.path, annex.item[top].path))
+		if (!path_is_within(copy.path, annex.item[top].path))
 			top = annex.count - 1;
 		annex.item[top].tree_end = annex.count;
 	}
@@ -143,7 +137,7 @@ int saved_temporary_list(struct image_reader *reader)
 bool saved_temporary_covers(const char *path)
 {
 	for (size_t top = 0; top < annex.count; top = annex.item[top].tree_end)
-		if (is_within(path, annex.item[top].path))
+		if (!(annex.item[top].mode & KEPT_LASTING) && path_is_within(path, annex.item[top].path))
 			return true;
 	return false;
 }
@@ -174,13 +168,19 @@ static char *list_path(const char *prefix, uint32_t node, char path[PATH_MAX + 3
 	return path;
 }
 
-/* Return the name that @a gives to a file in /tmp or /dev/shm, or NULL. */
+/* Users keep files in /var/tmp and TMPDIR that they would not keep in these. */
+static bool is_volatile(const char *path)
+{
+	return path_is_within(path, "/tmp") || path_is_within(path, "/dev/shm");
+}
+
+/* Return the name that @a gives to a temporary file, or NULL. */
 static const char *new_name(const struct ctm_append *a)
 {
 	const char *path = a->kind == CTM_CHANGE_RENAME ? a->path + strlen(a->path) + 1 :
 			   a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_LINK ? a->path : "";
 
-	return a->dev && (is_within(path, "/tmp") || is_within(path, "/dev/shm")) ? path : NULL;
+	return a->dev && temporary_is_scratch(path) ? path : NULL;
 }
 
 /*
@@ -197,14 +197,26 @@ void saved_temporary_leave(const char *prefix, uint32_t node, const struct saved
 	list_path(prefix, node, left->path);
 	if (!list)
 		return;
-	for (const struct item *i = annex.item; i < annex.item + annex.count; i++)
-		if ((i->mode & (KEPT_OWN | KEPT_LOST)) == KEPT_OWN)
+	for (const struct item *i = annex.item; i < annex.item + annex.count; i++) {
+		if ((i->mode & (KEPT_OWN | KEPT_LOST)) != KEPT_OWN)
+			continue;
+		if (is_volatile(i->path))
 			fprintf(list, "%lld 0 %lld %s%c", now,
 				i->mode & KEPT_LINK ? LLONG_MAX : (long long)i->length, i->path, 0);
-	for (ssize_t k = 0; j && k < j->count; k++)
-		if (new_name(j->entry[k]))
+		else
+			fprintf(list, "%lld %lld 0 %s%c", now,
+				i->time.tv_sec * 1000000000ll + i->time.tv_nsec, i->path, 0);
+	}
+	for (ssize_t k = 0; j && k < j->count; k++) {
+		const char *name = new_name(j->entry[k]);
+
+		/* A file that the job has only renamed may be the only copy of an input. */
+		if (name && !is_volatile(name) && j->entry[k]->kind != CTM_CHANGE_CREATE)
+			fprintf(list, "%lld -1 0 %s%c", now, name, 0);
+		else if (name)
 			fprintf(list, "%lld %lld 0 %s%c", now, (long long)j->ended_ns ?: LLONG_MAX,
-				new_name(j->entry[k]), 0);
+				name, 0);
+	}
 	fclose(list);
 }
 
@@ -232,9 +244,24 @@ static bool keep_rest(const char *path, off_t size)
 		close(fd);
 	if (!error)
 		fprintf(stderr,
-			"continuumctl: %s has grown on this node since the job's checkpoint; what was added is in %s\n",
+			size ?
+			"continuumctl: %s has grown on this node since the job's checkpoint; what was added is in %s\n" :
+			"continuumctl: %s has changed on this node since the job's checkpoint; what it had is in %s\n",
 			printable_path(path), copy);
 	return !error;
+}
+
+/* The job's last node had another TMPDIR, so the checkpoint lacks the files of this one. */
+static bool is_unsaved(const char *path)
+{
+	for (size_t top = 0; !is_volatile(path) && top < annex.count; top = annex.item[top].tree_end) {
+		const struct item *i = &annex.item[top];
+
+		if (i->mode & KEPT_LASTING &&
+		    !strncmp(i->path, path, (size_t)(strrchr(i->path, '/') - i->path) + 1))
+			return !saved_temporary_covers(path);
+	}
+	return false;
 }
 
 /* A directory stays if it has other files. */
@@ -248,7 +275,7 @@ static void remove_left(const char *entry)
 	if (sscanf(entry, "%lld %lld %lld %n", &left, &known_ns, &size, &length) != 3)
 		return;
 	path = entry + length;
-	if (lstat(path, &st) || st.st_uid != geteuid())
+	if (lstat(path, &st) || st.st_uid != geteuid() || is_unsaved(path))
 		return;
 	if (S_ISDIR(st.st_mode)) {
 		rmdir(path);
@@ -314,9 +341,24 @@ static int object(const struct item *i, int error, const char *why)
 	return error;
 }
 
+/* The process may not need a file on a disk any more, but only its user knows. */
+static int miss(const struct item *i, const char *why)
+{
+	if (annex.force || annex.mode == TEMPORARY_OFFER) {
+		say(i, why);
+		annex.left[0].length = 0;	/* the old node has the only copy now */
+		annex.left[1].length = 0;
+		return 0;
+	}
+	fail(-ENOENT, "%s %s: copy its files there with cp -a; --force goes on without them",
+	     printable_path(i->path), why);
+	return -ENOENT;
+}
+
 /*
  * The owner of a directory can replace what lies below it, even if it is sticky. Such a directory
  * is accepted only while it has the user's file, which shows that the process has chosen it.
+ * Return 1 if the tree is to be left out.
  */
 static int check_parents(const struct item *top)
 {
@@ -327,9 +369,12 @@ static int check_parents(const struct item *top)
 	strcpy(path, top->path);
 	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
 		*slash = '\0';
-		if (!lstat(path, &st) && st.st_uid && st.st_uid != geteuid() &&
-		    !(stayed && st.st_mode & S_ISVTX))
+		if (lstat(path, &st) || !st.st_uid || st.st_uid == geteuid() ||
+		    (stayed && (st.st_mode & S_ISVTX || (geteuid() && !is_volatile(top->path)))))
+			continue;
+		if (is_volatile(top->path))
 			return refuse(top, -EEXIST, "another user owns a directory above it");
+		return miss(top, "was written by the process below another user's directory") ?: 1;
 	}
 	return 0;
 }
@@ -421,6 +466,14 @@ static bool is_open_database(const struct saved_files *s, const struct item *i)
 	       !memcmp(start, DATABASE, sizeof(start));
 }
 
+static bool is_in_directory(const struct item *i)
+{
+	char parent[PATH_MAX];
+	struct stat st;
+
+	return !stat(dirname(strcpy(parent, i->path)), &st) || errno != ENOENT;
+}
+
 static int make_item(const struct saved_files *s, struct item *i)
 {
 	struct kept_file copy;
@@ -430,6 +483,8 @@ static int make_item(const struct saved_files *s, struct item *i)
 	    object(i, -ESTALE, "it is gone, and SQLite would not write to a copy of an open database"))
 		return -ESTALE;
 	fd = read_head(i->at, &copy) ?: kept_file_extract(&copy, &annex.source);
+	if ((fd == -ENOENT || fd == -EACCES) && !is_volatile(i->path) && !is_in_directory(i))
+		return miss(i, "was written by the process, and its directory cannot be made");
 	if (fd < 0)
 		return refuse(i, fd, strerror(-fd));
 	close(fd);
@@ -446,6 +501,21 @@ static bool is_unfinished(const struct item *i, const struct stat *st)
 	       kept_file_identify(i->path).born_ns > annex.reader->head.made_ns;
 }
 
+/* At home, the user may have taken a result away. A scheduler removes the whole directory. */
+static int check_lasting(const struct item *i)
+{
+	struct stat st;
+
+	if (annex.at_home)
+		return is_in_directory(i) ? 0 :
+		       miss(i, "was written by the process, and its directory is gone");
+	if (lstat(i->path, &st) || st.st_mtime < i->time.tv_sec)
+		return miss(i, "was written by the process on the disk of another node");
+	if (st.st_mtime > i->time.tv_sec)
+		say(i, "is newer than the one that the process has left on another node");
+	return 0;
+}
+
 /* The image has the later contents of a mapped file, so saved_files.c makes or refills that. */
 static int revive_item(const struct saved_files *s, struct item *i)
 {
@@ -453,6 +523,8 @@ static int revive_item(const struct saved_files *s, struct item *i)
 	struct stat st;
 	bool exists = !lstat(i->path, &st);
 
+	if (i->mode & KEPT_LASTING)
+		return saved_files_refills(s, i->path) ? 0 : check_lasting(i);
 	if (i->mode & KEPT_LOST) {
 		now = kept_file_identify(i->path);
 		return is_same_file(i, &now) ? 0 :
@@ -471,6 +543,8 @@ static int revive_tree(const struct saved_files *s, struct item *top)
 	int error = top->mode & KEPT_LOST ? 0 : check_parents(top);
 	bool any = false;
 
+	if (error > 0)
+		return 0;
 	for (struct item *i = top; !error && i < end; i++) {
 		error = revive_item(s, i);
 		any |= i->made;
@@ -486,11 +560,14 @@ static int revive_tree(const struct saved_files *s, struct item *top)
 	return error;
 }
 
-int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mode mode)
+int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mode mode,
+			   bool at_home, bool force)
 {
 	int error = annex.count ? become_user(s->creds[0]) : 0;
 
 	annex.mode = mode;
+	annex.at_home = at_home;
+	annex.force = force;
 	if (error)
 		fail(error, "cannot act as the user of the process: %s", strerror(-error));
 	for (size_t top = 0; !error && top < annex.count; top = annex.item[top].tree_end)
@@ -524,22 +601,27 @@ int saved_temporary_edit(struct ctm_rec *rec)
 	return 0;
 }
 
-void saved_temporary_end(uint64_t gpid)
+void saved_temporary_end(const struct saved_files *s, uint64_t gpid)
 {
 	int table = gpid && annex.count ? homefs_table(&(struct ctm_homefs){ .gpid = gpid }) : -1;
+	bool notes = table >= 0 && !become_user(s->creds[0]);
 
 	for (size_t i = 0; i < annex.count; i++) {
-		int fd = table < 0 || !(annex.item[i].mode & KEPT_OWN) ? -1 :
+		int fd = !notes || !(annex.item[i].mode & KEPT_OWN) ? -1 :
 			 open(annex.item[i].path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 
 		if (fd >= 0) {
-			temporary_note_own(table, fd);
+			if (!(annex.item[i].mode & KEPT_LASTING))
+				temporary_note_own(table, fd);
+			temporary_note_lasting(table, fd);
 			close(fd);
 		}
 		free(annex.item[i].path);
 	}
-	if (table >= 0)
+	if (table >= 0) {
+		saved_files_return_rights();
 		close(table);
+	}
 	end_list(&annex.left[0], gpid);
 	end_list(&annex.left[1], gpid);
 	free(annex.item);

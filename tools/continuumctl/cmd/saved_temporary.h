@@ -42,12 +42,13 @@ enum saved_temporary_mode {
 };
 
 /* Return 1 if files were made, 0 if none were, or -errno after printing an error. */
-int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mode mode);
+int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mode mode,
+			   bool at_home, bool force);
 
 /* Adapt the position in an open directory. Return 0, or -errno after printing an error. */
 int saved_temporary_edit(struct ctm_rec *rec);
 
 /* End the restore. Unless @gpid is 0, the next checkpoint of that process has the files too. */
-void saved_temporary_end(uint64_t gpid);
+void saved_temporary_end(const struct saved_files *s, uint64_t gpid);
 
 #endif /* CONTINUUMCTL_SAVED_TEMPORARY_H */
