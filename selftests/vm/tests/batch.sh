@@ -525,6 +525,17 @@ test_batch_returns_to_shared() {
 		has_lines "$copy" "${2:-other}" && as n1 rm "$copy"
 }
 
+batch_task() { as n1 sh -c 'echo $$ >"$0/pid"; exec "$@" >>"$0/out"' "$DIR" \
+	env SLURM_ARRAY_TASK_ID="$1" "$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP"; }
+
+test_batch_other_task() {
+	step_dirs || return
+	batch_task 1 &
+	RUNNER=$!
+	has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 2 && allow_step 3 &&
+		batch_task 2 2>&1 | grep 'task 1 of an array' && ! batch_task 1 && has_lines "$DIR/out" '1 2 3'
+}
+
 # The shell makes the job's output again, empty, before each run.
 test_batch_temporary_output() {
 	local out=/tmp/out.$count
@@ -561,6 +572,7 @@ batch_tests() {
 	add -     "batch: what others have appended to a file that it has left" test_batch_returns_to_shared
 	add -     "batch: files that it has left in /var/tmp" on_var_tmp test_batch_returns /var/tmp
 	add -     "batch: a changed file in /var/tmp is set aside" on_var_tmp test_batch_returns_to_shared /var/tmp 'a other'
+	add -     "batch: the state of another task of an array" test_batch_other_task
 	add -     "batch: its temporary output comes back" test_batch_temporary_output
 	add -     "restored: closed temporary files, twice on another node" test_scratch_twice
 	add debug "restored: closed temporary files, saved from another node" test_scratch_from_afar

@@ -40,6 +40,7 @@
 #define CHECKPOINT	"checkpoint"
 #define COMMAND		"command"	/* the arguments, each with its NUL */
 #define DIRECTORY	"directory"	/* the working directory of that command, likewise */
+#define TASK		"task"		/* its index in a Slurm array, likewise */
 #define STOPPED		"stopped"	/* the job has not run since the checkpoint */
 #define APPENDS		"appends"	/* a copy of the journal, in case that is lost with the node */
 
@@ -50,10 +51,14 @@
 #define TERM_PATIENCE_MS 3000		/* then SIGTERM goes on to the job */
 #define REST_FACTOR	20		/* early checkpoints take at most a 20th of the time */
 
-/* scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then. */
+/*
+ * Run "scontrol $0" for this job. One task of an array has the id that stands for all of them.
+ * scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then.
+ */
 #define REQUEUE \
-	"state=$(squeue -h -j \"$SLURM_JOB_ID\" -o %T 2>/dev/null); " \
-	"[ \"${state:-RUNNING}\" != RUNNING ] || exec scontrol requeue \"$SLURM_JOB_ID\""
+	"id=${SLURM_ARRAY_TASK_ID:+${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID}; " \
+	"id=${id:-$SLURM_JOB_ID}; state=$(squeue -h -j \"$id\" -o %T 2>/dev/null); " \
+	"[ \"${state:-RUNNING}\" != RUNNING ] || exec scontrol \"$0\" \"$id\""
 
 struct batch {
 	const char *state, *cpu;
@@ -135,7 +140,7 @@ static int lock_state(struct batch *b)
 static void remove_state(const struct batch *b)
 {
 	static const char *const names[] = {
-		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, LOCK,
+		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK, LOCK,
 	};
 
 	if (has_file(b, CHECKPOINT))
@@ -170,19 +175,39 @@ static int write_command(const struct batch *b)
 	char here[PATH_MAX];
 
 	return write_words(b, DIRECTORY, (char *[]){ getcwd(here, sizeof(here)), NULL }) ?:
+	       write_words(b, TASK, (char *[]){ getenv("SLURM_ARRAY_TASK_ID"), NULL }) ?:
 	       write_words(b, COMMAND, b->command);
+}
+
+static bool read_word(const struct batch *b, const char *name, char word[PATH_MAX])
+{
+	int fd = openat(b->directory, name, O_RDONLY | O_CLOEXEC);
+	ssize_t length = read_full(fd, memset(word, 0, PATH_MAX), PATH_MAX - 1);
+
+	close(fd);
+	return length > 0;
+}
+
+/* The tasks of an array differ only in their environment. */
+static int check_task(const struct batch *b)
+{
+	const char *task = getenv("SLURM_ARRAY_TASK_ID");
+	char first[PATH_MAX];
+
+	if (!task || !read_word(b, TASK, first) || !strcmp(task, first))
+		return DONE;
+	fail(-EEXIST, "%s has the checkpoint of task %s of an array: give each task its own --state",
+	     b->state, first);
+	return RUN_FAILED;
 }
 
 /* The same words mean another job in another directory. */
 static int check_directory(const struct batch *b)
 {
-	int fd = openat(b->directory, DIRECTORY, O_RDONLY | O_CLOEXEC);
-	char first[PATH_MAX] = "";
-	bool known = read_full(fd, first, sizeof(first) - 1) > 0;
+	char first[PATH_MAX];
 	struct stat then, now;
 
-	close(fd);
-	if (!known || stat(first, &then) || stat(".", &now) ||
+	if (!read_word(b, DIRECTORY, first) || stat(first, &then) || stat(".", &now) ||
 	    (then.st_dev == now.st_dev && then.st_ino == now.st_ino))
 		return DONE;
 	fail(-EEXIST, "%s has the checkpoint of a job in %s: resume it there, or use another --state",
@@ -213,7 +238,7 @@ static int check_checkpoint(const struct batch *b)
 	free(saved);
 	fclose(file);
 	if (same && !*word)
-		return check_directory(b);
+		return check_directory(b) ?: check_task(b);
 	fail(-EEXIST, "%s has the checkpoint of another command: remove it, or use another --state",
 	     b->state);
 	return RUN_FAILED;
@@ -463,16 +488,15 @@ static void supervise(struct batch *b)
 		pthread_join(keeper, NULL);
 }
 
-static int requeue(const struct batch *b)
+static void requeue(const struct batch *b, const char *how)
 {
-	const char *const argv[] = { "sh", "-c", REQUEUE, NULL };
+	const char *const argv[] = { "sh", "-c", REQUEUE, how, NULL };
 
 	flock(b->lock, LOCK_UN);	/* the next run may start before this one has ended */
 	if (getenv("SLURM_JOB_ID") && !run_program(b, "/bin/sh", argv, STDERR_FILENO))
 		fprintf(stderr,
 			"continuumctl: the job is saved, but not requeued: submit it again with --state %s\n",
 			b->state);
-	return CHECKPOINTED;
 }
 
 /* Has the job come to its own end? Otherwise its last checkpoint is still of use. */
@@ -496,18 +520,22 @@ static int finish(struct batch *b)
 {
 	int status = deputy_status(b->deputy_status);
 
-	if (b->saved)
-		return requeue(b);
-	if (is_finished(b, status) || !has_file(b, CHECKPOINT)) {
+	if (!b->saved && (is_finished(b, status) || !has_file(b, CHECKPOINT))) {
 		remove_state(b);
 		return status;
 	}
-	if (b->stopping && status != RUN_FAILED)
-		return requeue(b);
-	if (b->gpid)
-		fprintf(stderr,
-			"continuumctl: the job was killed; its last checkpoint stays in %s\n",
-			b->state);
+	if (b->saved || (b->stopping && status != RUN_FAILED)) {
+		requeue(b, "requeue");
+		return CHECKPOINTED;
+	}
+	fprintf(stderr, "continuumctl: the job %s; its last checkpoint stays in %s\n",
+		b->gpid ? "was killed" : "is not resumed", b->state);
+	/* Another node may take it. A new submission would have another id, and start again. */
+	if (!b->gpid && getenv("SLURM_JOB_ID") && getenv("SLURM_RESTART_COUNT")) {
+		fputs("continuumctl: Slurm is asked to hold the job; scontrol release tries again\n",
+		      stderr);
+		requeue(b, "requeuehold");
+	}
 	return status;
 }
 
