@@ -536,6 +536,21 @@ test_batch_other_task() {
 		batch_task 2 2>&1 | grep 'task 1 of an array' && ! batch_task 1 && has_lines "$DIR/out" '1 2 3'
 }
 
+# A child is killed for its memory, and the job fails. It is resumed with more.
+test_batch_short_of_memory() {
+	local steps='echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		dd if=/dev/zero of=/dev/null bs=64M count=1 || exit 1; echo 2; exit 7'
+	local group=/sys/fs/cgroup/short.$count status=0
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 2 &&
+		on n1 sh -c 'mkdir "$0" && echo 40M >"$0/memory.max" && dmesg -n err' "$group" || return
+	on n1 sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$group" \
+		setpriv --reuid "$USER" --regid "$(as n1 id -g)" --init-groups \
+		"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" || status=$?
+	on n1 dmesg -n notice && poll 30 on n1 find "$group" -type d -delete && [ $status = 1 ] &&
+		begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
+}
+
 # The shell makes the job's output again, empty, before each run.
 test_batch_temporary_output() {
 	local out=/tmp/out.$count
@@ -573,6 +588,7 @@ batch_tests() {
 	add -     "batch: files that it has left in /var/tmp" on_var_tmp test_batch_returns /var/tmp
 	add -     "batch: a changed file in /var/tmp is set aside" on_var_tmp test_batch_returns_to_shared /var/tmp 'a other'
 	add -     "batch: the state of another task of an array" test_batch_other_task
+	add -     "batch: a job that fails for lack of memory keeps its checkpoint" test_batch_short_of_memory
 	add -     "batch: its temporary output comes back" test_batch_temporary_output
 	add -     "restored: closed temporary files, twice on another node" test_scratch_twice
 	add debug "restored: closed temporary files, saved from another node" test_scratch_from_afar

@@ -81,6 +81,8 @@ struct batch {
 	bool saved;			/* the job was ended at its checkpoint */
 	char said[MESSAGE_MAX];		/* by the last checkpoint */
 	bool refused;			/* that has failed */
+	bool filled;			/* because it has filled the disk */
+	unsigned long oom_kills;	/* in our cgroup, before the job */
 };
 
 /* ---- the state directory ---- */
@@ -336,8 +338,10 @@ static void report_checkpoint(struct batch *b, int errors, bool saved)
 	char said[MESSAGE_MAX] = "";
 	struct ctm_wait record;
 
-	if (pread(errors, said, sizeof(said) - 1, 0) < 0 || (!saved && has_ended(b, &record)) ||
-	    !strcmp(said, b->said))
+	if (pread(errors, said, sizeof(said) - 1, 0) < 0)
+		return;
+	b->filled = !saved && (strstr(said, strerror(ENOSPC)) || strstr(said, strerror(EDQUOT)));
+	if ((!saved && has_ended(b, &record)) || !strcmp(said, b->said))
 		return;
 	strcpy(b->said, said);
 	b->refused = !saved;
@@ -499,6 +503,34 @@ static void requeue(const struct batch *b, const char *how)
 			b->state);
 }
 
+/* The job runs below the cgroup of this command. */
+static unsigned long count_oom_kills(void)
+{
+	char line[PATH_MAX], path[PATH_MAX + 32] = "";
+	FILE *file = fopen("/proc/self/cgroup", "re");
+	unsigned long kills = 0;
+
+	while (file && fgets(line, sizeof(line), file))
+		if (!strncmp(line, "0::", 3))
+			snprintf(path, sizeof(path), "/sys/fs/cgroup%s/memory.events",
+				 strtok(line + 3, "\n"));
+	if (file)
+		fclose(file);
+	file = fopen(path, "re");
+	while (file && fgets(line, sizeof(line), file) && sscanf(line, "oom_kill %lu", &kills) != 1)
+		;
+	if (file)
+		fclose(file);
+	return kills;
+}
+
+/* Return what the job has lacked, if that may be why it has failed. */
+static const char *find_shortage(const struct batch *b)
+{
+	return count_oom_kills() > b->oom_kills ? "has run out of memory" :
+	       b->filled ? "has failed after the disk was full" : NULL;
+}
+
 /* Has the job come to its own end? Otherwise its last checkpoint is still of use. */
 static bool is_finished(const struct batch *b, int status)
 {
@@ -507,7 +539,10 @@ static bool is_finished(const struct batch *b, int status)
 	/* A job that catches SIGTERM may exit with any status. */
 	if (!b->gpid || b->terminated || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
 		return false;
+	if (status && find_shortage(b))
+		return false;
 	switch (status - 128) {
+	case SIGBUS: case SIGILL:	/* a replaced file, or this node's CPU */
 	case SIGKILL: case SIGHUP: case SIGINT: case SIGPIPE: case SIGXCPU: case SIGXFSZ:
 		return false;
 	case SIGTERM: case SIGUSR1:
@@ -529,7 +564,7 @@ static int finish(struct batch *b)
 		return CHECKPOINTED;
 	}
 	fprintf(stderr, "continuumctl: the job %s; its last checkpoint stays in %s\n",
-		b->gpid ? "was killed" : "is not resumed", b->state);
+		b->gpid ? find_shortage(b) ?: "was killed" : "is not resumed", b->state);
 	/* Another node may take it. A new submission would have another id, and start again. */
 	if (!b->gpid && getenv("SLURM_JOB_ID") && getenv("SLURM_RESTART_COUNT")) {
 		fputs("continuumctl: Slurm is asked to hold the job; scontrol release tries again\n",
@@ -604,6 +639,7 @@ int command_batch(int argc, char **argv)
 	if (status)
 		return status;
 	remove_matches(&b, UNFINISHED);
+	b.oom_kills = count_oom_kills();
 	resumes = has_file(&b, CHECKPOINT);
 	if (!resumes && errno != ENOENT)
 		return state_error(&b, CHECKPOINT);
