@@ -33,6 +33,8 @@ struct seek_footer {
 
 /* ---- writing ---- */
 
+#define PUNCHES_MAX	64	/* each is a synchronous call to a file server */
+
 static int write_table(struct image_place *to, const struct seek_entry *table, uint32_t frames,
 		       uint64_t at)
 {
@@ -52,7 +54,7 @@ static int pack_frames(struct image_file *from, uint64_t size, struct image_plac
 	ZSTD_CCtx *context = ZSTD_createCCtx();
 	int error = plain && packed && context ? 0 : -ENOMEM;
 	uint32_t frames = 0;
-	uint64_t end = 0;
+	uint64_t end = 0, freed = 0;
 
 	for (uint64_t at = 0; !error && at < size; at += IMAGE_FRAME) {
 		size_t length = size - at < IMAGE_FRAME ? size - at : IMAGE_FRAME, got;
@@ -61,8 +63,11 @@ static int pack_frames(struct image_file *from, uint64_t size, struct image_plac
 		if (error)
 			break;
 		/* Where this works, the disk needs no room for both files. */
-		fallocate(from->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)at,
-			  IMAGE_FRAME);
+		if (at + length - freed > size / PUNCHES_MAX) {
+			fallocate(from->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+				  (off_t)freed, (off_t)(at + length - freed));
+			freed = at + length;
+		}
 		got = ZSTD_compressCCtx(context, packed, PACKED_MAX, plain, length, LEVEL);
 		error = ZSTD_isError(got) ? -ENOMEM : to->write(to, packed, got, end);
 		table[frames++] = (struct seek_entry){ (uint32_t)got, (uint32_t)length };
