@@ -129,6 +129,10 @@ static void check_threads(struct ctm_explain_ctx *x)
 	rcu_read_unlock();
 	if (why)
 		ctm_stop(x, "thread %s %s: cannot move", comm, why);
+	/* A restored srun only fails, and a script would go on without the results. */
+	if (x->checkpoint && !strcmp(x->leader->comm, "srun"))
+		ctm_stop(x,
+			 "runs srun, whose tasks are Slurm's and would not be saved: start the program directly");
 	if (bound)
 		ctm_note(x, "note",
 			 "%u thread%s bound to some CPUs: it moves only to nodes that have all of this node's CPUs",

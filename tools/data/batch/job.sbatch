@@ -8,6 +8,9 @@
 # and after the loss of the node, it goes on from the last periodic checkpoint. All nodes have to see
 # the working directory.
 #
+# The job must run on one node, and is not saved while it runs srun. If the nodes have different
+# CPUs, add --cpu to the command below, or submit with --constraint.
+#
 # A new submission has a new id. To resume an old one: CONTINUUM_STATE=continuum-ID sbatch ...
 #
 #SBATCH --time=1:00:00
