@@ -810,6 +810,23 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 	return ns->ids[CTM_IPC_SEMAPHORES].in_use;
 }
 
+/*
+ * A job that maps the cache of nscd could neither leave nor be restored. Without the descriptor,
+ * the C library sends each query to nscd. remote/sock_home.c does the same for a job on a host.
+ */
+static bool is_nscd_cache(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct file *f = (const struct file *)regs->di;
+
+	return S_ISREG(file_inode(f)->i_mode) && !(f->f_mode & FMODE_WRITE) &&
+	       !strcmp(READ_ONCE(READ_ONCE(f->f_path.dentry->d_parent)->d_name.name), "nscd");
+}
+
+static long withhold_file(struct ctm_process *p, const struct pt_regs *a)
+{
+	return -EPERM;
+}
+
 /* ---- home's disk: most of these calls are only noted ---- */
 
 static bool opens_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
@@ -902,6 +919,7 @@ static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
 	ASK("security_file_open", opens_file,	use_protected),
 	ASK("security_inode_follow_link", follows_protected, use_protected),
+	ASK("security_file_receive", is_nscd_cache, withhold_file),
 	FUNCTION("mnt_want_write", changes_mount, HOST_FILE),
 	FUNCTION("mnt_want_write_file", changes_file, HOST_FILE),
 	FUNCTION("security_d_instantiate", makes_name, NULL),

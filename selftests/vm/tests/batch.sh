@@ -480,6 +480,17 @@ test_own_disk_cleared() {
 	own_disks && scratch_job n1 "echo 1 >$DISK/a; rm $DISK/a; pause; echo 2" && scratch_prints n2 2
 }
 
+test_nscd() {
+	local status=0
+
+	[ -x /usr/sbin/nscd ] || { echo "nscd is not installed"; return 4; }
+	on n1 sh -c 'mkdir -p /run/nscd /var/cache/nscd && nscd' && poll 30 on n1 nscd -g >/dev/null || return
+	scratch_job n1 "perl -le 'print scalar getpwuid 0; open F, \">\$ENV{STEP}.1\";
+			sleep 1 until -e \"\$ENV{STEP}.2\"; print scalar getpwuid 1'" &&
+		scratch_prints n1 'root daemon' || status=1
+	on n1 nscd -K && return $status
+}
+
 test_scratch_database() {
 	scratch_job n1 'sqlite3 $0 "create table t(a)" ".shell touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done" \
 			"insert into t values(1)" "select * from t"' &&
@@ -607,6 +618,7 @@ batch_tests() {
 	add -     "restored: a guest's closed files on its home's disk" test_own_disk --to n2
 	add -     "restored: a renamed file on its home's disk" test_own_disk_renamed
 	add -     "restored: files on its home's disk that it has removed" test_own_disk_cleared
+	add debug "restored: a job that has asked nscd" test_nscd
 	add -     "restored: a temporary database that is open" test_scratch_database
 	add -     "restored: closed temporary files, by root" test_scratch_root
 	add -     "restored: closed temporary files that cannot be saved" test_scratch_unsaved
