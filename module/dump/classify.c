@@ -599,6 +599,19 @@ static void count_area(struct ctm_open *o)
 	o->own++;
 }
 
+/* The restorer has its own way to open a program that may only be executed. */
+static bool may_map_again(struct ctm_files *t, const struct file *f)
+{
+	struct ctm_tgroup *m;
+
+	if (is_user_fs(f) || file_inode(f)->i_mode & 0111)
+		return true;
+	ctm_each_tgroup(m, t->tree)
+		if (ctm_task_may(m->leader, file_user_path(f), MAY_READ))
+			return true;
+	return false;
+}
+
 /* @fd_entry is the entry of a descriptor for the same open file, or NULL. */
 static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *fd_entry)
 {
@@ -619,6 +632,8 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 		   !t->c->forced) {
 		a->refused =
 			"a shared writable mapping on a network file system, which other nodes would not see (--force moves it)";
+	} else if (id && !o && t->checkpoint && !may_map_again(t, a->file)) {
+		a->refused = "a mapping of a file that it may not open again";
 	} else if (id) {
 		if (!o) {
 			o = ctm_files_add(t, a->file, true);

@@ -491,6 +491,13 @@ test_nscd() {
 	on n1 nscd -K && return $status
 }
 
+test_closed_mapping() {
+	step_dirs && as n1 install -m 644 /usr/lib/x86_64-linux-gnu/libmnl.so.0 "$DIR/library" &&
+		GPID=$(as n1 "$ctl" run -d -- env LD_PRELOAD="$DIR/library" sh -c "unset LD_PRELOAD; $steps" "$STEP") &&
+		becomes 60 1 logged_lines && as n1 chmod 0 "$DIR/library" &&
+		as n1 "$ctl" checkpoint "$GPID" "$STEP.image" 2>&1 | grep 'may not open again' && put_down
+}
+
 test_scratch_database() {
 	scratch_job n1 'sqlite3 $0 "create table t(a)" ".shell touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done" \
 			"insert into t values(1)" "select * from t"' &&
@@ -619,6 +626,7 @@ batch_tests() {
 	add -     "restored: a renamed file on its home's disk" test_own_disk_renamed
 	add -     "restored: files on its home's disk that it has removed" test_own_disk_cleared
 	add debug "restored: a job that has asked nscd" test_nscd
+	add -     "checkpoint refuses a mapping that cannot be opened again" test_closed_mapping
 	add -     "restored: a temporary database that is open" test_scratch_database
 	add -     "restored: closed temporary files, by root" test_scratch_root
 	add -     "restored: closed temporary files that cannot be saved" test_scratch_unsaved
