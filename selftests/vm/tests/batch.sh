@@ -465,7 +465,7 @@ test_scratch_tmpdir() {
 test_own_disk() {
 	own_disks && disk_job "$DISK" "$@" && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
 		bring_back n1 && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && allow_step 2 &&
-		refused n2 "$DISK/parts .* another node" "$IMAGE" &&
+		refused n2 "$DISK/parts(/a)? .* another node" "$IMAGE" &&
 		as n1 tar -C "$DISK" -cf "$STEP.tar" parts && as n2 tar -C "$DISK" -xf "$STEP.tar" &&
 		scratch_prints n2 '1 2'
 }

@@ -81,6 +81,6 @@ numbers_libraries() {
 numbers_tests() {
 	add -     "numbers: a guest keeps them in its home's reboot" test_numbers_reboot n1 n2 --to n2
 	add -     "numbers: a job that waits on disk keeps them" test_numbers_reboot n2 n1 --pin
-	add debug "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk
+	add -     "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk
 	add -     "numbers: dlopen tells the disks of two nodes apart" test_numbers_disks libraries
 }
