@@ -135,6 +135,8 @@ enum ctm_rec_type {
 	CTM_REC_LAST_CHILD	= 64,
 	CTM_REC_ALIVE		= 65,	/* optional, empty; the source is still at work */
 	CTM_REC_DEVICES		= 66,	/* optional; read by the module; struct ctm_devices */
+	/* optional; read by "continuumctl restore"; CTM_CPUS_MAX bits: the CPUs of the cpuset */
+	CTM_REC_CPUSET		= 67,
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 

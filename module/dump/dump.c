@@ -19,6 +19,7 @@
 #include "process/clock.h"
 #include "process/freeze.h"
 #include "process/raw_clock.h"
+#include "process/usage.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
 #include "remote/nfs.h"
@@ -381,6 +382,13 @@ static int put_last_child(struct ctm_dump *c)
 	return gpid ? ctm_put_spare(c, CTM_REC_LAST_CHILD, &gpid, sizeof(gpid)) : 0;
 }
 
+static int put_cpuset(struct ctm_dump *c)
+{
+	if (!(ctm_process_needs(c->p, c->checkpoint) & CTM_NEEDS_CPUS))
+		return 0;
+	return ctm_put_spare(c, CTM_REC_CPUSET, c->p->cpuset, sizeof(c->p->cpuset));
+}
+
 static int put_end(struct ctm_dump *c)
 {
 	struct ctm_rec_end end = { .records = c->records, .pages = c->pages };
@@ -414,7 +422,9 @@ static int put_fork(struct ctm_dump *c)
 
 static int put_all(struct ctm_dump *c)
 {
-	static const step_fn first[] = { put_last_child, ctm_dump_tree, ctm_dump_creds };
+	static const step_fn first[] = {
+		put_last_child, put_cpuset, ctm_dump_tree, ctm_dump_creds,
+	};
 	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {
 		ctm_dump_platform, ctm_dump_files, ctm_dump_semaphores, ctm_dump_common,

@@ -30,6 +30,7 @@
 #include "process/capsule.h"
 #include "process/format.h"
 #include "process/pids.h"
+#include "process/usage.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/tty.h"
@@ -132,6 +133,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	err = -ENOMEM;
 	if (!k)
 		goto err_process;
+	ctm_process_note_cpuset(p, leader);
 	ctm_process_host(p, leader, &capsule, k);
 	WRITE_ONCE(p->synced, true);	/* until migrate/home_disk.c sees a change */
 	ctm_pids_confine(p, arg->pid + 1);

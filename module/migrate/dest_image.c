@@ -24,6 +24,7 @@
 #include "migrate/dest_internal.h"
 #include "migrate/image_buf.h"
 #include "process/raw_clock.h"
+#include "process/usage.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/nfs.h"
@@ -471,12 +472,17 @@ static int handle_record(struct ctm_mig_dst *l)
 
 	switch (rec->type) {
 	case CTM_REC_HEAD:
+		ctm_process_note_cpuset(l->p, task_pid(current));
 		return handle_head(l);
 	case CTM_REC_RAW_CLOCK:		/* any value concerns only the process itself */
 		if (rec->len == sizeof(s64))
 			ctm_raw_clock_set(*(const s64 *)p);
 		return 0;
-	case CTM_REC_LAST_CHILD:	/* likewise */
+	case CTM_REC_CPUSET:		/* it has listed its CPUs, and ignores further ones */
+		if (rec->len == sizeof(l->p->cpuset))
+			bitmap_and(l->p->cpuset, l->p->cpuset, p, CTM_CPUS_MAX);
+		return 0;
+	case CTM_REC_LAST_CHILD:	/* as RAW_CLOCK */
 		if (rec->len == sizeof(u64))
 			WRITE_ONCE(l->p->last_child, *(const u64 *)p);
 		return 0;

@@ -21,6 +21,7 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 #include "base/node.h"
+#include "core/image.h"
 #include "core/pids.h"
 #include "core/policy.h"
 #include "core/rpc.h"
@@ -142,6 +143,7 @@ struct ctm_process {
 	struct ctm_dirty_sample *dirty_sample;	/* dirty_rate.c, or NULL */
 	unsigned int tasks;		/* threads in its capsule at the last load sample */
 	unsigned int running_now;	/* runnable threads at that sample */
+	DECLARE_BITMAP(cpuset, CTM_CPUS_MAX);	/* its CPUs when it started or arrived here */
 	bool bound;			/* a thread was bound to some CPUs at that sample */
 	bool per_cpu_data;		/* a member kept data for each CPU */
 	u32 running;			/* balance.c: recent average of that, times 1000 */

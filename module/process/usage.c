@@ -182,6 +182,19 @@ static u64 cpuset_size(const struct ctm_process *p)
 	return cpus;
 }
 
+/* The kernel exports no function that reads a cpuset. */
+void ctm_process_note_cpuset(struct ctm_process *p, struct pid *pid)
+{
+	const struct task_struct *t;
+
+	rcu_read_lock();
+	t = pid_task(pid, PIDTYPE_PID);
+	if (t)
+		bitmap_and(p->cpuset, cpumask_bits(&t->cpus_mask), cpumask_bits(cpu_online_mask),
+			   min(nr_cpu_ids, CTM_CPUS_MAX));
+	rcu_read_unlock();
+}
+
 /* A mask that only the cpuset has narrowed is not the program's choice. */
 bool ctm_thread_is_bound(const struct ctm_process *p, const struct task_struct *t)
 {

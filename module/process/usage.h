@@ -65,6 +65,13 @@ void ctm_process_brought(struct ctm_process *p);
 unsigned int ctm_process_runnable(void);
 
 /**
+ * ctm_process_note_cpuset() - record the CPUs that the program can list on this node
+ * @p: a process that is starting or arriving
+ * @pid: one of its tasks, which is in its cgroup and has not been bound yet
+ */
+void ctm_process_note_cpuset(struct ctm_process *p, struct pid *pid);
+
+/**
  * ctm_thread_is_bound() - check whether the program has bound a thread to some of its CPUs
  * @p: the process
  * @t: one of its threads

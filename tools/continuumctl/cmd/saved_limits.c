@@ -122,19 +122,28 @@ static void fit_bounding_set(struct ctm_rec_creds *c)
 			c->cap_bset &= ~(1ull << cap);
 }
 
-/* The kernel cuts a mask down to the cpuset, which the process will share with this command. */
+/*
+ * A program that has bound one thread may bind the next to any CPU that it has listed. The kernel
+ * cuts a mask down to the cpuset, which the process will share with this command.
+ */
 int saved_limits_check(const struct ctm_rec *rec)
 {
 	const struct ctm_rec_thread *t = (const void *)(rec + 1);
+	static cpu_set_t listed;
 	cpu_set_t own, wanted, got;
 	bool fits;
 
 	_Static_assert(sizeof(wanted) == sizeof(t->cpus), "the masks have one size");
+	if (rec->type == CTM_REC_HEAD)
+		CPU_ZERO(&listed);
+	if (rec->type == CTM_REC_CPUSET && rec->len == sizeof(listed))
+		memcpy(&listed, rec + 1, sizeof(listed));
 	if (rec->type != CTM_REC_THREAD)
 		return 0;
 	memcpy(&wanted, t->cpus, sizeof(wanted));
 	if (!CPU_COUNT(&wanted) || sched_getaffinity(0, sizeof(own), &own))
 		return 0;
+	CPU_OR(&wanted, &wanted, &listed);
 	fits = !sched_setaffinity(0, sizeof(wanted), &wanted) &&
 	       !sched_getaffinity(0, sizeof(got), &got) && CPU_EQUAL(&got, &wanted);
 	sched_setaffinity(0, sizeof(own), &own);

@@ -17,7 +17,7 @@
  */
 void saved_limits_edit(struct ctm_rec *rec, bool force);
 
-/* Check the CPUs of a THREAD record. Return 0, or -errno after printing an error. */
+/* Check the CPUs, given each record in turn. Return 0, or -errno after printing an error. */
 int saved_limits_check(const struct ctm_rec *rec);
 
 #endif /* CONTINUUMCTL_SAVED_LIMITS_H */
