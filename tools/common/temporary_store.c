@@ -14,7 +14,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -25,14 +24,13 @@
 #include "descriptors.h"
 #include "homefs.h"
 #include "io.h"
-#include "kept_file.h"
+#include "kept_writer.h"
 #include "temporary_store.h"
 
 #define PROTECTED_DIR	STATE_DIR "/protected"
 #define LOST_MAX	32	/* names of unsaved files in a store */
 #define STALL_SECONDS	20
 #define SLOW_RATE	(64 << 10)	/* bytes per second; less does not count as progress */
-#define SYNC_BYTES	(16u << 20)	/* so that progress is that of the disk */
 
 /* The store of a protected job is collected in memory at each checkpoint, so it has to be small. */
 #define PROTECTED_BYTES	(34u << 20)
@@ -102,8 +100,8 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 /* ---- any store ---- */
 
 struct writer {
-	int fd, table, error;
-	uint64_t room, unsynced;
+	struct kept_writer out;
+	int table;
 	unsigned int lost_count;
 	char *lost;
 };
@@ -125,54 +123,26 @@ int temporary_open(const char *path, int table)
 	return fd;
 }
 
-/* This leaves the position of @fd alone. It fails if the file has shrunk, or the disk is full. */
-static bool append_copy(struct writer *w, const struct kept_file *copy, int fd)
+static bool save_copy(struct writer *w, int fd)
 {
-	uint64_t left = kept_file_length(copy);
-	ssize_t put;
-	off_t at = 0;
+	struct kept_file copy;
 
-	if (write_full(w->fd, copy, sizeof(*copy)))
+	if (!kept_file_describe(fd, &copy))
 		return false;
-	for (w->unsynced += sizeof(*copy); left; left -= (uint64_t)put) {
-		put = sendfile(w->fd, fd, &at, left < SYNC_BYTES ? left : SYNC_BYTES);
-		if (put <= 0)
-			return false;
-		w->unsynced += (uint64_t)put;
-		if (w->unsynced < SYNC_BYTES)
-			continue;
-		w->unsynced = 0;
-		if (fdatasync(w->fd))
-			w->error = -errno;
-	}
-	return true;
+	copy.mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
+	return kept_write(&w->out, &copy, fd);
 }
 
-/* The file may have grown since the search has seen it. */
-static bool save_copy(struct writer *w, struct kept_file *copy, int fd)
+static void write_inode(struct writer *w, const char *path, int fd)
 {
-	off_t start = lseek(w->fd, 0, SEEK_CUR);
-
-	if (sizeof(*copy) + kept_file_length(copy) > w->room)
-		return false;
-	w->room -= sizeof(*copy) + kept_file_length(copy);
-	copy->mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
-	if (append_copy(w, copy, fd))
-		return true;
-	if (ftruncate(w->fd, start) || lseek(w->fd, start, SEEK_SET) < 0)
-		w->error = -errno;
-	return false;
-}
-
-static int write_inode(const struct writer *w, const char *path, int fd)
-{
-	static struct kept_file head = { .size = sizeof(head) + sizeof(uint64_t) };
+	static struct kept_file head = { .mode = KEPT_INODE };
 	struct stat st;
 
-	head.mode = KEPT_INODE;
 	strncpy(head.path, path, PATH_MAX - 1);
-	return fstat(fd, &st) ? -errno : write_full(w->fd, &head, sizeof(head)) ?:
-	       write_full(w->fd, &(uint64_t){ st.st_ino }, sizeof(uint64_t));
+	if (fstat(fd, &st))
+		w->out.error = -errno;
+	else
+		kept_write_record(&w->out, &head, &(uint64_t){ st.st_ino }, sizeof(uint64_t));
 }
 
 /* A copy from another time would come back in place of the one that the other job needs. */
@@ -190,26 +160,25 @@ static bool is_of_rival(const char *path, int table)
 
 static void write_name(struct writer *w, const char *path)
 {
-	static struct kept_file name = { .size = sizeof(name), .mode = KEPT_LOST };
+	static struct kept_file name = { .mode = KEPT_LOST };
 
 	strcpy(w->lost, path);
 	strncpy(name.path, path, PATH_MAX - 1);
-	w->error = w->error ?: write_full(w->fd, &name, sizeof(name));
+	kept_write_record(&w->out, &name, "", 0);
 }
 
 static void write_file(const char *path, bool savable, void *data)
 {
 	struct writer *w = data;
-	struct kept_file copy;
 	struct stat st;
 	int fd;
 
 	if (is_of_rival(path, w->table))
 		return;
 	fd = savable ? temporary_open(path, w->table) : -1;
-	if (kept_file_describe(fd, &copy) && save_copy(w, &copy, fd)) {
+	if (save_copy(w, fd)) {
 		if (w->table >= 0)
-			w->error = w->error ?: write_inode(w, path, fd);
+			write_inode(w, path, fd);
 	} else if (!lstat(path, &st) && w->lost_count++ < LOST_MAX) {
 		write_name(w, path);
 	}
@@ -219,11 +188,14 @@ static void write_file(const char *path, bool savable, void *data)
 int temporary_write(const struct ctm_entry *job, int fd, int table,
 		    const struct temporary_limits *limits, char lost[PATH_MAX])
 {
-	struct writer w = { .fd = fd, .table = table, .room = limits->bytes, .lost = lost };
+	struct writer w = {
+		.out = { .fd = fd, .room = limits->bytes, .syncs = true }, .table = table, .lost = lost,
+	};
 
 	lost[0] = '\0';
 	temporary_each(job, limits, write_file, &w);
-	return w.error;
+	linked_free(w.out.linked);
+	return w.out.error;
 }
 
 struct store_source {
