@@ -18,6 +18,7 @@
 
 #include "io.h"
 #include "kept_file.h"
+#include "trusted_path.h"
 
 #define PUBLIC	(S_ISVTX | ACCESSPERMS)		/* the mode of /tmp */
 #define PAGE	4096
@@ -108,7 +109,7 @@ struct kept_identity kept_file_identify(const char *path)
 	return id;
 }
 
-static bool describe(int fd, struct kept_file *copy, bool anywhere)
+bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 {
 	struct stat st;
 
@@ -129,14 +130,9 @@ static bool describe(int fd, struct kept_file *copy, bool anywhere)
 	return true;
 }
 
-bool kept_file_describe_any(int fd, struct kept_file *copy)
-{
-	return describe(fd, copy, true);
-}
-
 bool kept_file_describe(int fd, struct kept_file *copy)
 {
-	return describe(fd, copy, false) && !(copy->mode & KEPT_LINKED) &&
+	return kept_file_describe_any(fd, copy, false) && !(copy->mode & KEPT_LINKED) &&
 	       (S_ISDIR(copy->mode) || !(copy->mode & S_IFMT));
 }
 
@@ -188,13 +184,33 @@ static bool fill_file(int fd, const struct kept_file *copy, struct kept_source *
 	return !error && !ftruncate(fd, (off_t)kept_file_length(copy));
 }
 
+/* Another user may have taken the first name, or that of its directory, since the boot. */
+static int link_to_own(const struct kept_file *copy, const char *first)
+{
+	int fd = (int)trusted_open(first, geteuid(), O_PATH | O_NOFOLLOW | O_CLOEXEC, 0), error;
+	struct stat st;
+	char link[32];
+
+	if (fd < 0)
+		return fd;
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	if (fstat(fd, &st) || st.st_uid != geteuid() || st.st_mode & ~copy->mode & (S_IWGRP | S_IWOTH))
+		error = -EACCES;
+	else
+		error = linkat(AT_FDCWD, link, AT_FDCWD, copy->path, AT_SYMLINK_FOLLOW) ? -errno : 0;
+	close(fd);
+	return error;
+}
+
 static int make_link(const struct kept_file *copy, struct kept_source *from)
 {
 	char target[PATH_MAX] = "";
 	int error = !from || kept_file_length(copy) >= PATH_MAX ? -EINVAL :
 		    from->read(from, target, kept_file_length(copy));
 
-	return error ?: (copy->mode & KEPT_LINK ? link : symlink)(target, copy->path) ? -errno : 0;
+	if (error || copy->mode & KEPT_LINK)
+		return error ?: target[0] == '/' ? link_to_own(copy, target) : -EINVAL;
+	return symlink(target, copy->path) ? -errno : 0;
 }
 
 /* Another group must not get the rights of the file's. */

@@ -80,10 +80,10 @@ static inline uint64_t kept_file_length(const struct kept_file *copy)
 bool kept_file_describe(int fd, struct kept_file *copy);
 
 /*
- * The same, but it may also be a symbolic link or a named pipe, have several names, or
- * lie in any directory of root's.
+ * The same, but it may also be a symbolic link or a named pipe, or have several names. With
+ * @anywhere, it may lie in any directory of root's.
  */
-bool kept_file_describe_any(int fd, struct kept_file *copy);
+bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere);
 
 static inline void kept_file_set_length(struct kept_file *copy, uint64_t length)
 {

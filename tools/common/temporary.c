@@ -18,7 +18,7 @@
 #include "config.h"
 #include "homefs.h"
 #include "io.h"
-#include "kept_file.h"
+#include "kept_writer.h"
 #include "temporary.h"
 
 #define BACK_DIR	"/run/continuum/back"	/* has an empty file for each family */
@@ -46,6 +46,7 @@ struct search {
 	unsigned int place_count;
 	bool old;
 	struct temporary_limits left;
+	void *linked;			/* a tree of struct linked; NULL until one is needed */
 	void (*each)(const char *path, bool savable, void *data);
 	/* for temporary_each_own() */
 	int table;
@@ -70,7 +71,7 @@ static time_t start_of(const struct ctm_entry *job)
 
 static bool is_recent(const struct stat *st, time_t since)
 {
-	return st->st_ctime >= since || (S_ISREG(st->st_mode) && st->st_atime >= since);
+	return st->st_ctime >= since || (!S_ISDIR(st->st_mode) && st->st_atime >= since);
 }
 
 /*
@@ -166,13 +167,42 @@ static bool can_search(const struct search *s, const struct stat *st)
 	       (!s->uid || (st->st_mode & (S_IRUSR | S_IXUSR)) == (S_IRUSR | S_IXUSR));
 }
 
+/* The job's results must not lose their room to older files. */
+static void search_by_age(struct search *s)
+{
+	s->old = false;
+	search_roots(s);
+	s->old = true;
+	search_roots(s);
+}
+
+/* A search without a callback only counts names. */
+static bool has_all_names(struct search *s, const struct stat *st)
+{
+	static struct search count;
+
+	if (!s->linked) {
+		count = *s;
+		count.each = NULL;
+		search_by_age(&count);
+		s->linked = count.linked;
+	}
+	return linked_is_complete(&s->linked, st);
+}
+
+static bool can_be_copied(struct search *s, const struct stat *st)
+{
+	if (S_ISDIR(st->st_mode))
+		return can_search(s, st);
+	return !S_ISCHR(st->st_mode) && !S_ISBLK(st->st_mode) &&
+	       (st->st_nlink == 1 || has_all_names(s, st));
+}
+
 static void report(struct search *s, const struct stat *st, unsigned int depth)
 {
-	uint64_t size = S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0;
+	uint64_t size = S_ISDIR(st->st_mode) ? 0 : (uint64_t)st->st_size;
 	bool savable = depth <= CTM_KEPT_DEPTH && s->left.files && size <= s->left.file_bytes &&
-		       sizeof(struct kept_file) + size <= s->left.bytes &&
-		       (S_ISDIR(st->st_mode) ? can_search(s, st) :
-					      S_ISREG(st->st_mode) && st->st_nlink == 1);
+		       sizeof(struct kept_file) + size <= s->left.bytes && can_be_copied(s, st);
 
 	s->left.files -= savable;
 	s->left.bytes -= savable ? sizeof(struct kept_file) + size : 0;
@@ -223,8 +253,12 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 	all = all || is_place(s, st->st_dev, st->st_ino);
 	if (can_search(s, st) && search_directory(s, directory, name, depth + 1, all))
 		return true;
-	if (s->old ? all && !recent : recent)
+	if (s->old ? !all || recent : !recent)
+		return true;
+	if (s->each)
 		report(s, st, depth);
+	else
+		linked_count(&s->linked, st);
 	return true;
 }
 
@@ -240,10 +274,8 @@ void temporary_each(const struct ctm_entry *job, const struct temporary_limits *
 		return;
 	s.since = job->flags & CTM_ADOPT_USED_DISK ? start_of(job) : LONG_MAX;
 	find_places(&s);
-	/* The job's results must not lose their room to older files. */
-	search_roots(&s);
-	s.old = true;
-	search_roots(&s);
+	search_by_age(&s);
+	linked_free(s.linked);
 }
 
 /* ---- a job's own files ---- */

@@ -102,8 +102,8 @@ static bool write_file(const char *path, const struct stat *st, void *data)
 		close(place);
 		return true;
 	}
-	fd = S_ISREG(st->st_mode) ? temporary_open(path, w->table) : dup(place);
-	saved = kept_file_describe_any(fd, &copy);
+	fd = temporary_open(path, w->table);
+	saved = kept_file_describe_any(fd, &copy, true);
 	copy.mode |= own ? KEPT_OWN : 0;
 	saved = saved && save_copy(w, &copy, fd, st);
 	if (!saved && !kept_file_path(place, (char[PATH_MAX]){ 0 }))

@@ -110,9 +110,12 @@ struct writer {
 int temporary_open(const char *path, int table)
 {
 	const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOATIME;
-	int fd = table < 0 ? -1 : homefs_borrow(table, open(path, O_PATH | O_NOFOLLOW));
 	struct stat st;
+	int fd;
 
+	if (!lstat(path, &st) && !S_ISREG(st.st_mode))
+		return open(path, O_PATH | O_NOFOLLOW);
+	fd = table < 0 ? -1 : homefs_borrow(table, open(path, O_PATH | O_NOFOLLOW));
 	if (fd < 0)
 		fd = open(path, flags);
 	if (fd >= 0 || errno != EACCES || table >= 0 || lstat(path, &st) ||
@@ -127,7 +130,7 @@ static bool save_copy(struct writer *w, int fd)
 {
 	struct kept_file copy;
 
-	if (!kept_file_describe(fd, &copy))
+	if (!kept_file_describe_any(fd, &copy, false))
 		return false;
 	copy.mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
 	return kept_write(&w->out, &copy, fd);
@@ -254,7 +257,8 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 			break;
 		if (copy.mode & KEPT_INODE)
 			read_inode(copy.path, fd, revived);
-		else if ((!is_wanted || is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
+		else if ((!is_wanted || copy.mode & KEPT_LINKED ||
+			  is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
 			 !is_back(&copy, fd, table))
 			strcpy(lost, copy.path);
 	}

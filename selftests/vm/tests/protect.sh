@@ -279,6 +279,12 @@ test_protect_temporary_files() {
 		becomes 20 '' on n1 ls /var/lib/continuum/protected
 }
 
+test_protect_links() {
+	needs_disks || return
+	step_dirs && protected -- sh -c "$with_links" "$STEP" && becomes 60 1 logged_lines && is_saved &&
+		lab crash n1 && boots n1 && allow_step 2 && has_used_links
+}
+
 # The job changes files in /tmp all the time, so their copies are newer than its checkpoint. The
 # second crash comes before it has another one.
 test_protect_busy_temporary_files() {
@@ -409,6 +415,7 @@ protect_tests() {
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: the home crashes" test_protect_home_crash
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
+	add slow "protect: links and named pipes in a crash" test_protect_links
 	add slow "protect: busy temporary files in a crash" test_protect_busy_temporary_files
 	add slow "protect: the temporary files of another job" test_protect_others_temporary_files
 	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file

@@ -210,6 +210,24 @@ in_tmp() {
 		says "$out" ^ready && move n3
 }
 
+# A job that makes links and a named pipe in /tmp, and uses them at step 2.
+with_links='cd "$(mktemp -d)"; mkdir d; echo a >file; ln file d/same; ln -s d link; ln -s no dangling
+	mkfifo -m 640 pipe; echo 1; until [ -e "$0.2" ]; do sleep 0.5; done
+	echo b >>file; cat link/same >pipe & cat pipe; readlink dangling; stat -c %a pipe; rm -r "$PWD"; exit 7'
+has_used_links() { home_status 7 && becomes 10 '1 a b no 640' logged_lines; }
+
+# One job is on another node, and one is parked.
+test_reboot_links() {
+	local away
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "$with_links" "$STEP") && away=$GPID &&
+		becomes 60 1 logged_lines && move n2 &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c "$with_links" "$STEP") &&
+		becomes 60 1 logged_lines && ctl n1 drain --check && reboots n1 && allow_step 2 &&
+		has_used_links && GPID=$away has_used_links
+}
+
 # A file server writes what it has inherited at once, in a second thread.
 servers_rest() { on n1 sh -c '[ "$(pgrep -cx continuum-files)" = "$(pgrep -wcx continuum-files)" ]'; }
 
@@ -221,7 +239,7 @@ test_reboot_earlier_files() {
 	needs_disks || return
 	STOP=$SHARED/earlier.$count.stop
 	in_tmp rebooted n1 'echo a >$2' : && lost+=("$GPID") &&
-		in_tmp unsaved n1 'ln -s a $2' : && unsaved=$GPID &&
+		in_tmp unsaved n1 'truncate -s 2G $2' : && unsaved=$GPID &&
 		STOP=$STOP.1 in_tmp saved n1 'mkdir $2; echo a >$2/a' 'grep -q a $2/a' && saved=$GPID &&
 		reboots n1 && touch "$(here "$STOP.1")" && GPID=$saved home_status 0 &&
 		on n1 grep "process $unsaved: .*removed /tmp/unsaved" /var/log/continuum/continuumd.log &&
@@ -359,6 +377,7 @@ reboot_tests() {
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: temporary files with odd permissions, and a database" test_reboot_odd_modes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
+	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
 	add slow "reboot: large temporary files survive" test_reboot_large_files
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add -    "reboot: files of the host move on" test_reboot_host_files
