@@ -279,6 +279,17 @@ test_protect_temporary_files() {
 		becomes 20 '' on n1 ls /var/lib/continuum/protected
 }
 
+# After its checkpoint, the job rotates its log and renames its working directory.
+test_protect_renames() {
+	needs_disks || return
+	step_dirs && protected -- sh -c 'mkdir $1/a; cd $1/a; exec 3>>log; echo 1 >&3
+		until [ -e "$0.2" ]; do sleep 0.2; done; mv log old; exec 3>>log; mv $1/a $1/b; echo 2 >&3
+		until [ -e "$0.3" ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR" &&
+		has_lines "$DIR/a/log" 1 && move n2 && is_saved && on n2 pkill -STOP -x continuum-prote &&
+		allow_step 2 && has_lines "$DIR/b/log" 2 && lab crash n2 && boots n2 && allow_step 3 &&
+		ends_with_7 && has_lines "$DIR/b/old" 1 && has_lines "$DIR/b/log" 2
+}
+
 test_protect_links() {
 	needs_disks || return
 	step_dirs && protected -- sh -c "$with_links" "$STEP" && becomes 60 1 logged_lines && is_saved &&
@@ -416,6 +427,7 @@ protect_tests() {
 	add slow "protect: the home crashes" test_protect_home_crash
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
 	add slow "protect: links and named pipes in a crash" test_protect_links
+	add slow "protect: a rotated log and a renamed directory" test_protect_renames
 	add slow "protect: busy temporary files in a crash" test_protect_busy_temporary_files
 	add slow "protect: the temporary files of another job" test_protect_others_temporary_files
 	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file
