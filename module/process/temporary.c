@@ -9,7 +9,7 @@
 #include "process/temporary.h"
 
 #define ENTRIES_MAX	16384	/* of each kind */
-#define PLACES_MAX	64
+#define PLACES_MAX	255
 #define GFP_PROBE	(GFP_NOWAIT | __GFP_ACCOUNT | __GFP_NOWARN)
 
 /* A directory in which @files of the set were opened. */
@@ -26,7 +26,7 @@ struct identity {
 	dev_t dev;
 	u32 generation;
 	struct ctm_file_place *place;
-	bool lasting;
+	bool lasting, unplaced;
 };
 
 #define identity_of(n)	rb_entry_safe(n, struct identity, node)
@@ -73,6 +73,22 @@ static void join_place(struct ctm_temporaries *set, struct identity *id, const c
 		memcpy(id->place->path, path, strlen(path));
 }
 
+/* Cut set->rest down to the directories that it has in common with @path. */
+static void join_rest(struct ctm_temporaries *set, struct identity *id, const char *path)
+{
+	char *rest = set->rest.path;
+	size_t n = 0;
+
+	if (id)
+		id->unplaced = true;
+	if (!set->unplaced++)
+		scnprintf(rest, sizeof(set->rest), "%s/", path);
+	while (rest[n] && rest[n] == path[n])
+		n++;
+	rest[n + (n != 1 && !path[n] && rest[n] == '/')] = 0;
+	strrchr(rest, '/')[1] = 0;
+}
+
 static void leave_place(struct ctm_temporaries *set, struct ctm_file_place *place)
 {
 	struct ctm_file_place **at = &set->places;
@@ -89,6 +105,7 @@ static void erase_identity(struct ctm_temporaries *set, struct identity *id)
 {
 	rb_erase(&id->node, &set->root);
 	--*counter_of(set, id->lasting);
+	set->unplaced -= id->unplaced;
 	leave_place(set, id->place);
 	kfree(id);
 }
@@ -137,12 +154,42 @@ void ctm_temporary_add(struct ctm_process *p, const struct inode *inode)
 	rcu_read_unlock();
 }
 
-/* A checkpoint searches /tmp anyway. */
+/* Return true if the set knows where the file is. */
+static bool enter_lasting(struct ctm_temporaries *set, const struct inode *inode,
+			  const char *directory)
+{
+	struct identity *id;
+	bool known;
+
+	spin_lock(&set->lock);
+	id = enter_inode(set, inode, true);
+	set->overflow |= !id;
+	known = id && (id->place || id->unplaced);
+	if (!known && directory) {
+		if (id && directory[0])
+			join_place(set, id, directory);
+		if (!id || !id->place)
+			join_rest(set, id, directory);
+	}
+	spin_unlock(&set->lock);
+	return known;
+}
+
+/* A checkpoint searches the first two anyway, and a program makes its caches again. */
+static bool needs_no_place(const char *name)
+{
+	return strstarts(name, "/tmp/") || strstarts(name, "/var/tmp/") ||
+	       strstr(name, "/__pycache__") || strstr(name, "/.cache/");
+}
+
+/* Return "" if the directory is unknown, and NULL if it does not matter. */
 static const char *directory_of(const struct path *path, char *buf)
 {
 	char *name = buf ? d_path(path, buf, PATH_MAX) : NULL;
 
-	if (IS_ERR_OR_NULL(name) || name[0] != '/' || strstarts(name, "/tmp/"))
+	if (IS_ERR_OR_NULL(name) || name[0] != '/')
+		return "";
+	if (needs_no_place(name))
 		return NULL;
 	*strrchr(name, '/') = 0;
 	return name[0] ? name : "/";
@@ -151,21 +198,17 @@ static const char *directory_of(const struct path *path, char *buf)
 void ctm_temporary_add_lasting(struct ctm_process *p, const struct inode *inode,
 			       const struct path *path)
 {
-	char *buf = path ? kmalloc(PATH_MAX, GFP_NOWAIT | __GFP_NOWARN) : NULL;
-	const char *directory = directory_of(path, buf);
 	struct ctm_temporaries *set;
-	struct identity *id;
+	char *buf;
 
 	rcu_read_lock();
 	set = &ctm_process_eldest(p)->temporaries;
-	spin_lock(&set->lock);
-	id = enter_inode(set, inode, true);
-	set->overflow |= !id;
-	if (id && !id->place && directory)
-		join_place(set, id, directory);
-	spin_unlock(&set->lock);
+	if (!enter_lasting(set, inode, NULL) && path) {
+		buf = kmalloc(PATH_MAX, GFP_NOWAIT | __GFP_NOWARN);
+		enter_lasting(set, inode, directory_of(path, buf));
+		kfree(buf);
+	}
 	rcu_read_unlock();
-	kfree(buf);
 }
 
 u32 ctm_temporary_place(struct ctm_process *p, u64 index, char *to)
@@ -181,6 +224,10 @@ u32 ctm_temporary_place(struct ctm_process *p, u64 index, char *to)
 		place = place->next;
 	strscpy(to, place ? place->path : "", PATH_MAX);
 	state = (set->lasting ? CTM_HOMEFS_OWN : 0) | (set->overflow ? CTM_HOMEFS_INCOMPLETE : 0);
+	if (!place && !index && set->unplaced) {
+		strscpy(to, set->rest.path, sizeof(set->rest));
+		state |= CTM_HOMEFS_UNLISTED;
+	}
 	spin_unlock(&set->lock);
 	rcu_read_unlock();
 	return state;
@@ -242,6 +289,8 @@ static void swap_sets(struct ctm_temporaries *set, struct ctm_temporaries *priva
 	swap(set->count, private->count);
 	swap(set->lasting, private->lasting);
 	swap(set->places, private->places);
+	swap(set->unplaced, private->unplaced);
+	swap(set->rest, private->rest);
 	swap(set->incomplete, private->incomplete);
 	swap(set->overflow, private->overflow);
 	spin_unlock(&set->lock);

@@ -29,6 +29,8 @@ struct path;
  * @count: the number of temporary ones
  * @lasting: the number of the others
  * @places: a list of directories on disks that have some of the files
+ * @unplaced: the number of files whose directory is not in that list
+ * @rest: a directory above all of those, with a final slash
  * @incomplete: some temporary files could not be entered
  * @overflow: some lasting ones could not
  * @closed: the family has ended
@@ -38,6 +40,8 @@ struct ctm_temporaries {
 	struct rb_root root;
 	unsigned int count, lasting;
 	struct ctm_file_place *places;
+	unsigned long unplaced;
+	struct { char path[128]; } rest;
 	bool incomplete, overflow, closed;
 };
 
@@ -64,6 +68,7 @@ void ctm_temporary_add_lasting(struct ctm_process *p, const struct inode *inode,
  * @to: receives the path, or "" after the last one; has PATH_MAX bytes
  *
  * Return: CTM_HOMEFS_OWN if the set has lasting files, and CTM_HOMEFS_INCOMPLETE if it lacks some.
+ * CTM_HOMEFS_UNLISTED means that @to is the last directory, and lies above all other files.
  */
 u32 ctm_temporary_place(struct ctm_process *p, u64 index, char *to);
 

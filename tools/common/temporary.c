@@ -25,7 +25,7 @@
 #define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
 #define DEPTH_MAX	32
 #define PLACES_MAX	256
-#define SAMPLE_MAX	16	/* lasting files of each directory */
+#define SAMPLE_MAX	15	/* lasting files of each directory, besides the newest */
 #define VISITS_MAX	4096	/* in the search for those that have left it */
 #define SLACK_S		2	/* the job runs before its mark is made */
 #define PUBLIC		(S_ISVTX | ACCESSPERMS)
@@ -57,6 +57,7 @@ struct search {
 	bool on_disk;			/* in /var/tmp or TMPDIR, whose count has those of /tmp */
 	uint32_t lasting;		/* the module's state for lasting files */
 	unsigned int visits;		/* those that temporary_sample_lasting() has left */
+	struct { char path[PATH_MAX]; struct stat st; } newest;	/* beyond the sample */
 	unsigned int found;		/* own files on @device */
 };
 
@@ -453,6 +454,22 @@ static bool is_dispensable(const char *path)
 	       path_is_within(path, LOG_DIR);
 }
 
+static int64_t changed_ns(const struct stat *st)
+{
+	return st->st_ctime * 1000000000ll + st->st_ctim.tv_nsec;
+}
+
+/* Another node may have the older files from an earlier run of the job there. */
+static void take_sample(struct search *s, const struct stat *st)
+{
+	if (s->found++ < SAMPLE_MAX) {
+		s->ended = !s->each_own(s->path, st, s->data);
+	} else {
+		strcpy(s->newest.path, s->path);
+		s->newest.st = *st;
+	}
+}
+
 static bool visit_lasting(struct search *s, int directory, const char *name, const struct stat *st,
 			  unsigned int depth, bool all)
 {
@@ -460,9 +477,10 @@ static bool visit_lasting(struct search *s, int directory, const char *name, con
 
 	if (temporary_is_scratch(s->path) || is_dispensable(s->path))
 		return false;
-	fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	fd = s->found > SAMPLE_MAX && changed_ns(st) <= changed_ns(&s->newest.st) ? -1 :
+	     openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	if (temporary_is_surely_own(s->table, fd))
-		s->ended = !s->each_own(s->path, st, s->data) || ++s->found == SAMPLE_MAX;
+		take_sample(s, st);
 	close(fd);
 	s->ended |= s->visits && !--s->visits;
 	return s->visits && S_ISDIR(st->st_mode) &&
@@ -481,6 +499,8 @@ static void sample_place(struct search *s, char *place)
 		*strrchr(place, '/') = '\0';
 		search_root(s, place);
 	}
+	if (s->found > SAMPLE_MAX)
+		s->each_own(s->newest.path, &s->newest.st, s->data);
 }
 
 void temporary_sample_lasting(int table,
@@ -490,9 +510,14 @@ void temporary_sample_lasting(int table,
 	struct search s = { .visit = visit_lasting, .table = table, .each_own = each, .data = data };
 	char place[PATH_MAX];
 
-	for (unsigned int i = 0; get_place(&s, i); i++)
-		if (!temporary_is_scratch(s.path) && !is_dispensable(s.path))
+	for (unsigned int i = 0; get_place(&s, i); i++) {
+		if (temporary_is_scratch(s.path) || is_dispensable(s.path))
+			continue;
+		if (s.lasting & CTM_HOMEFS_UNLISTED)
+			each(s.path, NULL, data);
+		else
 			sample_place(&s, strcpy(place, s.path));
+	}
 }
 
 static char *back_path(__u64 family, char path[64])

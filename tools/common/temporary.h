@@ -87,7 +87,10 @@ void temporary_each_recorded(const struct ctm_entry *job, int table,
 /* Does @path lie in /tmp, /dev/shm, /var/tmp or $TMPDIR? */
 bool temporary_is_scratch(const char *path);
 
-/* A job's other files on this node's disks are lasting. Find some in each of their directories. */
+/*
+ * A job's other files on this node's disks are lasting. Find some in each of their directories. If
+ * there are too many, @each also gets a directory above the others, with NULL as its @st.
+ */
 void temporary_sample_lasting(int table,
 			      bool (*each)(const char *path, const struct stat *st, void *data),
 			      void *data);

@@ -70,11 +70,15 @@ static void write_name(struct writer *w, const char *path)
 
 static bool write_lasting(const char *path, const struct stat *st, void *data)
 {
-	struct kept_file name = { .mode = KEPT_LOST | KEPT_OWN | KEPT_LASTING, .times[1] = st->st_mtim };
+	struct kept_file name = { .mode = KEPT_LOST | KEPT_OWN | KEPT_LASTING };
 	struct writer *w = data;
 
 	strcpy(name.path, path);
-	if ((!geteuid() || st->st_uid == geteuid()) && w->lasting_count++ < LOST_MAX)
+	if (st)
+		name.times[1] = st->st_mtim;
+	else
+		name.mode |= KEPT_UNLISTED;
+	if (!st || ((!geteuid() || st->st_uid == geteuid()) && w->lasting_count++ < LOST_MAX))
 		kept_write_record(&w->out, &name, "", 0);
 	return !w->out.error;
 }

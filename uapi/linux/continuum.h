@@ -2439,9 +2439,10 @@ struct ctm_serve {
  *	the number of recorded files on the file system of fd. ESRCH if this is not the first home.
  *	Type 1 without CTM_HOMEFS_TEST records a lasting file, on another part of the node's disks.
  *	Only a test of that file finds it, and a count with type 2.
- *	Type 1 with CTM_HOMEFS_TEST and fd -1 lists up to 64
+ *	Type 1 with CTM_HOMEFS_TEST and fd -1 lists up to 256
  *	directories of disks that have recorded files: it copies number handle, or "", to the
  *	PATH_MAX bytes at the address start. The state then refers to lasting files.
+ *	The last directory can have CTM_HOMEFS_UNLISTED, and then ends with a slash.
  * @CTM_HOMEFS_BORROW: On a table. Returns in fd a descriptor for an open file, in any table, that
  *	can read the inode of fd. No guard sees that, and it is not another user of the inode. The
  *	caller must own the inode or have CAP_SYS_ADMIN. ENOENT if there is no such open file.
@@ -2575,6 +2576,7 @@ struct ctm_homefs {
 #define CTM_HOMEFS_OWN		(1u << 10)
 #define CTM_HOMEFS_INCOMPLETE	(1u << 11)	/* there were too many files to record */
 #define CTM_HOMEFS_NOEXEC	(1u << 12)	/* the file was opened on a noexec mount */
+#define CTM_HOMEFS_UNLISTED	(1u << 13)	/* the directory lies above all further files */
 
 /*
  * The module sends this ioctl to an open file of a view. If the argument is 1, the relay answers

@@ -476,6 +476,21 @@ test_own_disk_renamed() {
 		refused n2 "$DISK/done/a .* another node" "$IMAGE" && bring_back n2 --force && ends_with_7
 }
 
+# The other node has the first 300 directories, which fill the module's list.
+test_own_disk_crowded() {
+	own_disks && scratch_job n1 "cd $DISK; seq 300 | xargs mkdir; for d in *; do echo >\$d/a; done
+		tar -cf \$STEP.tar *; mkdir last; echo 1 >last/a; cd /; pause; cat $DISK/last/a" &&
+		as n2 tar -C "$DISK" -xf "$STEP.tar" && refused n2 "$DISK/ has more files" "$IMAGE" &&
+		scratch_prints n1 1
+}
+
+# The other node has all parts but the newest.
+test_own_disk_outdated() {
+	own_disks && scratch_job n1 "cd $DISK; seq 300 | xargs touch; tar -cf \$STEP.tar *; sleep 1
+		echo 1 >150; cd /; pause; cat $DISK/150" && as n2 tar -C "$DISK" -xf "$STEP.tar" &&
+		refused n2 "$DISK/150 .* another node" "$IMAGE" && scratch_prints n1 1
+}
+
 test_own_disk_cleared() {
 	own_disks && scratch_job n1 "echo 1 >$DISK/a; rm $DISK/a; pause; echo 2" && scratch_prints n2 2
 }
@@ -622,6 +637,8 @@ batch_tests() {
 	add -     "restored: files in /var/tmp, on another node" on_var_tmp test_scratch_var_tmp
 	add debug "restored: files in TMPDIR on a disk, on another node" test_scratch_tmpdir
 	add debug "restored: closed files on its home's disk, on another node" test_own_disk
+	add debug "restored: closed files in very many directories" test_own_disk_crowded
+	add -     "restored: closed files of which another node has older ones" test_own_disk_outdated
 	add -     "restored: a guest's closed files on its home's disk" test_own_disk --to n2
 	add -     "restored: a renamed file on its home's disk" test_own_disk_renamed
 	add -     "restored: files on its home's disk that it has removed" test_own_disk_cleared

@@ -350,8 +350,8 @@ static int miss(const struct item *i, const char *why)
 		annex.left[1].length = 0;
 		return 0;
 	}
-	fail(-ENOENT, "%s %s: copy its files there with cp -a; --force goes on without them",
-	     printable_path(i->path), why);
+	fail(-ENOENT, "%s %s: copy its files there with cp -a%s", printable_path(i->path), why,
+	     i->mode & KEPT_UNLISTED ? ", and then use --force" : "; --force goes on without them");
 	return -ENOENT;
 }
 
@@ -509,6 +509,8 @@ static int check_lasting(const struct item *i)
 	if (annex.at_home)
 		return is_in_directory(i) ? 0 :
 		       miss(i, "was written by the process, and its directory is gone");
+	if (i->mode & KEPT_UNLISTED)
+		return miss(i, "has more files of the process on another node than can be checked");
 	if (lstat(i->path, &st) || st.st_mtime < i->time.tv_sec)
 		return miss(i, "was written by the process on the disk of another node");
 	if (st.st_mtime > i->time.tv_sec)
