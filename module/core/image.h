@@ -21,7 +21,7 @@
  *   FILTER*, CONFINED*, { PAGES, DROP, COPY, FILEDATA, DIGEST }*, PENDING*,
  *   for each further live member of the TREE:
  *     { NEXT, TASK, RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* },
- *   APPLIED*, RESULT?, WAITS?, DEVICES?, END
+ *   APPLIED*, RESULT?, WAITS?, DEVICES?, INODES?, END
  *
  * State that the members of a tree share (credentials, open files) is recorded once, with the
  * first member. A USE_CREDS record may come anywhere after the first MM.
@@ -135,8 +135,9 @@ enum ctm_rec_type {
 	CTM_REC_LAST_CHILD	= 64,
 	CTM_REC_ALIVE		= 65,	/* optional, empty; the source is still at work */
 	CTM_REC_DEVICES		= 66,	/* optional; read by the module; struct ctm_devices */
-	/* optional; read by "continuumctl restore"; CTM_CPUS_MAX bits: the CPUs of the cpuset */
+	/* optional; CTM_CPUS_MAX bits: the CPUs that a program with bound threads has listed */
 	CTM_REC_CPUSET		= 67,
+	CTM_REC_INODES		= 68,	/* optional; read by the module; struct ctm_inode[] */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 

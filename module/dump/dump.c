@@ -414,7 +414,7 @@ static int put_fork(struct ctm_dump *c)
 		ctm_dump_creds, ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm, ctm_dump_platform,
 		ctm_dump_files, ctm_dump_fds, ctm_dump_vmas, ctm_dump_sighand,
 		ctm_dump_timers, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages, put_devices,
-		put_end,
+		ctm_dump_inodes, put_end,
 	};
 
 	return put_steps(c, steps, ARRAY_SIZE(steps));
@@ -437,7 +437,8 @@ static int put_all(struct ctm_dump *c)
 		ctm_dump_pending,
 	};
 	static const step_fn last[] = {
-		put_applied, put_result, put_waits, ctm_dump_seal, put_devices, put_end,
+		put_applied, put_result, put_waits, ctm_dump_seal, put_devices, ctm_dump_inodes,
+		put_end,
 	};
 	struct ctm_dump_state *s = ctm_state(c);
 	struct ctm_tgroup *m;

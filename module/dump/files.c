@@ -18,9 +18,11 @@
 
 #include "base/strerror.h"
 #include "compat/compat.h"
+#include "core/inodes.h"
 #include "core/rwire.h"
 #include "dump/internal.h"
 #include "remote/file.h"
+#include "remote/homefs.h"
 #include "remote/sock.h"
 
 static void fill_owner(const struct file *f, struct pid_namespace *ns, struct ctm_rec_file *r)
@@ -603,4 +605,35 @@ int ctm_dump_files(struct ctm_dump *c)
 int ctm_dump_fds(struct ctm_dump *c)
 {
 	return put_fds(c, &ctm_state(c)->files);
+}
+
+/* Could a restore find a copy in the place of this file? */
+static bool may_become_copy(struct ctm_dump *c, const struct ctm_open *o)
+{
+	const struct super_block *sb = file_inode(o->file)->i_sb;
+
+	if (o->kind != CTM_FILE_PATH || !S_ISREG(file_inode(o->file)->i_mode) ||
+	    ctm_is_rehomed(c->p->gpid))
+		return false;
+	if (!ctm_process_is_home(c->p))
+		return ctm_in_view(o->file);
+	return ctm_fs_holds_files(sb) && !ctm_fs_shared(sb) && !ctm_fs_users(sb);
+}
+
+int ctm_dump_inodes(struct ctm_dump *c)
+{
+	struct ctm_inode *list = c->buf + sizeof(struct ctm_rec);
+	const struct ctm_files *t = &ctm_state(c)->files;
+	const struct ctm_open *o;
+	struct kstat st;
+	u32 n = 0;
+
+	for (o = t->o; c->checkpoint && o < t->o + t->n; o++)
+		if (n < CTM_INODES_LISTED - CTM_INODES_MAX && may_become_copy(c, o) &&
+		    !vfs_getattr(file_user_path(o->file), &st, STATX_INO, AT_STATX_DONT_SYNC))
+			list[n++] = (struct ctm_inode){
+				.known = { st.ino, new_encode_dev(st.dev) }, .file = o->id,
+			};
+	n = ctm_inodes_dump(c->p, list, n);
+	return n ? ctm_put_record(c, CTM_REC_INODES, 0, n * sizeof(*list)) : 0;
 }

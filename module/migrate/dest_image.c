@@ -454,13 +454,15 @@ static int await_lanes(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 	return err ? -ECONNABORTED : 0;
 }
 
-static int handle_devices(struct ctm_mig_dst *l, const struct ctm_rec *rec)
+static int handle_numbers(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
-	int err = ctm_devices_restore(l->p, (const void *)(rec + 1), rec->len);
+	void *table = l->buf + sizeof(*rec);
+	int err = rec->type == CTM_REC_DEVICES ? ctm_devices_restore(l->p, table, rec->len) :
+						 ctm_inodes_restore(l->p, table, rec->len);
 
 	if (err)
 		ctm_dest_fail(l, -err,
-			      err == -ENOMEM ? "out of memory" : "bad image: device numbers");
+			      err == -ENOMEM ? "out of memory" : "bad image: file numbers");
 	return err;
 }
 
@@ -473,6 +475,7 @@ static int handle_record(struct ctm_mig_dst *l)
 	switch (rec->type) {
 	case CTM_REC_HEAD:
 		ctm_process_note_cpuset(l->p, task_pid(current));
+		ctm_inodes_restore(l->p, NULL, 0);	/* the restorer compares real numbers */
 		return handle_head(l);
 	case CTM_REC_RAW_CLOCK:		/* any value concerns only the process itself */
 		if (rec->len == sizeof(s64))
@@ -487,7 +490,8 @@ static int handle_record(struct ctm_mig_dst *l)
 			WRITE_ONCE(l->p->last_child, *(const u64 *)p);
 		return 0;
 	case CTM_REC_DEVICES:
-		return handle_devices(l, rec);
+	case CTM_REC_INODES:
+		return handle_numbers(l, rec);
 	case CTM_REC_WINDOW:
 		return handle_window(l, p);
 	case CTM_REC_EARLY:

@@ -46,6 +46,13 @@ struct ctm_job_devices {
 	bool differ;
 };
 
+/* See core/inodes.h. */
+struct ctm_job_inodes {
+	struct rcu_head rcu;
+	u32 count;
+	struct ctm_inode entry[];
+};
+
 #define CTM_PROCESSES_MAX	65536u	/* entries in the registry */
 
 /* The state of process/recall.c. */
@@ -185,6 +192,7 @@ struct ctm_process {
 	u32 takes;			/* TAKEs sent by this host */
 	u64 took;			/* number of the last answered TAKE; migrates */
 	struct ctm_job_devices __rcu *devices;	/* those that it knew when it was restored */
+	struct ctm_job_inodes __rcu *inodes;
 	u64 last_child;			/* the highest GPID that it has reserved, or 0; migrates */
 
 	/* home part: valid when ctm_home_of(gpid) == ctm_node_id() */

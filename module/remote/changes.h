@@ -72,6 +72,9 @@ int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos
  */
 void ctm_changes_note_mappings(bool saves);
 
+/* A set-ID program, or one with capabilities, reaches or has opened what its user cannot. */
+bool ctm_cred_has_more_rights(const struct cred *c);
+
 /* These do not sleep. @gpid is the process for which the current task writes, or 0. */
 void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode);
 void ctm_changes_note_writer(const struct inode *inode, u64 gpid);

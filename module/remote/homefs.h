@@ -185,6 +185,28 @@ void ctm_devices_dump(struct ctm_process *p, struct task_struct *t, struct ctm_d
  */
 int ctm_devices_restore(struct ctm_process *p, const struct ctm_devices *known, size_t size);
 
+/**
+ * ctm_inodes_dump() - get the inode numbers that a process knows
+ * @p: the process
+ * @list: has room for CTM_INODES_MAX more entries, and gets those of the process
+ * @count: of the entries at its start. Their known numbers are real ones, and are translated.
+ *
+ * Context: any.
+ * Return: the new count.
+ */
+u32 ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count);
+
+/**
+ * ctm_inodes_restore() - make stat(2) report the inode numbers that a process knows
+ * @p: the process, which has its device numbers already
+ * @list: untrusted input, which is overwritten. An entry with a file has the copy's real number.
+ * @size: of @list, in bytes; 0 removes the table
+ *
+ * Context: may sleep.
+ * Return: 0, -EBADMSG or -ENOMEM.
+ */
+int ctm_inodes_restore(struct ctm_process *p, struct ctm_inode *list, size_t size);
+
 int ctm_homefs_init(void);
 void ctm_homefs_exit(void);
 

@@ -11,7 +11,7 @@
  * dlopen(3) would take a library for another one that the job has loaded on another node.
  *
  * The home's numbers change when it reboots, and when a checkpoint is restored on another node. As
- * a last step, they are translated into those that the job knows (core/devices.h).
+ * a last step, they are translated into those that the job knows (core/devices.h, core/inodes.h).
  */
 #include <linux/bitfield.h>
 #include <linux/file.h>
@@ -25,7 +25,9 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/devices.h"
+#include "core/inodes.h"
 #include "process/registry.h"
+#include "remote/changes.h"
 #include "remote/homefs_internal.h"
 
 #define FROM_HOME	BIT_ULL(63)	/* in kstat.attributes: the number is the home's */
@@ -45,7 +47,7 @@ struct device_pair {
 };
 
 static DEFINE_HASHTABLE(pairs, 8);
-/* For changes of the table and of p->devices, and for the next two variables. */
+/* For changes of the table, of p->devices and p->inodes, and for the next two variables. */
 static DEFINE_MUTEX(pairs_lock);
 static bool copies_probed;
 static struct ctm_devices *own_mounts;
@@ -127,16 +129,45 @@ static struct ctm_devices *table_of(struct ctm_job_devices *job)
 	return (struct ctm_devices *)(job + 1);
 }
 
-/* A user can edit the table in a checkpoint, so it does not hold for set-user-ID programs. */
+/* This and the next function run under RCU. */
+static u32 known_device(const struct ctm_process *p, u32 real)
+{
+	struct ctm_job_devices *job = rcu_dereference(p->devices);
+
+	return job && job->differ && real ? ctm_devices_translate(table_of(job), real) : real;
+}
+
+/* Another kind of file can have a number that is in the table. It must keep its device. */
+static struct ctm_file_number known_number(const struct ctm_process *p, struct ctm_file_number n,
+					   bool regular)
+{
+	const struct ctm_job_inodes *job = rcu_dereference(p->inodes);
+	struct ctm_file_number known;
+
+	n.dev = known_device(p, n.dev);
+	known = job ? ctm_inodes_translate(job->entry, job->count, n) : n;
+	return regular || known.dev == n.dev ? known : n;
+}
+
+/* A user can edit the tables in a checkpoint, so they do not hold for privileged programs. */
+static bool trusts_tables(const struct ctm_process *p)
+{
+	const struct cred *c = current_cred();
+	u32 user = READ_ONCE(p->confinement.uid);
+
+	return !user || (user == __kuid_val(c->uid) && !ctm_cred_has_more_rights(c));
+}
+
 static void use_known_number(struct kstat *st)
 {
+	struct ctm_file_number n = { st->ino, new_encode_dev(st->dev) };
 	struct ctm_process *p = ctm_process_under(current);
-	struct ctm_job_devices *job = p ? rcu_dereference(p->devices) : NULL;
-	u32 user = job ? READ_ONCE(p->confinement.uid) : 0;
 
-	if (job && job->differ && st->dev && (!user || user == __kuid_val(current_suid())))
-		st->dev = new_decode_dev(ctm_devices_translate(table_of(job),
-							       new_encode_dev(st->dev)));
+	if (!p || !trusts_tables(p))
+		return;
+	n = known_number(p, n, S_ISREG(st->mode));
+	st->dev = new_decode_dev(n.dev);
+	st->ino = n.ino;
 }
 
 static int on_copy(struct kprobe *kp, struct pt_regs *regs)
@@ -309,6 +340,74 @@ int ctm_devices_restore(struct ctm_process *p, const struct ctm_devices *known, 
 	mutex_unlock(&pairs_lock);
 	kfree_rcu(old, rcu);
 	return job ? 0 : -ENOMEM;
+}
+
+u32 ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count)
+{
+	const struct ctm_job_inodes *job;
+	u32 i;
+
+	rcu_read_lock();
+	for (i = 0; i < count; i++)
+		list[i].known = known_number(p, list[i].known, true);
+	job = rcu_dereference(p->inodes);
+	for (i = 0; job && i < job->count; i++)
+		list[count++] = job->entry[i];
+	rcu_read_unlock();
+	return count;
+}
+
+int ctm_inodes_restore(struct ctm_process *p, struct ctm_inode *list, size_t size)
+{
+	size_t i, count = size / sizeof(*list), room = min_t(size_t, count, CTM_INODES_MAX);
+	struct ctm_job_inodes *job = NULL;
+
+	if (size % sizeof(*list) || count > CTM_INODES_LISTED)
+		return -EBADMSG;
+	rcu_read_lock();
+	for (i = 0; i < count; i++)
+		if (list[i].file)
+			list[i].now.dev = known_device(p, list[i].now.dev);
+	rcu_read_unlock();
+	if (count) {
+		job = kmalloc(struct_size(job, entry, room), GFP_KERNEL_ACCOUNT);
+		if (!job)
+			return -ENOMEM;
+		job->count = ctm_inodes_select(job->entry, list, count);
+	}
+	mutex_lock(&pairs_lock);
+	if (job && job->count && probe_copies())
+		pr_warn_once("continuum: cannot probe stat(2): jobs see inode numbers change\n");
+	job = rcu_replace_pointer(p->inodes, job, lockdep_is_held(&pairs_lock));
+	mutex_unlock(&pairs_lock);
+	kfree_rcu(job, rcu);
+	return 0;
+}
+
+static int add_inodes(struct ctm_process *p, struct ctm_inode *list, const struct ctm_homefs *arg)
+{
+	u32 i, count;
+
+	if (arg->end > CTM_INODES_MAX)
+		return -EINVAL;
+	if (copy_from_user(list, u64_to_user_ptr(arg->start), arg->end * sizeof(*list)))
+		return -EFAULT;
+	for (i = 0; i < arg->end; i++)
+		list[i].file = 1;
+	count = ctm_inodes_dump(p, list, arg->end) - arg->end;
+	ctm_inodes_displaced(list + arg->end + count, list + arg->end, count);
+	return ctm_inodes_restore(p, list, (arg->end + 2 * count) * sizeof(*list));
+}
+
+int ctm_homefs_inodes(struct ctm_homefs *arg)
+{
+	struct ctm_inode *list = kvcalloc(3 * CTM_INODES_MAX, sizeof(*list), GFP_KERNEL);
+	struct ctm_process *p = ctm_process_find(arg->gpid);
+	int err = !list ? -ENOMEM : !p ? -ESRCH : add_inodes(p, list, arg);
+
+	ctm_process_put(p);
+	kvfree(list);
+	return err;
 }
 
 int ctm_homefs_getattr_init(void)

@@ -36,6 +36,7 @@ int ctm_homefs_charge(struct ctm_homefs *arg);
 int ctm_homefs_appended(struct ctm_homefs *arg);
 int ctm_homefs_device(struct ctm_homefs *arg);
 int ctm_homefs_mounts(struct ctm_homefs *arg);
+int ctm_homefs_inodes(struct ctm_homefs *arg);
 int ctm_homefs_task(struct ctm_homefs *arg);
 void ctm_homefs_mount_exit(void);
 void ctm_homefs_table_init(void);

@@ -264,8 +264,10 @@ static int note_mappings(struct inode *inode, ctm_inode_hash_t hash, void *data)
 
 	if (!has_number(inode, data))
 		return 0;
-	if (arg->start)
-		inode->i_ino = arg->start;	/* as FUSE does when it next gets the attributes */
+	if (arg->start) {		/* as FUSE does when it next gets the attributes */
+		inode->i_ino = arg->start;
+		swap(inode->i_blocks, arg->end);
+	}
 	arg->state = (mapping_mapped(&inode->i_data) ? CTM_HOMEFS_MAPPED : 0) |
 		     (mapping_writably_mapped(&inode->i_data) ? CTM_HOMEFS_MAPPED_SHARED : 0);
 	return 1;

@@ -383,8 +383,7 @@ static bool find_served(const struct dentry *file, struct ctm_writer *w)
 	return false;
 }
 
-/* A set-ID program, or one with capabilities, reaches or has opened what its user cannot. */
-static bool has_more_rights(const struct cred *c)
+bool ctm_cred_has_more_rights(const struct cred *c)
 {
 	return !ctm_cred_one_identity(c) ||
 	       (c->user_ns == &init_user_ns && !cap_isclear(c->cap_permitted));
@@ -411,7 +410,7 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 		/* An entry has some of the data, and the process's owner can read it. */
 		w->more_rights = ret && w->uid &&
 				 (w->fsuid != w->uid ||
-				  (p && has_more_rights(current_real_cred())));
+				  (p && ctm_cred_has_more_rights(current_real_cred())));
 	}
 	rcu_read_unlock();
 	return ret && !w->more_rights;
@@ -641,7 +640,7 @@ static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 static bool is_callers_output(const struct file *f, const struct ctm_writer *w)
 {
 	return f->f_cred != current_cred() &&
-	       (__kuid_val(f->f_cred->uid) != w->uid || !has_more_rights(f->f_cred));
+	       (__kuid_val(f->f_cred->uid) != w->uid || !ctm_cred_has_more_rights(f->f_cred));
 }
 
 static int on_write(struct kprobe *kp, struct pt_regs *regs)

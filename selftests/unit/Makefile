@@ -15,6 +15,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 tool-tests := words inc imagefile imageblocks chunked proxy
 tests := abi call image handoff frame replay wire rwire sock sim policy signal ttl member place pids precopy spread home
 tests += devices
+tests += inodes
 tests += fence
 tests += forward
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
@@ -39,6 +40,7 @@ precopy-core := precopy.o image.o handoff.o
 spread-core := spread.o
 home-core :=
 devices-core := devices.o
+inodes-core := inodes.o
 fence-core := fence.o
 forward-core :=
 

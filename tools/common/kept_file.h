@@ -3,7 +3,7 @@
  * Temporary files that outlive an orderly reboot of their job's home.
  *
  * A boot empties /tmp and every tmpfs. If only one job uses such a file, a copy that is made while
- * the job cannot write is as good as the file; only the inode number differs. A JVM has one in
+ * the job cannot write is as good as the file (see core/inodes.h). A JVM has one in
  * /tmp/hsperfdata_USER. The file server gives the copy to the job's host, and continuumd stores it
  * with a parked job. Both act with the user's rights. module/dump/reboot.c tells "drain" the same.
  */

@@ -243,7 +243,7 @@ int kept_open(struct node *node, int flags)
 {
 	bool removed = node->kept->mode & KEPT_REMOVED;
 	uint64_t old = node->by_ino.key;
-	struct stat st;
+	struct stat st = { 0 };
 	int fd;
 
 	if (node->kept->mode & KEPT_SPARE && node_fd(node) >= 0)
@@ -262,8 +262,9 @@ int kept_open(struct node *node, int flags)
 	node_stat(node, &st);
 	if (flags & O_ACCMODE)
 		sync_note_written(node);
-	link_send(&server.link, FRAME_RENUMBERED, node->by_id.key, &node->by_ino.key,
-		  sizeof(node->by_ino.key))->head.ino = old;
+	link_send(&server.link, FRAME_RENUMBERED, node->by_id.key,
+		  &(struct renumbered){ node->by_ino.key, (uint64_t)st.st_blocks },
+		  sizeof(struct renumbered))->head.ino = old;
 	if (removed || (flags == O_RDWR && !(node->kept->mode & KEPT_LARGE)))
 		return fd;
 	close(fd);

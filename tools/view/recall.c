@@ -50,15 +50,6 @@ static int ask_cache(const struct frame_head *head, uint32_t flags, uint32_t *st
 	return result;
 }
 
-void recall_renumber(const struct frame_head *head, uint64_t ino)
-{
-	struct ctm_homefs cache = {
-		.fd = relay.mount, .handle = head->node, .ino = head->ino, .start = ino
-	};
-
-	homefs_call(relay.device, CTM_HOMEFS_CACHE, &cache);
-}
-
 static bool is_conflict(const struct frame_head *head)
 {
 	uint32_t state;

@@ -449,6 +449,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 		break;
 	case FRAME_READY:
 		take_mounts(data, head->size);
+		renumber_finish();
 		/* The job does not need what it has left on its first home. */
 		if (!(head->flags & FRAME_F_ADOPTED) || adopted)
 			judge_boot(head);
@@ -495,8 +496,8 @@ static void handle_frame(const struct frame_head *head, void *data)
 		records_store(head, data);
 		break;
 	case FRAME_RENUMBERED:
-		if (head->size == sizeof(uint64_t))
-			recall_renumber(head, *(const uint64_t *)data);
+		if (head->size == sizeof(struct renumbered))
+			renumber_note(head, data);
 		break;
 	case FRAME_APPENDED:
 		homefs_call(relay.device, CTM_HOMEFS_APPENDED,

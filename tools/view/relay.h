@@ -107,6 +107,13 @@ bool requests_stalled(uint64_t ms);
 /* End the waits that must not go on. Return true if this has to be called again soon. */
 bool requests_watch(void);
 
+/* ---- renumber.c ---- */
+
+/* Handle a FRAME_RENUMBERED. */
+void renumber_note(const struct frame_head *head, const struct renumbered *file);
+/* Let the jobs keep the old numbers of all files that were noted. */
+void renumber_finish(void);
+
 /* ---- records.c ---- */
 
 void records_store(const struct frame_head *head, const void *data);
@@ -154,8 +161,6 @@ void recall_reply(const struct frame_head *head, const struct fuse_out_header *o
 void recall_check(const struct frame_head *head);
 /* Send the jobs home, where @path no longer is the file system that this node gives them. */
 void recall_for_mount(const char *path);
-/* Give the cached inode of a FRAME_RENUMBERED its new number. */
-void recall_renumber(const struct frame_head *head, uint64_t ino);
 /* The server was replaced, and expects no answers to its predecessor's checks. */
 void recall_forget_checks(void);
 /* Must all replies wait? A writer that was not held up may have changed a mapped file already. */

@@ -49,7 +49,7 @@ enum frame_type {
 	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten changes (sync.c), or 0;
 				 * @ino is the boot whose stop has to save temporary files, or 0
 				 */
-	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is its new inode number */
+	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is a struct renumbered */
 	FRAME_AHEAD	= 52,	/* struct fuse_direntplus in the directory @node; see ahead.c */
 	FRAME_APPENDED	= 53,	/* the append of the task @node has ended at the offset @ino */
 	FRAME_DEVICE	= 54,	/* a path from the list of FRAME_READY, its NUL, and perhaps a
@@ -152,6 +152,15 @@ struct file_record {
 	uint64_t dirty_boot;
 	uint32_t flags;
 	uint32_t noexec;
+};
+
+/**
+ * struct renumbered - the new attributes of a file that was made again
+ * @ino: its inode number
+ * @blocks: its count of blocks, which has the device number too
+ */
+struct renumbered {
+	uint64_t ino, blocks;
 };
 
 #endif /* VIEW_WIRE_H */

@@ -2411,7 +2411,7 @@ struct ctm_serve {
  *	inode of the view fd that has the FUSE node id handle and the inode number ino. With
  *	CTM_HOMEFS_PURGE, also writes its changed pages back and drops all pages, for which the
  *	relay must keep serving requests. ENOENT if the kernel does not have that inode. Unless
- *	start is 0, it becomes the inode's number.
+ *	start is 0, it becomes the inode's number, and end is exchanged with its count of blocks.
  * @CTM_HOMEFS_TASK: Host. Describes the task whose id is pid, and waits for nothing. pid is set to
  *	its process, and start to the pid of that in its capsule, or 0. handle and end are the same
  *	for its oldest ancestor with the same descriptor table. Sets CTM_HOMEFS_KILLED and
@@ -2453,6 +2453,9 @@ struct ctm_serve {
  * @CTM_HOMEFS_MOUNTS: start is the address of a struct ctm_devices of end bytes. With fd -1, that
  *	lists this node's file systems. Otherwise it lists those of the view fd, and holds until the
  *	descriptor that is returned in fd is closed. EINVAL if the table is malformed.
+ * @CTM_HOMEFS_INODES: Host. start is the address of end struct ctm_inode, at most CTM_INODES_MAX,
+ *	for files of a view that were made again. Both of their numbers are as the view reports
+ *	them. stat(2) in the process gpid goes on reporting what it did for the old files.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2478,6 +2481,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_BORROW	= 21,
 	CTM_HOMEFS_DEVICE	= 22,
 	CTM_HOMEFS_MOUNTS	= 23,
+	CTM_HOMEFS_INODES	= 24,
 };
 
 #define CTM_DEVICES_MAX		512
@@ -2507,6 +2511,29 @@ struct ctm_devices {
 	__u32 count;
 	__u32 pad;
 	struct ctm_device entry[];
+};
+
+#define CTM_INODES_MAX		256
+
+/**
+ * struct ctm_file_number - what tells files apart
+ * @ino: st_ino
+ * @dev: st_dev, below 2^32; or 0 if the file is unknown
+ */
+struct ctm_file_number {
+	__u64 ino;
+	__u64 dev;
+};
+
+/**
+ * struct ctm_inode - a copy that stands in for a regular file
+ * @now: the number of the copy
+ * @known: that of the original
+ * @file: in a checkpoint, the id of a FILE whose path the restore looks up for @now; otherwise 0
+ */
+struct ctm_inode {
+	struct ctm_file_number now, known;
+	__u64 file;
 };
 
 #define CTM_HOMEFS_SEMAPHORES	0

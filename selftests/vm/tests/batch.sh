@@ -516,7 +516,7 @@ test_closed_mapping() {
 test_scratch_database() {
 	scratch_job n1 'sqlite3 $0 "create table t(a)" ".shell touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done" \
 			"insert into t values(1)" "select * from t"' &&
-		refused n2 'SQLite would not write' "$IMAGE" && scratch_prints n1 1
+		scratch_prints n2 1
 }
 
 # batch_on NODE OUTPUT: like begin_batch, with the state in DIR, which all nodes have.

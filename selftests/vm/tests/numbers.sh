@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# A job keeps its device numbers when its file systems get others.
+# A job keeps its device numbers, and the inode numbers of its open files, when they get others.
 
 # numbers_job DIRECTORY [OPTION...]: at steps 2 to 4, the job compares the number with the first.
 numbers_job() {
@@ -78,7 +78,51 @@ numbers_libraries() {
 	[ $? = 7 ]
 }
 
+# inodes_job [OPTION...]: SQLite, "tail -F" and the shell each have a file in /tmp open. At steps 2
+# to 4, the job prints 0 for the shell's if it has its number, and 0 for SQLite's if it can write.
+inodes_job() {
+	STEP=$SHARED/step.$count SCRATCH=/tmp/inodes.$count
+	GPID=$(as n1 "$ctl" run -d "$@" -- sh -c 'mkdir $1; cd $1; touch a b c; rm a b c; exec 3>file
+		first=$(stat -c %d.%i file); echo once >log; tail ---disable-inotify --max-unchanged-stats=0 -F log &
+		{ echo "create table t(n); select '"'ready'"';"
+		  for step in 2 3 4; do
+			until [ -e "$0.$step" ]; do sleep 0.5; done
+			[ "$(stat -c %d.%i file - <&3 | uniq)" = "$first" ]
+			echo "insert into t values(0); select '"'step \$step: \$?, '"' || (count(*) + 1 - $step) from t;"
+		  done; } | sqlite3 db; kill $!; rm -r $1; exit 7' "$STEP" "$SCRATCH") &&
+		poll 60 has_logged ready && poll 60 has_logged once
+}
+
+inodes_end() { numbers_kept 4 && ends_with_7 && [ "$(as n1 "$ctl" logs "$GPID" | grep -c once)" = 1 ]; }
+
+# test_inodes_reboot NODE [OPTION...]: the job moves to NODE between two reboots of its home.
+test_inodes_reboot() {
+	needs_disks || return
+	inodes_job "${@:2}" && ctl n1 drain --check && reboots n1 && numbers_kept 2 && move "$1" &&
+		numbers_kept 3 && reboots n1 && inodes_end
+}
+
+inodes_are_remade() {
+	as n1 "$ctl" checkpoint --kill "$GPID" "$STEP.image" && as n1 rm -r "$SCRATCH" &&
+		as n1 "$ctl" restore -d "$STEP.image"
+}
+
+test_inodes_restore() {
+	inodes_job && inodes_are_remade && numbers_kept 2 && move n2 && numbers_kept 3 &&
+		inodes_are_remade && inodes_end
+}
+
+test_inodes_crash() {
+	needs_disks || return
+	inodes_job --protect 1s && numbers_kept 2 && is_saved && lab crash n1 && boots n1 &&
+		numbers_kept 3 && inodes_end
+}
+
 numbers_tests() {
+	add gate,debug "numbers: open files keep their inodes in a restore" test_inodes_restore
+	add slow,debug "numbers: open files keep their inodes in a reboot" test_inodes_reboot n1 --to n2
+	add slow  "numbers: open files of a parked job keep their inodes" test_inodes_reboot n2 --pin
+	add slow  "numbers: open files of a protected job keep their inodes" test_inodes_crash
 	add -     "numbers: a guest keeps them in its home's reboot" test_numbers_reboot n1 n2 --to n2
 	add -     "numbers: a job that waits on disk keeps them" test_numbers_reboot n2 n1 --pin
 	add -     "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk

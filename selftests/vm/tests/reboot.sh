@@ -256,7 +256,7 @@ test_reboot_earlier_files() {
 	for GPID in "${whole[@]}"; do home_status 0 || return; done
 }
 
-# Permissions that even their owner runs into. An SQLite database would refuse its copy.
+# Permissions that even their owner runs into.
 test_reboot_odd_modes() {
 	local dir=/tmp/modes.$count
 
@@ -265,15 +265,11 @@ test_reboot_odd_modes() {
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; mkdir -p $2/ro/below $2/public $2/group $2/closed; cd $2
 		for f in ro/a ro/b ro/below/c public/d none closed/e; do echo $f >$f; done
 		chmod 555 ro/below ro; chmod 1777 public; chmod 2775 group; chmod 0 none closed
-		(echo "create table t(x);"; until [ -e "$1.db" ]; do sleep 0.5; done) | sqlite3 db
 		before=$(stat -c %a ro ro/below public group none); echo closed
 		until [ -e "$1" ]; do sleep 0.5; done
 		[ "$(stat -c %a ro ro/below public group none)" = "$before" ] && chmod 400 none &&
 			for f in ro/a ro/b ro/below/c public/d none closed/e; do grep -qx $f $f || exit; done &&
-			echo PASS' "$OUT" "$STOP" "$dir") && poll 90 on n1 test -s "$dir/db" -a ! -e "$dir/db-journal" &&
-		move n2 || return
-	fails ctl n1 drain --check >"$work/said" && grep "^$GPID .*SQLite.*: $dir/db" "$work/said" &&
-		touch "$(here "$STOP.db")" && says "$OUT" ^closed || return
+			echo PASS' "$OUT" "$STOP" "$dir") && says "$OUT" ^closed && move n2 || return
 	fails ctl n1 drain --check >"$work/said" && grep "^$GPID .*cannot be saved: $dir/closed" "$work/said" &&
 		on n1 chmod 700 "$dir/closed" && ctl n1 drain --check && reboots n1 && stop
 }
@@ -375,7 +371,7 @@ reboot_tests() {
 	add slow "reboot: removed and replaced files survive" test_reboot_removed_files
 	add slow "reboot: SQLite, a renamed directory and an update" test_reboot_everyday_files
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
-	add slow "reboot: temporary files with odd permissions, and a database" test_reboot_odd_modes
+	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
 	add slow "reboot: large temporary files survive" test_reboot_large_files

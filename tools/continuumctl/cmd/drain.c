@@ -26,7 +26,6 @@
 #include "common/rehome.h"
 #include "common/temporary.h"
 #include "common/temporary_store.h"
-#include "common/trusted_path.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
@@ -205,35 +204,6 @@ static void check_needed(const void *node, VISIT visit, int depth)
 		report_unsaved(path);
 }
 
-static unsigned int databases;
-
-/* The copy of a temporary file has another inode number. SQLite notices, and stops writing. */
-static void report_database(const struct ctm_info *p, const char *path)
-{
-	static const char magic[] = "SQLite format 3";
-	char head[sizeof(magic)], text[PATH_MAX + 80];
-	int table = homefs_table(&(struct ctm_homefs){ .gpid = p->gpid });
-	int fd = homefs_borrow(table, (int)trusted_open(path, 0, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0));
-
-	close(table);
-	if (fd < 0)
-		fd = (int)trusted_open(path, 0,
-				       O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0);
-	if (pread(fd, head, sizeof(head), 0) == sizeof(head) && !memcmp(head, magic, sizeof(head))) {
-		snprintf(text, sizeof(text), "an open SQLite database that a boot removes: %s", path);
-		note_loss(text);
-		databases++;
-	}
-	close(fd);
-}
-
-static bool loses_databases(int device, const struct ctm_info *p)
-{
-	databases = 0;
-	reboot_kept_files(device, p, report_database);
-	return databases;
-}
-
 static bool loses_temporaries(int device, const struct ctm_info *p,
 			      const struct temporary_limits *limits)
 {
@@ -268,7 +238,7 @@ static int check_files(void *data)
 
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		dup2(null, fd);
-	if (device >= 0 && !loses_databases(device, check->p))
+	if (device >= 0)
 		loses_temporaries(device, check->p, check->limits);
 	return device < 0 ? device : 0;
 }

@@ -481,6 +481,7 @@ static int put_files_back(struct restoring *r)
 	if (undone < 0 || made < 0 || ((returned || undone || made) && scan_files_again(r)))
 		return RUN_FAILED;
 	r->saved.ended_ns = r->changes.ended_ns;
+	r->saved.made_ns = r->source.reader.head.made_ns;
 	r->saved.rewinds = has_local_journal(r);
 	if (r->output == OUTPUT_KEEP && is_at_home(r) &&
 	    saved_files_accept_changes(&r->saved, r->source.reader.head.made_ns))
@@ -492,7 +493,6 @@ static int cut_output(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
 
-	r->saved.made_ns = head->made_ns;
 	if (r->has_rival)
 		return saved_files_cut(&r->saved, OUTPUT_KEEP) ? RUN_FAILED : DONE;
 	if (saved_files_cut(&r->saved, r->output))

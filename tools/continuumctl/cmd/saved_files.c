@@ -616,6 +616,44 @@ static void finish_made(struct saved_files *s)
 	}
 }
 
+/*
+ * The process must notice a new file that has only taken the name, such as a rotated log. A copy
+ * has its old time, so it is born after its last change.
+ */
+static bool is_copy(const struct saved_files *s, const struct saved_file *f, int fd)
+{
+	struct statx st;
+
+	if (is_made(s, f->rec->path) || saved_temporary_is_made(f->rec->path))
+		return true;
+	return !statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &st) &&
+	       (statx_ns(st.stx_mtime) <= s->made_ns ||
+		(st.stx_mask & STATX_BTIME && statx_ns(st.stx_mtime) < statx_ns(st.stx_btime)));
+}
+
+static void find_copies(const struct saved_files *s, struct ctm_inode *entry, size_t count)
+{
+	unsigned int copies = 0;
+	struct stat st;
+
+	for (; count; entry++, count--) {
+		const struct saved_file *f = entry->file - 1 < s->count ? s->file[entry->file - 1] : NULL;
+		int fd = !f || f->memfd ? -1 : saved_files_take_rights(f->creds) ? -1 :
+			 open_file(f, O_PATH, &st);
+
+		if (fd >= 0 && is_copy(s, f, fd)) {
+			entry->now = (struct ctm_file_number){ st.st_ino, st.st_dev };
+			copies += st.st_ino != entry->known.ino;
+		}
+		close(fd);
+	}
+	saved_files_return_rights();
+	if (copies > CTM_INODES_MAX)
+		fprintf(stderr,
+			"continuumctl: only %u of the process's open files keep their inode numbers\n",
+			CTM_INODES_MAX);
+}
+
 int saved_files_edit(struct saved_files *s, struct ctm_rec *rec)
 {
 	void *body = rec + 1;
@@ -629,6 +667,9 @@ int saved_files_edit(struct saved_files *s, struct ctm_rec *rec)
 		break;
 	case CTM_REC_FILEDATA:
 		return edit_contents(s, body);
+	case CTM_REC_INODES:
+		find_copies(s, body, rec->len / sizeof(struct ctm_inode));
+		break;
 	case CTM_REC_END:
 		((struct ctm_rec_end *)body)->records -= s->dropped;
 		finish_made(s);

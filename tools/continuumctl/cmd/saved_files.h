@@ -33,7 +33,7 @@ struct saved_files {
 	struct ctm_rec_creds *creds[CTM_CREDS_MAX];
 	uint32_t sets, selected;
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
-	int64_t made_ns;		/* of the checkpoint; set before saved_files_cut() */
+	int64_t made_ns;		/* of the checkpoint; set before saved_files_edit() */
 	char cwd[CTM_PATH_MAX];		/* of the first member */
 	bool rewinds;			/* later changes to this node's files are taken back */
 	int64_t ended_ns;		/* as in struct saved_journal */

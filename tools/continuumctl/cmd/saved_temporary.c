@@ -23,7 +23,6 @@
 #define NAMED_MAX	3
 #define PIECE		(64u << 10)
 #define SKEW_S		2		/* between the clocks of two nodes */
-#define DATABASE	"SQLite format 3"
 
 /* A file of the annex. A directory and what lies below it follow each other, and form a tree. */
 struct item {
@@ -148,6 +147,13 @@ static struct item *find_item(const char *path, size_t length)
 		if (!strncmp(i->path, path, length) && !i->path[length])
 			return i;
 	return NULL;
+}
+
+bool saved_temporary_is_made(const char *path)
+{
+	const struct item *i = find_item(path, strlen(path));
+
+	return i && i->made;
 }
 
 bool saved_temporary_replace(const char *path)
@@ -456,16 +462,6 @@ static int check_existing(const struct saved_files *s, const struct item *i, con
 	return S_ISREG(st->st_mode) ? check_contents(s, i, st) : 0;
 }
 
-/* SQLite notices the new inode number, and then refuses to write. */
-static bool is_open_database(const struct saved_files *s, const struct item *i)
-{
-	char start[sizeof(DATABASE)];
-
-	return !(i->mode & (S_IFMT | KEPT_LINK)) && i->length >= sizeof(start) &&
-	       saved_files_has(s, i->path) && !read_item(i, start, sizeof(start), 0) &&
-	       !memcmp(start, DATABASE, sizeof(start));
-}
-
 static bool is_in_directory(const struct item *i)
 {
 	char parent[PATH_MAX];
@@ -474,14 +470,11 @@ static bool is_in_directory(const struct item *i)
 	return !stat(dirname(strcpy(parent, i->path)), &st) || errno != ENOENT;
 }
 
-static int make_item(const struct saved_files *s, struct item *i)
+static int make_item(struct item *i)
 {
 	struct kept_file copy;
 	int fd;
 
-	if (is_open_database(s, i) &&
-	    object(i, -ESTALE, "it is gone, and SQLite would not write to a copy of an open database"))
-		return -ESTALE;
 	fd = read_head(i->at, &copy) ?: kept_file_extract(&copy, &annex.source);
 	if ((fd == -ENOENT || fd == -EACCES) && !is_volatile(i->path) && !is_in_directory(i))
 		return miss(i, "was written by the process, and its directory cannot be made");
@@ -536,7 +529,7 @@ static int revive_item(const struct saved_files *s, struct item *i)
 		return 0;
 	if (exists && (i->replaced || is_unfinished(i, &st)))
 		exists = unlink(i->path);
-	return exists ? check_existing(s, i, &st) : make_item(s, i);
+	return exists ? check_existing(s, i, &st) : make_item(i);
 }
 
 static int revive_tree(const struct saved_files *s, struct item *top)

@@ -17,6 +17,9 @@ int saved_temporary_list(struct image_reader *reader);
 /* Is @path one of the saved files, or below one? */
 bool saved_temporary_covers(const char *path);
 
+/* Has saved_temporary_revive() made @path again? */
+bool saved_temporary_is_made(const char *path);
+
 /* The journal cannot put @path back. Return true if its saved copy will take its place. */
 bool saved_temporary_replace(const char *path);
 
