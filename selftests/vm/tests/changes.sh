@@ -230,7 +230,7 @@ test_changes_protected_power() {
 }
 
 # The job either waits for the copy of its journal, and an event says so, or it goes on without.
-waits_or_works() { told_event outage 'wait for the copy' >/dev/null || passed_round $(($1 + 20)); }
+waits_or_works() { told_event outage 'wait for the copy' 5 >/dev/null || passed_round $(($1 + 20)); }
 
 # test_changes_dead_daemon HOST: the home's continuumd dies some time before the home loses power.
 test_changes_dead_daemon() {
@@ -247,7 +247,7 @@ test_changes_daemon_returns() {
 		GPID=$(as n1 "$ctl" run -d --protect 5s --pin -- sh -c 'cd "$1"; until [ -e "$0.2" ]; do
 			echo $((i += 1)) >new && mv new count || exit; done; exit 7' "$STEP" "$DIR/job") &&
 		works_on && is_saved && on n1 pkill -KILL -ox continuumd || return
-	poll 90 told_event outage 'wait for the copy'
+	told_event outage 'wait for the copy'
 	goes_up n1 && told_event outage 'wait for the copy' && works_on && allow_step 2 &&
 		: >"$work/restore" && changes_end
 }

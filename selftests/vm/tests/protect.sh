@@ -15,10 +15,11 @@ protect_problem() { ctl n1 ps -a "$GPID" | sed -n 's/^! //p'; }
 protect_tells() { protect_problem | grep -qE "$1"; }
 told_problem() { poll 60 protect_tells "$1" || { ctl n1 ps -a "$GPID"; return 1; }; }
 
-# told_event KIND PATTERN: home has had this event about the job.
+# told_event KIND PATTERN [SECONDS]: wait until home has had this event about the job.
 told_event() {
-	on n1 timeout 2 "$ctl" events --since 0 >"$work/events"
-	grep -E " $1 +${GPID/./\\.} .*$2" "$work/events" || { cat "$work/events"; return 1; }
+	on n1 sh -c 'timeout "$2" "$0" events --since 0 | grep -m 1 -E "$1"' \
+		"$ctl" " $1 +${GPID/./\\.} .*$2" $((${3:-90} * SLOW)) ||
+		{ on n1 timeout 5 "$ctl" events --since 0; return 1; }
 }
 
 saved_since() {
@@ -258,7 +259,7 @@ test_protect_given_up() {
 test_protect_home_crash() {
 	needs_disks || return
 	step_dirs && protected -- sh -c "$steps" "$STEP" && becomes 60 1 logged_lines && is_saved &&
-		lab crash n1 && boots n1 && poll 60 told_event restarted 'n1 was lost' >/dev/null &&
+		lab crash n1 && boots n1 && told_event restarted 'n1 was lost' &&
 		move n2 && allow_step 2 && allow_step 3 && ends_with_7 &&
 		becomes 10 '1 2 3' logged_lines
 }
@@ -310,7 +311,7 @@ test_protect_busy_temporary_files() {
 	needs_disks || return
 	step_dirs && GPID=$(as n1 "$ctl" run -d --protect 5s -- perl -e "$program" "$STEP.2") &&
 		becomes 60 1 logged_lines && is_saved && is_saved &&
-		lab crash n1 && boots n1 && poll 60 told_event restarted 'restart 1' >/dev/null &&
+		lab crash n1 && boots n1 && told_event restarted 'restart 1' &&
 		lab crash n1 && boots n1 && allow_step 2 && ends_with_7 &&
 		becomes 10 '1 0 0' logged_lines
 }
@@ -328,7 +329,7 @@ test_protect_others_temporary_files() {
 		becomes 60 1 logged_lines && begin=${EPOCHREALTIME/./} && ctl n1 suspend "$GPID" &&
 		poll 90 saved_since "$begin" || return
 	allow_step 2 && GPID=$worker becomes 60 '1 2' logged_lines && is_saved "$worker" &&
-		lab crash n1 && boots n1 && poll 60 told_event restarted 'n1 was lost' >/dev/null &&
+		lab crash n1 && boots n1 && told_event restarted 'n1 was lost' &&
 		as n1 "$ctl" kill -s KILL "$GPID" && GPID=$worker && allow_step 3 && ends_with_7 &&
 		becomes 10 '1 2 new' logged_lines
 }
@@ -339,7 +340,7 @@ test_protect_large_temporary_file() {
 	step_dirs && protected -- sh -c "head -c 3M /dev/zero >/tmp/large; $steps" "$STEP" &&
 		becomes 60 1 logged_lines && is_saved && told_event '[a-z]+' 'cannot save /tmp/large' &&
 		lab crash n1 && boots n1 &&
-		poll 60 told_event '[a-z ]+' 'not restarted.*removed /tmp/large' >/dev/null
+		told_event '[a-z ]+' 'not restarted.*removed /tmp/large'
 }
 
 # Saving the temporary files must not bring a job home that has one of them mapped.
@@ -351,7 +352,7 @@ fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT); os.write(fd, b"x")
 m = mmap.mmap(fd, 1); m[0] = 1; print(1); time.sleep(600)' "$file" &&
 		becomes 60 1 logged_lines && is_saved && is_saved &&
 		on n1 grep -qr "$file" /var/lib/continuum/protected &&
-		protect_shows "n2 running" || { ctl n1 ps; told_event '[a-z]+' .; return 1; }
+		protect_shows "n2 running" || { ctl n1 ps; on n1 timeout 5 "$ctl" events --since 0; return 1; }
 	as n1 "$ctl" kill "$GPID" && on n1 rm "$file"
 }
 
