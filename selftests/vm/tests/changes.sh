@@ -94,6 +94,16 @@ test_changes_large_unread() {
 		restore_said 'large_unread is not put back.*had not read it' && has_plain_result large_unread
 }
 
+# make has begun to rebuild two large targets: one in place, and one after it has removed it.
+test_changes_half_made() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1; yes | head -c 2M | tee a >b
+		touch -d yesterday a b; touch in "$0.1"; until [ -e "$0.2" ]; do sleep 0.2; done
+		echo "a b: in; [ \$@ = a ] || rm b; exec >\$@; echo 1; until [ -e $0.3 ]; do sleep 0.2; done; echo 2" |
+			make -j2 -f - a b; exit 7' "$STEP" "$DIR") && reached_step 1 && keep && allow_step 2 &&
+		poll 60 on n1 grep -q 1 "$DIR/a" && poll 60 on n1 grep -q 1 "$DIR/b" && put_down &&
+		allow_step 3 && bring_back n1 && changes_end && has_lines "$DIR/a" '1 2' && has_lines "$DIR/b" '1 2'
+}
+
 # test_changes_large_read NODE: the refusal comes before any file is changed.
 test_changes_large_read() {
 	changed_on disk "$1" replaced large_read && put_down && allow_step 4 &&
@@ -335,6 +345,7 @@ changes_tests() {
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
+	add -     "changes: make finishes a large file" test_changes_half_made
 	add -     "changes: a large file that the job has read" test_changes_large_read n1
 	add -     "changes: a large file that a guest has read" test_changes_large_read n2
 	add -     "changes: another program writes meanwhile" test_changes_of_others before

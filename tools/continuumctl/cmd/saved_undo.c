@@ -645,6 +645,8 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 		return 0;
 	}
 	name_of(u, a->path)->taken = p.exists;
+	if (p.exists && f->lost && !f->foreign && !is_later(u, &p, p.st.st_mtim, !a->dev))
+		set_time(&p, f->sized);		/* see undo_size() */
 	if (p.exists || p.directory < 0)
 		return f->created || f->lost ? 0 : p.exists ? -EEXIST : -ENOENT;
 	if (!is_safe_directory(u, &p, a))
@@ -749,14 +751,15 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
 	return error;
 }
 
+/* A file that stays gets its old time too, or make(1) would take half a result for a finished one. */
 static int undo_size(struct undo *u, const struct ctm_append *a, struct file *f)
 {
 	int fd, error = 0;
 	PLACE(p, a->path);
 
-	if (!has_file(&p, f))
+	if (!has_file(&p, f) || (f->left && (f->foreign || !f->lost)))
 		return 0;
-	if ((uint64_t)p.st.st_size != f->size || f->changed) {
+	if (!f->left && ((uint64_t)p.st.st_size != f->size || f->changed)) {
 		fd = open_to_write(&p, a);
 		error = note_result(u, f, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size) ?: fdatasync(fd));
 		close(fd);
@@ -787,7 +790,7 @@ static int undo_entry(struct undo *u, size_t index)
 	case CTM_CHANGE_DATA:
 		return f->left || !f->sized || a->pos >= f->size ? 0 : undo_data(u, a, f);
 	case CTM_CHANGE_SIZE:
-		return f->left || f->created || a != f->sized ? 0 : undo_size(u, a, f);
+		return f->created || a != f->sized ? 0 : undo_size(u, a, f);
 	}
 	return 0;
 }
