@@ -20,6 +20,7 @@
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
+#include <linux/un.h>
 
 #include "base/fs_kind.h"
 #include "base/redirect.h"
@@ -27,11 +28,13 @@
 #include "remote/changes.h"
 
 #define NR_FCHMODAT2	452		/* since Linux 6.6 */
+#define SUN_PATH	offsetof(struct sockaddr_un, sun_path)
 
 struct name {
 	int directory;
 	const char __user *text;
 	bool follows;			/* a new file is made where a dangling link points */
+	const char *copy;		/* if it is set, spell_name() uses it in place of @text */
 };
 
 /* What a system call wants. @mode is the type of a new file, and @size that after a truncation. */
@@ -61,6 +64,7 @@ static struct request decode(const struct pt_regs *a)
 	case __NR_mknodat:	return REQUEST(MAKE, AT(a->di, a->si), .mode = a->dx & S_IFMT);
 	case __NR_symlink:	return REQUEST(MAKE, CWD(a->si), .mode = S_IFLNK);
 	case __NR_symlinkat:	return REQUEST(MAKE, AT(a->si, a->dx), .mode = S_IFLNK);
+	case __NR_bind:		return REQUEST(MAKE, CWD(a->si + SUN_PATH), .mode = S_IFSOCK);
 	case __NR_link:		return REQUEST(LINK, CWD(a->di), CWD(a->si));
 	case __NR_linkat:	return REQUEST(LINK, AT(a->di, a->si), AT(a->dx, a->r10), a->r8);
 	case __NR_unlink:	return REQUEST(REMOVE, CWD(a->di));
@@ -111,7 +115,8 @@ static int find_name(const struct name *name, bool follows, struct path *path)
 static char *spell_name(const struct name *name, char *room)
 {
 	char *text = room + PATH_MAX, *start;
-	long len = strncpy_from_user(text, name->text, PATH_MAX);
+	long len = name->copy ? strscpy(text, name->copy, PATH_MAX) :
+				strncpy_from_user(text, name->text, PATH_MAX);
 	struct path base;
 
 	if (len <= 0 || len == PATH_MAX)
@@ -226,6 +231,26 @@ static int note_new(struct ctm_writer *w, const struct request *r)
 	if (!IS_ERR_OR_NULL(a))
 		a->mode = r->mode ?: S_IFREG;
 	return add(w, a);
+}
+
+int ctm_changes_note_socket(const char *name)
+{
+	const struct request r = { MAKE, { AT_FDCWD, .copy = name }, .mode = S_IFSOCK };
+	struct ctm_writer w;
+	struct path path;
+	bool found;
+	int err;
+
+	get_fs_root(current->fs, &path);
+	found = ctm_writer_find(path.dentry, &w);
+	path_put(&path);
+	if (!found)
+		return 0;
+	w.in_memory = false;		/* that was about the root */
+	err = kern_path(name, 0, &path);
+	if (!err)
+		path_put(&path);
+	return err == -ENOENT ? note_new(&w, &r) ?: ctm_journal_wait(&w) : 0;
 }
 
 static int note_link(struct ctm_writer *w, const struct path *file, const struct name *name)

@@ -72,6 +72,9 @@ int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos
  */
 void ctm_changes_note_mappings(bool saves);
 
+/* A deputy is about to bind a socket to this path. May sleep. Returns 0 or -errno. */
+int ctm_changes_note_socket(const char *name);
+
 /* A set-ID program, or one with capabilities, reaches or has opened what its user cannot. */
 bool ctm_cred_has_more_rights(const struct cred *c);
 

@@ -32,6 +32,7 @@
 
 #include "compat/compat.h"
 #include "process/recall.h"
+#include "remote/changes.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 #include "remote/sock_save.h"
@@ -495,6 +496,22 @@ static s64 create_socket(struct ctm_hop *op)
 	return export_socket(op, new);
 }
 
+/* A restore has to remove the socket file, or the process could not bind that name again. */
+static int note_socket_file(struct ctm_hop *op, const struct sockaddr_storage *name)
+{
+	const char *path = ((const struct sockaddr_un *)name)->sun_path;
+	struct ctm_appender appender = { .thread = current, .fsuid = le32_to_cpu(op->by.uid) };
+	int err;
+
+	if (name->ss_family != AF_UNIX || !path[0] || op->len > sizeof(struct sockaddr_un) ||
+	    !op->rf->p)
+		return 0;
+	ctm_appender_begin(&appender, op->rf->p);
+	err = ctm_changes_note_socket(path);
+	ctm_appender_end(&appender);
+	return err;
+}
+
 static s64 do_bind(struct ctm_hop *op, struct socket *sock)
 {
 	struct sockaddr_storage to = {};
@@ -504,7 +521,7 @@ static s64 do_bind(struct ctm_hop *op, struct socket *sock)
 	if (is_inet(sock))
 		return kernel_bind(sock, (struct sockaddr_unsized *)&to, op->len);
 	/* The socket file gets its mode from the umask, which the deputy's threads share. */
-	err = check_name(op, sock, &to) ?: unshare_fs_struct();
+	err = check_name(op, sock, &to) ?: unshare_fs_struct() ?: note_socket_file(op, &to);
 	if (err)
 		return err;
 	umask = xchg(&current->fs->umask, ~op->b & 0777);

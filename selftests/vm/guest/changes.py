@@ -14,6 +14,7 @@ import mmap
 import os
 import random
 import shutil
+import socket
 import sqlite3
 import stat
 import struct
@@ -339,6 +340,13 @@ def at_random():
         yield
 
 
+def bound():
+    for i in range(5):
+        with socket.socket(socket.AF_UNIX) as s:
+            s.bind(os.path.abspath(f"bound.{i}"))
+        yield
+
+
 def large_unread():
     for i in range(5):
         write("large_unread", b"%d" % i * LARGE)
@@ -419,7 +427,8 @@ def ring():
 
 PORTABLE = [replaced, rewritten, extended, spool, published, rotated, linked, cut, large_in_place,
             shell, link_lock, other_names, stamp]
-ALL = PORTABLE + [tree, modes, database, database_wal, mapped, mapped_later, exchanged, locked]
+ALL = PORTABLE + [tree, modes, database, database_wal, mapped, mapped_later, exchanged, locked,
+                  bound]
 
 
 def work(step, names):

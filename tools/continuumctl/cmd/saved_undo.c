@@ -636,8 +636,10 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 {
 	PLACE(p, a->path);
 
-	if (S_ISSOCK(a->mode))
+	if (S_ISSOCK(a->mode)) {
+		name_of(u, a->path)->taken = p.exists && !looks_like(&p, a);
 		return 0;
+	}
 	if (is_still_there(&p, a, f)) {
 		f->now = p.st.st_ino;
 		f->remade |= f->heir && f->heir->remade && f->heir->now == f->now;
