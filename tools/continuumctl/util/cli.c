@@ -230,7 +230,7 @@ struct netlink *open_netlink(int *status)
 	if (!error)
 		return nl;
 	free(nl);
-	if (error == -ENOENT && module_is_loaded())
+	if (error == -ENOENT && module_is_live())
 		fail(error, "the module answers only in the machine's own network namespace; run this outside the container");
 	else if (error == -ENOENT)
 		fail(error, "the module is not loaded on this machine (run continuumctl up)");

@@ -29,6 +29,16 @@ bool module_is_loaded(void)
 	return !access("/sys/module/continuum", F_OK);
 }
 
+bool module_is_live(void)
+{
+	int fd = open("/sys/module/continuum/initstate", O_RDONLY | O_CLOEXEC);
+	char state[4];
+	bool live = read(fd, state, sizeof(state)) == sizeof(state) && !memcmp(state, "live", 4);
+
+	close(fd);
+	return live;
+}
+
 static const char *load_hint(int error)
 {
 	switch (-error) {

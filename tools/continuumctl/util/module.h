@@ -9,6 +9,9 @@
 
 bool module_is_loaded(void);
 
+/* Has it finished loading, and not begun to unload? */
+bool module_is_live(void);
+
 /**
  * module_load() - load the module
  * @path: module file, or NULL for the installed module
