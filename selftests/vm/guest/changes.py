@@ -348,7 +348,13 @@ def bound():
 
 
 def large_unread():
+    write("large_unread.stage", b"1" * LARGE)
     for i in range(5):
+        if i == 2:
+            os.unlink("large_unread.stage")
+        if i:
+            os.rename("large_unread.state", "large_unread.backup")
+        write("large_unread.state", b"%d" % i * (2 << 20))
         write("large_unread", b"%d" % i * LARGE)
         write("large_unread.new", b"%d" % i * LARGE)
         os.rename("large_unread.new", "large_unread.other")

@@ -57,6 +57,7 @@ struct file {
 	bool touched_later;		/* somebody has changed its attributes since the end */
 	bool left;			/* its contents are not put back */
 	bool lost_acl;			/* it is made again without that, so it stays private */
+	bool stand_in;			/* see make_stand_in() */
 	bool remade, gone, changed;	/* by the second pass */
 	char *copy;			/* where its latest contents are set aside, or NULL */
 };
@@ -380,6 +381,8 @@ static int decide(struct undo *u, struct file *f)
 	else if (!f->removed && !f->sized)
 		f->foreign = true;	/* so that its appends are reported */
 	f->read |= !f->created && saved_files_reads(u->saved, f->first);
+	/* The module does not note the reads of root's files. */
+	f->read |= f->lost && f->fsuid && !f->sized->uid && !(f->sized->mode & (S_IWGRP | S_IWOTH));
 	/* The process's caller may write to its output too. */
 	f->left = f->sized && !f->created && !f->overwritten && !f->lost &&
 		  saved_files_cuts(u->saved, f->first);
@@ -631,6 +634,28 @@ static bool is_still_there(const struct place *p, const struct ctm_append *a, co
 	return !f->created && looks_like(p, f->sized ?: a);
 }
 
+/*
+ * The process has removed a file without reading or changing it, and would fail to do that again.
+ * It gets one of that size which nobody but root can read.
+ */
+static int make_stand_in(struct undo *u, struct place *p, const struct ctm_append *a, struct file *f)
+{
+	const struct ctm_append unreadable = { .mode = S_IWUSR };
+	int fd, result;
+
+	if (!a->fsuid || f->read || f->link || a->pos != f->size || a->time_ns != f->sized->time_ns)
+		return 0;
+	fd = make_file(p, a) || set_mode(p, &unreadable, true) ? -1 : open_place(p, O_WRONLY);
+	result = note_result(u, NULL, fd < 0 ? -1 : ftruncate(fd, (off_t)a->pos));
+	close(fd);
+	set_time(p, a);
+	f->now = p->st.st_ino;
+	f->stand_in = true;
+	f->left = true;
+	say(u, a->path, "has an unreadable stand-in, which the process will remove again", "");
+	return result;
+}
+
 /* The restorer binds sockets again by itself. */
 static int undo_removal(struct undo *u, const struct ctm_append *a, struct file *f)
 {
@@ -661,7 +686,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	if (S_ISCHR(a->mode) || S_ISBLK(a->mode))
 		return f->created ? 0 : -EOPNOTSUPP;
 	if (S_ISREG(a->mode) && (f->lost || !f->sized))
-		return f->lost || f->created ? 0 : -ENODATA;
+		return f->created ? 0 : f->lost ? make_stand_in(u, &p, a, f) : -ENODATA;
 	if (make_file(&p, a))
 		return -errno;
 	f->now = p.st.st_ino;
@@ -685,6 +710,9 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 	/* The restore of a later checkpoint has made it again. */
 	if (!has_file(&from, f) && !to.exists && !S_ISDIR(a->mode) && looks_like(&from, a))
 		f->now = from.st.st_ino;
+	if (!has_file(&from, f) && f->lost && f->removed && !f->created && !to.exists &&
+	    is_safe_directory(u, &to, a))
+		return make_stand_in(u, &to, a, f);
 	/*
 	 * Another program has taken or replaced it. Or a crash has lost the renames, and then the
 	 * first of them finds it.
@@ -708,7 +736,7 @@ static int undo_attributes(struct undo *u, const struct ctm_append *a, struct fi
 {
 	PLACE(p, a->path);
 
-	if (!has_file(&p, f) || f->touched_later || S_ISLNK(a->mode))
+	if (!has_file(&p, f) || f->touched_later || f->stand_in || S_ISLNK(a->mode))
 		return 0;
 	if ((uint64_t)p.st.st_size == a->pos && !f->foreign)
 		set_time(&p, a);
