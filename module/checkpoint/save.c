@@ -41,7 +41,6 @@
 #define IDENTS_ROOM	(256u << 10)
 #define KEEP_MAX	(256u << 20)	/* a larger mapped file is recorded only by its path */
 #define KEEP_PART	16		/* so is one above this part of an image buffer */
-#define KEEP_EACH_TIME	(1u << 20)	/* and one above this size in an increment */
 
 /* The state of one CTM_IOC_CHECKPOINT. The dump runs with p->op_lock held. */
 struct checkpoint_ctx {
@@ -432,7 +431,7 @@ static int make_image(struct checkpoint_ctx *m)
 		strscpy(m->why, "the user has too many images in memory on this node",
 			CTM_REASON_MAX);
 	if (!err) {
-		c->keep_max = m->step ? KEEP_EACH_TIME : m->file ? KEEP_MAX :
+		c->keep_max = m->file && !m->step ? KEEP_MAX :
 			      min_t(u64, KEEP_MAX, ctm_image_buf_share(m->image) / KEEP_PART);
 		err = check_dumpable(m);
 	}

@@ -642,6 +642,7 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 		}
 		o->kind = CTM_FILE_MAPPED;
 		o->ident = id;
+		o->changes_memory |= t->checkpoint && writable && a->vm_flags & VM_WRITE;
 		a->id = o->id;
 		if (writable && ctm_in_view(a->file))
 			ctm_homefs_handle(a->file, true);

@@ -207,12 +207,28 @@ static int fill_saved(struct ctm_dump *c, const struct ctm_open *o, struct ctm_r
 	return 0;
 }
 
-/* A program that may only be executed is mapped through a readable file, so check the right. */
-static bool keeps_contents(struct ctm_dump *c, const struct file *f)
+#define INCREMENT_MAX	(1u << 20)	/* of a file that others write */
+
+/* Databases such as LMDB map terabytes, which are mostly holes. */
+static u64 bytes_to_keep(const struct ctm_open *o)
 {
+	const struct file *f = o->file;
+	u64 size = i_size_read(file_inode(f));
+	struct kstat st;
+
+	if (!o->changes_memory || !(ctm_in_view(f) || ctm_fs_local(file_inode(f)->i_sb)) ||
+	    vfs_getattr(file_user_path(f), &st, STATX_BLOCKS, AT_STATX_SYNC_AS_STAT))
+		return size;
+	return min(size, st.blocks * 512);
+}
+
+/* A program that may only be executed is mapped through a readable file, so check the right. */
+static bool keeps_contents(struct ctm_dump *c, const struct ctm_open *o)
+{
+	const struct file *f = o->file;
 	const struct inode *inode = file_inode(f);
 
-	if (i_size_read(inode) > c->keep_max)
+	if (bytes_to_keep(o) > (c->increment && !o->changes_memory ? INCREMENT_MAX : c->keep_max))
 		return false;
 	if (c->increment && !inode_is_open_for_write(inode))
 		return false;		/* user space copies it once, while the process runs */
@@ -279,8 +295,10 @@ static int fill_checkpoint(struct ctm_dump *c, const struct ctm_open *o, struct 
 		return 0;
 	if (o->kind == CTM_FILE_PATH && o->file->f_mode & FMODE_WRITE)
 		return fill_saved(c, o, r, CTM_SAVED_WRITTEN);
-	if (o->kind == CTM_FILE_MAPPED && keeps_contents(c, o->file))
+	if (o->kind == CTM_FILE_MAPPED && keeps_contents(c, o))
 		return fill_saved(c, o, r, CTM_SAVED_CONTENTS);
+	if (o->kind == CTM_FILE_MAPPED && o->changes_memory)
+		return fill_saved(c, o, r, CTM_SAVED_WRITTEN);
 	return 0;
 }
 
@@ -294,7 +312,7 @@ static bool keeps_temporary(struct ctm_dump *c, const struct ctm_open *o,
 		return false;
 	if (o->kind != CTM_FILE_PATH || r->u[4] != CTM_SAVED_WRITTEN || r->size > *room ||
 	    !(str_has_prefix(name, "/tmp/") || str_has_prefix(name, "/var/tmp/") ||
-	      str_has_prefix(name, "/dev/shm/")) || !keeps_contents(c, o->file))
+	      str_has_prefix(name, "/dev/shm/")) || !keeps_contents(c, o))
 		return false;
 	*room -= r->size;
 	return true;
@@ -308,7 +326,7 @@ static bool keeps_settings(struct ctm_dump *c, const struct ctm_open *o, struct 
 {
 	if (!c->checkpoint || c->increment || o->kind != CTM_FILE_PATH || !S_ISREG(r->mode) ||
 	    !r->u[1] || r->oflags & O_PATH || r->isize > min_t(u64, *room, SETTINGS_MAX) ||
-	    !str_has_prefix(name, "/etc/") || !keeps_contents(c, o->file))
+	    !str_has_prefix(name, "/etc/") || !keeps_contents(c, o))
 		return false;
 	r->size = r->isize;
 	r->u[2] = r->mtime_ns;
@@ -324,7 +342,7 @@ static bool keeps_installed(struct ctm_dump *c, const struct ctm_open *o, struct
 
 	if (!c->checkpoint || c->increment || !o->ident || !ctm_file_is_installed(r) ||
 	    r->isize + t->installed_bytes > min_t(u64, CTM_INSTALLED_MAX, c->keep_max) ||
-	    !keeps_contents(c, o->file))
+	    !keeps_contents(c, o))
 		return false;
 	for (other = t->o; other < t->o + t->n; other++)
 		if (other->ident == o->ident && (other->kind == CTM_FILE_MAPPED || other < o))

@@ -370,7 +370,7 @@ struct ctm_segment {
  * @local_copy: PATH: it is of this host's local_paths; the restorer compares size and time
  * @held: PATH: home keeps it open for the view, under @handle once that is known (see view.c)
  * @copy_will_do: with @held: a file of the same path in the destination's local_paths may be used
- * @changes_memory: with @in_memory: one of those mappings can change the file
+ * @changes_memory: with @in_memory, or in a checkpoint: one of its mappings can change the file
  * @mapped: the entry is for mappings only, separate from the entry for descriptors
  * @locked: it holds file locks, and therefore stays on the home node
  * @home_locks: with @relock: the handle under which home has the locks, or 0 if they are here

@@ -177,6 +177,18 @@ static int open_root(struct job_files *f)
 	return f->root < 0 ? job_fail(-EAGAIN, "its root directory cannot be opened") : 0;
 }
 
+static void tell_unsaved(const struct ctm_rec_file *file)
+{
+	static bool told;
+
+	/* Every user can read events, so the path is left out. */
+	if (!told)
+		job_tell(CTM_PROTECT_NOTE,
+			 "it cannot restart after a write to its mapped file of %llu MiB, which is too large to save",
+			 file->size >> 20);
+	told = true;
+}
+
 int files_take(struct job_files *f, struct chain *c, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *file = (const void *)(rec + 1);
@@ -194,6 +206,8 @@ int files_take(struct job_files *f, struct chain *c, const struct ctm_rec *rec)
 	case CTM_REC_FILE:
 		if (file->kind == CTM_FILE_PATH && file->u[4] == CTM_SAVED_WRITTEN)
 			return sync_output(f, file);
+		if (saved_files_lacks_memory(file))
+			tell_unsaved(file);
 		if (file->kind == CTM_FILE_MAPPED || ctm_file_is_installed(file))
 			return keep_mapped(f, c, file);
 	}

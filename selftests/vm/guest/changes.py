@@ -243,6 +243,29 @@ def mapped_large():
         yield
 
 
+def counts_in_mapping(name, make):
+    """The result goes into a small file."""
+    with open(name + ".db", "w+b") as f:
+        make(f.fileno())
+        memory = mmap.mmap(f.fileno(), 0)
+    for i in range(5):
+        memory[-1] += 1
+        write(name, b"%d" % memory[-1])
+        yield
+
+
+def mapped_sparse():
+    return counts_in_mapping("mapped_sparse", lambda fd: os.ftruncate(fd, 1 << 36))
+
+
+def mapped_array():
+    return counts_in_mapping("mapped_array", lambda fd: os.write(fd, b"\1" * (2 << 20)))
+
+
+def mapped_huge():
+    return counts_in_mapping("mapped_huge", lambda fd: os.posix_fallocate(fd, 0, 300 << 20))
+
+
 def mapped_later():
     write("mapped_later", bytes(5000))
     while True:

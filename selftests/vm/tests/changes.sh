@@ -111,6 +111,23 @@ test_changes_large_read() {
 		has_lines "$DIR/replaced" 12 && bring_back n1 --keep-output && changes_end
 }
 
+test_changes_huge_mapping() {
+	changes_dirs disk && GPID=$(as n1 "$ctl" run -d -- "$changes" work "$DIR" "$STEP" mapped_huge) &&
+		reached_step 1 && IMAGE=$STEP.image && as n1 "$ctl" checkpoint "$GPID" "$IMAGE" 2>&1 |
+		grep 'too large to save' && allow_step 2 && reached_step 3 && put_down && allow_step 4 &&
+		refused n1 'mapped_huge.db cannot be put back.*--keep-output' "$IMAGE" &&
+		has_lines "$DIR/mapped_huge" 4 && on n1 rm -r "$DIR"
+}
+
+# The job goes on at n2 with a copy of its mapped file, and comes back to the outdated original.
+test_changes_outdated_mapping() {
+	step_dirs && own_disks && IMAGE=$STEP.image &&
+		GPID=$(as n1 "$ctl" run -d -- "$changes" work "$DISK" "$STEP" mapped) && reached_step 1 &&
+		as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && bring_back n2 && allow_step 2 &&
+		reached_step 3 && as n2 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && allow_step 4 &&
+		bring_back n1 && changes_end && [ "$(on n1 od -An -N1 -tu1 "$DISK/mapped" | xargs)" = 5 ]
+}
+
 add_row() {
 	as n1 python3 -c 'import sqlite3, sys
 with sqlite3.connect(sys.argv[1]) as db:
@@ -342,6 +359,10 @@ changes_tests() {
 	add -     "changes: mapped files that come home" test_changes_on_return mapped mapped_large database_wal
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
+	add debug "changes: a sparse mapping" test_changes disk n1 mapped_sparse
+	add -     "changes: a mapping that is too large" test_changes_huge_mapping
+	add slow  "changes: large mappings, and the host crashes" test_changes_crash disk mapped_array mapped_sparse
+	add -     "changes: an outdated copy of a mapped file" test_changes_outdated_mapping
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread

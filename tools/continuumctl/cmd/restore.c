@@ -438,7 +438,6 @@ static int undo_changes(struct restoring *r)
 	r->changes.has_store = this_node(r) == CTM_GPID_NODE(r->call.gpid) && r->revived;
 	if (r->changes.has_store)
 		saved_journal_renumber(&r->changes, r->revived);
-	r->saved.ended_ns = r->changes.ended_ns;
 	return saved_undo(&r->saved, &r->changes, has_local_journal(r));
 }
 
@@ -466,6 +465,22 @@ static bool change_node(struct restoring *r)
 	return saved_temporary_return(r->journal, this_node(r));
 }
 
+static void note_journal(struct restoring *r)
+{
+	r->saved.made_ns = r->source.reader.head.made_ns;
+	r->saved.ended_ns = r->changes.ended_ns;
+	r->saved.rewinds = has_local_journal(r);
+}
+
+/* batch knows by itself whether its job has run, and says so with OUTPUT_CUT. */
+static int check_mappings(const struct restoring *r)
+{
+	bool has_run = r->started || !saved_files_was_stopped(&r->saved, &r->source.reader.head);
+
+	return r->has_rival || r->output != OUTPUT_CUT ? 0 :
+	       saved_files_check_mappings(&r->saved, has_run);
+}
+
 static int put_files_back(struct restoring *r)
 {
 	enum saved_temporary_mode mode;
@@ -474,19 +489,21 @@ static int put_files_back(struct restoring *r)
 
 	look_for_rival(r);
 	load_journal(r);
+	note_journal(r);
 	returned = change_node(r);
 	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
-	undone = undo_changes(r);
-	made = undone < 0 ? 0 : saved_temporary_revive(&r->saved, mode, is_at_home(r), r->force);
-	if (undone < 0 || made < 0 || ((returned || undone || made) && scan_files_again(r)))
+	undone = check_mappings(r) ?: undo_changes(r);
+	/* A mapped file may only now have its old name again. */
+	if (undone < 0 || (undone && check_mappings(r)))
 		return RUN_FAILED;
-	r->saved.ended_ns = r->changes.ended_ns;
-	r->saved.made_ns = r->source.reader.head.made_ns;
-	r->saved.rewinds = has_local_journal(r);
+	made = saved_temporary_revive(&r->saved, mode, is_at_home(r), r->force);
+	if (made < 0 || ((returned || undone || made) && scan_files_again(r)))
+		return RUN_FAILED;
+	note_journal(r);
 	if (r->output == OUTPUT_KEEP && is_at_home(r) &&
 	    saved_files_accept_changes(&r->saved, r->source.reader.head.made_ns))
 		return RUN_FAILED;
-	return saved_files_decide(&r->saved) ? RUN_FAILED : DONE;
+	return saved_files_decide(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output) ? RUN_FAILED : DONE;
 }
 
 static int cut_output(struct restoring *r)

@@ -29,7 +29,9 @@
 #include "lib/text.h"
 #include "saved_files.h"
 #include "saved_temporary.h"
+#include "view/mounts.h"
 
+#define NS		1000000000ll	/* in a second */
 #define LATE_NS		50000000	/* a last write may take that long, */
 #define SKEW_NS		2000000000	/* and a file server's time is inexact */
 #define MEMFD_NAME_MAX	249
@@ -40,7 +42,7 @@ struct saved_file {
 	char *name;			/* the path, safe to print */
 	const struct ctm_rec_creds *creds;
 	int64_t made_ns;		/* of the checkpoint */
-	bool gone, differs;
+	bool gone, differs, older;
 	bool rewritten;			/* see saved_files_accept_changes() */
 	bool own;			/* see saved_files_own() */
 	uint32_t memfd;			/* the FILE that gets the saved contents, or 0 */
@@ -194,16 +196,22 @@ static int open_file(const struct saved_file *f, int flags, struct stat *st)
 	return -ESTALE;
 }
 
-/* Call @work for @f, with the rights of the process. */
-static int as_process(int (*work)(struct saved_file *f, enum later_output how),
-		      struct saved_file *f, enum later_output how)
+/* Take the rights of the member that has @f, or print why not. */
+static int act_for(const struct saved_file *f)
 {
 	int error = saved_files_take_rights(f->creds);
 
 	if (error)
 		fail(error, "%s: cannot act as its user: %s", f->name, strerror(-error));
-	else
-		error = work(f, how);
+	return error;
+}
+
+/* Call @work for @f, with the rights of the process. */
+static int as_process(int (*work)(struct saved_file *f, enum later_output how),
+		      struct saved_file *f, enum later_output how)
+{
+	int error = act_for(f) ?: work(f, how);
+
 	saved_files_return_rights();
 	return error;
 }
@@ -265,16 +273,26 @@ static int open_to_compare(struct saved_file *f, enum later_output how)
 	(void)how;
 	f->fd = open_file(f, O_RDONLY, &st);
 	f->gone = f->fd == -ENOENT;
+	f->older = f->fd >= 0 && st.st_mtime * NS + st.st_mtim.tv_nsec < (int64_t)f->rec->u[2];
 	f->differs = f->fd < 0 || (uint64_t)st.st_size != f->rec->size ||
 		     (was_constant(f) &&
 		      (!has_saved_time(f, &st) || (st.st_uid && st.st_uid != f->rec->u[1] - 1)));
 	return 0;
 }
 
+/* Return where the next data at or behind @at begins, or @end if only holes come before that. */
+static off_t skip_hole(int fd, off_t at, off_t end)
+{
+	off_t data = lseek(fd, at, SEEK_DATA);
+
+	return data < 0 && errno != ENXIO ? at : data < 0 || data > end ? end : data;
+}
+
 /* The checkpoint leaves zeros out. A constant file is known by its time. */
 static void compare_zeros(struct saved_file *f, uint64_t end)
 {
-	while (f->fd >= 0 && !f->differs && !was_constant(f) && f->compared < end) {
+	while (f->fd >= 0 && !f->differs && !was_constant(f) && f->compared < end &&
+	       (f->compared = (uint64_t)skip_hole(f->fd, (off_t)f->compared, (off_t)end)) < end) {
 		ssize_t got = pread(f->fd, piece, end - f->compared < PIECE ? end - f->compared : PIECE,
 				    (off_t)f->compared);
 
@@ -436,30 +454,92 @@ static int make_again(struct saved_file *f, enum later_output how)
 	return 0;
 }
 
-/* No write tells the journal of a change through a mapping, so the checkpoint's copy is used. */
-static int refill(const struct saved_files *s, struct saved_file *f)
+/* Until the file is complete, it is older than the checkpoint, so the next restore fills it too. */
+static void set_saved_time(const struct saved_file *f, bool complete)
 {
-	char *slash = strrchr(f->rec->path, '/'), copy[] = SAVED_CUT_COPY;
-	int error = saved_files_take_rights(f->creds), directory = error ? -1 : open_directory(f, slash);
+	const struct timespec t = { (time_t)(f->rec->u[2] / NS) - !complete, (long)(f->rec->u[2] % NS) };
+
+	futimens(f->fd, (struct timespec[]){ t, t });
+}
+
+static int refuse_mapping(const struct saved_file *f, const char *why)
+{
+	fail(-ESTALE,
+	     "%s cannot be put back as it was at the checkpoint: the process writes to it through a mapping, and %s; --keep-output goes on with it as it is",
+	     f->name, why);
+	return -ESTALE;
+}
+
+static int empty_file(struct saved_file *f)
+{
+	char copy[] = SAVED_CUT_COPY;
+	int error = saved_files_may_cut() ? saved_files_set_aside(f->fd, 0, copy) : -EAGAIN;
+
+	if (error)
+		return refuse(f, error, "it cannot be set aside and put back");
+	fprintf(stderr, "continuumctl: %s is put back as it was at the checkpoint; what it had is in %s\n",
+		f->name, copy);
+	f->made = true;
+	f->refilled = true;
+	if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
+		error = refuse(f, -errno, "it cannot be put back");
+	set_saved_time(f, false);
+	return error;
+}
+
+/*
+ * No write tells the journal of a change through a mapping, so the checkpoint's copy is used. A file
+ * that another program of this node uses stays: it may be the lock table of a database. The caller
+ * has the rights of the process.
+ */
+static int refill(const struct saved_files *s, struct saved_file *f, enum later_output how)
+{
+	char *slash = strrchr(f->rec->path, '/');
+	int directory = open_directory(f, slash), error = 0;
+	bool shared = !mounts_is_own(f->rec->path), later;
 	struct stat st;
 
 	if (directory >= 0 && !saved_files_has_writer(directory, slash + 1))
 		f->fd = open_file(f, O_RDWR, &st);
-	f->made = f->fd >= 0 && !saved_files_is_later(s, &st.st_mtim, false) &&
-		  saved_files_may_cut() && !saved_files_set_aside(f->fd, 0, copy);
-	f->refilled = f->made;
-	if (f->made) {
-		fprintf(stderr,
-			"continuumctl: %s is put back as it was at the checkpoint; what it had is in %s\n",
-			f->name, copy);
-		if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
-			error = refuse(f, -errno, "it cannot be put back");
-	} else {
+	close(directory);
+	later = f->fd >= 0 && saved_files_is_later(s, &st.st_mtim, shared);
+	if (f->fd >= 0 && !later && (f->older || s->rewinds || (shared && s->ended_ns)))
+		error = empty_file(f);
+	else if (f->fd < 0 || how != OUTPUT_CUT || (later && !shared && s->rewinds))
+		say_changed(f);
+	else
+		error = refuse_mapping(f, "another program may have changed it too");
+	if (!f->made) {
 		close(f->fd);
 		f->fd = -1;
-		say_changed(f);
 	}
-	close(directory);
+	return error;
+}
+
+/* The dump has written the pages back, so a later write changes the time, except on a tmpfs. */
+static int check_mapping(const struct saved_files *s, const struct saved_file *f, bool has_run)
+{
+	struct statfs fs;
+	struct stat st;
+	int fd = open_file(f, O_PATH, &st);
+	bool timeless = !fstatfs(fd, &fs) && fs.f_type == TMPFS_MAGIC;
+
+	close(fd);
+	if (fd < 0 || (!timeless && has_saved_time(f, &st)))
+		return 0;
+	if (s->rewinds && !saved_files_is_later(s, &st.st_mtim, false) &&
+	    !saved_files_has_writer(AT_FDCWD, f->rec->path) && saved_temporary_replace(f->rec->path))
+		return 0;
+	return has_run || !has_saved_time(f, &st) ? refuse_mapping(f, "it was too large to save") : 0;
+}
+
+int saved_files_check_mappings(const struct saved_files *s, bool has_run)
+{
+	int error = 0;
+
+	for (uint32_t i = 0; !error && i < s->count; i++)
+		if (s->file[i] && saved_files_lacks_memory(s->file[i]->rec))
+			error = act_for(s->file[i]) ?: check_mapping(s, s->file[i], has_run);
 	saved_files_return_rights();
 	return error;
 }
@@ -507,7 +587,7 @@ int saved_files_accept_changes(struct saved_files *s, int64_t made_ns)
 	return error;
 }
 
-int saved_files_decide(struct saved_files *s)
+int saved_files_decide(struct saved_files *s, enum later_output how)
 {
 	int error = 0;
 
@@ -524,11 +604,12 @@ int saved_files_decide(struct saved_files *s)
 			continue;
 		else if (f->gone)
 			error = as_process(make_again, f, OUTPUT_KEEP);
-		else if (s->rewinds && f->maps_writable)
-			error = refill(s, f);
+		else if (f->maps_writable && how != OUTPUT_KEEP)
+			error = act_for(f) ?: refill(s, f, how);
 		else
 			say_changed(f);
 	}
+	saved_files_return_rights();
 	return error;
 }
 
@@ -578,6 +659,7 @@ static int write_contents(const struct saved_file *f, const struct ctm_rec_filed
 	errno = ENOSPC;		/* for a short write */
 	if (!error && pwrite(f->fd, data->data, data->len, (off_t)data->off) != data->len)
 		error = -errno;
+	set_saved_time(f, false);
 	saved_files_return_rights();
 	return error ? refuse(f, error, "it is gone, and cannot be made again") : 0;
 }
@@ -600,15 +682,11 @@ static void finish_made(struct saved_files *s)
 {
 	for (uint32_t i = 0; i < s->count; i++) {
 		struct saved_file *f = s->file[i];
-		struct timespec times[2];
 
 		if (!f || !f->made)
 			continue;
-		times[0].tv_sec = (time_t)(f->rec->u[2] / 1000000000);
-		times[0].tv_nsec = (long)(f->rec->u[2] % 1000000000);
-		times[1] = times[0];
 		if (!saved_files_take_rights(f->creds))
-			futimens(f->fd, times);
+			set_saved_time(f, true);
 		saved_files_return_rights();
 		close(f->fd);
 		f->fd = -1;
@@ -824,10 +902,17 @@ static int check_size(struct saved_file *f, enum later_output how)
 int saved_files_set_aside(int from, off_t at, char *path)
 {
 	int to = mkostemp(path, O_CLOEXEC), error = to < 0 ? -errno : 0;
-	ssize_t got;
+	const off_t start = at, end = lseek(from, 0, SEEK_END);
+	ssize_t got = 1;
 
-	for (; !error && (got = pread(from, piece, sizeof(piece), at)); at += got)
-		error = got < 0 ? -errno : write_full(to, piece, (size_t)got);
+	for (; !error && got; at += got) {
+		at = at < end ? skip_hole(from, at, end) : at;
+		got = pread(from, piece, sizeof(piece), at);
+		error = got < 0 || lseek(to, at - start, SEEK_SET) < 0 ? -errno :
+			write_full(to, piece, (size_t)got);
+	}
+	if (!error && ftruncate(to, at - start))
+		error = -errno;
 	if (to >= 0 && close(to) && !error)
 		error = -errno;
 	if (to >= 0 && error)
@@ -990,6 +1075,19 @@ static int sync_file(struct saved_file *f, enum later_output how)
 	return error ? refuse(f, error, "it cannot be written") : 0;
 }
 
+static void say_unsaved(const struct ctm_rec_file *file)
+{
+	char path[PATH_MAX];
+	static bool told;
+
+	snprintf(path, sizeof(path), "%.*s", (int)file->path_len, file->path);
+	if (!told)
+		fprintf(stderr,
+			"continuumctl: the mapped file %s is too large to save, so a restore needs it to be unchanged\n",
+			printable_path(path));
+	told = true;
+}
+
 int saved_files_sync(struct image_place *place)
 {
 	struct ctm_rec *rec = aligned_alloc(CTM_PAGE, IMAGE_BUFFER);
@@ -1001,6 +1099,8 @@ int saved_files_sync(struct image_place *place)
 	while (!error && (error = image_next(&reader, rec)) > 0 && rec->type != CTM_REC_VMA) {
 		struct ctm_rec_file *file = (void *)(rec + 1);
 
+		if (rec->type == CTM_REC_FILE && saved_files_lacks_memory(file))
+			say_unsaved(file);
 		if (rec->type == CTM_REC_FILE && !was_written(file))
 			file->mode = 0;
 		error = saved_files_scan(&s, rec);

@@ -50,11 +50,20 @@ static inline bool saved_files_was_stopped(const struct saved_files *s, const st
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);
 
+/* Is this a file that the process can change through a mapping, and whose contents are not saved? */
+static inline bool saved_files_lacks_memory(const struct ctm_rec_file *file)
+{
+	return file->kind == CTM_FILE_MAPPED && file->u[4] == CTM_SAVED_WRITTEN;
+}
+
+/* Refuse if such a file has changed. If the process @has_run since, also if that is unknown. */
+int saved_files_check_mappings(const struct saved_files *s, bool has_run);
+
 /* Let the process go on with the files that it reads, if they were changed in place since then. */
 int saved_files_accept_changes(struct saved_files *s, int64_t made_ns);
 
 /* Decide about the mapped files, and create those again that were being written and are gone. */
-int saved_files_decide(struct saved_files *s);
+int saved_files_decide(struct saved_files *s, enum later_output how);
 
 /* Second pass: change @rec as decided. Return 1 to send it, 0 to leave it out, or -errno. */
 int saved_files_edit(struct saved_files *s, struct ctm_rec *rec);
