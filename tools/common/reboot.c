@@ -51,6 +51,11 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 	return (unsigned int)abs(count);
 }
 
+bool reboot_can_save(int device, const struct ctm_info *p)
+{
+	return !read_findings(device, p, "unsaved: ", NULL);
+}
+
 void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path))
 {

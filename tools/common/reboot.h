@@ -7,6 +7,7 @@
 
 #include <limits.h>
 #include <linux/continuum.h>
+#include <stdbool.h>
 
 /**
  * reboot_losses() - find what one process would lose
@@ -20,6 +21,9 @@
  */
 unsigned int reboot_losses(int device, const struct ctm_info *p,
 			   void (*each)(const struct ctm_info *p, const char *what));
+
+/* Is a checkpoint possible of a process that runs here and could migrate? */
+bool reboot_can_save(int device, const struct ctm_info *p);
 
 /* Call @each for the temporary files to save with a process that runs here; see kept_file.h. */
 void reboot_kept_files(int device, const struct ctm_info *p,

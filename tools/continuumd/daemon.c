@@ -287,6 +287,17 @@ static void look_at_drain(struct timer *timer)
 	look_at_gathering(timer);
 }
 
+static void look_at_retaining(struct timer *timer)
+{
+	notify(DRAIN_EXTEND);
+	if (park_is_busy()) {
+		timer_set(timer, DRAIN_LOOK_MS);
+		return;
+	}
+	timer->expired = look_at_drain;
+	look_at_drain(timer);
+}
+
 /*
  * SIGTERM means that init is stopping the service or the machine.  First migrate the local
  * processes away, for a limited time, and then park the rest.  A second SIGTERM ends that time.
@@ -312,9 +323,11 @@ static void terminate(struct timer *timer)
 	}
 	daemon_state.draining = true;
 	daemon_state.drain_left_ms = 1000 * daemon_state.config.drain_seconds;
-	daemon_state.drain_timer.expired = look_at_drain;
+	daemon_state.drain_timer.expired = look_at_retaining;
 	notify("STOPPING=1");
-	look_at_drain(&daemon_state.drain_timer);
+	if (machine_stops())
+		park_retain(&daemon_state.config);
+	look_at_retaining(&daemon_state.drain_timer);
 }
 
 static void reap_children(void)

@@ -41,8 +41,10 @@
 #define PARK_DIR	STATE_DIR "/parked"
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
+#define PINNED		".pinned"	/* suffix of a mark: park_retain() has pinned it */
+#define RETAIN_S	30		/* a user can stall the examination */
 #define PATIENCE_MS	20000
-#define ORPHAN_MS	200
+#define LOOK_MS		200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
@@ -387,6 +389,8 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
 	if (suspend_here(device, p, reason))
 		return -EIO;
+	if (!access(image_path(p->gpid, PINNED, path), F_OK))
+		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
 	pending = pending_signals((pid_t)now.pid);
 	if (!list_files(p->gpid) ||
@@ -399,11 +403,26 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	return -EAGAIN;
 }
 
+/* The drain is over.  park_all() waits for a migration that it finds under way. */
+static void send_away(int device, __u64 gpid)
+{
+	uint64_t until = loop_now_ms() + PATIENCE_MS;
+	struct ctm_info now;
+	pid_t pid = fork();
+
+	if (!pid)
+		_exit(!!continuum_migrate_as(continuum_open(), gpid, "any", CTM_MIGRATE_STOP_AND_COPY,
+					     NULL));
+	while (pid > 0 && !waitpid(pid, NULL, WNOHANG) && loop_now_ms() < until &&
+	       !continuum_info(device, gpid, &now) && now.state != CTM_STATE_MOVING)
+		usleep(LOOK_MS * 1000);
+}
+
 static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], reason[CTM_REASON_MAX] = "";
 	int error = -EAGAIN;
-	bool suspended = true;
+	bool suspended = true, retained;
 	struct ctm_info now;
 
 	if (is_orphan() || (!continuum_info(device, p->gpid, &now) && now.host != p->host))
@@ -411,6 +430,7 @@ static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 	continuum_gpid_print(p->gpid, name);
 	for (int i = 0; i < SAVE_TRIES && error == -EAGAIN; i++)
 		error = save_image(device, p, name, &suspended, reason);
+	retained = !unlink(image_path(p->gpid, PINNED, path));
 	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
 	if (error != -EIO && fits(p->gpid, room, reason) &&
 	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
@@ -426,6 +446,8 @@ static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 		reserve(device, p->gpid, false);
 	if (!suspended)
 		continuum_resume(device, p->gpid, reason);
+	if (retained)
+		send_away(device, p->gpid);
 	return false;
 }
 
@@ -446,6 +468,46 @@ static bool can_be_parked(const struct list *list, const struct ctm_info *p, uin
 		if (other[i].family == p->family && other[i].gpid != p->family)
 			return false;
 	return is_detached(p->gpid, owner);
+}
+
+static void retain_one(int device, const struct ctm_info *p)
+{
+	char path[PATH_ROOM];
+	struct ctm_entry entry;
+
+	if (!home_describe(device, p->gpid, &entry) && !(entry.flags & CTM_ADOPT_PIN) &&
+	    reboot_losses(device, p, NULL) && reboot_can_save(device, p) &&
+	    !mknod(image_path(p->gpid, PINNED, path), S_IFREG | 0600, 0))
+		continuum_set(device, p->gpid, CTM_SET_PIN, 1, NULL);
+}
+
+void park_retain(const struct config *config)
+{
+	uint32_t node = node_id(config);
+	static struct owner owner;
+	struct list list = { 0 };
+	const struct ctm_info *p;
+	size_t count = 0;
+	bool *chosen;
+	int device;
+
+	configuration = config;
+	if (!node_has_takers() || node_processes(&list))
+		return;
+	p = list.items;
+	chosen = calloc(list.count + 1, sizeof(*chosen));
+	for (size_t i = 0; chosen && i < list.count; i++)
+		count += chosen[i] = p[i].host == node && can_be_parked(&list, &p[i], node, &owner) &&
+				     !park_obstacle(p[i].gpid, p[i].rss);
+	if (count && (device = start_worker()) >= 0) {
+		alarm(RETAIN_S);
+		for (size_t i = 0; i < list.count; i++)
+			if (chosen[i])
+				retain_one(device, &p[i]);
+		_exit(0);
+	}
+	free(chosen);
+	free(list.items);
 }
 
 /* The home refuses until it has heard that the host accepts nothing, and both nodes may ask. */
@@ -755,7 +817,7 @@ void park_restore_all(const struct config *config)
 	close(lock);
 	awaits_orphan = lock == -EWOULDBLOCK;
 	if (awaits_orphan) {
-		timer_set(&later, ORPHAN_MS);
+		timer_set(&later, LOOK_MS);
 		return;
 	}
 	count = scandir(PARK_DIR, &images, is_image, versionsort);

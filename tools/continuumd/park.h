@@ -44,6 +44,12 @@ void park_reaped(pid_t pid);
 /* Does the process have an image that waits to be restored? */
 bool park_has_image(const struct config *config, __u64 gpid);
 
+/*
+ * Before the drain of a shutdown: pin the processes that would lose a lock or a socket if they left,
+ * in the background.  A checkpoint keeps those.  park_all() unpins them.
+ */
+void park_retain(const struct config *config);
+
 /* Before park_all(): bring processes that have nowhere to go to their homes, in the background. */
 void park_gather(const struct config *config);
 

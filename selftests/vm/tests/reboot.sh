@@ -228,6 +228,29 @@ test_reboot_links() {
 		has_used_links && GPID=$away has_used_links
 }
 
+# Nobody has drained the node. The job with the lock waits on disk, and the other one leaves.
+test_reboot_with_lock() {
+	local other
+
+	needs_disks || return
+	home_job && other=$GPID && step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'exec 3>$1; flock 3
+		echo 1 >&3; until [ -e "$0.2" ]; do sleep 0.5; done; echo 2 >&3; exit 7' "$STEP" "$DIR/db") &&
+		has_lines "$DIR/db" 1 && reboots n1 && home_finds "n1 running" &&
+		fails as n1 flock -n "$DIR/db" true && ! as n1 "$ctl" explain "$GPID" | grep pinned &&
+		allow_step 2 && home_status 7 && has_lines "$DIR/db" '1 2' &&
+		GPID=$other && [ "$(host)" != n1 ] && home_ends
+}
+
+# The job has a socket, but its checkpoint cannot be written. It leaves after all.
+test_reboot_retained_in_vain() {
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- bash -c "exec 3>/dev/udp/127.0.0.1/9; $steps" "$STEP") &&
+		becomes 60 1 logged_lines &&
+		on n1 sh -c 'mkdir -p "$0" && mount -t tmpfs -o size=64k none "$0"' /var/lib/continuum/parked &&
+		reboots n1 && on n1 grep "$GPID cannot be saved to disk" /var/log/continuum/continuumd.log &&
+		allow_step 2 && allow_step 3 && home_status 7
+}
+
 # A file server writes what it has inherited at once, in a second thread.
 servers_rest() { on n1 sh -c '[ "$(pgrep -cx continuum-files)" = "$(pgrep -wcx continuum-files)" ]'; }
 
@@ -374,6 +397,8 @@ reboot_tests() {
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
+	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
+	add slow "reboot: a job with a socket leaves if it cannot be saved" test_reboot_retained_in_vain
 	add slow "reboot: large temporary files survive" test_reboot_large_files
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add -    "reboot: files of the host move on" test_reboot_host_files
