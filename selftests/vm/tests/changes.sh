@@ -363,6 +363,7 @@ changes_tests() {
 	add -     "changes: a mapping that is too large" test_changes_huge_mapping
 	add slow  "changes: large mappings, and the host crashes" test_changes_crash disk mapped_array mapped_sparse
 	add -     "changes: an outdated copy of a mapped file" test_changes_outdated_mapping
+	add debug "changes: bound sockets of a guest" test_changes disk n2 bound replaced
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
