@@ -34,9 +34,9 @@
 
 /* All journals of a user on this node. */
 #define USER_BYTES	max_t(size_t, 2 * CTM_APPENDS_MAX, totalram_pages() / 64 * PAGE_SIZE)
-#define OLD_BYTES	(2u << 20)	/* beyond this, a journal has only MARKS_KEPT marks */
-#define MARKS_KEPT	3		/* the new one, the last good one, and a reserve */
-#define MARKS_LEFT	16		/* that stay when their entries go */
+#define OLD_BYTES	(2u << 20)	/* beyond this, a journal has only MARKS_KEPT good marks */
+#define MARKS_KEPT	2		/* the last one and a reserve; a new one is not good yet */
+#define MARKS_LEFT	16		/* good ones, and others, that stay when their entries go */
 #define APPENDER_BITS	10
 #define USER_ENDED	64		/* journals of a user whose processes have ended */
 #define CALL_MS		2000
@@ -127,18 +127,23 @@ static void note_gaps(struct journal *j, u32 gaps)
 		ask_for_copy(j);
 }
 
+static bool is_good_mark(const struct entry *e)
+{
+	return e->a.mark && e->a.flags & CTM_APPEND_SAVED;
+}
+
 /* Drop what precedes @end, which may be the head of the list. The last marks stay, with a gap. */
 static void drop_before(struct journal *j, struct list_head *end)
 {
 	struct entry *e = list_entry(end->prev, struct entry, link), *before;
-	unsigned int marks = 0;
+	unsigned int marks[2] = {};
 	u32 gaps = 0;
 
 	for (; !list_entry_is_head(e, &j->entries, link); e = before) {
 		before = list_prev_entry(e, link);
 		if (!e->a.mark && e->a.kind != CTM_CHANGE_END)
 			gaps = CTM_GAP_FULL;
-		if (e->a.mark && marks++ < MARKS_LEFT)
+		if (e->a.mark && marks[is_good_mark(e)]++ < MARKS_LEFT)
 			e->a.mode |= gaps;
 		else
 			drop_entry(j, e);
@@ -252,10 +257,11 @@ static void drop_old_marks(struct journal *j)
 	struct entry *e;
 
 	list_for_each_entry(e, &j->entries, link)
-		marks += !!e->a.mark;
+		marks += is_good_mark(e);
 	list_for_each_entry(e, &j->entries, link) {
-		if (e->a.mark && (bytes <= OLD_BYTES || marks-- <= MARKS_KEPT))
+		if (e->a.mark && (bytes <= OLD_BYTES || marks <= MARKS_KEPT))
 			break;
+		marks -= is_good_mark(e);
 		bytes -= ctm_append_size(&e->a);
 	}
 	drop_before(j, &e->link);
@@ -893,7 +899,9 @@ static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_
 
 static int rewind_journals(const struct ctm_appends_call *call)
 {
-	struct ctm_append mark = { .mark = call->mark, .ino = ctm_node_id() };
+	struct ctm_append mark = {
+		.mark = call->mark, .ino = ctm_node_id(), .flags = CTM_APPEND_SAVED,
+	};
 	struct journal *j;
 	struct entry *e;
 
@@ -918,6 +926,21 @@ static int rewind_journals(const struct ctm_appends_call *call)
 	j->trusted = false;
 	ask_for_copy(j);
 	return 0;
+}
+
+static int confirm_mark(const struct ctm_appends_call *call)
+{
+	struct journal *j = find_journal(call->gpid, call->uid, false, false);
+	struct entry *e;
+
+	if (!j)
+		return -ENOENT;
+	list_for_each_entry_reverse(e, &j->entries, link)
+		if (e->a.mark) {
+			e->a.flags |= CTM_APPEND_SAVED;
+			return 0;
+		}
+	return -ENOENT;
 }
 
 static int note_copy(const struct ctm_appends_call *call)
@@ -965,6 +988,8 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 		err = add_batch(call, len - sizeof(*call));
 	else if (call->op == CTM_APPENDS_READ)
 		err = read_journals(call, resp, resp_len);
+	else if (call->op == CTM_APPENDS_CONFIRM)
+		err = confirm_mark(call);
 	else if (!call->mark)
 		err = -EINVAL;
 	else if (call->op == CTM_APPENDS_COPY)
@@ -1033,7 +1058,7 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 	int err;
 
 	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
-	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_LOAD)
+	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_CONFIRM)
 		return -EINVAL;
 	if (arg->uid != from_kuid(&init_user_ns, current_uid()) && !capable(CAP_SYS_ADMIN))
 		return -EPERM;

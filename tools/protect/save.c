@@ -23,6 +23,7 @@
 
 #include "common/reboot.h"
 #include "continuumctl/cmd/checkpoint.h"
+#include "continuumctl/cmd/saved_journal.h"
 #include "continuumctl/util/call.h"
 #include "continuumctl/util/output.h"
 #include "files.h"
@@ -463,6 +464,7 @@ static int make_checkpoint(void)
 		end_series();
 		return error;
 	}
+	saved_journal_confirm(job.device, job.gpid);
 	saved_suspended = end.suspended;
 	tell_long_pause();
 	return 0;

@@ -962,6 +962,7 @@ struct ctm_increment {
 #define CTM_APPEND_READ		(1u << 2)	/* the process may have read the file */
 #define CTM_APPEND_WHOLE	(1u << 3)	/* the change concerns all of the file */
 #define CTM_APPEND_ACL		(1u << 4)	/* the file has an access control list */
+#define CTM_APPEND_SAVED	(1u << 5)	/* the checkpoint of this mark has succeeded */
 #define CTM_GAP_FULL		(1u << 0)	/* the journal had no room */
 #define CTM_GAP_ROOT		(1u << 1)	/* in a chroot, or another mount namespace */
 #define CTM_GAP_PATH		(1u << 2)	/* the path is too long, or cannot be searched */
@@ -1096,6 +1097,8 @@ struct ctm_append {
  * @CTM_APPENDS_LOAD: Add the whole entries in the buffer to this node's journal of the GPID. The
  *	mark is their length, and the offset that of earlier calls. The first call fails with EEXIST
  *	if there is such a journal. It needs CAP_SYS_ADMIN, and the node may be down.
+ * @CTM_APPENDS_CONFIRM: The checkpoint that has added the GPID's newest mark has succeeded. Only
+ *	such marks make the entries behind earlier ones dispensable.
  *
  * The first two skip the journals of processes that have not ended, except for that of the GPID.
  */
@@ -1107,6 +1110,7 @@ enum ctm_appends_op {
 	CTM_APPENDS_KEEP	= 5,
 	CTM_APPENDS_AWAIT	= 6,
 	CTM_APPENDS_LOAD	= 7,
+	CTM_APPENDS_CONFIRM	= 8,
 };
 
 /**

@@ -128,6 +128,20 @@ test_changes_outdated_mapping() {
 		bring_back n1 && changes_end && [ "$(on n1 od -An -N1 -tu1 "$DISK/mapped" | xargs)" = 5 ]
 }
 
+# The journal has 3 MiB when the disk for further checkpoints is full.
+test_changes_failed_checkpoints() {
+	local full=/tmp/full.$count
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1; yes | head -c 3M >a; touch "$0.1"
+		until [ -e "$0.2" ]; do sleep 0.2; done; wc -c <a >size; echo >a
+		until [ -e "$0.3" ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR") && reached_step 1 && keep &&
+		allow_step 2 && becomes 60 1 on n1 stat -c %s "$DIR/a" &&
+		on n1 sh -c 'mkdir "$0" && mount -t tmpfs -o size=64k none "$0"' "$full" || return
+	as n1 sh -c 'for i in $(seq 20); do ! "$@" 2>/dev/null || exit; done' sh \
+		"$ctl" checkpoint "$GPID" "$full/image" && on n1 umount "$full" && put_down && allow_step 3 &&
+		bring_back n1 && changes_end && has_lines "$DIR/size" $((3 << 20))
+}
+
 add_row() {
 	as n1 python3 -c 'import sqlite3, sys
 with sqlite3.connect(sys.argv[1]) as db:
@@ -364,6 +378,7 @@ changes_tests() {
 	add slow  "changes: large mappings, and the host crashes" test_changes_crash disk mapped_array mapped_sparse
 	add -     "changes: an outdated copy of a mapped file" test_changes_outdated_mapping
 	add debug "changes: bound sockets of a guest" test_changes disk n2 bound replaced
+	add debug "changes: failed checkpoints leave the journal whole" test_changes_failed_checkpoints
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread

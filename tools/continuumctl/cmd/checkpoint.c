@@ -31,6 +31,7 @@
 #include "checkpoint.h"
 #include "image_info.h"
 #include "saved_files.h"
+#include "saved_journal.h"
 
 /* Install a cleanup handler for the terminating signals that are not ignored. */
 static void catch_fatal_signals(void (*handler)(int))
@@ -621,6 +622,8 @@ static int save(uint64_t gpid, const char *name, const char *path, struct ctm_ch
 		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
 	else
 		status = copy_temporary(c, name, NULL) ?: save_blocks(device, c, name);
+	if (!status)
+		saved_journal_confirm(device, gpid);
 	close(device);
 	return status;
 }

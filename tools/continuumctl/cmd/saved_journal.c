@@ -58,6 +58,16 @@ static void rewind_to(uint64_t mark, uint32_t uid, uint32_t node, uint64_t gpid,
 				  .mark = mark, .offset = copied });
 }
 
+/* If this fails, the journal only keeps more than it needs. */
+void saved_journal_confirm(int device, uint64_t gpid)
+{
+	struct ctm_info info;
+
+	if (!continuum_info(device, gpid, &info))
+		ask((struct ctm_appends){ .op = CTM_APPENDS_CONFIRM, .node = info.home,
+					  .uid = info.uid, .gpid = gpid });
+}
+
 bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers)
 {
 	struct ctm_appends call = {

@@ -84,4 +84,7 @@ bool saved_journal_is_shared(const struct image_head *head, uint64_t gpid,
 void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
 			  bool copied);
 
+/* Tell the home of @gpid that its latest checkpoint is complete. */
+void saved_journal_confirm(int device, uint64_t gpid);
+
 #endif /* CONTINUUMCTL_SAVED_JOURNAL_H */
