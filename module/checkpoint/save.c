@@ -38,7 +38,8 @@
 #define SETTLE_MS	20
 #define FREEZE_MS	10000
 #define TTY_MS		10000
-#define IDENTS_ROOM	(256u << 10)
+#define IDENTS_ROOM	(256u << 10)	/* at first */
+#define IDENTS_MAX	(4u << 20)
 #define KEEP_MAX	(256u << 20)	/* a larger mapped file is recorded only by its path */
 #define KEEP_PART	16		/* so is one above this part of an image buffer */
 
@@ -236,6 +237,25 @@ static int check_dumpable(struct checkpoint_ctx *m)
 	return -EOPNOTSUPP;
 }
 
+/* The restore could not check a file that the list lacks. Return its length, or -errno. */
+static ssize_t list_all_files(struct checkpoint_ctx *m)
+{
+	size_t room;
+	ssize_t n;
+
+	for (room = IDENTS_ROOM; room <= IDENTS_MAX; room *= 4) {
+		m->cap.nidents = 0;
+		kvfree(m->idents);
+		m->idents = kvmalloc(room, GFP_KERNEL_ACCOUNT);
+		n = m->idents ? ctm_idents_collect(&m->cap, m->idents, room, &m->cap.nidents) :
+				-ENOMEM;
+		if (n < 0 || room - n >= sizeof(struct ctm_file_ident) + CTM_PATH_MAX)
+			return n;
+	}
+	strscpy(m->why, "it has too many files open or mapped", CTM_REASON_MAX);
+	return -EMFILE;
+}
+
 /*
  * Treat all files as present at the destination. The restore checks them again. The process must be
  * frozen, because a directory that it opened after this list would be refused.
@@ -243,12 +263,8 @@ static int check_dumpable(struct checkpoint_ctx *m)
 static int collect_idents(struct checkpoint_ctx *m)
 {
 	struct ctm_dump *c = &m->cap;
-	ssize_t n;
+	ssize_t n = list_all_files(m);
 
-	m->idents = m->idents ?: kvmalloc(IDENTS_ROOM, GFP_KERNEL_ACCOUNT);
-	if (!m->idents)
-		return -ENOMEM;
-	n = ctm_idents_collect(c, m->idents, IDENTS_ROOM, &c->nidents);
 	if (n < 0)
 		return n;
 	kvfree(m->bits);

@@ -182,6 +182,7 @@ static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 	char *name;
 	u32 len;
 
+	cond_resched();
 	if (ctm_is_removed(path))
 		return;
 	name = ctm_path(path, l->path);

@@ -94,6 +94,16 @@ test_input_grows() {
 		as n1 sed -i s/1/3/ "$DIR/input" && refused n1 'input: another file' --keep-output "$IMAGE"
 }
 
+# The paths of its inputs have more than 256 KiB together.
+test_many_inputs() {
+	local deep
+
+	step_dirs && deep=$DIR$(printf '/%0200d' {1..15}) && GPID=$(as n1 "$ctl" run -d -- bash -c 'mkdir -p $1
+		for i in {1..100}; do echo 1 >$1/$i; exec {fd}<$1/$i; done; touch "$0.1"; exec sleep 1000' \
+		"$STEP" "$deep") && reached_step 1 && keep && put_down && bring_back n1 && put_down &&
+		as n1 sed -i s/1/22/ "$deep/100" && refused n1 "file $DIR/" "$IMAGE"
+}
+
 # roots_output MODE COMMAND...: like systemd, root opens the output of the user's COMMAND. The file has
 # MODE, and only root can enter its directory unless MODE is 644.
 roots_output() {
@@ -637,6 +647,7 @@ batch_tests() {
 	add -     "restored: files in /var/tmp, on another node" on_var_tmp test_scratch_var_tmp
 	add debug "restored: files in TMPDIR on a disk, on another node" test_scratch_tmpdir
 	add debug "restored: closed files on its home's disk, on another node" test_own_disk
+	add debug "restored: the last of many inputs is checked too" test_many_inputs
 	add debug "restored: closed files in very many directories" test_own_disk_crowded
 	add -     "restored: closed files of which another node has older ones" test_own_disk_outdated
 	add -     "restored: a guest's closed files on its home's disk" test_own_disk --to n2
