@@ -32,6 +32,8 @@
 
 #define FROZEN_BYTES	(2u << 20)	/* of changed pages that are worth no further round */
 #define ROUNDS_MAX	8
+#define FUTILE_BYTES	(16u << 20)	/* a smaller round may be stored in vain */
+#define FUTILE_SKIPS	16		/* checkpoints without rounds, before they are tried again */
 #define CHAIN_PIECES	100
 #define PIPE_BYTES	(1 << 20)
 #define RETRY_MS	250
@@ -57,6 +59,7 @@ static struct {
 } series = { .device = -1, .chain.store = &series.store };
 
 static _Atomic uint64_t progress_ns;	/* of the checkpoint that is being made; else 0 */
+static unsigned int without_rounds;	/* that many of the next checkpoints */
 static bool saved_suspended;		/* the job was suspended at its last checkpoint */
 
 static void note_progress(void)
@@ -276,23 +279,34 @@ static int take_step(uint64_t rss, struct piece_end *end)
 	return error ?: refused ? module_failure(refused) : 0;
 }
 
-/* The rounds end when little is left, or when a round has gained less than a quarter. */
+/*
+ * The rounds end when little is left, or when a round has gained less than a quarter.  If most of
+ * the memory is left then, the piece would have it three times, so the checkpoint begins anew.
+ */
 static int converge(uint64_t rss, struct piece_end *end)
 {
 	uint64_t before = UINT64_MAX;
 	int error;
 
-	series.call.limit = FROZEN_BYTES;
+	series.call.limit = without_rounds ? UINT64_MAX : FROZEN_BYTES;
+	without_rounds -= !!without_rounds;
 	for (int round = 1; ; round++) {
 		int lock = lock_spool();
 
 		error = take_step(rss, end);
 		close(lock);
+		if (!error && series.call.rest <= rss / 2)
+			without_rounds = 0;
 		if (error || series.call.whole)
 			return error;
 		if (round == ROUNDS_MAX || series.call.rest > before / 4 * 3)
 			series.call.limit = UINT64_MAX;
 		before = series.call.rest;
+		if (series.call.limit == UINT64_MAX && before > rss / 2 && before > FUTILE_BYTES) {
+			without_rounds = FUTILE_SKIPS;
+			end_series();
+			return job_fail(-EAGAIN, "its memory changes faster than it is stored");
+		}
 		error = store_round();
 		if (error) {
 			end_series();

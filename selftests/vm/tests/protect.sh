@@ -411,7 +411,16 @@ test_protect_folds() {
 		(($(protect_files | grep -c 'base$') <= 2)) && stop
 }
 
+test_protect_hot() {
+	local run_options=(--protect 1s)
+
+	start heap 20 hot && is_saved &&
+		! on n1 sh -c 'find "$0"/*/*."$1"-* -name "[0-9]*" -size +30M | grep .' $protect_dir "${GPID#*.}" &&
+		stop
+}
+
 protect_tests() {
+	add slow "protect: memory that always changes is stored once" test_protect_hot
 	add slow "protect: pages that are made to collide" test_protect_unseen twins
 	add slow "protect: a large stack" test_protect_unseen stack
 	add - "protect: a job that clears its soft-dirty bits" test_protect_watcher
