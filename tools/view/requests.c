@@ -25,8 +25,7 @@
 #define SERIES_GAP_MS	1000	/* between the barriers of one dump */
 #define KILLED_MS	200
 #define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms for home */
-#define QUEUED_MAX	(192u << 20)	/* bytes of other requests that home has not received */
-#define OWN_MAX		(8u << 20)	/* bytes of either that are not charged to the job */
+#define OWN_MAX		(8u << 20)	/* bytes of queued requests that are not charged to the job */
 #define EARLY_FREE	(4u << 20)	/* bytes of writes that are confirmed in any outage */
 #define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
 #define FOREVER		(1ull << 32)	/* seconds */
@@ -505,8 +504,7 @@ static void take_request(struct fuse_in_header *in)
 	map_add(&pending, &request->by_unique, in->unique);
 	unsettled += is_background(in);
 	reads += in->opcode == FUSE_READ;
-	if (relay.expired || (!is_background(in) &&
-			      (request->unpaid || relay.link.queued > QUEUED_MAX + early_bytes))) {
+	if (relay.expired || (!is_background(in) && request->unpaid)) {
 		fail_request(request, EIO);
 		return;
 	}
