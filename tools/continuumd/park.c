@@ -329,7 +329,7 @@ static bool list_files(__u64 gpid)
 {
 	int error = temporary_list_job(gpid);
 
-	return !error || (error == -ETIMEDOUT && shuts_down);
+	return !error || ((error == -ETIMEDOUT || error == -E2BIG) && shuts_down);
 }
 
 static unsigned long long pending_signals(pid_t pid)
