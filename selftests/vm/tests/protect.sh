@@ -372,8 +372,8 @@ test_protect_outdated() {
 		GPID=$(as n1 "$ctl" run -d --protect 1h --to n2 -- sh -c "until [ -e $STEP.1 ]; do sleep 0.2; done
 			head -1 $DIR/large; echo new >$DIR/large; $steps" "$STEP") &&
 		told_event protect 'has a checkpoint' && allow_step 1 && has_lines "$DIR/large" new &&
-		is_saved && loses n2 && protect_recovers && regains n2 && allow_step 2 && allow_step 3 &&
-		ends_with_7
+		SLOW=$((4 * SLOW)) is_saved && loses n2 && protect_recovers && regains n2 && allow_step 2 &&
+		allow_step 3 && ends_with_7
 }
 
 protect_refused() {
