@@ -142,6 +142,14 @@ test_changes_failed_checkpoints() {
 		bring_back n1 && changes_end && has_lines "$DIR/size" $((3 << 20))
 }
 
+# The file is too large for the temporary files, but the image has its pages.
+test_changes_sparse_in_tmp() {
+	changes_dirs tmp && GPID=$(as n1 "$ctl" run -d -- "$changes" work "$DIR" "$STEP" mapped_sparse) &&
+		reached_step 1 && IMAGE=$STEP.image && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		on n1 rm -r "$DIR" && allow_step 2 && allow_step 4 && bring_back n2 && changes_end &&
+		[ "$(on n2 cat "$DIR/mapped_sparse")" = 5 ] && on n2 rm -r "$DIR"
+}
+
 add_row() {
 	as n1 python3 -c 'import sqlite3, sys
 with sqlite3.connect(sys.argv[1]) as db:
@@ -373,7 +381,8 @@ changes_tests() {
 	add -     "changes: mapped files that come home" test_changes_on_return mapped mapped_large database_wal
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
-	add debug "changes: a sparse mapping" test_changes disk n1 mapped_sparse
+	add -     "changes: a sparse mapping" test_changes disk n1 mapped_sparse
+	add debug "changes: a sparse mapping in /tmp, on another node" test_changes_sparse_in_tmp
 	add -     "changes: a mapping that is too large" test_changes_huge_mapping
 	add slow  "changes: large mappings, and the host crashes" test_changes_crash disk mapped_array mapped_sparse
 	add -     "changes: an outdated copy of a mapped file" test_changes_outdated_mapping

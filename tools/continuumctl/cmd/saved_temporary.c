@@ -522,7 +522,7 @@ static int revive_item(const struct saved_files *s, struct item *i)
 		return saved_files_refills(s, i->path) ? 0 : check_lasting(i);
 	if (i->mode & KEPT_LOST) {
 		now = kept_file_identify(i->path);
-		return is_same_file(i, &now) ? 0 :
+		return is_same_file(i, &now) || (!exists && saved_files_refills(s, i->path)) ? 0 :
 		       object(i, -ENOENT, "it is gone, and could not be saved");
 	}
 	if (saved_files_refills(s, i->path) && (!exists || annex.mode != TEMPORARY_EXACT))
