@@ -208,6 +208,19 @@ static int fill_saved(struct ctm_dump *c, const struct ctm_open *o, struct ctm_r
 }
 
 #define INCREMENT_MAX	(1u << 20)	/* of a file that others write */
+#define INCREMENT_FILES	4		/* of the largest size; the image has a limit too */
+
+/* A file system at home may have holes without showing them. The process is not running. */
+static bool shows_holes(struct file *f)
+{
+	loff_t pos = f->f_pos, hole;
+
+	if (!ctm_in_view(f))
+		return ctm_fs_local(file_inode(f)->i_sb);
+	hole = vfs_llseek(f, 0, SEEK_HOLE);
+	f->f_pos = pos;
+	return hole >= 0 && hole < i_size_read(file_inode(f));
+}
 
 /* Databases such as LMDB map terabytes, which are mostly holes. */
 static u64 bytes_to_keep(const struct ctm_open *o)
@@ -216,10 +229,25 @@ static u64 bytes_to_keep(const struct ctm_open *o)
 	u64 size = i_size_read(file_inode(f));
 	struct kstat st;
 
-	if (!o->changes_memory || !(ctm_in_view(f) || ctm_fs_local(file_inode(f)->i_sb)) ||
+	if (!o->changes_memory || size <= INCREMENT_MAX || !shows_holes(o->file) ||
 	    vfs_getattr(file_user_path(f), &st, STATX_BLOCKS, AT_STATX_SYNC_AS_STAT))
 		return size;
 	return min(size, st.blocks * 512);
+}
+
+static bool has_room_for(struct ctm_dump *c, const struct ctm_open *o)
+{
+	u64 bytes = bytes_to_keep(o), *sum = &ctm_state(c)->files.mapped_bytes;
+
+	if (!c->increment)
+		return bytes <= c->keep_max;
+	if (bytes <= INCREMENT_MAX)
+		return true;
+	if (!o->changes_memory || bytes > c->keep_max ||
+	    *sum + bytes > INCREMENT_FILES * c->keep_max)
+		return false;
+	*sum += bytes;
+	return true;
 }
 
 /* A program that may only be executed is mapped through a readable file, so check the right. */
@@ -228,7 +256,7 @@ static bool keeps_contents(struct ctm_dump *c, const struct ctm_open *o)
 	const struct file *f = o->file;
 	const struct inode *inode = file_inode(f);
 
-	if (bytes_to_keep(o) > (c->increment && !o->changes_memory ? INCREMENT_MAX : c->keep_max))
+	if (!has_room_for(c, o))
 		return false;
 	if (c->increment && !inode_is_open_for_write(inode))
 		return false;		/* user space copies it once, while the process runs */

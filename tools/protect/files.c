@@ -184,7 +184,7 @@ static void tell_unsaved(const struct ctm_rec_file *file)
 	/* Every user can read events, so the path is left out. */
 	if (!told)
 		job_tell(CTM_PROTECT_NOTE,
-			 "it cannot restart after a write to its mapped file of %llu MiB, which is too large to save",
+			 "it may not restart: a file of %llu MiB that it maps writable is too large to save",
 			 file->size >> 20);
 	told = true;
 }

@@ -150,6 +150,13 @@ test_changes_sparse_in_tmp() {
 		[ "$(on n2 cat "$DIR/mapped_sparse")" = 5 ] && on n2 rm -r "$DIR"
 }
 
+# test_changes_shared_mapping DIRECTORY: it needs NFS, because 9p has no shared mappings.
+test_changes_shared_mapping() {
+	changed_on "$1" n1 mapped_array && put_down && allow_step 4 &&
+		refused n2 'mapped_array.db .*--force' "$IMAGE" && bring_back n2 --force && changes_end &&
+		has_lines "$DIR/mapped_array" 6
+}
+
 add_row() {
 	as n1 python3 -c 'import sqlite3, sys
 with sqlite3.connect(sys.argv[1]) as db:

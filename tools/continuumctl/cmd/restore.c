@@ -470,6 +470,8 @@ static void note_journal(struct restoring *r)
 	r->saved.made_ns = r->source.reader.head.made_ns;
 	r->saved.ended_ns = r->changes.ended_ns;
 	r->saved.rewinds = has_local_journal(r);
+	r->saved.at_home = is_at_home(r);
+	r->saved.force = r->force;
 }
 
 /* batch knows by itself whether its job has run, and says so with OUTPUT_CUT. */

@@ -42,7 +42,7 @@ struct saved_file {
 	char *name;			/* the path, safe to print */
 	const struct ctm_rec_creds *creds;
 	int64_t made_ns;		/* of the checkpoint */
-	bool gone, differs, older;
+	bool gone, differs;
 	bool rewritten;			/* see saved_files_accept_changes() */
 	bool own;			/* see saved_files_own() */
 	uint32_t memfd;			/* the FILE that gets the saved contents, or 0 */
@@ -273,7 +273,6 @@ static int open_to_compare(struct saved_file *f, enum later_output how)
 	(void)how;
 	f->fd = open_file(f, O_RDONLY, &st);
 	f->gone = f->fd == -ENOENT;
-	f->older = f->fd >= 0 && st.st_mtime * NS + st.st_mtim.tv_nsec < (int64_t)f->rec->u[2];
 	f->differs = f->fd < 0 || (uint64_t)st.st_size != f->rec->size ||
 		     (was_constant(f) &&
 		      (!has_saved_time(f, &st) || (st.st_uid && st.st_uid != f->rec->u[1] - 1)));
@@ -470,6 +469,21 @@ static int refuse_mapping(const struct saved_file *f, const char *why)
 	return -ESTALE;
 }
 
+static bool is_shared(const struct saved_file *f)
+{
+	struct statfs fs;
+
+	return !mounts_is_own(f->rec->path) &&
+	       (statfs(f->rec->path, &fs) || fs.f_type != OVERLAYFS_SUPER_MAGIC);
+}
+
+/* Has an earlier run left this file here? In memory, a write through a mapping may change no time. */
+static bool is_outdated(const struct saved_files *s, const struct saved_file *f, const struct stat *st)
+{
+	return st->st_mtime * NS + st->st_mtim.tv_nsec < (int64_t)f->rec->u[2] ||
+	       (has_saved_time(f, st) && !s->at_home && !is_shared(f));
+}
+
 static int empty_file(struct saved_file *f)
 {
 	char copy[] = SAVED_CUT_COPY;
@@ -496,19 +510,22 @@ static int refill(const struct saved_files *s, struct saved_file *f, enum later_
 {
 	char *slash = strrchr(f->rec->path, '/');
 	int directory = open_directory(f, slash), error = 0;
-	bool shared = !mounts_is_own(f->rec->path), later;
+	bool shared = is_shared(f), later, own;
 	struct stat st;
 
 	if (directory >= 0 && !saved_files_has_writer(directory, slash + 1))
 		f->fd = open_file(f, O_RDWR, &st);
 	close(directory);
 	later = f->fd >= 0 && saved_files_is_later(s, &st.st_mtim, shared);
-	if (f->fd >= 0 && !later && (f->older || s->rewinds || (shared && s->ended_ns)))
+	/* Jobs on other nodes may have written their own parts of a shared file. */
+	own = f->fd >= 0 && !later &&
+	      (is_outdated(s, f, &st) || (s->rewinds && (!shared || s->ended_ns)));
+	if (own || (f->fd >= 0 && s->force && how == OUTPUT_CUT))
 		error = empty_file(f);
 	else if (f->fd < 0 || how != OUTPUT_CUT || (later && !shared && s->rewinds))
 		say_changed(f);
 	else
-		error = refuse_mapping(f, "another program may have changed it too");
+		error = refuse_mapping(f, "another program may have changed it too; --force puts it back all the same");
 	if (!f->made) {
 		close(f->fd);
 		f->fd = -1;

@@ -35,7 +35,9 @@ struct saved_files {
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
 	int64_t made_ns;		/* of the checkpoint; set before saved_files_edit() */
 	char cwd[CTM_PATH_MAX];		/* of the first member */
+	bool at_home;			/* this node was the home of the process */
 	bool rewinds;			/* later changes to this node's files are taken back */
+	bool force;			/* so are changes to mapped files that others may have made */
 	int64_t ended_ns;		/* as in struct saved_journal */
 	bool has_mark;
 	struct ctm_rec_mark mark;
