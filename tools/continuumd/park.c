@@ -418,11 +418,20 @@ static void send_away(int device, __u64 gpid)
 		usleep(LOOK_MS * 1000);
 }
 
+static void release_retained(int device, __u64 gpid)
+{
+	char path[PATH_ROOM];
+
+	if (!unlink(image_path(gpid, PINNED, path)) && !park_has_image(configuration, gpid) &&
+	    !continuum_set(device, gpid, CTM_SET_PIN, 0, NULL))
+		send_away(device, gpid);
+}
+
 static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], reason[CTM_REASON_MAX] = "";
 	int error = -EAGAIN;
-	bool suspended = true, retained;
+	bool suspended = true;
 	struct ctm_info now;
 
 	if (is_orphan() || (!continuum_info(device, p->gpid, &now) && now.host != p->host))
@@ -430,7 +439,6 @@ static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 	continuum_gpid_print(p->gpid, name);
 	for (int i = 0; i < SAVE_TRIES && error == -EAGAIN; i++)
 		error = save_image(device, p, name, &suspended, reason);
-	retained = !unlink(image_path(p->gpid, PINNED, path));
 	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
 	if (error != -EIO && fits(p->gpid, room, reason) &&
 	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
@@ -446,8 +454,6 @@ static bool park_one(int device, const struct ctm_info *p, uint64_t room)
 		reserve(device, p->gpid, false);
 	if (!suspended)
 		continuum_resume(device, p->gpid, reason);
-	if (retained)
-		send_away(device, p->gpid);
 	return false;
 }
 
@@ -735,6 +741,8 @@ bool park_all(const struct config *config, bool shutdown)
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));
 		park_fairly(device, &list, chosen);
+		for (size_t i = 0; i < list.count; i++)
+			release_retained(device, p[i].gpid);
 		_exit(0);
 	}
 	free(owners);
