@@ -207,6 +207,14 @@ class Mallory:
             for d in datagrams:
                 s.sendto(d, self.victim.address)
 
+    def flood(self, datagrams):
+        """They must have one size. With a call for each, a busy emulator stays below the limit."""
+        udp_segment, most = 103, 64
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
+            s.setsockopt(socket.SOL_UDP, udp_segment, len(datagrams[0]))
+            for at in range(0, len(datagrams), most):
+                s.sendto(b"".join(datagrams[at:at + most]), self.victim.address)
+
 
 class Suite:
     def __init__(self, victim):
@@ -424,7 +432,7 @@ def member(t, victim):
         wrong = expect(other.join(), OK, "status")
         deadline = time.monotonic() + 60
         while not victim.counters()["flooded"] and time.monotonic() < deadline:
-            m.send(*[m.says() for _ in range(4000)])
+            m.flood([m.says() for _ in range(4000)])
         wrong += victim.sees(other, "alive", load=777)
         other.send(other.says(flags=LEAVING))
         # The victim ignores mallory until a second has passed with little traffic.
