@@ -47,9 +47,15 @@ def same(before, after, when):
     assert before == after, "%s, before:\n%s\nafter:\n%s" % (when, before, after)
 
 
+# A fault of vim 9.0, in inchar_loop(): if vim is preempted for a millisecond before it polls for
+# a key, its timeout becomes negative, and it waits for the next key with a stale screen. While vim
+# has a job without a channel, it limits each wait to 100 ms. That adds no input and no output.
+VIM = """vim -u NONE -i NONE -n -c 'set nocp ruler' -c 'call ch_close(job_start("sleep inf"))'"""
+
+
 class Vim:
     name = "vim"
-    start = "vim -u NONE -i NONE -n -c 'set nocp ruler' text"
+    start = VIM + " text"
     status = 3
 
     def __init__(self, screen):
@@ -87,7 +93,7 @@ class Vim:
 
 
 class VimPipe(Vim):     # newlines are cursor movements there
-    start = "echo | %svim -u NONE -i NONE -n -c 'set nocp ruler' -c 'file text' -"
+    start = "echo | %s" + VIM + " -c 'file text' -"
 
     def step(self, screen, n):
         super().step(screen, n)
