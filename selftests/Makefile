@@ -48,7 +48,7 @@ kernel-fuzz:
 
 # The same directory and compiler flags as in build/run, so the module is compiled only once.
 module-%:
-	$(top)/tools/kernels/module -d check $* W=1 KCFLAGS=-g0
+	$(top)/tools/kernels/module -d check $* W=1 KCFLAGS=-g0 CTM_PCH=y
 
 faults-%:
 	$(top)/tools/kernels/module -d faults $* CTM_FAULTS=y
