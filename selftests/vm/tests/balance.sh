@@ -383,7 +383,7 @@ crowded_out() {
 }
 
 balance_tests() {
-	add gate             "settings of the valve" test_settings
+	add wide             "settings of the valve" test_settings
 	add gate,smoke,debug "ticks from ftrace and from timers" test_ticks
 	add debug            "ticks without ftrace" test_tick_fallback
 	add slow             "balance: work spreads out" test_spread
@@ -391,7 +391,7 @@ balance_tests() {
 	add slow             "balance: memory pressure" test_memory_pressure
 	add slow             "drain" test_drain
 	add -                "drain of one that nobody takes" test_drain_refused
-	add gate             "drain of one that opens file after file" restless drained
+	add wide             "drain of one that opens file after file" restless drained
 	add gate             "balance: one that opens file after file" \
 		restless valve_open crowded_out
 	add gate             "drain at the daemon's end" test_stop_drains

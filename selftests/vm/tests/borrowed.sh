@@ -148,7 +148,7 @@ test_borrowed_next_log() {
 }
 
 borrowed_tests() {
-	add gate "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
+	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
 	add -    "security: a restore for root follows no user's link" test_borrowed_link
 	add -    "security: a set-user-ID member makes no name through a link" as_set_id 4755 borrowed_fifo

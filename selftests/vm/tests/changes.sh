@@ -366,7 +366,7 @@ test_changes_sysctl() {
 }
 
 changes_tests() {
-	add gate  "security: root's restore writes no setting for a user" test_changes_sysctl
+	add wide  "security: root's restore writes no setting for a user" test_changes_sysctl
 	add slow,debug "changes: a busy batch job loses power" test_changes_batch_power
 	add slow       "changes: a busy protected job loses power" test_changes_protected_power n1 n1
 	add slow,debug "changes: the home of a busy protected job loses power" \
@@ -378,7 +378,7 @@ changes_tests() {
 	add slow,debug "changes: they wait for continuumd" test_changes_daemon_returns
 	add slow       "changes: a crash loses a rename" test_changes_lost_rename
 	add slow       "changes: the journal outlasts a reboot of the home" test_changes_after_reboot
-	add gate,debug "changes: taken back" test_changes disk n1
+	add wide,debug "changes: taken back" test_changes disk n1
 	add gate,debug "changes: random calls are taken back" test_changes disk n1 at_random
 	add -     "changes: random calls of a guest" test_changes disk n2 at_random
 	add debug "changes: in /tmp" test_changes tmp n1

@@ -443,7 +443,7 @@ checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
 	add -                "restored: fp" test_restored fp
-	add gate,smoke,debug "restored: threads" test_restored threads
+	add wide,smoke,debug "restored: threads" test_restored threads
 	add -                "restored: signals" test_restored signals
 	add -                "restored: timers" test_restored timers
 	add -                "restored: calls" test_restored calls
@@ -453,7 +453,7 @@ checkpoint_tests() {
 	add -                "restored: memory" test_restored memory
 	add -                "restored: state" test_restored state
 	add -                "restored: counter.static" test_restored counter.static
-	add gate,debug       "restored: a tree" \
+	add wide,debug       "restored: a tree" \
 		test_restored tree zombies,groups,daemons,stopped,orphan=1,threads,many=6
 	add -                "restored: a tree that shares" \
 		test_restored shares pipes,sockets,events,offset,memory,proc
@@ -475,7 +475,7 @@ checkpoint_tests() {
 	add -                "checkpoint on a user's file system" test_checkpoint_on_users
 	add -                "checkpoint that is too large" test_checkpoint_too_large
 	add -                "restore refuses a spoilt image" test_image_spoilt
-	add gate,debug       "restore refuses a hostile image" test_image_hostile
+	add wide,debug       "restore refuses a hostile image" test_image_hostile
 	add -                "restore refuses another user's" test_restored_user
 	add -                "restored with its old program" test_restored_other_program
 	add -                "image shows it" test_image_shown

@@ -142,7 +142,7 @@ cli_tests() {
 	add gate             "kill from a third node" test_kill
 	add gate             "others are denied" test_denied
 	add -                "listings are JSON" test_json
-	add gate             "command line" test_command_line
+	add wide             "command line" test_command_line
 	add slow             "a shell's terminal" test_terminal
 	add gate,debug,slow  "screen of vim" test_screen vim
 	add slow             "screen of htop" test_screen htop

@@ -139,8 +139,8 @@ coherence_tests() {
 	add debug,slow "coherence: private mappings and truncate" test_coherence changed
 	add debug      "coherence: the name of a hard link" test_coherence linked
 	add debug      "coherence: a shared position" test_coherence position
-	add gate,smoke,debug "coherence: appends" test_coherence appends
-	add smoke,debug "coherence: a file that grows" test_coherence grown
+	add wide,debug       "coherence: appends" test_coherence appends
+	add wide,debug  "coherence: a file that grows" test_coherence grown
 	add debug      "coherence: holes and times of a mapped file" test_coherence unwritten
 	add debug      "coherence: a mapping and uncached descriptors" test_coherence uncached
 	add debug      "coherence: a lock after many closes" test_coherence closed

@@ -624,7 +624,7 @@ test_manners() {
 }
 
 console_tests() {
-	add gate             "a node goes, and comes again" test_node
+	add wide             "a node goes, and comes again" test_node
 	add slow             "tools of another version" test_other_version
 	add -                "a process's ttl and lease are set" test_set_process
 	add slow             "every command's manners" test_manners

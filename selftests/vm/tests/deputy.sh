@@ -105,7 +105,7 @@ test_stalled_user() {
 }
 
 deputy_tests() {
-	add gate,debug       "security: a sandbox without a network does not get home's" \
+	add wide,debug       "security: a sandbox without a network does not get home's" \
 		acts_on_host sandbox -
 	add -                "security: the same, for a job that goes home to make the sandbox" \
 		acts_remotely sandbox -
@@ -113,13 +113,13 @@ deputy_tests() {
 		with_setuid_copy n2 acts_on_host run-setuid
 	add -                "security: a set-user-ID program gets no files from the user's server" \
 		with_setuid_copy n1 gets_files_from_root
-	add gate,debug       "security: a program that has dropped root cannot use its deputy's rights" \
+	add wide,debug       "security: a program that has dropped root cannot use its deputy's rights" \
 		test_dropped_root
-	add gate,debug       "security: writeback of a mapping keeps the bytes written at home" \
+	add wide,debug       "security: writeback of a mapping keeps the bytes written at home" \
 		test_neighbouring_bytes
-	add gate             "security: a late writable mapping does not crash the host" \
+	add wide             "security: a late writable mapping does not crash the host" \
 		test_late_write
-	add gate,debug,slow  "security: stopped deputies hold up neither root nor other users" \
+	add wide,debug,slow  "security: stopped deputies hold up neither root nor other users" \
 		test_stalled_user 2
 	add slow             "security: 64 stopped deputies do not use up the migration slots" \
 		test_stalled_user 64

@@ -42,7 +42,7 @@ test_healing() {
 }
 
 examples_tests() {
-	add gate,debug       "ping-pong" test_pingpong pingpong
+	add wide,debug       "ping-pong" test_pingpong pingpong
 	add -                "ping-pong in C" test_pingpong pingpong-c
 	add -                "census" test_census census
 	add -                "census in C" test_census census-c

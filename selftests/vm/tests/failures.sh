@@ -364,9 +364,9 @@ test_bad_network() {
 
 failures_tests() {
 	add -                "no such node" test_no_such_node
-	add gate,debug       "node cut off" test_cut_off
+	add wide,debug       "node cut off" test_cut_off
 	add -                "bad network" test_bad_network
-	add gate,debug       "restorer dies" test_restorer_dies
+	add wide,debug       "restorer dies" test_restorer_dies
 	add -                "keeper dies in a landing" test_keeper_dies
 	add -                "zygote dies" test_zygote_dies
 	add -                "zygote stops" test_zygote_stops

@@ -315,14 +315,14 @@ test_host_files_stay() {
 files_tests() {
 	add debug            "a shared file is mapped and locked at home" test_shared_file_recalls
 	add -                "mappings and locks keep a job without the view at home" test_host_files_stay
-	add gate,smoke,debug "home pipes and files" test_home home
-	add gate,debug       "memory in files at home" test_home_memory
-	add gate,debug       "temporary files" test_temporary
+	add gate,debug       "home pipes and files" test_home home
+	add wide,debug       "memory in files at home" test_home_memory
+	add wide,debug       "temporary files" test_temporary
 	add debug            "a named pipe within the program" test_named_pipe
-	add gate,smoke,debug "unix sockets with names" test_bound
+	add wide,debug       "unix sockets with names" test_bound
 	add -                "directories that are read" test_directories
 	add -                "restored: temporary files" test_temporary_kept
-	add gate,smoke,debug "watches of inotify are made anew" test_watches_anew
+	add wide,debug       "watches of inotify are made anew" test_watches_anew
 	add -                "tail -f hears of its home" test_watches
 	add -                "an eventfd shared with somebody at home" test_eventfd_shared
 	add -                "refused memory shared with another" test_memory_shared

@@ -137,7 +137,7 @@ follows_stops() {
 
 foreground_tests() {
 	add -    "foreground: a job inherits what an exec keeps" like_exec inherits
-	add gate "foreground: every signal reaches the job" like_exec signals
+	add wide "foreground: every signal reaches the job" like_exec signals
 	add -    "foreground: fg continues a stopped job" follows_stops foreground
 	add -    "foreground: a stopped run follows signals from elsewhere" follows_stops elsewhere
 	add -    "foreground: a stopped run takes its job along when killed" follows_stops killed

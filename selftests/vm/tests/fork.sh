@@ -280,7 +280,7 @@ test_fork_many() {
 }
 
 fork_tests() {
-	add gate,smoke,debug "fork onto nodes" test_fork_each
+	add gate,debug       "fork onto nodes" test_fork_each
 	add debug            "fork with threads" test_fork_threads
 	add debug            "children fork" test_fork_nest
 	add -                "fork and bad input" test_fork_errors

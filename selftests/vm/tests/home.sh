@@ -479,7 +479,7 @@ while True: old.join(0.2)'
 }
 
 home_tests() {
-	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
+	add wide             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
 	add -                "home: a job waits on disk while the service restarts" home_parks home_restarts
 	add -                "home: a second signal does not skip the saving" home_parks home_restarts STOP TERM INT CONT

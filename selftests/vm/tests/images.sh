@@ -172,17 +172,17 @@ test_blocks_user_total() {
 }
 
 images_tests() {
-	add gate "security: a checkpoint omits a file that may not be read" test_unreadable_file
+	add wide "security: a checkpoint omits a file that may not be read" test_unreadable_file
 	add -    "security: a checkpoint omits a pipe that may not be read" test_unreadable_pipe
-	add gate "security: the kernel checks a restore as the program's own" test_image_claims
+	add wide "security: the kernel checks a restore as the program's own" test_image_claims
 	add -    "security: an image cannot forge CPU time" test_image_usage
 	add -    "security: an image cannot drop a group" test_image_groups
 	add -    "security: root restores a file as its owner" test_image_owner
 	add -    "security: root restores blocks as their owner" test_image_block_owner
 	add -    "security: an image obeys the limit of address space" test_image_address_space
-	add gate "restored: with the user's lower limits" test_image_lower_limits
+	add wide "restored: with the user's lower limits" test_image_lower_limits
 	add -    "restored: with the user's present groups" test_image_changed_groups
 	add -    "restored: what a job may set for itself" test_image_own_settings
 	add -    "security: a restored file obeys the limit of file size" test_image_file_size
-	add gate "security: a user's families share the quota for blocks" test_blocks_user_total
+	add wide "security: a user's families share the quota for blocks" test_blocks_user_total
 }

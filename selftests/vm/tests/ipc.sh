@@ -13,7 +13,7 @@ test_mpi() {
 ipc_tests() {
 	add debug      "ipc: unix sockets that are bound and connected abroad" test_ipc names
 	add debug      "ipc: descriptors on unix sockets" test_ipc descriptors
-	add gate,debug "ipc: credentials on unix sockets" test_ipc credentials
+	add wide,debug "ipc: credentials on unix sockets" test_ipc credentials
 	add -          "ipc: a named pipe that is opened abroad" test_ipc fifo
 	add -          "ipc: inotify watches that are added abroad" test_ipc inotify
 	add debug      "ipc: System V objects" test_ipc sysv

@@ -592,7 +592,7 @@ isolation_tests() {
 		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \
 		test_outsider_in_view
-	add gate,debug "security: drain moves a job that waits for its stopped deputy" \
+	add wide,debug "security: drain moves a job that waits for its stopped deputy" \
 		test_drain_of_blocked_writer
 	add debug      "security: drain moves a job whose log waits for its stopped deputy" \
 		test_drain_of_blocked_logger

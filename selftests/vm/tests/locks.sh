@@ -145,7 +145,7 @@ test_sqlite() {
 
 locks_tests() {
 	add debug            "restored: locks" test_locks_kept
-	add gate,debug       "locks on files" test_locks
+	add wide,debug       "locks on files" test_locks
 	add -                "locks on files, and home" test_locks_home
 	add -                "locks of one that is killed abroad" test_locks_killed
 	add -                "locks and a move that is aborted" test_locks_aborted

@@ -59,7 +59,7 @@ machine_tests() {
 	add debug "security: a file of another job's view" test_foreign_file 50
 	add debug "security: a remote socket of another job" test_foreign_file 51
 	add debug "security: a vast memfd with huge pages" test_sparse_huge
-	add gate,smoke,debug "machine: devices" test_machine root devices
+	add wide,debug       "machine: devices" test_machine root devices
 	add debug "machine: root's job changes the settings of its home" test_machine root settings
 	add debug "machine: a job that mounts a file system" test_machine root mounts
 	add -     "machine: the user's keyring" test_machine "$USER" keys
@@ -72,21 +72,21 @@ machine_tests() {
 	add debug "machine: a closed file is closed at home" test_machine root close
 	add debug "machine: O_PATH descriptors of renamed and removed files" test_machine root place
 	add debug "machine: statfs and the ioctls of a disk" test_machine "$USER" disk
-	add gate,smoke,debug "machine: locks and settings in /proc" test_machine root proc
+	add wide,debug       "machine: locks and settings in /proc" test_machine root proc
 	add debug "machine: state that cannot migrate is made at home" test_machine "$USER" stranding
 	add -     "machine: a 32-bit program" test_machine "$USER" i386
-	add gate,debug "machine: errors and options of connections" test_machine "$USER" reset
+	add wide,debug "machine: errors and options of connections" test_machine "$USER" reset
 	add debug "machine: poll follows the job's own calls" test_machine "$USER" ready
 	add -     "machine: the port of a netlink socket" test_machine "$USER" netlink
 	add -     "machine: the owner of a socket file in a checkpoint" test_machine root socket_owner
 	add debug "machine: O_NONBLOCK of a shared pipe" test_machine "$USER" blocking
 	add debug "security: a lingering socket in flight" test_machine "$USER" linger
-	add gate,debug "machine: signals during calls that do not wait" test_machine "$USER" interrupted
+	add wide,debug "machine: signals during calls that do not wait" test_machine "$USER" interrupted
 	add debug "machine: what an event loop relies on" test_machine "$USER" event_loop
 	add -     "machine: home's /proc in a checkpoint after a return" test_machine "$USER" proc_returned
 	add -     "machine: home's /proc in a guest's checkpoint" test_machine "$USER" proc_abroad
-	add gate,debug "security: the journal follows no magic link" test_machine "$USER" magic_link
-	add gate,debug "machine: a child of a fork appends to a file at home" test_machine "$USER" fork_appends
+	add wide,debug "security: the journal follows no magic link" test_machine "$USER" magic_link
+	add wide,debug "machine: a child of a fork appends to a file at home" test_machine "$USER" fork_appends
 	add debug "security: a member that has dropped root does not send as root" test_machine root sender
 	add debug "security: a file that comes home keeps its mount" test_machine root bind_mount
 	add debug "security: a job closes a locked pipe" test_machine "$USER" locked_pipe
@@ -94,10 +94,10 @@ machine_tests() {
 	add debug "security: a segment is replaced during a restore" test_machine root replaced_segment
 	add debug "security: a thawed member runs another program" test_machine root thawed_exec
 	add debug "security: a thawed member changes during a dump" test_machine root thawed_dump
-	add gate,smoke,debug "security: a frozen member stays in its cgroup" test_machine root stays_frozen
+	add wide,debug       "security: a frozen member stays in its cgroup" test_machine root stays_frozen
 	add -     "saved sockets: two with one name" test_machine "$USER" same_name
 	add -     "saved sockets: two with one port" test_machine "$USER" same_port
-	add gate  "machine: a directory is emptied while it is read" test_machine "$USER" emptied
+	add wide  "machine: a directory is emptied while it is read" test_machine "$USER" emptied
 	add -     "machine: a file is replaced while it is opened" test_machine "$USER" replaced
 	add -     "machine: a mapped file gets a name" test_machine "$USER" published
 	add -     "machine: two jobs open each other's files" test_machine "$USER" crosswise

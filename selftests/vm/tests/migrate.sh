@@ -140,18 +140,18 @@ while not os.path.exists("end"):
 test_moved_child() { TREE=1 travels "$@"; }
 
 migrate_tests() {
-	add gate,smoke,debug "moved counter" test_moved counter
-	add gate,smoke,debug "moved fp" test_moved fp
+	add gate,debug       "moved counter" test_moved counter
+	add gate,debug       "moved fp" test_moved fp
 	add gate,smoke,debug "moved threads" test_moved threads
-	add gate,smoke,debug "moved signals" test_moved signals
+	add gate,debug       "moved signals" test_moved signals
 	add gate,smoke,debug "moved timers" test_moved timers
-	add gate,debug       "moved calls" test_moved calls
-	add gate,smoke,debug "moved files" test_moved files
-	add gate,smoke,debug "moved pipes" test_moved pipes
-	add gate,debug       "moved sparse" test_moved sparse
-	add gate,smoke,debug "moved memory" test_moved memory
+	add wide,debug       "moved calls" test_moved calls
+	add gate,debug       "moved files" test_moved files
+	add wide,debug       "moved pipes" test_moved pipes
+	add wide,debug       "moved sparse" test_moved sparse
+	add gate,debug       "moved memory" test_moved memory
 	add gate,smoke,debug "moved state" test_moved state
-	add gate,debug       "moved counter static" test_moved counter.static
+	add wide,debug       "moved counter static" test_moved counter.static
 	add -                "moved fp static" test_moved fp.static
 	add -                "moved threads static" test_moved threads.static
 	add -                "moved signals static" test_moved signals.static
@@ -164,13 +164,13 @@ migrate_tests() {
 	add -                "moved state static" test_moved state.static
 	add debug            "moved threads that have outlived the main one" \
 		test_moved threads alone
-	add gate,debug       "moved threads that have outlived the main one, in a child" \
+	add wide,debug       "moved threads that have outlived the main one, in a child" \
 		test_moved_child threads alone
 	add -                "moved files that are just made" test_fresh_files
 	add debug            "moved huge pages" test_huge
-	add gate,smoke,debug "moved seccomp filters" test_moved sandbox threads,shared,deadly
+	add wide,smoke,debug "moved seccomp filters" test_moved sandbox threads,shared,deadly
 	add -                "seccomp filter of a node" test_filter_of_node
-	add gate,debug       "moved counter in the vDSO" test_moved counter vdso
+	add wide,debug       "moved counter in the vDSO" test_moved counter vdso
 	add -                "moved counter deep in its stack" test_moved counter deep
 	add -                "moved fp without AVX" test_moved fp sse
 	add -                "moved ten times" test_many_moves

@@ -119,7 +119,7 @@ test_inodes_crash() {
 }
 
 numbers_tests() {
-	add gate,debug "numbers: open files keep their inodes in a restore" test_inodes_restore
+	add wide,debug "numbers: open files keep their inodes in a restore" test_inodes_restore
 	add slow,debug "numbers: open files keep their inodes in a reboot" test_inodes_reboot n1 --to n2
 	add slow  "numbers: open files of a parked job keep their inodes" test_inodes_reboot n2 --pin
 	add slow  "numbers: open files of a protected job keep their inodes" test_inodes_crash

@@ -286,10 +286,10 @@ precopy_tests() {
 	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
 	add debug "pre-copy: a heap outgrows its window" test_precopy unseen growing
-	add gate,debug "pre-copy: a large stack" test_precopy unseen stack
+	add wide,debug "pre-copy: a large stack" test_precopy unseen stack
 	add - "pre-copy: a large stack at the highest address" test_precopy_top
 	add - "pre-copy: a forced write between two merges" test_precopy_unseen forced
-	add gate "pre-copy: inherited memory merges with its reserve" test_precopy_unseen reserved
+	add wide "pre-copy: inherited memory merges with its reserve" test_precopy_unseen reserved
 	add - "pre-copy: asynchronous reads" test_precopy_async
 	add debug "pre-copy: shared memory" test_precopy_shared
 	add debug,soak,slow "pre-copy: random changes" test_precopy_random

@@ -48,7 +48,7 @@ refuse_tests() {
 	add -                "moved after a child in a sandbox has ended" test_sandbox_has_ended
 	add -                "refused 32-bit" test_32bit
 	add -                "refused setuid" test_setuid
-	add gate             "refused root" test_root_not_allowed
+	add wide             "refused root" test_root_not_allowed
 	add -                "refused for want of room" test_no_room
 	add slow             "refused by a lesser CPU" test_lesser_cpu
 }

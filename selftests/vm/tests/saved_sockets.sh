@@ -144,7 +144,7 @@ print("PASS" if now == [option[2] for option in options] + [2 << 24] else now)'
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
-	add gate,debug "saved sockets: restored" with_sockets sockets_restored n1 restored
+	add wide,debug "saved sockets: restored" with_sockets sockets_restored n1 restored
 	add debug "saved sockets: the job runs on" with_sockets sockets_run_on
 	add -     "saved sockets: restored on another node" with_sockets sockets_restored n2 elsewhere
 	add -     "saved sockets: of a job that has moved" with_sockets sockets_moved

@@ -339,22 +339,22 @@ security_tests() {
 		test_rseq_in_restorer
 	add gate,debug       "security: a lock is closed by a sibling that shares the table" \
 		test_lock_closed_by_sibling
-	add gate,debug       "security: a lock outlives the process that took it" \
+	add wide,debug       "security: a lock outlives the process that took it" \
 		test_lock_outlives_taker
 	add gate,debug       "security: a job keeps its caller's limits" test_limits_travel
 	add -                "security: forked children keep the caller's limits" test_limits_hold_for_forks
 	add -                "security: jobs share the limit of a parent cgroup" \
 		test_limit_of_parent_is_shared
 	add -                "security: a host has limits of its own" test_limits_of_host
-	add gate             "security: confined callers are refused" test_confined_callers
+	add wide             "security: confined callers are refused" test_confined_callers
 	add gate             "security: a foreground job ends with its deputy" \
 		test_foreground_ends_with_deputy
 	add -                "security: allow_group" test_allow_group
-	add gate             "security: lingering descriptors do not block continuumd" \
+	add wide             "security: lingering descriptors do not block continuumd" \
 		test_lingering_descriptors
 	add -                "security: a stopped deputy does not delay the end of a killed job" \
 		test_kill_with_unread_terminal
-	add gate,debug       "security: planted files in /tmp are refused on another node" test_protected_files
+	add wide,debug       "security: planted files in /tmp are refused on another node" test_protected_files
 	add -                "security: home follows the links of its nosymfollow mount" test_shared_nosymfollow
 	add debug            "security: noexec holds on another node" with_noexec runs_no_code
 	add -                "security: noexec holds in a restore" with_noexec restores_no_code

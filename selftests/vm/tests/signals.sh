@@ -303,13 +303,13 @@ test_fork_bomb() {
 }
 
 signals_tests() {
-	add gate,smoke,debug "signals while it moves" test_signals_while_moving
+	add gate,debug       "signals while it moves" test_signals_while_moving
 	add -                "signals with its home cut off" test_signals_home_cut_off
 	add -                "signals for nobody" test_signals_nobody
 	add -                "signals for many" test_signals_groups
 	add gate             "lease of one that spins" test_lease_spinning
 	add gate             "time to live" test_ttl
-	add gate             "fork bomb" test_fork_bomb
+	add wide             "fork bomb" test_fork_bomb
 	add -                "lease of one that works" test_lease_working
 	add -                "time to live of one that works" test_ttl_worked
 	add slow             "signals unconfirmed" test_signals_unconfirmed

@@ -375,8 +375,8 @@ tree_tests() {
 		scattered test_tree_crowd state fp signals pipes
 	add -                "tree: more programs of all kinds" \
 		test_tree_crowd threads files memory counter
-	add gate,debug       "tree: zombies" test_tree zombies
-	add gate,debug       "tree: groups and sessions" test_tree groups
+	add wide,debug       "tree: zombies" test_tree zombies
+	add wide,debug       "tree: groups and sessions" test_tree groups
 	add debug            "tree: daemons" test_tree daemons
 	add debug            "tree: stopped, orphans, exec and fork later" \
 		test_tree stopped,orphan=1,later,reaper
@@ -391,7 +391,7 @@ tree_tests() {
 		test_shares offset,memory,proc
 	add debug            "tree: memory and semaphores of System V" test_sysv
 	add debug            "tree: memory and semaphores with names" test_shm_names
-	add gate,debug       "tree: terminals" test_shares terminals
+	add wide,debug       "tree: terminals" test_shares terminals
 	add -                "tree: threads and timers" test_tree threads
 	add -                "tree: no timer comes early" test_tree punctual=2
 	add -                "tree: forty processes" test_tree many=40

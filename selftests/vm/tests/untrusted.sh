@@ -15,5 +15,5 @@ test_hostile_net() {
 
 untrusted_tests() {
 	add gate,debug       "nonsense for device and netlink" test_bad_input
-	add gate             "frames from an enemy" test_hostile_net
+	add wide             "frames from an enemy" test_hostile_net
 }
