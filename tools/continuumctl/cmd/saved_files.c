@@ -533,13 +533,21 @@ static int refill(const struct saved_files *s, struct saved_file *f, enum later_
 	return error;
 }
 
-/* The dump has written the pages back, so a later write changes the time, except on a tmpfs. */
-static int check_mapping(const struct saved_files *s, const struct saved_file *f, bool has_run)
+/* An overlay does not tell on what it lies. */
+static bool may_be_in_memory(int fd)
 {
 	struct statfs fs;
+
+	return fstatfs(fd, &fs) || fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC ||
+	       fs.f_type == HUGETLBFS_MAGIC || fs.f_type == OVERLAYFS_SUPER_MAGIC;
+}
+
+/* The dump has written the pages back, so a later write changes the time, except in memory. */
+static int check_mapping(const struct saved_files *s, const struct saved_file *f, bool has_run)
+{
 	struct stat st;
 	int fd = open_file(f, O_PATH, &st);
-	bool timeless = !fstatfs(fd, &fs) && fs.f_type == TMPFS_MAGIC;
+	bool timeless = may_be_in_memory(fd);
 
 	close(fd);
 	if (fd < 0 || (!timeless && has_saved_time(f, &st)))
