@@ -487,33 +487,67 @@ static void retain_one(int device, const struct ctm_info *p)
 		continuum_set(device, p->gpid, CTM_SET_PIN, 1, NULL);
 }
 
-void park_retain(const struct config *config)
+typedef bool choose_fn(const struct list *list, const struct ctm_info *p, uint32_t node);
+typedef void work_fn(int device, const struct list *chosen, uint32_t node);
+
+/* The daemon chooses processes, because it has the database.  A worker then gets them, if any. */
+static void work_on(uint32_t node, choose_fn *choose, work_fn *work)
 {
-	uint32_t node = node_id(config);
-	static struct owner owner;
-	struct list list = { 0 };
-	const struct ctm_info *p;
-	size_t count = 0;
-	bool *chosen;
+	struct list all = { 0 }, chosen = { 0 };
+	struct ctm_info *p, *copy;
 	int device;
 
-	configuration = config;
-	if (!node_has_takers() || node_processes(&list))
+	if (node_processes(&all))
 		return;
-	p = list.items;
-	chosen = calloc(list.count + 1, sizeof(*chosen));
-	for (size_t i = 0; chosen && i < list.count; i++)
-		count += chosen[i] = p[i].host == node && can_be_parked(&list, &p[i], node, &owner) &&
-				     !park_obstacle(p[i].gpid, p[i].rss);
-	if (count && (device = start_worker()) >= 0) {
+	p = all.items;
+	for (size_t i = 0; i < all.count; i++)
+		if (choose(&all, &p[i], node) && (copy = list_grow(&chosen, sizeof(*copy))))
+			*copy = p[i];
+	if (chosen.count && (device = start_worker()) >= 0) {
+		work(device, &chosen, node);
+		while (wait(NULL) > 0)
+			;
+		_exit(0);
+	}
+	free(chosen.items);
+	free(all.items);
+}
+
+static bool may_stay(const struct list *list, const struct ctm_info *p, uint32_t node)
+{
+	static struct owner owner;
+
+	return p->host == node && can_be_parked(list, p, node, &owner) &&
+	       !park_obstacle(p->gpid, p->rss);
+}
+
+/* Each user's processes get a child of their own, so that no user takes the time of another. */
+static void retain_all(int device, const struct list *chosen, uint32_t node)
+{
+	const struct ctm_info *p = chosen->items;
+	size_t first;
+
+	(void)node;
+	for (size_t i = 0; i < chosen->count; i++) {
+		for (first = 0; p[first].uid != p[i].uid; first++)
+			;
+		if (first < i || fork())
+			continue;
 		alarm(RETAIN_S);
-		for (size_t i = 0; i < list.count; i++)
-			if (chosen[i])
+		device = continuum_open();
+		for (; i < chosen->count; i++)
+			if (p[i].uid == p[first].uid)
 				retain_one(device, &p[i]);
 		_exit(0);
 	}
-	free(chosen);
-	free(list.items);
+	alarm(RETAIN_S);	/* a child may be unkillable */
+}
+
+void park_retain(const struct config *config)
+{
+	configuration = config;
+	if (node_has_takers())
+		work_on(node_id(config), may_stay, retain_all);
 }
 
 /* The home refuses until it has heard that the host accepts nothing, and both nodes may ask. */
@@ -546,49 +580,43 @@ static void send_home(int device, __u64 gpid)
 		  result.reason);
 }
 
+static bool is_away(const struct ctm_info *p)
+{
+	return p->host != p->home && p->pid && p->state != CTM_STATE_WAITING;
+}
+
+static bool is_guest(const struct list *list, const struct ctm_info *p, uint32_t node)
+{
+	(void)list;
+	return is_away(p) && p->host == node;
+}
+
+static bool is_guest_or_own(const struct list *list, const struct ctm_info *p, uint32_t node)
+{
+	static struct owner owner;
+
+	return is_away(p) && (p->host == node || can_be_parked(list, p, node, &owner));
+}
+
+static void send_all_home(int device, const struct list *chosen, uint32_t node)
+{
+	const struct ctm_info *p = chosen->items;
+
+	for (size_t i = 0; i < chosen->count; i++) {
+		if ((p[i].home == node && reboot_losses(device, &p[i], NULL)) || fork())
+			continue;
+		send_home(continuum_open(), p[i].gpid);
+		_exit(0);
+	}
+}
+
 /*
  * Guests that are still here have nowhere else to go.  If no node accepts processes, the hosts of
  * this node's processes are about to stop too, and could not send them to a home that is down.
  */
-static bool belongs_home(const struct list *list, const struct ctm_info *p, uint32_t node,
-			 bool all_stop)
-{
-	static struct owner owner;
-
-	return p->host != p->home && p->pid && p->state != CTM_STATE_WAITING &&
-	       (p->host == node || (all_stop && can_be_parked(list, p, node, &owner)));
-}
-
 void park_gather(const struct config *config)
 {
-	uint32_t node = node_id(config);
-	bool all_stop = !node_has_takers();
-	struct list list = { 0 };
-	const struct ctm_info *p;
-	size_t count = 0;
-	bool *chosen;
-	int device;
-
-	if (node_processes(&list))
-		return;
-	p = list.items;
-	chosen = calloc(list.count + 1, sizeof(*chosen));
-	for (size_t i = 0; chosen && i < list.count; i++)
-		count += chosen[i] = belongs_home(&list, &p[i], node, all_stop);
-	if (count && (device = start_worker()) >= 0) {
-		for (size_t i = 0; i < list.count; i++) {
-			if (!chosen[i] || (p[i].home == node && reboot_losses(device, &p[i], NULL)) ||
-			    fork())
-				continue;
-			send_home(continuum_open(), p[i].gpid);
-			_exit(0);
-		}
-		while (wait(NULL) > 0)
-			;
-		_exit(0);
-	}
-	free(chosen);
-	free(list.items);
+	work_on(node_id(config), node_has_takers() ? is_guest : is_guest_or_own, send_all_home);
 }
 
 static uint64_t less(uint64_t a, uint64_t b)
