@@ -204,14 +204,14 @@ static void check_needed(const void *node, VISIT visit, int depth)
 		report_unsaved(path);
 }
 
-static bool loses_temporaries(int device, const struct ctm_info *p,
+static void check_temporaries(int device, const struct ctm_info *p,
 			      const struct temporary_limits *limits)
 {
 	struct ctm_entry entry;
 	int table;
 
 	if (p->family != p->gpid || home_describe(device, p->gpid, &entry))
-		return false;
+		return;
 	memset(&temporaries, 0, sizeof(temporaries));
 	table = homefs_table(&(struct ctm_homefs){ .gpid = p->gpid });
 	temporary_each_own(&entry, table, note_own, NULL);
@@ -222,7 +222,6 @@ static bool loses_temporaries(int device, const struct ctm_info *p,
 		twalk(temporaries.needed, check_needed);
 	tdestroy(temporaries.needed, free);
 	tdestroy(temporaries.saved, free);
-	return temporaries.unsaved;
 }
 
 struct file_check {
@@ -239,7 +238,7 @@ static int check_files(void *data)
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		dup2(null, fd);
 	if (device >= 0)
-		loses_temporaries(device, check->p, check->limits);
+		check_temporaries(device, check->p, check->limits);
 	return device < 0 ? device : 0;
 }
 
