@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/queue.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -27,6 +28,7 @@
 #define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms for home */
 #define OWN_MAX		(8u << 20)	/* bytes of queued requests that are not charged to the job */
 #define EARLY_FREE	(4u << 20)	/* bytes of writes that are confirmed in any outage */
+#define DIRECT_MAX	(16u << 20)	/* bytes of direct reads that home is asked for at once */
 #define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
 #define FOREVER		(1ull << 32)	/* seconds */
 #define PINS_MAX	1024
@@ -34,18 +36,21 @@
 /**
  * struct request - a request that home has not answered
  * @by_unique: in the table of pending requests
+ * @in_queue: in @queued_reads
  * @frame: the request
  * @creds: the FRAME_CREDS that the server must execute it with, or NULL
  * @since: when it was read
  * @answered: the kernel has had a reply already; this is a write that home must still get
  * @unpaid: the job had no room for it, so it must not make way for more
  * @held: it is not sent yet; see follows_background()
+ * @queued: it is not sent yet; see send_reads()
  */
 struct request {
 	struct map_entry by_unique;
+	TAILQ_ENTRY(request) in_queue;
 	struct frame *frame, *creds;
 	uint64_t since;
-	bool answered, unpaid, held;
+	bool answered, unpaid, held, queued;
 };
 
 /* A name on the way to a mount point. If the kernel found it changed, it would remove the mount. */
@@ -63,7 +68,9 @@ struct barrier {
 };
 
 static struct map pending;
-static size_t unsettled, reads, held, early_bytes;
+static size_t unsettled, reads, held, early_bytes, direct_bytes;
+static TAILQ_HEAD(, request) queued_reads = TAILQ_HEAD_INITIALIZER(queued_reads);
+static uint64_t settled_since;
 static struct frame *init, *creds;
 static struct pin *pins;
 static unsigned int pin_count;
@@ -92,6 +99,19 @@ static bool is_writeback(const struct fuse_in_header *in)
 static bool is_background(const struct fuse_in_header *in)
 {
 	return is_writeback(in) || in->opcode == FUSE_RELEASE || in->opcode == FUSE_RELEASEDIR;
+}
+
+/* Return the size of a read that bypasses the cache, or else 0. */
+static uint32_t direct_size(const struct fuse_in_header *in)
+{
+	const struct fuse_read_in *arg = (const void *)(in + 1);
+
+	return in->opcode == FUSE_READ && arg->read_flags & FUSE_READ_LOCKOWNER ? arg->size : 0;
+}
+
+static bool may_be_readahead(const struct fuse_in_header *in)
+{
+	return in->opcode == FUSE_READ && !direct_size(in);
 }
 
 static bool gets_xattr(const struct fuse_in_header *in, const char *name)
@@ -156,8 +176,13 @@ static void answer(uint64_t unique, int error, const void *data, size_t size)
 
 static void remove_request(struct request *request)
 {
-	unsettled -= is_background(header_of(request));
-	reads -= header_of(request)->opcode == FUSE_READ;
+	if (is_background(header_of(request)) && !--unsettled)
+		settled_since = now_ms();
+	reads -= may_be_readahead(header_of(request));
+	if (request->queued)
+		TAILQ_REMOVE(&queued_reads, request, in_queue);
+	else
+		direct_bytes -= direct_size(header_of(request));
 	held -= request->held;
 	early_bytes -= request->answered ? request->frame->head.size : 0;
 	map_remove(&pending, &request->by_unique);
@@ -503,31 +528,71 @@ static void take_request(struct fuse_in_header *in)
 	request = new_request(in);
 	map_add(&pending, &request->by_unique, in->unique);
 	unsettled += is_background(in);
-	reads += in->opcode == FUSE_READ;
+	reads += may_be_readahead(in);
+	request->queued = direct_size(in);
+	if (request->queued)
+		TAILQ_INSERT_TAIL(&queued_reads, request, in_queue);
 	if (relay.expired || (!is_background(in) && request->unpaid)) {
 		fail_request(request, EIO);
 		return;
 	}
 	request->held = follows_background(in);
 	held += request->held;
-	if (!request->held)
+	if (!request->held && !request->queued)
 		send_request(request);
 }
 
-/* Call this when /dev/fuse is empty. Readahead counts as background too. */
+/* The server keeps each reply until it is acknowledged. The kernel limits only readahead. */
+static void send_reads(void)
+{
+	struct request *request;
+
+	while (direct_bytes < DIRECT_MAX && (request = TAILQ_FIRST(&queued_reads))) {
+		TAILQ_REMOVE(&queued_reads, request, in_queue);
+		request->queued = false;
+		direct_bytes += direct_size(header_of(request));
+		send_request(request);
+	}
+}
+
+/*
+ * Return the time up to which the kernel has given out all writes and closes. Readahead shares its
+ * queue with them, and many threads can keep that full. They come before the reads that follow
+ * them, so there were none if each read has been replaced by another.
+ */
+static uint64_t background_seen(void)
+{
+	uint64_t oldest = UINT64_MAX;
+
+	if (unsettled + reads < BACKGROUND_MAX)
+		return UINT64_MAX;
+	if (unsettled)
+		return 0;
+	for (struct map_entry *entry = NULL; (entry = map_next(&pending, entry)); ) {
+		const struct request *request = container_of(entry, struct request, by_unique);
+
+		if (may_be_readahead(header_of(request)) && request->since < oldest)
+			oldest = request->since;
+	}
+	return oldest > settled_since ? oldest : 0;
+}
+
+/* Call this when /dev/fuse is empty. */
 static void send_held(void)
 {
+	uint64_t seen = held ? background_seen() : 0;
 	struct request **list;
 
-	if (!held || unsettled + reads >= BACKGROUND_MAX)
+	if (!seen)
 		return;
 	list = list_pending();
 	for (struct request **request = list; *request; request++) {
-		if ((*request)->held)
-			send_request(*request);
+		if (!(*request)->held || (*request)->since >= seen)
+			continue;
+		send_request(*request);
 		(*request)->held = false;
+		held--;
 	}
-	held = 0;
 	free(list);
 }
 
@@ -543,6 +608,7 @@ bool requests_read(void)
 	if (errno != EAGAIN)
 		return false;
 	send_held();
+	send_reads();
 	answer_barriers();
 	return true;
 }
@@ -709,7 +775,7 @@ void requests_replay(void)
 	if (relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS)
 		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 	for (struct request **request = list; *request; request++)
-		if (!(*request)->held)
+		if (!(*request)->held && !(*request)->queued)
 			repeat_request(*request);
 	if (relay.privileged)
 		repeat_credentials(creds);

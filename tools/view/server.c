@@ -500,8 +500,13 @@ static _Noreturn void serve(int signals)
 			mounts_due = now_ms() + MOUNTS_MS;
 		if (polls[WAKE].revents)
 			eventfd_read(wake, &count);
-		if (polls[TABLE].revents || server.link.queued > QUEUED_MAX)
+		if (polls[TABLE].revents)
 			exit(0);
+		if (server.link.queued > QUEUED_MAX) {
+			log_error("process %s: its host does not take its file server's replies",
+				  server.job);
+			exit(1);
+		}
 		if (polls[SIGNALS].revents)
 			stop_serving(stop_by);
 		/* The relay must hear of a writer before any reply that could tell of its work. */
