@@ -17,7 +17,8 @@
 #include "lib/continuum.h"
 #include "relay.h"
 
-#define CHORES_MAX	1024
+#define CHORES_MAX	256		/* each may need a thread; further checks wait */
+#define WAITING_MAX	(512u << 10)	/* two for each file that a job can have */
 #define HOLD_ALL_MS	1000	/* the freeze may itself have to wait for a reply */
 #define PURGE_SOON_MS	5
 #define QUIET_MS 2000 /* the server repeats its checks more often while others have the file */
@@ -32,8 +33,8 @@ struct chore {
 };
 
 static enum { IDLE, FREEZING, FROZEN } recall;
-static struct chore *held;
-static unsigned int chores, servers;
+static struct chore *held, *waiting, **waiting_end = &waiting;
+static unsigned int chores, waiting_count, servers;
 static uint64_t recall_began;
 static _Atomic uint64_t last_conflict;
 
@@ -275,17 +276,34 @@ void recall_reply(const struct frame_head *head, const struct fuse_out_header *o
 	advance(new_chore(head, out));
 }
 
+static void start_checks(void)
+{
+	while (waiting && chores - waiting_count < CHORES_MAX) {
+		struct chore *chore = waiting;
+
+		waiting = chore->next;
+		if (!--waiting_count)
+			waiting_end = &waiting;
+		advance(chore);
+	}
+}
+
 void recall_check(const struct frame_head *head)
 {
 	struct chore *chore;
 
-	if (chores >= CHORES_MAX) {
-		link_send(&relay.link, FRAME_CHECKED, head->node, NULL, 0);
+	if (waiting_count == WAITING_MAX)
 		return;
-	}
 	chore = new_chore(head, NULL);
 	chore->head.flags |= FRAME_F_STALE;
-	advance(chore);
+	if (recall == IDLE && is_conflict(head)) {	/* later replies must find the recall begun */
+		advance(chore);
+		return;
+	}
+	*waiting_end = chore;
+	waiting_end = &chore->next;
+	waiting_count++;
+	start_checks();
 }
 
 void recall_forget_checks(void)
@@ -307,6 +325,7 @@ bool recall_continue(void)
 		else
 			advance(chore);
 	}
+	start_checks();
 	return held;
 }
 
