@@ -46,7 +46,7 @@ util := arbiter arguments baseline baseline_peers call canvas cli daemon event h
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
-view := service util link mounts relay requests records tasks recall ahead sysv_send server nodes removed \
+view := service util link mounts relay requests records tasks recall ahead sysv_send server slow nodes removed \
 	files ops file_ops locks kept sync sysv_take estate renumber
 
 # continuum-protect: makes the checkpoints of a protected job, and restarts it

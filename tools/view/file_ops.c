@@ -6,8 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -18,9 +16,6 @@
 
 /* O_DIRECT concerns the host's cache. The others would make no sense for the path in /proc. */
 #define FLAGS_PASSED (O_ACCMODE | O_APPEND | O_TRUNC | O_SYNC | O_DSYNC | O_NOATIME | O_DIRECTORY)
-
-#define OPEN_MS		20	/* other requests wait this long for an open */
-#define STACK_SIZE	(64 << 10)
 
 static char buffer[FRAME_DATA_MAX] __attribute__((aligned(4096)));
 
@@ -72,89 +67,37 @@ static void reply_open(fuse_req_t req, int result, const struct fuse_file_info *
 		fuse_reply_open(req, info);
 }
 
-/* An open(2) in a thread. @fd is first an O_PATH descriptor, and then the result. */
-static struct opening {
-	struct opening *next;
-	fuse_req_t req;
-	struct fuse_file_info info;
-	struct node *node;
-	pthread_t thread;
-	int fd;
-	atomic_bool done;
-} *openings;
-
-static void *open_in_thread(void *argument)
+static void call_open(struct slow_call *o)
 {
-	struct opening *o = argument;
-	int path = o->fd;
-
-	o->fd = (int)checked(open(fd_path(path), (o->info.flags & FLAGS_PASSED) | O_CLOEXEC));
-	close(path);
-	o->done = true;
-	server_wake();
-	return NULL;
+	o->result = (int)checked(open(fd_path(o->fd), (o->info.flags & FLAGS_PASSED) | O_CLOEXEC));
+	close(o->fd);
 }
 
-static void finish_opening(struct opening *o)
+static void finish_opening(struct slow_call *o)
 {
-	if (o->fd >= 0 && o->info.flags & O_TRUNC) {
+	if (o->result >= 0 && o->info.flags & O_TRUNC) {
 		sync_note_written(o->node);
 		sync_note_change(o->node);
 	}
-	reply_open(o->req, file_enter(o->node, o->fd, &o->info), &o->info);
-	node_put(o->node, 1);
-	free(o);
+	reply_open(o->req, file_enter(o->node, o->result, &o->info), &o->info);
 }
 
 bool file_ops_is_opening(const struct node *node)
 {
-	for (const struct opening *o = openings; o; o = o->next)
-		if (o->node == node)
-			return true;
-	return false;
-}
-
-void file_ops_continue(void)
-{
-	for (struct opening **at = &openings, *o; (o = *at); ) {
-		if (!o->done) {
-			at = &o->next;
-			continue;
-		}
-		*at = o->next;
-		pthread_join(o->thread, NULL);
-		finish_opening(o);
-	}
+	return slow_is_running(call_open, node);
 }
 
 /*
  * The open may wait for the guard of another server, which may itself be waiting for a guard of
- * this one. So the main loop has to go on. Return false if there is no thread.
+ * this one. Return false if it has not been started.
  */
 static bool open_aside(fuse_req_t req, struct node *node, const struct fuse_file_info *info)
 {
-	struct opening *o = must_alloc(sizeof(*o));
-	uint64_t due = now_ms() + OPEN_MS;
-	struct timespec until = { (time_t)(due / 1000), (long)(due % 1000) * 1000000 };
-	pthread_attr_t attributes;
-	bool started;
+	int fd = dup(node_fd(node));
 
-	*o = (struct opening){ openings, req, *info, node, .fd = dup(node_fd(node)) };
-	pthread_attr_init(&attributes);
-	pthread_attr_setstacksize(&attributes, STACK_SIZE);
-	started = o->fd >= 0 && !pthread_create(&o->thread, &attributes, open_in_thread, o);
-	pthread_attr_destroy(&attributes);
-	if (!started) {
-		close(o->fd);
-		free(o);
-		return false;
-	}
-	node->users++;
-	if (pthread_clockjoin_np(o->thread, NULL, CLOCK_MONOTONIC, &until))
-		openings = o;
-	else
-		finish_opening(o);
-	return true;
+	if (fd >= 0)
+		slow_start(&(struct slow_call){ call_open, finish_opening, req, node, *info, .fd = fd });
+	return fd >= 0;
 }
 
 static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
@@ -334,20 +277,29 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	fuse_reply_write(req, (size_t)put);
 }
 
+static void call_fsync(struct slow_call *slow)
+{
+	slow->result = (int)checked(slow->argument ? fdatasync(slow->fd) : fsync(slow->fd));
+	close(slow->fd);
+}
+
+static void reply_fsync(struct slow_call *slow)
+{
+	for (struct file *file = slow->node->files; !slow->result && file; file = file->next)
+		if (file->written <= slow->mark)
+			file_set_dirty(file, false);
+	if (!slow->result)
+		sync_note_fsync(slow->node, slow->mark);
+	reply_result(slow->req, slow->result);
+}
+
 static void do_fsync(fuse_req_t req, fuse_ino_t id, int data_only, struct fuse_file_info *info)
 {
 	int fd = fd_or_reply(req, info);
-	long result;
 
-	if (fd < 0)
-		return;
-	result = checked(data_only ? fdatasync(fd) : fsync(fd));
-	close(fd);
-	for (struct file *file = node_of(id)->files; !result && file; file = file->next)
-		file_set_dirty(file, false);
-	if (!result)
-		sync_note_fsync(node_of(id));
-	reply_result(req, result);
+	if (fd >= 0)
+		slow_start(&(struct slow_call){ call_fsync, reply_fsync, req, node_of(id), .fd = fd,
+						.argument = !!data_only, .mark = sync_mark() });
 }
 
 static void do_fallocate(fuse_req_t req, fuse_ino_t id, int mode, off_t offset, off_t length,

@@ -359,6 +359,18 @@ static void reply_value(fuse_req_t req, long length, size_t room)
 		fuse_reply_xattr(req, (size_t)length);
 }
 
+static void call_sync(struct slow_call *slow)
+{
+	(void)slow;
+	sync();
+}
+
+static void reply_sync(struct slow_call *slow)
+{
+	sync_note_all(slow->mark);
+	reply_value(slow->req, 0, slow->argument);
+}
+
 /* The node has the name that was looked up last, which may be another link than the open one. */
 static int find_path(const struct node *node, int path_fd)
 {
@@ -412,7 +424,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 	else if (!strcmp(name, CTM_VIEW_XATTR_STATFS))
 		reply_value(req, describe_file_system(fd), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_SYNC))
-		reply_value(req, sync_now(), room);
+		slow_start(&(struct slow_call){ call_sync, reply_sync, req, node_of(id),
+						.argument = room, .mark = sync_mark() });
 	else
 		reply_value(req, checked(getxattr(fd_path(fd), name, value, sizeof(value))), room);
 }

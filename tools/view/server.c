@@ -459,7 +459,7 @@ static int do_chores(void)
 	bool trimming = nodes_trim();
 	bool unsynced = sync_continue();
 
-	file_ops_continue();
+	slow_continue();
 	if (mounts_due && now >= mounts_due && server.runs && server.link.up)
 		mounts_due = send_replaced() ? now + REPLACED_MS : 0;
 	if (now >= next_poll) {

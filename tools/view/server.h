@@ -10,6 +10,7 @@
  *   ops.c      the FUSE operations on names and attributes
  *   file_ops.c the FUSE operations on open files
  *   locks.c    file locks
+ *   slow.c     calls that the main loop must not wait for
  *   sync.c     changes that a crash would lose
  *   sysv_take.c the System V objects of a job that has died
  *
@@ -23,6 +24,8 @@
 
 #include <fuse_lowlevel.h>
 #include <limits.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <sys/stat.h>
 
 #include "link.h"
@@ -322,7 +325,9 @@ void removed_discard(const struct kept_file *copy);
 uint64_t sync_schedule(const struct node *node);
 /* The same for a change that no open file accounts for. @node may be NULL. */
 void sync_note_change(const struct node *node);
-void sync_note_fsync(struct node *node);
+/* Return the number of the last change. A sync that starts now covers it. */
+uint64_t sync_mark(void);
+void sync_note_fsync(struct node *node, uint64_t mark);
 /* The job has made or written @node, which may be NULL. If it is temporary, it is the job's now. */
 void sync_note_written(struct node *node);
 /* The same for a file that the job has just renamed to @name. */
@@ -338,13 +343,48 @@ void sync_stop(void);
 void sync_inherit(bool certainly);
 /* Start and finish the writing. Return true if this has to be called again after a while. */
 bool sync_continue(void);
-/* Serve sync(2) or syncfs(2) of the job. Return 0. */
-int sync_now(void);
+/* sync(2) has written all changes up to @mark. */
+void sync_note_all(uint64_t mark);
 
 /* ---- sysv_take.c ---- */
 
 /* Handle a FRAME_OBJECT. */
 void sysv_take(const struct frame_head *head, const struct object_frame *object);
+
+/* ---- slow.c ---- */
+
+/**
+ * struct slow_call - a request whose system call may take long
+ * @call: makes that call, possibly in another thread
+ * @reply: then answers @req, in the main thread
+ * @req: the request
+ * @node: its node, which is kept meanwhile
+ * @info: for an open
+ * @fd: for @call, which closes it
+ * @argument: for @call and @reply
+ * @mark: for a sync, sync_mark() at its start
+ * @result: of @call
+ * @next: private
+ * @thread: private
+ * @returned: private
+ */
+struct slow_call {
+	void (*call)(struct slow_call *slow);
+	void (*reply)(struct slow_call *slow);
+	fuse_req_t req;
+	struct node *node;
+	struct fuse_file_info info;
+	int fd, result;
+	uint64_t argument, mark;
+	struct slow_call *next;
+	pthread_t thread;
+	atomic_bool returned;
+};
+
+/* Execute a copy of @call. Its reply comes now, or from slow_continue(). */
+void slow_start(const struct slow_call *call);
+void slow_continue(void);
+bool slow_is_running(void (*call)(struct slow_call *slow), const struct node *node);
 
 /* ---- ops.c, file_ops.c, locks.c ---- */
 
@@ -353,9 +393,7 @@ void sysv_take(const struct frame_head *head, const struct object_frame *object)
 
 void ops_fill(struct fuse_lowlevel_ops *ops);
 void file_ops_fill(struct fuse_lowlevel_ops *ops);
-/* Answer the opens that have had to wait. */
-void file_ops_continue(void);
-/* Is such an open of @node under way? */
+/* Is a slow open of @node under way? */
 bool file_ops_is_opening(const struct node *node);
 void lock_ops_fill(struct fuse_lowlevel_ops *ops);
 /* Reply with 0 or the error in @result, which is -errno if it is negative. */

@@ -152,11 +152,17 @@ static void forget_change(struct map_entry *entry)
 	free(container_of(entry, struct change, by_node));
 }
 
-void sync_note_fsync(struct node *node)
+uint64_t sync_mark(void)
+{
+	return unsynced.last;
+}
+
+void sync_note_fsync(struct node *node, uint64_t mark)
 {
 	struct map_entry *entry = map_find(&unsynced.changes, node->by_id.key, NULL);
 
-	if (entry && !is_temporary(node_fd(node)))
+	if (entry && container_of(entry, struct change, by_node)->number <= mark &&
+	    !is_temporary(node_fd(node)))
 		forget_change(entry);
 	report();
 }
@@ -344,19 +350,22 @@ static void join_thread(void)
 	finish_sync();
 }
 
-int sync_now(void)
+void sync_note_all(uint64_t mark)
 {
+	/* Guards cannot wait for the thread. The other changes then count until its next run. */
+	if (unsynced.syncing && !unsynced.finished && files_guarded()) {
+		files_synced(mark);
+		return;
+	}
 	if (unsynced.syncing)
 		join_thread();
-	sync();
 	if (!server.runs)
-		return 0;
-	unsynced.syncing = unsynced.last;
+		return;
+	unsynced.syncing = mark;
 	unsynced.searching = unsynced.must_search;
 	unsynced.must_search = false;
 	search_temporaries();
 	finish_sync();
-	return 0;
 }
 
 bool sync_continue(void)
