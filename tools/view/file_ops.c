@@ -245,14 +245,16 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	struct file *file = file_of(info->fh);
 	int fd = fd_or_reply(req, info);
 	long put = -EIO;
+	bool conflict;
 
 	(void)id;
 	if (fd < 0)
 		return;
 	match_flags(fd, info->writepage ? 0 : info->flags);
-	if (info->writepage && files_conflict(file->node))
+	conflict = files_conflict(file->node);
+	if (info->writepage && conflict)
 		log_warning(
-			"process %s: \"%s\" was changed at home while its host was cut off and had it mapped",
+			"process %s: \"%s\" was changed at home while the process had it mapped and could not be reached",
 			server.job, file->node->name ?: "?");
 	else if (!info->writepage && info->flags & O_APPEND)
 		put = append_data(req, fd, data, size, offset);
@@ -269,6 +271,8 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 		reply_result(req, put);
 		return;
 	}
+	if (!conflict)
+		files_note_own_write(file->node);
 	file_set_dirty(file, true);
 	if (!info->writepage && (file_bypasses_cache(file) || info->flags & O_DIRECT))
 		files_hint(file->node, PAGES_BYPASS);

@@ -194,6 +194,7 @@ void files_hint(struct node *node, enum page_use use)
 		node->stale |= use == PAGES_BYPASS;
 		return;
 	}
+	server_catch_up();
 	flags = other_users(node);
 	if (use == PAGES_FILL) {
 		/* A write through a mapping changes no time, and a quick second write may not. */
@@ -266,8 +267,20 @@ bool files_conflict(struct node *node)
 {
 	struct stat st;
 
+	server_catch_up();
 	return node->waiting && now_ms() - node->checking_since >= MISSED_MS &&
 	       !fstat(node->fd, &st) && !is_same_time(node->ctime, st.st_ctim);
+}
+
+/* A program that has only read the file must not make the job's second write a conflict. */
+void files_note_own_write(struct node *node)
+{
+	struct stat st;
+
+	if (!node->waiting || other_users(node) & FRAME_F_WRITTEN || fstat(node->fd, &st))
+		return;
+	node->stale = true;
+	node->ctime = st.st_ctim;
 }
 
 static void send_check(struct node *node, uint16_t flags)
@@ -289,7 +302,7 @@ static void release_opener(uint64_t id)
 	send_with_fd(server.news, &message, sizeof(message), -1);
 }
 
-void files_opened(uint64_t id)
+void files_opened(uint64_t id, uint64_t since)
 {
 	struct node *node = node_of(id);
 
@@ -304,6 +317,8 @@ void files_opened(uint64_t id)
 	if (node->waiting++ == 0)
 		send_check(node, (node->guard == GUARD_ALL ? FRAME_F_OPENED : 0) |
 				 (node->mapped ? FRAME_F_WRITTEN : 0));
+	if (since < node->checking_since)
+		node->checking_since = since;
 }
 
 void files_checked(uint64_t id)
@@ -345,6 +360,7 @@ bool files_poll(void)
 			continue;
 		any = true;
 		kept_refresh(node);
+		server_catch_up();
 		if (node->unchecked || fstat(node->fd, &st))
 			continue;
 		/* A mapping makes no request, so its pages have to be dropped unasked. */

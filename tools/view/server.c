@@ -20,6 +20,7 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -434,10 +435,24 @@ static void read_news(void)
 	} else if (message.type == SERVICE_STREAM && fd >= 0) {
 		link_attach(&server.link, fd, server.link.received ? 0 : FRAME_F_FRESH);
 	} else if (message.type == SERVICE_OPENED) {
-		files_opened(message.node);
+		files_opened(message.node, message.since);
 	} else if (message.type == SERVICE_STOP) {
 		stop_by = now_ms() + UNLOCK_MS;
 	}
+}
+
+/* Other news cannot be handled in the middle of a request. */
+void server_catch_up(void)
+{
+	struct service_msg next;
+	static uint64_t last;
+
+	if (!files_guarded() || now_ms() - last < POLL_MS)
+		return;
+	last = now_ms();
+	while (recv(server.news, &next, sizeof(next), MSG_PEEK | MSG_DONTWAIT) == sizeof(next) &&
+	       next.type == SERVICE_OPENED)
+		read_news();
 }
 
 /* ---- the main loop ---- */

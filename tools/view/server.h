@@ -61,7 +61,7 @@
  * @alone: it had no other user at the last look, and its guard has reported none since
  * @opened_until: until then, assume that another process is about to have it open
  * @unchecked: FRAME_CHECKs that are unanswered
- * @checking_since: when the oldest of them was sent
+ * @checking_since: when the oldest of them was due
  * @waiting: how many of them hold up a process
  * @kept: an earlier server's copy of it, until its file is open again; or NULL
  * @copied: the relay has a copy of it
@@ -155,6 +155,8 @@ extern struct server server;
 
 /* End the main loop's wait. For other threads. */
 void server_wake(void);
+/* Learn of the processes that have opened guarded files while the server was held up. */
+void server_catch_up(void);
 
 /* Return the number that a device had when the job arrived on its host. */
 dev_t server_device(dev_t real);
@@ -268,7 +270,9 @@ void files_hint(struct node *node, enum page_use use);
 /* Has another process changed the file while the host could not be asked about its mappings? */
 bool files_conflict(struct node *node);
 /* Ask the relay whether the job maps a file that another process waits to open. */
-void files_opened(uint64_t node);
+void files_opened(uint64_t node, uint64_t since);
+/* The job has written to the file, which had no conflict before that. */
+void files_note_own_write(struct node *node);
 void files_checked(uint64_t node);
 /* Look for other users of the files whose pages the host caches. Return false if there are none. */
 bool files_poll(void);

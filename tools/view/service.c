@@ -223,7 +223,9 @@ static void take_opener(const struct fanotify_event_metadata *event)
 	};
 	service.openers = opener;
 	for (struct guard *guard = NULL; (guard = next_guard(st.st_dev, st.st_ino, guard)); ) {
-		struct service_msg message = { .type = SERVICE_OPENED, .node = guard->by_node.key };
+		struct service_msg message = {
+			.type = SERVICE_OPENED, .node = guard->by_node.key, .since = now_ms(),
+		};
 
 		if (guard->server->pid == event->pid || (guard->writers_only && !users.state) ||
 		    send_with_fd(guard->server->news.fd, &message, sizeof(message), -1))

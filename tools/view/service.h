@@ -28,11 +28,13 @@ enum service_type {
  * @type: enum service_type
  * @error: in the reply to SERVICE_GUARD: 0 or a positive errno
  * @node: the server's node id of the file
+ * @since: in SERVICE_OPENED to the server: now_ms() when the process began to wait
  */
 struct service_msg {
 	uint32_t type;
 	uint32_t error;
 	uint64_t node;
+	uint64_t since;
 };
 
 /**
