@@ -494,13 +494,16 @@ static bool is_unfinished(const struct item *i, const struct stat *st)
 	       kept_file_identify(i->path).born_ns > annex.reader->head.made_ns;
 }
 
-/* At home, the user may have taken a result away. A scheduler removes the whole directory. */
+/*
+ * At home, the user may have taken a result away. A scheduler removes the whole directory. An
+ * unlisted one stays on record even if the process has removed it.
+ */
 static int check_lasting(const struct item *i)
 {
 	struct stat st;
 
 	if (annex.at_home)
-		return is_in_directory(i) ? 0 :
+		return i->mode & KEPT_UNLISTED || is_in_directory(i) ? 0 :
 		       miss(i, "was written by the process, and its directory is gone");
 	if (i->mode & KEPT_UNLISTED)
 		return miss(i, "has more files of the process on another node than can be checked");
