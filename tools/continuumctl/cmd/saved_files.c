@@ -50,6 +50,7 @@ struct saved_file {
 	uint64_t compared;		/* bytes from the start */
 	bool made;			/* @fd is a new file, or else @refilled */
 	bool refilled;
+	bool was_renamed;		/* the undo has brought it back, and may have set its time */
 	bool maps_writable;		/* a member can change it through a mapping */
 };
 
@@ -543,13 +544,14 @@ static bool may_be_in_memory(int fd)
 }
 
 /* The dump has written the pages back, so a later write changes the time, except in memory. */
-static int check_mapping(const struct saved_files *s, const struct saved_file *f, bool has_run)
+static int check_mapping(const struct saved_files *s, struct saved_file *f, bool has_run)
 {
 	struct stat st;
 	int fd = open_file(f, O_PATH, &st);
-	bool timeless = may_be_in_memory(fd);
+	bool timeless = f->was_renamed || may_be_in_memory(fd);
 
 	close(fd);
+	f->was_renamed |= fd < 0;
 	if (fd < 0 || (!timeless && has_saved_time(f, &st)))
 		return 0;
 	if (s->rewinds && !saved_files_is_later(s, &st.st_mtim, false) &&
