@@ -21,6 +21,7 @@
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
+#include <time.h>
 
 #include "common/io.h"
 #include "common/trusted_path.h"
@@ -485,15 +486,29 @@ static bool is_outdated(const struct saved_files *s, const struct saved_file *f,
 	       (has_saved_time(f, st) && !s->at_home && !is_shared(f));
 }
 
-static int empty_file(struct saved_file *f)
+static bool predates_boot(const struct stat *st)
+{
+	struct timespec up;
+
+	return !clock_gettime(CLOCK_BOOTTIME, &up) && st->st_ctime < time(NULL) - up.tv_sec;
+}
+
+/* With @dispensable, only the process has changed it. Any user can fill the place for the copy. */
+static int empty_file(struct saved_file *f, bool dispensable)
 {
 	char copy[] = SAVED_CUT_COPY;
-	int error = saved_files_may_cut() ? saved_files_set_aside(f->fd, 0, copy) : -EAGAIN;
+	int error = saved_files_set_aside(f->fd, 0, copy);
 
-	if (error)
+	if (error && !dispensable)
 		return refuse(f, error, "it cannot be set aside and put back");
-	fprintf(stderr, "continuumctl: %s is put back as it was at the checkpoint; what it had is in %s\n",
-		f->name, copy);
+	if (!saved_files_may_cut()) {
+		if (!error)
+			unlink(copy);
+		return refuse(f, -EAGAIN, "it is not put back");
+	}
+	fprintf(stderr, "continuumctl: %s is put back as it was at the checkpoint%s%s\n", f->name,
+		error ? "; no copy is kept: " : "; what it had is in ", error ? strerror(-error) : copy);
+	error = 0;
 	f->made = true;
 	f->refilled = true;
 	if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
@@ -522,7 +537,7 @@ static int refill(const struct saved_files *s, struct saved_file *f, enum later_
 	own = f->fd >= 0 && !later &&
 	      (is_outdated(s, f, &st) || (s->rewinds && (!shared || s->ended_ns)));
 	if (own || (f->fd >= 0 && s->force && how == OUTPUT_CUT))
-		error = empty_file(f);
+		error = empty_file(f, own && !shared && s->rewinds && (s->ended_ns || predates_boot(&st)));
 	else if (f->fd < 0 || how != OUTPUT_CUT || (later && !shared && s->rewinds))
 		say_changed(f);
 	else
