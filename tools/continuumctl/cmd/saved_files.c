@@ -746,6 +746,10 @@ static bool is_copy(const struct saved_files *s, const struct saved_file *f, int
 
 	if (is_made(s, f->rec->path) || saved_temporary_is_made(f->rec->path))
 		return true;
+	/* An earlier restore may have made it, and the process has then written to it. */
+	if (f->rec->oflags & O_ACCMODE && !(f->rec->oflags & O_APPEND) &&
+	    saved_temporary_covers(f->rec->path))
+		return true;
 	return !statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &st) &&
 	       (statx_ns(st.stx_mtime) <= s->made_ns ||
 		(st.stx_mask & STATX_BTIME && statx_ns(st.stx_mtime) < statx_ns(st.stx_btime)));
