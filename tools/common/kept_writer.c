@@ -49,6 +49,13 @@ bool linked_is_complete(void **tree, const struct stat *st)
 	return l && l->names >= st->st_nlink;
 }
 
+bool linked_is_charged(void **tree, const struct stat *st, bool charge)
+{
+	struct linked *l = S_ISDIR(st->st_mode) || st->st_nlink < 2 ? NULL : find_linked(tree, st);
+
+	return l && (l->charged |= charge);
+}
+
 static void free_linked(void *linked)
 {
 	free(((struct linked *)linked)->first);

@@ -14,12 +14,14 @@
  * @device: its file system
  * @inode: its number there
  * @names: how many of the names a search has found
+ * @charged: a search has counted its contents
  * @first: the name under which its contents are saved, or NULL
  */
 struct linked {
 	dev_t device;
 	ino_t inode;
 	nlink_t names;
+	bool charged;
 	char *first;
 };
 
@@ -28,6 +30,9 @@ void linked_count(void **tree, const struct stat *st);
 
 /* Have all names been counted? A copy would not do for a file that also has a name elsewhere. */
 bool linked_is_complete(void **tree, const struct stat *st);
+
+/* Have the contents been counted under one of several names? With @charge, they now have. */
+bool linked_is_charged(void **tree, const struct stat *st, bool charge);
 
 void linked_free(void *tree);
 

@@ -203,8 +203,13 @@ static void report(struct search *s, const struct stat *st, unsigned int depth)
 {
 	uint64_t size = S_ISDIR(st->st_mode) ? 0 : (uint64_t)st->st_size;
 	bool savable = depth <= CTM_KEPT_DEPTH && s->left.files && size <= s->left.file_bytes &&
-		       sizeof(struct kept_file) + size <= s->left.bytes && can_be_copied(s, st);
+		       can_be_copied(s, st);
 
+	if (savable && linked_is_charged(&s->linked, st, false))
+		size = PATH_MAX;	/* the record has only the first name */
+	savable = savable && sizeof(struct kept_file) + size <= s->left.bytes;
+	if (savable)
+		linked_is_charged(&s->linked, st, true);
 	s->left.files -= savable;
 	s->left.bytes -= savable ? sizeof(struct kept_file) + size : 0;
 	s->each(s->path, savable, s->data);
