@@ -79,6 +79,8 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @pause: progress of an orderly stop; written under @send and @lock
  * @next_handle: highest handle assigned so far
  * @files: exported files (ctm_hfile.link)
+ * @by_handle: @files, sorted by handle
+ * @by_inode: those of the view, sorted by ctm_hfile.view_inode
  * @nfiles: length of @files
  * @ops: all operations in order of arrival (ctm_hop.all)
  * @nops: length of @ops
@@ -129,6 +131,7 @@ struct ctm_rfiles {
 	enum ctm_pause pause;
 	u64 next_handle;
 	struct list_head files;
+	struct rb_root by_handle, by_inode;
 	unsigned int nfiles;
 	struct list_head ops;
 	unsigned int nops, nfull;
@@ -182,6 +185,8 @@ struct ctm_hwait {
  * @ref: held by the table, by each operation on the file and by each queued work item
  * @rf: owner of the table
  * @link: entry in rf->files, protected by rf->lock
+ * @by_handle: entry in rf->by_handle
+ * @by_inode: entry in rf->by_inode, if it has a @view_inode
  * @transfer_node: scratch space of a lock transfer, under rf->lock
  * @new_owner_has: the same; the new owner of the locks has this file open
  * @handle: number by which the host refers to the file
@@ -221,6 +226,7 @@ struct ctm_hfile {
 	struct kref ref;
 	struct ctm_rfiles *rf;
 	struct list_head link;
+	struct rb_node by_handle, by_inode;
 	struct hlist_node transfer_node;
 	bool new_owner_has;
 	u64 handle;
@@ -393,6 +399,13 @@ bool ctm_home_needs_remount(struct file *f);
 struct file *ctm_home_remount(struct file *f, unsigned int flags);
 
 /* Return the file with this handle, or the first above @after, with a reference; or NULL. */
+/* These need rf->lock, and take no reference. */
+void ctm_hfile_link(struct ctm_hfile *hf, struct list_head *before);
+struct ctm_hfile *ctm_hfile_at(struct ctm_rfiles *rf, u64 handle);
+struct ctm_hfile *ctm_hfile_above(struct ctm_rfiles *rf, u64 handle);
+struct ctm_hfile *ctm_hfile_of_inode(struct ctm_rfiles *rf, const struct inode *inode,
+				     struct ctm_hfile *after);
+
 struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle);
 struct ctm_hfile *ctm_hfile_next(struct ctm_rfiles *rf, u64 after);
 void ctm_hfile_put(struct ctm_hfile *hf);

@@ -13,6 +13,95 @@
 #include "remote/sock.h"
 #include "remote/sock_save.h"
 
+/* ---- the indexes; a process can have 256K files in the view ---- */
+
+#define handle_entry(node)	rb_entry(node, struct ctm_hfile, by_handle)
+#define inode_entry(node)	rb_entry(node, struct ctm_hfile, by_inode)
+
+static bool has_lower_handle(struct rb_node *a, const struct rb_node *b)
+{
+	return handle_entry(a)->handle < handle_entry(b)->handle;
+}
+
+static bool has_lower_inode(struct rb_node *a, const struct rb_node *b)
+{
+	return inode_entry(a)->view_inode < inode_entry(b)->view_inode;
+}
+
+static int compare_inode(const void *inode, const struct rb_node *node)
+{
+	const void *other = inode_entry(node)->view_inode;
+
+	return (inode > other) - (inode < other);
+}
+
+/* Add @hf to its table, in front of the list entry @before. */
+void ctm_hfile_link(struct ctm_hfile *hf, struct list_head *before)
+{
+	struct ctm_rfiles *rf = hf->rf;
+
+	lockdep_assert_held(&rf->lock);
+	list_add_tail(&hf->link, before);
+	rb_add(&hf->by_handle, &rf->by_handle, has_lower_handle);
+	rf->nfiles++;
+	if (hf->view_inode) {
+		rb_add(&hf->by_inode, &rf->by_inode, has_lower_inode);
+		rf->nviews++;
+	}
+}
+
+static void hfile_unlink(struct ctm_hfile *hf)
+{
+	struct ctm_rfiles *rf = hf->rf;
+
+	list_del(&hf->link);
+	rb_erase(&hf->by_handle, &rf->by_handle);
+	rf->nfiles--;
+	if (hf->view_inode) {
+		rb_erase(&hf->by_inode, &rf->by_inode);
+		rf->nviews--;
+	}
+}
+
+/* Return the file with the lowest handle above @handle, or NULL. */
+struct ctm_hfile *ctm_hfile_above(struct ctm_rfiles *rf, u64 handle)
+{
+	struct rb_node *node = rf->by_handle.rb_node;
+	struct ctm_hfile *found = NULL;
+
+	lockdep_assert_held(&rf->lock);
+	while (node) {
+		if (handle_entry(node)->handle > handle) {
+			found = handle_entry(node);
+			node = node->rb_left;
+		} else {
+			node = node->rb_right;
+		}
+	}
+	return found;
+}
+
+/* No file has the handle 0. */
+struct ctm_hfile *ctm_hfile_at(struct ctm_rfiles *rf, u64 handle)
+{
+	struct ctm_hfile *hf = ctm_hfile_above(rf, handle - 1);
+
+	return hf && hf->handle == handle ? hf : NULL;
+}
+
+/* Return the view's next file of @inode, or the first one if @after is NULL. */
+struct ctm_hfile *ctm_hfile_of_inode(struct ctm_rfiles *rf, const struct inode *inode,
+				     struct ctm_hfile *after)
+{
+	struct rb_node *node = after ? rb_next_match(inode, &after->by_inode, compare_inode) :
+				       rb_find_first(inode, &rf->by_inode, compare_inode);
+
+	lockdep_assert_held(&rf->lock);
+	return node ? inode_entry(node) : NULL;
+}
+
+/* ---- the files ---- */
+
 static void hfile_disarm(struct ctm_hfile *hf)
 {
 	struct wait_queue_head *head;
@@ -279,9 +368,8 @@ int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 	if (err)
 		goto out;
 	*handle = new->handle = ++rf->next_handle;
-	list_add_tail(&new->link, &rf->files);
 	WRITE_ONCE(rf->passes_creds, (rf->nfiles && rf->passes_creds) || passes_creds(f));
-	rf->nfiles++;
+	ctm_hfile_link(new, &rf->files);
 	new = NULL;
 out:
 	spin_unlock(&rf->lock);
@@ -308,8 +396,7 @@ int ctm_home_insert(struct ctm_hop *op, struct ctm_hfile *hf)
 			break;
 	}
 	if (!err) {
-		list_add_tail(&hf->link, &next->link);
-		rf->nfiles++;
+		ctm_hfile_link(hf, &next->link);
 		rf->next_handle = max(rf->next_handle, hf->handle);
 		kref_get(&hf->ref);
 		op->hf = hf;
@@ -374,8 +461,7 @@ static int inherit_one(struct ctm_rfiles *rf, const struct file_copy *c)
 	spin_lock(&rf->lock);
 	/* ctm_home_inherit() holds rf->send, so the handle cannot have been added meanwhile. */
 	if (!rf->closed) {
-		list_add_tail(&new->link, &rf->files);
-		rf->nfiles++;
+		ctm_hfile_link(new, &rf->files);
 		rf->next_handle = max(rf->next_handle, c->handle);
 		new = NULL;
 	}
@@ -406,17 +492,14 @@ int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from)
 
 struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle)
 {
-	struct ctm_hfile *hf, *found = NULL;
+	struct ctm_hfile *hf;
 
 	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->handle == handle) {
-			kref_get(&hf->ref);
-			found = hf;
-			break;
-		}
+	hf = ctm_hfile_at(rf, handle);
+	if (hf)
+		kref_get(&hf->ref);
 	spin_unlock(&rf->lock);
-	return found;
+	return hf;
 }
 
 struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflags)
@@ -477,20 +560,15 @@ static int serve_files(u32 from, const void *req, size_t len, void *resp, size_t
 
 void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
 {
-	struct ctm_hfile *hf, *found = NULL;
+	struct ctm_hfile *hf;
 
 	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->handle == handle) {
-			list_del(&hf->link);
-			rf->nfiles--;
-			rf->nviews -= !!hf->view_inode;
-			found = hf;
-			break;
-		}
+	hf = ctm_hfile_at(rf, handle);
+	if (hf)
+		hfile_unlink(hf);
 	spin_unlock(&rf->lock);
-	if (found)
-		hfile_drop(found);
+	if (hf)
+		hfile_drop(hf);
 }
 
 void ctm_hfile_close_all(struct ctm_rfiles *rf)
@@ -500,11 +578,8 @@ void ctm_hfile_close_all(struct ctm_rfiles *rf)
 	do {
 		spin_lock(&rf->lock);
 		hf = list_first_entry_or_null(&rf->files, struct ctm_hfile, link);
-		if (hf) {
-			list_del(&hf->link);
-			rf->nfiles--;
-			rf->nviews -= !!hf->view_inode;
-		}
+		if (hf)
+			hfile_unlink(hf);
 		spin_unlock(&rf->lock);
 		if (hf)
 			hfile_drop(hf);

@@ -46,23 +46,31 @@ struct table {
 static LIST_HEAD(tables);
 static DEFINE_MUTEX(tables_lock);
 
-/* Finds the entry of @f. Otherwise returns NULL and sets *@handle to an unused handle. */
-static struct ctm_hfile *find_or_number(struct ctm_rfiles *rf, const struct file *f, u64 *handle)
+static struct ctm_hfile *find_entry(struct ctm_rfiles *rf, const struct file *f)
 {
-	struct ctm_hfile *hf;
-	bool used;
+	struct ctm_hfile *hf = NULL;
 
-	lockdep_assert_held(&rf->lock);
-	do {
-		*handle = CTM_VIEW_HANDLE_FIRST + rf->next_view++ % CTM_VIEW_HANDLE_FIRST;
-		used = false;
-		list_for_each_entry(hf, &rf->files, link) {
+	/* A file of an overlay gets another inode when it is copied up. */
+	if (ctm_homefs_inode(f) != file_inode(f)) {
+		list_for_each_entry(hf, &rf->files, link)
 			if (hf->file == f && hf->view_inode)
 				return hf;
-			used |= hf->handle == *handle;
-		}
-	} while (used);
-	return NULL;
+		return NULL;
+	}
+	do
+		hf = ctm_hfile_of_inode(rf, file_inode(f), hf);
+	while (hf && hf->file != f);
+	return hf;
+}
+
+static u64 unused_handle(struct ctm_rfiles *rf)
+{
+	u64 handle;
+
+	do
+		handle = CTM_VIEW_HANDLE_FIRST + rf->next_view++ % CTM_VIEW_HANDLE_FIRST;
+	while (ctm_hfile_at(rf, handle));
+	return handle;
 }
 
 static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, bool twin,
@@ -86,16 +94,15 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, 
 		return -ETXTBSY;
 	}
 	spin_lock(&rf->lock);
-	hf = find_or_number(rf, f, handle);
+	hf = find_entry(rf, f);
 	if (hf) {
 		*handle = hf->handle;
 	} else if (rf->closed || rf->nviews == CTM_FILES_MAX) {
 		err = rf->closed ? -ESRCH : -EMFILE;
 	} else {
+		*handle = unused_handle(rf);
 		new->handle = *handle;
-		list_add_tail(&new->link, &rf->files);
-		rf->nfiles++;
-		rf->nviews++;
+		ctm_hfile_link(new, &rf->files);
 		new = NULL;
 	}
 	spin_unlock(&rf->lock);
@@ -150,16 +157,17 @@ static int get_descriptor(struct table *t, struct ctm_hfile *hf, struct ctm_home
 static void sweep_files(struct table *t)
 {
 	struct ctm_hfile *hf;
-	u64 handle;
+	u64 handle = 0;
+	bool unused;
 
 	do {
-		handle = 0;
 		spin_lock(&t->rf->lock);
-		list_for_each_entry(hf, &t->rf->files, link)
-			if (hf->view_inode && hf->view_user < t->user)
-				handle = hf->handle;
+		hf = ctm_hfile_above(t->rf, handle);
+		handle = hf ? hf->handle : 0;
+		unused = hf && hf->view_inode && hf->view_user < t->user;
 		spin_unlock(&t->rf->lock);
-		ctm_hfile_close(t->rf, handle);
+		if (unused)
+			ctm_hfile_close(t->rf, handle);
 		cond_resched();
 	} while (handle);
 }
@@ -168,14 +176,12 @@ static u32 find_other_users(struct ctm_rfiles *rf, const struct file *f)
 {
 	const struct inode *inode = ctm_homefs_inode(f);
 	bool copy_lives = rf->p && READ_ONCE(rf->p->here);
-	struct ctm_hfile *hf;
+	struct ctm_hfile *hf = NULL;
 	int readers, writers;
 
 	spin_lock(&rf->lock);
 	ctm_homefs_users(inode, &readers, &writers);
-	list_for_each_entry(hf, &rf->files, link) {
-		if (hf->view_inode != inode)
-			continue;
+	while ((hf = ctm_hfile_of_inode(rf, inode, hf))) {
 		if (hf->file->f_mode & FMODE_WRITE)
 			writers -= 1 + (hf->twin && copy_lives);
 		else
@@ -267,13 +273,12 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 
 static struct file *get_readable(struct ctm_rfiles *rf, const struct inode *inode)
 {
+	struct ctm_hfile *hf = NULL;
 	struct file *f = NULL;
-	struct ctm_hfile *hf;
 
 	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (!f && hf->view_inode == inode && hf->file->f_mode & FMODE_READ &&
-		    !(hf->file->f_flags & O_DIRECT))
+	while (!f && (hf = ctm_hfile_of_inode(rf, inode, hf)))
+		if (hf->file->f_mode & FMODE_READ && !(hf->file->f_flags & O_DIRECT))
 			f = get_file(hf->file);
 	spin_unlock(&rf->lock);
 	return f;

@@ -37,6 +37,8 @@
 
 #define NO_GROUP	65534
 #define POLL_MS		500
+#define POLL_MAX_MS	5000
+#define POLL_REST	4	/* times the duration of a poll of very many files */
 #define MOUNTS_MS	1000	/* users can mount and unmount all the time */
 #define REPLACED_MS	30000	/* until the job is asked again to come home */
 #define BYE_MS		10000
@@ -464,6 +466,13 @@ void server_wake(void)
 	eventfd_write(wake, 1);
 }
 
+static uint64_t rest_after_poll(uint64_t took_ms)
+{
+	uint64_t ms = POLL_REST * took_ms;
+
+	return ms < POLL_MS ? POLL_MS : ms > POLL_MAX_MS ? POLL_MAX_MS : ms;
+}
+
 /* Return the milliseconds until this is due again, or -1. */
 static int do_chores(void)
 {
@@ -479,7 +488,7 @@ static int do_chores(void)
 		mounts_due = send_replaced() ? now + REPLACED_MS : 0;
 	if (now >= next_poll) {
 		watching = !server.link.up || !server.runs || files_poll();
-		next_poll = now + POLL_MS;
+		next_poll = now_ms() + rest_after_poll(now_ms() - now);
 	} else {
 		watching = true;	/* a file may have been opened since */
 	}
