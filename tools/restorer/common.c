@@ -19,9 +19,9 @@ void common_take(struct restore *r, const struct ctm_rec_range *rec)
 		early_move(r, c->window, c->start, c->end, PROT_READ | PROT_WRITE);
 		return;
 	}
-	restore_must(r, sys_mmap(c->start, c->end - c->start, PROT_READ | PROT_WRITE,
-				 MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE |
-				 (c->flags & CTM_VMA_NORESERVE ? MAP_NORESERVE : 0), -1, 0),
+	restore_must(r, mm_map(c->start, c->end - c->start, PROT_READ | PROT_WRITE,
+			       MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE |
+			       (c->flags & CTM_VMA_NORESERVE ? MAP_NORESERVE : 0), -1, 0),
 		     "common memory at %llx", c->start);
 }
 

@@ -45,7 +45,7 @@ static __u64 stage_address(struct restore *r, __u32 id, __u64 start, __u64 end)
 
 static void stage_open(struct restore *r, __u64 at, __u64 len)
 {
-	stage_must(r, SYS(mprotect, at, len, PROT_READ | PROT_WRITE), "mprotect");
+	stage_must(r, mm_make_writable(at, len), "mprotect");
 }
 
 /* ---- before the image ------------------------------------------------------- */

@@ -155,6 +155,42 @@ void mm_exe_close(struct restore *r)
 
 /* ---- areas ------------------------------------------------------------------ */
 
+/*
+ * By default, the kernel refuses a call that asks for more than all of its memory and swap.  But
+ * it merges the results of smaller calls, so a sparse area can exceed that.  These two then work in
+ * pieces, which merge again.  They return 0 or -errno.
+ */
+#define COMMIT_PIECE	(64ull << 20)
+
+static __u64 piece_of(__u64 rest)
+{
+	return rest < COMMIT_PIECE ? rest : COMMIT_PIECE;
+}
+
+long mm_map(__u64 at, __u64 len, int prot, int flags, int fd, __u64 off)
+{
+	long ret = sys_mmap(at, len, prot, flags, fd, off);
+
+	if (ret == -ENOMEM) {
+		ret = 0;
+		for (__u64 done = 0; ret >= 0 && done < len; done += COMMIT_PIECE)
+			ret = sys_mmap(at + done, piece_of(len - done), prot, flags, fd, off + done);
+	}
+	return ret < 0 ? ret : 0;
+}
+
+long mm_make_writable(__u64 at, __u64 len)
+{
+	long ret = SYS(mprotect, at, len, PROT_READ | PROT_WRITE);
+
+	if (ret == -ENOMEM) {
+		ret = 0;
+		for (__u64 done = 0; !ret && done < len; done += COMMIT_PIECE)
+			ret = SYS(mprotect, at + done, piece_of(len - done), PROT_READ | PROT_WRITE);
+	}
+	return ret;
+}
+
 static void area_add(struct restore *r, const struct ctm_rec_vma *rec)
 {
 	struct area *a = restore_grow(r, sizeof(*a));
@@ -279,8 +315,8 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 		restore_must(r, map_shared(rec, flags, fd), "memory at %llx, file %u", rec->start,
 			     rec->id);
 	else
-		restore_must(r, sys_mmap(rec->start, rec->end - rec->start, rec->prot, flags, fd,
-					 anon ? 0 : rec->off),
+		restore_must(r, mm_map(rec->start, rec->end - rec->start, rec->prot, flags, fd,
+				       anon ? 0 : rec->off),
 			     "memory at %llx, file %u", rec->start, rec->id);
 	area_advise_all(r, rec);
 	if (rec->flags & CTM_VMA_CONTENT && !rec->id && rec->off)
@@ -326,7 +362,7 @@ void mm_open(struct restore *r, __u64 start, __u64 end)
 			restore_fail(r, EBADMSG, "page at %llx: no memory there", start);
 		if ((a->prot & PROT_WRITE) || a->opened)
 			continue;
-		restore_must(r, SYS(mprotect, a->start, area_len(a), PROT_READ | PROT_WRITE),
+		restore_must(r, mm_make_writable(a->start, area_len(a)),
 			     "memory at %llx: open", a->start);
 		a->opened = 1;
 	}

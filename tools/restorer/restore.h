@@ -260,6 +260,8 @@ void mm_exe(struct restore *r);
 void mm_exe_close(struct restore *r);	/* close the executable if no FILE claimed it */
 void mm_vma(struct restore *r, const struct ctm_rec_vma *rec);
 void mm_pages(struct restore *r, const struct ctm_rec_pages *rec);
+long mm_map(__u64 at, __u64 len, int prot, int flags, int fd, __u64 off);
+long mm_make_writable(__u64 at, __u64 len);
 void mm_open(struct restore *r, __u64 start, __u64 end);	/* make private areas writable */
 void mm_receive(struct restore *r, __u64 at, __u64 end, bool populate);	/* read page data */
 void mm_finish(struct restore *r);	/* apply final protections and locks */
