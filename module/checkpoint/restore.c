@@ -673,7 +673,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 		.image = s->image, .offer = &r->offer, .begin = &r->begin, .parent = s->of,
 		.source = ctm_node_id(), .source_boot = ctm_node_boot(), .restore = true,
 		.stream = r->stream, .may_start = may_start, .wanted = restore_is_wanted,
-		.no_usage = !s->admin && !s->sealed,
+		.no_usage = !s->admin && !s->sealed, .began_ns = ktime_get_ns(),
 		.read_pages = s->pages_last ? read_fed_pages : NULL,
 	};
 }

@@ -525,6 +525,11 @@ static int handle_record(struct ctm_mig_dst *l)
 		    !current_group(l)->stops)
 			current_group(l)->stops = SIGSTOP;
 		return 0;
+	case CTM_REC_END:		/* loading may have taken minutes */
+		if (l->order && l->order->restore &&
+		    task_active_pid_ns(current) == ns_of_pid(l->keeper_pid))
+			ctm_clocks_set_back(ktime_get_ns() - l->order->began_ns);
+		return 0;
 	default:
 		return 0;
 	}

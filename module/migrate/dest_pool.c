@@ -227,6 +227,8 @@ struct ctm_mig_dst *ctm_dest_wait(struct ctm_land *arg)
 	arg->flags = l->p->flags | (ctm_is_rehomed(l->p->gpid) ? CTM_ADOPT_REHOMED : 0);
 	if (le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_PRIVILEGED)
 		arg->flags |= CTM_LAND_PRIVILEGED;
+	if (l->order && l->order->restore)
+		arg->flags |= CTM_LAND_CHECKPOINT;
 	arg->pid = le32_to_cpu(l->begin.leader);
 	arg->uid = le32_to_cpu(l->offer.uid);
 	arg->mono_off_ns = le64_to_cpu(l->begin.mono_off_ns);

@@ -63,6 +63,36 @@ void ctm_raw_clock_set(s64 lead)
 		*e = (struct timens_offset){ .sec = offset.tv_sec, .nsec = offset.tv_nsec };
 }
 
+static void set_entry_back(struct timens_offset *e, struct timespec64 by)
+{
+	struct timespec64 offset = timespec64_sub((struct timespec64){ e->sec, e->nsec }, by);
+
+	*e = (struct timens_offset){ .sec = offset.tv_sec, .nsec = offset.tv_nsec };
+}
+
+void ctm_clocks_set_back(u64 by)
+{
+	static const clockid_t ids[] = {
+		CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW, CLOCK_MONOTONIC_COARSE, CLOCK_BOOTTIME,
+		CLOCK_BOOTTIME_ALARM,
+	};
+	/* No clock may run backwards. The coarse one lags, and NTP changes the rate by 0.05 %. */
+	u64 margin = 2 * TICK_NSEC + by / 1024;
+	struct time_namespace *ns = current->nsproxy->time_ns;
+	struct timespec64 step = ns_to_timespec64(by - min(by, margin));
+	struct vdso_clock *clocks;
+	unsigned int base, i;
+
+	if (!entry_of(ns))
+		return;
+	clocks = ctm_vdso_clocks(page_address(ns->vvar_page));
+	for (base = 0; base < CS_BASES; base++)
+		for (i = 0; i < ARRAY_SIZE(ids); i++)
+			set_entry_back(&clocks[base].offset[ids[i]], step);
+	ns->offsets.monotonic = timespec64_sub(ns->offsets.monotonic, step);
+	ns->offsets.boottime = timespec64_sub(ns->offsets.boottime, step);
+}
+
 static int get_raw_time(clockid_t clock, struct timespec64 *now)
 {
 	*now = ns_to_timespec64(ktime_get_raw_ns() + excess_of(current->nsproxy->time_ns));

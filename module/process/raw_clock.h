@@ -26,6 +26,16 @@ s64 ctm_raw_clock_lead(struct task_struct *t);
  */
 void ctm_raw_clock_set(s64 lead);
 
+/**
+ * ctm_clocks_set_back() - set all clocks of the current task's time namespace back
+ * @by: in ns; at most the age of the namespace's offsets
+ *
+ * The kernel itself allows that only before a task enters the namespace.
+ *
+ * Context: a restorer, before any task of the namespace runs the program or has armed a timer.
+ */
+void ctm_clocks_set_back(u64 by);
+
 int ctm_raw_clock_init(void);
 void ctm_raw_clock_exit(void);
 

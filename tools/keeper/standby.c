@@ -110,7 +110,7 @@ void keeper_standby(struct keeper *k)
 	SYS(setpriority, 0, 0, NICE_RESTORE);
 	k->restoring = true;
 	k->gpid = land.gpid;
-	k->flags = land.flags & ~CTM_LAND_PRIVILEGED;
+	k->flags = land.flags & ~(CTM_LAND_PRIVILEGED | CTM_LAND_CHECKPOINT);
 	k->fork = land.fork;
 	/* The children of one fork have the same limits, clocks and names. */
 	if (!k->again) {

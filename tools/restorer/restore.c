@@ -598,7 +598,7 @@ static __attribute__((noreturn)) void restore_build(struct restore *r)
 	threads_start(r);
 	vdso_place(r);
 	threads_await(r);
-	if (r->tree && r->proc_files)
+	if (r->tree && (r->proc_files || r->land.flags & CTM_LAND_CHECKPOINT))
 		tree_whole(r);
 	files_proc(r);
 	locks_finish(r);

@@ -1466,6 +1466,8 @@ struct ctm_land {
 };
 
 #define CTM_LAND_PRIVILEGED	(1u << 20)
+/* In @flags too: the END record sets the clocks back, so no member may arm a timer before it. */
+#define CTM_LAND_CHECKPOINT	(1u << 21)
 
 /**
  * struct ctm_land_cgroup - CTM_IOC_LAND_CGROUP: restore into another cgroup (standby keeper)
