@@ -96,6 +96,25 @@ static void consider_copy(struct ctm_tracker *t, struct ctm_chunk *chunk, bool l
 	t->used += PMD_SIZE;
 }
 
+/*
+ * NUMA balancing names the pages that it scans to the MMU notifier, so they would all be sent
+ * again. The tracker cannot ignore that, because a scan clears the write bit of their entries.
+ */
+static void put_off_numa_scans(struct ctm_tracker *t)
+{
+#ifdef CONFIG_NUMA_BALANCING
+	unsigned long until = jiffies + 5 * HZ;
+	struct ctm_track *track;
+
+	if (jiffies - t->numa_put_off < HZ)
+		return;
+	t->numa_put_off = jiffies;
+	list_for_each_entry(track, &t->tracks, list)
+		if (time_before(READ_ONCE(track->notifier.mm->numa_next_scan), until))
+			WRITE_ONCE(track->notifier.mm->numa_next_scan, until);
+#endif
+}
+
 static int send_own(struct ctm_tracker *t, struct ctm_chunk *chunk, bool last)
 {
 	DECLARE_BITMAP(mask, CHUNK_PAGES);
@@ -109,6 +128,7 @@ static int send_own(struct ctm_tracker *t, struct ctm_chunk *chunk, bool last)
 		return err;
 	consider_copy(t, chunk, last);
 	bitmap_copy(mask, chunk->todo, CHUNK_PAGES);
+	put_off_numa_scans(t);
 	ctm_chunk_get_pages(chunk, mask, t->batch.got);
 	if (bitmap_andnot(chunk->todo, chunk->todo, mask, CHUNK_PAGES)) {
 		ctm_chunk_forget(chunk, chunk->todo);
@@ -150,6 +170,7 @@ static int send_common_of(struct ctm_tracker *t, struct ctm_chunk *common, struc
 			__set_bit(i, wanted);
 	bitmap_andnot(common->todo, common->todo, wanted, CHUNK_PAGES);
 	bitmap_copy(got, wanted, CHUNK_PAGES);
+	put_off_numa_scans(t);
 	ctm_chunk_get_pages(owner, got, pages);
 	for_each_set_bit(i, got, CHUNK_PAGES) {
 		if (page_to_pfn(pages[i]) == common->owners->pfn[i])

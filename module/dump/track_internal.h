@@ -140,6 +140,7 @@ struct ctm_track {
  * @used: bytes allocated for chunks and their copies
  * @copies: number of chunks that have a copy
  * @rounds: number of ROUND records sent
+ * @numa_put_off: jiffies when the scans of NUMA balancing were last put off
  * @missed: a page of the current round could not be read
  * @started_anew: see ctm_tracker_started_anew()
  * @blind: an injected fault; no page is sent twice
@@ -157,6 +158,7 @@ struct ctm_tracker {
 	u64 size, used;
 	unsigned int copies;
 	u32 rounds;
+	unsigned long numa_put_off;
 	bool missed;
 	bool started_anew;
 	bool blind;
