@@ -20,6 +20,7 @@
 #define LOG_DIR			"/var/log/continuum"
 /* A user who can list a directory can keep it locked, with a buffer on a FUSE mount. */
 #define UNLISTED_MODE		0711
+#define PARKING_LOCK		"/run/continuum/parking"	/* held while jobs are saved to disk */
 #define STATE_DIR		"/var/lib/continuum"	/* holds the module's sequence numbers */
 #define CONFIG_EVERYONE		UINT32_MAX
 #define CONFIG_PORT		7117

@@ -50,6 +50,7 @@
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
 #define LEAVE_MAX_MS	(15 * 60000)	/* systemd forces a reboot after 30 minutes */
+#define BUSY_MAX_MS	(10 * 60000)	/* for all jobs that a checkpoint keeps busy */
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
@@ -57,6 +58,7 @@
 static const struct config *configuration;
 static pid_t worker, daemon_pid;
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
+static uint64_t parking_since;
 static bool shuts_down;		/* a process that is not parked is lost */
 
 bool park_is_busy(void)
@@ -371,7 +373,8 @@ static int suspend_here(int device, const struct ctm_info *p, char reason[CTM_RE
 
 /*
  * Suspend the process and write its image.  @suspended is cleared if the process is found running.
- * Return 0, -EAGAIN if the image lacks a resume or a signal that has come since, or -EIO.
+ * Return 0, -EAGAIN if the image lacks a resume or a signal that has come since, -EBUSY if
+ * another operation on it has not ended in time, or -EIO.
  */
 static int save_image(int device, const struct ctm_info *p, const char *name, bool *suspended,
 		      char reason[CTM_REASON_MAX])
@@ -379,6 +382,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	char path[PATH_ROOM];
 	unsigned long long pending;
 	struct ctm_info now;
+	int error;
 
 	unlink(image_path(p->gpid, "", path));
 	unlink(image_path(p->gpid, SUSPENDED, path));
@@ -387,8 +391,9 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	*suspended &= now.state == CTM_STATE_SUSPENDED;
 	if (*suspended)
 		close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-	if (suspend_here(device, p, reason))
-		return -EIO;
+	error = suspend_here(device, p, reason);
+	if (error)
+		return error == -ETIMEDOUT ? -EBUSY : -EIO;
 	if (!access(image_path(p->gpid, PINNED, path), F_OK))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
@@ -427,34 +432,36 @@ static void release_retained(int device, __u64 gpid)
 		send_away(device, gpid);
 }
 
-static bool park_one(int device, const struct ctm_info *p, uint64_t room)
+/* Return 0, -EBUSY as save_image() does, or -EIO. */
+static int park_one(int device, const struct ctm_info *p, uint64_t room)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], reason[CTM_REASON_MAX] = "";
 	int error = -EAGAIN;
-	bool suspended = true;
+	bool suspended = true, saved;
 	struct ctm_info now;
 
 	if (is_orphan() || (!continuum_info(device, p->gpid, &now) && now.host != p->host))
-		return false;
+		return -EIO;
 	continuum_gpid_print(p->gpid, name);
 	for (int i = 0; i < SAVE_TRIES && error == -EAGAIN; i++)
 		error = save_image(device, p, name, &suspended, reason);
 	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
-	if (error != -EIO && fits(p->gpid, room, reason) &&
+	saved = !error || error == -EAGAIN;
+	if (saved && fits(p->gpid, room, reason) &&
 	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
-		return true;
+		return 0;
 	}
 	log_error("process %s cannot be saved to disk, and runs on.  %s", name, reason);
 	unlink(image_path(p->gpid, "", path));
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	unlink(image_path(p->gpid, FILES, path));
 	sync_images();
-	if (error != -EIO)
+	if (saved)
 		reserve(device, p->gpid, false);
 	if (!suspended)
 		continuum_resume(device, p->gpid, reason);
-	return false;
+	return error == -EBUSY ? error : -EIO;
 }
 
 static bool is_detached(__u64 gpid, struct owner *owner)
@@ -628,6 +635,7 @@ static uint64_t less(uint64_t a, uint64_t b)
 struct turn {
 	struct turn *user;
 	uint64_t bytes, ms;
+	uint64_t busy_at;	/* when its last attempt found it busy, or 0 */
 	bool due;
 };
 
@@ -647,11 +655,24 @@ static struct turn *next_turn(struct turn *turns, size_t count)
 static bool take_turn(int device, struct turn *t, const struct ctm_info *p, uint64_t room)
 {
 	uint64_t began = loop_now_ms();
-	bool parked = park_one(device, p, room);
+	int error = park_one(device, p, room);
 
+	t->busy_at = error == -EBUSY ? loop_now_ms() : 0;
 	t->user->ms += loop_now_ms() - began;
 	t->user->bytes += saved_bytes(p->gpid);
-	return parked;
+	return !error;
+}
+
+/* A large checkpoint takes minutes.  Its user can stall it, so the job's size sets a deadline. */
+static bool repeat_busy(struct turn *turns, const struct list *list)
+{
+	const struct ctm_info *p = list->items;
+	bool any = false;
+
+	for (size_t i = 0; i < list->count; i++)
+		any |= turns[i].due = turns[i].busy_at && turns[i].busy_at - parking_since < BUSY_MAX_MS &&
+				      turns[i].busy_at - parking_since < p[i].rss / LEAVE_RATE;
+	return any;
 }
 
 /*
@@ -682,9 +703,11 @@ static void park_fairly(int device, const struct list *list, bool *chosen)
 	}
 	for (size_t i = 0; i < list->count; i++)
 		turns[i].due = chosen[i];
-	while ((t = next_turn(turns, list->count)))
-		take_turn(device, t, &p[t - turns],
-			  users > 1 ? less(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX);
+	do {
+		while ((t = next_turn(turns, list->count)))
+			take_turn(device, t, &p[t - turns],
+				  users > 1 ? less(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX);
+	} while (repeat_busy(turns, list));
 	free(turns);
 }
 
@@ -752,6 +775,7 @@ bool park_all(const struct config *config, bool shutdown)
 
 	configuration = config;
 	shuts_down = shutdown;
+	parking_since = parking_since ?: loop_now_ms();
 	leaving.any = false;
 	record_save();		/* if it fails, an earlier entry and the image are enough */
 	if (node_processes(&list))
@@ -768,6 +792,7 @@ bool park_all(const struct config *config, bool shutdown)
 	if (count && (device = start_worker()) >= 0) {
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));
+		flock(open(PARKING_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX);
 		park_fairly(device, &list, chosen);
 		for (size_t i = 0; i < list.count; i++)
 			release_retained(device, p[i].gpid);

@@ -251,11 +251,15 @@ static int open_spool(uint64_t rss)
 static int lock_spool(void)
 {
 	char path[64];
-	int fd;
+	int fd, parking;
 
 	snprintf(path, sizeof(path), "/run/continuum/spool.%u", job.known.entry.protection.uid);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	flock(fd, LOCK_EX);
+	/* A step would keep continuumd from saving the job. */
+	parking = open(PARKING_LOCK, O_RDONLY | O_CLOEXEC);
+	flock(parking, LOCK_SH);
+	close(parking);
 	return fd;
 }
 
