@@ -51,6 +51,7 @@ static struct {
 	struct storage store;
 	struct chain chain;
 	struct job_files files;
+	uint64_t base_rss;		/* the job's memory at the chain's base */
 	uint32_t windows;
 	bool untracked;			/* tracking has failed for this job */
 	bool scanned;			/* @call has figures */
@@ -332,6 +333,24 @@ static bool should_fold(uint64_t rss)
 	       series.windows > CTM_WINDOWS_MAX / 2;
 }
 
+/* A chain stays until the next base is complete, so no increment may take the room for that. */
+static int leave_room_for_base(uint64_t rss)
+{
+	const struct chain *c = &series.chain;
+	struct storage *s = &series.store;
+	uint64_t base = c->base_bytes + (rss > series.base_rss ? rss - series.base_rss : 0), room;
+
+	if (!c->last)
+		series.base_rss = rss;
+	if (!c->last || !s->kind->room)
+		return 0;
+	room = s->kind->room(s);
+	if (room >= base + base / 8 + c->buffered || room + s->piece.bytes < base)
+		return 0;
+	end_series();
+	return job_fail(-EAGAIN, "there is no room for its increments");
+}
+
 static int begin_piece(uint64_t rss)
 {
 	int error = 0;
@@ -468,7 +487,7 @@ static int make_checkpoint(void)
 	end.suspended = info.state == CTM_STATE_SUSPENDED;
 	series.pause_ns = 0;
 	will_begin();
-	error = converge(info.rss, &end) ?: sync_home(&info);
+	error = converge(info.rss, &end) ?: leave_room_for_base(info.rss) ?: sync_home(&info);
 	if (error)
 		return error;
 	made = end.head.made_ns;

@@ -25,6 +25,7 @@ struct storage;
  * @open: lists the pieces
  * @create: sets the store's @place for writing @piece, from its start to its end
  * @may_grow: checks the quota for so many more bytes
+ * @room: returns how many more bytes fit; NULL if that is unknown
  * @commit: makes the new piece durable
  * @release: closes @place, and discards an uncommitted piece
  * @read: sets @place for reading a piece
@@ -36,6 +37,7 @@ struct store_kind {
 	int (*open)(struct storage *s);
 	int (*create)(struct storage *s);
 	int (*may_grow)(struct storage *s, uint64_t bytes);
+	uint64_t (*room)(struct storage *s);
 	int (*commit)(struct storage *s);
 	void (*release)(struct storage *s);
 	int (*read)(struct storage *s, const struct stored *piece);

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "common/claim.h"
 #include "continuumctl/util/output.h"
@@ -186,6 +187,18 @@ static int directory_may_grow(struct storage *s, uint64_t bytes)
 	return 0;
 }
 
+static uint64_t directory_room(struct storage *s)
+{
+	uint64_t used = 0, room = job.config.protect_user_max;
+	struct statvfs fs;
+
+	if (room != CTM_UNLIMITED && !each_entry(s->user_dir, add_job, &used))
+		room = room > used ? room - used : 0;
+	if (!fstatvfs(s->dir, &fs) && fs.f_blocks && fs.f_bavail * fs.f_frsize < room)
+		room = fs.f_bavail * fs.f_frsize;
+	return room;
+}
+
 static int directory_commit(struct storage *s)
 {
 	char from[NAME_ROOM], to[NAME_ROOM];
@@ -230,7 +243,7 @@ static void directory_drop(struct storage *s, const struct stored *piece)
 const struct store_kind store_in_directory = {
 	.open = directory_open, .create = directory_create, .may_grow = directory_may_grow,
 	.commit = directory_commit, .release = directory_release, .read = directory_read,
-	.drop = directory_drop,
+	.drop = directory_drop, .room = directory_room,
 };
 
 int store_make_directory(void)
