@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Tests of jobs with many files or threads, and of slow homes. See ipc.py, for usage too."""
+
+import os
+import signal
+import subprocess
+import sys
+
+sys.dont_write_bytecode = True
+from ipc import ARGUMENTS, AWAY, HOME, run_test  # noqa: E402
+
+
+def file_server():
+    return int(subprocess.check_output(["pgrep", "-nx", "continuum-files"]))
+
+
+def write_at(offset, data):
+    with open("file", "r+b") as f:
+        os.pwrite(f.fileno(), data, offset)
+
+
+def contents():
+    with open("file", "rb") as f:
+        return f.read()
+
+
+def test_files(job):
+    """Thousands of open files slow no call down so much that the job stops."""
+    for name in range(4000):
+        os.mknod(str(name))
+    job.move(AWAY)
+    job("fds = [os.open(str(name), os.O_RDONLY) for name in range(4000)]")
+    job("os.fstat(fds[-1]).st_ino", os.stat("3999").st_ino)
+    job.move(HOME)
+    job("os.fstat(fds[-1]).st_ino", os.stat("3999").st_ino)
+
+
+def test_readers(job):
+    """The main thread opens a file and appends to it, while 160 others read without end."""
+    with open("file", "wb") as f:
+        f.truncate(1 << 40)
+    job.move(AWAY)
+    job("import mmap, random, threading; room = mmap.mmap(-1, 1 << 20); done = False")
+    if ARGUMENTS[0] == "direct":
+        job("fd = os.open('file', os.O_DIRECT)")
+    else:
+        job("fd = os.open('file', 0); room = memoryview(room)[:1]")
+    job("line = threading.Barrier(161); has_read = threading.Semaphore(0)")
+    job("def read():\n line.wait()\n while not done:\n"
+        "  os.preadv(fd, [room], random.getrandbits(19) << 20); has_read.release()")
+    server = file_server()
+    job("threading.stack_size(1 << 16); ts = [threading.Thread(target=read) for _ in range(160)]")
+    job("[t.start() for t in ts]; line.wait(); [has_read.acquire() for _ in range(20)]")
+    job("os.write(os.open('log', os.O_WRONLY | os.O_CREAT | os.O_APPEND), b'line')", 4)
+    job("done = True; [t.join() for t in ts]")
+    job.is_on(AWAY)
+    assert file_server() == server
+
+
+def map_and_change(job):
+    with open("file", "wb") as f:
+        f.write(b"." * 12288)
+    job("import mmap")
+    job.move(AWAY)
+    job("m = mmap.mmap(os.open('file', os.O_RDWR), 0); m[0] = m[8192] = ord('j')")
+
+
+def test_stalled(job):
+    """A program uses a mapped file while the file server is stopped. No change is lost silently."""
+    map_and_change(job)
+    server = file_server()
+    os.kill(server, signal.SIGSTOP)
+    write_at(1, b"h") if ARGUMENTS[0] == "writer" else contents()
+    os.kill(server, signal.SIGCONT)
+    if ARGUMENTS[0] == "writer":
+        job.run.stdin.close()
+        status = job.run.wait()
+        assert contents()[1:2] == b"h" and (status or contents()[:1] == b"j"), contents()[:2]
+    else:
+        job.end()
+        assert contents()[::8192] == b"jj"
+
+
+def test_slow_sync(job):
+    """A program writes to a mapped file while the job syncs another one to a slow disk."""
+    map_and_change(job)
+    job(f"fd = os.open('{ARGUMENTS[0]}', os.O_WRONLY | os.O_CREAT); os.write(fd, bytes(2500000))")
+    job.begin("os.fsync(fd)")
+    threads = ["ps", "-Lo", "state=", "-p", str(file_server())]
+    while b"D" not in subprocess.check_output(threads):
+        pass
+    write_at(1, b"h")
+    job.result()
+    job.run.stdin.close()
+    status = job.run.wait()
+    assert contents()[:2] == b"jh" and not status, (contents()[:2], status)
+
+
+run_test(globals()["test_" + sys.argv[1]])

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# What large jobs meet: many files and threads, vast mappings, and operations that take long.
+
+# test_scale TEST [ARGUMENT...]
+test_scale() {
+	[ -n "${CGROUP:-}" ] || limited_cgroup || return
+	in_cgroup prlimit --nofile=4096 \
+		python3 "$top/selftests/vm/guest/scale.py" "$1" "$ctl" n2 n2 "${@:2}"
+}
+
+# with_slow_disk RATE COMMAND...: $CGROUP, which is new, writes RATE bytes a second.
+with_slow_disk() {
+	local status=0
+
+	needs_disks && needs_io_limits && limited_cgroup || return
+	on n1 sh -ec 'cd /sys/fs/cgroup; echo +io >cgroup.subtree_control
+		echo "$(stat -c %Hd:%Ld /local) wbps=$1" >"$0/io.max"' "$CGROUP" "$1" || return
+	"${@:2}" || status=1
+	on n1 sh -c 'echo -io >/sys/fs/cgroup/cgroup.subtree_control' && return $status
+}
+
+test_slow_sync() { with_slow_disk 100000 test_scale slow_sync "/local/sync.$count"; }
+
+# scale_job BEFORE DURING AFTER [OPTION...]: a Python job. It repeats DURING until "stop" is called.
+scale_job() {
+	OUT=$SHARED/scale.$count.out STOP=$SHARED/scale.$count.stop
+	GPID=$(as n1 "$ctl" run -d "${@:4}" -- sh -c 'exec python3 -uc "$1" >>"$0" 2>&1' "$OUT" "
+import mmap, os, signal, time
+$1
+print('ready')
+while not os.path.exists('$STOP'): time.sleep(0.2); $2
+$3
+print('PASS')") && says "$OUT" ^ready
+}
+
+# Eight mappings merge into one, which is larger than the node's memory.
+test_overcommitted() {
+	scale_job 'ms = [mmap.mmap(-1, 200 << 20, mmap.MAP_PRIVATE) for _ in range(8)]
+for m in ms: m[-1] = 7
+ms[3][:8 << 20] = os.urandom(8 << 20)
+def largest(): return max(-eval("0x" + l.split()[0].replace("-", "-0x")) for l in open("/proc/self/maps"))' \
+		pass 'assert all(m[-1] == 7 for m in ms) and largest() >= 1600 << 20' &&
+		keep && put_down && bring_back n1 && precopy n2 --bandwidth 4M &&
+		as n1 "$ctl" migrate --stop-and-copy "$GPID" n1 && stop
+}
+
+# The restore stands still for 14 s while it loads the child. Both members have a watchdog of 10 s.
+test_slow_restore() {
+	local stall
+
+	scale_job 'child = os.fork(); data = child or os.urandom(4096) * 24000
+if not child: print("filled")
+def clocks(): return [time.clock_gettime(c) for c in (1, 4, 6, 7)]
+last = clocks()' \
+		'signal.alarm(10); old, last = last, clocks(); assert all(0 <= b - a < 10 for a, b in zip(old, last))' \
+		'assert not child or os.wait()[1] == 0' && says "$OUT" ^filled && IMAGE=/tmp/slow.$count &&
+		as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && limited_cgroup || return
+	on n1 sh -ec 'cd "$0"; until read -r _ anon <memory.stat && [ "$anon" -gt 40000000 ]; do :; done
+		echo 1 >cgroup.freeze; sleep 14; echo 0 >cgroup.freeze' "$CGROUP" &
+	stall=$!
+	GPID=$(in_cgroup "$ctl" restore -d "$IMAGE") && wait $stall && stop && on n1 rm "$IMAGE"
+}
+
+# The quota has room for two bases and a few increments.
+folds_within_quota() {
+	local i
+
+	scale_job 'm = bytearray(os.urandom(16 << 20))' 'm[:1 << 20] = os.urandom(1 << 20)' pass \
+		--protect 1s || return
+	for ((i = 0; i < 20; i++)); do is_saved || return; done
+	stop
+}
+
+stops_during_checkpoint() {
+	local dir=/local/busy.$count saving
+
+	as n1 sh -c 'mkdir "$0" && chattr +S "$0"' "$dir" && scale_job 'm = os.urandom(32 << 20)' pass pass --pin ||
+		return
+	in_cgroup "$ctl" checkpoint "$GPID" "$dir/image" &
+	saving=$!
+	poll 60 on n1 grep -qE 'wbytes=[0-9]{7}' "$CGROUP/io.stat" && reboots n1
+	wait $saving
+	home_finds 'n1 running' && stop
+}
+
+scale_tests() {
+	add slow       "scale: 4,000 open files" test_scale files
+	add slow       "scale: 160 threads read past the cache" test_scale readers direct
+	add wide,debug "scale: 160 threads read through the cache" test_scale readers cached
+	add wide       "scale: a mapped file is written while its server stalls" test_scale stalled writer
+	add -          "scale: a mapped file is read while its server stalls" test_scale stalled reader
+	add slow       "scale: a mapped file is written during a slow fsync" test_slow_sync
+	add wide,debug "scale: a mapping that is larger than the memory" test_overcommitted
+	add slow       "scale: a slow restore does not advance the clocks" test_slow_restore
+	add slow       "scale: a protected job fills its quota" protect_sets n1 'protect_user_max = 62M' folds_within_quota
+	add slow       "scale: a node reboots during a slow checkpoint" with_slow_disk 350000 stops_during_checkpoint
+}
