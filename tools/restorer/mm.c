@@ -29,7 +29,7 @@
  */
 struct area {
 	__u64 start;
-	__u32 pages;
+	__u64 pages : 40;
 	__u8 prot : 3;
 	__u8 is_private : 1;
 	__u8 opened : 1;	/* temporarily writable */
@@ -257,8 +257,7 @@ static void guard_install(struct restore *r, const struct ctm_rec_vma *rec)
 static bool vma_is_sane(const struct ctm_rec_vma *v)
 {
 	return v->start < v->end && v->end <= TASK_TOP && !(v->start % CTM_PAGE) &&
-		!(v->end % CTM_PAGE) && (v->end - v->start) / CTM_PAGE <= 0xffffffffu &&
-		!(v->prot & ~7u) && v->pkey < 16;
+		!(v->end % CTM_PAGE) && !(v->prot & ~7u) && v->pkey < 16;
 }
 
 /* The journal of changes would take a writable mmap() here for the write of another program. */
