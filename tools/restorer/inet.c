@@ -235,10 +235,20 @@ static void receive_buffers_fix(struct restore *r, int fd, int listener,
 		option_take(r, listener, &other);
 }
 
-static void connection_make(struct restore *r, struct file_obj *f, const struct ctm_rec_inet *s)
+/* Each connection takes two ports, so thousands of them need several addresses. */
+static struct ctm_inet_name loopback_for(int family, __u32 id)
 {
+	struct ctm_inet_name n = loopback(CTM_AF_INET, true);
+
+	n.v4[2] = id >> 8;
+	return name_for(n, family);
+}
+
+static void connection_make(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
+{
+	const struct ctm_rec_inet *s = (const void *)rec->path;
 	bool keeps_names = s->state != CTM_INET_RESET && s->peer.family;
-	struct ctm_inet_name any = loopback(s->name.family, true);
+	struct ctm_inet_name any = loopback_for(s->name.family, rec->id);
 	int listener = end_new(r, keeps_names ? s->peer : any), fds[2];
 
 	restore_must(r, SYS(listen, listener, STRANGERS_MAX), "connection: listen");
@@ -256,7 +266,7 @@ static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	struct file_obj *first = rec->peer < rec->id ? obj_of(r, rec->peer) : NULL;
 
 	if (!first)
-		connection_make(r, f, (const void *)rec->path);
+		connection_make(r, f, rec);
 	else if (first->kind == CTM_FILE_INET && first->peer == rec->id && first->other_free)
 		end_claim(f, first);
 	else
@@ -346,7 +356,7 @@ void inet_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file 
 		break;
 	case CTM_INET_CLOSED:
 	case CTM_INET_RESET:
-		connection_make(r, f, &s->rec);
+		connection_make(r, f, rec);
 		break;
 	case CTM_INET_WAITS:
 		f->fd = temp_move(r, end_new(r, s->rec.name));
