@@ -301,7 +301,8 @@ static void open_again(struct restore *r, struct file_obj *f, int fd, unsigned i
 static void pipe_size(struct restore *r, int fd, __u64 bytes)
 {
 	if (bytes)
-		restore_must(r, SYS(fcntl, fd, F_SETPIPE_SZ, bytes), "pipe of %llu bytes", bytes);
+		restore_must(r, SYS(fcntl, fd, F_SETPIPE_SZ, bytes),
+			     "pipe of %llu bytes (see fs.pipe-max-size and fs.pipe-user-pages-soft)", bytes);
 }
 
 void files_name_made(struct restore *r, const char *path)
