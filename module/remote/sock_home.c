@@ -435,6 +435,17 @@ static enum ctm_hexec do_connect(struct ctm_hop *op, struct socket *sock)
 	return ctm_interrupted(op->ret) ? CTM_HEXEC_SIGNAL : CTM_HEXEC_DONE;
 }
 
+/* Other threads of the deputy may be adding sockets, so a part of the table stays for those. */
+static int recall_if_full(struct ctm_hop *op)
+{
+	unsigned int used;
+
+	spin_lock(&op->rf->lock);
+	used = op->rf->nfiles - op->rf->nviews;
+	spin_unlock(&op->rf->lock);
+	return used < CTM_RFILES_MAX / 64 * 63 ? 0 : recall(op, "has very many sockets");
+}
+
 /* Exports a new socket and returns its handle, or -errno. */
 static s64 export_socket(struct ctm_hop *op, struct socket *new)
 {
@@ -458,7 +469,7 @@ static enum ctm_hexec accept_next(struct ctm_hop *op, struct socket *sock)
 {
 	struct socket *new;
 
-	op->ret = kernel_accept(sock, &new, O_NONBLOCK);
+	op->ret = recall_if_full(op) ?: kernel_accept(sock, &new, O_NONBLOCK);
 	if (op->ret == -EAGAIN && ctm_hop_want(op)) {
 		if (!(READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN))
 			return CTM_HEXEC_WAIT;
@@ -486,7 +497,7 @@ static s64 create_socket(struct ctm_hop *op)
 	/* The user can move the deputy into a network that the user administers. */
 	if (!net_eq(current->nsproxy->net_ns, &init_net))
 		return -EPERM;
-	err = sock_create(family, type, op->b, &new);
+	err = recall_if_full(op) ?: sock_create(family, type, op->b, &new);
 	if (err)
 		return err;
 	if (ctm_sock_stays(new->sk)) {
