@@ -8,6 +8,7 @@
  * The dump holds a reference to it, so comparing pointers shows later which members map it.
  */
 #include <linux/hash.h>
+#include <linux/magic.h>
 #include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/sort.h>
@@ -54,8 +55,13 @@ struct search {
 	struct ctm_tgroups *tree;
 	struct xarray seen;
 	struct xarray *common;		/* receives the common pages, or NULL to count them */
-	u64 repeats;
+	u64 repeats, shmem_repeats;
 };
+
+static bool maps_shmem(const struct ctm_area *a)
+{
+	return a->file && file_inode(a->file)->i_sb->s_magic == TMPFS_MAGIC;
+}
 
 static int search_batch(struct ctm_batch *b, const struct ctm_area *a, void *arg)
 {
@@ -68,7 +74,10 @@ static int search_batch(struct ctm_batch *b, const struct ctm_area *a, void *arg
 	for (i = 0; i < b->n; i++) {
 		if (!ctm_batch_seen(b, i, s->tree, &s->seen))
 			continue;
-		s->repeats += may_be_common(a) || !PageAnon(b->page[i]);
+		if (maps_shmem(a) && !PageAnon(b->page[i]))
+			s->shmem_repeats++;
+		else
+			s->repeats += may_be_common(a) || !PageAnon(b->page[i]);
 		if (!s->common)
 			continue;
 		err = xa_insert(s->common, b->at[i] >> PAGE_SHIFT, b->page[i], GFP_KERNEL_ACCOUNT);
@@ -95,6 +104,31 @@ static int search_members(struct search *s, struct ctm_batch *b)
 	return err;
 }
 
+/* Members may map one object at different addresses. Return the pages mapped beyond its size. */
+static u64 excess_shmem(const struct ctm_tgroups *tree)
+{
+	const struct ctm_area *a;
+	u64 mapped = 0, pages = 0;
+	struct ctm_tgroup *m;
+	struct inode *inode;
+	struct xarray seen;
+
+	xa_init(&seen);
+	ctm_each_tgroup(m, tree) {
+		if (m->areas.mm)	/* it may have exited */
+			mapped += get_mm_counter(m->areas.mm, MM_SHMEMPAGES);
+		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++) {
+			inode = maps_shmem(a) ? file_inode(a->file) : NULL;
+			if (inode && xa_insert(&seen, (unsigned long)inode / sizeof(*inode), inode,
+					       GFP_KERNEL_ACCOUNT) != -EBUSY)
+				pages += READ_ONCE(inode->i_blocks) >> (PAGE_SHIFT - 9);
+		}
+		cond_resched();
+	}
+	xa_destroy(&seen);
+	return mapped - min(mapped, pages);
+}
+
 u64 ctm_shared_bytes(struct ctm_process *p, struct task_struct *leader)
 {
 	struct ctm_tgroups tree;
@@ -104,8 +138,11 @@ u64 ctm_shared_bytes(struct ctm_process *p, struct task_struct *leader)
 	if (ctm_tgroups_get(&tree, p, leader))
 		return 0;
 	b = tree.n > 1 ? kvzalloc(sizeof(*b), GFP_KERNEL_ACCOUNT) : NULL;
-	if (b && !ctm_tgroups_areas(&tree, false))
-		search_members(&s, b);		/* an error leaves the estimate too low */
+	if (!ctm_tgroups_areas(&tree, false)) {
+		if (b)
+			search_members(&s, b);	/* an error leaves the estimate too low */
+		s.repeats += max(s.shmem_repeats, excess_shmem(&tree));
+	}
 	kvfree(b);
 	ctm_tgroups_put(&tree);
 	return s.repeats << PAGE_SHIFT;
