@@ -176,6 +176,9 @@ static int read_buffered_record(struct ctm_mig_dst *l)
 	}
 	if (!err && rec->len)
 		err = ctm_image_buf_read(l->order->image, &l->image_at, rec + 1, rec->len);
+	/* The buffer and the process count against the same memory limit. */
+	if (!err && l->order->restore)
+		ctm_image_buf_discard(l->order->image, l->image_at);
 	if (!err && rec->type == CTM_REC_RESULT)
 		handle_result(l, rec);
 	if (err)

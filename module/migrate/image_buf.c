@@ -19,6 +19,7 @@ struct ctm_image_buf {
 	struct kref ref;
 	struct file *file;
 	u64 len;
+	u64 freed;			/* bytes at the start that are gone */
 	u64 most;			/* byte limit for all buffers together; constant */
 	u64 due;			/* bytes of page data still expected */
 	kuid_t owner;
@@ -185,13 +186,27 @@ u64 ctm_image_buf_pages(const struct ctm_image_buf *s)
 
 bool ctm_image_buf_whole(const struct ctm_image_buf *s)
 {
-	return s->check.ended && !s->due;
+	return s->check.ended && !s->due && !s->freed;
+}
+
+void ctm_image_buf_discard(struct ctm_image_buf *s, u64 end)
+{
+	end = ALIGN_DOWN(end, SZ_2M);
+	if (end <= s->freed)
+		return;
+	s->freed = end;
+	shmem_truncate_range(file_inode(s->file), 0, end - 1);
+}
+
+static bool has_range(const struct ctm_image_buf *s, u64 at, size_t len)
+{
+	return at >= s->freed && len <= s->len - at;
 }
 
 int ctm_image_buf_read(struct ctm_image_buf *s, u64 *at, void *buf, size_t len)
 {
 	loff_t pos = *at;
-	ssize_t n = len <= s->len - *at ? kernel_read(s->file, buf, len, &pos) : -ENODATA;
+	ssize_t n = has_range(s, *at, len) ? kernel_read(s->file, buf, len, &pos) : -ENODATA;
 
 	if (n != len)
 		return n < 0 ? n : -EIO;
@@ -203,7 +218,7 @@ int ctm_image_buf_read_iter(struct ctm_image_buf *s, u64 *at, struct iov_iter *t
 {
 	size_t want = iov_iter_count(to);
 	loff_t pos = *at;
-	ssize_t n = want <= s->len - *at ? vfs_iter_read(s->file, to, &pos, 0) : -ENODATA;
+	ssize_t n = has_range(s, *at, want) ? vfs_iter_read(s->file, to, &pos, 0) : -ENODATA;
 
 	if (n != want)
 		return n < 0 ? n : -EFAULT;

@@ -97,6 +97,13 @@ u64 ctm_image_buf_share(const struct ctm_image_buf *s);
 bool ctm_image_buf_whole(const struct ctm_image_buf *s);
 
 /**
+ * ctm_image_buf_discard() - free the start of a buffer, which then is no longer whole
+ * @s: buffer whose only reader is the caller
+ * @end: the position up to which it has been read
+ */
+void ctm_image_buf_discard(struct ctm_image_buf *s, u64 end);
+
+/**
  * ctm_image_buf_read() - read from a buffer into kernel memory
  * @s: the buffer
  * @pos: the offset, which advances on success
