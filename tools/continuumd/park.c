@@ -557,8 +557,11 @@ void park_retain(const struct config *config)
 		work_on(node_id(config), may_stay, retain_all);
 }
 
-/* The home refuses until it has heard that the host accepts nothing, and both nodes may ask. */
-static void send_home(int device, __u64 gpid)
+/*
+ * The home refuses until it has heard that the host accepts nothing, and both nodes may ask.
+ * Return true if this call has migrated the process.
+ */
+static bool send_home(int device, __u64 gpid)
 {
 	char name[CONTINUUM_GPID_MAX];
 	struct ctm_migrate result = { 0 };
@@ -569,10 +572,10 @@ static void send_home(int device, __u64 gpid)
 	for (int i = 0; i < HOME_TRIES; i++, sleep(1)) {
 		if (continuum_info(device, gpid, &info) || info.host == info.home ||
 		    info.state == CTM_STATE_ENDED)
-			return;
+			return false;
 		error = continuum_migrate_as(device, gpid, "home", flags, &result);
 		if (!error)
-			return;
+			return true;
 		/* A call on a closed descriptor then restarts as after SIGSTOP, but the job lives. */
 		if (error == -EOPNOTSUPP && !(flags & CTM_MIGRATE_RESUME) &&
 		    !continuum_suspend(device, gpid, NULL)) {
@@ -585,6 +588,7 @@ static void send_home(int device, __u64 gpid)
 		continuum_resume(device, gpid, NULL);
 	log_error("process %s cannot go to its home: %s", continuum_gpid_print(gpid, name),
 		  result.reason);
+	return false;
 }
 
 static bool is_away(const struct ctm_info *p)
@@ -605,16 +609,21 @@ static bool is_guest_or_own(const struct list *list, const struct ctm_info *p, u
 	return is_away(p) && (p->host == node || can_be_parked(list, p, node, &owner));
 }
 
+/* A node runs only so many migrations at once, so repeat this for as long as any succeeds. */
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
+	uint64_t until = loop_now_ms() + LEAVE_MAX_MS;
 	const struct ctm_info *p = chosen->items;
+	size_t moved, left;
+	int status;
 
-	for (size_t i = 0; i < chosen->count; i++) {
-		if ((p[i].home == node && reboot_losses(device, &p[i], NULL)) || fork())
-			continue;
-		send_home(continuum_open(), p[i].gpid);
-		_exit(0);
-	}
+	do {
+		for (size_t i = 0; i < chosen->count; i++)
+			if ((p[i].home != node || !reboot_losses(device, &p[i], NULL)) && !fork())
+				_exit(!send_home(continuum_open(), p[i].gpid));
+		for (moved = 0, left = 0; wait(&status) > 0; left += !!status)
+			moved += !status;
+	} while (moved && left && loop_now_ms() < until);
 }
 
 /*
