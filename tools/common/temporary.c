@@ -24,7 +24,6 @@
 #define BACK_DIR	"/run/continuum/back"	/* has an empty file for each family */
 #define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
 #define DEPTH_MAX	32
-#define PLACES_MAX	256
 #define SAMPLE_MAX	15	/* lasting files of each directory, besides the newest */
 #define VISITS_MAX	4096	/* in the search for those that have left it */
 #define SLACK_S		2	/* the job runs before its mark is made */
@@ -42,7 +41,7 @@ struct search {
 	dev_t device;
 	char path[PATH_MAX];
 	/* for temporary_each() */
-	struct { unsigned long long device, inode; } places[PLACES_MAX];
+	struct { unsigned long long device, inode; } *places;
 	unsigned int place_count;
 	bool old;
 	struct temporary_limits left;
@@ -233,14 +232,19 @@ static void find_places(struct search *s)
 	struct stat st;
 
 	setfsuid((uid_t)user);
-	while (marks && s->place_count < PLACES_MAX && (e = readdir(marks))) {
+	while (marks && (e = readdir(marks))) {
 		char text[64] = "";
+		void *grown;
 
 		if (fstatat(dirfd(marks), e->d_name, &st, AT_SYMLINK_NOFOLLOW) ||
 		    st.st_uid != s->uid ||
 		    readlinkat(dirfd(marks), e->d_name, text, sizeof(text) - 1) < 0 ||
 		    sscanf(text, "%llu %llu", &device, &inode) != 2 || is_place(s, device, inode))
 			continue;
+		grown = reallocarray(s->places, s->place_count + 1, sizeof(*s->places));
+		if (!grown)
+			break;
+		s->places = grown;
 		s->places[s->place_count].device = device;
 		s->places[s->place_count++].inode = inode;
 	}
@@ -256,7 +260,7 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 
 	if (st->st_uid != s->uid)
 		return false;
-	all = all || is_place(s, st->st_dev, st->st_ino);
+	all = all || (S_ISDIR(st->st_mode) && is_place(s, st->st_dev, st->st_ino));
 	if (can_search(s, st) && search_directory(s, directory, name, depth + 1, all))
 		return true;
 	if (s->old ? !all || recent : !recent)
@@ -282,6 +286,7 @@ void temporary_each(const struct ctm_entry *job, const struct temporary_limits *
 	find_places(&s);
 	search_by_age(&s);
 	linked_free(s.linked);
+	free(s.places);
 }
 
 /* ---- a job's own files ---- */

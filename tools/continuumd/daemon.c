@@ -207,6 +207,7 @@ static void finish_terminating(void)
 	view_stop();
 	temporary_list(&daemon_state.config);
 	protect_finish();
+	notify("EXTEND_TIMEOUT_USEC=300000000");	/* the module writes the log of each job to disk */
 	if (away)
 		snprintf(error, sizeof(error), "%u of its processes on remote hosts %s on it (continuumctl drain --check)",
 			 away, away == 1 ? "depends" : "depend");

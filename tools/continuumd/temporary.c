@@ -34,9 +34,9 @@
 #define STORE_DIR	STATE_DIR "/temporary"
 #define LIST_DIR	STATE_DIR "/own-files"
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
-#define JOBS_MAX	16384
 #define TIMEOUTS_MAX	3		/* of searches for jobs that are being parked */
-#define LISTING_S	60		/* for all jobs of one user */
+#define LISTING_S	60		/* for all jobs of one user, */
+#define LISTING_ALL_S	300		/* unless an equal part of this is more */
 
 struct store_head {
 	uint64_t boot;
@@ -133,15 +133,22 @@ static int by_user_and_age(const void *a, const void *b)
 /* Return the living processes of this home, in that order.  The caller frees them. */
 static struct ctm_entry *find_jobs(const struct config *config, size_t *count)
 {
-	struct ctm_entry *jobs = calloc(JOBS_MAX, sizeof(*jobs));
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .serial = node_id(config), .count = JOBS_MAX,
-		.entries = (uintptr_t)jobs,
-	};
+	struct ctm_entry *jobs = NULL;
+	struct ctm_home arg;
+	__u32 room = 1;
 
 	*count = 0;
-	if (!jobs || rehome_call(-1, &arg))
-		return jobs;
+	do {			/* the module lists exit records too */
+		free(jobs);
+		room *= 4;
+		jobs = calloc(room, sizeof(*jobs));
+		arg = (struct ctm_home){
+			.op = CTM_HOME_DESCRIBE, .serial = node_id(config), .count = room,
+			.entries = (uintptr_t)jobs,
+		};
+		if (!jobs || rehome_call(-1, &arg))
+			return jobs;
+	} while (arg.count == room);
 	for (size_t i = 0; i < arg.count; i++) {
 		home_use_owner(&jobs[i]);
 		if (!jobs[i].end)
@@ -149,6 +156,15 @@ static struct ctm_entry *find_jobs(const struct config *config, size_t *count)
 	}
 	qsort(jobs, *count, sizeof(*jobs), by_user_and_age);
 	return jobs;
+}
+
+static unsigned int count_users(const struct ctm_entry *jobs, size_t count)
+{
+	unsigned int users = 0;
+
+	for (size_t i = 0; i < count; i++)
+		users += !i || jobs[i].uid != jobs[i - 1].uid;
+	return users;
 }
 
 /* ---- at the stop ---- */
@@ -226,11 +242,12 @@ void temporary_list(const struct config *config)
 {
 	size_t count;
 	struct ctm_entry *jobs = find_jobs(config, &count);
-	time_t until = 0;
+	time_t until = 0, part = LISTING_ALL_S / (count_users(jobs, count) ?: 1);
 
 	for (size_t i = 0; i < count; i++) {
 		if (!i || jobs[i].uid != jobs[i - 1].uid)
-			until = time(NULL) + LISTING_S;
+			until = time(NULL) + (part > LISTING_S ? part : LISTING_S);
+		ask_for_time();
 		if (!i || jobs[i].family != jobs[i - 1].family)
 			list_family(&jobs[i], time(NULL) < until);
 	}
@@ -270,12 +287,8 @@ void temporary_save(const struct config *config)
 {
 	size_t count;
 	struct ctm_entry *jobs = find_jobs(config, &count);
-	struct temporary_limits share;
-	unsigned int users = 0;
+	struct temporary_limits share = temporary_share(count_users(jobs, count));
 
-	for (size_t i = 0; i < count; i++)
-		users += !i || jobs[i].uid != jobs[i - 1].uid;
-	share = temporary_share(users);
 	for (job = jobs; job < jobs + count; job++)
 		if (job == jobs || job->uid != job[-1].uid)
 			save_user(&share);
