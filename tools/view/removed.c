@@ -67,6 +67,13 @@ void removed_prepare(void)
 	closedir(all);
 }
 
+uint64_t removed_floor(void)
+{
+	struct statvfs fs;
+
+	return statvfs(REMOVED_DIR, &fs) ? 0 : fs.f_bavail * fs.f_frsize / 8 * 7;
+}
+
 void removed_init(void)
 {
 	directory = open(REMOVED_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -173,15 +180,25 @@ static bool copy_contents(int to, int from)
 	return !put;
 }
 
-/* Half of the free space stays for the node's own records. Spare copies leave much more. */
-static bool save(int from, const char *name, bool spare)
+/* Half of the free space stays for the node's own records. */
+static bool has_room(int fd, uint64_t size, uint64_t floor)
+{
+	struct statvfs fs;
+
+	if (fstatvfs(fd, &fs) || fs.f_bavail * fs.f_frsize < size + (floor > size ? floor : size))
+		return false;
+	/* All servers do this at once, so take the room and look again. */
+	return !floor || (fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size) && errno != ENOSPC) ||
+	       (!fstatvfs(fd, &fs) && fs.f_bavail * fs.f_frsize >= floor);
+}
+
+static bool save(int from, const char *name, uint64_t floor)
 {
 	int fd = openat(directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, S_IRWXU);
-	struct statvfs fs;
 	struct stat st;
-	bool done = fd >= 0 && !fstat(from, &st) && !fstatvfs(fd, &fs);
+	bool done = fd >= 0 && !fstat(from, &st);
 
-	if (done && (uint64_t)st.st_size > fs.f_bavail * fs.f_frsize / (spare ? 16 : 2)) {
+	if (done && !has_room(fd, (uint64_t)st.st_size, floor)) {
 		errno = ENOSPC;
 		done = false;
 	}
@@ -195,13 +212,13 @@ static bool save(int from, const char *name, bool spare)
 	return done;
 }
 
-void removed_save(void)
+void removed_save(uint64_t floor)
 {
 	bool any = false;
 
 	setfsuid(geteuid());
 	for (unsigned int i = 0; i < pending_count; i++)
-		any |= save(pending[i].fd, pending[i].name, pending[i].spare);
+		any |= save(pending[i].fd, pending[i].name, pending[i].spare ? floor : 0);
 	if (any)
 		fsync(directory);
 }

@@ -57,6 +57,7 @@ static int mount_table;		/* reports changes by POLLPRI */
 static char *first_mounts;	/* from FRAME_MOUNTS, or NULL */
 static uint64_t mounts_due;	/* when to look at them, or 0 */
 static uint64_t stop_by;	/* 0 until the node stops */
+static uint64_t disk_floor;	/* from SERVICE_STOP */
 static uint32_t kernel_flags;	/* from its FUSE_INIT */
 
 /* ---- credentials ---- */
@@ -422,7 +423,7 @@ static _Noreturn void stop_serving(bool node_stops)
 		if (poll(&stream, 1, 100) > 0)
 			link_receive(&server.link, ignore_frame);
 	}
-	removed_save();
+	removed_save(disk_floor);
 	exit(0);
 }
 
@@ -440,6 +441,7 @@ static void read_news(void)
 		files_opened(message.node, message.since);
 	} else if (message.type == SERVICE_STOP) {
 		stop_by = now_ms() + UNLOCK_MS;
+		disk_floor = message.floor;
 	}
 }
 

@@ -318,7 +318,7 @@ void removed_init(void);
 /* Describe a removed file, or with @spare one that an update may replace. The caller frees this. */
 struct kept_file *removed_describe(const struct node *node, bool spare);
 /* Copy the files that have been described. The server exits afterwards. */
-void removed_save(void);
+void removed_save(uint64_t floor);	/* from removed_floor() */
 /* Open a copy with these open(2) flags, and remove it. Gives an fd or -errno. */
 int removed_open(const struct kept_file *copy, int flags);
 void removed_discard(const struct kept_file *copy);

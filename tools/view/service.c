@@ -405,7 +405,7 @@ static void open_view(const struct view_msg *request, int keeper)
 
 static void begin_stop(void)
 {
-	const struct service_msg message = { .type = SERVICE_STOP };
+	const struct service_msg message = { .type = SERVICE_STOP, .floor = removed_floor() };
 
 	if (service.stop_by)
 		return;

@@ -26,6 +26,7 @@ enum service_type {
 /**
  * struct service_msg - a message between the service and a file server
  * @type: enum service_type
+ * @floor: in SERVICE_STOP: the result of removed_floor()
  * @error: in the reply to SERVICE_GUARD: 0 or a positive errno
  * @node: the server's node id of the file
  * @since: in SERVICE_OPENED to the server: now_ms() when the process began to wait
@@ -33,6 +34,7 @@ enum service_type {
 struct service_msg {
 	uint32_t type;
 	uint32_t error;
+	uint64_t floor;
 	uint64_t node;
 	uint64_t since;
 };
@@ -68,5 +70,7 @@ void estate_send(uint64_t gpid, int keeper);
 
 /* Make the directory of removed.c, and delete the copies in it that nobody has claimed. */
 void removed_prepare(void);
+/* Return the free bytes that the spare copies of all servers must leave, if the node stops now. */
+uint64_t removed_floor(void);
 
 #endif /* VIEW_SERVICE_H */
