@@ -215,6 +215,10 @@ static int find_writers(struct ctm_homefs *arg)
 	if (!f)
 		return -EBADF;
 	arg->state = inode_is_open_for_write(file_inode(f)) ? CTM_HOMEFS_WRITERS : 0;
+	arg->handle = max(atomic_read(&file_inode(f)->i_writecount), 0);
+	/* On an overlay, a writer may count in either inode or in both. */
+	if (ctm_homefs_inode(f) != file_inode(f))
+		arg->handle += max(atomic_read(&ctm_homefs_inode(f)->i_writecount), 0);
 	fput(f);
 	return 0;
 }

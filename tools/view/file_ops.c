@@ -245,14 +245,14 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	struct file *file = file_of(info->fh);
 	int fd = fd_or_reply(req, info);
 	long put = -EIO;
-	bool conflict;
+	uint64_t began;
 
 	(void)id;
 	if (fd < 0)
 		return;
 	match_flags(fd, info->writepage ? 0 : info->flags);
-	conflict = files_conflict(file->node);
-	if (info->writepage && conflict)
+	began = files_begin_write(file->node);
+	if (info->writepage && files_conflict(file->node))
 		log_warning(
 			"process %s: \"%s\" was changed at home while the process had it mapped and could not be reached",
 			server.job, file->node->name ?: "?");
@@ -260,6 +260,7 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 		put = append_data(req, fd, data, size, offset);
 	else
 		put = write_data(fd, data, size, offset, info->writepage);
+	files_end_write(file->node, began);
 	/* NFS reports a full disk or quota only now. */
 	if (close(fd) && put >= 0)
 		put = -errno;
@@ -271,8 +272,6 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 		reply_result(req, put);
 		return;
 	}
-	if (!conflict)
-		files_note_own_write(file->node);
 	file_set_dirty(file, true);
 	if (!info->writepage && (file_bypasses_cache(file) || info->flags & O_DIRECT))
 		files_hint(file->node, PAGES_BYPASS);

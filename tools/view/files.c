@@ -22,6 +22,7 @@
 
 #define RACY_NS		20000000 /* two changes within this time can get the same time stamp */
 #define SEMAPHORES	"/dev/shm/sem."
+#define QUICK_WRITE_MS	100
 #define OPENING_MS	1000
 #define MISSED_MS	9000	/* the service no longer holds up an opener after this time */
 
@@ -268,16 +269,22 @@ bool files_conflict(struct node *node)
 	struct stat st;
 
 	server_catch_up();
-	return node->waiting && now_ms() - node->checking_since >= MISSED_MS &&
+	return node->writer_waits && now_ms() - node->checking_since >= MISSED_MS &&
 	       !fstat(node->fd, &st) && !is_same_time(node->ctime, st.st_ctim);
 }
 
-/* A program that has only read the file must not make the job's second write a conflict. */
-void files_note_own_write(struct node *node)
+uint64_t files_begin_write(struct node *node)
+{
+	return !files_conflict(node) && node->writer_waits && !(other_users(node) & FRAME_F_WRITTEN) ?
+	       now_ms() : 0;
+}
+
+/* During a slow write, another program may have come and gone. */
+void files_end_write(struct node *node, uint64_t began)
 {
 	struct stat st;
 
-	if (!node->waiting || other_users(node) & FRAME_F_WRITTEN || fstat(node->fd, &st))
+	if (!began || fstat(node->fd, &st) || now_ms() - began > QUICK_WRITE_MS)
 		return;
 	node->stale = true;
 	node->ctime = st.st_ctim;
@@ -302,7 +309,16 @@ static void release_opener(uint64_t id)
 	send_with_fd(server.news, &message, sizeof(message), -1);
 }
 
-void files_opened(uint64_t id, uint64_t since)
+static uint64_t count_writers(const struct node *node)
+{
+	uint64_t count = 0;
+
+	for (const struct file *file = node->files; file; file = file->next)
+		count += file->record.handle && (file->record.flags & O_ACCMODE) != O_RDONLY;
+	return count;
+}
+
+void files_opened(uint64_t id, uint64_t since, uint64_t writers)
 {
 	struct node *node = node_of(id);
 
@@ -310,6 +326,7 @@ void files_opened(uint64_t id, uint64_t since)
 		release_opener(id);
 		return;
 	}
+	node->writer_waits |= writers > count_writers(node);
 	node->opened_until = now_ms() + OPENING_MS;
 	node->alone = false;
 	kept_withdraw(node);
@@ -327,6 +344,7 @@ void files_checked(uint64_t id)
 
 	if (!node || !node->unchecked || --node->unchecked)
 		return;
+	node->writer_waits = false;
 	for (; node->waiting; node->waiting--)
 		release_opener(id);
 	node_put(node, 1);

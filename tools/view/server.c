@@ -438,7 +438,7 @@ static void read_news(void)
 	} else if (message.type == SERVICE_STREAM && fd >= 0) {
 		link_attach(&server.link, fd, server.link.received ? 0 : FRAME_F_FRESH);
 	} else if (message.type == SERVICE_OPENED) {
-		files_opened(message.node, message.since);
+		files_opened(message.node, message.since, message.writers);
 	} else if (message.type == SERVICE_STOP) {
 		stop_by = now_ms() + UNLOCK_MS;
 		disk_floor = message.floor;

@@ -61,7 +61,8 @@
  * @alone: it had no other user at the last look, and its guard has reported none since
  * @opened_until: until then, assume that another process is about to have it open
  * @unchecked: FRAME_CHECKs that are unanswered
- * @checking_since: when the oldest of them was due
+ * @writer_waits: one of the processes that wait for the answers may write to the file
+ * @checking_since: when the oldest check was due
  * @waiting: how many of them hold up a process
  * @kept: an earlier server's copy of it, until its file is open again; or NULL
  * @copied: the relay has a copy of it
@@ -88,6 +89,7 @@ struct node {
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	unsigned int unchecked;
+	bool writer_waits;
 	uint64_t checking_since;
 	unsigned int waiting;
 	struct kept_file *kept;
@@ -269,10 +271,11 @@ enum page_use {
 void files_hint(struct node *node, enum page_use use);
 /* Has another process changed the file while the host could not be asked about its mappings? */
 bool files_conflict(struct node *node);
+/* These enclose a write of the job, so that it does not pass for such a change. */
+uint64_t files_begin_write(struct node *node);
+void files_end_write(struct node *node, uint64_t began);
 /* Ask the relay whether the job maps a file that another process waits to open. */
-void files_opened(uint64_t node, uint64_t since);
-/* The job has written to the file, which had no conflict before that. */
-void files_note_own_write(struct node *node);
+void files_opened(uint64_t node, uint64_t since, uint64_t writers);
 void files_checked(uint64_t node);
 /* Look for other users of the files whose pages the host caches. Return false if there are none. */
 bool files_poll(void);

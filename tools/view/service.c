@@ -40,6 +40,7 @@
 #include "service.h"
 
 #define GUARD_MS	10000
+#define NOTICES_SURE	16	/* with more unanswered, the socket may have no room for a writer's */
 #define GUARDS_MAX	16384	/* for each user */
 #define STOP_MS		14000	/* the servers write their files to disk */
 #define SYNCED_MS	5000	/* and get this much more once the disks have been written */
@@ -225,6 +226,7 @@ static void take_opener(const struct fanotify_event_metadata *event)
 	for (struct guard *guard = NULL; (guard = next_guard(st.st_dev, st.st_ino, guard)); ) {
 		struct service_msg message = {
 			.type = SERVICE_OPENED, .node = guard->by_node.key, .since = now_ms(),
+			.writers = guard->asked - guard->answered < NOTICES_SURE ? users.handle : UINT64_MAX,
 		};
 
 		if (guard->server->pid == event->pid || (guard->writers_only && !users.state) ||

@@ -30,13 +30,14 @@ enum service_type {
  * @error: in the reply to SERVICE_GUARD: 0 or a positive errno
  * @node: the server's node id of the file
  * @since: in SERVICE_OPENED to the server: now_ms() when the process began to wait
+ * @writers: likewise: the file's writers then, including the job and that process
  */
 struct service_msg {
 	uint32_t type;
 	uint32_t error;
 	uint64_t floor;
 	uint64_t node;
-	uint64_t since;
+	uint64_t since, writers;
 };
 
 /**

@@ -2400,7 +2400,8 @@ struct ctm_serve {
  *	for which neither this table descriptor nor a later one was used with PUT or GET.
  * @CTM_HOMEFS_USERS: On a table. Sets in state CTM_HOMEFS_READERS and CTM_HOMEFS_WRITERS if the
  *	inode of handle is open in those ways outside the table. On a listener, it sets
- *	CTM_HOMEFS_WRITERS if the file fd is open for writing, or is being opened so.
+ *	CTM_HOMEFS_WRITERS if the file fd is open for writing, or is being opened so, and handle to
+ *	at least the number of these writers.
  * @CTM_HOMEFS_LOCK: On a table. Like F_SETLK on handle, or with CTM_HOMEFS_TEST like F_GETLK, for
  *	the member whose pid in the capsule is pid. A holder outside the job is reported as pid 0,
  *	an open file description as -1. With CTM_HOMEFS_WAIT it is like F_SETLKW. With
