@@ -84,7 +84,63 @@ stops_during_checkpoint() {
 	home_finds 'n1 running' && stop
 }
 
+# ThreadSanitizer reserves that much.
+test_vast_area() {
+	scale_job 'm = mmap.mmap(-1, 17 << 40, mmap.MAP_PRIVATE | 0x4000); m[0] = m[-1] = 7' pass \
+		'assert m[0] == m[-1] == 7' && keep && put_down && bring_back n1 && move n2 && stop
+}
+
+test_mapped_often() {
+	scale_job 'fd = os.memfd_create("window"); os.write(fd, b"x" * (16 << 20))
+ms = [mmap.mmap(fd, 0, mmap.MAP_SHARED | mmap.MAP_POPULATE) for _ in range(40)]' pass \
+		'ms[0][5] = 7; assert ms[-1][5] == 7' && move n2 && stop
+}
+
+test_restore_near_limit() {
+	scale_job 'm = mmap.mmap(-1, 48 << 20); m[::4096] = b"x" * 12288' pass 'assert m[-4096] == 120' &&
+		keep && put_down && limited_cgroup memory.max=90M memory.swap.max=0 &&
+		GPID=$(in_cgroup "$ctl" restore -d "$IMAGE") && stop
+}
+
+test_many_clients() {
+	local ports status=0 client
+
+	ports=$(on n1 sysctl -n net.ipv4.ip_local_port_range) || return
+	on n2 python3 -c 'import socket, time
+cs = []
+while len(cs) < 600:
+	try: cs.append(socket.create_connection(("n1", 7311)))
+	except ConnectionRefusedError: time.sleep(0.5)
+cs[0].recv(1)' &
+	client=$!
+	scale_job 'import socket; s = socket.create_server(("", 7311), backlog=600)
+cs = [s.accept()[0] for _ in range(600)]' pass pass && keep && put_down &&
+		on n1 sysctl -qw net.ipv4.ip_local_port_range='40000 40999' && bring_back n1 && stop || status=1
+	kill $client
+	on n1 sysctl -qw net.ipv4.ip_local_port_range="$ports" && return $status
+}
+
+# n2 has more guests of one user than it can send at once, and no node accepts them before its stop.
+test_many_guests() {
+	local all status=0
+
+	needs_disks && all=$(as n1 sh -ec 'for i in $(seq 40); do "$0" run -d --to n2 sleep 3000; done' "$ctl") &&
+		ctl n1 set accept off && lab net n2 delay 100ms || return
+	[ "${NODES[-1]}" = n2 ] || ctl n3 set accept off
+	protect_sets n2 'drain_seconds = 1' lab reboot n2 || status=1
+	lab net n2 heal && booted n2 && ctl n1 set accept on && ctl "${NODES[-1]}" set accept on || return
+	[ "$(ctl n1 ps | grep -c 'running  *n1 ')" = "$(wc -l <<<"$all")" ] ||
+		{ status=1; ctl n1 ps -a | tail -n 12; on n2 tail /var/log/continuum/continuumd.log; }
+	sweep
+	return $status
+}
+
 scale_tests() {
+	add -          "scale: an area of 17 TiB" test_vast_area
+	add debug      "scale: shared memory is mapped forty times" test_mapped_often
+	add debug      "scale: shared memory is restored near the memory limit" test_restore_near_limit
+	add -          "scale: more clients than ports are restored" test_many_clients
+	add slow       "scale: forty guests outlive their host" test_many_guests
 	add slow       "scale: 4,000 open files" test_scale files
 	add slow       "scale: 160 threads read past the cache" test_scale readers direct
 	add wide,debug "scale: 160 threads read through the cache" test_scale readers cached
@@ -93,6 +149,6 @@ scale_tests() {
 	add slow       "scale: a mapped file is written during a slow fsync" test_slow_sync
 	add wide,debug "scale: a mapping that is larger than the memory" test_overcommitted
 	add slow       "scale: a slow restore does not advance the clocks" test_slow_restore
-	add slow       "scale: a protected job fills its quota" protect_sets n1 'protect_user_max = 62M' folds_within_quota
+	add slow       "scale: a protected job fills its quota" protect_sets n1 'protect_user_max = 84M' folds_within_quota
 	add slow       "scale: a node reboots during a slow checkpoint" with_slow_disk 350000 stops_during_checkpoint
 }
