@@ -285,6 +285,7 @@ static int fill_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file 
 		r->u[2] += now_of(c->leader, r->u[0]);
 	else if (!err)
 		r->u[2] = ctm_from_head(c, r->u[2]);
+	ctm_limit_timer(&r->u[2], &r->u[1]);
 	return err;
 }
 

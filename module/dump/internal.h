@@ -1098,6 +1098,15 @@ static inline u64 ctm_from_head(const struct ctm_dump *c, u64 left)
 	return left ? left + (ktime_get_ns() - ctm_state(c)->head_ns) : 0;
 }
 
+#define CTM_DEADLINE_MAX ((1ll << 62) - 1)	/* the latest that an image can hold: 146 years */
+
+/* Programs say "never" with the largest time that there is. */
+static inline void ctm_limit_timer(u64 *value, u64 *interval)
+{
+	*value = min_t(u64, *value, CTM_DEADLINE_MAX);
+	*interval = min_t(u64, *interval, CTM_DEADLINE_MAX);
+}
+
 /**
  * ctm_fail() - store an error message in c->why
  * @c: dump

@@ -211,8 +211,6 @@ static u64 original_syscall(enum ctm_restart kind, const struct ctm_regs *r)
 	}
 }
 
-#define DEADLINE_MAX	((1ll << 62) - 1)	/* the latest that an image can hold: 146 years */
-
 /* A poll(2) that does not wait has the deadline 0, and "sleep infinity" has KTIME_MAX. */
 static void set_deadline(struct ctm_land_thread *w, u32 clock, s64 host_ns, struct task_struct *t)
 {
@@ -220,12 +218,12 @@ static void set_deadline(struct ctm_land_thread *w, u32 clock, s64 host_ns, stru
 
 	ctm_clock_offsets(t, &mono, &boot);
 	w->restart_clock = clock;
-	w->deadline_ns = min(host_ns, DEADLINE_MAX);
+	w->deadline_ns = min(host_ns, CTM_DEADLINE_MAX);
 	if (clock == CLOCK_MONOTONIC)
 		w->deadline_ns += mono;
 	else if (clock == CLOCK_BOOTTIME)
 		w->deadline_ns += boot;
-	w->deadline_ns = clamp(w->deadline_ns, 0ll, DEADLINE_MAX);
+	w->deadline_ns = clamp(w->deadline_ns, 0ll, CTM_DEADLINE_MAX);
 }
 
 static int dump_restart_block(struct ctm_dump *c, struct task_struct *t,

@@ -305,6 +305,7 @@ static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runti
 	default:
 		r->value = cpu_timer_left(tmr, runtime, &missed);
 	}
+	ctm_limit_timer(&r->value, &r->interval);
 	r->overrun = clamp_t(s64, tmr->it_overrun_last, 0, S32_MAX);
 	to->overrun = clamp_t(s64, tmr->it_overrun + missed, 0, S32_MAX);
 }
@@ -321,6 +322,8 @@ static int read_all_timers(struct ctm_dump *c, struct ctm_timer_snap *snap)
 	ctm_cpu_times(c->leader, &user, &all, &runtime);
 	read_itimers(c->leader, &snap->it, user, all);
 	snap->it.it[ITIMER_REAL].value = ctm_from_head(c, snap->it.it[ITIMER_REAL].value);
+	for (int i = 0; i < ARRAY_SIZE(snap->it.it); i++)
+		ctm_limit_timer(&snap->it.it[i].value, &snap->it.it[i].interval);
 	snap->n = 0;
 	ctm_for_each_timer(tmr, c->leader->signal) {
 		if (snap->n == snap->room)
