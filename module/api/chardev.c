@@ -634,7 +634,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_FILE,	ctm_land_file,	fd,		call_land_file),
 	CALL(CTM_IOC_LAND_FAIL,	ctm_land_fail,	reason,		call_land_fail),
 	CALL(CTM_IOC_LAND_USAGE, ctm_land_usage, step,		call_land_usage),
-	CALL(CTM_IOC_LAND_TIMER, ctm_land_timer, pad,		call_land_timer),
+	CALL(CTM_IOC_LAND_TIMER, ctm_land_timer, next,		call_land_timer),
 	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name),
 	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket),
 	CALL(CTM_IOC_LAND_EPOLL, ctm_land_epoll, pad,		call_land_epoll),

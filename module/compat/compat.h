@@ -305,6 +305,18 @@ static inline u64 ctm_cap_u64(kernel_cap_t c)
 #define ctm_timer_queued(tmr)	((tmr)->it_requeue_pending & 1)
 #endif
 
+/*
+ * "posix-timers: Ensure timer ID search-loop limit is valid" (6.5, 6.1.42) named this field. It
+ * became an atomic_t in 6.15.
+ */
+static inline void ctm_set_next_timer_id(u32 id)
+{
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 1, 42)
+	BUILD_BUG_ON(sizeof(current->signal->next_posix_timer_id) != sizeof(id));
+	WRITE_ONCE(*(u32 *)&current->signal->next_posix_timer_id, id);
+#endif
+}
+
 /* "posix-timers: Embed sigqueue in struct k_itimer" (6.13) */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 13, 0)
 #define ctm_timer_info(tmr)	(&(tmr)->sigq.info)

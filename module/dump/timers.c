@@ -438,8 +438,12 @@ int ctm_timer_complete(const struct ctm_land_timer *arg)
 	int err = -EINVAL;
 	s64 mono, boot;
 
-	if (arg->due > S64_MAX || arg->overrun < -1 || arg->last < 0 || arg->pad)
+	if (arg->due > S64_MAX || arg->overrun < -1 || arg->last < 0 || arg->next > S32_MAX)
 		return -EINVAL;
+	if (arg->next) {
+		ctm_set_next_timer_id(arg->next);
+		return 0;
+	}
 	ctm_clock_offsets(current, &mono, &boot);
 	h = ctm_lock_sighand(current, &flags);
 	ctm_for_each_timer(tmr, current->signal) {

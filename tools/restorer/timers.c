@@ -12,6 +12,7 @@
 
 #define NS		1000000000ull
 #define ID_TRIES	100000
+#define ID_FEW		100	/* the module skips to a higher id */
 #define SI_TIMER	(-2)
 #define SIGEV_NONE	1
 
@@ -108,8 +109,11 @@ static long timer_make(const struct ctm_rec_posix_timer *t, __s32 *id)
 /* If the kernel cannot @choose ids, it counts upwards.  Delete timers until the id matches. */
 static void timer_make_at(struct restore *r, const struct ctm_rec_posix_timer *t, bool choose)
 {
+	struct ctm_land_timer skip = { .size = sizeof(skip), .next = t->id };
 	__s32 id = t->id;
 
+	if (!choose && id > ID_FEW)
+		SYS(ioctl, r->dev, CTM_IOC_LAND_TIMER, &skip);
 	for (int tries = 0; tries < ID_TRIES; tries++) {
 		restore_must(r, timer_make(t, &id), "timer %d", t->id);
 		if (id == t->id)

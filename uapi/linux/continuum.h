@@ -1653,7 +1653,7 @@ struct ctm_land_usage {
  * @due: 0, or the next expiry of a periodic timer whose signal is pending, in ns of its clock.
  *       For a relative timer on CLOCK_REALTIME that clock is CLOCK_MONOTONIC
  * @overrun: with @due: the expiries before it, minus one
- * @pad: must be 0
+ * @next: if not 0, the call only makes this the id of the caller's next timer
  *
  * EAGAIN means that the timer is firing, or with @due that it has not fired yet.
  */
@@ -1664,7 +1664,7 @@ struct ctm_land_timer {
 	__s32 last;
 	__u64 due;
 	__s32 overrun;
-	__u32 pad;
+	__u32 next;
 };
 
 /**
