@@ -549,7 +549,9 @@ int ctm_sock_make_room(struct sock *sk)
 	s64 both = (s64)READ_ONCE(limits->sysctl_tcp_rmem[2]) +
 		   READ_ONCE(limits->sysctl_tcp_wmem[2]);
 
-	if (sk->sk_type != SOCK_STREAM || sk->sk_protocol != IPPROTO_TCP)
+	if (sk->sk_family == AF_UNIX)
+		both = READ_ONCE(sk->sk_sndbuf);
+	else if (sk->sk_type != SOCK_STREAM || sk->sk_protocol != IPPROTO_TCP)
 		return -EINVAL;
 	lock_sock(sk);
 	sk->sk_userlocks |= SOCK_SNDBUF_LOCK;

@@ -63,13 +63,15 @@ static void send_message(struct restore *r, int fd, struct unix_name *to, const 
 
 /*
  * Socket space is accounted by kernel buffer size, and the program may have written the data in
- * different portions.  Raise the send buffer to its maximum while writing.
+ * different portions.  Raise the send buffer beyond its maximum while writing.
  */
 static void sock_write(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
 {
+	struct ctm_land_socket room = { .size = sizeof(room), .flags = CTM_LAND_SOCKET_ROOM, .fd = fd };
 	int bytes = buffer_get(r, fd, SO_SNDBUF);
 
 	buffer_set(r, fd, SO_SNDBUF, SNDBUF_MOST);
+	SYS(ioctl, r->dev, CTM_IOC_LAND_SOCKET, &room);
 	send_message(r, fd, to, rec);
 	buffer_set(r, fd, SO_SNDBUF, bytes);
 }

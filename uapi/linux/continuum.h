@@ -1703,7 +1703,8 @@ struct ctm_land_name {
  * that has a name keeps it. A PID that is not of the caller's user counts as one that is missing.
  *
  * With CTM_LAND_SOCKET_ROOM, @fd is a TCP socket and the other fields are ignored. Its send buffer
- * gets room for as much as the kernel lets the two ends of any connection hold.
+ * gets room for as much as the kernel lets the two ends of any connection hold. That of a unix
+ * socket grows by a quarter.
  *
  * The call fails with EBADF, ENOMEM, ESRCH (no such sender) or EINVAL.
  */
