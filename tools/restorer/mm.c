@@ -495,6 +495,11 @@ static void area_close(struct restore *r, const struct area *a)
 	if (!a->locked)
 		return;
 	ret = SYS(mlock2, a->start, area_len(a), a->onfault ? MLOCK_ONFAULT : 0);
+	/* Pages beyond the end of a file fail like this. The second call checks the limit. */
+	if (ret == -ENOMEM && !a->onfault && !SYS(mlock2, a->start, area_len(a), MLOCK_ONFAULT)) {
+		SYS(mlock2, a->start, area_len(a), 0);
+		return;
+	}
 	/* Inaccessible memory cannot be populated, but mlock2() still marks it as locked. */
 	if (ret != -ENOMEM || (!a->guard && a->prot & PROT_READ))
 		restore_must(r, ret, "memory at %llx: mlock", a->start);
