@@ -116,7 +116,7 @@ cs[0].recv(1)' &
 	scale_job 'import socket; s = socket.create_server(("", 7311), backlog=600)
 cs = [s.accept()[0] for _ in range(600)]' pass pass && keep && put_down &&
 		on n1 sysctl -qw net.ipv4.ip_local_port_range='40000 40999' && bring_back n1 && stop || status=1
-	kill $client
+	kill $client 2>/dev/null
 	on n1 sysctl -qw net.ipv4.ip_local_port_range="$ports" && return $status
 }
 
@@ -135,7 +135,27 @@ test_many_guests() {
 	return $status
 }
 
+# test_extreme BEFORE AFTER: the state that BEFORE makes survives a restore and a migration.
+test_extreme() {
+	scale_job "import ctypes as c, socket; L = c.CDLL(None); $1" pass "$2" && keep && put_down &&
+		bring_back n1 && move n2 && stop
+}
+
 scale_tests() {
+	add debug      "scale: a timer with a high id" test_extreme 't = c.c_void_p()
+for _ in range(100001): L.timer_create(1, None, c.byref(t)); L.timer_delete(t)
+L.timer_create(1, None, c.byref(t))' 'assert L.timer_delete(t) == 0'
+	add wide       "scale: timers that never expire" test_extreme 't = c.c_void_p(); fd = L.timerfd_create(0, 0)
+v = (c.c_long * 4)(0, 0, 2**63 - 1, 0); L.timer_create(0, None, c.byref(t))
+assert L.timerfd_settime(fd, 3, v, None) == L.timer_settime(t, 0, v, None) == L.setitimer(0, v, None) == 0' \
+		'for get, of in (L.timerfd_gettime, fd), (L.timer_gettime, t), (L.getitimer, 0): assert not get(of, v) and v[2] > 1e9'
+	add debug      "scale: a full unix socket of the largest size" test_extreme 'a, b = socket.socketpair()
+a.setsockopt(1, socket.SO_SNDBUF, 1 << 24); size = a.getsockopt(1, socket.SO_SNDBUF)
+sent = a.send(bytes(1 << 24), socket.MSG_DONTWAIT)' \
+		'assert len(b.recv(1 << 24)) == sent and a.getsockopt(1, socket.SO_SNDBUF) == size'
+	add -          "scale: a locked mapping beyond its file" test_extreme 'fd = os.memfd_create("x")
+os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
+		'assert open("/proc/self/status").read().split("VmLck:")[1].split()[0] == "32"'
 	add -          "scale: an area of 17 TiB" test_vast_area
 	add debug      "scale: shared memory is mapped forty times" test_mapped_often
 	add debug      "scale: shared memory is restored near the memory limit" test_restore_near_limit
