@@ -194,6 +194,7 @@ static int run_trace(struct viewer *v, uint64_t gpid, int64_t until_ms)
 		fputs("tracing\n", stderr);
 		error = watch_ring(v, ring, until_ms);
 	}
+	trace_bpf__detach(skeleton);	/* or the histograms would change while they are printed */
 	if (!error)
 		show_all(v, skeleton);
 	ring_buffer__free(ring);
