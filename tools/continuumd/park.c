@@ -780,7 +780,7 @@ bool park_all(const struct config *config, bool shutdown)
 	const struct ctm_info *p;
 	bool *chosen, moving = false;
 	size_t count = 0;
-	int device;
+	int device, lock;
 
 	configuration = config;
 	shuts_down = shutdown;
@@ -801,8 +801,10 @@ bool park_all(const struct config *config, bool shutdown)
 	if (count && (device = start_worker()) >= 0) {
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));
-		flock(open(PARKING_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX);
+		lock = open(PARKING_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+		flock(lock, LOCK_EX);
 		park_fairly(device, &list, chosen);
+		close(lock);	/* the children of send_away() outlive this worker */
 		for (size_t i = 0; i < list.count; i++)
 			release_retained(device, p[i].gpid);
 		_exit(0);
