@@ -49,8 +49,7 @@
 #define SAVE_TRIES	3
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
-#define LEAVE_MAX_MS	(15 * 60000)	/* systemd forces a reboot after 30 minutes */
-#define BUSY_MAX_MS	(10 * 60000)	/* for all jobs that a checkpoint keeps busy */
+#define WAITS_MAX_MS	(15 * 60000)	/* in all; systemd forces a reboot after 30 minutes */
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
@@ -59,6 +58,7 @@ static const struct config *configuration;
 static pid_t worker, daemon_pid;
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t parking_since;
+static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
 static bool shuts_down;		/* a process that is not parked is lost */
 
 bool park_is_busy(void)
@@ -288,7 +288,7 @@ static void restore_files(__u64 gpid, const char *name)
 /* The processes that were found migrating away, and the time that they have for it. */
 static struct {
 	struct list seen;
-	uint64_t since, until;
+	uint64_t until;
 	bool any;
 } leaving;
 
@@ -296,7 +296,7 @@ bool park_awaits_migration(void)
 {
 	uint64_t now = loop_now_ms();
 
-	return leaving.any && now < leaving.until && now < leaving.since + LEAVE_MAX_MS;
+	return leaving.any && now < leaving.until && now < waits_end;
 }
 
 /* This node will be fenced, but no survivor may restart the process from an older checkpoint. */
@@ -612,18 +612,18 @@ static bool is_guest_or_own(const struct list *list, const struct ctm_info *p, u
 /* A node runs only so many migrations at once, so repeat this for as long as any succeeds. */
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
-	uint64_t until = loop_now_ms() + LEAVE_MAX_MS;
 	const struct ctm_info *p = chosen->items;
 	size_t moved, left;
 	int status;
 
+	alarm(WAITS_MAX_MS / 1000);	/* migrations that are under way go on */
 	do {
 		for (size_t i = 0; i < chosen->count; i++)
 			if ((p[i].home != node || !reboot_losses(device, &p[i], NULL)) && !fork())
 				_exit(!send_home(continuum_open(), p[i].gpid));
 		for (moved = 0, left = 0; wait(&status) > 0; left += !!status)
 			moved += !status;
-	} while (moved && left && loop_now_ms() < until);
+	} while (moved && left);
 }
 
 /*
@@ -632,6 +632,7 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
  */
 void park_gather(const struct config *config)
 {
+	waits_end = loop_now_ms() + WAITS_MAX_MS;
 	work_on(node_id(config), node_has_takers() ? is_guest : is_guest_or_own, send_all_home);
 }
 
@@ -679,7 +680,7 @@ static bool repeat_busy(struct turn *turns, const struct list *list)
 	bool any = false;
 
 	for (size_t i = 0; i < list->count; i++)
-		any |= turns[i].due = turns[i].busy_at && turns[i].busy_at - parking_since < BUSY_MAX_MS &&
+		any |= turns[i].due = turns[i].busy_at && turns[i].busy_at < waits_end &&
 				      turns[i].busy_at - parking_since < p[i].rss / LEAVE_RATE;
 	return any;
 }
@@ -753,7 +754,6 @@ static bool note_leaving(const struct ctm_info *p)
 	if (p->state != CTM_STATE_MOVING)
 		return false;
 	leaving.any = true;
-	leaving.since = leaving.since ?: now;
 	if (is_new(&leaving.seen, p->gpid)) {
 		leaving.until = now + less(leaving.until, now) + p->rss / LEAVE_RATE;
 		log_info("waiting for the migration of process %s",
