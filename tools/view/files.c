@@ -302,9 +302,9 @@ static void send_check(struct node *node, uint16_t flags)
 	}
 }
 
-static void release_opener(uint64_t id)
+static void release_openers(uint64_t id, uint64_t count)
 {
-	const struct service_msg message = { .type = SERVICE_OPENED, .node = id };
+	const struct service_msg message = { .type = SERVICE_OPENED, .node = id, .count = count };
 
 	send_with_fd(server.news, &message, sizeof(message), -1);
 }
@@ -323,7 +323,7 @@ void files_opened(uint64_t id, uint64_t since, uint64_t writers)
 	struct node *node = node_of(id);
 
 	if (!node || !node->guard) {
-		release_opener(id);
+		release_openers(id, 1);
 		return;
 	}
 	node->writer_waits |= writers > count_writers(node);
@@ -345,8 +345,9 @@ void files_checked(uint64_t id)
 	if (!node || !node->unchecked || --node->unchecked)
 		return;
 	node->writer_waits = false;
-	for (; node->waiting; node->waiting--)
-		release_opener(id);
+	if (node->waiting)
+		release_openers(id, node->waiting);
+	node->waiting = 0;
 	node_put(node, 1);
 }
 

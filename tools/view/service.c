@@ -14,14 +14,17 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/fanotify.h>
+#include <sys/ioctl.h>
 #include <sys/ipc.h>
 #include <sys/mount.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -40,8 +43,9 @@
 #include "service.h"
 
 #define GUARD_MS	10000
-#define NOTICES_SURE	16	/* with more unanswered, the socket may have no room for a writer's */
 #define GUARDS_MAX	16384	/* for each user */
+#define NEWS_CROWDED	(128 << 10)	/* unread bytes from which notices are merged */
+#define NEWS_ROOM	(GUARDS_MAX * 2048)	/* doubled, it holds three more notices for each guard */
 #define STOP_MS		14000	/* the servers write their files to disk */
 #define SYNCED_MS	5000	/* and get this much more once the disks have been written */
 
@@ -69,6 +73,9 @@ struct guard {
 	unsigned int limit_ms;
 	uint64_t asked, answered;	/* numbers of SERVICE_OPENED messages */
 	uint64_t due;			/* when the oldest unanswered one is given up */
+	uint64_t writers;		/* in the last one */
+	bool has_risen;			/* @writers has, since the socket became crowded */
+	uint64_t deferred_since;	/* the oldest open that is not yet reported, or 0 */
 };
 
 /* A process that waits to open a guarded file. */
@@ -211,6 +218,38 @@ static void release_openers(void)
 	}
 }
 
+static void send_notice(struct guard *guard)
+{
+	struct service_msg message = {
+		.type = SERVICE_OPENED, .node = guard->by_node.key,
+		.since = guard->deferred_since, .writers = guard->writers,
+	};
+
+	if (send_with_fd(guard->server->news.fd, &message, sizeof(message), -1))
+		return;
+	guard->deferred_since = 0;
+	if (guard->answered == guard->asked++)
+		guard->due = now_ms() + guard->limit_ms;
+}
+
+/*
+ * A server that was held up must learn of each file that had a writer meanwhile. So that the socket
+ * never fills, notices that show no new writer are merged, and sent after the server's answer.
+ */
+static void report_open(struct guard *guard, uint64_t writers)
+{
+	int unread = 0;
+	bool crowded = guard->answered < guard->asked &&
+		       !ioctl(guard->server->news.fd, SIOCOUTQ, &unread) && unread > NEWS_CROWDED;
+
+	guard->deferred_since = guard->deferred_since ?: now_ms();
+	if (crowded && writers <= guard->writers)
+		return;
+	guard->writers = crowded && guard->has_risen ? UINT64_MAX : writers;
+	guard->has_risen = crowded;
+	send_notice(guard);
+}
+
 static void take_opener(const struct fanotify_event_metadata *event)
 {
 	struct opener *opener = must_alloc(sizeof(*opener));
@@ -223,18 +262,9 @@ static void take_opener(const struct fanotify_event_metadata *event)
 		service.openers, event->fd, event->pid, st.st_dev, st.st_ino, now_ms() + GUARD_MS,
 	};
 	service.openers = opener;
-	for (struct guard *guard = NULL; (guard = next_guard(st.st_dev, st.st_ino, guard)); ) {
-		struct service_msg message = {
-			.type = SERVICE_OPENED, .node = guard->by_node.key, .since = now_ms(),
-			.writers = guard->asked - guard->answered < NOTICES_SURE ? users.handle : UINT64_MAX,
-		};
-
-		if (guard->server->pid == event->pid || (guard->writers_only && !users.state) ||
-		    send_with_fd(guard->server->news.fd, &message, sizeof(message), -1))
-			continue;
-		if (guard->answered == guard->asked++)
-			guard->due = now_ms() + guard->limit_ms;
-	}
+	for (struct guard *guard = NULL; (guard = next_guard(st.st_dev, st.st_ino, guard)); )
+		if (guard->server->pid != event->pid && (!guard->writers_only || users.state))
+			report_open(guard, users.handle);
 }
 
 static void read_fanotify(struct watch *watch)
@@ -302,8 +332,10 @@ static void read_answer(struct watch *watch)
 	if (!entry)
 		return;
 	guard = container_of(entry, struct guard, by_node);
-	guard->answered += guard->answered < guard->asked;
+	guard->answered += MIN(message.count, guard->asked - guard->answered);
 	guard->due = now_ms() + guard->limit_ms;
+	if (guard->deferred_since && guard->answered == guard->asked)
+		send_notice(guard);
 }
 
 static struct child *find_child(bool server, uint64_t session, uint32_t uid)
@@ -323,11 +355,20 @@ static int make_pair(int fds[2])
 	return fcntl(fds[0], F_SETFL, O_NONBLOCK);
 }
 
+static int make_news_pair(int fds[2])
+{
+	int room = NEWS_ROOM;
+
+	return make_pair(fds) ?:
+	       setsockopt(fds[0], SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room)) ?:
+	       setsockopt(fds[1], SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room));
+}
+
 /* Return 0 in the child, which gets its sockets in @ends. In the service return 1, or -1. */
 static int fork_child(bool server, uint64_t session, uint32_t uid, int ends[2])
 {
 	int calls[2] = { -1, -1 }, news[2] = { -1, -1 };
-	pid_t pid = make_pair(calls) || (server && make_pair(news)) ? -1 : fork();
+	pid_t pid = make_pair(calls) || (server && make_news_pair(news)) ? -1 : fork();
 	struct child *child;
 
 	ends[0] = calls[1];

@@ -31,6 +31,7 @@ enum service_type {
  * @node: the server's node id of the file
  * @since: in SERVICE_OPENED to the server: now_ms() when the process began to wait
  * @writers: likewise: the file's writers then, including the job and that process
+ * @count: in SERVICE_OPENED to the service: the number of messages that it answers
  */
 struct service_msg {
 	uint32_t type;
@@ -38,6 +39,7 @@ struct service_msg {
 	uint64_t floor;
 	uint64_t node;
 	uint64_t since, writers;
+	uint64_t count;
 };
 
 /**

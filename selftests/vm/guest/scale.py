@@ -69,8 +69,13 @@ def map_and_change(job):
 def test_stalled(job):
     """A program uses a mapped file while the file server is stopped. No change is lost silently."""
     map_and_change(job)
+    if "crowded" in ARGUMENTS:
+        job("fd = os.open('other', os.O_RDWR | os.O_CREAT); os.write(fd, b'.'); o = mmap.mmap(fd, 0)")
     server = file_server()
     os.kill(server, signal.SIGSTOP)
+    if "crowded" in ARGUMENTS:
+        for name in ["other"] * 1000 + ["file"] * 100:
+            os.close(os.open(name, os.O_RDONLY))
     write_at(1, b"h") if ARGUMENTS[0] == "writer" else contents()
     os.kill(server, signal.SIGCONT)
     if ARGUMENTS[0] == "writer":

@@ -166,6 +166,9 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 	add wide,debug "scale: 160 threads read through the cache" test_scale readers cached
 	add wide       "scale: a mapped file is written while its server stalls" test_scale stalled writer
 	add -          "scale: a mapped file is read while its server stalls" test_scale stalled reader
+	add -          "scale: a writer follows many readers while the server stalls" \
+		test_scale stalled writer crowded
+	add -          "scale: many readers come while the server stalls" test_scale stalled reader crowded
 	add slow       "scale: a mapped file is written during a slow fsync" test_slow_sync
 	add wide,debug "scale: a mapping that is larger than the memory" test_overcommitted
 	add slow       "scale: a slow restore does not advance the clocks" test_slow_restore
