@@ -244,23 +244,26 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 {
 	struct file *file = file_of(info->fh);
 	int fd = fd_or_reply(req, info);
+	struct own_write own;
 	long put = -EIO;
-	uint64_t began;
+	bool safe;
 
 	(void)id;
 	if (fd < 0)
 		return;
 	match_flags(fd, info->writepage ? 0 : info->flags);
-	began = files_begin_write(file->node);
-	if (info->writepage && files_conflict(file->node))
+	safe = files_begin_write(file->node, &own);
+	if (!info->writepage && info->flags & O_APPEND)
+		put = append_data(req, fd, data, size, offset);
+	else if (safe || !info->writepage)
+		put = write_data(fd, data, size, offset, info->writepage);
+	safe &= files_end_write(file->node, &own);
+	if (!safe && info->writepage) {
 		log_warning(
 			"process %s: \"%s\" was changed at home while the process had it mapped and could not be reached",
 			server.job, file->node->name ?: "?");
-	else if (!info->writepage && info->flags & O_APPEND)
-		put = append_data(req, fd, data, size, offset);
-	else
-		put = write_data(fd, data, size, offset, info->writepage);
-	files_end_write(file->node, began);
+		put = -EIO;
+	}
 	/* NFS reports a full disk or quota only now. */
 	if (close(fd) && put >= 0)
 		put = -errno;

@@ -22,7 +22,6 @@
 
 #define RACY_NS		20000000 /* two changes within this time can get the same time stamp */
 #define SEMAPHORES	"/dev/shm/sem."
-#define QUICK_WRITE_MS	100
 #define OPENING_MS	1000
 #define MISSED_MS	9000	/* the service no longer holds up an opener after this time */
 
@@ -186,6 +185,16 @@ static bool take_staleness(struct node *node, const struct stat *st)
 	return stale;
 }
 
+/* Has another process changed the file while the host could not be asked about its mappings? */
+static bool has_conflict(struct node *node)
+{
+	struct stat st;
+
+	server_catch_up();
+	return node->writers_seen && now_ms() - node->checking_since >= MISSED_MS &&
+	       !fstat(node->fd, &st) && !is_same_time(node->ctime, st.st_ctim);
+}
+
 void files_hint(struct node *node, enum page_use use)
 {
 	struct stat st;
@@ -206,7 +215,7 @@ void files_hint(struct node *node, enum page_use use)
 		}
 	} else if (use == PAGES_BYPASS) {
 		flags |= FRAME_F_STALE;
-	} else if (!files_conflict(node) &&
+	} else if (!has_conflict(node) &&
 		   (take_staleness(node, &st) || flags & FRAME_F_WRITTEN)) {
 		flags |= FRAME_F_STALE;
 	}
@@ -264,30 +273,33 @@ int files_map(struct node *node)
 	return node->parent && has_free_writers(node) && !is_constant(node) ? -EBUSY : 0;
 }
 
-bool files_conflict(struct node *node)
+bool files_begin_write(struct node *node, struct own_write *write)
 {
-	struct stat st;
+	bool conflict;
 
 	server_catch_up();
-	return node->writer_waits && now_ms() - node->checking_since >= MISSED_MS &&
-	       !fstat(node->fd, &st) && !is_same_time(node->ctime, st.st_ctim);
+	write->alone = node->waiting && server_read_notices();
+	write->writers_seen = node->writers_seen;
+	write->alone = write->alone && !(other_users(node) & FRAME_F_WRITTEN);
+	conflict = has_conflict(node);
+	write->alone &= !conflict;
+	return !conflict;
 }
 
-uint64_t files_begin_write(struct node *node)
-{
-	return !files_conflict(node) && node->writer_waits && !(other_users(node) & FRAME_F_WRITTEN) ?
-	       now_ms() : 0;
-}
-
-/* During a slow write, another program may have come and gone. */
-void files_end_write(struct node *node, uint64_t began)
+/* The service reports a writer before it lets it go on, so no change can come unnoticed. */
+bool files_end_write(struct node *node, const struct own_write *write)
 {
 	struct stat st;
+	bool alone = write->alone && !fstat(node->fd, &st) && server_read_notices();
 
-	if (!began || fstat(node->fd, &st) || now_ms() - began > QUICK_WRITE_MS)
-		return;
-	node->stale = true;
-	node->ctime = st.st_ctim;
+	server_catch_up();
+	if (node->writers_seen != write->writers_seen)
+		return !has_conflict(node);
+	if (alone) {
+		node->stale = true;
+		node->ctime = st.st_ctim;
+	}
+	return true;
 }
 
 static void send_check(struct node *node, uint16_t flags)
@@ -326,7 +338,7 @@ void files_opened(uint64_t id, uint64_t since, uint64_t writers)
 		release_openers(id, 1);
 		return;
 	}
-	node->writer_waits |= writers > count_writers(node);
+	node->writers_seen += writers > count_writers(node);
 	node->opened_until = now_ms() + OPENING_MS;
 	node->alone = false;
 	kept_withdraw(node);
@@ -344,7 +356,7 @@ void files_checked(uint64_t id)
 
 	if (!node || !node->unchecked || --node->unchecked)
 		return;
-	node->writer_waits = false;
+	node->writers_seen = 0;
 	if (node->waiting)
 		release_openers(id, node->waiting);
 	node->waiting = 0;

@@ -446,17 +446,27 @@ static void read_news(void)
 }
 
 /* Other news cannot be handled in the middle of a request. */
-void server_catch_up(void)
+bool server_read_notices(void)
 {
 	struct service_msg next;
+	unsigned int count;
+
+	for (count = 0; recv(server.news, &next, sizeof(next), MSG_PEEK | MSG_DONTWAIT) > 0; count++) {
+		if (next.type != SERVICE_OPENED)
+			return false;
+		read_news();
+	}
+	return count < SERVICE_UNMERGED;
+}
+
+void server_catch_up(void)
+{
 	static uint64_t last;
 
 	if (!files_guarded() || now_ms() - last < POLL_MS)
 		return;
 	last = now_ms();
-	while (recv(server.news, &next, sizeof(next), MSG_PEEK | MSG_DONTWAIT) == sizeof(next) &&
-	       next.type == SERVICE_OPENED)
-		read_news();
+	server_read_notices();
 }
 
 /* ---- the main loop ---- */

@@ -61,7 +61,7 @@
  * @alone: it had no other user at the last look, and its guard has reported none since
  * @opened_until: until then, assume that another process is about to have it open
  * @unchecked: FRAME_CHECKs that are unanswered
- * @writer_waits: one of the processes that wait for the answers may write to the file
+ * @writers_seen: how many of the processes that wait for the answers may write to the file
  * @checking_since: when the oldest check was due
  * @waiting: how many of them hold up a process
  * @kept: an earlier server's copy of it, until its file is open again; or NULL
@@ -89,7 +89,7 @@ struct node {
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	unsigned int unchecked;
-	bool writer_waits;
+	uint64_t writers_seen;
 	uint64_t checking_since;
 	unsigned int waiting;
 	struct kept_file *kept;
@@ -159,6 +159,8 @@ extern struct server server;
 void server_wake(void);
 /* Learn of the processes that have opened guarded files while the server was held up. */
 void server_catch_up(void);
+/* The same, however recently it was done. Return true if no open can have been missed. */
+bool server_read_notices(void);
 
 /* Return the number that a device had when the job arrived on its host. */
 dev_t server_device(dev_t real);
@@ -269,11 +271,18 @@ enum page_use {
 
 /* Set server.hint for the reply to such a request. */
 void files_hint(struct node *node, enum page_use use);
-/* Has another process changed the file while the host could not be asked about its mappings? */
-bool files_conflict(struct node *node);
-/* These enclose a write of the job, so that it does not pass for such a change. */
-uint64_t files_begin_write(struct node *node);
-void files_end_write(struct node *node, uint64_t began);
+
+struct own_write {
+	bool alone;		/* openers wait, but no other process could write at the start */
+	uint64_t writers_seen;	/* of the node, at the start */
+};
+
+/*
+ * These enclose a write of the job, so that it does not pass for the change of another process.
+ * They return false if a page of the job would overwrite, or may have overwritten, such a change.
+ */
+bool files_begin_write(struct node *node, struct own_write *write);
+bool files_end_write(struct node *node, const struct own_write *write);
 /* Ask the relay whether the job maps a file that another process waits to open. */
 void files_opened(uint64_t node, uint64_t since, uint64_t writers);
 void files_checked(uint64_t node);

@@ -44,7 +44,7 @@
 
 #define GUARD_MS	10000
 #define GUARDS_MAX	16384	/* for each user */
-#define NEWS_CROWDED	(128 << 10)	/* unread bytes from which notices are merged */
+#define NEWS_CROWDED	(SERVICE_UNMERGED * 1024)	/* unread bytes from which notices are merged */
 #define NEWS_ROOM	(GUARDS_MAX * 2048)	/* doubled, it holds three more notices for each guard */
 #define STOP_MS		14000	/* the servers write their files to disk */
 #define SYNCED_MS	5000	/* and get this much more once the disks have been written */

@@ -23,6 +23,8 @@ enum service_type {
 	SERVICE_STOP,		/* news */
 };
 
+#define SERVICE_UNMERGED	128	/* up to so many unread SERVICE_OPENED, each open has its own */
+
 /**
  * struct service_msg - a message between the service and a file server
  * @type: enum service_type
