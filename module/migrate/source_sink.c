@@ -11,7 +11,12 @@
 
 #define COPY_MS		60000	/* a tree's restorer pauses reading to copy common pages */
 #define PIECE_PAGES	32u	/* a throttled process may run between two such pieces */
-#define FILE_MS		50	/* more for each file, which may need round trips */
+
+/*
+ * More time for each file, which may need several round trips. This is only a last resort: the
+ * destination aborts a restore that stands still, and the connection to a dead node is closed.
+ */
+#define FILE_MS		1000
 
 void ctm_source_allow(struct ctm_mig_src *j, unsigned int files_ms)
 {
