@@ -49,6 +49,9 @@
 #define SAVE_TRIES	3
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
+#define LEAVE_BASE_MS	2000		/* for a process of no size */
+#define GATHER_MIN_MS	60000
+#define GATHER_MAX_MS	(10 * 60000)
 #define WAITS_MAX_MS	(15 * 60000)	/* in all; systemd forces a reboot after 30 minutes */
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
 #define NAME_ROOM	PROCESS_NAME_MAX
@@ -557,11 +560,8 @@ void park_retain(const struct config *config)
 		work_on(node_id(config), may_stay, retain_all);
 }
 
-/*
- * The home refuses until it has heard that the host accepts nothing, and both nodes may ask.
- * Return true if this call has migrated the process.
- */
-static bool send_home(int device, __u64 gpid)
+/* The home refuses until it has heard that the host accepts nothing, and both nodes may ask. */
+static void send_home(int device, __u64 gpid, uint64_t busy_until)
 {
 	char name[CONTINUUM_GPID_MAX];
 	struct ctm_migrate result = { 0 };
@@ -572,10 +572,13 @@ static bool send_home(int device, __u64 gpid)
 	for (int i = 0; i < HOME_TRIES; i++, sleep(1)) {
 		if (continuum_info(device, gpid, &info) || info.host == info.home ||
 		    info.state == CTM_STATE_ENDED)
-			return false;
+			return;
 		error = continuum_migrate_as(device, gpid, "home", flags, &result);
 		if (!error)
-			return true;
+			return;
+		/* A node runs only so many migrations at once. */
+		if (error == -EBUSY && info.state != CTM_STATE_MOVING && loop_now_ms() < busy_until)
+			i--;
 		/* A call on a closed descriptor then restarts as after SIGSTOP, but the job lives. */
 		if (error == -EOPNOTSUPP && !(flags & CTM_MIGRATE_RESUME) &&
 		    !continuum_suspend(device, gpid, NULL)) {
@@ -588,7 +591,6 @@ static bool send_home(int device, __u64 gpid)
 		continuum_resume(device, gpid, NULL);
 	log_error("process %s cannot go to its home: %s", continuum_gpid_print(gpid, name),
 		  result.reason);
-	return false;
 }
 
 static bool is_away(const struct ctm_info *p)
@@ -609,21 +611,28 @@ static bool is_guest_or_own(const struct list *list, const struct ctm_info *p, u
 	return is_away(p) && (p->host == node || can_be_parked(list, p, node, &owner));
 }
 
-/* A node runs only so many migrations at once, so repeat this for as long as any succeeds. */
+/* A user can stall the migrations, so their size sets a deadline. */
+static uint64_t leaving_deadline(const struct list *list, uid_t uid)
+{
+	const struct ctm_info *p = list->items;
+	uint64_t ms = GATHER_MIN_MS;
+
+	for (size_t i = 0; i < list->count; i++)
+		ms += p[i].uid == uid ? LEAVE_BASE_MS + p[i].rss / LEAVE_RATE : 0;
+	return loop_now_ms() + (ms < GATHER_MAX_MS ? ms : GATHER_MAX_MS);
+}
+
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
 	const struct ctm_info *p = chosen->items;
-	size_t moved, left;
-	int status;
 
-	alarm(WAITS_MAX_MS / 1000);	/* migrations that are under way go on */
-	do {
-		for (size_t i = 0; i < chosen->count; i++)
-			if ((p[i].home != node || !reboot_losses(device, &p[i], NULL)) && !fork())
-				_exit(!send_home(continuum_open(), p[i].gpid));
-		for (moved = 0, left = 0; wait(&status) > 0; left += !!status)
-			moved += !status;
-	} while (moved && left);
+	alarm(GATHER_MAX_MS / 1000);	/* migrations that are under way go on */
+	for (size_t i = 0; i < chosen->count; i++) {
+		if ((p[i].home == node && reboot_losses(device, &p[i], NULL)) || fork())
+			continue;
+		send_home(continuum_open(), p[i].gpid, leaving_deadline(chosen, p[i].uid));
+		_exit(0);
+	}
 }
 
 /*
