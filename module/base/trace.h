@@ -106,9 +106,12 @@ enum ctm_phase { CTM_PHASES(CTM_PHASE_ENUM) };
 enum ctm_block_deed { CTM_BLOCK_DEEDS(CTM_BLOCK_ENUM) };
 #endif
 
+/* The phase begins now. */
+#define ctm_trace_phase(id, phase)	trace_handoff_phase(id, phase, 0)
+
 TRACE_EVENT(handoff_phase,
-	TP_PROTO(const struct ctm_ho_id *id, enum ctm_phase phase),
-	TP_ARGS(id, phase),
+	TP_PROTO(const struct ctm_ho_id *id, enum ctm_phase phase, ktime_t since),
+	TP_ARGS(id, phase, since),
 	TP_STRUCT__entry(
 		__field(u64, gpid)
 		__field(u64, ns)
@@ -118,7 +121,7 @@ TRACE_EVENT(handoff_phase,
 	),
 	TP_fast_assign(
 		__entry->gpid = id->gpid;
-		__entry->ns = ktime_get_ns();
+		__entry->ns = ktime_to_ns(since ?: ktime_get());
 		__entry->epoch = id->epoch;
 		__entry->attempt = id->attempt;
 		__entry->phase = phase;

@@ -195,7 +195,7 @@ static void do_release(struct ctm_mig_dst *l)
 	orphan = l->closed;		/* if not, ctm_mig_dst_close() frees k */
 	smp_store_release(&l->keeper, k);
 	mutex_unlock(&l->todo.lock);
-	trace_handoff_phase(&l->m.id, CTM_PHASE_GO);
+	ctm_trace_phase(&l->m.id, CTM_PHASE_GO);
 	ctm_dest_resume(l);
 	ctm_signals_open(p);
 	if (orphan)
@@ -305,7 +305,7 @@ static void dest_do_action(struct ctm_mig_dst *l, enum ctm_ho_action a)
 	case CTM_HO_SEND_REFUSE:
 		break;			/* ctm_dest_admit() has sent it */
 	case CTM_HO_BUILD:
-		trace_handoff_phase(&l->m.id, CTM_PHASE_BEGUN);
+		ctm_trace_phase(&l->m.id, CTM_PHASE_BEGUN);
 		WRITE_ONCE(l->taken, true);
 		wake_up_all(&l->wait);
 		break;
@@ -390,7 +390,7 @@ static void dest_handle_frame(struct ctm_mig_dst *l, const struct ctm_ho_frame *
 		return;
 	case CTM_HO_FRAME_COMMIT:
 		ev.type = CTM_HO_EV_COMMIT;
-		trace_handoff_phase(&l->m.id, CTM_PHASE_COMMITTED);
+		ctm_trace_phase(&l->m.id, CTM_PHASE_COMMITTED);
 		if (ctm_ho_id_equal(&ev.id, &l->m.id) && l->leader)
 			handle_commit(l, f, &ev);
 		return;

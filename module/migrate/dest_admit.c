@@ -220,7 +220,7 @@ int ctm_dest_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct
 	a->boot_tx = cpu_to_le64(ktime_get_boottime_ns());
 	a->wall_s = cpu_to_le32(ktime_get_real_seconds());
 	if (mono_rx)
-		trace_handoff_phase(id, CTM_PHASE_ACCEPT);
+		ctm_trace_phase(id, CTM_PHASE_ACCEPT);
 	err = ctm_ho_send(c, CTM_HO_FRAME_ACCEPT, id, a, len, NULL, 0);
 out:
 	kvfree(a);
@@ -239,7 +239,7 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	int err;
 
 	ctm_ho_frame_id(f, &ev.id);
-	trace_handoff_phase(&ev.id, CTM_PHASE_OFFERED);
+	ctm_trace_phase(&ev.id, CTM_PHASE_OFFERED);
 	err = ctm_peer_by_id(ctm_conn_peer(c), &from);
 	if (!err && (ev.id.src_boot != ctm_conn_peer_boot(c) || ev.id.dst_boot != ctm_node_boot()))
 		err = -ESTALE;

@@ -626,7 +626,7 @@ static int read_records(struct ctm_mig_dst *l, struct ctm_record *arg)
 	if (!reader_enter(l))
 		return -ECONNABORTED;
 	if (!l->ready) {
-		trace_handoff_phase(&l->m.id, CTM_PHASE_LEADER);
+		ctm_trace_phase(&l->m.id, CTM_PHASE_LEADER);
 		WRITE_ONCE(l->ready, true);
 		wake_up_all(&l->todo.wait);
 	}

@@ -223,7 +223,7 @@ struct ctm_mig_dst *ctm_dest_wait(struct ctm_land *arg)
 		err = -ECONNABORTED;
 		goto out_put;
 	}
-	trace_handoff_phase(&l->m.id, CTM_PHASE_WOKEN);
+	ctm_trace_phase(&l->m.id, CTM_PHASE_WOKEN);
 	arg->flags = l->p->flags | (ctm_is_rehomed(l->p->gpid) ? CTM_ADOPT_REHOMED : 0);
 	if (le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_PRIVILEGED)
 		arg->flags |= CTM_LAND_PRIVILEGED;

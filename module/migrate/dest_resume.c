@@ -475,7 +475,7 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	WRITE_ONCE(g->main_left, true);
 	mutex_unlock(&l->todo.lock);
 	if (all)
-		trace_handoff_phase(&l->m.id, CTM_PHASE_RUNNING);
+		ctm_trace_phase(&l->m.id, CTM_PHASE_RUNNING);
 	if (all || (thread_group_leader(current) && !thread_group_empty(current)))
 		wake_up_all(&l->wait);
 	return t->regs.ax;
@@ -511,7 +511,7 @@ static struct restored_group *enter_last_wait(struct ctm_mig_dst *l)
 			l->leader = get_pid(g->tgid);
 		g->files = current->files;
 		if (!l->waiting++)
-			trace_handoff_phase(&l->m.id, CTM_PHASE_WAITING);
+			ctm_trace_phase(&l->m.id, CTM_PHASE_WAITING);
 		built = l->waiting == l->threads && l->leader && l->end_read && !l->built;
 		l->built |= built;
 	}
@@ -519,7 +519,7 @@ static struct restored_group *enter_last_wait(struct ctm_mig_dst *l)
 	if (built && ctm_offer_is_trial(&l->offer)) {
 		ctm_dest_fail(l, CTM_HO_TRIAL_PASSED, "it was a trial");
 	} else if (built) {
-		trace_handoff_phase(&l->m.id, CTM_PHASE_BUILT);
+		ctm_trace_phase(&l->m.id, CTM_PHASE_BUILT);
 		ctm_dest_event(l, CTM_HO_EV_BUILT, 0);
 	}
 	return g;

@@ -187,7 +187,7 @@ static void announce_round(struct ctm_mig_src *j)
 	const struct ctm_pc *pc = &j->pre.pc;
 	char text[CTM_REASON_MAX];
 
-	trace_handoff_phase(&j->m.id, CTM_PHASE_ROUND);
+	ctm_trace_phase(&j->m.id, CTM_PHASE_ROUND);
 	trace_precopy_round(&j->m.id, pc);
 	ctm_count(CTM_CNT_PRECOPY_ROUNDS);
 	snprintf(text, sizeof(text),
@@ -342,7 +342,7 @@ int ctm_precopy_converge(struct ctm_mig_src *j)
 			pre->finished = true;
 			j->t_freeze = pre->frozen_at;
 			j->down = true;
-			trace_handoff_phase(&j->m.id, CTM_PHASE_FREEZE);
+			trace_handoff_phase(&j->m.id, CTM_PHASE_FREEZE, j->t_freeze);
 			err = pre->ask_frozen ? ctm_source_ask_files(j) : 0;
 			return err ?: send_last_round(j);
 		case CTM_PC_ROUND:

@@ -233,7 +233,7 @@ static int send_begin(struct ctm_mig_src *j)
 	rcu_read_unlock();
 	b->hole = cpu_to_le64(j->cap.hole);
 	b->hole_len = cpu_to_le64(j->cap.hole_len);
-	trace_handoff_phase(&j->m.id, CTM_PHASE_BEGIN);
+	ctm_trace_phase(&j->m.id, CTM_PHASE_BEGIN);
 	err = ctm_ho_send(j->conn, CTM_HO_FRAME_BEGIN, &j->m.id, b, sizeof(*b), NULL, 0);
 	j->in_image = !err;
 	return err;
@@ -311,9 +311,9 @@ static void transfer_failed(struct ctm_mig_src *j, enum ctm_ho_source_state stat
 
 static int freeze_at_once(struct ctm_mig_src *j)
 {
-	trace_handoff_phase(&j->m.id, CTM_PHASE_FREEZE);
 	if (!j->held)
 		j->t_freeze = ktime_get();
+	trace_handoff_phase(&j->m.id, CTM_PHASE_FREEZE, j->t_freeze);
 	j->down = true;
 	return j->self ? 0 : ctm_source_freeze(j, FREEZE_MS);
 }
@@ -336,7 +336,7 @@ static int freeze_for_dump(struct ctm_mig_src *j)
 			strscpy(j->why, "its terminal could not be saved", sizeof(j->why));
 		j->cap.tty = j->tty;
 	}
-	trace_handoff_phase(&j->m.id, CTM_PHASE_FROZEN);
+	ctm_trace_phase(&j->m.id, CTM_PHASE_FROZEN);
 	return err;
 }
 
@@ -456,7 +456,7 @@ static void do_send_image(struct ctm_mig_src *j)
 		return;
 	}
 	j->in_image = false;
-	trace_handoff_phase(&j->m.id, CTM_PHASE_END);
+	ctm_trace_phase(&j->m.id, CTM_PHASE_END);
 	source_event(j, CTM_HO_EV_IMAGE_SENT, 0);
 }
 
@@ -699,7 +699,7 @@ static void source_do_action(struct ctm_mig_src *j, enum ctm_ho_action a)
 		do_send_image(j);
 		break;
 	case CTM_HO_SEND_COMMIT:
-		trace_handoff_phase(&j->m.id, CTM_PHASE_COMMIT);
+		ctm_trace_phase(&j->m.id, CTM_PHASE_COMMIT);
 		ctm_ho_send(j->conn, CTM_HO_FRAME_COMMIT, &j->m.id, j->commit, j->commit_len, NULL,
 			    0);
 		break;
@@ -714,7 +714,7 @@ static void source_do_action(struct ctm_mig_src *j, enum ctm_ho_action a)
 		break;
 	case CTM_HO_DESTROY_COPY:
 		do_destroy_copy(j);
-		trace_handoff_phase(&j->m.id, CTM_PHASE_RELEASED);
+		ctm_trace_phase(&j->m.id, CTM_PHASE_RELEASED);
 		break;
 	case CTM_HO_QUERY_DEST:
 		do_query(j);
@@ -755,7 +755,7 @@ static void source_handle_frame(struct ctm_mig_src *j, const struct ctm_ho_frame
 	switch (le16_to_cpu(f->type)) {
 	case CTM_HO_FRAME_ACCEPT:
 		ev.type = CTM_HO_EV_ACCEPT;
-		trace_handoff_phase(&j->m.id, CTM_PHASE_ACCEPTED);
+		ctm_trace_phase(&j->m.id, CTM_PHASE_ACCEPTED);
 		handle_accept(j, f, &ev);
 		if (ev.type == CTM_HO_EV_MAX)
 			return;
@@ -771,7 +771,7 @@ static void source_handle_frame(struct ctm_mig_src *j, const struct ctm_ho_frame
 		break;
 	case CTM_HO_FRAME_READY:
 		j->ready = true;
-		trace_handoff_phase(&j->m.id, CTM_PHASE_READY);
+		ctm_trace_phase(&j->m.id, CTM_PHASE_READY);
 		return;
 	case CTM_HO_FRAME_PREPARED:
 		if (j->trial) {
@@ -779,15 +779,16 @@ static void source_handle_frame(struct ctm_mig_src *j, const struct ctm_ho_frame
 			return;
 		}
 		ev.type = CTM_HO_EV_PREPARED;
-		trace_handoff_phase(&j->m.id, CTM_PHASE_PREPARED);
+		ctm_trace_phase(&j->m.id, CTM_PHASE_PREPARED);
 		if (j->m.state == CTM_HO_SRC_WAIT_PREPARED)
 			handle_prepared(j, &ev);
 		break;
 	case CTM_HO_FRAME_STARTED:
 		ev.type = CTM_HO_EV_STARTED;
-		trace_handoff_phase(&j->m.id, CTM_PHASE_STARTED);
 		if (!j->result->downtime_ns)
 			j->result->downtime_ns = ktime_to_ns(ktime_sub(ktime_get(), j->t_freeze));
+		trace_handoff_phase(&j->m.id, CTM_PHASE_STARTED,
+				    ktime_add_ns(j->t_freeze, j->result->downtime_ns));
 		break;
 	default:
 		source_fail(j, -EPROTO, "the destination sent an unexpected frame");

@@ -159,7 +159,7 @@ int ctm_source_offer(struct ctm_mig_src *j, struct ctm_conn **c, enum ctm_ho_fra
 	ctm_clock_offsets(j->leader, &j->mono_ns, &j->boot_ns);
 	fill_offer(j, &o, type == CTM_HO_FRAME_OFFER);
 	if (type == CTM_HO_FRAME_OFFER)
-		trace_handoff_phase(&j->m.id, CTM_PHASE_OFFER);
+		ctm_trace_phase(&j->m.id, CTM_PHASE_OFFER);
 	err = ctm_ho_send(*c, type, &j->m.id, &o, sizeof(o), j->cap.idents, j->cap.idents_len);
 	return err ? ctm_source_broke(j, err) : 0;
 }

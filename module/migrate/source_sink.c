@@ -110,7 +110,7 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 	int err = ctm_source_go_on(j);
 
 	if (rec->type == CTM_REC_PAGES && !j->cap.pages)
-		trace_handoff_phase(&j->m.id, CTM_PHASE_PAGES);
+		ctm_trace_phase(&j->m.id, CTM_PHASE_PAGES);
 	trace_handoff_record(&j->m.id, rec->type, len, true);
 	if (!err && rec->type == CTM_REC_FILE)
 		ctm_source_allow(j, j->files_ms + FILE_MS);

@@ -259,7 +259,7 @@ test_schemas() {
 		{ echo "not every schema was tried"; return 1; }
 }
 
-# The figures of "trace" and "migrate" agree within 5%.
+# "trace" and "migrate" give the same downtime, and the same size within 5%.
 trace_agrees() {
 	python3 - "$@" <<'END'
 import json, sys
@@ -270,8 +270,8 @@ landed = [l for l in lines if l.get("side") == "destination"]
 assert len(moves) == len(said) == 2 and len(landed) == 2, lines
 for move, migrate in zip(moves, said):
     assert move["gpid"] == sys.argv[3], move
-    for ours, theirs in (move["us"]["downtime"], migrate["downtime_us"]), (move["bytes"], migrate["bytes"]):
-        assert abs(ours - int(theirs)) <= 0.05 * int(theirs), (move, migrate)
+    assert move["us"]["downtime"] == int(migrate["downtime_us"]), (move, migrate)
+    assert abs(move["bytes"] - int(migrate["bytes"])) <= 0.05 * int(migrate["bytes"]), (move, migrate)
     parts = sum(move["us"][p] for p in ("freeze", "records", "pages", "prepare", "decide", "commit"))
     assert abs(parts - move["us"]["downtime"]) <= 10, move
 h = {h["name"]: h for h in lines[-1]["histograms"]}
