@@ -17,7 +17,8 @@
 #include <linux/memfd.h>
 
 #define HUGE_BYTES	(2ull << 20)
-#define CLOCK_WAIT_NS	1000000000ll
+#define SECOND_NS	1000000000ll
+#define CLOCK_WAIT_NS	(10 * SECOND_NS)
 
 struct window {
 	struct ctm_rec_window rec;
@@ -142,15 +143,17 @@ void early_pages(struct restore *r, const struct ctm_rec_early *rec)
 }
 
 /*
- * The clocks were compared before the first round, and may have drifted since.  The process must
- * not see them run backwards.
+ * The clocks were compared by one round trip, whose halves may have been unequal, and they may have
+ * drifted since.  The process must not see them run backwards.
  */
 void early_end(struct restore *r)
 {
-	__s64 ahead = r->head.mono_ns - sys_clock_ns(CLOCK_MONOTONIC);
-	__s64 time[2] = { ahead / CLOCK_WAIT_NS, ahead % CLOCK_WAIT_NS };
+	__s64 mono = r->head.mono_ns - sys_clock_ns(CLOCK_MONOTONIC);
+	__s64 boot = r->head.boot_ns - sys_clock_ns(CLOCK_BOOTTIME);
+	__s64 ahead = mono > boot ? mono : boot;
+	__s64 time[2] = { ahead / SECOND_NS, ahead % SECOND_NS };
 
-	if (!r->nwindows || ahead <= 0)
+	if (ahead <= 0)
 		return;
 	if (ahead > CLOCK_WAIT_NS)
 		stage_must(r, -ERANGE, "the clocks have drifted apart");
