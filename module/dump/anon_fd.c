@@ -236,6 +236,18 @@ static int parse_timerfd(struct ctm_rec_file *r, const char *info)
 	return 0;
 }
 
+static int read_timerfd(struct ctm_rec_file *r, struct file *f)
+{
+	char *info = read_fdinfo(f);
+	int err;
+
+	if (IS_ERR(info))
+		return PTR_ERR(info);
+	err = parse_timerfd(r, info);
+	kvfree(info);
+	return err;
+}
+
 /*
  * The timer shows no time left and no ticks. Either it is disarmed, or it has expired and its
  * interrupt has not run yet. The interrupt may also run during this check, so read the state again.
@@ -243,19 +255,10 @@ static int parse_timerfd(struct ctm_rec_file *r, const char *info)
  */
 static int recheck_timerfd(struct ctm_rec_file *r, struct file *f)
 {
-	char *info;
-	int err;
-
-	if (hrtimer_active(ctm_timerfd_timer(f, r->u[0]))) {
-		r->u[2] = 1;
-		return 0;
-	}
-	info = read_fdinfo(f);
-	if (IS_ERR(info))
-		return PTR_ERR(info);
-	err = parse_timerfd(r, info);
-	kvfree(info);
-	return err;
+	if (!hrtimer_active(ctm_timerfd_timer(f, r->u[0])))
+		return read_timerfd(r, f);
+	r->u[2] = 1;
+	return 0;
 }
 
 /* A periodic timer rests from its expiry to the next read, which counts the periods in between. */
@@ -272,10 +275,9 @@ static void count_periods(struct ctm_rec_file *r, struct file *f)
 	r->u[2] = r->u[1] - part;
 }
 
-static int fill_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file *f,
-			const char *info)
+static int sample_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file *f)
 {
-	int err = parse_timerfd(r, info);
+	int err = read_timerfd(r, f);
 
 	if (!err && !r->u[2] && !r->u[3])
 		err = recheck_timerfd(r, f);
@@ -287,6 +289,23 @@ static int fill_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file 
 		r->u[2] = ctm_from_head(c, r->u[2]);
 	ctm_limit_timer(&r->u[2], &r->u[1]);
 	return err;
+}
+
+#define SAMPLE_TRIES	3
+#define SAMPLE_US	2000
+
+/* A preemption between the reads of the timer and of the clock would delay the timer for good. */
+static int fill_timerfd(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	unsigned int tries = SAMPLE_TRIES;
+	ktime_t began;
+	int err;
+
+	do {
+		began = ktime_get();
+		err = sample_timerfd(c, r, o->file);
+	} while (!err && ktime_us_delta(ktime_get(), began) > SAMPLE_US && --tries);
+	return err ? ctm_fail(c, err, "fd %d: its timer cannot be read", o->fd) : 0;
 }
 
 static int fill_signalfd(struct ctm_rec_file *r, const char *info)
@@ -307,6 +326,8 @@ int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 
 	if (o->kind == CTM_FILE_EPOLL)
 		return 0;
+	if (o->kind == CTM_FILE_TIMERFD)
+		return fill_timerfd(c, o, r);
 	if (o->kind == CTM_FILE_PIDFD) {
 		int nr = pidfd_number(o->file, ctm_state(c)->tree.m[0].leader);
 
@@ -319,8 +340,6 @@ int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 		return ctm_fail(c, PTR_ERR(info), "fd %d: its state cannot be read", o->fd);
 	if (o->kind == CTM_FILE_EVENTFD)
 		err = fill_eventfd(r, o->file, info);
-	else if (o->kind == CTM_FILE_TIMERFD)
-		err = fill_timerfd(c, r, o->file, info);
 	else
 		err = fill_signalfd(r, info);
 	kvfree(info);

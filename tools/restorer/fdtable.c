@@ -11,6 +11,7 @@
 #define EPOLL_MODES		(EPOLLONESHOT | EPOLLET | EPOLLWAKEUP)
 
 #define ARM_TRIES		3
+#define ARM_NS			2000000
 
 void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
 {
@@ -160,13 +161,13 @@ void files_finish(struct restore *r)
 /*
  * Arm a timerfd as the program did, relative or absolute.  The periods that have passed since the
  * dump are added to the unread expirations.  Return false if it may have fired before they were
- * set, which loses one.
+ * set, which loses one, or if a preemption has made it late.
  */
 static bool timerfd_arm(struct restore *r, int fd, const struct timerfd_arm *t)
 {
 	bool absolute = t->flags & TFD_TIMER_ABSTIME;
 	__u64 now = absolute ? sys_clock_ns(t->clock) : restore_elapsed(r);
-	__u64 due = t->value, ticks = t->ticks, value, v[4];
+	__u64 due = t->value, ticks = t->ticks, value, v[4], after;
 
 	if (due && due <= now && t->interval) {
 		__u64 periods = (now - due) / t->interval + 1;
@@ -181,10 +182,10 @@ static bool timerfd_arm(struct restore *r, int fd, const struct timerfd_arm *t)
 	v[3] = value % NS;
 	if (value || t->interval || t->flags)
 		restore_must(r, SYS(timerfd_settime, fd, t->flags, v, 0), "timerfd %d", fd);
-	if (!ticks)
-		return true;
-	restore_must(r, SYS(ioctl, fd, TFD_IOC_SET_TICKS, &ticks), "timerfd %d: expirations", fd);
-	return !due || due > (__u64)(absolute ? sys_clock_ns(t->clock) : restore_elapsed(r));
+	if (ticks)
+		restore_must(r, SYS(ioctl, fd, TFD_IOC_SET_TICKS, &ticks), "timerfd %d: expirations", fd);
+	after = absolute ? sys_clock_ns(t->clock) : restore_elapsed(r);
+	return !due || ((!ticks || due > after) && (absolute || after - now < ARM_NS));
 }
 
 void files_arm(struct restore *r)
