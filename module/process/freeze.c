@@ -34,6 +34,7 @@
 
 /* Limit on repeating a freeze because a thread stopped where it cannot be dumped. */
 #define SETTLE_TRIES	20
+#define SETTLE_QUICK	12u	/* then the pauses double, to about a second in all */
 #define IDLE_STEPS	100	/* in a row, in which no thread leaves the vDSO */
 #define RECAPTURES	8	/* of one process in a row, so that the others get their turn */
 #define STRAY_DEPTH	32	/* ancestors that are looked at; a user can nest any number */
@@ -355,6 +356,14 @@ static int step_out_of_vdso(struct ctm_process *p, struct task_struct *caller,
 	return err;
 }
 
+/* On a busy node, the child of a vfork() may wait long for the CPU. */
+static void let_settle(unsigned int tries)
+{
+	unsigned int quick = min(tries, SETTLE_QUICK), us = (200 * quick) << (tries - quick);
+
+	usleep_range(us, 2 * us);
+}
+
 static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		  bool unnoticed, char *why)
 {
@@ -385,7 +394,7 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		if (all_settled(p) || tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline))
 			break;
 		thaw_capsule(p);
-		usleep_range(200 * tries, 400 * tries);
+		let_settle(tries);
 	}
 	p->freezers = 1;
 	return 0;
