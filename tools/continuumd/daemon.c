@@ -151,12 +151,12 @@ static int reload(char *error, size_t room)
 	return result;
 }
 
-static void finish_if_quiet(void)
+static void finish(void)
 {
 	struct daemon_reply reply = { 0 };
 	static bool finished;	/* the steps below have children, whose exits lead here again */
 
-	if (!daemon_state.stopping || standby_count() || finished)
+	if (finished)
 		return;
 	finished = true;
 	protect_stop();
@@ -170,13 +170,17 @@ static void finish_if_quiet(void)
 	loop_stop();
 }
 
+static void finish_if_quiet(void)
+{
+	if (daemon_state.stopping && !standby_count())
+		finish();
+}
+
 static void stop_late(struct timer *timer)
 {
 	(void)timer;
 	log_warning("some standby keepers did not exit");
-	disk_stop();
-	temporary_save(&daemon_state.config);
-	loop_stop();
+	finish();
 }
 
 static void stop_standby_and_finish(void)
