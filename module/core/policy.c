@@ -606,13 +606,14 @@ u32 ctm_po_spread(const struct ctm_po_peer *peers, u32 npeers, u32 *order)
 	return n;
 }
 
-u32 ctm_po_left(const struct ctm_policy *po, const struct ctm_po_process *procs, u32 nprocs)
+u32 ctm_po_left(const struct ctm_policy *po, const struct ctm_po_process *procs, u32 nprocs,
+		u32 tries)
 {
 	u32 i, left = 0;
 
 	for (i = 0; i < nprocs; i++)
 		if (procs[i].gpid != po->leaving &&
-		    ((procs[i].pinned && !po->force) || procs[i].cooling->failed ||
+		    ((procs[i].pinned && !po->force) || procs[i].cooling->failed >= tries ||
 		     procs[i].cooling->refused >= REFUSED_ALWAYS))
 			left++;
 	return left;

@@ -323,12 +323,14 @@ u32 ctm_po_spread(const struct ctm_po_peer *peers, u32 npeers, u32 *order);
  * @po: the state
  * @procs: processes on this node
  * @nprocs: number of entries in @procs
+ * @tries: the attempts that each process gets
  *
- * A process counts if it is pinned, an attempt has failed, or it has been refused repeatedly.
+ * A process counts if it is pinned, those attempts have failed, or it has been refused repeatedly.
  *
  * Return: the count. If it equals @nprocs, the drain has done all that it can.
  */
-u32 ctm_po_left(const struct ctm_policy *po, const struct ctm_po_process *procs, u32 nprocs);
+u32 ctm_po_left(const struct ctm_policy *po, const struct ctm_po_process *procs, u32 nprocs,
+		u32 tries);
 
 /**
  * ctm_po_admit() - decide whether to accept a process from another node's load balancer

@@ -39,6 +39,7 @@
 #define CPU_WEIGHT	5	/* samples over which a process's CPU use is averaged */
 #define MEMORY_SHORT	90000	/* thousandths of a percent; pre-copy would free memory too late */
 #define DRAIN_IDLE	50	/* samples without a migration before a drain counts as done */
+#define DRAIN_TRIES	2	/* a failure may be due to the destination */
 #define DRAIN_MORE_NS	(30 * NSEC_PER_SEC)	/* for further attempts and new processes */
 
 /* A machine is one node, so this state has file scope. */
@@ -249,7 +250,7 @@ static int view_processes(struct policy_view *v)
 /* Was the process here when the drain began, and is its attempt still to come? */
 static bool is_due(const struct policy_view *v, unsigned int i)
 {
-	return v->owners[i]->here_since <= drain_began && !ctm_po_left(&policy, &v->procs[i], 1);
+	return v->owners[i]->here_since <= drain_began && !ctm_po_left(&policy, &v->procs[i], 1, 1);
 }
 
 /* Move the processes that are due to the front, and return their number. */
@@ -282,8 +283,8 @@ static bool choose_for_drain(const struct ctm_po_load *self, struct policy_view 
 		drain_due_seen = 0;
 	} else if (!ctm_po_choose(&policy, now, self, v->peers, v->npeers, v->procs, v->nprocs,
 				  m)) {
-		drained = drained || ctm_po_left(&policy, v->procs, v->nprocs) == v->nprocs ||
-			  ++idle >= DRAIN_IDLE;
+		drained = drained || ++idle >= DRAIN_IDLE ||
+			  ctm_po_left(&policy, v->procs, v->nprocs, DRAIN_TRIES) == v->nprocs;
 		return false;
 	}
 	drained = drain_due_seen && now - drain_due_seen > DRAIN_MORE_NS;

@@ -204,8 +204,8 @@ static void refused_by_all(void)
 		ctm_po_done(&po, now, other ? CTM_PO_MOVED : CTM_PO_REFUSED);
 	}
 	CHECK(other);
-	CHECK(ctm_po_left(&po, p, 1) == 0);
-	for (; now < 60 * SEC && !ctm_po_left(&po, p, 1); now += SEC / 10)
+	CHECK(ctm_po_left(&po, p, 1, 1) == 0);
+	for (; now < 60 * SEC && !ctm_po_left(&po, p, 1, 1); now += SEC / 10)
 		if (ctm_po_choose(&po, now, &self, peers, 2, p, 1, &m))
 			ctm_po_done(&po, now, CTM_PO_REFUSED);
 	CHECK(now < 30 * SEC);
@@ -392,7 +392,7 @@ static void drain(void)
 	REQUIRE(CHOOSE(now, self, peers, p, &m));
 	CHECK(m.process == 0 && peers[m.peer].id == 3 && m.cause == CTM_PO_DRAIN);
 	ctm_po_done(&po, now, CTM_PO_FAILED);
-	CHECK(ctm_po_left(&po, p, 3) == 2);
+	CHECK(ctm_po_left(&po, p, 3, 1) == 2 && ctm_po_left(&po, p, 3, 2) == 1);
 	CHECK(!CHOOSE(now + SEC, self, peers, p, &m));	/* 2 fits nowhere, 0 has just failed */
 	REQUIRE(CHOOSE(now + 5 * SEC, self, peers, p, &m));
 	CHECK(m.process == 0);
