@@ -242,13 +242,16 @@ static void burn_until(uint64_t cpu_ns)
 		;
 }
 
+/* CPUCLOCK_PROF of this process. It counts ticks, as RLIMIT_CPU does; an emulator loses some. */
+#define LIMIT_CLOCK	((clockid_t)-8)
+
 static volatile uint64_t limit_came;	/* CPU time at which the limit signal arrived */
 
 static void on_limit(int sig)
 {
 	(void)sig;
 	if (!limit_came)
-		limit_came = clock_ns(CLOCK_PROCESS_CPUTIME_ID);
+		limit_came = clock_ns(LIMIT_CLOCK);
 }
 
 /*
@@ -269,17 +272,16 @@ static uint64_t use(void)
 	burn_until(300 * MS);
 	signal(SIGXCPU, on_limit);
 	MUST(!getrlimit(RLIMIT_CPU, &l));
-	l.rlim_cur = clock_ns(CLOCK_PROCESS_CPUTIME_ID) / SEC + 1;
+	l.rlim_cur = clock_ns(LIMIT_CLOCK) / SEC + 1;
 	MUST(!setrlimit(RLIMIT_CPU, &l));
 	return l.rlim_cur * SEC;
 }
 
-/* The kernel enforces the limit by sampling ticks, so it is inexact. */
 static void check_limit(uint64_t limit)
 {
-	while (!limit_came && clock_ns(CLOCK_PROCESS_CPUTIME_ID) < 2 * limit)
+	while (!limit_came && clock_ns(LIMIT_CLOCK) < 2 * limit)
 		;
-	if (!limit_came || limit_came < limit / 2)
+	if (limit_came < limit)
 		fail("SIGXCPU for %llu ms came after %llu ms", (unsigned long long)(limit / MS),
 		     (unsigned long long)(limit_came / MS));
 }

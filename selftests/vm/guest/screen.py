@@ -68,6 +68,7 @@ class Vim:
         screen.keys("Enter", "Escape")
         screen.shows("^line %d: grüße" % n)
         screen.lacks("-- INSERT --")    # vim waits a second for more keys after Escape
+        screen.shows(" %d,0-1 " % (n + 2))
 
     def away(self, screen):     # a migration must not submit a half-typed command line
         screen.keys(":")

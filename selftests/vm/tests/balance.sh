@@ -252,19 +252,12 @@ test_drain_refused() {
 
 # continuumd drains its node when it is stopped, and a new daemon can take over.
 test_stop_drains() {
-	local i
-
 	GPIDS=("$(as n2 "$ctl" run -d -- sleep 900)") || return
 	on n2 sh -c 'kill -TERM $(cat /run/continuum/continuumd.pid)' || return
-	for ((i = 0; i < 120; i++)); do
-		on n2 sh -c '! pgrep -x continuumd' >/dev/null && break
-		sleep 0.5
-	done
+	poll 120 on n2 sh -c '! pgrep -x continuumd' >/dev/null || { echo "continuumd runs on"; return 1; }
 	GPID=${GPIDS[0]}
 	[[ "$(host)" = n[13] ]] || { echo "it is on $(host), $(state)"; ctl n1 peers; on n2 cat /var/log/continuum/continuumd.log; return 1; }
-	ctl n2 up || return
-	alive_again n2 || return
-	end_all
+	ctl n2 up && all_alive && end_all
 }
 
 # ---- settings ----

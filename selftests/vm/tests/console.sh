@@ -141,12 +141,16 @@ test_events_unloaded() {
 # metric NAME: print its value from $work/metrics.
 metric() { awk -v name="$1 " 'index($0, name) == 1 { print $NF }' "$work/metrics"; }
 
+# A peer that the host has paused is a suspect for a moment.
+metrics_show_peers() {
+	as n1 "$ctl" metrics >"$work/metrics" && [ "$(metric 'continuum_peers{state="alive"}')" = $((${#NODES[@]} - 1)) ]
+}
+
 test_metrics() {
 	local out=$SHARED/metrics.$count
 
 	start counter && move n2 || return
-	as n1 "$ctl" metrics >"$work/metrics" || return
-	[ "$(metric continuum_up)" = 1 ] && [ "$(metric 'continuum_peers{state="alive"}')" = $((${#NODES[@]} - 1)) ] &&
+	poll 30 metrics_show_peers && [ "$(metric continuum_up)" = 1 ] &&
 		(($(metric continuum_handoff_out_total) > 0)) && [ "$(metric 'continuum_peer_up{peer="n2"}')" = 1 ] &&
 		grep -q '^continuum_handoff_downtime_seconds_total [0-9.]*[1-9]' "$work/metrics" &&
 		(($(metric continuum_handoff_bytes_total) > 4096 && $(metric continuum_blocks_limit_bytes) > 0)) ||

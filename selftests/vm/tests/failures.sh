@@ -332,8 +332,8 @@ test_destination_crashes() {
 
 	start ballast 12 && slowly "$last" crash_in_landing "$last"
 	local status=$?
-	lab boot "$last" >/dev/null 2>&1 || { echo "$last does not boot again"; return 1; }
-	[ $status = 0 ] && still_here "$last" && alive_again "$last" && stop
+	boots "$last" >/dev/null 2>&1 || { echo "$last does not boot again"; return 1; }
+	[ $status = 0 ] && still_here "$last" && stop
 }
 
 crash_in_landing() {
@@ -341,7 +341,7 @@ crash_in_landing() {
 
 	as n1 "$ctl" migrate "$GPID" "$1" >"$work/said" 2>&1 &
 	mover=$!
-	in_landing "$1" : || { echo "it did not come to a landing"; lab crash "$1"; return 1; }
+	in_landing "$1" 'kill -STOP "$leader"' || { echo "the restore did not begin"; lab crash "$1"; return 1; }
 	lab crash "$1"
 	! wait $mover || { echo "it moved: $(cat "$work/said")"; return 1; }
 	for ((i = 0; i < 40 * SLOW; i++)); do

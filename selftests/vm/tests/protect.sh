@@ -61,6 +61,7 @@ test_protect_increments() {
 	local run_options=(--protect 1s) sizes
 
 	start heap 4 warm && is_saved && move n2 && is_saved && is_saved || return
+	poll 90 on n1 sh -c 'ls "$0"/*/*."$1"-*/1-*.increment >/dev/null 2>&1' $protect_dir "${GPID#*.}" || return
 	sizes=$(on n1 sh -c 'cd "$0"/*/*."$1"-* && stat -c "%n %s" 1-*' $protect_dir "${GPID#*.}")
 	awk '/base/ { base = $2 } /increment$|increment / { n++; if ($2 > 600000) big = 1 }
 	     END { exit !(base > 4194304 && n && !big) }' <<<"$sizes" ||

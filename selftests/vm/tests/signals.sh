@@ -222,7 +222,7 @@ hop() {
 	local said
 
 	said=$(ctl n1 migrate --cluster "$GPID" "$1" 2>&1) || { echo "migrate --cluster: $said"; return 1; }
-	[ "$(field ttl)" = "$2" ] || { echo "ttl is $(field ttl), not $2"; return 1; }
+	[ "$(field ttl "$1")" = "$2" ] || { echo "ttl is $(field ttl "$1"), not $2"; return 1; }
 }
 
 # For a process that does no work, the load balancer's migrations use up the TTL. An operator's
