@@ -23,6 +23,7 @@
 #include "saved_temporary.h"
 
 #define QUIET_SECONDS	1
+#define SECTOR		512
 
 /* The entries of one file, in the order of their positions. */
 struct appended {
@@ -39,6 +40,7 @@ struct appended {
 	bool replaced;			/* see was_replaced() */
 	const struct saved_journal *journal;
 	bool torn;			/* the file does not end where the journal does */
+	bool has_fragment;		/* of a write that was cut short */
 };
 
 static int compare_paths(const struct ctm_append *a, const struct ctm_append *b)
@@ -89,9 +91,13 @@ static bool has_remains(int fd, uint64_t at, const uint8_t *bytes, size_t length
 	return !length;
 }
 
-/* Return how many bytes of @a the file has. The last write may have been cut short by a kill. */
-static uint64_t length_in_file(struct appended *f, const struct ctm_append *a)
+/*
+ * Return how many bytes of entry @i the file has. A kill or a full disk may have cut its last write
+ * short, which they do at the end of a block.
+ */
+static uint64_t length_in_file(struct appended *f, size_t i)
 {
+	const struct ctm_append *a = f->entry[i];
 	uint64_t room = f->st.stx_size - a->pos, before = a->len - a->last_len;
 
 	if (a->ino != f->st.stx_ino)
@@ -106,12 +112,19 @@ static uint64_t length_in_file(struct appended *f, const struct ctm_append *a)
 	if (a->len <= room &&
 	    has_bytes(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len))
 		return a->len;
-	/* So may all of them by a crash. Only the process has written this file since. */
+	/* A crash may cut several writes. Only the process has written this file since. */
 	if (a->len > room && a->pos == (uint64_t)f->open_size && f->count == 1 && room < before) {
 		f->torn = true;
 		return room;
 	}
-	return has_bytes(f->fd, a->pos + before - a->prior_len, a->prior, a->prior_len) ? before : 0;
+	if (before && !has_bytes(f->fd, a->pos + before - a->prior_len, a->prior, a->prior_len))
+		return 0;
+	if (i + 1 < f->count && f->entry[i + 1]->pos < f->st.stx_size)
+		room = f->entry[i + 1]->pos - a->pos;
+	if (room <= before || room >= a->len || (a->pos + room) % SECTOR)
+		return before;
+	f->has_fragment = true;
+	return room;
 }
 
 /* Reduce the entries to what the file has, without overlaps. Return the sum of their lengths. */
@@ -123,7 +136,7 @@ static uint64_t verify(struct appended *f, bool *changed)
 
 	for (size_t i = 0; i < f->count; i++) {
 		struct ctm_append *a = f->entry[i];
-		uint64_t until = a->pos < f->st.stx_size ? a->pos + length_in_file(f, a) : 0;
+		uint64_t until = a->pos < f->st.stx_size ? a->pos + length_in_file(f, i) : 0;
 
 		if (a->pos < f->st.stx_size && until == a->pos && until >= end)
 			*(a->head_len && a->tail_len ? changed : &unknown) = true;
@@ -224,12 +237,13 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 	char copy[] = SAVED_CUT_COPY;
 	off_t size = (off_t)first;
 	const char *obstacle = find_obstacle(f, others, alone);
+	bool unsure = others || f->torn || f->has_fragment;
 
 	if (obstacle) {
 		say_left(f, obstacle);
 		return;
 	}
-	if (others || f->torn)
+	if (unsure)
 		size = saved_files_set_aside(f->fd, size, copy) ?: size;
 	if (!saved_files_may_cut())
 		size = -EAGAIN;
@@ -242,7 +256,7 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 	if (!others)		/* make(1) must not take the file for a new one */
 		futimens(f->fd, (struct timespec[]){ { .tv_nsec = UTIME_OMIT },
 						     saved_journal_time(f->entry[0]) });
-	if (others || f->torn)
+	if (unsure)
 		fprintf(stderr,
 			"continuumctl: %s loses the %" PRIu64 " bytes that the process has appended since the checkpoint; %" PRIu64 " other bytes stay, and its old end is in %s\n",
 			f->name, total, others, copy);

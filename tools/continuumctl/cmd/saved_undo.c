@@ -50,6 +50,7 @@ struct file {
 	size_t renamed_at;		/* 1 + the index of its first rename, or 0 */
 	uint64_t size;			/* from that entry, or NOT_SIZED */
 	uint64_t appended, last_len;	/* bytes of all appends, and of the last write */
+	uint64_t append_end;		/* where that write would end */
 	bool created, removed;
 	bool read, overwritten;
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
@@ -245,6 +246,9 @@ static void study_entry(struct undo *u, size_t index)
 		f->other = path;
 	note_contents(f, a, index);
 	if (a->kind == CTM_CHANGE_APPEND) {
+		if (a->pos < f->append_end && f->append_end - a->pos <= f->last_len)
+			f->appended -= f->append_end - a->pos;	/* that write was short */
+		f->append_end = a->pos + a->len;
 		f->appended += a->len;
 		f->last_len = a->last_len;
 		f->appends++;
