@@ -37,7 +37,7 @@ struct appended {
 	const struct image_head *head;
 	uint64_t gpid;			/* that the process will have */
 	int64_t open_size;		/* from saved_files_size() */
-	bool replaced;			/* see was_replaced() */
+	bool refused;			/* the restore fails, and the reason has been printed */
 	const struct saved_journal *journal;
 	bool torn;			/* the file does not end where the journal does */
 	bool has_fragment;		/* of a write that was cut short */
@@ -231,26 +231,48 @@ static const char *find_obstacle(const struct appended *f, uint64_t others, bool
 	return NULL;
 }
 
-static void remove_entries(const struct appended *f, uint64_t total, bool alone)
+/* Keep a copy of the bytes that may be another program's. Return 0 or -errno. */
+static int set_end_aside(const struct appended *f, uint64_t others, char *copy)
+{
+	uint64_t from = f->entry[0]->pos;
+
+	if (!others && f->st.stx_size - from > SAVED_CUT_COPY_MAX)
+		from = f->st.stx_size - SAVED_CUT_COPY_MAX;
+	return saved_files_set_aside(f->fd, (off_t)from, copy);
+}
+
+/* Without its permit, the restore fails anyway. */
+static void refuse(struct appended *f, int error, const char *what)
+{
+	f->refused = saved_files_may_cut();
+	fail(error, "%s: what the process has appended since the checkpoint %s (see --keep-output): %s",
+	     f->name, what, strerror(-error));
+}
+
+static void remove_entries(struct appended *f, uint64_t total, bool alone)
 {
 	uint64_t first = f->entry[0]->pos, others = f->st.stx_size - first - total;
 	char copy[] = SAVED_CUT_COPY;
 	off_t size = (off_t)first;
 	const char *obstacle = find_obstacle(f, others, alone);
 	bool unsure = others || f->torn || f->has_fragment;
+	int error;
 
 	if (obstacle) {
 		say_left(f, obstacle);
 		return;
 	}
-	if (unsure)
-		size = saved_files_set_aside(f->fd, size, copy) ?: size;
+	error = unsure ? set_end_aside(f, others, copy) : 0;
+	if (error) {
+		refuse(f, error, "cannot be set aside in /var/tmp");
+		return;
+	}
 	if (!saved_files_may_cut())
 		size = -EAGAIN;
 	if (size >= 0 && others && !f->torn)
 		size = close_gaps(f);
 	if (size < 0 || ftruncate(f->fd, size)) {
-		say_left(f, strerror(size < 0 ? (int)-size : errno));
+		refuse(f, size < 0 ? (int)size : -errno, "cannot be removed");
 		return;
 	}
 	if (!others)		/* make(1) must not take the file for a new one */
@@ -305,8 +327,10 @@ static void undo_file(struct appended *f)
 	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
 	if (!statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &f->st) &&
 	    S_ISREG(f->st.stx_mode)) {
-		f->replaced = was_replaced(f);
-		total = f->replaced ? 0 : verify(f, &changed);
+		f->refused = was_replaced(f);
+		if (f->refused)
+			fail(-ESTALE, SAVED_REPLACED, f->name);
+		total = f->refused ? 0 : verify(f, &changed);
 		if (total)
 			remove_entries(f, add_tail(f, total), alone);
 		if (changed)
@@ -349,8 +373,8 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 	static struct appended f;
 
 	qsort(entry, count, sizeof(*entry), compare_entries);
-	f.replaced = false;
-	for (size_t i = 0, n; i < count && !f.replaced; i += n) {
+	f.refused = false;
+	for (size_t i = 0, n; i < count && !f.refused; i += n) {
 		for (n = 1; i + n < count && !compare_paths(entry[i], entry[i + n]); n++)
 			;
 		f = (struct appended){ .entry = entry + i, .count = n, .head = j->head,
@@ -362,9 +386,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 			undo_as_writer(s, &f);
 	}
 	signal(SIGIO, before);
-	if (f.replaced)
-		fail(-ESTALE, SAVED_REPLACED, f.name);
-	return f.replaced ? -ESTALE : 0;
+	return f.refused ? -ESTALE : 0;
 }
 
 int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
