@@ -60,6 +60,7 @@ struct file {
 	bool lost_acl;			/* it is made again without that, so it stays private */
 	bool stand_in;			/* see make_stand_in() */
 	bool remade, gone, changed;	/* by the second pass */
+	const char *unfilled;		/* its path while it is @remade but incomplete, or NULL */
 	char *copy;			/* where its latest contents are set aside, or NULL */
 };
 
@@ -906,6 +907,26 @@ static const char *describe(int error)
 	       error == -EMLINK ? "it has another name, which keeps the changes" : strerror(-error);
 }
 
+/* A file that is made again has all its contents once its SIZE entry is undone. */
+static void note_filling(struct file *f, const struct ctm_append *a, size_t index)
+{
+	if (!f || !f->remade || f->created || !f->sized)
+		return;
+	if (index <= f->sized_at)
+		f->unfilled = NULL;
+	else if (a->kind == CTM_CHANGE_REMOVE || a->kind == CTM_CHANGE_RENAME)
+		f->unfilled = a->path;
+}
+
+/* The next attempt would take half a file for another program's. */
+static void remove_unfilled(struct undo *u, struct file *f)
+{
+	PLACE(p, f->unfilled && act_as(u, f->fsuid) ? f->unfilled : "");
+
+	if (f->unfilled && has_file(&p, f) && saved_files_may_cut())
+		unlinkat(p.directory, p.base, 0);
+}
+
 static int go_backwards(struct undo *u)
 {
 	size_t count = (size_t)u->journal->count;
@@ -927,6 +948,7 @@ static int go_backwards(struct undo *u)
 				      "it was changed by a user that the checkpoint does not have");
 		if (error && !(error == -ENOENT && saved_temporary_covers(a->path)))
 			return refuse(a->path, describe(error));
+		note_filling(u->file[i], a, i);
 	}
 	return 0;
 }
@@ -1006,6 +1028,8 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	error = error ?: go_backwards(&u);
 	if (!error)
 		tell_changes(&u);
+	for (struct file *f = u.files; f && error; f = f->next)
+		remove_unfilled(&u, f);
 	j->count = 0;
 	saved_files_return_rights();
 	tdestroy(u.by_inode, keep_file);
