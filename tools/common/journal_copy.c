@@ -138,16 +138,16 @@ static int write_changes(struct journal_copy *c, const char *path, const struct 
 {
 	int error;
 
+	note_lacks(c, e);
 	if (!c->serial || was_rewritten(e->serial, c->serial))
 		error = replace(path, e);
 	else
 		error = write_at(path, 0, e->start, e->bytes, e->length);
 	if (error) {
-		unlink(path);		/* it would pass for the whole journal */
+		journal_copy_abandon(c, path);
 		c->serial = 0;
 		return error;
 	}
-	note_lacks(c, e);
 	c->serial = e->serial;
 	c->stable = e->start + first_open(e);
 	c->length = e->start + e->length;
@@ -194,6 +194,16 @@ void journal_copy_await(const struct journal_copy *c)
 void journal_copy_end(const struct journal_copy *c)
 {
 	confirm(c, 0);
+}
+
+void journal_copy_abandon(const struct journal_copy *c, const char *path)
+{
+	struct stat st;
+
+	if ((lstat(path, &st) || st.st_size) && write_at(path, O_CREAT | O_TRUNC, 0, "", 0) &&
+	    !lstat(path, &st) && st.st_size)
+		unlink(path);		/* it would pass for the whole journal */
+	journal_copy_end(c);
 }
 
 /* Load the whole entries at the start of @arg's buffer. Return the last one, or NULL. */

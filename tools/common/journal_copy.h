@@ -48,7 +48,7 @@ void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid);
 /**
  * journal_copy_update() - bring the copy up to date, and let the process go on
  * @c: the copy
- * @path: its file. A copy that cannot be written is removed, and the process no longer waits.
+ * @path: its file. A copy that cannot be written is abandoned until it can.
  */
 void journal_copy_update(struct journal_copy *c, const char *path);
 
@@ -57,6 +57,9 @@ void journal_copy_await(const struct journal_copy *c);
 
 /* The process no longer waits for the copy. */
 void journal_copy_end(const struct journal_copy *c);
+
+/* The same for a process that goes on. An empty file tells a restore that changes are missing. */
+void journal_copy_abandon(const struct journal_copy *c, const char *path);
 
 /* After a reboot, give the copy at @path to the module, unless that has a journal already. */
 void journal_copy_load(const struct journal_copy *c, const char *path);

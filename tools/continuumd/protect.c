@@ -97,11 +97,10 @@ static unsigned int count_helpers(const struct helper *h, bool lasting)
 /* A copy that nobody keeps up would pass for the whole journal, and the job would wait for it. */
 static void drop_journal_copy(const struct ctm_duty *duty)
 {
+	struct journal_copy copy = { .device = protect.device, .gpid = duty->gpid, .uid = duty->uid };
 	char path[80];
 
-	unlink(temporary_journal(duty->gpid, path));
-	journal_copy_end(&(struct journal_copy){ .device = protect.device, .gpid = duty->gpid,
-						 .uid = duty->uid });
+	journal_copy_abandon(&copy, temporary_journal(duty->gpid, path));
 }
 
 /* Each helper that lasts costs root memory and time, which no cgroup of the user limits. */
@@ -111,7 +110,8 @@ static bool may_start(struct helper *h)
 	unsigned int limit = protect.config->protect_user_jobs * (keeps ? AWAY_FACTOR : 1);
 
 	if ((keeps || saves) && count_helpers(h, true) >= limit) {
-		drop_journal_copy(&h->duty);
+		if (keeps)
+			drop_journal_copy(&h->duty);
 		if (keeps || h->refusing || count_helpers(h, false) >= BRIEF_MAX)
 			return false;
 		h->refusing = true;

@@ -214,6 +214,7 @@ static int remove_state(void)
 
 static int refuse(void)
 {
+	will_abandon();
 	return !!job_tell(CTM_PROTECT_PROBLEM,
 			  "its user already has %u protected jobs on %s (protect_user_jobs)",
 			  job.config.protect_user_jobs, job.config.name);

@@ -39,6 +39,7 @@ static struct {
 	int directory;			/* -1: the job leaves no will */
 	bool at_home;
 	bool revoked;
+	bool abandons;			/* the copy of the journal */
 	struct journal_copy journal;	/* valid after will_start_watching() */
 } watched = { .directory = -1 };
 
@@ -281,6 +282,15 @@ static bool has_lasting_tie(void)
 	return !rehome_call(job.device, &arg) && arg.count & (CTM_TIES_SOFT | CTM_TIE_FAMILY);
 }
 
+static char *journal_path(char path[80])
+{
+	if (watched.directory >= 0)
+		snprintf(path, 80, "/proc/self/fd/%d/" WILL_APPENDS, watched.directory);
+	else
+		temporary_journal(job.gpid, path);
+	return path;
+}
+
 /* When the job moves, the next helper may start before this one has ended. */
 static void copy_journal(void)
 {
@@ -290,15 +300,13 @@ static void copy_journal(void)
 
 	if (!watched.at_home)
 		return;
-	if (watched.directory >= 0)
-		snprintf(path, sizeof(path), "/proc/self/fd/%d/" WILL_APPENDS, watched.directory);
-	else
-		temporary_journal(job.gpid, path);
 	if (locks < 0)
 		locks = open(JOURNAL_LOCKS, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	fcntl(locks, F_SETLKW, &range);
-	if (!stopping)
-		journal_copy_update(&watched.journal, path);
+	if (watched.abandons)
+		journal_copy_abandon(&watched.journal, journal_path(path));
+	else if (!stopping)
+		journal_copy_update(&watched.journal, journal_path(path));
 	range.l_type = F_UNLCK;
 	fcntl(locks, F_SETLK, &range);
 	job_set_outdated(watched.journal.lacking);
@@ -396,6 +404,19 @@ void will_stop_watching(void)
 	}
 	watched.at_home = false;
 	pthread_mutex_unlock(&lock);
+}
+
+void will_abandon(void)
+{
+	struct ctm_info info;
+
+	if (continuum_info(job.device, job.gpid, &info))
+		return;
+	will_start_watching(info.home == info.host);
+	watched.abandons = true;
+	copy_journal();
+	if (watched.directory >= 0)
+		will_revoke(watched.directory);
 }
 
 int will_keep_journal(void)

@@ -15,6 +15,9 @@ void will_begin(void);
 void will_take(const struct ctm_rec *rec);
 void will_leave(struct storage *s);
 
+/* Nobody will watch the job on this node. Leave nothing that says otherwise after a crash. */
+void will_abandon(void);
+
 /* Keep up with what the job does between checkpoints. will_watcher() is a thread for that. */
 void will_start_watching(bool at_home);
 void *will_watcher(void *unused);

@@ -430,11 +430,23 @@ static void load_journal(struct restoring *r)
 		saved_changes_find(&r->saved, r->path, r->journal);
 }
 
+/* See journal_copy_abandon(). */
+static int check_abandoned(const struct restoring *r)
+{
+	struct stat st;
+
+	if (!r->journal || r->output != OUTPUT_CUT || lstat(r->journal, &st) || st.st_size)
+		return 0;
+	fail(-ESTALE,
+	     "its changes to files since the checkpoint are unknown: its journal had no copy on disk; --keep-output goes on with the files as they are");
+	return -ESTALE;
+}
+
 /* Return: 1 if files have changed, 0 if none have, or -errno */
 static int undo_changes(struct restoring *r)
 {
 	if (r->changes.count < 0)
-		return 0;
+		return check_abandoned(r);
 	r->changes.has_store = this_node(r) == CTM_GPID_NODE(r->call.gpid) && r->revived;
 	if (r->changes.has_store)
 		saved_journal_renumber(&r->changes, r->revived);
