@@ -458,7 +458,9 @@ static void save_when_due(struct batch *b)
 	end = monotonic_ms();
 	eventfd_read(b->lacks, &(eventfd_t){ 0 });
 	b->rested = start + REST_FACTOR * (end - start);
-	b->due = b->every_ms ? end + b->every_ms : failed ? b->rested + RETRY_MS : INT64_MAX;
+	b->due = b->every_ms ? end + b->every_ms : INT64_MAX;
+	if (failed && b->rested + RETRY_MS < b->due)
+		b->due = b->rested + RETRY_MS;
 }
 
 /* A checkpoint comes early if the job has made a change that a restore cannot take back. */
