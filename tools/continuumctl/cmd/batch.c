@@ -46,6 +46,7 @@
 
 #define UNFINISHED	CHECKPOINT ".??????"	/* left by a crash during a checkpoint */
 #define MESSAGE_MAX	1024
+#define PROBE_BYTES	(1 << 20)	/* a disk with less room counts as full */
 #define RETRY_MS	10000
 #define STOP_RETRY_MS	500		/* after a stop signal, whose checkpoint has failed */
 #define TERM_PATIENCE_MS 3000		/* then SIGTERM goes on to the job */
@@ -81,7 +82,7 @@ struct batch {
 	bool saved;			/* the job was ended at its checkpoint */
 	char said[MESSAGE_MAX];		/* by the last checkpoint */
 	bool refused;			/* that has failed */
-	bool filled;			/* because it has filled the disk */
+	bool filled;			/* it, or the job, has met a full disk */
 	unsigned long oom_kills;	/* in our cgroup, before the job */
 };
 
@@ -135,18 +136,32 @@ static int lock_state(struct batch *b)
 	return RUN_FAILED;
 }
 
+/* The errors of other disks than that of the working directory may not concern the job. */
+static int sync_results(void)
+{
+	int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int error = reboot_sync_disks() && fd >= 0 && syncfs(fd) ? -errno : 0;
+
+	close(fd);
+	return error;
+}
+
 /*
  * The job's results must be on disk before its checkpoint is gone, or a crash would take both. The
  * checkpoint goes first: without it, the other files mean nothing.
  */
-static void remove_state(const struct batch *b)
+static int remove_state(const struct batch *b)
 {
 	static const char *const names[] = {
 		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK, LOCK,
 	};
+	int error = has_file(b, CHECKPOINT) ? sync_results() : 0;
 
-	if (has_file(b, CHECKPOINT))
-		reboot_sync_disks();
+	if (error) {
+		fail(error, "the job's results may not be on disk, so its last checkpoint stays in %s: %s",
+		     b->state, strerror(-error));
+		return RUN_FAILED;
+	}
 	remove_matches(b, UNFINISHED);
 	remove_matches(b, APPENDS SAVED_TEMPORARY_LEFT "*");
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
@@ -155,6 +170,7 @@ static void remove_state(const struct batch *b)
 	fsync(b->directory);
 	close(b->lock);
 	rmdir(b->state);	/* unless the user has other files there */
+	return DONE;
 }
 
 static int write_words(const struct batch *b, const char *name, char **words)
@@ -526,6 +542,23 @@ static unsigned long count_oom_kills(void)
 	return kills;
 }
 
+/* Only a write shows a quota. */
+static bool is_full(const char *directory)
+{
+	static char zeros[PROBE_BYTES];
+	char path[PATH_MAX + 32];
+	int fd, error;
+
+	snprintf(path, sizeof(path), "%s/.continuum.XXXXXX", directory);
+	fd = mkostemp(path, O_CLOEXEC);
+	error = fd < 0 ? -errno : write_full(fd, zeros, sizeof(zeros)) ?: fsync(fd) ? -errno : 0;
+	if (fd >= 0) {
+		close(fd);
+		unlink(path);
+	}
+	return error == -ENOSPC || error == -EDQUOT;
+}
+
 /* Return what the job has lacked, if that may be why it has failed. */
 static const char *find_shortage(const struct batch *b)
 {
@@ -557,10 +590,10 @@ static int finish(struct batch *b)
 {
 	int status = deputy_status(b->deputy_status);
 
-	if (!b->saved && (is_finished(b, status) || !has_file(b, CHECKPOINT))) {
-		remove_state(b);
-		return status;
-	}
+	if (status && !b->saved && b->gpid && has_file(b, CHECKPOINT))
+		b->filled |= is_full(".") || is_full(b->state) || is_full(getenv("TMPDIR") ?: "/tmp");
+	if (!b->saved && (is_finished(b, status) || !has_file(b, CHECKPOINT)))
+		return remove_state(b) ?: status;
 	if (b->saved || (b->stopping && status != RUN_FAILED)) {
 		requeue(b, "requeue");
 		return CHECKPOINTED;
