@@ -8,10 +8,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "assemble.h"
 #include "job.h"
 
+#define UNREADABLE_NS	(60 * NS_PER_S)
 #define CHUNK_PAGES	(CTM_WINDOW_ALIGN / CTM_PAGE)
 
 struct window {
@@ -210,9 +212,15 @@ static int read_piece(struct storage *s, size_t index, uint64_t previous, struct
 	return error;
 }
 
-static bool is_damage(int error)
+/* EIO may be a timeout of NFS. Only if it lasts is an older checkpoint better than waiting. */
+static bool is_damage(int error, bool has_older)
 {
-	return error == -EBADMSG || error == -ENOENT || error == -EUCLEAN || error == -EIO;
+	static uint64_t since;
+
+	if (error != -EIO)
+		return error == -EBADMSG || error == -ENOENT || error == -EUCLEAN;
+	since = since ?: clock_ns(CLOCK_MONOTONIC);
+	return has_older && clock_ns(CLOCK_MONOTONIC) - since > UNREADABLE_NS;
 }
 
 /* Replay the whole pieces from the base @first up to before @last. */
@@ -239,7 +247,7 @@ static int load_chain(struct storage *s, size_t first, size_t last, struct state
 		state->serial = error ? 0 : serial;
 	}
 	free(parts.items);
-	return is_damage(error) ? 0 : error;
+	return is_damage(error, state->serial || (first && s->pieces[0].is_base)) ? 0 : error;
 }
 
 int state_load(struct storage *s, struct state *state)

@@ -345,6 +345,7 @@ static int begin_restore(struct restoring *r)
 		r->as_new = true;
 		error = call_begin(r);
 	}
+	r->error = error;
 	if (!error)
 		return DONE;
 	return failed(error, "%s.%u: %s%s", head->home, CTM_GPID_SEQ(head->gpid),
