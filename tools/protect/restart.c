@@ -23,6 +23,7 @@
 #include "will.h"
 
 #define PATIENCE_NS	(300 * NS_PER_S)	/* for blocks, and for room on this node */
+#define QUICK_NS	(120 * NS_PER_S)	/* then the attempts become rare */
 #define RETRY_MS	2000
 #define NOTES_MAX	8
 #define PREFIX		"continuumctl: "
@@ -307,9 +308,9 @@ static int try_restart(void)
 /* The restore of an earlier helper may outlive its daemon.  It has inherited the lock. */
 int restart(void)
 {
-	uint64_t slow = clock_ns(CLOCK_MONOTONIC) + PATIENCE_NS, end = 0;
+	uint64_t start = clock_ns(CLOCK_MONOTONIC), end = 0;
 	char lock[PATH_MAX];
-	int error;
+	int error, tries = 0;
 
 	snprintf(lock, sizeof(lock), "/run/continuum/%s.restarting", job.name);
 	if (flock(open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX | LOCK_NB))
@@ -321,8 +322,9 @@ int restart(void)
 		if (end && now >= end)
 			break;
 		job_tell(CTM_PROTECT_PROBLEM, "its restart waits: %s", job.why);
-		rest_ms(now < slow ? RETRY_MS : 10 * RETRY_MS);
-		if (stopping)
+		rest_ms(now < start + QUICK_NS ? RETRY_MS : 10 * RETRY_MS);
+		/* A user has few restarts at once. continuumd starts this one again. */
+		if (stopping || (++tries > 1 && !end && !path[0] && now > start + PATIENCE_NS))
 			return 1;
 	}
 	unlink(lock);
