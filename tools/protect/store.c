@@ -10,6 +10,7 @@
 #include "job.h"
 #include "store.h"
 
+#define PUBLISH_TRIES	10
 #define READ_AHEAD	(256u << 10)
 
 static int by_serial(const void *a, const void *b)
@@ -95,12 +96,15 @@ int store_commit(struct storage *s)
 
 int store_publish(struct storage *s)
 {
-	int error = s->kind->publish ? s->kind->publish(s) : 0;
+	int error = s->kind->publish ? s->kind->publish(s) : 0, tries = PUBLISH_TRIES;
 
 	if (error)
 		return error;
 	job.known.entry.protection.serial = s->piece.serial;
-	error = job_call(CTM_PROTECT_SAVED);
+	/* A failure costs a new base, which would keep a slow home busy. */
+	do
+		error = job_call(CTM_PROTECT_SAVED);
+	while ((error == -ETIME || error == -ETIMEDOUT) && --tries && !stopping);
 	if (error)
 		return job_fail(error, "its home cannot record the checkpoint: %s",
 				strerror(-error));
