@@ -35,6 +35,7 @@
 /* All journals of a user on this node. */
 #define USER_BYTES	max_t(size_t, 2 * CTM_APPENDS_MAX, totalram_pages() / 64 * PAGE_SIZE)
 #define OLD_BYTES	(2u << 20)	/* beyond this, a journal has only MARKS_KEPT good marks */
+#define SMALL_BYTES	(64u << 10)	/* too little to risk a restore for */
 #define MARKS_KEPT	2		/* the last one and a reserve; a new one is not good yet */
 #define MARKS_LEFT	16		/* good ones, and others, that stay when their entries go */
 #define APPENDER_BITS	10
@@ -175,19 +176,63 @@ static void free_journal(struct journal *j)
 	kfree(j);
 }
 
-/* Make room for the first journal, at the cost of the older ones of its user. */
-static void enforce_quota(struct journal *first)
+/* Keep only what a restore of the latest checkpoint needs. */
+static void drop_history(struct journal *j)
 {
+	struct entry *e;
+
+	list_for_each_entry_reverse(e, &j->entries, link)
+		if (is_good_mark(e)) {
+			drop_before(j, &e->link);
+			break;
+		}
+}
+
+/* Return the bytes that the user has too many, which may be negative. */
+static long excess_of(u32 uid, struct journal **largest)
+{
+	long excess = -(long)USER_BYTES;
 	struct journal *j;
-	size_t bytes = 0;
 
 	list_for_each_entry(j, &journals, link) {
-		if (j->uid != first->uid)
+		if (j->uid != uid)
 			continue;
-		if (bytes + j->bytes > USER_BYTES)
-			drop_before(j, &j->entries);
-		bytes += j->bytes;
+		excess += j->bytes;
+		if (j->bytes > (*largest)->bytes)
+			*largest = j;
 	}
+	return excess;
+}
+
+static bool may_give_way(const struct journal *j, u32 uid)
+{
+	return j->uid == uid && !j->outgoing && j->bytes > SMALL_BYTES;
+}
+
+/*
+ * History gives way first, then processes that have ended, and then the largest journal. Age alone
+ * must not decide: the oldest journals are those of jobs that await their restart.
+ */
+static void enforce_quota(struct journal *grown)
+{
+	struct journal *j, *largest = grown;
+	u32 uid = grown->uid;
+	long excess;
+
+	if (excess_of(uid, &largest) <= 0)
+		return;
+	list_for_each_entry(j, &journals, link)
+		if (may_give_way(j, uid))
+			drop_history(j);
+	excess = excess_of(uid, &largest);
+	list_for_each_entry_reverse(j, &journals, link) {
+		if (excess <= 0 || !may_give_way(j, uid) || ctm_process_lives(j->gpid, uid))
+			continue;
+		excess -= j->bytes;
+		drop_before(j, &j->entries);
+	}
+	if (excess_of(uid, &largest) > 0)
+		drop_before(largest, &largest->entries);
 }
 
 /* Anybody can have journals made, and each one lengthens the searches under the lock. */
