@@ -270,11 +270,12 @@ static struct journal *find_journal(u64 gpid, u32 uid, bool outgoing, bool creat
 /* Extend the last entry of the same file, if @a begins where that ends. */
 static bool merge(struct journal *j, const struct ctm_append *a)
 {
-	unsigned int depth = CTM_APPENDS_OPEN;
+	unsigned int depth = 0;
 	struct entry *e;
 
 	list_for_each_entry_reverse(e, &j->entries, link) {
-		if (e->a.mark || a->mark || a->kind || !depth-- ||
+		depth += ctm_append_weight(&e->a);
+		if (e->a.mark || a->mark || a->kind || depth > CTM_APPENDS_OPEN ||
 		    (e->a.kind && e->a.ino == a->ino))
 			return false;
 		if (e->a.ino != a->ino || e->a.path_len != a->path_len ||
@@ -346,14 +347,15 @@ static void add_entry(struct journal *j, const struct ctm_append *a)
 /* A sync for each line of a log would be too slow. The restore finds such a tail by itself. */
 static bool continues_appending(const struct journal *j, const struct ctm_append *a)
 {
-	unsigned int depth = CTM_APPENDS_OPEN;
+	unsigned int depth = 0;
 	const struct entry *e;
 
 	if (a->kind || time_after_eq(jiffies, j->changed + msecs_to_jiffies(CTM_APPENDS_IDLE_MS)) ||
 	    time_after_eq(jiffies, j->copied + msecs_to_jiffies(CTM_APPENDS_TAIL_MS)))
 		return false;
 	list_for_each_entry_reverse(e, &j->entries, link) {
-		if (e->a.mark || !depth--)
+		depth += ctm_append_weight(&e->a);
+		if (e->a.mark || depth > CTM_APPENDS_OPEN)
 			break;
 		if (e->a.ino == a->ino && e->a.dev == a->dev)
 			return !e->a.kind;

@@ -111,13 +111,13 @@ static int replace(const char *path, const struct excerpt *e)
 static size_t first_open(const struct excerpt *e)
 {
 	const struct ctm_append *a;
-	size_t count = 0, at;
+	size_t weight = 0, at;
 
-	for (at = 0; at < e->length; at += ctm_append_size(a), count++)
+	for (at = 0; at < e->length; at += ctm_append_size(a), weight += ctm_append_weight(a))
 		a = (const void *)(e->bytes + at);
-	for (at = 0; at < e->length; at += ctm_append_size(a), count--) {
+	for (at = 0; at < e->length; at += ctm_append_size(a), weight -= ctm_append_weight(a)) {
 		a = (const void *)(e->bytes + at);
-		if (count <= CTM_APPENDS_OPEN && a->kind == CTM_CHANGE_APPEND && !a->mark)
+		if (weight <= CTM_APPENDS_OPEN && a->kind == CTM_CHANGE_APPEND && !a->mark)
 			break;
 	}
 	return at;

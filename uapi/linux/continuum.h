@@ -970,7 +970,7 @@ struct ctm_increment {
 #define CTM_GAP_RIGHTS		(1u << 4)	/* by a member with rights that the user lacks */
 #define CTM_APPENDS_PIECE	(64u << 10)
 #define CTM_APPENDS_MAX		(16u << 20)	/* bytes of one journal; old entries give way */
-#define CTM_APPENDS_OPEN	64		/* only so many last entries can still grow */
+#define CTM_APPENDS_OPEN	1024		/* the weight of the last entries that can grow */
 #define CTM_APPENDS_IDLE_MS	500		/* see CTM_APPENDS_KEEP */
 #define CTM_APPENDS_TAIL_MS	5000
 #define CTM_APPENDS_AWAIT_MS	200
@@ -1075,6 +1075,8 @@ struct ctm_append {
 	char path[];
 };
 #define ctm_append_size(a)	(sizeof(*(a)) + (((a)->path_len + 7u) & ~7u))
+/* For CTM_APPENDS_OPEN. Other entries than appends can be large. */
+#define ctm_append_weight(a)	((a)->kind == CTM_CHANGE_APPEND ? 1u : 16u)
 
 /**
  * enum ctm_appends_op - what CTM_IOC_APPENDS does
