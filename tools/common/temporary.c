@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "config.h"
@@ -60,13 +61,20 @@ struct search {
 	unsigned int found;		/* own files on @device */
 };
 
+/* If the clock has been set back since the start, the job's files look older than the job. */
 static time_t start_of(const struct ctm_entry *job)
 {
-	char path[64];
+	char path[64], text[64] = "";
+	long long started;
 	struct stat mark;
 
 	snprintf(path, sizeof(path), STARTED_DIR "/%llu", job->family);
-	return lstat(path, &mark) ? 0 : mark.st_mtime - SLACK_S;
+	if (lstat(path, &mark))
+		return 0;
+	if (readlink(path, text, sizeof(text) - 1) < 0 || sscanf(text, "%*u %*u %lld", &started) != 1)
+		return mark.st_mtime - SLACK_S;
+	started += time(NULL) - monotonic_ms() / 1000;
+	return (started < mark.st_mtime - SLACK_S ? started : mark.st_mtime) - SLACK_S;
 }
 
 static bool is_recent(const struct stat *st, time_t since)

@@ -21,7 +21,8 @@
 
 /*
  * Each job that has started since the boot has a symbolic link here, named by its GPID. The text of
- * the link is the device and inode number of the directory in which the job was started.
+ * the link is the device and inode number of the directory in which the job was started, and the
+ * seconds of CLOCK_MONOTONIC then.
  */
 #define STARTED_DIR	"/run/continuum/started"
 

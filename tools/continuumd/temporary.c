@@ -71,8 +71,9 @@ void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller)
 
 	snprintf(directory, sizeof(directory), "/proc/%d/cwd", caller);
 	statx(AT_FDCWD, directory, AT_STATX_DONT_SYNC, STATX_INO, &st);
-	snprintf(directory, sizeof(directory), "%llu %llu",
-		 (unsigned long long)makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino);
+	snprintf(directory, sizeof(directory), "%llu %llu %lld",
+		 (unsigned long long)makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino,
+		 (long long)monotonic_ms() / 1000);
 	if (!symlink(directory, mark_path(gpid, path)) && lchown(path, uid, (gid_t)-1))
 		log_warning("%s: %s", path, strerror(errno));
 }
