@@ -157,21 +157,13 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 		turn_into_stream(rec, fd);
 }
 
-static bool is_log(const struct restoring *r, const struct ctm_rec_file *f)
-{
-	size_t length = strlen(r->log_dir);
-
-	return f->kind == CTM_FILE_PATH && f->path_len > length &&
-	       !memcmp(f->path, r->log_dir, length) && f->path[length] == '/';
-}
-
 /* The log belongs to the original process. Turn a standard descriptor for it into a stream. */
 static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *f = (void *)(rec + 1);
 	uint32_t fd = r->first_fd[f->id - 1];
 
-	if (!is_log(r, f) || fd >= CTM_STREAMS)
+	if (!saved_files_is_log(r->log_dir, f) || fd >= CTM_STREAMS)
 		return;
 	if (!r->detach || r->call.gpid != r->source.reader.head.gpid)
 		saved_files_forget(&r->saved, f->id);
@@ -283,7 +275,7 @@ static int send_records(struct restoring *r)
 		if (rec->type == CTM_REC_FILE) {
 			struct ctm_rec_file *f = (void *)(rec + 1);
 
-			if (is_log(r, f))
+			if (saved_files_is_log(r->log_dir, f))
 				saved_files_own(&r->saved, f->id);
 			(r->streams ? share_offset : redirect_log)(r, rec);
 			hand_over_log(r, rec);
@@ -485,6 +477,7 @@ static void note_journal(struct restoring *r)
 	r->saved.rewinds = has_local_journal(r);
 	r->saved.at_home = is_at_home(r);
 	r->saved.force = r->force;
+	r->saved.log_dir = r->log_dir;
 }
 
 /* batch knows by itself whether its job has run, and says so with OUTPUT_CUT. */

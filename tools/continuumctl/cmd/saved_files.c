@@ -44,6 +44,7 @@ struct saved_file {
 	const struct ctm_rec_creds *creds;
 	int64_t made_ns;		/* of the checkpoint */
 	bool gone, differs;
+	bool is_log;			/* of "run -d", which may be truncated at any time */
 	bool rewritten;			/* see saved_files_accept_changes() */
 	bool own;			/* see saved_files_own() */
 	uint32_t memfd;			/* the FILE that gets the saved contents, or 0 */
@@ -862,6 +863,14 @@ static bool is_output(const struct saved_file *f)
 	return appends(f) || f->rec->pos >= f->rec->size;
 }
 
+bool saved_files_is_log(const char *log_dir, const struct ctm_rec_file *f)
+{
+	size_t length = strlen(log_dir);
+
+	return f->kind == CTM_FILE_PATH && f->path_len > length &&
+	       !memcmp(f->path, log_dir, length) && f->path[length] == '/';
+}
+
 bool saved_files_reads(const struct saved_files *s, const char *path)
 {
 	for (uint32_t i = 0; i < s->count; i++)
@@ -933,7 +942,7 @@ static int check_size(struct saved_file *f, enum later_output how)
 			say_changed(f);
 		return 0;
 	}
-	if (how == OUTPUT_KEEP && appends(f)) {
+	if ((how == OUTPUT_KEEP || f->is_log) && appends(f)) {
 		fprintf(stderr, "continuumctl: %s has shrunk; the process appends to what is left\n",
 			f->name);
 		return 0;
@@ -1045,9 +1054,12 @@ static int each_written(struct saved_files *s, int (*work)(struct saved_file *, 
 
 int saved_files_cut(struct saved_files *s, enum later_output how)
 {
-	for (uint32_t i = 0; i < s->count; i++)
-		if (s->file[i])
-			s->file[i]->made_ns = s->made_ns;
+	for (uint32_t i = 0; i < s->count; i++) {
+		if (!s->file[i])
+			continue;
+		s->file[i]->made_ns = s->made_ns;
+		s->file[i]->is_log = saved_files_is_log(s->log_dir, s->file[i]->rec);
+	}
 	return each_written(s, check_size, how) ?: each_written(s, cut_output, how);
 }
 

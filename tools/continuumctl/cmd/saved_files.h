@@ -35,6 +35,7 @@ struct saved_files {
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
 	int64_t made_ns;		/* of the checkpoint; set before saved_files_edit() */
 	char cwd[CTM_PATH_MAX];		/* of the first member */
+	const char *log_dir;		/* set before saved_files_cut() */
 	bool at_home;			/* this node was the home of the process */
 	bool rewinds;			/* later changes to this node's files are taken back */
 	bool force;			/* so are changes to mapped files that others may have made */
@@ -48,6 +49,8 @@ static inline bool saved_files_was_stopped(const struct saved_files *s, const st
 {
 	return s->mark.suspended && !head->went_on;
 }
+
+bool saved_files_is_log(const char *log_dir, const struct ctm_rec_file *f);
 
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);
