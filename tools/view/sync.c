@@ -210,7 +210,6 @@ void sync_note_written(struct node *node)
 		sync_note_change(node);
 }
 
-/* NFS would rename a file that is held like this, instead of removing it. */
 static int open_temporary(int directory, const char *name)
 {
 	return is_temporary(directory) ? openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) :
@@ -227,9 +226,10 @@ void sync_note_renamed(int directory, const char *name)
 	close(fd);
 }
 
+/* NFS would rename a file that is held like this, instead of removing it. */
 int sync_begin_removal(int directory, const char *name)
 {
-	return open_temporary(directory, name);
+	return is_local(directory) ? openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
 }
 
 void sync_end_removal(int held)
