@@ -33,6 +33,7 @@
 
 #define PRIVATE_DIR	STATE_DIR "/removed"
 #define REMOVED_DIR	PRIVATE_DIR "/files"
+#define LAST_START	PRIVATE_DIR "/started"
 #define NAME_SIZE	17		/* 16 hexadecimal digits */
 #define SPARE_MAX	(512u << 20)	/* bytes of a file that may yet be replaced */
 #define UNCLAIMED_S	(7 * 24 * 3600)
@@ -48,21 +49,24 @@ static unsigned int pending_count;
 static uint64_t pending_bytes;
 static int directory = -1;
 
+/* Ages count up to the previous start: a job cannot claim its copy while this node is down. */
 void removed_prepare(void)
 {
 	const struct dirent *entry;
-	struct stat st;
+	struct stat st, last = { 0 };
 	DIR *all;
 
 	mkdir(PRIVATE_DIR, S_IRWXU);
 	if (!mkdir(REMOVED_DIR, S_IRWXU))
 		chmod(REMOVED_DIR, S_ISVTX | ACCESSPERMS);
+	stat(LAST_START, &last);
+	close(creat(LAST_START, S_IRUSR | S_IWUSR));
 	all = opendir(REMOVED_DIR);
 	if (!all)
 		return;
 	while ((entry = readdir(all)))
 		if (!fstatat(dirfd(all), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) &&
-		    time(NULL) - st.st_ctime > UNCLAIMED_S)
+		    last.st_mtime - st.st_ctime > UNCLAIMED_S)
 			unlinkat(dirfd(all), entry->d_name, 0);
 	closedir(all);
 }
