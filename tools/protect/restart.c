@@ -139,7 +139,7 @@ static bool may_pass(int error)
 {
 	return error == ENOMEM || error == ENOSPC || error == EAGAIN || error == EBUSY ||
 	       error == ETIMEDOUT || error == ECANCELED || error == ENETDOWN || error == EINTR ||
-	       error == EADDRINUSE;
+	       error == EADDRINUSE || error == EDQUOT;
 }
 
 /* The restore reports on standard error.  Its last line is the cause of a failure. */

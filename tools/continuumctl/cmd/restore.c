@@ -501,6 +501,7 @@ static int put_files_back(struct restoring *r)
 	returned = change_node(r);
 	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
 	undone = check_mappings(r) ?: undo_changes(r);
+	r->error = undone < 0 ? undone : 0;
 	/* A mapped file may only now have its old name again. */
 	if (undone < 0 || (undone && check_mappings(r)))
 		return RUN_FAILED;
@@ -524,8 +525,9 @@ static int cut_output(struct restoring *r)
 		return RUN_FAILED;
 	if (r->streams)
 		saved_journal_doubt(head);
-	if (saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
-			       r->streams || (r->journal && r->output != OUTPUT_KEEP)))
+	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
+				      r->streams || (r->journal && r->output != OUTPUT_KEEP));
+	if (r->error)
 		return RUN_FAILED;
 	saved_changes_tell(&r->saved);
 	return DONE;

@@ -37,7 +37,7 @@ struct appended {
 	const struct image_head *head;
 	uint64_t gpid;			/* that the process will have */
 	int64_t open_size;		/* from saved_files_size() */
-	bool refused;			/* the restore fails, and the reason has been printed */
+	int error;			/* with which the restore fails; it has been printed */
 	const struct saved_journal *journal;
 	bool torn;			/* the file does not end where the journal does */
 	bool has_fragment;		/* of a write that was cut short */
@@ -241,10 +241,9 @@ static int set_end_aside(const struct appended *f, uint64_t others, char *copy)
 	return saved_files_set_aside(f->fd, (off_t)from, copy);
 }
 
-/* Without its permit, the restore fails anyway. */
 static void refuse(struct appended *f, int error, const char *what)
 {
-	f->refused = saved_files_may_cut();
+	f->error = error;
 	fail(error, "%s: what the process has appended since the checkpoint %s (see --keep-output): %s",
 	     f->name, what, strerror(-error));
 }
@@ -327,10 +326,10 @@ static void undo_file(struct appended *f)
 	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
 	if (!statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &f->st) &&
 	    S_ISREG(f->st.stx_mode)) {
-		f->refused = was_replaced(f);
-		if (f->refused)
+		f->error = was_replaced(f) ? -ESTALE : 0;
+		if (f->error)
 			fail(-ESTALE, SAVED_REPLACED, f->name);
-		total = f->refused ? 0 : verify(f, &changed);
+		total = f->error ? 0 : verify(f, &changed);
 		if (total)
 			remove_entries(f, add_tail(f, total), alone);
 		if (changed)
@@ -373,8 +372,8 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 	static struct appended f;
 
 	qsort(entry, count, sizeof(*entry), compare_entries);
-	f.refused = false;
-	for (size_t i = 0, n; i < count && !f.refused; i += n) {
+	f.error = 0;
+	for (size_t i = 0, n; i < count && !f.error; i += n) {
 		for (n = 1; i + n < count && !compare_paths(entry[i], entry[i + n]); n++)
 			;
 		f = (struct appended){ .entry = entry + i, .count = n, .head = j->head,
@@ -386,7 +385,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 			undo_as_writer(s, &f);
 	}
 	signal(SIGIO, before);
-	return f.refused ? -ESTALE : 0;
+	return f.error;
 }
 
 int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
@@ -394,12 +393,12 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		       const char *copy, bool copied)
 {
 	char unused[PATH_MAX];
-	int error = how != OUTPUT_CUT || !s->has_mark ? 0 : j->count < 0 ? -ENOENT :
-		    saved_appends_take_back(s, j, j->entry, (size_t)j->count);
+	bool cuts = how == OUTPUT_CUT && s->has_mark;
+	int error = cuts && j->count >= 0 ? saved_appends_take_back(s, j, j->entry, (size_t)j->count) : 0;
 
-	if (error == -ESTALE)
+	if (error)
 		return error;
-	if (error && !saved_files_was_stopped(s, head))
+	if (cuts && j->count < 0 && !saved_files_was_stopped(s, head))
 		fprintf(stderr,
 			"continuumctl: no node knows what the process has appended or changed since the checkpoint; it may do that twice\n");
 	if (!saved_files_may_cut())	/* the next attempt needs the journal */

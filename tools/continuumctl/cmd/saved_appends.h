@@ -8,7 +8,7 @@
 
 #include "saved_journal.h"
 
-/* Take back some appends of @j, and sort @entry. Return 0, or -ESTALE after printing an error. */
+/* Take back some appends of @j, and sort @entry. Return 0, or -errno after printing an error. */
 int saved_appends_take_back(const struct saved_files *s, const struct saved_journal *j,
 			    struct ctm_append **entry, size_t count);
 
@@ -24,7 +24,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
  *
  * Whatever cannot be taken back is reported, and the restore goes on.
  *
- * Return: 0, or -ESTALE if a file that was open has been replaced; that is reported too.
+ * Return: 0, or -errno if a file that was open has been replaced; that is reported too.
  */
 int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		       const struct image_head *head, uint64_t gpid, enum later_output how,

@@ -832,7 +832,7 @@ static int undo_entry(struct undo *u, size_t index)
 
 /*
  * The appends to a file are taken back together, at the first one, where the file has that name and
- * mode. Those after a SIZE entry have been cut off with the rest. Return 0 or -ESTALE.
+ * mode. Those after a SIZE entry have been cut off with the rest. Return 0 or -errno.
  */
 static int undo_append(struct undo *u, size_t index)
 {
@@ -933,12 +933,13 @@ static int go_backwards(struct undo *u)
 
 	for (size_t i = count; i--; ) {
 		const struct ctm_append *a = u->journal->entry[i];
-		int error = 0;
+		int error;
 
 		if (!((count - 1 - i) % GUARD_STEP) && !saved_files_may_cut())
 			return -EAGAIN;
-		if (a->kind == CTM_CHANGE_APPEND && undo_append(u, i))
-			return -ESTALE;
+		error = a->kind == CTM_CHANGE_APPEND ? undo_append(u, i) : 0;
+		if (error)
+			return error;
 		if (a->kind == CTM_CHANGE_APPEND || !a->path_len)
 			continue;
 		if (act_as(u, a->fsuid))
@@ -946,8 +947,10 @@ static int go_backwards(struct undo *u)
 		else if (a->kind != CTM_CHANGE_CREATE && a->kind != CTM_CHANGE_ATTRIBUTES)
 			return refuse(a->path,
 				      "it was changed by a user that the checkpoint does not have");
-		if (error && !(error == -ENOENT && saved_temporary_covers(a->path)))
-			return refuse(a->path, describe(error));
+		if (error && !(error == -ENOENT && saved_temporary_covers(a->path))) {
+			refuse(a->path, describe(error));
+			return error;
+		}
 		note_filling(u->file[i], a, i);
 	}
 	return 0;
