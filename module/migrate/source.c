@@ -846,6 +846,10 @@ static void wait_input(struct ctm_mig_src *j, unsigned int ms)
 		strscpy(j->why, "the process was killed", sizeof(j->why));
 		source_event(j, CTM_HO_EV_COPY_DIED, ESRCH);
 	}
+	if (j->m.state == CTM_HO_SRC_WAIT_PREPARED && READ_ONCE(j->cancelled)) {
+		strscpy(j->why, "the migration was cancelled", sizeof(j->why));
+		source_event(j, CTM_HO_EV_CANCEL, ECANCELED);
+	}
 	if (timer_is_due(j)) {
 		if (!j->why[0])
 			snprintf(j->why, sizeof(j->why), "%s did not answer in time",
