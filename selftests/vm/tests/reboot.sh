@@ -176,6 +176,15 @@ test_reboot_closed_files() {
 		on n1 rm "$dir/big" && ctl n1 drain --check && reboots n1 && stop
 }
 
+# The home's clock is set back between the job's start and its write.
+test_reboot_clock_set_back() {
+	needs_disks || return
+	step_dirs && GPID=$(as n1 env -C / "$ctl" run -d --pin -- sh -c 'for i in 1 2; do
+		until [ -e "$0.$i" ]; do sleep 0.2; done; echo $i >>"$1"; done; exit 7' "$STEP" "/tmp/set.$count") &&
+		on n1 date -s '-1 hour' && allow_step 1 && has_lines "/tmp/set.$count" 1 && reboots n1 &&
+		allow_step 2 && ends_with_7 && has_lines "/tmp/set.$count" '1 2'
+}
+
 # sort has closed runs of more than 1 MiB in /tmp. Two other jobs have a sparse file, and two large
 # ones open. One of these jobs is parked.
 test_reboot_large_files() {
@@ -396,6 +405,7 @@ reboot_tests() {
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
+	add slow "reboot: the clock was set back" test_reboot_clock_set_back
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
 	add slow "reboot: a job with a socket leaves if it cannot be saved" test_reboot_retained_in_vain
