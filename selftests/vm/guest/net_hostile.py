@@ -12,6 +12,7 @@ other effect. Prints KTAP. The exit status is 0 on success, 1 on failure, and 4 
 not run.
 """
 import base64
+import contextlib
 import hashlib
 import json
 import os
@@ -22,6 +23,7 @@ import socket
 import struct
 import subprocess
 import sys
+import threading
 import time
 
 sys.dont_write_bytecode = True
@@ -206,6 +208,22 @@ class Mallory:
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
             for d in datagrams:
                 s.sendto(d, self.victim.address)
+
+    @contextlib.contextmanager
+    def alive(self):
+        """This member answers no probe, so it is a suspect a second after its last message."""
+        def speak():
+            while not over.wait(0.1):
+                self.send(self.says())
+
+        over, speaker = threading.Event(), threading.Thread(target=speak)
+        self.send(self.says())
+        speaker.start()
+        try:
+            yield
+        finally:
+            over.set()
+            speaker.join()
 
     def flood(self, datagrams):
         """They must have one size. With a call for each, a busy emulator stays below the limit."""
@@ -472,13 +490,13 @@ def member(t, victim):
 
     @t.test("nobody takes a living peer's name", names_refused=1)
     def _():
-        m.send(m.says())
-        return expect(Mallory(victim, ident=5).join(), SAME_NAME, "status")
+        with m.alive():
+            return expect(Mallory(victim, ident=5).join(), SAME_NAME, "status")
 
     @t.test("a clone with another name is refused", names_refused=1)
     def _():
-        m.send(m.says())
-        return expect(Mallory(victim, name=b"clone").join(), SAME_ID, "status")
+        with m.alive():
+            return expect(Mallory(victim, name=b"clone").join(), SAME_ID, "status")
 
     @t.test("a channel that nobody serves")
     def _():
