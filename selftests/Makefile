@@ -51,7 +51,7 @@ module-%:
 	$(top)/tools/kernels/module -d check $* W=1 KCFLAGS=-g0 CTM_PCH=y
 
 faults-%:
-	$(top)/tools/kernels/module -d faults $* CTM_FAULTS=y
+	$(top)/tools/kernels/module -d faults $* CTM_FAULTS=y KCFLAGS=-g0 CTM_PCH=y
 
 module-debug: kernel-debug
 	$(top)/tools/kernels/module debug
