@@ -494,6 +494,34 @@ static bool choose_for(struct ctm_policy *po, u64 now, const struct ctm_po_load 
 	return false;
 }
 
+/* Only a migration measures what the members share. The destination then decides. */
+static struct ctm_po_process at_least(const struct ctm_po_process *p)
+{
+	struct ctm_po_process least = *p;
+
+	least.rss_mib -= p->shared_mib;
+	return least;
+}
+
+/* The best candidates of a drain have no destination. Take any process that may have one. */
+static bool choose_rest(struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
+			const struct ctm_po_peer *peers, u32 npeers,
+			const struct ctm_po_process *procs, u32 nprocs, struct ctm_po_move *out)
+{
+	for (u32 i = 0; i < nprocs; i++) {
+		struct ctm_po_process least = at_least(&procs[i]);
+		int t = reason_to_stay(now, &least, CTM_PO_DRAIN, po->force) ? -1 :
+			find_target(po, now, self, peers, npeers, &least, CTM_PO_DRAIN);
+
+		if (t < 0)
+			continue;
+		*out = (struct ctm_po_move){ .process = i, .peer = t, .cause = CTM_PO_DRAIN };
+		start_migration(po, now, &peers[t], &least);
+		return true;
+	}
+	return false;
+}
+
 bool ctm_po_choose(struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
 		   const struct ctm_po_peer *peers, u32 npeers,
 		   const struct ctm_po_process *procs, u32 nprocs, struct ctm_po_move *out)
@@ -502,7 +530,8 @@ bool ctm_po_choose(struct ctm_policy *po, u64 now, const struct ctm_po_load *sel
 		return false;
 	forget_promises(po, now);
 	if (po->draining)
-		return choose_for(po, now, self, peers, npeers, procs, nprocs, CTM_PO_DRAIN, out);
+		return choose_for(po, now, self, peers, npeers, procs, nprocs, CTM_PO_DRAIN, out) ||
+		       choose_rest(po, now, self, peers, npeers, procs, nprocs, out);
 	if (!po->cfg.valve)
 		return false;
 	if (po->above >= CTM_PO_SAMPLES &&
@@ -581,9 +610,12 @@ int ctm_po_best(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peers,
 		const struct ctm_po_process *proc)
 {
 	static const struct ctm_po_load nothing;
+	struct ctm_po_process least = at_least(proc);
+	int t;
 
 	forget_promises(po, now);
-	return find_target(po, now, &nothing, peers, npeers, proc, CTM_PO_DRAIN);
+	t = find_target(po, now, &nothing, peers, npeers, proc, CTM_PO_DRAIN);
+	return t < 0 ? find_target(po, now, &nothing, peers, npeers, &least, CTM_PO_DRAIN) : t;
 }
 
 static bool goes_before(const struct ctm_po_peer *a, const struct ctm_po_peer *b)

@@ -121,6 +121,7 @@ struct ctm_po_cooling {
  * @abi: this node's kernel and CPUs; needed if a peer has an ABI
  * @needs: what the process needs of them; see ctm_abi_check()
  * @dirty_mib: memory that it changes per second, in MiB; 0 if that is not known
+ * @shared_mib: the part of @rss_mib that may count the same pages again, for other members
  */
 struct ctm_po_process {
 	u64 gpid;
@@ -135,6 +136,7 @@ struct ctm_po_process {
 	const struct ctm_abi *abi;
 	u32 needs;
 	u32 dirty_mib;
+	u32 shared_mib;
 };
 
 enum ctm_po_mode { CTM_PO_NORMAL, CTM_PO_EJECTING, CTM_PO_DRAINING };

@@ -202,6 +202,19 @@ static bool is_busy(struct ctm_process *p)
 	return busy;
 }
 
+/* Forked workers may have nothing but the leader's pages. */
+static u64 maybe_shared(struct ctm_process *p, u64 rss)
+{
+	struct task_struct *leader = ctm_process_leader(p);
+	u64 own;
+
+	if (!leader)
+		return 0;
+	own = ctm_task_rss(leader);
+	put_task_struct(leader);
+	return rss - min(rss, own);
+}
+
 static void fill_process(const struct policy_view *v, struct ctm_process *p, bool fresh,
 			 struct ctm_po_process *out)
 {
@@ -214,6 +227,7 @@ static void fill_process(const struct policy_view *v, struct ctm_process *p, boo
 		/* The node's load is instantaneous, and the average alone would lag behind it. */
 		.tasks = max(p->running, READ_ONCE(p->running_now) * 1000),
 		.rss_mib = DIV_ROUND_UP_ULL(rss, 1 << 20),
+		.shared_mib = maybe_shared(p, rss) >> 20,
 		.dirty_mib = READ_ONCE(p->dirty_mib),
 		.used_ms = min_t(u64, div_u64(cpu_ns, NSEC_PER_MSEC), U32_MAX),
 		.here_ms = min_t(u64, div_u64(ktime_get_ns() - p->here_since, NSEC_PER_MSEC),

@@ -24,7 +24,7 @@ static struct ctm_po_peer peer(u32 id, u32 tasks, u32 mem)
 	return (struct ctm_po_peer){ .id = id, .age_ms = 200, .usable = true, .load = load(tasks, mem) };
 }
 
-static struct ctm_po_cooling cool[8];
+static struct ctm_po_cooling cool[16];
 
 /* A process that gets its share of a CPU with @tasks on it. */
 static struct ctm_po_process process(u32 nr, u32 tasks, u32 mib)
@@ -407,6 +407,25 @@ static void drain(void)
 	CHECK(!CHOOSE(now + 9 * SEC, self, peers, p, &m));
 }
 
+/* The only process that fits is a pool of workers, and looks larger than all others. */
+static void drain_rest(void)
+{
+	struct ctm_po_load self = load(0, 10);
+	struct ctm_po_peer peers[] = { peer(2, 0, 10) };
+	struct ctm_po_process p[12];
+	struct ctm_po_move m;
+
+	for (u32 i = 0; i < 12; i++)
+		p[i] = process(i, 1, 2000 + 100 * i);
+	fresh(&self, 3);
+	ctm_po_drain(&po, true, false);
+	CHECK(!CHOOSE(SEC, self, peers, p, &m));
+	p[11].shared_mib = 3000;
+	CHECK(ctm_po_best(&po, SEC, peers, 1, &p[11]) == 0);
+	REQUIRE(CHOOSE(SEC, self, peers, p, &m));
+	CHECK(m.process == 11);
+}
+
 static void any(void)
 {
 	struct ctm_po_peer peers[] = { peer(2, 3, 10), peer(3, 1, 10), peer(4, 0, 97) };
@@ -558,6 +577,7 @@ static const struct ktap_test tests[] = {
 	{ "policy: failures wait longer", failures },
 	{ "policy: landing", landing },
 	{ "policy: drain", drain },
+	{ "policy: a drain tries every process", drain_rest },
 	{ "policy: any", any },
 	{ "policy: children of a fork", spread },
 	{ "policy: why not", why_not },

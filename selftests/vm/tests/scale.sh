@@ -135,6 +135,12 @@ test_many_guests() {
 	return $status
 }
 
+# The members' resident sizes add up to more than any node has.
+test_worker_pool() {
+	scale_job 'm = b"x" * (64 << 20)
+for _ in range(15): os.fork() or time.sleep(3000)' pass pass && drained && [ "$(host)" != n1 ] && put_down
+}
+
 # test_extreme BEFORE AFTER: the state that BEFORE makes survives a restore and a migration.
 test_extreme() {
 	scale_job "import ctypes as c, socket; L = c.CDLL(None); $1" pass "$2" && keep && put_down &&
@@ -169,6 +175,7 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 	add -          "scale: a writer follows many readers while the server stalls" \
 		test_scale stalled writer crowded
 	add -          "scale: many readers come while the server stalls" test_scale stalled reader crowded
+	add slow       "scale: a drain moves a pool of forked workers" test_worker_pool
 	add slow       "scale: a mapped file is written during a slow fsync" test_slow_sync
 	add wide,debug "scale: a mapping that is larger than the memory" test_overcommitted
 	add slow       "scale: a slow restore does not advance the clocks" test_slow_restore
