@@ -54,6 +54,8 @@ int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *re
 	return 0;
 }
 
+#define SNAPSHOT_MAX	(16 * CTM_PROCESSES_MAX)	/* of the whole cluster */
+
 /* @slots is a hash table by GPID with 2 * @room entries. Each is 0 or an index into @v plus 1. */
 struct snapshot {
 	struct ctm_info *v;
@@ -82,7 +84,7 @@ static int snapshot_grow(struct snapshot *s)
 	struct snapshot more = { .n = s->n, .room = s->room ? 2 * s->room : 64 };
 	unsigned int i;
 
-	if (more.room > CTM_PROCESSES_MAX)
+	if (more.room > SNAPSHOT_MAX)
 		return -E2BIG;
 	/* A reader can keep the snapshot indefinitely, so charge it to the reader's cgroup. */
 	more.v = kvmalloc_array(more.room, sizeof(*more.v), GFP_KERNEL_ACCOUNT);

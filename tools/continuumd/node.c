@@ -405,6 +405,8 @@ int node_processes(struct list *list)
 	struct netlink *nl = connect_kernel(error, sizeof(error));
 	int result = nl ? cluster_processes(nl, false, list) : -errno;
 
+	if (result == -E2BIG || result == -ENOMEM)
+		log_error("cannot list the processes: %s", strerror(-result));
 	if (nl)
 		disconnect_kernel(nl);
 	return result;
