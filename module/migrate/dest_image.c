@@ -741,6 +741,7 @@ static ssize_t read_pages(struct ctm_mig_dst *l, struct iov_iter *to)
 	err = receive_pages(l, to);
 	if (!err) {
 		l->raw_left -= n;
+		WRITE_ONCE(l->raw_read, l->raw_read + n);
 		note_progress(l);
 	} else if (err != -EFAULT) {
 		reading_failed(l, err);

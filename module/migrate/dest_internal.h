@@ -88,6 +88,7 @@ struct ctm_mig_dst {
 	bool stopped;			/* stopped members have stopped again; the rest may run */
 	struct ctm_image_state check;	/* validator state; used by one reader at a time */
 	bool ready, ready_told;		/* the restorer is reading; READY was sent */
+	u64 raw_read;			/* bytes of page data so far */
 	u64 raw_left;			/* bytes of page data still to be read */
 	u32 raw_lane;			/* the lane on which they come, or 0 */
 	struct ctm_dst_lane *lane[CTM_LANES_MAX];	/* set once, under todo.lock */
@@ -215,7 +216,7 @@ int ctm_pool_empty_error(char *why);
  * ctm_pool_promised_bytes() - add up the memory that the undecided restores need
  * @but: the restore to leave out
  *
- * Return: the sum of their resident sizes, in bytes.
+ * Return: the bytes that they have yet to receive.
  */
 u64 ctm_pool_promised_bytes(const struct ctm_mig_dst *but);
 

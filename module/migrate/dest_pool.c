@@ -410,10 +410,14 @@ struct ctm_mig_dst *ctm_pool_take_for_child(const struct ctm_restore_batch *o,
 	return l;
 }
 
-/*
- * This overestimates: these restores have already allocated part of their memory. Local restores
- * get no promise, because a user's image can claim any size.
- */
+static u64 still_to_come(const struct ctm_mig_dst *l)
+{
+	u64 all = le64_to_cpu(l->offer.rss);
+
+	return all - min(all, READ_ONCE(l->raw_read));
+}
+
+/* Local restores get no promise, because a user's image can claim any size. */
 u64 ctm_pool_promised_bytes(const struct ctm_mig_dst *but)
 {
 	struct ctm_mig_dst *l;
@@ -422,7 +426,7 @@ u64 ctm_pool_promised_bytes(const struct ctm_mig_dst *but)
 	mutex_lock(&pool_lock);
 	list_for_each_entry(l, &active_restores, list)
 		if (l != but && l->source != ctm_node_id() && READ_ONCE(l->verdict) == UNDECIDED)
-			rss += le64_to_cpu(l->offer.rss);
+			rss += still_to_come(l);
 	mutex_unlock(&pool_lock);
 	return rss;
 }
