@@ -55,6 +55,9 @@ static struct {
 	bool idle;			/* the thread went to sleep with an empty index */
 	/* Statistics. Only the thread writes them; readers take no lock. */
 	u64 under, copied, dropped;
+	/* The number of kicks, and that number at the start of the last complete check. */
+	atomic_t kicks;
+	int checked;
 } keep = {
 	.wait = __WAIT_QUEUE_HEAD_INITIALIZER(keep.wait),
 };
@@ -66,6 +69,7 @@ struct repair_round {
 	bool *full;			/* per member: it reported that its store is full */
 	unsigned int n;
 	bool unsettled;			/* another round is needed soon */
+	bool unanswered;		/* a node has not said whether it has its copy */
 	u64 under;
 	struct list_head todo;		/* blocks to copy or replace, with references held */
 	struct repair_batch *batch;
@@ -248,6 +252,7 @@ static void check_block(struct repair_round *r, unsigned int i)
 			WRITE_ONCE(keep.dropped, keep.dropped + 1);
 		return;
 	}
+	r->unanswered |= !!v.unknown;
 	if (v.unknown || !v.mine)
 		r->unsettled = true;
 	if (!v.missing || v.above)
@@ -377,7 +382,7 @@ static void repair_queued_blocks(struct repair_round *r)
 static bool run_round(void)
 {
 	struct repair_round r = { .unsettled = false };
-	int n;
+	int n, kicks = atomic_read(&keep.kicks);
 
 	n = ctm_members_all(&r.m);
 	if (n < 0)
@@ -390,6 +395,8 @@ static bool run_round(void)
 	if (r.full && r.again && r.batch) {
 		check_all_blocks(&r);
 		WRITE_ONCE(keep.under, r.under);
+		if (!r.unanswered)	/* pairs with ctm_keep_status() */
+			smp_store_release(&keep.checked, kicks);
 		repair_queued_blocks(&r);
 	} else {
 		r.unsettled = true;
@@ -511,6 +518,7 @@ static int repair_thread(void *arg)
 		ctm_tombstones_sweep();
 		if (!ctm_node_is_up() || ctm_index_empty()) {
 			WRITE_ONCE(keep.under, 0);
+			WRITE_ONCE(keep.checked, atomic_read(&keep.kicks));
 			if (time_after_eq(jiffies, due))
 				due = jiffies + ROUND_IDLE;
 			continue;
@@ -528,6 +536,7 @@ static int repair_thread(void *arg)
 
 void ctm_keep_kick(void)
 {
+	atomic_inc(&keep.kicks);
 	atomic_set(&keep.kicked, 1);
 	wake_up(&keep.wait);
 }
@@ -546,7 +555,10 @@ static void on_peer_change(u32 id, enum ctm_peer_state state, u64 boot)
 
 void ctm_keep_status(struct ctm_bw_status *s)
 {
-	s->under = cpu_to_le64(READ_ONCE(keep.under));
+	/* An operator takes 0 as leave to stop the next node. Pairs with run_round(). */
+	bool unsure = smp_load_acquire(&keep.checked) != atomic_read(&keep.kicks);
+
+	s->under = cpu_to_le64(READ_ONCE(keep.under) ?: unsure && !ctm_index_empty());
 	s->copied = cpu_to_le64(READ_ONCE(keep.copied));
 	s->dropped = cpu_to_le64(READ_ONCE(keep.dropped));
 }
