@@ -72,6 +72,7 @@ static struct {
 	unsigned int drain_left_ms;
 	unsigned int arrival_left_ms;
 	bool draining;
+	bool hurried;			/* by a second SIGTERM */
 	bool shutdown;			/* the last result of machine_stops() */
 	bool closed;			/* no further process can arrive */
 	bool stopping;
@@ -222,12 +223,22 @@ static void finish_terminating(void)
 	stop_standby_and_finish();
 }
 
+/* What could not be saved would be lost, so the drain may exceed its time while it makes progress. */
+static bool drain_goes_on(void)
+{
+	char error[256];
+	bool done = true;
+
+	return daemon_state.shutdown && !daemon_state.hurried && park_sees_progress() &&
+	       !node_drain(true, &done, error, sizeof(error)) && !done;
+}
+
 /* Other nodes that stop send this node's processes home.  Take them for as long as possible. */
 static bool park_more(void)
 {
 	bool more = park_all(&daemon_state.config, daemon_state.shutdown);
 
-	if (park_is_busy() || park_awaits_migration())
+	if (park_is_busy() || park_awaits_migration() || drain_goes_on())
 		return true;
 	if (!daemon_state.closed) {
 		daemon_state.closed = true;
@@ -313,6 +324,7 @@ static void terminate(struct timer *timer)
 		return;
 	if (daemon_state.draining) {
 		daemon_state.drain_left_ms = 0;
+		daemon_state.hurried = true;
 		return;
 	}
 	/* A restore needs this daemon to serve requests. */

@@ -302,6 +302,23 @@ bool park_awaits_migration(void)
 	return leaving.any && now < leaving.until && now < waits_end;
 }
 
+static uint64_t progress_at;
+
+static void note_count(size_t here)
+{
+	static size_t fewest = SIZE_MAX;
+
+	if (here >= fewest)
+		return;
+	fewest = here;
+	progress_at = loop_now_ms();
+}
+
+bool park_sees_progress(void)
+{
+	return loop_now_ms() < progress_at + PATIENCE_MS && loop_now_ms() < waits_end;
+}
+
 /* This node will be fenced, but no survivor may restart the process from an older checkpoint. */
 static bool reserve(int device, __u64 gpid, bool parked)
 {
@@ -788,7 +805,7 @@ bool park_all(const struct config *config, bool shutdown)
 	struct list list = { 0 };
 	const struct ctm_info *p;
 	bool *chosen, moving = false;
-	size_t count = 0;
+	size_t count = 0, here = 0;
 	int device, lock;
 
 	configuration = config;
@@ -806,7 +823,9 @@ bool park_all(const struct config *config, bool shutdown)
 				     can_be_parked(&list, &p[i], node, &owners[count]) &&
 				     has_turn(p[i].gpid);
 		moving |= p[i].home == node && p[i].state == CTM_STATE_MOVING;
+		here += p[i].host == node && p[i].pid;
 	}
+	note_count(here);
 	if (count && (device = start_worker()) >= 0) {
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));

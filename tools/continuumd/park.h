@@ -29,6 +29,9 @@ bool park_all(const struct config *config, bool shutdown);
 /* Has park_all() found a process that is migrating away, and deserves more time? */
 bool park_awaits_migration(void);
 
+/* Has park_all() lately found fewer processes here than ever, and is there time left? */
+bool park_sees_progress(void);
+
 /* Why could park_all() not save @gpid, if it needs @bytes in all?  Returns NULL if it could. */
 const char *park_obstacle(__u64 gpid, uint64_t bytes);
 
