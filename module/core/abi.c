@@ -25,6 +25,8 @@ static const struct {
 
 /* The components beyond AVX that glibc saves when it binds a symbol: MPX, AVX-512 and APX. */
 #define XFEATURES_LAZY	0x800e8ull
+/* No program can have used MPX since Linux 5.6. The restorer refuses one that does. */
+#define XFEATURES_MPX	0x18ull
 
 static __printf(2, 3) int refuse(char *why, const char *fmt, ...)
 {
@@ -106,7 +108,7 @@ static int check_cpu(const struct ctm_abi *from, const struct ctm_abi *to, u32 n
 		return refuse_cpu(from, to, "lacks", name, why);
 	if (level)
 		return 0;
-	if (from->xfeatures & ~to->xfeatures)
+	if (from->xfeatures & ~to->xfeatures & ~XFEATURES_MPX)
 		return refuse_cpu(from, to, "lacks", "some extended registers", why);
 	/*
 	 * glibc sizes its XSAVE area when the program starts. XSAVEC skips unused components, but

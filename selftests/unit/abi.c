@@ -90,6 +90,9 @@ static void lazy_binding(void)
 	CHECK(moves(&first, &second, needs) && stays(&second, &wide, needs, "x86-64-v3"));
 	CHECK(moves(&second, &wide, needs | CTM_ADOPT_CPU_OF(3)));
 	CHECK(moves(&second, &wide, ctm_abi_start_flags(&second)));
+	first = wide;
+	first.xfeatures |= 3 << 3;	/* MPX */
+	CHECK(moves(&first, &wide, 0) && moves(&wide, &first, 0));
 }
 
 static void bound_threads(void)
