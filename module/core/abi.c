@@ -118,6 +118,12 @@ static int check_cpu(const struct ctm_abi *from, const struct ctm_abi *to, u32 n
 		return refuse_cpu(from, to, "has",
 				  "more extended registers than the C library has made room for",
 				  why);
+	/* So does XSAVEC, once a library that is loaded later has found and used them. */
+	if (!(needs & CTM_NEEDS_FORCED) &&
+	    to->xfeatures & ~from->xfeatures & XFEATURES_LAZY & ~XFEATURES_MPX)
+		return refuse_cpu(from, to, "has",
+				  "more extended registers than the C library expects (see --force)",
+				  why);
 	return 0;
 }
 

@@ -68,7 +68,7 @@ static void baselines(void)
 		for (unsigned int b = 2; b <= 4; b++) {
 			struct ctm_abi from = node(a), to = node(b);
 
-			CHECK(moves(&from, &to, 0) == (b >= a));
+			CHECK(moves(&from, &to, 0) == (b == a || (b > a && b < 4)));
 			CHECK(moves(&from, &to, CTM_NEEDS_FORCED) == (b >= a));
 			CHECK(ctm_abi_level(&from, &to) == (a < b ? a : b));
 			flip(&from, "sha_ni");
@@ -89,7 +89,8 @@ static void lazy_binding(void)
 	wide.xfeatures |= 1 << 9;
 	CHECK(moves(&first, &second, needs) && stays(&second, &wide, needs, "x86-64-v3"));
 	CHECK(moves(&second, &wide, needs | CTM_ADOPT_CPU_OF(3)));
-	CHECK(moves(&second, &wide, ctm_abi_start_flags(&second)));
+	CHECK(stays(&second, &wide, ctm_abi_start_flags(&second), "--force"));
+	CHECK(moves(&second, &wide, ctm_abi_start_flags(&second) | CTM_NEEDS_FORCED));
 	first = wide;
 	first.xfeatures |= 3 << 3;	/* MPX */
 	CHECK(moves(&first, &wide, 0) && moves(&wide, &first, 0));
@@ -114,7 +115,7 @@ static void bound_threads(void)
 
 static void no_stranding(void)
 {
-	const struct ctm_abi here = node(3), lesser = node(2), greater = node(4);
+	struct ctm_abi here = node(3), lesser = node(2), greater = node(3);
 	const struct ctm_po_load busy = { .cpu = 100000, .runnable = 4000, .pressure = 120000 };
 	const struct ctm_po_peer peers[] = {
 		{ .id = 1, .usable = true, .load.free_mib = 999, .abi = &lesser },
@@ -125,6 +126,7 @@ static void no_stranding(void)
 	struct ctm_po_process p = { .cpu = 250, .cooling = &cooling, .abi = &here };
 	struct ctm_policy po;
 
+	flip(&greater, "sha_ni");
 	ctm_po_init(&po, &ctm_po_default, 1);
 	CHECK(ctm_po_spares(&po, 1, &busy, &peers[0], &p, CTM_PO_WATCHDOG));
 	CHECK(ctm_po_spares(&po, 1, &busy, &peers[1], &p, CTM_PO_WATCHDOG));
