@@ -21,7 +21,6 @@
 #define USER_CS			0x33
 #define USER_DS			0x2b
 #define XFEATURE_DYNAMIC	(1ull << 18)	/* AMX tiles, which need separate permission */
-#define XFEATURES_AMX		(3ull << 17)	/* the tiles and their configuration */
 #define XSTATE_MIN		576u		/* legacy area and header */
 #define XFEATURE_PKRU		9
 #define PKRU_DEFAULT		0x55555554u	/* no access with any key but 0 */
@@ -108,7 +107,7 @@ static __u32 layout_end(const struct ctm_xfeature *x)
 	__u32 end = XSTATE_MIN;
 
 	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
-		if (!(XFEATURES_AMX >> i & 1) && (__u32)x[i].offset + x[i].size > end)
+		if (!(XFEATURE_DYNAMIC >> i & 1) && (__u32)x[i].offset + x[i].size > end)
 			end = x[i].offset + x[i].size;
 	return end;
 }
@@ -125,7 +124,7 @@ static void frames_check(struct restore *r, const struct ctm_rec_thread *t)
 	if (!r->platform || !(r->platform->flags & CTM_PLATFORM_IN_HANDLER))
 		return;
 	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
-		if (old[i].size && !(XFEATURES_AMX >> i & 1) && memcmp(&old[i], &r->xstate[i], sizeof(*old)))
+		if (old[i].size && !(XFEATURE_DYNAMIC >> i & 1) && memcmp(&old[i], &r->xstate[i], sizeof(*old)))
 			restore_fail(r, EAGAIN, "a signal handler is running, and this CPU saves its registers in another layout");
 }
 
@@ -177,11 +176,10 @@ void threads_xstate(struct restore *r, const struct ctm_rec_xstate *rec)
 		*(__u32 *)(to + r->xstate[XFEATURE_PKRU].offset) = PKRU_DEFAULT;
 		*used |= 1u << XFEATURE_PKRU;
 	}
-	/* rt_sigreturn silently discards a state that is larger than this thread's. */
-	s->xstate_len = XSTATE_MIN;
-	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
-		if (*used >> i & 1 && (__u32)r->xstate[i].offset + r->xstate[i].size > s->xstate_len)
-			s->xstate_len = r->xstate[i].offset + r->xstate[i].size;
+	/* rt_sigreturn silently discards a larger state than this, and some kernels a smaller one. */
+	s->xstate_len = layout_end(r->xstate);
+	if (s->xstate_len > SLOT_XSTATE_MAX)
+		restore_fail(r, EXDEV, "this CPU has too many extended registers");
 }
 
 /* Build the rt_sigreturn frame, and return the stack pointer to use with it. */
