@@ -95,7 +95,8 @@ static void limit_set(struct restore *r, unsigned int i, __u64 cur, __u64 max)
 		return;
 	now->cur = cur;
 	now->max = max;
-	restore_must(r, retry_with_cap(r, CAP_SYS_RESOURCE, SYS(prlimit64, 0, i, now, 0)), "limit %u", i);
+	restore_must(r, retry_with_cap(r, CAP_SYS_RESOURCE, SYS(prlimit64, 0, i, now, 0)),
+		     i == RLIMIT_NOFILE ? "limit %u (open files; see fs.nr_open)" : "limit %u", i);
 }
 
 /*
