@@ -141,6 +141,13 @@ test_worker_pool() {
 for _ in range(15): os.fork() or time.sleep(3000)' pass pass && drained && [ "$(host)" != n1 ] && put_down
 }
 
+# A family cannot be saved to disk, and needs more than drain_seconds to leave.
+test_long_drain() {
+	needs_disks && start dfork sleep 24 n1 && says "$OUT" ^forked &&
+		protect_sets n1 'drain_seconds = 1' reboots n1 && becomes 30 25 family_of "$GPID" &&
+		as n1 "$ctl" kill -s KILL "$GPID" && nothing_left
+}
+
 # test_extreme BEFORE AFTER: the state that BEFORE makes survives a restore and a migration.
 test_extreme() {
 	scale_job "import ctypes as c, socket; L = c.CDLL(None); $1" pass "$2" && keep && put_down &&
@@ -176,6 +183,7 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 		test_scale stalled writer crowded
 	add -          "scale: many readers come while the server stalls" test_scale stalled reader crowded
 	add slow       "scale: a drain moves a pool of forked workers" test_worker_pool
+	add slow       "scale: a family leaves a home that reboots" test_long_drain
 	add slow       "scale: a mapped file is written during a slow fsync" test_slow_sync
 	add wide,debug "scale: a mapping that is larger than the memory" test_overcommitted
 	add slow       "scale: a slow restore does not advance the clocks" test_slow_restore
