@@ -22,7 +22,8 @@ static char buffer[FRAME_DATA_MAX] __attribute__((aligned(4096)));
 /* Return a descriptor for the request's file, or reply with an error and return -errno. */
 static int fd_or_reply(fuse_req_t req, const struct fuse_file_info *info)
 {
-	int fd = file_fd(file_of(info->fh));
+	const struct file *file = file_of(info->fh);
+	int fd = file_report_lost(file) ? -EIO : file_fd(file);
 
 	if (fd < 0)
 		reply_result(req, fd);

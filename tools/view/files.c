@@ -51,6 +51,14 @@ int file_fd(const struct file *file)
 	return result == -EBADF ? -EIO : result ?: get.fd;
 }
 
+bool file_report_lost(const struct file *file)
+{
+	if (!file || file->record.handle)
+		return false;
+	link_send(&server.link, FRAME_LOSS, 0, NULL, 0);
+	return true;
+}
+
 static void report_file(const struct file *file)
 {
 	link_send(&server.link, FRAME_FILE, file->by_id.key, &file->record, sizeof(file->record));

@@ -267,7 +267,7 @@ static void do_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *inf
 	struct node *node = node_of(id);
 	struct file *file = info ? file_of(info->fh) : NULL;
 
-	if (file && !file->record.handle) {
+	if (file_report_lost(file)) {
 		reply_result(req, -EIO);
 		return;
 	}

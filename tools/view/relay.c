@@ -463,6 +463,10 @@ static void handle_frame(const struct frame_head *head, void *data)
 		relay.ready = true;
 		report_state();		/* before the keeper of a job that has ended is answered */
 		break;
+	case FRAME_LOSS:
+		relay.file_lost = true;
+		report_state();		/* before the job sees the error */
+		break;
 	case FRAME_UNSYNCED:
 		relay.unsynced = head->node;
 		relay.saving = head->ino;

@@ -245,6 +245,11 @@ void files_update_guard(struct node *node);
 bool files_guarded(void);
 /* Handle CTM_VIEW_XATTR_MAP. Return 0 or -EBUSY. */
 int files_map(struct node *node);
+/*
+ * The job uses @file. If a reboot has lost that, return true and keep the job from exiting with 0:
+ * many programs take a read error for the end of their input.
+ */
+bool file_report_lost(const struct file *file);
 /* Note that the file has, or no longer has, data that is only in this machine's memory. */
 void file_set_dirty(struct file *file, bool dirty);
 /* The writes up to the number @last are on disk. */

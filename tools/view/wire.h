@@ -56,6 +56,7 @@ enum frame_type {
 				 * struct tree_sample; @node is its st_dev
 				 */
 	FRAME_REPLACED	= 55,	/* an entry of that list, up to its newline, that no longer holds */
+	FRAME_LOSS	= 56,	/* like FRAME_F_LOST, at a later time */
 };
 
 #define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */

@@ -288,6 +288,19 @@ test_reboot_earlier_files() {
 	for GPID in "${whole[@]}"; do home_status 0 || return; done
 }
 
+# A crash loses the removed inputs of two jobs. One reads on, and its shell takes EIO for the end.
+test_reboot_lost_input() {
+	local input=/local/input.$count reader
+
+	needs_disks || return
+	STOP=$SHARED/input.$count.stop
+	as n1 sh -c 'seq 400000 >"$0"' "$input" &&
+		in_tmp reads n1 "exec <$input" 'while read -r line; do :; done' && reader=$GPID &&
+		in_tmp holds n1 "exec <$input" : && as n1 rm "$input" && on n1 sync && poll 60 servers_rest &&
+		lab crash n1 && boots n1 && touch "$(here "$STOP")" && home_status 0 &&
+		GPID=$reader home_status 135
+}
+
 # Permissions that even their owner runs into.
 test_reboot_odd_modes() {
 	local dir=/tmp/modes.$count
@@ -411,6 +424,7 @@ reboot_tests() {
 	add slow "reboot: a job with a socket leaves if it cannot be saved" test_reboot_retained_in_vain
 	add slow "reboot: large temporary files survive" test_reboot_large_files
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
+	add slow "reboot: a job that reads a lost input does not succeed" test_reboot_lost_input
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
 	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests
