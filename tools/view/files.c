@@ -568,6 +568,18 @@ static void each_open_node(void (*call)(struct node *node))
 	}
 }
 
+/* The kernel reports a write error once, so the job's own fsync(2) will not see it. */
+static void sync_file(struct file *file, int fd)
+{
+	if (!fsync(fd)) {
+		file_set_dirty(file, false);
+	} else if (errno == EIO || errno == ENOSPC || errno == EDQUOT) {
+		log_warning("process %s: its file \"%s\" cannot be written to disk: %s", server.job,
+			    file->node->name ?: "?", strerror(errno));
+		link_send(&server.link, FRAME_LOSS, 0, NULL, 0);
+	}
+}
+
 void files_sync(bool node_stops)
 {
 	sync_stop();
@@ -586,8 +598,7 @@ void files_sync(bool node_stops)
 		if (fd < 0)
 			continue;
 		link_flush(&server.link);	/* a slow disk must not hold back what is known */
-		if (!fsync(fd))
-			file_set_dirty(file, false);
+		sync_file(file, fd);
 		close(fd);
 	}
 }
