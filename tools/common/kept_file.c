@@ -184,20 +184,26 @@ static bool fill_file(int fd, const struct kept_file *copy, struct kept_source *
 	return !error && !ftruncate(fd, (off_t)kept_file_length(copy));
 }
 
+static int add_name(int fd, const char *path)
+{
+	char link[32];
+
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	return linkat(AT_FDCWD, link, AT_FDCWD, path, AT_SYMLINK_FOLLOW) ? -errno : 0;
+}
+
 /* Another user may have taken the first name, or that of its directory, since the boot. */
 static int link_to_own(const struct kept_file *copy, const char *first)
 {
 	int fd = (int)trusted_open(first, geteuid(), O_PATH | O_NOFOLLOW | O_CLOEXEC, 0), error;
 	struct stat st;
-	char link[32];
 
 	if (fd < 0)
 		return fd;
-	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
 	if (fstat(fd, &st) || st.st_uid != geteuid() || st.st_mode & ~copy->mode & (S_IWGRP | S_IWOTH))
 		error = -EACCES;
 	else
-		error = linkat(AT_FDCWD, link, AT_FDCWD, copy->path, AT_SYMLINK_FOLLOW) ? -errno : 0;
+		error = add_name(fd, copy->path);
 	close(fd);
 	return error;
 }
@@ -239,20 +245,45 @@ static int make_special(const struct kept_file *copy, struct kept_source *from)
 	return error ?: open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 }
 
+static bool complete_file(int fd, const struct kept_file *copy, struct kept_source *from)
+{
+	return fill_file(fd, copy, from) && !fchown(fd, (uid_t)-1, copy->gid) &&
+	       !fchmod(fd, copy->mode & ACCESSPERMS) && !futimens(fd, copy->times);
+}
+
+/* The caller may be killed during a long copy, and half a file would then pass for the whole. */
+static int make_at_once(const struct kept_file *copy, struct kept_source *from)
+{
+	char directory[PATH_MAX];
+	struct stat st;
+	int fd, error;
+
+	if (!lstat(copy->path, &st))
+		return -EEXIST;
+	fd = open(ancestor(copy->path, 1, directory) ?: "/", O_WRONLY | O_TMPFILE | O_CLOEXEC, 0);
+	if (fd < 0)
+		return -EOPNOTSUPP;
+	error = complete_file(fd, copy, from) ? add_name(fd, copy->path) : -errno;
+	close(fd);
+	if (error == -EOPNOTSUPP)
+		return -EIO;	/* @from cannot be read again */
+	return error ?: open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+}
+
 static int make_file(const struct kept_file *copy, struct kept_source *from)
 {
 	int fd, error;
 
 	if (copy->mode & (S_IFMT | KEPT_LINK))
 		return make_special(copy, from);
+	fd = from && !copy->lock ? make_at_once(copy, from) : -EOPNOTSUPP;
+	if (fd != -EOPNOTSUPP)
+		return fd;
 	/* Without permissions, others cannot open the file before it is complete and locked. */
 	fd = open(copy->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0);
 	if (fd < 0)
 		return -errno;
-	if ((!copy->lock || !flock(fd, (int)copy->lock | LOCK_NB)) &&
-	    fill_file(fd, copy, from) &&
-	    !fchown(fd, (uid_t)-1, copy->gid) && !fchmod(fd, copy->mode & ACCESSPERMS) &&
-	    !futimens(fd, copy->times))
+	if ((!copy->lock || !flock(fd, (int)copy->lock | LOCK_NB)) && complete_file(fd, copy, from))
 		return fd;
 	error = -errno;
 	unlink(copy->path);
