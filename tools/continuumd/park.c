@@ -47,6 +47,8 @@
 #define LOOK_MS		200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
+#define RESTORE_TRIES	3
+#define RESTORE_PAUSE_S	10
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
 #define LEAVE_BASE_MS	2000		/* for a process of no size */
@@ -138,7 +140,7 @@ static bool is_running(void *end)
 }
 
 /* The job of @uid may have files on that user's FUSE mount, and the jobs of others wait. */
-static bool await_ctl(pid_t pid, uid_t uid)
+static int await_ctl(pid_t pid, uid_t uid)
 {
 	struct pollfd end = { .fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN };
 	char report[CTM_REASON_MAX];
@@ -150,7 +152,9 @@ static bool await_ctl(pid_t pid, uid_t uid)
 			log_warning("%s", report);
 	}
 	close(end.fd);
-	return waitpid(pid, &status, 0) == pid && !status;
+	if (waitpid(pid, &status, 0) != pid || !WIFEXITED(status))
+		return -EINTR;
+	return status ? -EIO : 0;
 }
 
 static int first_ctl = -1;	/* continuumctl as it was at the daemon's start */
@@ -188,9 +192,9 @@ static bool find_replaced_ctl(char path[PATH_MAX])
 	       strstr(target, " (deleted)");
 }
 
-/* Run continuumctl, which logs its own errors. */
-static bool run_ctl(uid_t uid, const char *command, const char *first, const char *second,
-		    const char *third)
+/* Run continuumctl, which logs its own errors.  Return 0, -EINTR if it was killed, or -EIO. */
+static int run_ctl(uid_t uid, const char *command, const char *first, const char *second,
+		   const char *third)
 {
 	char path[PATH_MAX] = "", *const arguments[] = {
 		(char *)"continuumctl", (char *)command, (char *)first, (char *)second,
@@ -200,7 +204,7 @@ static bool run_ctl(uid_t uid, const char *command, const char *first, const cha
 	pid_t pid = fork();
 
 	if (pid)
-		return pid > 0 && await_ctl(pid, uid);
+		return pid > 0 ? await_ctl(pid, uid) : -EIO;
 	dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
 	if (found)
 		execv(path, arguments);
@@ -282,7 +286,6 @@ static void restore_files(__u64 gpid, const char *name)
 	if (store >= 0 &&
 	    (!owner_of(gpid) || temporary_as_owner(owner_of(gpid), store, copy_in, NULL)))
 		log_error("process %s: its temporary files cannot be made again", name);
-	unlink(path);
 	close(store);
 }
 
@@ -419,7 +422,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	save_files(device, p);
 	pending = pending_signals((pid_t)now.pid);
 	if (!list_files(p->gpid) ||
-	    !run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary") ||
+	    run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary") ||
 	    continuum_info(device, p->gpid, &now) || !now.pid)
 		return -EIO;
 	if (now.state == CTM_STATE_SUSPENDED && pending_signals((pid_t)now.pid) == pending)
@@ -851,13 +854,15 @@ static bool is_parked(int device, __u64 gpid, struct ctm_info *info)
 	       !info->pid;
 }
 
-static void restore_one(const struct config *config, int device, __u64 gpid)
+/* If it fails and the image is still in PARK_DIR, the process has not run. */
+static void restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], kept[PATH_ROOM], reason[CTM_REASON_MAX];
 	struct ctm_info info = { 0 };
 	bool parked = is_parked(device, gpid, &info);
 	bool suspended = !unlink(image_path(gpid, SUSPENDED, path));
-	bool whole = temporary_unpark(gpid);
+	bool whole = temporary_unpark(gpid), again;
+	int error;
 
 	process_name(config, gpid, name);
 	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", name);
@@ -868,7 +873,8 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 	if (parked)
 		restore_files(gpid, name);
 	/* The process has not run since, so what its logs have gained is the output of others. */
-	if (parked && whole && run_ctl(info.uid, "restore", "-d", kept, "--keep-output")) {
+	error = parked && whole ? run_ctl(info.uid, "restore", "-d", kept, "--keep-output") : -ESTALE;
+	if (!error) {
 		if (suspended)
 			continuum_suspend(device, gpid, reason);
 		unlink(kept);
@@ -876,10 +882,12 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 		return;
 	}
 	/* A restore needs the daemon.  The next one tries again. */
-	if (whole && is_orphan() && is_parked(device, gpid, &info) && !rename(kept, path)) {
+	again = is_orphan() || (error == -EIO && !last_try);
+	if (whole && again && is_parked(device, gpid, &info) && !rename(kept, path)) {
 		if (suspended)
 			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
 		sync_images();
+		log_warning("process %s stays saved for another attempt", name);
 		return;
 	}
 	/* It stays root's: it may have the memory of a member that its user may not trace. */
@@ -899,6 +907,34 @@ static __u64 gpid_of(const struct config *config, const struct dirent *image)
 	__u64 number = strtoull(image->d_name, NULL, 10);
 
 	return CTM_GPID_NODE(number) ? number : CTM_GPID(node_id(config), number);
+}
+
+/* Return true if an image is left. */
+static bool restore_each(int device, struct dirent **images, int count, bool last_try)
+{
+	char path[PATH_ROOM];
+	bool left = false;
+
+	for (int i = 0; i < count && !is_orphan(); i++) {
+		__u64 gpid = gpid_of(configuration, images[i]);
+
+		if (park_has_image(configuration, gpid))
+			restore_one(configuration, device, gpid, last_try);
+		if (park_has_image(configuration, gpid))
+			left = true;
+		else
+			unlink(image_path(gpid, FILES, path));
+	}
+	return left;
+}
+
+/* During a boot, a disk can stall, and a mount or an address can come late. */
+static void restore_patiently(int device, struct dirent **images, int count)
+{
+	int tries = RESTORE_TRIES;
+
+	while (restore_each(device, images, count, tries == 1) && --tries && !is_orphan())
+		sleep(RESTORE_PAUSE_S);
 }
 
 static void restore_later(struct timer *timer)
@@ -925,8 +961,7 @@ void park_restore_all(const struct config *config)
 	for (int i = 0, found = 0; owners && i < count; i++)
 		found += database_find_owner(gpid_of(config, images[i]), &owners[found]);
 	if (owners && (device = start_worker()) >= 0) {
-		for (int i = 0; i < count && !is_orphan(); i++)
-			restore_one(config, device, gpid_of(config, images[i]));
+		restore_patiently(device, images, count);
 		_exit(0);
 	}
 	free(owners);

@@ -35,6 +35,7 @@
 #define LIST_DIR	STATE_DIR "/own-files"
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
 #define TIMEOUTS_MAX	3		/* of searches for jobs that are being parked */
+#define RESTORE_TRIES	3
 #define LISTING_S	60		/* for all jobs of one user, */
 #define LISTING_ALL_S	300		/* unless an equal part of this is more */
 
@@ -309,6 +310,16 @@ static int restore_files(void *unused)
 	return error ?: lost[0] ? -ENOENT : 0;
 }
 
+/* The store is the only copy, and a disk can stall during a boot. */
+static int restore_user(const struct owner *owner)
+{
+	int error = -ETIMEDOUT;
+
+	for (int i = 0; i < RESTORE_TRIES && error == -ETIMEDOUT; i++)
+		error = temporary_as_owner(owner, store_fd, restore_files, NULL);
+	return error;
+}
+
 static void restore_users(void)
 {
 	DIR *list = opendir(STORE_DIR);
@@ -318,8 +329,7 @@ static void restore_users(void)
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
 		if (read_full(store_fd, &store, sizeof(store)) == sizeof(store) &&
-		    store.boot != read_boot_id() &&
-		    temporary_as_owner(&store.owner, store_fd, restore_files, NULL))
+		    store.boot != read_boot_id() && restore_user(&store.owner))
 			log_error("not all temporary files of user %u can be made again",
 				  store.owner.uid);
 		close(store_fd);

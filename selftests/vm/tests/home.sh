@@ -189,6 +189,19 @@ home_restarts() {
 
 test_home_parks_reboot() { needs_disks && home_parks reboots n1; }
 
+# The directory of a parked job's file is there only after the first attempt, like a late mount.
+test_home_parks_late_file() {
+	local dir=/local/late.$count
+
+	needs_disks || return
+	GPID=$(as n1 "$ctl" run -d --pin -- bash -c 'mkdir "$0"; exec 3>"$0/out"; trap "exit 7" USR1
+		echo ready >&3; sleep 1000 & wait' "$dir") && says "$dir/out" ^ready && home_stops &&
+		on n1 mv "$dir" "$dir.away" || return
+	on n1 sh -c 'until grep -q "$1 .*\(another attempt\|not restored\)" "$2"; do sleep 0.2; done
+		mv "$0.away" "$0"' "$dir" "$GPID" /var/log/continuum/continuumd.log &
+	ctl n1 up && wait $! && all_alive && home_finds "n1 running" && home_ends
+}
+
 # Two jobs with a file on the disk are parked. One of the files is removed while the node is down.
 test_home_parks_files() {
 	local job='exec 3>"$0"; trap "echo end >&3; exit 7" USR1
@@ -485,6 +498,7 @@ home_tests() {
 	add -                "home: a second signal does not skip the saving" home_parks home_restarts STOP TERM INT CONT
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
+	add slow             "home: the file of a parked job comes late" test_home_parks_late_file
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit
 	add -                "home: drain --check knows what the stop cannot save" test_home_check_stop
