@@ -27,6 +27,7 @@ static const struct {
 #define XFEATURES_LAZY	0x800e8ull
 /* No program can have used MPX since Linux 5.6. The restorer refuses one that does. */
 #define XFEATURES_MPX	0x18ull
+#define XFEATURES_AVX512 0xe0ull
 
 static __printf(2, 3) int refuse(char *why, const char *fmt, ...)
 {
@@ -106,6 +107,11 @@ static int check_cpu(const struct ctm_abi *from, const struct ctm_abi *to, u32 n
 
 	if (name)
 		return refuse_cpu(from, to, "lacks", name, why);
+	/* XSAVEC leaves room for MPX even if it is unused, which shifts the AVX-512 registers. */
+	if ((!level || level == LEVEL_MAX) && !(needs & CTM_NEEDS_FORCED) &&
+	    from->xfeatures & XFEATURES_AVX512 && to->xfeatures & ~from->xfeatures & XFEATURES_MPX)
+		return refuse(why,
+			      "CPU has MPX, for which the C library has made no room; use run --cpu x86-64-v3, or --force if the process began on such a CPU");
 	if (level)
 		return 0;
 	if (from->xfeatures & ~to->xfeatures & ~XFEATURES_MPX)
@@ -171,7 +177,9 @@ unsigned int ctm_abi_level(const struct ctm_abi *from, const struct ctm_abi *to)
 {
 	unsigned int level = common_level(from, to);
 
-	return level && !ctm_abi_check(from, to, CTM_ADOPT_CPU_OF(level), NULL) ? level : 0;
+	while (level >= LEVEL_MIN && ctm_abi_check(from, to, CTM_ADOPT_CPU_OF(level), NULL))
+		level--;
+	return level >= LEVEL_MIN ? level : 0;
 }
 
 u32 ctm_abi_start_flags(const struct ctm_abi *a)

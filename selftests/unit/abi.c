@@ -93,7 +93,8 @@ static void lazy_binding(void)
 	CHECK(moves(&second, &wide, ctm_abi_start_flags(&second) | CTM_NEEDS_FORCED));
 	first = wide;
 	first.xfeatures |= 3 << 3;	/* MPX */
-	CHECK(moves(&first, &wide, 0) && moves(&wide, &first, 0));
+	CHECK(moves(&first, &wide, 0) && stays(&wide, &first, 0, "MPX"));
+	CHECK(ctm_abi_level(&wide, &first) == 3 && ctm_abi_level(&first, &wide) == 4);
 }
 
 static void bound_threads(void)
