@@ -248,13 +248,27 @@ static void refuse(struct appended *f, int error, const char *what)
 	     f->name, what, strerror(-error));
 }
 
+/* Once bytes have @moved, a further attempt would not recognise the entries. */
+static void refuse_cut(struct appended *f, int error, const char *copy, bool moved)
+{
+	if (moved) {
+		f->error = -ESTALE;
+		fail(-ESTALE, "%s is rewritten only in part (%s): put %s back at its offset %llu",
+		     f->name, strerror(-error), copy, f->entry[0]->pos);
+		return;
+	}
+	if (copy)
+		unlink(copy);
+	refuse(f, error, "cannot be removed");
+}
+
 static void remove_entries(struct appended *f, uint64_t total, bool alone)
 {
 	uint64_t first = f->entry[0]->pos, others = f->st.stx_size - first - total;
 	char copy[] = SAVED_CUT_COPY;
 	off_t size = (off_t)first;
 	const char *obstacle = find_obstacle(f, others, alone);
-	bool unsure = others || f->torn || f->has_fragment;
+	bool unsure = others || f->torn || f->has_fragment, moved;
 	int error;
 
 	if (obstacle) {
@@ -268,10 +282,11 @@ static void remove_entries(struct appended *f, uint64_t total, bool alone)
 	}
 	if (!saved_files_may_cut())
 		size = -EAGAIN;
-	if (size >= 0 && others && !f->torn)
+	moved = size >= 0 && others && !f->torn;
+	if (moved)
 		size = close_gaps(f);
 	if (size < 0 || ftruncate(f->fd, size)) {
-		refuse(f, size < 0 ? (int)size : -errno, "cannot be removed");
+		refuse_cut(f, size < 0 ? (int)size : -errno, unsure ? copy : NULL, moved);
 		return;
 	}
 	if (!others)		/* make(1) must not take the file for a new one */

@@ -1031,8 +1031,11 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	error = error ?: go_backwards(&u);
 	if (!error)
 		tell_changes(&u);
-	for (struct file *f = u.files; f && error; f = f->next)
+	for (struct file *f = u.files; f && error; f = f->next) {
 		remove_unfilled(&u, f);
+		if (f->copy && !f->changed && act_as(&u, f->fsuid))
+			unlink(f->copy);	/* each attempt would leave one */
+	}
 	j->count = 0;
 	saved_files_return_rights();
 	tdestroy(u.by_inode, keep_file);
