@@ -104,8 +104,10 @@ test_journal_abandoned() {
 		has_lines "$DIR/count" 1 && GPID=$OTHER && protect_is 'n1 running' && put_down
 }
 
-# The restart cannot read the job's checkpoints for a while.
-test_unreadable_store() {
+journal_copies() { on n1 find /var/lib/continuum/protected -name '*.journal'; }
+
+# unreadable CALL LISTER: for a while, CALL fails on the files that LISTER prints.
+unreadable() {
 	local status=0 tracer
 
 	command -v strace >/dev/null || { echo "strace is not installed"; return 4; }
@@ -113,7 +115,7 @@ test_unreadable_store() {
 		loses n2 || return
 	# shellcheck disable=SC2046
 	on n1 sh -c 'exec strace -f -o /dev/null -p "$(cat /run/continuum/continuumd.pid)" \
-		-e inject=pread64:error=EIO "$@" 2>"$0"' "$STEP.traced" $(protect_files | sed 's/^/-P/') &
+		"$@" 2>"$0"' "$STEP.traced" -e "inject=$1:error=EIO" $("$2" | sed 's/^/-P/') &
 	tracer=$!
 	says "$STEP.traced" attached && as n1 "$ctl" recover "$GPID" && told_problem 'restart waits' || status=1
 	on n1 pkill -x strace
@@ -135,6 +137,7 @@ shortage_tests() {
 	add -    "shortage: the log was truncated" test_log_truncated
 	add debug      "shortage: a job appends to 100 files in turn" test_many_outputs
 	add debug,slow "shortage: other jobs need the room for journals" test_journal_quota
-	add slow "shortage: the store cannot be read for a while" test_unreadable_store
+	add slow "shortage: the store cannot be read for a while" unreadable pread64 protect_files
+	add slow "shortage: the journal cannot be read for a while" unreadable read journal_copies
 	add slow "shortage: the journal has no copy when the home crashes" test_journal_abandoned
 }

@@ -438,6 +438,11 @@ static int check_abandoned(const struct restoring *r)
 /* Return: 1 if files have changed, 0 if none have, or -errno */
 static int undo_changes(struct restoring *r)
 {
+	if (r->changes.error) {
+		fail(-EAGAIN, "its journal %s cannot be read: %s", r->journal,
+		     strerror(-r->changes.error));
+		return -EAGAIN;
+	}
 	if (r->changes.count < 0)
 		return check_abandoned(r);
 	r->changes.has_store = this_node(r) == CTM_GPID_NODE(r->call.gpid) && r->revived;

@@ -155,6 +155,8 @@ static void load_copy(struct saved_journal *j, const char *path)
 	const struct ctm_append *a = NULL;
 	size_t at = 0;
 
+	if (got < 0 || (fd < 0 && (errno == EIO || errno == ENOMEM || errno == ENFILE)))
+		j->error = -errno;
 	j->length = got < 0 ? 0 : (size_t)got;
 	for (; has_entry(j, at); at += ctm_append_size(a))
 		a = (const void *)(j->bytes + at);

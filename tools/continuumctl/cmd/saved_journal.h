@@ -14,6 +14,7 @@
  * @length: the bytes that are in use
  * @entry: the entries behind the checkpoint's mark, in order
  * @count: their number, or -1 if no journal has the mark
+ * @error: -errno if its copy exists and cannot be read, or 0
  * @node: the home that has recorded them. After an earlier restore, it is not that of the checkpoint.
  * @ended_ns: when the process ended, or 0 if that is unknown
  * @gaps: CTM_GAP_* of the mark
@@ -28,6 +29,7 @@ struct saved_journal {
 	size_t length;
 	struct ctm_append **entry;
 	ssize_t count;
+	int error;
 	uint32_t node;
 	int64_t ended_ns;
 	uint32_t gaps;
