@@ -211,8 +211,8 @@ static int read_store(struct kept_source *source, void *to, size_t length)
 	return read_full(((struct store_source *)source)->fd, to, length) == (ssize_t)length ? 0 : -EIO;
 }
 
-/* The position of @store is at the contents. */
-static bool is_back(const struct kept_file *copy, int store, int table)
+/* The position of @store is at the contents. @shortage receives an error that may pass. */
+static bool is_back(const struct kept_file *copy, int store, int table, int *shortage)
 {
 	struct stat st;
 	int fd;
@@ -220,6 +220,8 @@ static bool is_back(const struct kept_file *copy, int store, int table)
 	if (copy->mode & KEPT_LOST)
 		return !lstat(copy->path, &st) && st.st_uid == geteuid();
 	fd = kept_file_extract(copy, &(struct store_source){ { read_store }, store }.source);
+	if (fd == -ENOSPC || fd == -EDQUOT || fd == -ENOMEM)
+		*shortage = fd;
 	if (fd >= 0 && copy->mode & KEPT_OWN)
 		temporary_note_own(table, fd);
 	close(fd);
@@ -245,13 +247,14 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 		   struct revived *revived, char lost[PATH_MAX])
 {
 	struct kept_file copy;
+	int shortage = 0;
 	ssize_t got;
 
 	lost[0] = '\0';
 	for (; lseek(fd, at, SEEK_SET) >= 0; at += (off_t)(sizeof(copy) + kept_file_length(&copy))) {
 		got = read_full(fd, &copy, sizeof(copy));
 		if (!got)
-			return 0;
+			return shortage;
 		if (got != sizeof(copy) || kept_file_length(&copy) > INT64_MAX / 2 ||
 		    copy.path[PATH_MAX - 1])
 			break;
@@ -259,7 +262,7 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 			read_inode(copy.path, fd, revived);
 		else if ((!is_wanted || copy.mode & KEPT_LINKED ||
 			  is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
-			 !is_back(&copy, fd, table))
+			 !is_back(&copy, fd, table, &shortage))
 			strcpy(lost, copy.path);
 	}
 	return -EIO;

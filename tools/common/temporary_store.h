@@ -93,7 +93,7 @@ int temporary_open(const char *path, int table);
  * @lost: receives the path of a file that is still missing, or ""
  *
  * Context: needs the effective ids of the files' user.
- * Return: 0, or -errno if the store cannot be read.
+ * Return: 0, or -errno if the store cannot be read or there is no room for a file.
  */
 int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *path, bool saved),
 		   struct revived *revived, char lost[PATH_MAX]);
