@@ -397,7 +397,7 @@ static int suspend_here(int device, const struct ctm_info *p, char reason[CTM_RE
 /*
  * Suspend the process and write its image.  @suspended is cleared if the process is found running.
  * Return 0, -EAGAIN if the image lacks a resume or a signal that has come since, -EBUSY if
- * another operation on it has not ended in time, or -EIO.
+ * another operation on it has not ended in time, -EINTR if the writer was killed, or -EIO.
  */
 static int save_image(int device, const struct ctm_info *p, const char *name, bool *suspended,
 		      char reason[CTM_REASON_MAX])
@@ -421,10 +421,11 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
 	pending = pending_signals((pid_t)now.pid);
-	if (!list_files(p->gpid) ||
-	    run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary") ||
-	    continuum_info(device, p->gpid, &now) || !now.pid)
+	if (!list_files(p->gpid))
 		return -EIO;
+	error = run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary");
+	if (error || continuum_info(device, p->gpid, &now) || !now.pid)
+		return error ?: -EIO;
 	if (now.state == CTM_STATE_SUSPENDED && pending_signals((pid_t)now.pid) == pending)
 		return 0;
 	log_warning("process %s was resumed or signalled while it was saved", name);
@@ -466,7 +467,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	if (is_orphan() || (!continuum_info(device, p->gpid, &now) && now.host != p->host))
 		return -EIO;
 	continuum_gpid_print(p->gpid, name);
-	for (int i = 0; i < SAVE_TRIES && error == -EAGAIN; i++)
+	for (int i = 0; i < SAVE_TRIES && (error == -EAGAIN || error == -EINTR); i++)
 		error = save_image(device, p, name, &suspended, reason);
 	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
 	saved = !error || error == -EAGAIN;
