@@ -398,7 +398,6 @@ bool ctm_home_needs_remount(struct file *f);
  */
 struct file *ctm_home_remount(struct file *f, unsigned int flags);
 
-/* Return the file with this handle, or the first above @after, with a reference; or NULL. */
 /* These need rf->lock, and take no reference. */
 void ctm_hfile_link(struct ctm_hfile *hf, struct list_head *before);
 struct ctm_hfile *ctm_hfile_at(struct ctm_rfiles *rf, u64 handle);
@@ -406,6 +405,7 @@ struct ctm_hfile *ctm_hfile_above(struct ctm_rfiles *rf, u64 handle);
 struct ctm_hfile *ctm_hfile_of_inode(struct ctm_rfiles *rf, const struct inode *inode,
 				     struct ctm_hfile *after);
 
+/* Return the file with this handle, or the first above @after, with a reference; or NULL. */
 struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle);
 struct ctm_hfile *ctm_hfile_next(struct ctm_rfiles *rf, u64 after);
 void ctm_hfile_put(struct ctm_hfile *hf);
