@@ -70,7 +70,8 @@ def test_stalled(job):
     """A program uses a mapped file while the file server is stopped. No change is lost silently."""
     map_and_change(job)
     if "crowded" in ARGUMENTS:
-        job("fd = os.open('other', os.O_RDWR | os.O_CREAT); os.write(fd, b'.'); o = mmap.mmap(fd, 0)")
+        job("fd = os.open('other', os.O_RDWR | os.O_CREAT); os.write(fd, b'.')")
+        job("o = mmap.mmap(fd, 0)")
     server = file_server()
     os.kill(server, signal.SIGSTOP)
     if "crowded" in ARGUMENTS:
