@@ -495,7 +495,7 @@ static bool choose_for(struct ctm_policy *po, u64 now, const struct ctm_po_load 
 }
 
 /* Only a migration measures what the members share. The destination then decides. */
-static struct ctm_po_process at_least(const struct ctm_po_process *p)
+static struct ctm_po_process without_shared(const struct ctm_po_process *p)
 {
 	struct ctm_po_process least = *p;
 
@@ -509,7 +509,7 @@ static bool choose_rest(struct ctm_policy *po, u64 now, const struct ctm_po_load
 			const struct ctm_po_process *procs, u32 nprocs, struct ctm_po_move *out)
 {
 	for (u32 i = 0; i < nprocs; i++) {
-		struct ctm_po_process least = at_least(&procs[i]);
+		struct ctm_po_process least = without_shared(&procs[i]);
 		int t = reason_to_stay(now, &least, CTM_PO_DRAIN, po->force) ? -1 :
 			find_target(po, now, self, peers, npeers, &least, CTM_PO_DRAIN);
 
@@ -610,7 +610,7 @@ int ctm_po_best(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peers,
 		const struct ctm_po_process *proc)
 {
 	static const struct ctm_po_load nothing;
-	struct ctm_po_process least = at_least(proc);
+	struct ctm_po_process least = without_shared(proc);
 	int t;
 
 	forget_promises(po, now);
