@@ -593,7 +593,7 @@ static int finish(struct batch *b)
 	if (status && !b->saved && b->gpid && has_file(b, CHECKPOINT))
 		b->filled |= is_full(".") || is_full(b->state) || is_full(getenv("TMPDIR") ?: "/tmp");
 	if (!b->saved && (is_finished(b, status) || !has_file(b, CHECKPOINT)))
-		return remove_state(b) ?: status;
+		return remove_state(b) && !status ? RUN_FAILED : status;
 	if (b->saved || (b->stopping && status != RUN_FAILED)) {
 		requeue(b, "requeue");
 		return CHECKPOINTED;
