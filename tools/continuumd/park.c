@@ -862,7 +862,7 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 	struct ctm_info info = { 0 };
 	bool parked = is_parked(device, gpid, &info);
 	bool suspended = !unlink(image_path(gpid, SUSPENDED, path));
-	bool whole = temporary_unpark(gpid), again;
+	bool whole = !temporary_were_lost(gpid), again;
 	int error;
 
 	process_name(config, gpid, name);
@@ -921,10 +921,12 @@ static bool restore_each(int device, struct dirent **images, int count, bool las
 
 		if (park_has_image(configuration, gpid))
 			restore_one(configuration, device, gpid, last_try);
-		if (park_has_image(configuration, gpid))
+		if (park_has_image(configuration, gpid)) {
 			left = true;
-		else
+		} else {
+			temporary_unpark(gpid);
 			unlink(image_path(gpid, FILES, path));
+		}
 	}
 	return left;
 }

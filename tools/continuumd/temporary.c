@@ -364,7 +364,7 @@ static int find_listed(void *name)
 	return -EIO;
 }
 
-static bool were_lost(__u64 family)
+bool temporary_were_lost(__u64 family)
 {
 	char path[80];
 
@@ -384,7 +384,7 @@ static void check_list(__u64 family, bool parked)
 	table = homefs_table(&(struct ctm_homefs){ .gpid = family });
 	continuum_gpid_print(family, name);
 	whole = !work_on_list(find_listed, booted ? name : NULL);
-	if (booted && whole && !were_lost(family))
+	if (booted && whole && !temporary_were_lost(family))
 		temporary_note_back(family);
 	if (booted && !whole && table >= 0)
 		rename(path, list_path(family, LOST, lost));
@@ -413,10 +413,9 @@ void temporary_restore(const struct config *config)
 		closedir(lists);
 }
 
-bool temporary_unpark(__u64 gpid)
+void temporary_unpark(__u64 gpid)
 {
 	char path[80];
 
 	unlink(list_path(gpid, "", path));
-	return !were_lost(gpid);
 }

@@ -28,8 +28,11 @@ void temporary_save(const struct config *config);
 /* Make them again if the machine has rebooted, before any job can look for them. */
 void temporary_restore(const struct config *config);
 
-/* A parked job is about to be restored.  Return false if one of its own files is missing. */
-bool temporary_unpark(__u64 gpid);
+/* Has a reboot removed one of the job's own files? */
+bool temporary_were_lost(__u64 family);
+
+/* The job is no longer parked, so the list of its files is outdated. */
+void temporary_unpark(__u64 gpid);
 
 /* Call temporary_as_user() with the ids of @owner and the store @fd. */
 int temporary_as_owner(const struct owner *owner, int fd, int (*work)(void *data), void *data);
