@@ -225,23 +225,42 @@ static const struct ctm_append *load_piece(const struct journal_copy *c, struct 
 	return last;
 }
 
-void journal_copy_load(const struct journal_copy *c, const char *path)
+static void load_all(const struct journal_copy *c, const char *bytes, const struct stat *st)
 {
 	struct ctm_append reboot = { .kind = CTM_CHANGE_END, .epoch = UINT32_MAX, .len = 1 };
-	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-	char *piece = malloc(CTM_APPENDS_PIECE);
-	struct ctm_appends arg = { .op = CTM_APPENDS_LOAD, .buf = (uintptr_t)piece };
+	struct ctm_appends arg = { .op = CTM_APPENDS_LOAD };
 	const struct ctm_append *last;
-	struct stat st;
-	ssize_t got;
 
-	while (piece && !fstat(fd, &st) &&
-	       (got = pread(fd, piece, CTM_APPENDS_PIECE, (off_t)arg.offset)) > 0 &&
-	       (last = load_piece(c, &arg, (size_t)got)))
-		reboot.pos = (uint64_t)journal_copy_busy_ns(last, &st);
+	do {
+		size_t left = (size_t)st->st_size - arg.offset;
+
+		arg.buf = (uintptr_t)(bytes + arg.offset);
+		last = load_piece(c, &arg, left < CTM_APPENDS_PIECE ? left : CTM_APPENDS_PIECE);
+		if (last)
+			reboot.pos = (uint64_t)journal_copy_busy_ns(last, st);
+	} while (last);
 	arg.buf = (uintptr_t)&reboot;
 	if (arg.offset)
 		load_piece(c, &arg, sizeof(reboot));
-	free(piece);
+}
+
+int journal_copy_load(const struct journal_copy *c, const char *path)
+{
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	struct stat st;
+	ssize_t got;
+	char *bytes;
+
+	if (fd < 0 && errno == ENOENT)
+		return 0;
+	bytes = fd < 0 || fstat(fd, &st) ? NULL : malloc((size_t)st.st_size + 1);
+	got = bytes ? read_full(fd, bytes, (size_t)st.st_size) : -errno;
+	st.st_size = got;
+	if (got < 0)
+		journal_copy_abandon(c, path);
+	else
+		load_all(c, bytes, &st);
+	free(bytes);
 	close(fd);
+	return got < 0 ? (int)got : 0;
 }

@@ -299,8 +299,11 @@ static void load_journal(const struct ctm_entry *entry)
 		.device = record.source.fd, .gpid = entry->gpid, .uid = entry->uid,
 	};
 	char path[80];
+	int error = journal_copy_load(&copy, temporary_journal(entry->gpid, path));
 
-	journal_copy_load(&copy, temporary_journal(entry->gpid, path));
+	if (error)
+		log_error("%s: %s; the process cannot be restarted before its next checkpoint", path,
+			  strerror(-error));
 }
 
 static void load_entry(struct ctm_entry *entry, void *data)
