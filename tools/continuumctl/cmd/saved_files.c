@@ -44,6 +44,7 @@ struct saved_file {
 	const struct ctm_rec_creds *creds;
 	int64_t made_ns;		/* of the checkpoint */
 	bool gone, differs;
+	bool unfinished;		/* see SAVED_UNFINISHED */
 	bool is_log;			/* of "run -d", which may be truncated at any time */
 	bool rewritten;			/* see saved_files_accept_changes() */
 	bool own;			/* see saved_files_own() */
@@ -276,7 +277,9 @@ static int open_to_compare(struct saved_file *f, enum later_output how)
 	(void)how;
 	f->fd = open_file(f, O_RDONLY, &st);
 	f->gone = f->fd == -ENOENT;
-	f->differs = f->fd < 0 || (uint64_t)st.st_size != f->rec->size ||
+	f->unfinished = f->fd >= 0 && st.st_uid == geteuid() &&
+			st.st_mode & ~f->rec->mode & SAVED_UNFINISHED;
+	f->differs = f->fd < 0 || f->unfinished || (uint64_t)st.st_size != f->rec->size ||
 		     (was_constant(f) &&
 		      (!has_saved_time(f, &st) || (st.st_uid && st.st_uid != f->rec->u[1] - 1)));
 	return 0;
@@ -445,12 +448,12 @@ static int make_again(struct saved_file *f, enum later_output how)
 {
 	(void)how;
 	make_parents(f);
-	f->fd = open_path(f, O_WRONLY | O_CREAT | O_EXCL, S_IRUSR | S_IWUSR);
+	f->fd = open_path(f, O_WRONLY | O_CREAT | O_EXCL, SAVED_UNFINISHED | S_IRUSR | S_IWUSR);
 	f->made = f->fd >= 0;
 	if (!f->made)
 		errno = -f->fd;
-	if (!f->made || ftruncate(f->fd, (off_t)f->rec->size) ||
-	    fchmod(f->fd, f->rec->mode & ACCESSPERMS))
+	if (!f->made || fchmod(f->fd, SAVED_UNFINISHED | (f->rec->mode & ACCESSPERMS)) ||
+	    ftruncate(f->fd, (off_t)f->rec->size))
 		return refuse(f, -errno, "it is gone, and cannot be made again");
 	fprintf(stderr, "continuumctl: %s is gone: it is made again from the checkpoint\n", f->name);
 	return 0;
@@ -462,6 +465,41 @@ static void set_saved_time(const struct saved_file *f, bool complete)
 	const struct timespec t = { (time_t)(f->rec->u[2] / NS) - !complete, (long)(f->rec->u[2] % NS) };
 
 	futimens(f->fd, (struct timespec[]){ t, t });
+}
+
+static void set_unfinished(const struct saved_file *f, bool unfinished)
+{
+	struct stat st;
+
+	if (!fstat(f->fd, &st) && !(f->rec->mode & SAVED_UNFINISHED))
+		fchmod(f->fd, (st.st_mode & ~SAVED_UNFINISHED) | (unfinished ? SAVED_UNFINISHED : 0));
+}
+
+/* Fill the open file with zeros. The second pass then writes its contents. */
+static int begin_refill(struct saved_file *f)
+{
+	int error = 0;
+
+	f->made = true;
+	f->refilled = true;
+	set_unfinished(f, true);
+	if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
+		error = refuse(f, -errno, "it cannot be put back");
+	set_saved_time(f, false);
+	return error;
+}
+
+static int fill_again(struct saved_file *f, enum later_output how)
+{
+	struct stat st;
+
+	(void)how;
+	f->fd = saved_files_may_cut() ? open_file(f, O_WRONLY, &st) : -EAGAIN;
+	if (f->fd < 0)
+		return refuse(f, f->fd, "an earlier restore has left it incomplete");
+	if (!st.st_size)	/* make_again() has not come that far */
+		fchmod(f->fd, SAVED_UNFINISHED | (f->rec->mode & ACCESSPERMS));
+	return begin_refill(f);
 }
 
 static int refuse_mapping(const struct saved_file *f, const char *why)
@@ -509,13 +547,7 @@ static int empty_file(struct saved_file *f, bool dispensable)
 	}
 	fprintf(stderr, "continuumctl: %s is put back as it was at the checkpoint%s%s\n", f->name,
 		error ? "; no copy is kept: " : "; what it had is in ", error ? strerror(-error) : copy);
-	error = 0;
-	f->made = true;
-	f->refilled = true;
-	if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
-		error = refuse(f, -errno, "it cannot be put back");
-	set_saved_time(f, false);
-	return error;
+	return begin_refill(f);
 }
 
 /*
@@ -639,7 +671,7 @@ int saved_files_decide(struct saved_files *s, enum later_output how)
 
 		if (!has_contents(f) || !f->differs || f->memfd || f->rewritten)
 			continue;
-		if (f->rec->kind == CTM_FILE_PATH && !f->gone && !was_constant(f))
+		if (f->rec->kind == CTM_FILE_PATH && !f->gone && !f->unfinished && !was_constant(f))
 			continue;	/* saved_files_cut() looks at it */
 		if (was_constant(f))
 			use_memfd(s, f);
@@ -647,6 +679,8 @@ int saved_files_decide(struct saved_files *s, enum later_output how)
 			continue;
 		else if (f->gone)
 			error = as_process(make_again, f, OUTPUT_KEEP);
+		else if (f->unfinished)
+			error = as_process(fill_again, f, OUTPUT_KEEP);
 		else if (f->maps_writable && how != OUTPUT_KEEP)
 			error = act_for(f) ?: refill(s, f, how);
 		else
@@ -721,20 +755,27 @@ static int edit_contents(struct saved_files *s, struct ctm_rec_filedata *data)
 	return f->made ? write_contents(f, data) : 0;
 }
 
-static void finish_made(struct saved_files *s)
+static int finish_file(struct saved_file *f, enum later_output how)
 {
-	for (uint32_t i = 0; i < s->count; i++) {
-		struct saved_file *f = s->file[i];
+	(void)how;
+	if (fdatasync(f->fd) && errno != EINVAL)
+		return refuse(f, -errno, "it cannot be put back");
+	set_saved_time(f, true);
+	set_unfinished(f, false);
+	close(f->fd);
+	f->fd = -1;
+	f->made = false;
+	return 0;
+}
 
-		if (!f || !f->made)
-			continue;
-		if (!saved_files_take_rights(f->creds))
-			set_saved_time(f, true);
-		saved_files_return_rights();
-		close(f->fd);
-		f->fd = -1;
-		f->made = false;
-	}
+static int finish_made(struct saved_files *s)
+{
+	int error = 0;
+
+	for (uint32_t i = 0; !error && i < s->count; i++)
+		if (s->file[i] && s->file[i]->made)
+			error = as_process(finish_file, s->file[i], OUTPUT_KEEP);
+	return error;
 }
 
 /*
@@ -797,8 +838,7 @@ int saved_files_edit(struct saved_files *s, struct ctm_rec *rec)
 		break;
 	case CTM_REC_END:
 		((struct ctm_rec_end *)body)->records -= s->dropped;
-		finish_made(s);
-		break;
+		return finish_made(s) ?: 1;
 	}
 	return 1;
 }

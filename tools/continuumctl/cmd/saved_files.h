@@ -19,6 +19,9 @@ enum later_output {
 	OUTPUT_OF_OTHERS,	/* the process has not run since, so its logs stay as they are */
 };
 
+/* Marks a file while a restore fills it. Linux gives the bit no meaning for regular files. */
+#define SAVED_UNFINISHED	((mode_t)S_ISVTX)
+
 #define SAVED_CUT_COPY	"/var/tmp/continuum-cut.XXXXXX"
 #define SAVED_CUT_COPY_MAX	(16 << 20)	/* for a file that the process writes again anyway */
 #define SAVED_REPLACED \

@@ -528,7 +528,9 @@ static int revive_item(const struct saved_files *s, struct item *i)
 		return is_same_file(i, &now) || (!exists && saved_files_refills(s, i->path)) ? 0 :
 		       object(i, -ENOENT, "it is gone, and could not be saved");
 	}
-	if (saved_files_refills(s, i->path) && (!exists || annex.mode != TEMPORARY_EXACT))
+	if (saved_files_refills(s, i->path) &&
+	    (!exists || annex.mode != TEMPORARY_EXACT ||
+	     (st.st_mode & SAVED_UNFINISHED && st.st_uid == geteuid())))
 		return 0;
 	if (exists && (i->replaced || is_unfinished(i, &st)))
 		exists = unlink(i->path);
