@@ -16,6 +16,7 @@
 #include "assemble.h"
 #include "common/temporary_store.h"
 #include "continuumctl/cmd/restore.h"
+#include "continuumctl/cmd/saved_progress.h"
 #include "continuumctl/util/output.h"
 #include "continuumd/log.h"
 #include "job.h"
@@ -309,12 +310,14 @@ static int try_restart(void)
 int restart(void)
 {
 	uint64_t start = clock_ns(CLOCK_MONOTONIC), end = 0;
-	char lock[PATH_MAX];
+	char lock[PATH_MAX], progress[PATH_MAX];
 	int error, tries = 0;
 
 	snprintf(lock, sizeof(lock), "/run/continuum/%s.restarting", job.name);
 	if (flock(open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX | LOCK_NB))
 		return 1;
+	snprintf(progress, sizeof(progress), "/run/continuum/%s.undo", job.name);
+	saved_progress_set_path(progress);
 	while ((error = try_restart()) == -EINPROGRESS || error == -EAGAIN) {
 		uint64_t now = clock_ns(CLOCK_MONOTONIC);
 
@@ -327,6 +330,7 @@ int restart(void)
 		if (stopping || (++tries > 1 && !end && !path[0] && now > start + PATIENCE_NS))
 			return 1;
 	}
+	unlink(progress);
 	unlink(lock);
 	if (error == -EALREADY)
 		unlink(path);

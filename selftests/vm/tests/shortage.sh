@@ -110,7 +110,7 @@ journal_copies() { on n1 find /var/lib/continuum/protected -name '*.journal'; }
 unreadable() {
 	local status=0 tracer
 
-	command -v strace >/dev/null || { echo "strace is not installed"; return 4; }
+	needs_strace || return
 	step_dirs && protected --to n2 -- sh -c "$steps" "$STEP" && becomes 60 1 logged_lines && is_saved &&
 		loses n2 || return
 	# shellcheck disable=SC2046

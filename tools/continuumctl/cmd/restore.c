@@ -34,6 +34,7 @@
 #include "saved_appends.h"
 #include "saved_changes.h"
 #include "saved_limits.h"
+#include "saved_progress.h"
 #include "saved_sockets.h"
 #include "saved_temporary.h"
 #include "saved_undo.h"
@@ -502,6 +503,7 @@ static int put_files_back(struct restoring *r)
 
 	look_for_rival(r);
 	load_journal(r);
+	saved_progress_begin(r->saved.mark.mark, &r->changes);
 	note_journal(r);
 	returned = change_node(r);
 	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
@@ -771,6 +773,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	hold_messages(true);
 	status = error ? bad_file(r, error) : become_owner(r) ?: restore(r);
 	hold_messages(false);
+	saved_progress_end(false);
 	image_source_close(&r->source);
 	saved_files_free(&r->saved);
 	saved_journal_free(&r->changes);

@@ -20,6 +20,7 @@
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
 #include "saved_appends.h"
+#include "saved_progress.h"
 #include "saved_temporary.h"
 
 #define QUIET_SECONDS	1
@@ -42,6 +43,16 @@ struct appended {
 	bool torn;			/* the file does not end where the journal does */
 	bool has_fragment;		/* of a write that was cut short */
 };
+
+/* The intent to cut a file; see saved_progress.h. */
+struct cut {
+	uint64_t first, total;		/* where the process's bytes begin, and their number */
+	uint64_t size;			/* of the file before */
+	bool moves;			/* the bytes of others; @copy has all from @first on */
+	char copy[sizeof(SAVED_CUT_COPY)];
+};
+
+_Static_assert(sizeof(struct cut) <= SAVED_INTENT_MAX, "the record has no room for it");
 
 static int compare_paths(const struct ctm_append *a, const struct ctm_append *b)
 {
@@ -248,13 +259,15 @@ static void refuse(struct appended *f, int error, const char *what)
 	     f->name, what, strerror(-error));
 }
 
-/* Once bytes have @moved, a further attempt would not recognise the entries. */
+/* Once bytes have @moved, a further attempt needs @copy to recognise the entries. */
 static void refuse_cut(struct appended *f, int error, const char *copy, bool moved)
 {
 	if (moved) {
-		f->error = -ESTALE;
-		fail(-ESTALE, "%s is rewritten only in part (%s): put %s back at its offset %llu",
-		     f->name, strerror(-error), copy, f->entry[0]->pos);
+		f->error = saved_progress_is_kept() ? error : -ESTALE;
+		fail(f->error, "%s is rewritten only in part (%s): %sput %s back at its offset %llu",
+		     f->name, strerror(-error),
+		     saved_progress_is_kept() ? "try again on this node before it reboots, or " : "",
+		     copy, f->entry[0]->pos);
 		return;
 	}
 	if (copy)
@@ -262,13 +275,21 @@ static void refuse_cut(struct appended *f, int error, const char *copy, bool mov
 	refuse(f, error, "cannot be removed");
 }
 
+/* make(1) must not take the file for a new one. */
+static void set_old_time(const struct appended *f)
+{
+	futimens(f->fd, (struct timespec[]){ { .tv_nsec = UTIME_OMIT },
+					     saved_journal_time(f->entry[0]) });
+}
+
 static void remove_entries(struct appended *f, uint64_t total, bool alone)
 {
 	uint64_t first = f->entry[0]->pos, others = f->st.stx_size - first - total;
-	char copy[] = SAVED_CUT_COPY;
+	struct cut cut = { first, total, f->st.stx_size, false, SAVED_CUT_COPY };
+	char *copy = cut.copy;
 	off_t size = (off_t)first;
 	const char *obstacle = find_obstacle(f, others, alone);
-	bool unsure = others || f->torn || f->has_fragment, moved;
+	bool unsure = others || f->torn || f->has_fragment;
 	int error;
 
 	if (obstacle) {
@@ -282,16 +303,16 @@ static void remove_entries(struct appended *f, uint64_t total, bool alone)
 	}
 	if (!saved_files_may_cut())
 		size = -EAGAIN;
-	moved = size >= 0 && others && !f->torn;
-	if (moved)
+	cut.moves = size >= 0 && others && !f->torn;
+	saved_progress_intend(&cut, sizeof(cut));
+	if (cut.moves)
 		size = close_gaps(f);
 	if (size < 0 || ftruncate(f->fd, size)) {
-		refuse_cut(f, size < 0 ? (int)size : -errno, unsure ? copy : NULL, moved);
+		refuse_cut(f, size < 0 ? (int)size : -errno, unsure ? copy : NULL, cut.moves);
 		return;
 	}
-	if (!others)		/* make(1) must not take the file for a new one */
-		futimens(f->fd, (struct timespec[]){ { .tv_nsec = UTIME_OMIT },
-						     saved_journal_time(f->entry[0]) });
+	if (!others)
+		set_old_time(f);
 	if (unsure)
 		fprintf(stderr,
 			"continuumctl: %s loses the %" PRIu64 " bytes that the process has appended since the checkpoint; %" PRIu64 " other bytes stay, and its old end is in %s\n",
@@ -322,6 +343,55 @@ static bool was_replaced(const struct appended *f)
 	return false;
 }
 
+/*
+ * Take back a part of close_gaps(), which leaves the end of the file as it is. Return 0, -EALREADY
+ * if that end has been cut off, or -errno.
+ */
+static int open_gaps(const struct appended *f, const struct cut *cut, int copy)
+{
+	uint8_t end[CTM_APPEND_SAMPLE];
+	size_t length = cut->total < sizeof(end) ? cut->total : sizeof(end);
+	struct stat st;
+
+	if (fstat(copy, &st) || st.st_uid != geteuid() ||
+	    pread(copy, end, length, (off_t)(cut->size - cut->first - length)) != (ssize_t)length)
+		return -ENOENT;
+	if (!has_bytes(f->fd, cut->size - length, end, length))
+		return -EALREADY;
+	if (!saved_files_may_cut())
+		return -EAGAIN;
+	return lseek(f->fd, (off_t)cut->first, SEEK_SET) < 0 ? -errno :
+	       copy_full(f->fd, copy, cut->size - cut->first);
+}
+
+/* An earlier attempt may have stopped during its cut. Return true if the cut is still to be made. */
+static bool resume_cut(struct appended *f)
+{
+	struct cut cut;
+	int copy, error;
+
+	if (!saved_progress_was_intended(&cut, sizeof(cut)))
+		return true;
+	if (f->st.stx_size == cut.first) {
+		set_old_time(f);
+		if (!cut.first && was_created(f))
+			unlinkat(f->directory, f->base, 0);
+	}
+	if (!cut.moves || f->st.stx_size < cut.size)
+		return f->st.stx_size >= cut.size;
+	copy = open(cut.copy, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	error = open_gaps(f, &cut, copy);
+	close(copy);
+	if (!error) {
+		cut.moves = false;
+		saved_progress_intend(&cut, sizeof(cut));
+		unlink(cut.copy);
+	} else if (error != -EALREADY) {
+		refuse_cut(f, error, cut.copy, true);
+	}
+	return !error;
+}
+
 static void undo_file(struct appended *f)
 {
 	bool changed = false, alone;
@@ -340,7 +410,7 @@ static void undo_file(struct appended *f)
 	}
 	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
 	if (!statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &f->st) &&
-	    S_ISREG(f->st.stx_mode)) {
+	    S_ISREG(f->st.stx_mode) && resume_cut(f)) {
 		f->error = was_replaced(f) ? -ESTALE : 0;
 		if (f->error)
 			fail(-ESTALE, SAVED_REPLACED, f->name);
@@ -385,6 +455,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 {
 	void (*before)(int) = signal(SIGIO, SIG_IGN);	/* somebody waits for a lease */
 	static struct appended f;
+	bool done = true;
 
 	qsort(entry, count, sizeof(*entry), compare_entries);
 	f.error = 0;
@@ -396,8 +467,12 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 		memcpy(f.path, entry[i]->path, entry[i]->path_len);
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, f.path);
+		if (saved_progress_replay(&done, sizeof(done)))
+			continue;
 		if (f.open_size != SAVED_BY_SIZE)
 			undo_as_writer(s, &f);
+		if (!f.error)
+			saved_progress_note(&done, sizeof(done));
 	}
 	signal(SIGIO, before);
 	return f.error;
@@ -428,5 +503,6 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		unlink(copy);
 	}
 	saved_journal_rewind(s, head, gpid, copied);
+	saved_progress_end(true);
 	return 0;
 }

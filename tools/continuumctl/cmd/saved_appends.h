@@ -22,9 +22,10 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
  * @copy: as for saved_journal_load(); it is removed
  * @copied: as for saved_journal_rewind()
  *
- * Whatever cannot be taken back is reported, and the restore goes on.
+ * Appends that have to stay for the sake of other programs are reported, and the restore goes on.
  *
- * Return: 0, or -errno if a file that was open has been replaced; that is reported too.
+ * Return: 0, or -errno after printing an error: a file that was open has been replaced, or one
+ * cannot be set aside or cut.
  */
 int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		       const struct image_head *head, uint64_t gpid, enum later_output how,

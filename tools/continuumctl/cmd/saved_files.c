@@ -156,10 +156,9 @@ bool saved_files_has_writer(int directory, const char *name)
 	return ret;
 }
 
-bool saved_files_is_later(const struct saved_files *s, const struct timespec *t, bool shared)
+bool saved_files_is_later(int64_t end_ns, const struct timespec *t, bool shared)
 {
-	return s->ended_ns &&
-	       t->tv_sec * 1000000000 + t->tv_nsec > s->ended_ns + (shared ? SKEW_NS : LATE_NS);
+	return end_ns && t->tv_sec * NS + t->tv_nsec > end_ns + (shared ? SKEW_NS : LATE_NS);
 }
 
 /* Return: a descriptor or -errno */
@@ -565,7 +564,7 @@ static int refill(const struct saved_files *s, struct saved_file *f, enum later_
 	if (directory >= 0 && !saved_files_has_writer(directory, slash + 1))
 		f->fd = open_file(f, O_RDWR, &st);
 	close(directory);
-	later = f->fd >= 0 && saved_files_is_later(s, &st.st_mtim, shared);
+	later = f->fd >= 0 && saved_files_is_later(s->ended_ns, &st.st_mtim, shared);
 	/* Jobs on other nodes may have written their own parts of a shared file. */
 	own = f->fd >= 0 && !later &&
 	      (is_outdated(s, f, &st) || (s->rewinds && (!shared || s->ended_ns)));
@@ -602,7 +601,7 @@ static int check_mapping(const struct saved_files *s, struct saved_file *f, bool
 	f->was_renamed |= fd < 0;
 	if (fd < 0 || (!timeless && has_saved_time(f, &st)))
 		return 0;
-	if (s->rewinds && !saved_files_is_later(s, &st.st_mtim, false) &&
+	if (s->rewinds && !saved_files_is_later(s->ended_ns, &st.st_mtim, false) &&
 	    !saved_files_has_writer(AT_FDCWD, f->rec->path) && saved_temporary_replace(f->rec->path))
 		return 0;
 	return has_run || !has_saved_time(f, &st) ? refuse_mapping(f, "it was too large to save") : 0;

@@ -106,8 +106,8 @@ bool saved_files_cuts(const struct saved_files *s, const char *path);
 /* Is the file mapped for writing, so that the checkpoint has its contents? */
 bool saved_files_refills(const struct saved_files *s, const char *path);
 
-/* Is a time of a file, which may be on a @shared file system, after the end of the process? */
-bool saved_files_is_later(const struct saved_files *s, const struct timespec *t, bool shared);
+/* Is a time of a file, which may be on a @shared file system, after @end_ns? 0 means unknown. */
+bool saved_files_is_later(int64_t end_ns, const struct timespec *t, bool shared);
 
 /* Report the files that were open for appending, and are still longer than they were. */
 void saved_files_tell_rest(struct saved_files *s);

@@ -161,8 +161,10 @@ static void load_copy(struct saved_journal *j, const char *path)
 	for (; has_entry(j, at); at += ctm_append_size(a))
 		a = (const void *)(j->bytes + at);
 	j->length = at;
-	if (a)
+	if (a) {
+		j->copied_ns = st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
 		j->busy_ns = journal_copy_busy_ns(a, &st);
+	}
 	if (fd >= 0)
 		close(fd);
 }

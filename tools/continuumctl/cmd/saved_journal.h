@@ -19,7 +19,8 @@
  * @ended_ns: when the process ended, or 0 if that is unknown
  * @gaps: CTM_GAP_* of the mark
  * @lags: it comes from a copy, so the disk may lack changes that it has
- * @busy_ns: when that copy was written, or 0 if the process was idle then
+ * @copied_ns: when that copy was written, or 0
+ * @busy_ns: the same, but 0 if the process was idle then
  * @head: of the checkpoint
  * @gpid: that the process will have
  * @has_store: the process is protected, and this node has a store of its temporary files
@@ -34,7 +35,7 @@ struct saved_journal {
 	int64_t ended_ns;
 	uint32_t gaps;
 	bool lags;
-	int64_t busy_ns;
+	int64_t copied_ns, busy_ns;
 	const struct image_head *head;
 	uint64_t gpid;
 	bool has_store;

@@ -6,11 +6,14 @@
  * backwards, and reverses each change. An entry precedes its change, which may have failed, and
  * other programs have gone on meanwhile. So each step first checks that the name has the inode that
  * the entry expects.
+ *
+ * The decisions and the result of each step are recorded for a further attempt; see saved_progress.h.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
+#include <linux/stddef.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,12 +23,14 @@
 
 #include "common/io.h"
 #include "continuumctl/util/output.h"
+#include "saved_progress.h"
 #include "saved_temporary.h"
 #include "saved_undo.h"
 
 #define NAMED_MAX	5
 #define GUARD_STEP	256		/* entries between two questions to the guard */
 #define SEARCH_MS	2000		/* for all searches for other names of files */
+#define STEP_NS		2000000000	/* an interrupted step may have taken that long */
 #define NOT_SIZED	UINT64_MAX
 #define REMOVED		"is removed: the process has made it since the checkpoint"
 #define PUT_BACK	"is put back as it was at the checkpoint"
@@ -37,7 +42,6 @@ struct file {
 	struct file *heir;		/* the next with its inode; the same if its removal has failed */
 	uint64_t ino;
 	uint32_t dev, fsuid;
-	uint64_t now;			/* its inode number, which changes if it is made again */
 	const char *first, *last;	/* its paths in the first and the last entry */
 	const char *link;		/* another name that the process has given it */
 	const char *other;		/* the last path that differs from @first */
@@ -52,16 +56,31 @@ struct file {
 	uint64_t appended, last_len;	/* bytes of all appends, and of the last write */
 	uint64_t append_end;		/* where that write would end */
 	bool created, removed;
-	bool read, overwritten;
+	bool overwritten;
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
-	bool foreign;			/* another program has written to it */
-	bool touched_later;		/* somebody has changed its attributes since the end */
-	bool left;			/* its contents are not put back */
-	bool lost_acl;			/* it is made again without that, so it stays private */
-	bool stand_in;			/* see make_stand_in() */
-	bool remade, gone, changed;	/* by the second pass */
 	const char *unfilled;		/* its path while it is @remade but incomplete, or NULL */
-	char *copy;			/* where its latest contents are set aside, or NULL */
+
+	/* What cannot be found out again from the journal. */
+	__struct_group(state, state, /* no attributes */,
+		uint64_t now;		/* its inode number, which changes if it is made again */
+		int64_t checked_ns;	/* a later write is not this restore's */
+		bool read;
+		bool foreign;		/* another program has written to it */
+		bool touched_later;	/* somebody has changed its attributes since the end */
+		bool left;		/* its contents are not put back */
+		bool replaced;		/* by its copy among the temporary files */
+		bool lost_acl;		/* it is made again without that, so it stays private */
+		bool stand_in;		/* see make_stand_in() */
+		bool remade, gone, changed;	/* by the second pass */
+		char copy[sizeof(SAVED_CUT_COPY)];	/* has its latest contents, unless "" */
+	);
+};
+
+/* The result of undoing one entry. */
+struct step {
+	struct state file;
+	bool seen;			/* under the entry's path */
+	bool taken;			/* as in struct name */
 };
 
 /* What is known about a path. */
@@ -92,6 +111,7 @@ struct undo {
 	bool acting;			/* with the rights of @fsuid */
 	uint32_t fsuid;
 	bool changed;
+	bool resumed;			/* this attempt has done a step of its own */
 	const char *removed[NAMED_MAX];	/* the last names without a struct file */
 	unsigned int removals, said;
 };
@@ -352,12 +372,26 @@ static time_t server_lead(const struct place *p)
 	return known.lead;
 }
 
-/* Is @t, which is a time of the file at @p, after the end of the process? */
+/* Is @t, which is a time of the file at @p, after @end_ns? */
+static bool is_after(int64_t end_ns, const struct place *p, struct timespec t, bool shared)
+{
+	if (shared && saved_files_is_later(end_ns, &t, true))
+		t.tv_sec -= server_lead(p);
+	return saved_files_is_later(end_ns, &t, shared);
+}
+
+/* The same for the end of the process. */
 static bool is_later(const struct undo *u, const struct place *p, struct timespec t, bool shared)
 {
-	if (shared && saved_files_is_later(u->saved, &t, true))
-		t.tv_sec -= server_lead(p);
-	return saved_files_is_later(u->saved, &t, shared);
+	return is_after(u->saved->ended_ns, p, t, shared);
+}
+
+static int64_t now_ns(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	return now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
 static void look_at_file(struct undo *u, struct file *f)
@@ -394,7 +428,8 @@ static int decide(struct undo *u, struct file *f)
 	f->left |= f->lost && !f->foreign && !f->removed && saved_files_refills(u->saved, f->first);
 	if (!f->sized || f->left)
 		return 0;
-	f->left = f->lost && !f->foreign && saved_temporary_replace(f->first);
+	f->replaced = f->lost && !f->foreign && saved_temporary_replace(f->first);
+	f->left = f->replaced;
 	if (f->left)
 		return 0;
 	if (f->lost && f->read)
@@ -497,6 +532,7 @@ static int create_file(struct place *p, const struct ctm_append *a)
 {
 	int fd;
 
+	saved_progress_intend(&a->mode, sizeof(a->mode));
 	if (S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, 0) :
 	    S_ISLNK(a->mode) ? symlinkat(second_part(a), p->directory, p->base) :
 			       mknodat(p->directory, p->base, a->mode & S_IFMT, 0))
@@ -757,7 +793,7 @@ static void set_aside(struct file *f, int fd, const struct stat *st)
 
 	if (!f->changed && !f->remade && st->st_size && st->st_size <= SAVED_CUT_COPY_MAX &&
 	    !saved_files_set_aside(fd, 0, path))
-		f->copy = strdup(path);
+		strcpy(f->copy, path);
 }
 
 static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
@@ -766,7 +802,7 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
 	const char *old = second_part(a) < a->path + a->path_len ? second_part(a) : zeros;
 	size_t length = a->pos + a->len > f->size ? f->size - a->pos : a->len;
 	char now[CTM_PAGE];
-	int fd, error = 0;
+	int fd, wrote, error = 0;
 	PLACE(p, a->path);
 
 	if (!has_file(&p, f))
@@ -776,9 +812,8 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
 		return -errno;
 	if (pread(fd, now, length, (off_t)a->pos) != (ssize_t)length || memcmp(now, old, length)) {
 		set_aside(f, fd, &p.st);
-		errno = ENOSPC;		/* for a short write */
-		error = note_result(u, f, pwrite(fd, old, length, (off_t)a->pos) ==
-					  (ssize_t)length ? 0 : -1);
+		wrote = (int)pwrite(fd, old, length, (off_t)a->pos);
+		error = note_result(u, f, wrote) ?: (size_t)wrote < length ? -ENOSPC : 0;
 		/* After an interruption, this must not look like another program's write. */
 		futimens(fd, (struct timespec[]){ p.st.st_atim, p.st.st_mtim });
 	}
@@ -918,13 +953,131 @@ static void note_filling(struct file *f, const struct ctm_append *a, size_t inde
 		f->unfilled = a->path;
 }
 
-/* The next attempt would take half a file for another program's. */
+/* Without a record of the progress, the next attempt would take half a file for another program's. */
 static void remove_unfilled(struct undo *u, struct file *f)
 {
 	PLACE(p, f->unfilled && act_as(u, f->fsuid) ? f->unfilled : "");
 
 	if (f->unfilled && has_file(&p, f) && saved_files_may_cut())
 		unlinkat(p.directory, p.base, 0);
+}
+
+/* The last attempt has stopped before it could note the inode number of a new file. */
+static void remove_unnoted(const struct undo *u, const struct ctm_append *a)
+{
+	uint32_t mode;
+	bool intended = saved_progress_was_intended(&mode, sizeof(mode));
+	PLACE(p, intended ? a->path : "");
+
+	if (intended && p.exists && !((p.st.st_mode ^ mode) & S_IFMT) &&
+	    (p.st.st_uid == a->uid || p.st.st_uid == u->fsuid) &&
+	    (!S_ISREG(mode) || !p.st.st_size || (p.st.st_mode & ALLPERMS) == S_IWUSR))
+		unlinkat(p.directory, p.base, S_ISDIR(mode) ? AT_REMOVEDIR : 0);
+}
+
+static bool discards_contents(const struct ctm_append *a)
+{
+	return a->kind == CTM_CHANGE_DATA || a->kind == CTM_CHANGE_SIZE || a->kind == CTM_CHANGE_CREATE;
+}
+
+/* The decisions are those of the first attempt, and other programs have run since. */
+static int check_unwritten(const struct undo *u, const struct ctm_append *a, const struct file *f)
+{
+	int64_t since = u->resumed ? f->checked_ns : saved_progress_stopped_ns() + STEP_NS;
+	PLACE(p, a->path);
+
+	if (has_file(&p, f) && S_ISREG(p.st.st_mode) && !f->left && !f->foreign &&
+	    p.st.st_mtime <= p.st.st_ctime && is_after(since, &p, p.st.st_mtim, !f->dev))
+		return refuse(a->path, "another program has written to it since the last attempt");
+	if (!u->resumed)	/* this step may be interrupted again */
+		saved_progress_touch();
+	return 0;
+}
+
+/* Return 0, or -errno after printing an error. */
+static int do_step(struct undo *u, size_t index)
+{
+	const struct ctm_append *a = u->journal->entry[index];
+	struct file *f = u->file[index];
+	int error;
+
+	if (!act_as(u, a->fsuid))
+		return a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_ATTRIBUTES ? 0 :
+		       refuse(a->path, "it was changed by a user that the checkpoint does not have");
+	if (f && saved_progress_stopped_ns() && discards_contents(a) && check_unwritten(u, a, f))
+		return -ESTALE;
+	if (!u->resumed)
+		remove_unnoted(u, a);
+	error = undo_entry(u, index);
+	if (error && !(error == -ENOENT && saved_temporary_covers(a->path))) {
+		refuse(a->path, describe(error));
+		return error;
+	}
+	if (f && (discards_contents(a) || a->kind == CTM_CHANGE_REMOVE))
+		f->checked_ns = now_ns();
+	return 0;
+}
+
+static int replay_or_do_step(struct undo *u, size_t index)
+{
+	const char *path = u->journal->entry[index]->path;
+	struct file *f = u->file[index];
+	struct step step = { 0 };
+	int error;
+
+	if (saved_progress_replay(&step, sizeof(step))) {
+		name_of(u, path)->taken = step.taken;
+		if (f)
+			f->state = step.file;
+		if (f && step.seen)
+			note_name(f, path);
+		return 0;
+	}
+	error = do_step(u, index);
+	if (error)
+		return error;
+	u->resumed = true;
+	step.taken = name_of(u, path)->taken;
+	step.seen = f && f->seen && !strcmp(f->seen, path);
+	if (f)
+		step.file = f->state;
+	saved_progress_note(&step, sizeof(step));
+	return 0;
+}
+
+/* All decisions together are the first step. */
+static int replay_or_decide(struct undo *u)
+{
+	struct state *states;
+	size_t count = 0, i = 0;
+	int error = 0;
+
+	for (struct file *f = u->files; f; f = f->next)
+		count++;
+	states = must(calloc(count + 1, sizeof(*states)));
+	if (saved_progress_replay(states, count * sizeof(*states))) {
+		for (struct file *f = u->files; f; f = f->next) {
+			f->state = states[i++];
+			if (f->replaced)
+				saved_temporary_replace(f->first);
+		}
+		free(states);
+		return 0;
+	}
+	for (struct file *f = u->files; f && !error; f = f->next)
+		error = decide(u, f);
+	if (!error && u->journal->lags && saved_files_may_cut())
+		go_forwards(u);
+	for (struct file *f = u->files; f; f = f->next) {
+		f->checked_ns = now_ns();
+		states[i++] = f->state;
+	}
+	error = error ?: saved_files_may_cut() ? 0 : -EAGAIN;
+	if (!error)
+		saved_progress_note(states, count * sizeof(*states));
+	u->resumed = true;
+	free(states);
+	return error;
 }
 
 static int go_backwards(struct undo *u)
@@ -942,15 +1095,9 @@ static int go_backwards(struct undo *u)
 			return error;
 		if (a->kind == CTM_CHANGE_APPEND || !a->path_len)
 			continue;
-		if (act_as(u, a->fsuid))
-			error = undo_entry(u, i);
-		else if (a->kind != CTM_CHANGE_CREATE && a->kind != CTM_CHANGE_ATTRIBUTES)
-			return refuse(a->path,
-				      "it was changed by a user that the checkpoint does not have");
-		if (error && !(error == -ENOENT && saved_temporary_covers(a->path))) {
-			refuse(a->path, describe(error));
+		error = replay_or_do_step(u, i);
+		if (error)
 			return error;
-		}
 		note_filling(u->file[i], a, i);
 	}
 	return 0;
@@ -969,8 +1116,8 @@ static void tell_changes(struct undo *u)
 {
 	for (const struct file *f = u->files; f; f = f->next)
 		if (f->changed && !f->created)
-			say(u, f->first, f->copy ? PUT_BACK "; what it had is in " : PUT_BACK,
-			    f->copy ?: "");
+			say(u, f->first, f->copy[0] ? PUT_BACK "; what it had is in " : PUT_BACK,
+			    f->copy);
 		else if (f->gone && !f->removed && !exists(u, f))
 			say(u, f->last, REMOVED, "");
 	for (unsigned int i = 0; i < u->removals; i++)
@@ -1024,16 +1171,13 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	u.file = must(calloc((size_t)j->count, sizeof(*u.file)));
 	for (size_t i = 0; i < (size_t)j->count; i++)
 		study_entry(&u, i);
-	for (struct file *f = u.files; f && !error; f = f->next)
-		error = decide(&u, f);
-	if (!error && j->lags && saved_files_may_cut())
-		go_forwards(&u);
-	error = error ?: go_backwards(&u);
+	error = replay_or_decide(&u) ?: go_backwards(&u);
 	if (!error)
 		tell_changes(&u);
 	for (struct file *f = u.files; f && error; f = f->next) {
-		remove_unfilled(&u, f);
-		if (f->copy && !f->changed && act_as(&u, f->fsuid))
+		if (!saved_progress_is_kept())
+			remove_unfilled(&u, f);
+		if (f->copy[0] && !f->changed && act_as(&u, f->fsuid))
 			unlink(f->copy);	/* each attempt would leave one */
 	}
 	j->count = 0;
@@ -1042,7 +1186,6 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	tdestroy(u.by_path, free);
 	for (struct file *f = u.files, *next; f; f = next) {
 		next = f->next;
-		free(f->copy);
 		free(f->seen);
 		free(f->later);
 		free(f);

@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# Restores that are killed or refused while they put files back, and are tried again. The helpers
+# are those of changes.sh and shortage.sh.
+
+needs_strace() { command -v strace >/dev/null || { echo "strace is not installed"; return 4; }; }
+
+# restore_until CALL N [SIGNAL]: a signal meets the Nth such call. Without that many, it sets GPID.
+restore_until() {
+	local said
+
+	said=$(as n1 strace -qq -o /dev/null -e "trace=$1" -e "inject=$1:signal=${3:-KILL}:when=$2" \
+		"$ctl" restore -d "$IMAGE" 2>"$work/restore") && GPID=$said
+}
+
+killed_at() {
+	restore_until "$@"
+	[ $? -gt 128 ] || { echo "not killed at $*: $(cat "$work/restore")"; return 1; }
+}
+
+# restore_with_kills STRIDE: kill up to 40 restores, each within its first STRIDE calls of one kind.
+restore_with_kills() {
+	local calls=(pwrite64 utimensat pwrite64 ftruncate pwrite64 fchownat pwrite64 chmod) call at kills
+
+	for ((kills = 0; kills < 40; kills++)); do
+		call=${calls[kills % 8]} at=$((RANDOM % 2 + 1))
+		[ "$call" != pwrite64 ] || at=$((RANDOM % $1 + 2))
+		echo -n "$call:$at "
+		restore_until "$call" $at && { [ $kills -ge 4 ]; return; }
+		[ $? = 137 ] || { cat "$work/restore"; return 1; }
+	done
+	bring_back n1
+}
+
+has_no_progress() { ! on n1 find /dev/shm /run/continuum -name '*undo*' -newer "$IMAGE" | grep .; }
+
+# test_interrupted STRIDE PLACE CASE...
+test_interrupted() {
+	needs_strace && changed_on "$2" n1 "${@:3}" && put_down && allow_step 4 && restore_with_kills "$1" &&
+		changes_end && has_plain_result "${@:3}" && has_no_progress
+}
+
+# The refusal comes after the restore has made one of the job's versions of "count" again.
+test_refused_halfway() {
+	step_dirs && two_steps 'echo 0 >count; echo >in; up() { echo $(($(<count) + 1)) >new; mv new count; }' \
+		'up; rm in; up' && allow_step 2 && ends_with_7 && as n1 touch "$DIR/in" &&
+		refused n1 'in cannot be put back.*another file has its name' "$IMAGE" && as n1 rm "$DIR/in" &&
+		bring_back n1 && ends_with_7 && has_lines "$DIR/count" 2
+}
+
+test_written_between() {
+	step_dirs && two_steps 'echo 0 >count; echo >in' 'echo $(($(<count) + 1)) >count; rm in' &&
+		allow_step 2 && ends_with_7 && as n1 touch "$DIR/in" && refused n1 'has its name' "$IMAGE" &&
+		as n1 rm "$DIR/in" && as n1 sh -c 'echo other >"$0"' "$DIR/count" &&
+		refused n1 'count cannot be put back.*another program' "$IMAGE" && has_lines "$DIR/count" other
+}
+
+# test_interrupted_move CALL N: another program's lines move down, in ten pieces.
+test_interrupted_move() {
+	needs_strace && step_dirs && two_steps 'echo first >>out' 'echo second >>out' && allow_step 2 &&
+		ends_with_7 && as n1 sh -c 'seq 100000 >>"$0"' "$DIR/out" && killed_at "$@" && bring_back n1 &&
+		ends_with_7 && cmp <(on n1 cat "$DIR/out") <(echo first; seq 100000; echo second)
+}
+
+# The mapped file is gone, and the restore is killed before it writes the contents.
+test_interrupted_filling() {
+	needs_strace && changes_dirs disk &&
+		GPID=$(as n1 "$ctl" run -d -- "$changes" work "$DIR" "$STEP" mapped) && reached_step 1 && keep &&
+		put_down && as n1 rm "$DIR/mapped" && allow_step 2 && allow_step 4 && killed_at pwrite64 1 &&
+		bring_back n1 && changes_end && has_plain_result mapped
+}
+
+interrupted_tests() {
+	add wide "interrupted: a restore is refused halfway" test_refused_halfway
+	add -    "interrupted: another program writes before the next attempt" test_written_between
+	add -    "interrupted: while another program's appends move" test_interrupted_move pwrite64 6
+	add -    "interrupted: while a file is made again" test_interrupted_filling
+	add slow "interrupted: many times" test_interrupted 40 disk
+	add slow "interrupted: many times, after random calls" test_interrupted 30 disk at_random
+	add slow "interrupted: many times, in /tmp" test_interrupted 40 tmp
+	add slow "interrupted: many times, with shared files" test_interrupted 20 shared PORTABLE
+}

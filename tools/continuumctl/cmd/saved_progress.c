@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The record of a restore's progress; see saved_progress.h.
+ *
+ * The file has a struct head, and then the result of each step.
+ */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/io.h"
+#include "saved_progress.h"
+
+#define VERSION		1	/* of the steps and their results */
+
+/* Each run of a process may leave the same entries, so the key also tells the runs apart. */
+struct key {
+	uint64_t version, boot, mark;
+	int64_t time_ns;
+	uint64_t node, epoch, changes;
+};
+
+struct head {
+	struct key key;
+	off_t intent_at;		/* where the result of the step with @intent belongs, or 0 */
+	char intent[SAVED_INTENT_MAX];
+};
+
+static struct {
+	char path[PATH_MAX];
+	int fd;
+	struct head head;
+	off_t at, replay_end;
+	int64_t stopped_ns;
+} record = { .fd = -1 };
+
+static struct key key_of(uint64_t mark, const struct saved_journal *j)
+{
+	struct key key = {
+		.version = VERSION, .boot = read_boot_id(), .mark = mark, .node = j->node,
+		.time_ns = j->ended_ns ?: j->copied_ns,
+	};
+
+	for (ssize_t i = 0; i < j->count; i++) {
+		if (j->entry[i]->kind == CTM_CHANGE_END)
+			continue;
+		key.epoch = j->entry[i]->epoch;
+		key.changes++;
+	}
+	return key;
+}
+
+static void close_record(void)
+{
+	close(record.fd);
+	record.fd = -1;
+}
+
+/* A record that lacks a step is worse than none. The caller may not have the right to remove it. */
+static void put(const void *bytes, size_t size, off_t at)
+{
+	if (record.fd < 0 || pwrite(record.fd, bytes, size, at) == (ssize_t)size)
+		return;
+	if (ftruncate(record.fd, 0))
+		unlink(record.path);
+	close_record();
+}
+
+void saved_progress_set_path(const char *path)
+{
+	snprintf(record.path, sizeof(record.path), "%s", path);
+}
+
+void saved_progress_begin(uint64_t mark, const struct saved_journal *j)
+{
+	struct key key = key_of(mark, j);
+	struct stat st;
+
+	if (!record.path[0])
+		snprintf(record.path, sizeof(record.path), "%s/continuum-undo.%016" PRIx64,
+			 geteuid() ? "/dev/shm" : "/run/continuum", mark);
+	if (!key.changes)
+		return;
+	record.fd = open(record.path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+	record.at = sizeof(record.head);
+	if (fstat(record.fd, &st) || st.st_uid != geteuid() || st.st_nlink != 1 ||
+	    st.st_mode != (S_IFREG | 0600)) {
+		close_record();
+	} else if (read_full(record.fd, &record.head, sizeof(record.head)) == record.at &&
+		   !memcmp(&record.head.key, &key, sizeof(key))) {
+		record.replay_end = st.st_size;
+		record.stopped_ns = st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
+	} else {
+		record.head = (struct head){ .key = key };
+		if (ftruncate(record.fd, 0))
+			close_record();
+		put(&record.head, sizeof(record.head), 0);
+	}
+}
+
+void saved_progress_end(bool rewound)
+{
+	if (rewound || (!record.head.intent_at && lseek(record.fd, 0, SEEK_END) == sizeof(record.head)))
+		unlink(record.path);
+	close_record();
+}
+
+bool saved_progress_is_kept(void)
+{
+	return record.fd >= 0;
+}
+
+int64_t saved_progress_stopped_ns(void)
+{
+	return record.stopped_ns;
+}
+
+void saved_progress_touch(void)
+{
+	put(&record.head, sizeof(record.head), 0);
+}
+
+bool saved_progress_replay(void *result, size_t size)
+{
+	if (record.at + (off_t)size > record.replay_end ||
+	    pread(record.fd, result, size, record.at) != (ssize_t)size) {
+		record.replay_end = 0;
+		return false;
+	}
+	record.at += (off_t)size;
+	return true;
+}
+
+void saved_progress_note(const void *result, size_t size)
+{
+	put(result, size, record.at);
+	record.at += (off_t)size;
+}
+
+void saved_progress_intend(const void *intent, size_t size)
+{
+	record.head.intent_at = record.at;
+	memcpy(record.head.intent, intent, size);
+	put(&record.head, sizeof(record.head), 0);
+}
+
+bool saved_progress_was_intended(void *intent, size_t size)
+{
+	if (record.fd < 0 || record.head.intent_at != record.at)
+		return false;
+	memcpy(intent, record.head.intent, size);
+	return true;
+}
