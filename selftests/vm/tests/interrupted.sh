@@ -40,6 +40,13 @@ test_interrupted() {
 		changes_end && has_plain_result "${@:3}" && has_no_progress
 }
 
+# As in a shutdown: the restore gets SIGTERM, and the record of its progress is lost.
+test_terminated_restore() {
+	needs_strace && changed_on disk n1 replaced && put_down && allow_step 4 && killed_at fchownat 2 TERM &&
+		on n1 sh -c 'rm -f /dev/shm/continuum-undo.*' && bring_back n1 && changes_end &&
+		has_plain_result replaced
+}
+
 # The refusal comes after the restore has made one of the job's versions of "count" again.
 test_refused_halfway() {
 	step_dirs && two_steps 'echo 0 >count; echo >in; up() { echo $(($(<count) + 1)) >new; mv new count; }' \
@@ -75,6 +82,7 @@ interrupted_tests() {
 	add -    "interrupted: another program writes before the next attempt" test_written_between
 	add -    "interrupted: while another program's appends move" test_interrupted_move pwrite64 6
 	add -    "interrupted: while a file is made again" test_interrupted_filling
+	add -    "interrupted: by SIGTERM" test_terminated_restore
 	add slow "interrupted: many times" test_interrupted 40 disk
 	add slow "interrupted: many times, after random calls" test_interrupted 30 disk at_random
 	add slow "interrupted: many times, in /tmp" test_interrupted 40 tmp

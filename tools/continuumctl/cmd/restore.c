@@ -12,6 +12,7 @@
 #include <linux/magic.h>
 #include <pthread.h>
 #include <pwd.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -60,6 +61,7 @@ struct restoring {
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
 	struct saved_journal changes;
+	sigset_t mask;			/* of signals, before defer_signals() */
 	bool has_rival;			/* the original or another copy still runs */
 	bool reported;			/* the error has been printed */
 	struct image_source source;
@@ -436,6 +438,18 @@ static int check_abandoned(const struct restoring *r)
 	return -ESTALE;
 }
 
+/* A shutdown or a scheduler sends these. The next attempt would then lack the record of this one. */
+static void defer_signals(void)
+{
+	sigset_t set;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGTERM);
+	sigaddset(&set, SIGHUP);
+	sigaddset(&set, SIGUSR1);
+	sigprocmask(SIG_BLOCK, &set, NULL);
+}
+
 /* Return: 1 if files have changed, 0 if none have, or -errno */
 static int undo_changes(struct restoring *r)
 {
@@ -446,6 +460,7 @@ static int undo_changes(struct restoring *r)
 	}
 	if (r->changes.count < 0)
 		return check_abandoned(r);
+	defer_signals();
 	r->changes.has_store = this_node(r) == CTM_GPID_NODE(r->call.gpid) && r->revived;
 	if (r->changes.has_store)
 		saved_journal_renumber(&r->changes, r->revived);
@@ -727,6 +742,7 @@ static int restore(struct restoring *r)
 	status = check_guard(r) ?: begin_restore(r);
 	if (status)
 		return status;
+	sigprocmask(SIG_BLOCK, NULL, &r->mask);
 	if (put_files_back(r))
 		return check_guard(r) ?: RUN_FAILED;
 	error = send_records(r);
@@ -738,6 +754,7 @@ static int restore(struct restoring *r)
 	saved_journal_free(&r->changes);
 	status = check_guard(r) ?: status ?: get_log(r);
 	hold_messages(false);
+	sigprocmask(SIG_SETMASK, &r->mask, NULL);
 	if (status)
 		return status;
 	deputy_block_signals();
