@@ -67,9 +67,9 @@ static int assemble(void)
 	error = state_load(&store, &state);
 	if (error)
 		return error == -ENODATA ? error : -EINPROGRESS;
-	if (access(temporary_journal(job.gpid, journal), F_OK))
+	if (access(temporary_journal(job.gpid, journal), F_OK) && errno == ENOENT)
 		snprintf(journal, sizeof(journal), "/proc/self/fd/%d/" WILL_APPENDS, store.dir);
-	if (access(journal, F_OK))
+	if (access(journal, F_OK) && errno == ENOENT)
 		journal[0] = '\0';
 	snprintf(path, sizeof(path), STATE_DIR "/%s.restart", job.name);
 	error = write_file();

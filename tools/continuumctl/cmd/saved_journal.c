@@ -150,13 +150,13 @@ static void load_copy(struct saved_journal *j, const char *path)
 {
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	struct stat st;
-	ssize_t got = fd < 0 || fstat(fd, &st) || st.st_uid != geteuid() ? 0 :
+	ssize_t got = fd < 0 || fstat(fd, &st) ? -errno : st.st_uid != geteuid() ? 0 :
 		      read_full(fd, j->bytes, JOURNAL_COPY_MAX);
 	const struct ctm_append *a = NULL;
 	size_t at = 0;
 
-	if (got < 0 || (fd < 0 && (errno == EIO || errno == ENOMEM || errno == ENFILE)))
-		j->error = -errno;
+	if (got < 0 && got != -ENOENT)
+		j->error = (int)got;
 	j->length = got < 0 ? 0 : (size_t)got;
 	for (; has_entry(j, at); at += ctm_append_size(a))
 		a = (const void *)(j->bytes + at);
