@@ -307,6 +307,8 @@ static int make_from(const struct kept_file *copy, struct kept_source *from, uns
 		return -EINVAL;
 	if (!mkdir(directory, S_IRWXU))
 		chmod(directory, copy->parents[level - 1]);
+	else if (errno == ENOSPC || errno == EDQUOT)
+		return -errno;
 	if (lstat(directory, &st))
 		return -errno;
 	if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid())

@@ -534,7 +534,8 @@ static int put_files_back(struct restoring *r)
 	if (r->output == OUTPUT_KEEP && is_at_home(r) &&
 	    saved_files_accept_changes(&r->saved, r->source.reader.head.made_ns))
 		return RUN_FAILED;
-	return saved_files_decide(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output) ? RUN_FAILED : DONE;
+	r->error = saved_files_decide(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output);
+	return r->error ? RUN_FAILED : DONE;
 }
 
 static int cut_output(struct restoring *r)
@@ -746,6 +747,7 @@ static int restore(struct restoring *r)
 	if (put_files_back(r))
 		return check_guard(r) ?: RUN_FAILED;
 	error = send_records(r);
+	r->error = error;
 	if (error && (r->reported || r->source.reader.why[0]))
 		return bad_file(r, error);
 	if (error)		/* the image was rejected, and the ioctl reports why */
