@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -394,6 +395,19 @@ static int suspend_here(int device, const struct ctm_info *p, char reason[CTM_RE
 	return error;
 }
 
+/* A checkpoint command that is killed leaves files that can be as large as the process. */
+static void remove_unfinished(__u64 gpid)
+{
+	char pattern[PATH_ROOM];
+	glob_t found = { 0 };
+
+	glob(image_path(gpid, ".??????", pattern), 0, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		if (strcmp(strrchr(found.gl_pathv[i], '.'), PINNED))
+			unlink(found.gl_pathv[i]);
+	globfree(&found);
+}
+
 /*
  * Suspend the process and write its image.  @suspended is cleared if the process is found running.
  * Return 0, -EAGAIN if the image lacks a resume or a signal that has come since, -EBUSY if
@@ -424,6 +438,8 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	if (!list_files(p->gpid))
 		return -EIO;
 	error = run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary");
+	if (error == -EINTR)
+		remove_unfinished(p->gpid);
 	if (error || continuum_info(device, p->gpid, &now) || !now.pid)
 		return error ?: -EIO;
 	if (now.state == CTM_STATE_SUSPENDED && pending_signals((pid_t)now.pid) == pending)
@@ -883,7 +899,7 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 		return;
 	}
 	/* A restore needs the daemon.  The next one tries again. */
-	again = is_orphan() || (error == -EIO && !last_try);
+	again = is_orphan() || (error != -ESTALE && !last_try);
 	if (whole && again && is_parked(device, gpid, &info) && !rename(kept, path)) {
 		if (suspended)
 			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
