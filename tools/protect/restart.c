@@ -35,6 +35,7 @@ static char path[PATH_MAX];			/* the assembled checkpoint, or "" */
 static int streams[CTM_STREAMS] = { -1, -1, -1 };
 static char journal[80];			/* the copy of the journal, or "" */
 static struct revived revived;
+static int lock_fd;
 static char notes[8192];			/* what the restore has printed */
 
 static int write_file(void)
@@ -113,18 +114,43 @@ static bool is_wanted(const char *file, bool saved)
 	return !state_has_file(file, saved);
 }
 
+/* The lock file keeps @revived for the next helper. The epoch follows it, and makes it valid. */
+static bool load_revived(void)
+{
+	uint32_t epoch;
+
+	return pread(lock_fd, &epoch, sizeof(epoch), sizeof(revived)) == sizeof(epoch) &&
+	       epoch == job.epoch && pread(lock_fd, &revived, sizeof(revived), 0) == sizeof(revived);
+}
+
+static void save_revived(void)
+{
+	ssize_t size = (char *)&revived.file[revived.count] - (char *)&revived;
+	uint32_t epoch = job.epoch;
+
+	if (pwrite(lock_fd, &revived, (size_t)size, 0) != size ||
+	    pwrite(lock_fd, &epoch, sizeof(epoch), sizeof(revived)) < 0)
+		log_warning("process %s: its temporary files cannot be recorded in /run", job.name);
+}
+
 /* A restore that has failed may have renamed or removed some, so they are made only once. */
 static int revive_files(void)
 {
 	static bool done;
 	char lost[PATH_MAX] = "";
-	int error = done ? 0 : temporary_revive(&job.known.entry, is_wanted, &revived, lost);
+	int error;
 
-	done = !error;
+	if (done || load_revived())
+		return 0;
+	error = temporary_revive(&job.known.entry, is_wanted, &revived, lost);
 	if (error)
 		return job_fail(-EAGAIN, "its temporary files cannot be made again: %s",
 				strerror(-error));
-	return lost[0] ? job_fail(-EINVAL, "the reboot of its home has removed %s", lost) : 0;
+	if (lost[0])
+		return job_fail(-EINVAL, "the reboot of its home has removed %s", lost);
+	done = true;
+	save_revived();
+	return 0;
 }
 
 static const char *without_prefix(const char *line)
@@ -249,6 +275,7 @@ static void sync_file_system(const char *file)
 static void keep_work(void)
 {
 	char kept[PATH_MAX] = "", link[32];
+	struct stat st;
 
 	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", job.name);
 	if (rename(path, kept)) {		/* it is in the job's directory, which then stays */
@@ -262,6 +289,8 @@ static void keep_work(void)
 		log_error("%s: %s", kept, strerror(errno));
 	}
 	sync_file_system(kept);
+	if (!stat(kept, &st))
+		saved_progress_hand_over(st.st_uid);
 	job_tell(CTM_PROTECT_NOTE, "its last checkpoint is kept for continuumctl restore: %s",
 		 kept);
 }
@@ -314,7 +343,8 @@ int restart(void)
 	int error, tries = 0;
 
 	snprintf(lock, sizeof(lock), "/run/continuum/%s.restarting", job.name);
-	if (flock(open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX | LOCK_NB))
+	lock_fd = open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (flock(lock_fd, LOCK_EX | LOCK_NB))
 		return 1;
 	snprintf(progress, sizeof(progress), "/run/continuum/%s.undo", job.name);
 	saved_progress_set_path(progress);
@@ -330,9 +360,10 @@ int restart(void)
 		if (stopping || (++tries > 1 && !end && !path[0] && now > start + PATIENCE_NS))
 			return 1;
 	}
-	unlink(progress);
 	unlink(lock);
 	if (error == -EALREADY)
 		unlink(path);
-	return error == -EALREADY ? 0 : error ? give_up() : finish();
+	error = error == -EALREADY ? 0 : error ? give_up() : finish();
+	unlink(progress);
+	return error;
 }

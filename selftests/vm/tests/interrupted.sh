@@ -20,7 +20,7 @@ killed_at() {
 
 # restore_with_kills STRIDE: kill up to 40 restores, each within its first STRIDE calls of one kind.
 restore_with_kills() {
-	local calls=(pwrite64 utimensat pwrite64 ftruncate pwrite64 fchownat pwrite64 chmod) call at kills
+	local calls=(fchownat pwrite64 utimensat pwrite64 ftruncate pwrite64 chmod pwrite64) call at kills
 
 	for ((kills = 0; kills < 40; kills++)); do
 		call=${calls[kills % 8]} at=$((RANDOM % 2 + 1))
@@ -42,24 +42,47 @@ test_interrupted() {
 
 # As in a shutdown: the restore gets SIGTERM, and the record of its progress is lost.
 test_terminated_restore() {
-	needs_strace && changed_on disk n1 replaced && put_down && allow_step 4 && killed_at fchownat 2 TERM &&
+	needs_strace && changed_on tmp n1 tree && put_down && allow_step 4 && killed_at fchownat 2 TERM &&
 		on n1 sh -c 'rm -f /dev/shm/continuum-undo.*' && bring_back n1 && changes_end &&
-		has_plain_result replaced
+		has_plain_result tree
 }
 
-# The refusal comes after the restore has made one of the job's versions of "count" again.
+# A file "in" stops the undo of the second step, just after it has exchanged two others again.
+before_swaps='echo a >a; echo b >b; echo >in; swap() { mv a c; mv b a; cp c b; rm c; }'
+swaps='swap; rm in; swap; swap'
+
+resumes_swaps() {
+	as n1 rm "$DIR/in" && bring_back n1 && ends_with_7 && has_lines "$DIR/a" b && has_lines "$DIR/b" a
+}
+
 test_refused_halfway() {
-	step_dirs && two_steps 'echo 0 >count; echo >in; up() { echo $(($(<count) + 1)) >new; mv new count; }' \
-		'up; rm in; up' && allow_step 2 && ends_with_7 && as n1 touch "$DIR/in" &&
-		refused n1 'in cannot be put back.*another file has its name' "$IMAGE" && as n1 rm "$DIR/in" &&
-		bring_back n1 && ends_with_7 && has_lines "$DIR/count" 2
+	changes_dirs tmp && two_steps "$before_swaps" "$swaps" && allow_step 2 && ends_with_7 &&
+		as n1 touch "$DIR/in" && refused n1 'in cannot be put back.*has its name' "$IMAGE" && resumes_swaps
+}
+
+test_given_up_halfway() {
+	changes_dirs tmp && protected --to n2 -- bash -c "cd $DIR; $before_swaps; echo 1
+		until [ -e $STEP.2 ]; do sleep 0.2; done; $swaps; echo 2
+		until [ -e $STEP.3 ]; do sleep 0.2; done; exit 7" && becomes 60 1 logged_lines && is_saved &&
+		on n2 pkill -STOP -x continuum-prote && allow_step 2 && becomes 60 '1 2' logged_lines &&
+		as n1 touch "$DIR/in" && lab crash n2 && allow_step 3 && boots n2 &&
+		told_problem 'not restarted.*has its name' && IMAGE=/var/lib/continuum/$GPID.checkpoint &&
+		resumes_swaps
 }
 
 test_written_between() {
+	local cause='count cannot be put back.*another program'
+
 	step_dirs && two_steps 'echo 0 >count; echo >in' 'echo $(($(<count) + 1)) >count; rm in' &&
 		allow_step 2 && ends_with_7 && as n1 touch "$DIR/in" && refused n1 'has its name' "$IMAGE" &&
-		as n1 rm "$DIR/in" && as n1 sh -c 'echo other >"$0"' "$DIR/count" &&
-		refused n1 'count cannot be put back.*another program' "$IMAGE" && has_lines "$DIR/count" other
+		as n1 rm "$DIR/in" && as n1 sh -c 'echo other >"$0"' "$DIR/count" && refused n1 "$cause" "$IMAGE" &&
+		refused n1 "$cause" "$IMAGE" && has_lines "$DIR/count" other
+}
+
+test_half_file_removed() {
+	needs_strace && step_dirs && two_steps 'seq 100000 >in' 'seq 100000 | cmp - in && rm in || exit' &&
+		allow_step 2 && ends_with_7 && killed_at pwrite64 100 && as n1 rm "$DIR/in" && bring_back n1 &&
+		ends_with_7
 }
 
 # test_interrupted_move CALL N: another program's lines move down, in ten pieces.
@@ -82,6 +105,8 @@ interrupted_tests() {
 	add -    "interrupted: another program writes before the next attempt" test_written_between
 	add -    "interrupted: while another program's appends move" test_interrupted_move pwrite64 6
 	add -    "interrupted: while a file is made again" test_interrupted_filling
+	add -    "interrupted: the user removes half a file" test_half_file_removed
+	add slow "interrupted: a restart is given up halfway" test_given_up_halfway
 	add -    "interrupted: by SIGTERM" test_terminated_restore
 	add slow "interrupted: many times" test_interrupted 40 disk
 	add slow "interrupted: many times, after random calls" test_interrupted 30 disk at_random

@@ -41,6 +41,7 @@ struct appended {
 	int error;			/* with which the restore fails; it has been printed */
 	const struct saved_journal *journal;
 	bool torn;			/* the file does not end where the journal does */
+	bool left;			/* some of the entries stay */
 	bool has_fragment;		/* of a write that was cut short */
 };
 
@@ -75,8 +76,9 @@ static bool was_open(const struct appended *f)
 	return f->open_size >= 0;
 }
 
-static void say_left(const struct appended *f, const char *why)
+static void say_left(struct appended *f, const char *why)
 {
+	f->left = true;
 	fprintf(stderr,
 		"continuumctl: %s: what the process has appended since the checkpoint stays, and may be repeated: %s\n",
 		f->name, why);
@@ -417,6 +419,7 @@ static void undo_file(struct appended *f)
 		total = f->error ? 0 : verify(f, &changed);
 		if (total)
 			remove_entries(f, add_tail(f, total), alone);
+		f->left |= changed;
 		if (changed)
 			fprintf(stderr,
 				"continuumctl: %s has been changed since the process appended to it; that is not undone\n",
@@ -450,12 +453,24 @@ static void undo_as_writer(const struct saved_files *s, struct appended *f)
 	saved_files_return_rights();
 }
 
+static void replay_or_undo(const struct saved_files *s, struct appended *f)
+{
+	if (saved_progress_replay(&f->left, sizeof(f->left))) {
+		if (f->left)
+			say_left(f, "an earlier attempt could not remove it");
+		return;
+	}
+	if (f->open_size != SAVED_BY_SIZE)
+		undo_as_writer(s, f);
+	if (!f->error)
+		saved_progress_note(&f->left, sizeof(f->left));
+}
+
 int saved_appends_take_back(const struct saved_files *s, const struct saved_journal *j,
 			    struct ctm_append **entry, size_t count)
 {
 	void (*before)(int) = signal(SIGIO, SIG_IGN);	/* somebody waits for a lease */
 	static struct appended f;
-	bool done = true;
 
 	qsort(entry, count, sizeof(*entry), compare_entries);
 	f.error = 0;
@@ -467,12 +482,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 		memcpy(f.path, entry[i]->path, entry[i]->path_len);
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, f.path);
-		if (saved_progress_replay(&done, sizeof(done)))
-			continue;
-		if (f.open_size != SAVED_BY_SIZE)
-			undo_as_writer(s, &f);
-		if (!f.error)
-			saved_progress_note(&done, sizeof(done));
+		replay_or_undo(s, &f);
 	}
 	signal(SIGIO, before);
 	return f.error;

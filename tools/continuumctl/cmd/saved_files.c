@@ -29,6 +29,7 @@
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
 #include "saved_files.h"
+#include "saved_progress.h"
 #include "saved_temporary.h"
 #include "view/mounts.h"
 
@@ -474,33 +475,6 @@ static void set_unfinished(const struct saved_file *f, bool unfinished)
 		fchmod(f->fd, (st.st_mode & ~SAVED_UNFINISHED) | (unfinished ? SAVED_UNFINISHED : 0));
 }
 
-/* Fill the open file with zeros. The second pass then writes its contents. */
-static int begin_refill(struct saved_file *f)
-{
-	int error = 0;
-
-	f->made = true;
-	f->refilled = true;
-	set_unfinished(f, true);
-	if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
-		error = refuse(f, -errno, "it cannot be put back");
-	set_saved_time(f, false);
-	return error;
-}
-
-static int fill_again(struct saved_file *f, enum later_output how)
-{
-	struct stat st;
-
-	(void)how;
-	f->fd = saved_files_may_cut() ? open_file(f, O_WRONLY, &st) : -EAGAIN;
-	if (f->fd < 0)
-		return refuse(f, f->fd, "an earlier restore has left it incomplete");
-	if (!st.st_size)	/* make_again() has not come that far */
-		fchmod(f->fd, SAVED_UNFINISHED | (f->rec->mode & ACCESSPERMS));
-	return begin_refill(f);
-}
-
 static int refuse_mapping(const struct saved_file *f, const char *why)
 {
 	fail(-ESTALE,
@@ -546,7 +520,27 @@ static int empty_file(struct saved_file *f, bool dispensable)
 	}
 	fprintf(stderr, "continuumctl: %s is put back as it was at the checkpoint%s%s\n", f->name,
 		error ? "; no copy is kept: " : "; what it had is in ", error ? strerror(-error) : copy);
-	return begin_refill(f);
+	error = 0;
+	f->made = true;
+	f->refilled = true;
+	set_unfinished(f, true);
+	if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
+		error = refuse(f, -errno, "it cannot be put back");
+	set_saved_time(f, false);
+	return error;
+}
+
+static int fill_again(struct saved_file *f, enum later_output how)
+{
+	struct stat st;
+
+	(void)how;
+	f->fd = open_file(f, O_RDWR, &st);
+	if (f->fd < 0)
+		return refuse(f, f->fd, "an earlier restore has left it incomplete");
+	if (!st.st_size)	/* make_again() has not come that far */
+		fchmod(f->fd, SAVED_UNFINISHED | (f->rec->mode & ACCESSPERMS));
+	return empty_file(f, true);
 }
 
 /*
@@ -570,8 +564,9 @@ static int refill(const struct saved_files *s, struct saved_file *f, enum later_
 	      (is_outdated(s, f, &st) || (s->rewinds && (!shared || s->ended_ns)));
 	if (own || (f->fd >= 0 && s->force && how == OUTPUT_CUT))
 		error = empty_file(f, own && !shared && s->rewinds && (s->ended_ns || predates_boot(&st)));
-	else if (f->fd < 0 || how != OUTPUT_CUT || (later && !shared && s->rewinds))
-		say_changed(f);
+	else if (f->fd < 0 || how != OUTPUT_CUT ||
+		 (later && !shared && s->rewinds && st.st_uid == geteuid()))
+		say_changed(f);		/* another user's file may be unfinished without its mark */
 	else
 		error = refuse_mapping(f, "another program may have changed it too; --force puts it back all the same");
 	if (!f->made) {
@@ -599,6 +594,9 @@ static int check_mapping(const struct saved_files *s, struct saved_file *f, bool
 
 	close(fd);
 	f->was_renamed |= fd < 0;
+	/* An earlier attempt may have brought it back. */
+	timeless |= fd >= 0 && saved_progress_resumes() &&
+		    saved_files_is_later(s->made_ns, &st.st_ctim, false);
 	if (fd < 0 || (!timeless && has_saved_time(f, &st)))
 		return 0;
 	if (s->rewinds && !saved_files_is_later(s->ended_ns, &st.st_mtim, false) &&

@@ -15,6 +15,7 @@
 #include "saved_progress.h"
 
 #define VERSION		1	/* of the steps and their results */
+#define ANY_TIME	(-1)
 
 /* Each run of a process may leave the same entries, so the key also tells the runs apart. */
 struct key {
@@ -34,14 +35,14 @@ static struct {
 	int fd;
 	struct head head;
 	off_t at, replay_end;
-	int64_t stopped_ns;
+	bool resumes;
 } record = { .fd = -1 };
 
 static struct key key_of(uint64_t mark, const struct saved_journal *j)
 {
 	struct key key = {
 		.version = VERSION, .boot = read_boot_id(), .mark = mark, .node = j->node,
-		.time_ns = j->ended_ns ?: j->copied_ns,
+		.time_ns = j->copied_ns ?: j->ended_ns,
 	};
 
 	for (ssize_t i = 0; i < j->count; i++) {
@@ -74,14 +75,48 @@ void saved_progress_set_path(const char *path)
 	snprintf(record.path, sizeof(record.path), "%s", path);
 }
 
+static char *default_path(uid_t uid, uint64_t mark, char path[PATH_MAX])
+{
+	snprintf(path, PATH_MAX, "%s/continuum-undo.%016" PRIx64, uid ? "/dev/shm" : "/run/continuum",
+		 mark);
+	return path;
+}
+
+void saved_progress_hand_over(uid_t uid)
+{
+	int from = open(record.path, O_RDONLY | O_CLOEXEC), to = -1;
+	char path[PATH_MAX];
+	struct head head;
+	struct stat st;
+
+	if (!fstat(from, &st) && read_full(from, &head, sizeof(head)) == sizeof(head))
+		to = open(default_path(uid, head.key.mark, path),
+			  O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	head.key.time_ns = ANY_TIME;
+	if (to >= 0 && (write_full(to, &head, sizeof(head)) ||
+			copy_full(to, from, (uint64_t)st.st_size - sizeof(head)) ||
+			fchown(to, uid, (gid_t)-1)))
+		unlink(path);
+	close(to);
+	close(from);
+}
+
+static bool read_head(const struct key *key)
+{
+	if (read_full(record.fd, &record.head, sizeof(record.head)) != sizeof(record.head))
+		return false;
+	if (record.head.key.time_ns == ANY_TIME)
+		record.head.key.time_ns = key->time_ns;
+	return !memcmp(&record.head.key, key, sizeof(*key));
+}
+
 void saved_progress_begin(uint64_t mark, const struct saved_journal *j)
 {
 	struct key key = key_of(mark, j);
 	struct stat st;
 
 	if (!record.path[0])
-		snprintf(record.path, sizeof(record.path), "%s/continuum-undo.%016" PRIx64,
-			 geteuid() ? "/dev/shm" : "/run/continuum", mark);
+		default_path(geteuid(), mark, record.path);
 	if (!key.changes)
 		return;
 	record.fd = open(record.path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
@@ -89,16 +124,15 @@ void saved_progress_begin(uint64_t mark, const struct saved_journal *j)
 	if (fstat(record.fd, &st) || st.st_uid != geteuid() || st.st_nlink != 1 ||
 	    st.st_mode != (S_IFREG | 0600)) {
 		close_record();
-	} else if (read_full(record.fd, &record.head, sizeof(record.head)) == record.at &&
-		   !memcmp(&record.head.key, &key, sizeof(key))) {
+	} else if (read_head(&key)) {
 		record.replay_end = st.st_size;
-		record.stopped_ns = st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
+		record.resumes = true;
 	} else {
 		record.head = (struct head){ .key = key };
 		if (ftruncate(record.fd, 0))
 			close_record();
-		put(&record.head, sizeof(record.head), 0);
 	}
+	put(&record.head, sizeof(record.head), 0);
 }
 
 void saved_progress_end(bool rewound)
@@ -113,14 +147,9 @@ bool saved_progress_is_kept(void)
 	return record.fd >= 0;
 }
 
-int64_t saved_progress_stopped_ns(void)
+bool saved_progress_resumes(void)
 {
-	return record.stopped_ns;
-}
-
-void saved_progress_touch(void)
-{
-	put(&record.head, sizeof(record.head), 0);
+	return record.resumes;
 }
 
 bool saved_progress_replay(void *result, size_t size)

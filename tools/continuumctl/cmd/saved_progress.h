@@ -19,6 +19,9 @@
 /* Use @path for the record instead of a name that is made from the checkpoint's mark. */
 void saved_progress_set_path(const char *path);
 
+/* Copy that record to where a restore by @uid looks for it. The process may end in between. */
+void saved_progress_hand_over(uid_t uid);
+
 /**
  * saved_progress_begin() - open the record of earlier attempts, or start one
  * @mark: of the checkpoint
@@ -33,11 +36,8 @@ void saved_progress_end(bool rewound);
 
 bool saved_progress_is_kept(void);
 
-/* Return when the last attempt made its last note, in nanoseconds since 1970, or 0. */
-int64_t saved_progress_stopped_ns(void);
-
-/* Set that time for the next attempt, without a note. */
-void saved_progress_touch(void);
+/* Has there been an earlier attempt? */
+bool saved_progress_resumes(void);
 
 /* Return true if an earlier attempt has done the next step, and then fetch its @result. */
 bool saved_progress_replay(void *result, size_t size);

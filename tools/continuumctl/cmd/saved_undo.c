@@ -58,7 +58,7 @@ struct file {
 	bool created, removed;
 	bool overwritten;
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
-	const char *unfilled;		/* its path while it is @remade but incomplete, or NULL */
+	const struct ctm_append *unfilled;	/* has its path while it is @remade but incomplete */
 
 	/* What cannot be found out again from the journal. */
 	__struct_group(state, state, /* no attributes */,
@@ -68,6 +68,7 @@ struct file {
 		bool foreign;		/* another program has written to it */
 		bool touched_later;	/* somebody has changed its attributes since the end */
 		bool left;		/* its contents are not put back */
+		bool warns;		/* that it is not put back */
 		bool replaced;		/* by its copy among the temporary files */
 		bool lost_acl;		/* it is made again without that, so it stays private */
 		bool stand_in;		/* see make_stand_in() */
@@ -81,6 +82,16 @@ struct step {
 	struct state file;
 	bool seen;			/* under the entry's path */
 	bool taken;			/* as in struct name */
+	uint8_t remarks;		/* a bit for each enum remark */
+};
+
+enum remark { NOT_EMPTY, STAND_IN, COPY, NO_ACL, REMARKS };
+
+static const char *const remarks[] = {
+	[NOT_EMPTY] = "is new since the checkpoint, but stays: it has other files",
+	[STAND_IN] = "has an unreadable stand-in, which the process will remove again",
+	[COPY] = "comes back as a copy: its other hard links were not found",
+	[NO_ACL] = "has lost its access control list, so only its owner has access",
 };
 
 /* What is known about a path. */
@@ -111,7 +122,7 @@ struct undo {
 	bool acting;			/* with the rights of @fsuid */
 	uint32_t fsuid;
 	bool changed;
-	bool resumed;			/* this attempt has done a step of its own */
+	uint8_t remarks;		/* of the present step */
 	const char *removed[NAMED_MAX];	/* the last names without a struct file */
 	unsigned int removals, said;
 };
@@ -438,14 +449,36 @@ static int decide(struct undo *u, struct file *f)
 	if (f->foreign && f->read)
 		return refuse(f->first, "another program has written to it too");
 	f->left = f->foreign || f->lost_whole;
-	if (f->left || f->lost)
-		fprintf(stderr, "continuumctl: %s is not put back, because %s; the process had not read it\n",
-			printable_path(f->first), f->foreign ? "another program has written to it too" :
-							  "the journal lacks its old contents");
+	f->warns = f->left || f->lost;
 	return 0;
 }
 
+static void tell_decisions(const struct undo *u)
+{
+	for (const struct file *f = u->files; f; f = f->next)
+		if (f->warns)
+			fprintf(stderr,
+				"continuumctl: %s is not put back, because %s; the process had not read it\n",
+				printable_path(f->first),
+				f->foreign ? "another program has written to it too" :
+					     "the journal lacks its old contents");
+}
+
 /* ---- second pass; the functions return 0 or -errno ---- */
+
+/* The step is about to make or write a file. */
+static void note_start(void)
+{
+	saved_progress_intend(&(int64_t){ now_ns() }, sizeof(int64_t));
+}
+
+/* Return when an earlier attempt has called that in this step, or 0. */
+static int64_t earlier_start(void)
+{
+	int64_t ns;
+
+	return saved_progress_was_intended(&ns, sizeof(ns)) ? ns : 0;
+}
 
 static int note_result(struct undo *u, struct file *f, int result)
 {
@@ -479,7 +512,7 @@ static int undo_creation(struct undo *u, const struct ctm_append *a, struct file
 	if (unlinkat(p.directory, p.base, S_ISDIR(a->mode) ? AT_REMOVEDIR : 0)) {
 		if (errno != ENOTEMPTY)
 			return -errno;
-		say(u, a->path, "is new since the checkpoint, but stays: it has other files", "");
+		u->remarks |= 1 << NOT_EMPTY;
 		return 0;
 	}
 	if (f)
@@ -532,7 +565,7 @@ static int create_file(struct place *p, const struct ctm_append *a)
 {
 	int fd;
 
-	saved_progress_intend(&a->mode, sizeof(a->mode));
+	note_start();
 	if (S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, 0) :
 	    S_ISLNK(a->mode) ? symlinkat(second_part(a), p->directory, p->base) :
 			       mknodat(p->directory, p->base, a->mode & S_IFMT, 0))
@@ -693,7 +726,7 @@ static int make_stand_in(struct undo *u, struct place *p, const struct ctm_appen
 	f->now = p->st.st_ino;
 	f->stand_in = true;
 	f->left = true;
-	say(u, a->path, "has an unreadable stand-in, which the process will remove again", "");
+	u->remarks |= 1 << STAND_IN;
 	return result;
 }
 
@@ -734,10 +767,10 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	f->remade = true;
 	note_name(f, a->path);
 	if (has_more_names(a) && !f->created)
-		say(u, a->path, "comes back as a copy: its other hard links were not found", "");
+		u->remarks |= 1 << COPY;
 	f->lost_acl = a->flags & CTM_APPEND_ACL;
 	if (f->lost_acl && !f->created)
-		say(u, a->path, "has lost its access control list, so only its owner has access", "");
+		u->remarks |= 1 << NO_ACL;
 	f->left = false;
 	return note_result(u, f, 0);
 }
@@ -796,14 +829,14 @@ static void set_aside(struct file *f, int fd, const struct stat *st)
 		strcpy(f->copy, path);
 }
 
-static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
+static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f, const char *path)
 {
 	static const char zeros[CTM_PAGE];
 	const char *old = second_part(a) < a->path + a->path_len ? second_part(a) : zeros;
 	size_t length = a->pos + a->len > f->size ? f->size - a->pos : a->len;
 	char now[CTM_PAGE];
 	int fd, wrote, error = 0;
-	PLACE(p, a->path);
+	PLACE(p, path);
 
 	if (!has_file(&p, f))
 		return 0;
@@ -858,7 +891,7 @@ static int undo_entry(struct undo *u, size_t index)
 	case CTM_CHANGE_ATTRIBUTES:
 		return undo_attributes(u, a, f, index);
 	case CTM_CHANGE_DATA:
-		return f->left || !f->sized || a->pos >= f->size ? 0 : undo_data(u, a, f);
+		return f->left || !f->sized || a->pos >= f->size ? 0 : undo_data(u, a, f, a->path);
 	case CTM_CHANGE_SIZE:
 		return f->created || a != f->sized ? 0 : undo_size(u, a, f);
 	}
@@ -939,6 +972,7 @@ static const char *describe(int error)
 {
 	return error == -EEXIST ? "another file has its name" :
 	       error == -EXDEV ? "its directory has another owner or wider permissions now" :
+	       error == -ETXTBSY ? "another program runs it, or has written to it since the last attempt" :
 	       error == -EMLINK ? "it has another name, which keeps the changes" : strerror(-error);
 }
 
@@ -950,47 +984,83 @@ static void note_filling(struct file *f, const struct ctm_append *a, size_t inde
 	if (index <= f->sized_at)
 		f->unfilled = NULL;
 	else if (a->kind == CTM_CHANGE_REMOVE || a->kind == CTM_CHANGE_RENAME)
-		f->unfilled = a->path;
+		f->unfilled = a;
 }
 
-/* Without a record of the progress, the next attempt would take half a file for another program's. */
+/* Half a file must not pass for the whole. See make_unfilled_again() for the next attempt. */
 static void remove_unfilled(struct undo *u, struct file *f)
 {
-	PLACE(p, f->unfilled && act_as(u, f->fsuid) ? f->unfilled : "");
+	PLACE(p, f->unfilled && act_as(u, f->fsuid) ? f->unfilled->path : "");
 
-	if (f->unfilled && has_file(&p, f) && saved_files_may_cut())
+	if (f->unfilled && has_file(&p, f) && (p.st.st_nlink == 1 || !saved_progress_is_kept()) &&
+	    saved_files_may_cut())
 		unlinkat(p.directory, p.base, 0);
 }
 
 /* The last attempt has stopped before it could note the inode number of a new file. */
 static void remove_unnoted(const struct undo *u, const struct ctm_append *a)
 {
-	uint32_t mode;
-	bool intended = saved_progress_was_intended(&mode, sizeof(mode));
-	PLACE(p, intended ? a->path : "");
+	PLACE(p, a->path);
 
-	if (intended && p.exists && !((p.st.st_mode ^ mode) & S_IFMT) &&
+	if (p.exists && !((p.st.st_mode ^ a->mode) & S_IFMT) &&
 	    (p.st.st_uid == a->uid || p.st.st_uid == u->fsuid) &&
-	    (!S_ISREG(mode) || !p.st.st_size || (p.st.st_mode & ALLPERMS) == S_IWUSR))
-		unlinkat(p.directory, p.base, S_ISDIR(mode) ? AT_REMOVEDIR : 0);
+	    (!S_ISREG(a->mode) || !p.st.st_size || (p.st.st_mode & ALLPERMS) == S_IWUSR))
+		unlinkat(p.directory, p.base, S_ISDIR(a->mode) ? AT_REMOVEDIR : 0);
 }
 
-static bool discards_contents(const struct ctm_append *a)
+/* The last attempt, or the user, may have removed the file. Then repeat the steps above @index. */
+static int make_unfilled_again(struct undo *u, struct file *f, size_t index)
 {
-	return a->kind == CTM_CHANGE_DATA || a->kind == CTM_CHANGE_SIZE || a->kind == CTM_CHANGE_CREATE;
+	const struct ctm_append *a = u->journal->entry[index];
+	const char *path = a->kind == CTM_CHANGE_RENAME ? second_part(a) : a->path;
+	int error = 0;
+	PLACE(p, path);
+	PLACE(next, a->path);
+
+	if (has_file(&p, f) || has_file(&next, f))
+		return 0;
+	if (p.exists || p.directory < 0)
+		return p.exists ? -EEXIST : -ENOENT;
+	if (!is_safe_directory(u, &p, f->unfilled))
+		return -EXDEV;
+	if (make_file(&p, f->unfilled))
+		return -errno;
+	f->now = p.st.st_ino;
+	for (size_t i = (size_t)u->journal->count; !error && --i > index; ) {
+		a = u->journal->entry[i];
+		if (u->file[i] == f && a->kind == CTM_CHANGE_DATA && a->pos < f->size)
+			error = undo_data(u, a, f, path);
+	}
+	f->checked_ns = now_ns();
+	return error;
+}
+
+static bool writes(const struct ctm_append *a)
+{
+	return a->kind == CTM_CHANGE_DATA || a->kind == CTM_CHANGE_SIZE;
+}
+
+static bool was_written_since(const struct ctm_append *a, const struct file *f, int64_t since_ns)
+{
+	PLACE(p, a->path);
+
+	return has_file(&p, f) && S_ISREG(p.st.st_mode) && p.st.st_mtime <= p.st.st_ctime &&
+	       is_after(since_ns, &p, p.st.st_mtim, !f->dev);
 }
 
 /* The decisions are those of the first attempt, and other programs have run since. */
-static int check_unwritten(const struct undo *u, const struct ctm_append *a, const struct file *f)
+static int catch_up(struct undo *u, struct file *f, size_t index)
 {
-	int64_t since = u->resumed ? f->checked_ns : saved_progress_stopped_ns() + STEP_NS;
-	PLACE(p, a->path);
+	const struct ctm_append *a = u->journal->entry[index];
+	int64_t start = earlier_start();
 
-	if (has_file(&p, f) && S_ISREG(p.st.st_mode) && !f->left && !f->foreign &&
-	    p.st.st_mtime <= p.st.st_ctime && is_after(since, &p, p.st.st_mtim, !f->dev))
-		return refuse(a->path, "another program has written to it since the last attempt");
-	if (!u->resumed)	/* this step may be interrupted again */
-		saved_progress_touch();
+	if ((writes(a) || a->kind == CTM_CHANGE_CREATE) && !f->left && !f->foreign &&
+	    was_written_since(a, f, start ? start + STEP_NS : f->checked_ns))
+		return -ETXTBSY;
+	if (f->unfilled && (writes(a) || a->kind == CTM_CHANGE_RENAME))
+		return make_unfilled_again(u, f, index);
+	if (start && !writes(a))
+		remove_unnoted(u, a);
 	return 0;
 }
 
@@ -1004,16 +1074,15 @@ static int do_step(struct undo *u, size_t index)
 	if (!act_as(u, a->fsuid))
 		return a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_ATTRIBUTES ? 0 :
 		       refuse(a->path, "it was changed by a user that the checkpoint does not have");
-	if (f && saved_progress_stopped_ns() && discards_contents(a) && check_unwritten(u, a, f))
-		return -ESTALE;
-	if (!u->resumed)
-		remove_unnoted(u, a);
-	error = undo_entry(u, index);
+	error = f && saved_progress_resumes() ? catch_up(u, f, index) : 0;
+	if (!error && writes(a))
+		note_start();
+	error = error ?: undo_entry(u, index);
 	if (error && !(error == -ENOENT && saved_temporary_covers(a->path))) {
 		refuse(a->path, describe(error));
 		return error;
 	}
-	if (f && (discards_contents(a) || a->kind == CTM_CHANGE_REMOVE))
+	if (f && (writes(a) || a->kind == CTM_CHANGE_REMOVE))
 		f->checked_ns = now_ns();
 	return 0;
 }
@@ -1027,16 +1096,18 @@ static int replay_or_do_step(struct undo *u, size_t index)
 
 	if (saved_progress_replay(&step, sizeof(step))) {
 		name_of(u, path)->taken = step.taken;
+		u->remarks = step.remarks;
 		if (f)
 			f->state = step.file;
 		if (f && step.seen)
 			note_name(f, path);
 		return 0;
 	}
+	u->remarks = 0;
 	error = do_step(u, index);
 	if (error)
 		return error;
-	u->resumed = true;
+	step.remarks = u->remarks;
 	step.taken = name_of(u, path)->taken;
 	step.seen = f && f->seen && !strcmp(f->seen, path);
 	if (f)
@@ -1075,7 +1146,6 @@ static int replay_or_decide(struct undo *u)
 	error = error ?: saved_files_may_cut() ? 0 : -EAGAIN;
 	if (!error)
 		saved_progress_note(states, count * sizeof(*states));
-	u->resumed = true;
 	free(states);
 	return error;
 }
@@ -1099,6 +1169,9 @@ static int go_backwards(struct undo *u)
 		if (error)
 			return error;
 		note_filling(u->file[i], a, i);
+		for (int r = 0; r < REMARKS; r++)
+			if (u->remarks & 1 << r)
+				say(u, a->path, remarks[r], "");
 	}
 	return 0;
 }
@@ -1171,12 +1244,14 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	u.file = must(calloc((size_t)j->count, sizeof(*u.file)));
 	for (size_t i = 0; i < (size_t)j->count; i++)
 		study_entry(&u, i);
-	error = replay_or_decide(&u) ?: go_backwards(&u);
+	error = replay_or_decide(&u);
+	if (!error)
+		tell_decisions(&u);
+	error = error ?: go_backwards(&u);
 	if (!error)
 		tell_changes(&u);
 	for (struct file *f = u.files; f && error; f = f->next) {
-		if (!saved_progress_is_kept())
-			remove_unfilled(&u, f);
+		remove_unfilled(&u, f);
 		if (f->copy[0] && !f->changed && act_as(&u, f->fsuid))
 			unlink(f->copy);	/* each attempt would leave one */
 	}
