@@ -70,6 +70,18 @@ test_given_up_halfway() {
 		resumes_swaps
 }
 
+test_crash_halfway() {
+	needs_disks && step_dirs || return
+	local job=(bash -c "cd $DIR; $before_swaps; touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done
+		$swaps; touch $STEP.3; until [ -e $STEP.4 ]; do sleep 0.2; done")
+
+	begin_batch_of "${job[@]}" && reached_step 1 && signal_batch USR1 && batch_exits 85 &&
+		begin_batch_of "${job[@]}" && allow_step 2 && reached_step 3 && signal_batch KILL &&
+		batch_exits 137 && left_running && allow_step 4 && as n1 touch "$DIR/in" &&
+		begin_batch_of "${job[@]}" && batch_exits 125 && as n1 rm "$DIR/in" && lab crash n1 && boots n1 &&
+		begin_batch_of "${job[@]}" && batch_exits 125 && on n1 grep 'only in part' "$DIR/said"
+}
+
 test_written_between() {
 	local cause='count cannot be put back.*another program'
 
@@ -101,12 +113,13 @@ test_interrupted_filling() {
 }
 
 interrupted_tests() {
-	add wide "interrupted: a restore is refused halfway" test_refused_halfway
+	add gate "interrupted: a restore is refused halfway" test_refused_halfway
 	add -    "interrupted: another program writes before the next attempt" test_written_between
 	add -    "interrupted: while another program's appends move" test_interrupted_move pwrite64 6
 	add -    "interrupted: while a file is made again" test_interrupted_filling
 	add -    "interrupted: the user removes half a file" test_half_file_removed
 	add slow "interrupted: a restart is given up halfway" test_given_up_halfway
+	add slow "interrupted: the node of a batch job crashes halfway" test_crash_halfway
 	add -    "interrupted: by SIGTERM" test_terminated_restore
 	add slow "interrupted: many times" test_interrupted 40 disk
 	add slow "interrupted: many times, after random calls" test_interrupted 30 disk at_random

@@ -12,6 +12,7 @@
 
 #include "common/io.h"
 #include "common/journal_copy.h"
+#include "common/reboot.h"
 #include "continuumctl/util/ctl.h"
 #include "lib/cluster.h"
 #include "saved_journal.h"
@@ -162,6 +163,8 @@ static void load_copy(struct saved_journal *j, const char *path)
 		a = (const void *)(j->bytes + at);
 	j->length = at;
 	if (a) {
+		j->copy = path;
+		j->half_undone = st.st_mode & SAVED_UNFINISHED;
 		j->copied_ns = st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
 		j->busy_ns = journal_copy_busy_ns(a, &st);
 	}
@@ -242,6 +245,20 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	select_entries(j, call.mark);
 	j->node = j->node ?: s->mark.home;
 	j->lags |= j->length == copied && !j->ended_ns;
+}
+
+/* The mark is in the mode, so it needs no room, keeps the copy's time and goes with the copy. */
+void saved_journal_set_half_undone(const struct saved_journal *j, bool half)
+{
+	int fd = j->copy ? open(j->copy, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+
+	if (fd < 0)
+		return;
+	if (!half)
+		reboot_sync_disks();
+	if (!fchmod(fd, S_IRUSR | S_IWUSR | (half ? SAVED_UNFINISHED : 0)))
+		fsync(fd);
+	close(fd);
 }
 
 static bool names(const struct ctm_append *a, const char *path)

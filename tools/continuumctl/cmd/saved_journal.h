@@ -19,6 +19,8 @@
  * @ended_ns: when the process ended, or 0 if that is unknown
  * @gaps: CTM_GAP_* of the mark
  * @lags: it comes from a copy, so the disk may lack changes that it has
+ * @copy: the path of the copy that was read, or NULL
+ * @half_undone: see saved_journal_set_half_undone()
  * @copied_ns: when that copy was written, or 0
  * @busy_ns: the same, but 0 if the process was idle then
  * @head: of the checkpoint
@@ -35,6 +37,8 @@ struct saved_journal {
 	int64_t ended_ns;
 	uint32_t gaps;
 	bool lags;
+	const char *copy;
+	bool half_undone;
 	int64_t copied_ns, busy_ns;
 	const struct image_head *head;
 	uint64_t gpid;
@@ -60,6 +64,9 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
 				      const char *path, size_t length);
 void saved_journal_free(struct saved_journal *j);
+
+/* Note on the copy, if there is one, that a restore is changing names. That outlasts a crash. */
+void saved_journal_set_half_undone(const struct saved_journal *j, bool half);
 
 /* Give the entries the inode numbers that their files have since they were made again. */
 void saved_journal_renumber(struct saved_journal *j, const struct revived *revived);

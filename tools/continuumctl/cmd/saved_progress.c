@@ -126,7 +126,7 @@ void saved_progress_begin(uint64_t mark, const struct saved_journal *j)
 		close_record();
 	} else if (read_head(&key)) {
 		record.replay_end = st.st_size;
-		record.resumes = true;
+		record.resumes = st.st_size > record.at;
 	} else {
 		record.head = (struct head){ .key = key };
 		if (ftruncate(record.fd, 0))

@@ -36,7 +36,7 @@ void saved_progress_end(bool rewound);
 
 bool saved_progress_is_kept(void);
 
-/* Has there been an earlier attempt? */
+/* Has an earlier attempt done a step? */
 bool saved_progress_resumes(void);
 
 /* Return true if an earlier attempt has done the next step, and then fetch its @result. */

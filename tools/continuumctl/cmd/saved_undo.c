@@ -1234,6 +1234,41 @@ static int check_gaps(uint32_t gaps)
 	return -ESTALE;
 }
 
+/* Other changes can be taken back twice. */
+static void set_half_undone(struct undo *u, bool half)
+{
+	const struct file *f = u->files;
+
+	while (f && !f->removed && !f->renamed_at)
+		f = f->next;
+	saved_files_return_rights();
+	u->acting = false;
+	if (f)
+		saved_journal_set_half_undone(u->journal, half);
+}
+
+static int undo_all(struct undo *u)
+{
+	int error;
+
+	if (u->journal->half_undone && !saved_progress_resumes() && !u->saved->force) {
+		fail(-ESTALE,
+		     "an earlier restore has put its files back only in part, and this node has no record of how far; --force starts over, and may leave wrong files");
+		return -ESTALE;
+	}
+	error = replay_or_decide(u);
+	if (error)
+		return error;
+	tell_decisions(u);
+	set_half_undone(u, true);
+	error = go_backwards(u);
+	if (error)
+		return error;
+	set_half_undone(u, false);
+	tell_changes(u);
+	return 0;
+}
+
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
 {
 	struct undo u = { .saved = s, .journal = j, .end = &u.files };
@@ -1244,12 +1279,7 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	u.file = must(calloc((size_t)j->count, sizeof(*u.file)));
 	for (size_t i = 0; i < (size_t)j->count; i++)
 		study_entry(&u, i);
-	error = replay_or_decide(&u);
-	if (!error)
-		tell_decisions(&u);
-	error = error ?: go_backwards(&u);
-	if (!error)
-		tell_changes(&u);
+	error = undo_all(&u);
 	for (struct file *f = u.files; f && error; f = f->next) {
 		remove_unfilled(&u, f);
 		if (f->copy[0] && !f->changed && act_as(&u, f->fsuid))
