@@ -381,6 +381,8 @@ static bool resume_cut(struct appended *f)
 	}
 	if (!cut.moves || f->st.stx_size < cut.size)
 		return f->st.stx_size >= cut.size;
+	cut.copy[sizeof(cut.copy) - 1] = '\0';
+	text_clean(cut.copy);
 	copy = open(cut.copy, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	error = open_gaps(f, &cut, copy);
 	close(copy);

@@ -23,6 +23,7 @@
 
 #include "common/io.h"
 #include "continuumctl/util/output.h"
+#include "lib/text.h"
 #include "saved_progress.h"
 #include "saved_temporary.h"
 #include "saved_undo.h"
@@ -1087,6 +1088,14 @@ static int do_step(struct undo *u, size_t index)
 	return 0;
 }
 
+/* The record is the user's, and root may be reading the messages. */
+static void take_state(struct file *f, const struct state *state)
+{
+	f->state = *state;
+	f->copy[sizeof(f->copy) - 1] = '\0';
+	text_clean(f->copy);
+}
+
 static int replay_or_do_step(struct undo *u, size_t index)
 {
 	const char *path = u->journal->entry[index]->path;
@@ -1098,7 +1107,7 @@ static int replay_or_do_step(struct undo *u, size_t index)
 		name_of(u, path)->taken = step.taken;
 		u->remarks = step.remarks;
 		if (f)
-			f->state = step.file;
+			take_state(f, &step.file);
 		if (f && step.seen)
 			note_name(f, path);
 		return 0;
@@ -1128,7 +1137,7 @@ static int replay_or_decide(struct undo *u)
 	states = must(calloc(count + 1, sizeof(*states)));
 	if (saved_progress_replay(states, count * sizeof(*states))) {
 		for (struct file *f = u->files; f; f = f->next) {
-			f->state = states[i++];
+			take_state(f, &states[i++]);
 			if (f->replaced)
 				saved_temporary_replace(f->first);
 		}
