@@ -157,3 +157,11 @@ int drop_to_uid(uid_t uid)
 	prctl(PR_SET_KEEPCAPS, 0);
 	return 0;
 }
+
+int64_t realtime_ns(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	return now.tv_sec * 1000000000 + now.tv_nsec;
+}

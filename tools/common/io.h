@@ -80,4 +80,7 @@ uint64_t read_boot_id(void);
 /* Return the time on CLOCK_MONOTONIC. */
 int64_t monotonic_ms(void);
 
+/* Return the time since 1970. */
+int64_t realtime_ns(void);
+
 #endif /* COMMON_IO_H */

@@ -307,11 +307,10 @@ void saved_journal_renumber(struct saved_journal *j, const struct revived *reviv
 
 int64_t saved_journal_boot_ns(void)
 {
-	struct timespec now, up;
+	struct timespec up;
 
-	clock_gettime(CLOCK_REALTIME, &now);
 	clock_gettime(CLOCK_BOOTTIME, &up);
-	return (now.tv_sec - up.tv_sec) * 1000000000ll + now.tv_nsec - up.tv_nsec;
+	return realtime_ns() - up.tv_sec * 1000000000 - up.tv_nsec;
 }
 
 /* The process has not run since this node's boot, but other programs have. */

@@ -24,6 +24,7 @@
 #include "common/io.h"
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
+#include "saved_place.h"
 #include "saved_progress.h"
 #include "saved_temporary.h"
 #include "saved_undo.h"
@@ -101,14 +102,6 @@ struct name {
 	size_t created_at;		/* 1 + the index of a CREATE entry that has no file yet, or 0 */
 	size_t lost_at;			/* 1 + the index at which it lost a file for good, or 0 */
 	bool taken;			/* it has a file of another program */
-};
-
-/* A path, resolved without symbolic links. */
-struct place {
-	int directory;
-	const char *base;
-	bool exists;
-	struct stat st;
 };
 
 struct undo {
@@ -311,99 +304,18 @@ static bool act_as(struct undo *u, uint32_t fsuid)
 	return u->acting;
 }
 
-static struct place find_place(const char *path)
-{
-	struct place p;
-
-	p.directory = saved_files_open_parent(path, &p.base);
-	p.exists = p.directory >= 0 && !fstatat(p.directory, p.base, &p.st, AT_SYMLINK_NOFOLLOW);
-	return p;
-}
-
-static void leave_place(struct place *p)
-{
-	if (p->directory >= 0)
-		close(p->directory);
-}
-
-#define PLACE(name, path) \
-	struct place name __attribute__((cleanup(leave_place))) = find_place(path)
-
 /* A name that is made again may be a copy of a file that still has other names. */
 static bool has_file(const struct place *p, const struct file *f)
 {
 	return p->exists && (p->st.st_ino == f->now || (!f->removed && p->st.st_ino == f->ino));
 }
 
-static int open_place(const struct place *p, int flags)
-{
-	int fd = openat(p->directory, p->base, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	struct stat st;
-
-	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == p->st.st_ino))
-		return fd;
-	close(fd);
-	errno = ESTALE;
-	return -1;
-}
-
-/* If the file was read-only at @a already, the process wrote through an older descriptor. */
-static int open_to_write(const struct place *p, const struct ctm_append *a)
-{
-	int place = a->mode & S_IWUSR ? -1 : open_place(p, O_PATH), fd;
-
-	if (place < 0)
-		return open_place(p, O_RDWR);
-	fd = reopen_as_owner(place, O_RDWR | O_NONBLOCK);
-	close(place);
-	errno = -fd;
-	return fd < 0 ? -1 : fd;
-}
-
 /* ---- the decision ---- */
 
-/* Return by how many seconds the clock of a file server is ahead, as a new file shows it. */
-static time_t server_lead(const struct place *p)
-{
-	static struct { dev_t device; time_t lead; } known;
-	time_t now = time(NULL);
-	char name[48];
-	struct stat st;
-	int fd;
-
-	if (known.device == p->st.st_dev)
-		return known.lead;
-	snprintf(name, sizeof(name), ".continuum-clock.%d", getpid());
-	fd = openat(p->directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0);
-	if (fd < 0)
-		return 0;
-	known.device = p->st.st_dev;
-	known.lead = !fstat(fd, &st) && st.st_mtime > now ? st.st_mtime - now : 0;
-	close(fd);
-	unlinkat(p->directory, name, 0);
-	return known.lead;
-}
-
-/* Is @t, which is a time of the file at @p, after @end_ns? */
-static bool is_after(int64_t end_ns, const struct place *p, struct timespec t, bool shared)
-{
-	if (shared && saved_files_is_later(end_ns, &t, true))
-		t.tv_sec -= server_lead(p);
-	return saved_files_is_later(end_ns, &t, shared);
-}
-
-/* The same for the end of the process. */
+/* Is @t, which is a time of the file at @p, after the end of the process? */
 static bool is_later(const struct undo *u, const struct place *p, struct timespec t, bool shared)
 {
-	return is_after(u->saved->ended_ns, p, t, shared);
-}
-
-static int64_t now_ns(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return now.tv_sec * 1000000000 + now.tv_nsec;
+	return place_is_after(u->saved->ended_ns, p, t, shared);
 }
 
 static void look_at_file(struct undo *u, struct file *f)
@@ -470,7 +382,7 @@ static void tell_decisions(const struct undo *u)
 /* The step is about to make or write a file. */
 static void note_start(void)
 {
-	saved_progress_intend(&(int64_t){ now_ns() }, sizeof(int64_t));
+	saved_progress_intend(&(int64_t){ realtime_ns() }, sizeof(int64_t));
 }
 
 /* Return when an earlier attempt has called that in this step, or 0. */
@@ -533,70 +445,10 @@ static int undo_link(struct undo *u, const struct ctm_append *a, struct file *f)
 	return note_result(u, NULL, unlinkat(p.directory, p.base, 0));
 }
 
-static void set_time(const struct place *p, const struct ctm_append *a)
-{
-	const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, saved_journal_time(a) };
-
-	utimensat(p->directory, p->base, times, AT_SYMLINK_NOFOLLOW);
-}
-
-/* The directory's owner may swap names meanwhile, so rights are given only through descriptors. */
-static int set_mode(const struct place *p, const struct ctm_append *a, bool private)
-{
-	int fd = open_place(p, O_PATH), result;
-	mode_t mode = a->mode & ALLPERMS;
-	char link[32];
-
-	if (fd < 0)
-		return -1;
-	if (!S_ISDIR(a->mode) && (p->st.st_uid != a->uid || p->st.st_gid != a->gid))
-		mode &= ~(mode_t)(S_ISUID | S_ISGID);
-	if (p->st.st_gid != a->gid)
-		mode &= ~(mode_t)S_IRWXG | (mode & S_IRWXO) << 3;
-	if (private)
-		mode &= S_IRWXU;
-	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	result = chmod(link, mode);
-	close(fd);
-	return result;
-}
-
-/* Return a descriptor for the new file. It has no permissions, by which it is recognized. */
-static int create_file(struct place *p, const struct ctm_append *a)
-{
-	int fd;
-
-	note_start();
-	if (S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, 0) :
-	    S_ISLNK(a->mode) ? symlinkat(second_part(a), p->directory, p->base) :
-			       mknodat(p->directory, p->base, a->mode & S_IFMT, 0))
-		return -1;
-	fd = openat(p->directory, p->base, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	if (fd < 0 || (!fstat(fd, &p->st) && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
-		       (S_ISLNK(a->mode) || !(p->st.st_mode & ACCESSPERMS)) &&
-		       (!S_ISREG(a->mode) || !p->st.st_size)))
-		return fd;
-	close(fd);
-	errno = EEXIST;
-	return -1;
-}
-
-/* A regular file gets its mode with its SIZE entry, after its contents. */
 static int make_file(struct place *p, const struct ctm_append *a)
 {
-	const struct ctm_append writable = { .mode = S_IRUSR | S_IWUSR };
-	int fd = create_file(p, a), result = fd < 0 ? -1 : 0;
-
-	if (!result && fchownat(fd, "", a->uid, a->gid, AT_EMPTY_PATH) && errno != EPERM)
-		result = -1;
-	result = result ?: fstat(fd, &p->st);
-	if (!result && !S_ISLNK(a->mode))
-		result = set_mode(p, S_ISREG(a->mode) ? &writable : a, a->flags & CTM_APPEND_ACL);
-	if (!result)
-		set_time(p, a);
-	if (fd >= 0)
-		close(fd);
-	return result;
+	note_start();
+	return place_make(p, a);
 }
 
 static bool link_again(const struct place *p, const struct file *f, const char *path)
@@ -604,16 +456,6 @@ static bool link_again(const struct place *p, const struct file *f, const char *
 	PLACE(other, path ?: "");
 
 	return has_file(&other, f) && !linkat(other.directory, other.base, p->directory, p->base, 0);
-}
-
-/* A new file may have the inode number of a removed one, but hardly its time too. */
-static bool looks_like(const struct place *p, const struct ctm_append *a)
-{
-	return p->exists && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
-	       p->st.st_uid == a->uid &&
-	       (S_ISDIR(a->mode) ||
-		((uint64_t)p->st.st_size == a->pos &&
-		 p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns));
 }
 
 static void note_name(struct file *f, const char *path)
@@ -635,7 +477,7 @@ static bool is_same_file(const struct undo *u, const struct file *f, const char 
 	PLACE(p, path);
 	struct statx st;
 
-	return f->remade || f->created || looks_like(&p, f->shed) ||
+	return f->remade || f->created || place_looks_like(&p, f->shed) ||
 	       (!statx(p.directory, p.base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
 		st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) <= u->journal->head->made_ns);
 }
@@ -702,11 +544,11 @@ static bool is_safe_directory(const struct undo *u, const struct place *p,
 /* Has the removal @a failed, or has an earlier restore come this far? */
 static bool is_still_there(const struct place *p, const struct ctm_append *a, const struct file *f)
 {
-	if (has_file(p, f) && (has_more_names(a) || looks_like(p, a)))
+	if (has_file(p, f) && (has_more_names(a) || place_looks_like(p, a)))
 		return true;
-	if (f->heir && !f->heir->created && has_file(p, f->heir) && looks_like(p, a))
+	if (f->heir && !f->heir->created && has_file(p, f->heir) && place_looks_like(p, a))
 		return true;
-	return !f->created && looks_like(p, f->sized ?: a);
+	return !f->created && place_looks_like(p, f->sized ?: a);
 }
 
 /*
@@ -720,10 +562,10 @@ static int make_stand_in(struct undo *u, struct place *p, const struct ctm_appen
 
 	if (!a->fsuid || f->read || f->link || a->pos != f->size || a->time_ns != f->sized->time_ns)
 		return 0;
-	fd = make_file(p, a) || set_mode(p, &unreadable, true) ? -1 : open_place(p, O_WRONLY);
+	fd = make_file(p, a) || place_set_mode(p, &unreadable, true) ? -1 : place_open(p, O_WRONLY);
 	result = note_result(u, NULL, fd < 0 ? -1 : ftruncate(fd, (off_t)a->pos));
 	close(fd);
-	set_time(p, a);
+	place_set_time(p, a);
 	f->now = p->st.st_ino;
 	f->stand_in = true;
 	f->left = true;
@@ -737,7 +579,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	PLACE(p, a->path);
 
 	if (S_ISSOCK(a->mode)) {
-		name_of(u, a->path)->taken = p.exists && !looks_like(&p, a);
+		name_of(u, a->path)->taken = p.exists && !place_looks_like(&p, a);
 		return 0;
 	}
 	if (is_still_there(&p, a, f)) {
@@ -748,7 +590,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	}
 	name_of(u, a->path)->taken = p.exists;
 	if (p.exists && f->lost && !f->foreign && !is_later(u, &p, p.st.st_mtim, !a->dev))
-		set_time(&p, f->sized);		/* see undo_size() */
+		place_set_time(&p, f->sized);		/* see undo_size() */
 	if (p.exists || p.directory < 0)
 		return f->created || f->lost ? 0 : p.exists ? -EEXIST : -ENOENT;
 	if (!is_safe_directory(u, &p, a))
@@ -783,7 +625,7 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 	PLACE(to, a->path);
 
 	/* The restore of a later checkpoint has made it again. */
-	if (!has_file(&from, f) && !to.exists && !S_ISDIR(a->mode) && looks_like(&from, a))
+	if (!has_file(&from, f) && !to.exists && !S_ISDIR(a->mode) && place_looks_like(&from, a))
 		f->now = from.st.st_ino;
 	if (!has_file(&from, f) && f->lost && f->removed && !f->created && !to.exists &&
 	    is_safe_directory(u, &to, a))
@@ -814,10 +656,10 @@ static int undo_attributes(struct undo *u, const struct ctm_append *a, struct fi
 	if (!has_file(&p, f) || f->touched_later || f->stand_in || S_ISLNK(a->mode))
 		return 0;
 	if ((uint64_t)p.st.st_size == a->pos && !f->foreign)
-		set_time(&p, a);
+		place_set_time(&p, a);
 	if (p.st.st_mode == a->mode || (f->remade && S_ISREG(a->mode) && index > f->sized_at))
 		return 0;
-	return note_result(u, f, set_mode(&p, a, f->lost_acl));
+	return note_result(u, f, place_set_mode(&p, a, f->lost_acl));
 }
 
 /* On a shared file system, another node may have written to the file unseen. */
@@ -841,7 +683,7 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f,
 
 	if (!has_file(&p, f))
 		return 0;
-	fd = open_to_write(&p, a);
+	fd = place_open_to_write(&p, a);
 	if (fd < 0)
 		return -errno;
 	if (pread(fd, now, length, (off_t)a->pos) != (ssize_t)length || memcmp(now, old, length)) {
@@ -864,13 +706,13 @@ static int undo_size(struct undo *u, const struct ctm_append *a, struct file *f)
 	if (!has_file(&p, f) || (f->left && (f->foreign || !f->lost)))
 		return 0;
 	if (!f->left && ((uint64_t)p.st.st_size != f->size || f->changed)) {
-		fd = open_to_write(&p, a);
+		fd = place_open_to_write(&p, a);
 		error = note_result(u, f, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size) ?: fdatasync(fd));
 		close(fd);
 	}
 	if (f->remade)
-		set_mode(&p, a, f->lost_acl);
-	set_time(&p, a);
+		place_set_mode(&p, a, f->lost_acl);
+	place_set_time(&p, a);
 	return error;
 }
 
@@ -930,7 +772,7 @@ static int undo_append(struct undo *u, size_t index)
 /* The inode number of a removed file may be another file's by now, and its copy has a new one. */
 static bool is_unchanged(const struct place *p, const struct ctm_append *a, const struct file *f)
 {
-	return f->removed ? S_ISREG(a->mode) && (looks_like(p, a) || looks_like(p, f->sized ?: a)) :
+	return f->removed ? S_ISREG(a->mode) && (place_looks_like(p, a) || place_looks_like(p, f->sized ?: a)) :
 			    has_file(p, f);
 }
 
@@ -1032,7 +874,7 @@ static int make_unfilled_again(struct undo *u, struct file *f, size_t index)
 		if (u->file[i] == f && a->kind == CTM_CHANGE_DATA && a->pos < f->size)
 			error = undo_data(u, a, f, path);
 	}
-	f->checked_ns = now_ns();
+	f->checked_ns = realtime_ns();
 	return error;
 }
 
@@ -1046,7 +888,7 @@ static bool was_written_since(const struct ctm_append *a, const struct file *f, 
 	PLACE(p, a->path);
 
 	return has_file(&p, f) && S_ISREG(p.st.st_mode) && p.st.st_mtime <= p.st.st_ctime &&
-	       is_after(since_ns, &p, p.st.st_mtim, !f->dev);
+	       place_is_after(since_ns, &p, p.st.st_mtim, !f->dev);
 }
 
 /* The decisions are those of the first attempt, and other programs have run since. */
@@ -1084,7 +926,7 @@ static int do_step(struct undo *u, size_t index)
 		return error;
 	}
 	if (f && (writes(a) || a->kind == CTM_CHANGE_REMOVE))
-		f->checked_ns = now_ns();
+		f->checked_ns = realtime_ns();
 	return 0;
 }
 
@@ -1149,7 +991,7 @@ static int replay_or_decide(struct undo *u)
 	if (!error && u->journal->lags && saved_files_may_cut())
 		go_forwards(u);
 	for (struct file *f = u->files; f; f = f->next) {
-		f->checked_ns = now_ns();
+		f->checked_ns = realtime_ns();
 		states[i++] = f->state;
 	}
 	error = error ?: saved_files_may_cut() ? 0 : -EAGAIN;

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Operations on one name of a journal; see saved_place.h.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/io.h"
+#include "saved_place.h"
+
+struct place place_find(const char *path)
+{
+	struct place p;
+
+	p.directory = saved_files_open_parent(path, &p.base);
+	p.exists = p.directory >= 0 && !fstatat(p.directory, p.base, &p.st, AT_SYMLINK_NOFOLLOW);
+	return p;
+}
+
+void place_leave(struct place *p)
+{
+	if (p->directory >= 0)
+		close(p->directory);
+}
+
+int place_open(const struct place *p, int flags)
+{
+	int fd = openat(p->directory, p->base, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	struct stat st;
+
+	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == p->st.st_ino))
+		return fd;
+	close(fd);
+	errno = ESTALE;
+	return -1;
+}
+
+/* If the file was read-only at @a already, the process wrote through an older descriptor. */
+int place_open_to_write(const struct place *p, const struct ctm_append *a)
+{
+	int place = a->mode & S_IWUSR ? -1 : place_open(p, O_PATH), fd;
+
+	if (place < 0)
+		return place_open(p, O_RDWR);
+	fd = reopen_as_owner(place, O_RDWR | O_NONBLOCK);
+	close(place);
+	errno = -fd;
+	return fd < 0 ? -1 : fd;
+}
+
+/* Return by how many seconds the clock of a file server is ahead, as a new file shows it. */
+static time_t server_lead(const struct place *p)
+{
+	static struct { dev_t device; time_t lead; } known;
+	time_t now = time(NULL);
+	char name[48];
+	struct stat st;
+	int fd;
+
+	if (known.device == p->st.st_dev)
+		return known.lead;
+	snprintf(name, sizeof(name), ".continuum-clock.%d", getpid());
+	fd = openat(p->directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0);
+	if (fd < 0)
+		return 0;
+	known.device = p->st.st_dev;
+	known.lead = !fstat(fd, &st) && st.st_mtime > now ? st.st_mtime - now : 0;
+	close(fd);
+	unlinkat(p->directory, name, 0);
+	return known.lead;
+}
+
+bool place_is_after(int64_t end_ns, const struct place *p, struct timespec t, bool shared)
+{
+	if (shared && saved_files_is_later(end_ns, &t, true))
+		t.tv_sec -= server_lead(p);
+	return saved_files_is_later(end_ns, &t, shared);
+}
+
+/* A new file may have the inode number of a removed one, but hardly its time too. */
+bool place_looks_like(const struct place *p, const struct ctm_append *a)
+{
+	return p->exists && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
+	       p->st.st_uid == a->uid &&
+	       (S_ISDIR(a->mode) ||
+		((uint64_t)p->st.st_size == a->pos &&
+		 p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns));
+}
+
+void place_set_time(const struct place *p, const struct ctm_append *a)
+{
+	const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, saved_journal_time(a) };
+
+	utimensat(p->directory, p->base, times, AT_SYMLINK_NOFOLLOW);
+}
+
+/* The directory's owner may swap names meanwhile, so rights are given only through descriptors. */
+int place_set_mode(const struct place *p, const struct ctm_append *a, bool private)
+{
+	int fd = place_open(p, O_PATH), result;
+	mode_t mode = a->mode & ALLPERMS;
+	char link[32];
+
+	if (fd < 0)
+		return -1;
+	if (!S_ISDIR(a->mode) && (p->st.st_uid != a->uid || p->st.st_gid != a->gid))
+		mode &= ~(mode_t)(S_ISUID | S_ISGID);
+	if (p->st.st_gid != a->gid)
+		mode &= ~(mode_t)S_IRWXG | (mode & S_IRWXO) << 3;
+	if (private)
+		mode &= S_IRWXU;
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	result = chmod(link, mode);
+	close(fd);
+	return result;
+}
+
+/* Return a descriptor for the new file. It has no permissions, by which it is recognized. */
+static int create_file(struct place *p, const struct ctm_append *a)
+{
+	int fd;
+
+	if (S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, 0) :
+	    S_ISLNK(a->mode) ? symlinkat(a->path + strlen(a->path) + 1, p->directory, p->base) :
+			       mknodat(p->directory, p->base, a->mode & S_IFMT, 0))
+		return -1;
+	fd = openat(p->directory, p->base, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0 || (!fstat(fd, &p->st) && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
+		       (S_ISLNK(a->mode) || !(p->st.st_mode & ACCESSPERMS)) &&
+		       (!S_ISREG(a->mode) || !p->st.st_size)))
+		return fd;
+	close(fd);
+	errno = EEXIST;
+	return -1;
+}
+
+/* A regular file gets its mode with its SIZE entry, after its contents. */
+int place_make(struct place *p, const struct ctm_append *a)
+{
+	const struct ctm_append writable = { .mode = S_IRUSR | S_IWUSR };
+	int fd = create_file(p, a), result = fd < 0 ? -1 : 0;
+
+	if (!result && fchownat(fd, "", a->uid, a->gid, AT_EMPTY_PATH) && errno != EPERM)
+		result = -1;
+	result = result ?: fstat(fd, &p->st);
+	if (!result && !S_ISLNK(a->mode))
+		result = place_set_mode(p, S_ISREG(a->mode) ? &writable : a, a->flags & CTM_APPEND_ACL);
+	if (!result)
+		place_set_time(p, a);
+	if (fd >= 0)
+		close(fd);
+	return result;
+}
