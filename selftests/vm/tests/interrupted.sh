@@ -82,13 +82,23 @@ test_crash_halfway() {
 		begin_batch_of "${job[@]}" && batch_exits 125 && on n1 grep 'only in part' "$DIR/said"
 }
 
+# test_written_between COMMANDS
 test_written_between() {
 	local cause='count cannot be put back.*another program'
 
-	step_dirs && two_steps 'echo 0 >count; echo >in' 'echo $(($(<count) + 1)) >count; rm in' &&
+	step_dirs && two_steps 'echo 0 >count; echo >in; up() { echo $(($(<count) + 1)) >count; }' "$1" &&
 		allow_step 2 && ends_with_7 && as n1 touch "$DIR/in" && refused n1 'has its name' "$IMAGE" &&
 		as n1 rm "$DIR/in" && as n1 sh -c 'echo other >"$0"' "$DIR/count" && refused n1 "$cause" "$IMAGE" &&
 		refused n1 "$cause" "$IMAGE" && has_lines "$DIR/count" other
+}
+
+# The first attempt finishes "count". The file system of "small/count" is mounted only afterwards.
+mounted_between() {
+	two_steps 'echo 0 | tee count >small/count; echo >in' \
+		'rm in; for f in count small/count; do echo $(($(<$f) + 1)) >$f; done' && allow_step 2 &&
+		ends_with_7 && as n1 touch "$DIR/in" && poll 30 on n1 umount "$DIR/small" &&
+		refused n1 'has its name' "$IMAGE" && on n1 mount -o loop "$DIR/disk" "$DIR/small" &&
+		as n1 rm "$DIR/in" && bring_back n1 && ends_with_7 && has_lines "$DIR/small/count" 1
 }
 
 test_half_file_removed() {
@@ -114,7 +124,10 @@ test_interrupted_filling() {
 
 interrupted_tests() {
 	add gate "interrupted: a restore is refused halfway" test_refused_halfway
-	add -    "interrupted: another program writes before the next attempt" test_written_between
+	add -    "interrupted: another program writes to a file that is not back yet" \
+		test_written_between 'up; rm in; echo >new'
+	add -    "interrupted: another program writes to a file that is back" test_written_between 'rm in; up'
+	add -    "interrupted: a file system is mounted late" on_small_disk mounted_between
 	add -    "interrupted: while another program's appends move" test_interrupted_move pwrite64 6
 	add -    "interrupted: while a file is made again" test_interrupted_filling
 	add -    "interrupted: the user removes half a file" test_half_file_removed

@@ -564,9 +564,8 @@ static int refill(const struct saved_files *s, struct saved_file *f, enum later_
 	      (is_outdated(s, f, &st) || (s->rewinds && (!shared || s->ended_ns)));
 	if (own || (f->fd >= 0 && s->force && how == OUTPUT_CUT))
 		error = empty_file(f, own && !shared && s->rewinds && (s->ended_ns || predates_boot(&st)));
-	else if (f->fd < 0 || how != OUTPUT_CUT ||
-		 (later && !shared && s->rewinds && st.st_uid == geteuid()))
-		say_changed(f);		/* another user's file may be unfinished without its mark */
+	else if (f->fd < 0 || how != OUTPUT_CUT || (later && !shared && s->rewinds))
+		say_changed(f);
 	else
 		error = refuse_mapping(f, "another program may have changed it too; --force puts it back all the same");
 	if (!f->made) {

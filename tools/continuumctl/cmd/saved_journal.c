@@ -248,10 +248,11 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 }
 
 /* The mark is in the mode, so it needs no room, keeps the copy's time and goes with the copy. */
-void saved_journal_set_half_undone(const struct saved_journal *j, bool half)
+void saved_journal_set_half_undone(struct saved_journal *j, bool half)
 {
 	int fd = j->copy ? open(j->copy, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
 
+	j->half_undone = half;
 	if (fd < 0)
 		return;
 	if (!half)

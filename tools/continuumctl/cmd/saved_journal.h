@@ -66,7 +66,7 @@ struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_
 void saved_journal_free(struct saved_journal *j);
 
 /* Note on the copy, if there is one, that a restore is changing names. That outlasts a crash. */
-void saved_journal_set_half_undone(const struct saved_journal *j, bool half);
+void saved_journal_set_half_undone(struct saved_journal *j, bool half);
 
 /* Give the entries the inode numbers that their files have since they were made again. */
 void saved_journal_renumber(struct saved_journal *j, const struct revived *revived);

@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "common/io.h"
@@ -22,6 +23,7 @@ struct key {
 	uint64_t version, boot, mark;
 	int64_t time_ns;
 	uint64_t node, epoch, changes;
+	uint64_t mounts;		/* a step does nothing while its file system is missing */
 };
 
 struct head {
@@ -38,6 +40,30 @@ static struct {
 	bool resumes;
 } record = { .fd = -1 };
 
+/* Return a number for the file system of the deepest directory above @a's path that exists. */
+static uint64_t file_system_of(const struct ctm_append *a)
+{
+	static struct { char directory[PATH_MAX]; uint64_t id; } last;
+	char path[PATH_MAX], *slash;
+	struct statfs fs = { 0 };
+	const char *base;
+	int fd;
+
+	snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
+	slash = strrchr(path, '/');
+	if (!slash)
+		return 0;
+	slash[1] = '\0';
+	if (!strcmp(path, last.directory))
+		return last.id;
+	strcpy(last.directory, path);
+	while ((fd = saved_files_open_parent(path, &base)) < 0 && base > path)
+		path[base - path - 1] = '\0';
+	last.id = fstatfs(fd, &fs) ? 0 : (uint64_t)fs.f_type << 32 | (uint32_t)fs.f_fsid.__val[0];
+	close(fd);
+	return last.id;
+}
+
 static struct key key_of(uint64_t mark, const struct saved_journal *j)
 {
 	struct key key = {
@@ -50,6 +76,7 @@ static struct key key_of(uint64_t mark, const struct saved_journal *j)
 			continue;
 		key.epoch = j->entry[i]->epoch;
 		key.changes++;
+		key.mounts += file_system_of(j->entry[i]);
 	}
 	return key;
 }
@@ -135,9 +162,9 @@ void saved_progress_begin(uint64_t mark, const struct saved_journal *j)
 	put(&record.head, sizeof(record.head), 0);
 }
 
-void saved_progress_end(bool rewound)
+void saved_progress_end(bool obsolete)
 {
-	if (rewound || (!record.head.intent_at && lseek(record.fd, 0, SEEK_END) == sizeof(record.head)))
+	if (obsolete || (!record.head.intent_at && lseek(record.fd, 0, SEEK_END) == sizeof(record.head)))
 		unlink(record.path);
 	close_record();
 }

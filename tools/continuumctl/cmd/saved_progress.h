@@ -31,8 +31,8 @@ void saved_progress_hand_over(uid_t uid);
  */
 void saved_progress_begin(uint64_t mark, const struct saved_journal *j);
 
-/* Close the record. Remove it if the journal is @rewound, or if no step has begun. */
-void saved_progress_end(bool rewound);
+/* Close the record. Remove it if it is @obsolete, or if no step has begun. */
+void saved_progress_end(bool obsolete);
 
 bool saved_progress_is_kept(void);
 

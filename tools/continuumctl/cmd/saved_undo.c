@@ -772,8 +772,9 @@ static int undo_append(struct undo *u, size_t index)
 /* The inode number of a removed file may be another file's by now, and its copy has a new one. */
 static bool is_unchanged(const struct place *p, const struct ctm_append *a, const struct file *f)
 {
-	return f->removed ? S_ISREG(a->mode) && (place_looks_like(p, a) || place_looks_like(p, f->sized ?: a)) :
-			    has_file(p, f);
+	if (!f->removed)
+		return has_file(p, f);
+	return S_ISREG(a->mode) && (place_looks_like(p, a) || place_looks_like(p, f->sized ?: a));
 }
 
 static void redo_entry(const struct ctm_append *a, struct file *f)
@@ -883,9 +884,9 @@ static bool writes(const struct ctm_append *a)
 	return a->kind == CTM_CHANGE_DATA || a->kind == CTM_CHANGE_SIZE;
 }
 
-static bool was_written_since(const struct ctm_append *a, const struct file *f, int64_t since_ns)
+static bool was_written_since(const char *path, const struct file *f, int64_t since_ns)
 {
-	PLACE(p, a->path);
+	PLACE(p, path);
 
 	return has_file(&p, f) && S_ISREG(p.st.st_mode) && p.st.st_mtime <= p.st.st_ctime &&
 	       place_is_after(since_ns, &p, p.st.st_mtim, !f->dev);
@@ -898,7 +899,7 @@ static int catch_up(struct undo *u, struct file *f, size_t index)
 	int64_t start = earlier_start();
 
 	if ((writes(a) || a->kind == CTM_CHANGE_CREATE) && !f->left && !f->foreign &&
-	    was_written_since(a, f, start ? start + STEP_NS : f->checked_ns))
+	    was_written_since(a->path, f, start ? start + STEP_NS : f->checked_ns))
 		return -ETXTBSY;
 	if (f->unfilled && (writes(a) || a->kind == CTM_CHANGE_RENAME))
 		return make_unfilled_again(u, f, index);
@@ -938,6 +939,15 @@ static void take_state(struct file *f, const struct state *state)
 	text_clean(f->copy);
 }
 
+static void set_half_undone(struct undo *u, bool half)
+{
+	if (u->journal->half_undone == half)
+		return;
+	saved_files_return_rights();
+	u->acting = false;
+	saved_journal_set_half_undone(u->journal, half);
+}
+
 static int replay_or_do_step(struct undo *u, size_t index)
 {
 	const char *path = u->journal->entry[index]->path;
@@ -954,6 +964,8 @@ static int replay_or_do_step(struct undo *u, size_t index)
 			note_name(f, path);
 		return 0;
 	}
+	if (f && (f->removed || f->renamed_at))	/* other changes can be taken back twice */
+		set_half_undone(u, true);
 	u->remarks = 0;
 	error = do_step(u, index);
 	if (error)
@@ -1085,21 +1097,20 @@ static int check_gaps(uint32_t gaps)
 	return -ESTALE;
 }
 
-/* Other changes can be taken back twice. */
-static void set_half_undone(struct undo *u, bool half)
+/* The same as in catch_up(), for a file that an earlier attempt has finished. */
+static int check_finished(struct undo *u, const struct file *f)
 {
-	const struct file *f = u->files;
-
-	while (f && !f->removed && !f->renamed_at)
-		f = f->next;
-	saved_files_return_rights();
-	u->acting = false;
-	if (f)
-		saved_journal_set_half_undone(u->journal, half);
+	/* Later parts of a restore write to these. */
+	if (f->appended || saved_files_refills(u->saved, f->first) ||
+	    saved_files_cuts(u->saved, f->first) || !act_as(u, f->fsuid))
+		return 0;
+	return was_written_since(f->first, f, f->checked_ns) ?
+	       refuse(f->first, describe(-ETXTBSY)) : 0;
 }
 
 static int undo_all(struct undo *u)
 {
+	bool untouched = !u->journal->half_undone && !saved_progress_resumes();
 	int error;
 
 	if (u->journal->half_undone && !saved_progress_resumes() && !u->saved->force) {
@@ -1111,13 +1122,18 @@ static int undo_all(struct undo *u)
 	if (error)
 		return error;
 	tell_decisions(u);
-	set_half_undone(u, true);
 	error = go_backwards(u);
-	if (error)
-		return error;
-	set_half_undone(u, false);
-	tell_changes(u);
-	return 0;
+	untouched &= !u->changed;
+	if (untouched)		/* the next attempt may find files that this one has not */
+		saved_progress_end(true);
+	if (untouched || !error)
+		set_half_undone(u, false);
+	for (const struct file *f = u->files; f && !error && saved_progress_resumes(); f = f->next)
+		if (f->sized && f->read && !f->left && !f->created)
+			error = check_finished(u, f);
+	if (!error)
+		tell_changes(u);
+	return error;
 }
 
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
