@@ -268,6 +268,11 @@ static void report_state(void)
 		     relay.file_lost ? CTM_LOSS_FILE : CTM_LOSS_NONE, &loss);
 }
 
+void relay_report_lost_call(void)
+{
+	set_property(CTM_SET_LOSS, CTM_LOSS_CALL, &(unsigned int){ CTM_LOSS_NONE });
+}
+
 /* ---- the connection ---- */
 
 static const char *connect_error(int error)

@@ -86,6 +86,9 @@ uint32_t relay_jobs(uint64_t **gpids, uint32_t *all);
 /* Is no task left that could want home's answers? */
 bool relay_abandoned(void);
 
+/* A call is about to fail because its outcome is unknown. A protected job restarts instead. */
+void relay_report_lost_call(void);
+
 /* ---- requests.c ---- */
 
 /* Handle all requests that /dev/fuse has. Return false if the view is no longer mounted. */

@@ -740,6 +740,7 @@ static void repeat_request(struct request *request)
 		log_warning(
 			"process %s: a call fails with EIO: its home's file server was lost before it answered",
 			relay.job);
+		relay_report_lost_call();
 		fail_request(request, EIO);
 		return;
 	}

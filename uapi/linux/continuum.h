@@ -633,14 +633,16 @@ enum ctm_property {
  * @CTM_LOSS_UNKNOWN: home is away with unwritten changes. The process does not migrate meanwhile.
  * @CTM_LOSS_LIKELY: sets CTM_ADOPT_LOSS for good
  * @CTM_LOSS_FILE: sets CTM_ADOPT_FILE_LOSS for good
+ * @CTM_LOSS_CALL: a call is about to fail because its outcome is unknown; the state stays as it is
  *
- * The last two end a protected process, and its home restarts it from its checkpoint.
+ * The last three end a protected process, and its home restarts it from its checkpoint.
  */
 enum ctm_loss {
 	CTM_LOSS_NONE		= 0,
 	CTM_LOSS_UNKNOWN	= 1,
 	CTM_LOSS_LIKELY		= 2,
 	CTM_LOSS_FILE		= 3,
+	CTM_LOSS_CALL		= 4,
 };
 
 /**

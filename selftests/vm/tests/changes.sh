@@ -285,6 +285,21 @@ test_changes_protected_power() {
 	: >"$work/restore" && changes_end
 }
 
+# The file server dies in the job's mkdir(2). An error would end the job, and so its checkpoints.
+test_changes_lost_call() {
+	local tracer status=0
+
+	needs_strace && step_dirs && protected --to n2 -- sh -c 'echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		mkdir "$1/new" && exit 7' "$STEP" "$DIR" && becomes 60 1 logged_lines && is_saved || return
+	on n1 sh -c 'exec strace -f -o /dev/null -p "$(pgrep -nx continuum-files)" \
+		-e inject=mkdirat:signal=KILL 2>"$0"' "$STEP.traced" &
+	tracer=$!
+	says "$STEP.traced" attached && allow_step 2 && : >"$work/restore" && changes_end || status=1
+	on n1 pkill -x strace
+	wait $tracer
+	return $status
+}
+
 # The job either waits for the copy of its journal, and an event says so, or it goes on without.
 waits_or_works() { told_event outage 'wait for the copy' 5 >/dev/null || passed_round $(($1 + 20)); }
 
@@ -371,6 +386,7 @@ changes_tests() {
 	add slow       "changes: a busy protected job loses power" test_changes_protected_power n1 n1
 	add slow,debug "changes: the home of a busy protected job loses power" \
 		test_changes_protected_power n2 n1
+	add debug      "changes: a call of a protected job loses its answer" test_changes_lost_call
 	add slow       "changes: its home and its host lose power" test_changes_protected_power n2 n1 n2
 	add slow       "changes: continuumd dies before the crash" test_changes_dead_daemon n1
 	add slow       "changes: continuumd dies before the crash of a guest's home" \
