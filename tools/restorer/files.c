@@ -140,6 +140,12 @@ static bool is_inode(__u64 wanted, __u64 found)
 	return wanted == found || wanted == (found & ~CTM_VIEW_INO_TAG);
 }
 
+/* The copy of a former home's /etc keeps only whole seconds, and so does utimensat(2) on 9p. */
+static bool is_time(__s64 wanted, __s64 found)
+{
+	return found == wanted || found == wanted - wanted % (__s64)NS;
+}
+
 static void obj_verify(struct restore *r, const struct ctm_rec_file *rec, long fd)
 {
 	struct stat st;
@@ -151,7 +157,7 @@ static void obj_verify(struct restore *r, const struct ctm_rec_file *rec, long f
 	    (rec->ino && !is_inode(rec->ino, st.st_ino)) ||
 	    (rec->isize && !(rec->isize & CTM_FILE_OWNED_BY) && rec->isize != (__u64)st.st_size) ||
 	    (rec->u[1] && st.st_uid && st.st_uid != rec->u[1] - 1) ||
-	    (rec->mtime_ns && rec->mtime_ns != mtime))
+	    (rec->mtime_ns && !is_time(rec->mtime_ns, mtime)))
 		restore_fail(r, ESTALE, "file %s: another file here", rec->path);
 }
 
