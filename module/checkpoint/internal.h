@@ -63,6 +63,7 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @restart: see CTM_RESTORE_RESTART
  * @admin: that caller had CAP_SYS_ADMIN
  * @no_new_privs: that caller's no_new_privs
+ * @idle: its policy is SCHED_IDLE
  * @nice: its nice value
  * @oom_min: its lowest oom_score_adj
  * @rlim: its resource limits
@@ -103,6 +104,7 @@ struct ctm_image_file {
 	bool restart;
 	bool admin;
 	bool no_new_privs;
+	bool idle;
 	int nice, oom_min;
 	struct rlimit rlim[RLIM_NLIMITS];
 	u64 of;

@@ -185,15 +185,18 @@ static const char *check_vma(struct ctm_image_file *s, const struct ctm_rec_vma 
 
 static const char *check_thread(const struct ctm_image_file *s, const struct ctm_rec_thread *t)
 {
-	bool nicer = t->nice < s->nice;
+	bool may_be_as_nice = (u64)(MAX_NICE - t->nice + 1) <= s->rlim[RLIMIT_NICE].rlim_max;
 	u32 policy = t->policy & ~CTM_SCHED_RESET_ON_FORK;
 
 	if (policy != SCHED_NORMAL && policy != SCHED_BATCH && policy != SCHED_IDLE &&
 	    ((policy != SCHED_FIFO && policy != SCHED_RR) ||
 	     max(t->rt_priority, 1u) > s->rlim[RLIMIT_RTPRIO].rlim_max))
 		return "a real-time priority above the user's (ulimit -r)";
-	if (nicer && (u64)(MAX_NICE - t->nice + 1) > s->rlim[RLIMIT_NICE].rlim_max)
+	if (t->nice < s->nice && !may_be_as_nice)
 		return "a nice value below the user's";
+	/* As for sched_setscheduler(2), SCHED_IDLE counts as a nice value of 20. */
+	if (s->idle && policy != SCHED_IDLE && !may_be_as_nice)
+		return "a scheduling policy above the user's SCHED_IDLE";
 	return IOPRIO_PRIO_CLASS(t->ioprio) == IOPRIO_CLASS_RT ? "a real-time I/O priority" : NULL;
 }
 
@@ -508,6 +511,7 @@ static void record_caller(struct ctm_image_file *s)
 	s->admin = capable(CAP_SYS_ADMIN);
 	s->no_new_privs = task_no_new_privs(current);
 	s->nice = task_nice(current);
+	s->idle = current->policy == SCHED_IDLE;
 	s->oom_min = current->signal->oom_score_adj_min;
 	task_lock(current->group_leader);
 	memcpy(s->rlim, current->signal->rlim, sizeof(s->rlim));

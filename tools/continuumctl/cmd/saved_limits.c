@@ -79,12 +79,14 @@ static void fit_oom_score(struct ctm_rec_task *t)
 	fclose(file);
 }
 
-static void fit_nice(struct ctm_rec_thread *t)
+static void fit_priority(struct ctm_rec_thread *t)
 {
 	int own = getpriority(PRIO_PROCESS, 0);
 
 	if (t->nice >= 0 && t->nice < own)
 		t->nice = own;
+	if ((sched_getscheduler(0) & ~SCHED_RESET_ON_FORK) == SCHED_IDLE && !t->rt_priority)
+		t->policy = SCHED_IDLE | (t->policy & CTM_SCHED_RESET_ON_FORK);
 }
 
 /* The kernel keeps both lists sorted. */
@@ -171,7 +173,7 @@ void saved_limits_edit(struct ctm_rec *rec, bool force)
 		fit_rlimits(payload);
 		break;
 	case CTM_REC_THREAD:
-		fit_nice(payload);
+		fit_priority(payload);
 		break;
 	}
 }
