@@ -625,6 +625,8 @@ bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o);
 /* Is @f root's, readable for all and without a writer, and may these members get a copy of it? */
 bool ctm_is_packaged(const struct ctm_files *t, const struct file *f);
+/* Is @f an open file of a member's executable? */
+bool ctm_is_program(const struct ctm_files *t, const struct file *f);
 /* Is @f a member's executable that an upgrade has replaced, and that is to be copied whole? */
 bool ctm_removed_program(const struct ctm_files *t, const struct file *f);
 /* Send the file's contents. The restorer makes an unlinked file of them. */

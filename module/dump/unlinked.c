@@ -134,27 +134,34 @@ bool ctm_is_packaged(const struct ctm_files *t, const struct file *f)
 	       ctm_fs_holds_files(inode->i_sb) && members_are_equals(t);
 }
 
-bool ctm_removed_program(const struct ctm_files *t, const struct file *f)
+bool ctm_is_program(const struct ctm_files *t, const struct file *f)
 {
-	const struct path *path = file_user_path(f);
 	struct ctm_tgroup *m;
 	struct file *exe;
 	bool runs;
 
-	if (t->fork || !ctm_is_removed(path) || ctm_is_shmem(f) ||
-	    !(file_inode(f)->i_mode & 0111) ||
-	    i_size_read(file_inode(f)) > CTM_COPY_MAX || path->dentry->d_name.len > NAME_MAX / 2)
+	if (!(file_inode(f)->i_mode & 0111))
 		return false;
 	ctm_each_tgroup(m, t->tree) {
 		exe = m->areas.mm ? ctm_mm_exe_file(m->areas.mm) : NULL;
 		if (!exe)
 			continue;
-		runs = path_equal(file_user_path(exe), path);
+		runs = file_user_path(exe)->dentry == file_user_path(f)->dentry;
 		fput(exe);
 		if (runs)
-			return ctm_is_packaged(t, f);
+			return true;
 	}
 	return false;
+}
+
+bool ctm_removed_program(const struct ctm_files *t, const struct file *f)
+{
+	const struct path *path = file_user_path(f);
+
+	return !t->fork && ctm_is_removed(path) && !ctm_is_shmem(f) &&
+	       i_size_read(file_inode(f)) <= CTM_COPY_MAX &&
+	       path->dentry->d_name.len <= NAME_MAX / 2 && ctm_is_program(t, f) &&
+	       ctm_is_packaged(t, f);
 }
 
 void ctm_removed_copy(struct ctm_open *o)

@@ -286,6 +286,8 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 {
 	const struct path *path = file_user_path(o->file);
 	struct file *f = o->file;
+	/* Only execve(2) sets the flag. A restore or a file server has opened the others. */
+	bool runs = f->f_flags & __FMODE_EXEC || ctm_is_program(&ctm_state(c)->files, f);
 	int err;
 
 	/* The file server must see the file of the overlay, as its lookups do. */
@@ -296,8 +298,7 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 	if (f != o->file && !IS_ERR(f))
 		f->f_flags &= ~O_NONBLOCK;	/* that was only against a lease */
 	err = IS_ERR(f) ? PTR_ERR(f) :
-	      ctm_homefs_export(c->p, f, o->file->f_flags & __FMODE_EXEC,
-				f != o->file && !o->apart, &o->handle);
+	      ctm_homefs_export(c->p, f, runs, f != o->file && !o->apart, &o->handle);
 	if (f != o->file && !IS_ERR(f))
 		fput(f);
 	return err ? ctm_fail(c, err, "%pD cannot be kept open at home: %s", o->file,

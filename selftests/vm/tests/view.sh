@@ -428,6 +428,7 @@ test_view_text_busy() {
 
 	view_waits "$dir" 'cp /bin/sh . && ./sh -c "echo runs; until [ -e end ]; do sleep 0.1; done"' &&
 		view_goes && says "$OUT" ^runs && as n1 cp /bin/cat "$dir/sh" 2>&1 | grep 'Text file busy' &&
+		move n1 && move n2 && as n1 cp /bin/cat "$dir/sh" 2>&1 | grep 'Text file busy' &&
 		as n1 touch "$dir/end" && view_ends && poll 30 as n1 cp /bin/cat "$dir/sh"
 }
 
