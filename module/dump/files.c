@@ -657,8 +657,9 @@ int ctm_dump_fds(struct ctm_dump *c)
 static bool may_become_copy(struct ctm_dump *c, const struct ctm_open *o)
 {
 	const struct super_block *sb = file_inode(o->file)->i_sb;
+	umode_t mode = file_inode(o->file)->i_mode;
 
-	if (o->kind != CTM_FILE_PATH || !S_ISREG(file_inode(o->file)->i_mode) ||
+	if (o->kind != CTM_FILE_PATH || !(S_ISREG(mode) || S_ISDIR(mode)) ||
 	    ctm_is_rehomed(c->p->gpid))
 		return false;
 	if (!ctm_process_is_home(c->p))
@@ -666,20 +667,54 @@ static bool may_become_copy(struct ctm_dump *c, const struct ctm_open *o)
 	return ctm_fs_holds_files(sb) && !ctm_fs_shared(sb) && !ctm_fs_users(sb);
 }
 
+/* Add the file at @path to the @n entries of @list. Return false if that is not possible. */
+static bool list_inode(struct ctm_inode *list, u32 *n, const struct path *path, u64 file)
+{
+	struct kstat st;
+	u32 i;
+
+	if (*n == CTM_INODES_LISTED - CTM_INODES_MAX ||
+	    vfs_getattr(path, &st, STATX_INO, AT_STATX_DONT_SYNC))
+		return false;
+	for (i = 0; S_ISDIR(st.mode) && i < *n; i++)
+		if (list[i].known.ino == st.ino && list[i].known.dev == new_encode_dev(st.dev))
+			return false;
+	list[(*n)++] = (struct ctm_inode){
+		.known = { st.ino, new_encode_dev(st.dev) }, .file = file,
+	};
+	return true;
+}
+
+/* fts(3) leaves a directory through "..", and stops if that has another number than before. */
+static void list_directories(struct ctm_inode *list, u32 *n, const struct ctm_open *o)
+{
+	struct path at = *file_user_path(o->file);
+	struct dentry *parent;
+	u32 up = 0;
+
+	dget(at.dentry);
+	while (at.dentry != at.mnt->mnt_root && !IS_ROOT(at.dentry) &&
+	       list_inode(list, n, &at, CTM_INODE_FILE(o->id, up++))) {
+		parent = dget_parent(at.dentry);
+		dput(at.dentry);
+		at.dentry = parent;
+	}
+	dput(at.dentry);
+}
+
 int ctm_dump_inodes(struct ctm_dump *c)
 {
 	struct ctm_inode *list = c->buf + sizeof(struct ctm_rec);
 	const struct ctm_files *t = &ctm_state(c)->files;
 	const struct ctm_open *o;
-	struct kstat st;
 	u32 n = 0;
 
 	for (o = t->o; c->checkpoint && o < t->o + t->n; o++)
-		if (n < CTM_INODES_LISTED - CTM_INODES_MAX && may_become_copy(c, o) &&
-		    !vfs_getattr(file_user_path(o->file), &st, STATX_INO, AT_STATX_DONT_SYNC))
-			list[n++] = (struct ctm_inode){
-				.known = { st.ino, new_encode_dev(st.dev) }, .file = o->id,
-			};
+		if (may_become_copy(c, o) && S_ISREG(file_inode(o->file)->i_mode))
+			list_inode(list, &n, file_user_path(o->file), o->id);
+	for (o = t->o; c->checkpoint && o < t->o + t->n; o++)
+		if (may_become_copy(c, o) && S_ISDIR(file_inode(o->file)->i_mode))
+			list_directories(list, &n, o);
 	n = ctm_inodes_dump(c->p, list, n);
 	return n ? ctm_put_record(c, CTM_REC_INODES, 0, n * sizeof(*list)) : 0;
 }

@@ -2538,15 +2538,18 @@ struct ctm_file_number {
 };
 
 /**
- * struct ctm_inode - a copy that stands in for a regular file
+ * struct ctm_inode - a copy that stands in for a regular file or a directory
  * @now: the number of the copy
  * @known: that of the original
- * @file: in a checkpoint, the id of a FILE whose path the restore looks up for @now; otherwise 0
+ * @file: in a checkpoint, CTM_INODE_FILE(): the id of a FILE, and how many steps up from its path
+ *        the restore finds the file for @now; otherwise 0
  */
 struct ctm_inode {
 	struct ctm_file_number now, known;
 	__u64 file;
 };
+
+#define CTM_INODE_FILE(id, up)	((__u64)(up) << 32 | (id))
 
 #define CTM_HOMEFS_SEMAPHORES	0
 #define CTM_HOMEFS_SEGMENT	2

@@ -58,6 +58,13 @@ struct saved_file {
 	bool maps_writable;		/* a member can change it through a mapping */
 };
 
+struct saved_directory {
+	struct saved_directory *next;
+	uint32_t id;
+	const struct ctm_rec_creds *creds;
+	char path[];
+};
+
 static char piece[PIECE];
 
 /* ---- the rights of the process ---- */
@@ -324,6 +331,18 @@ static int no_memory(void)
 	return -ENOMEM;
 }
 
+static int add_directory(struct saved_files *s, const struct ctm_rec_file *rec)
+{
+	struct saved_directory *d = malloc(sizeof(*d) + rec->path_len + 1);
+
+	if (!d)
+		return no_memory();
+	*d = (struct saved_directory){ s->directories, s->count, s->creds[s->selected] };
+	sprintf(d->path, "%.*s", (int)rec->path_len, rec->path);
+	s->directories = d;
+	return 0;
+}
+
 static int add_file(struct saved_files *s, const struct ctm_rec_file *rec)
 {
 	struct saved_file *f;
@@ -334,6 +353,8 @@ static int add_file(struct saved_files *s, const struct ctm_rec_file *rec)
 	if (!s->file)
 		return no_memory();
 	s->count++;
+	if (rec->kind == CTM_FILE_PATH && S_ISDIR(rec->mode))
+		return add_directory(s, rec);
 	if ((rec->kind != CTM_FILE_PATH && rec->kind != CTM_FILE_MAPPED) || !S_ISREG(rec->mode) ||
 	    rec->oflags & O_PATH)
 		return 0;
@@ -793,6 +814,24 @@ static bool is_copy(const struct saved_files *s, const struct saved_file *f, int
 		(st.stx_mask & STATX_BTIME && statx_ns(st.stx_mtime) < statx_ns(st.stx_btime)));
 }
 
+/* Find the directory that has taken the place of the one in @entry. */
+static void find_directory(const struct saved_files *s, struct ctm_inode *entry)
+{
+	const struct saved_directory *d = s->directories;
+	char path[PATH_MAX], *slash;
+	struct stat st;
+
+	while (d && d->id != (uint32_t)entry->file)
+		d = d->next;
+	if (!d || saved_files_take_rights(d->creds))
+		return;
+	snprintf(path, sizeof(path), "%s", d->path);
+	for (uint64_t up = entry->file >> 32; up && (slash = strrchr(path, '/')); up--)
+		*slash = '\0';
+	if (!lstat(path, &st) && S_ISDIR(st.st_mode))
+		entry->now = (struct ctm_file_number){ st.st_ino, st.st_dev };
+}
+
 static void find_copies(const struct saved_files *s, struct ctm_inode *entry, size_t count)
 {
 	unsigned int copies = 0;
@@ -807,6 +846,8 @@ static void find_copies(const struct saved_files *s, struct ctm_inode *entry, si
 			entry->now = (struct ctm_file_number){ st.st_ino, st.st_dev };
 			copies += st.st_ino != entry->known.ino;
 		}
+		if (!f)
+			find_directory(s, entry);
 		close(fd);
 	}
 	saved_files_return_rights();
@@ -1146,6 +1187,12 @@ void saved_files_free(struct saved_files *s)
 		if (s->file[i] && s->file[i]->made && !s->file[i]->refilled)
 			as_process(remove_made, s->file[i], OUTPUT_KEEP);
 		free(s->file[i]);
+	}
+	while (s->directories) {
+		struct saved_directory *next = s->directories->next;
+
+		free(s->directories);
+		s->directories = next;
 	}
 	while (s->sets)
 		free(s->creds[--s->sets]);

@@ -27,18 +27,24 @@ enum later_output {
 #define SAVED_REPLACED \
 	"%s has been replaced or emptied since the checkpoint: put the old file back, or go on with this one (--keep-output)"
 
+#define SAVED_INHERITED_MAX	1024	/* the descriptors that a wrapper script may use */
+
 struct saved_file;
+struct saved_directory;
 
 /* Zero it before use. */
 struct saved_files {
 	struct saved_file **file;	/* by id - 1; NULL unless it is a regular file */
 	uint32_t count;
+	struct saved_directory *directories;	/* the open ones */
+	uint32_t file_at[SAVED_INHERITED_MAX];	/* by descriptor, for the member being edited */
 	struct ctm_rec_creds *creds[CTM_CREDS_MAX];
 	uint32_t sets, selected;
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
 	int64_t made_ns;		/* of the checkpoint; set before saved_files_edit() */
 	char cwd[CTM_PATH_MAX];		/* of the first member */
 	const char *log_dir;		/* set before saved_files_cut() */
+	bool in_foreground;		/* this command lasts as long as the process */
 	bool at_home;			/* this node was the home of the process */
 	bool rewinds;			/* later changes to this node's files are taken back */
 	bool force;			/* so are changes to mapped files that others may have made */
