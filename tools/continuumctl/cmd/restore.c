@@ -498,6 +498,7 @@ static void note_journal(struct restoring *r)
 	r->saved.rewinds = has_local_journal(r);
 	r->saved.at_home = is_at_home(r);
 	r->saved.force = r->force;
+	r->saved.in_foreground = !r->detach && !r->streams;
 	r->saved.log_dir = r->log_dir;
 }
 

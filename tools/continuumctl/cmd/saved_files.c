@@ -857,11 +857,48 @@ static void find_copies(const struct saved_files *s, struct ctm_inode *entry, si
 			CTM_INODES_MAX);
 }
 
+static bool holds_flock(int fd, bool exclusive)
+{
+	char line[256], kind[8];
+	bool holds = false;
+	FILE *info;
+
+	snprintf(line, sizeof(line), "/proc/self/fdinfo/%d", fd);
+	info = fopen(line, "re");
+	while (info && !holds && fgets(line, sizeof(line), info))
+		holds = sscanf(line, "lock: %*s FLOCK %*s %7s", kind) == 1 &&
+			(!exclusive || !strcmp(kind, "WRITE"));
+	if (info)
+		fclose(info);
+	return holds;
+}
+
+/* Under "flock FILE continuumctl batch", the process had the lock that this command has now. */
+static bool is_inherited(const struct saved_files *s, const struct ctm_rec_lock *lock)
+{
+	uint32_t id = lock->fd < SAVED_INHERITED_MAX ? s->file_at[lock->fd] : 0;
+	struct stat st;
+
+	return s->in_foreground && id && s->file[id - 1] && lock->kind == CTM_LOCK_FLOCK &&
+	       holds_flock((int)lock->fd, lock->write) && !stat(s->file[id - 1]->rec->path, &st) &&
+	       is_open_as((int)lock->fd, &st);
+}
+
 int saved_files_edit(struct saved_files *s, struct ctm_rec *rec)
 {
 	void *body = rec + 1;
+	const struct ctm_rec_fd *fd = body;
 
 	switch (rec->type) {
+	case CTM_REC_FD:
+		if (fd->fd < SAVED_INHERITED_MAX)
+			s->file_at[fd->fd] = fd->id;
+		break;
+	case CTM_REC_LOCK:
+		if (!is_inherited(s, body))
+			break;
+		s->dropped++;
+		return 0;
 	case CTM_REC_TASK:
 		edit_task(s, rec);
 		break;
