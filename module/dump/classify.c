@@ -496,6 +496,12 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 	}
 	if (ctm_view_classify(t, o))
 		return;
+	if (file_inode(o->file)->i_sb->s_magic == PROC_SUPER_MAGIC &&
+	    ctm_is_proc_pid_file(o->file) && S_ISDIR(file_inode(o->file)->i_mode) &&
+	    d_unlinked(o->file->f_path.dentry)) {
+		o->kind = CTM_FILE_PATH;	/* its task has ended; see CTM_PATH_FORMER_TASK */
+		return;
+	}
 	if (!ctm_file_locked(o->file, t->tree, t->fork) && ctm_dir_removed_classify(t, o))
 		return;
 	if (o->file->f_mode & FMODE_PATH) {

@@ -3,6 +3,7 @@
  * Writes the records of the open files and descriptors that fdtable.c has collected and classify.c
  * has classified.
  */
+#include <linux/cgroup.h>
 #include <linux/fcntl.h>
 #include <linux/file.h>
 #include <linux/fs.h>
@@ -187,6 +188,61 @@ static int fill_local_copy(const struct ctm_open *o, struct ctm_rec_file *r)
 	return 0;
 }
 
+/* Does @f, which has the path @name in /proc, belong to a task that has been reaped? */
+static bool is_of_former_task(struct ctm_dump *c, const struct file *f, const char *name)
+{
+	unsigned int pid;
+	bool gone;
+
+	if (sscanf(name, "/proc/%u/task/%u", &pid, &pid) < 1)
+		return false;
+	rcu_read_lock();
+	gone = !pid_task(find_pid_ns(pid, ctm_state(c)->ns), PIDTYPE_PID);
+	rcu_read_unlock();
+	return gone || (d_is_dir(f->f_path.dentry) && d_unlinked(f->f_path.dentry));
+}
+
+/*
+ * Is @f a file of a cgroup that continuumd has made for the job, or of one above that it has made?
+ * At home, the keeper mounts the caller's cgroup in that place; see tools/keeper/confine.c.
+ */
+static bool is_of_own_cgroup(struct ctm_dump *c, const struct file *f, const char *name)
+{
+	struct dentry *directory;
+	struct cgroup *cgroup;
+
+	if (file_inode(f)->i_sb->s_magic != CGROUP2_SUPER_MAGIC || !d_is_reg(f->f_path.dentry))
+		return false;
+	directory = dget_parent(f->f_path.dentry);
+	rcu_read_lock();
+	cgroup = task_dfl_cgroup(c->leader);
+	while (cgroup && cgroup_ino(cgroup) != d_inode(directory)->i_ino)
+		cgroup = cgroup_parent(cgroup);
+	rcu_read_unlock();
+	dput(directory);
+	return cgroup && (strstr(name, "/continuum") || !IS_ROOT(f->f_path.mnt->mnt_root));
+}
+
+/* Replace the directory of the path in @buf, which has CTM_PATH_MAX bytes. */
+static const char *name_in_own_cgroup(const char *name, char *buf)
+{
+	char base[NAME_MAX + 1];
+
+	strscpy(base, kbasename(name), sizeof(base));
+	snprintf(buf, CTM_PATH_MAX, CTM_PATH_OWN_CGROUP "%s", base);
+	return buf;
+}
+
+/* Some files describe what exists only here. Return a path that a restorer can resolve. */
+static const char *portable_name(struct ctm_dump *c, const struct file *f, const char *name,
+				 char *scratch)
+{
+	if (file_inode(f)->i_sb->s_magic == PROC_SUPER_MAGIC && is_of_former_task(c, f, name))
+		return d_is_dir(f->f_path.dentry) ? CTM_PATH_FORMER_TASK :
+						    CTM_PATH_FORMER_TASK "/stat";
+	return is_of_own_cgroup(c, f, name) ? name_in_own_cgroup(name, scratch) : name;
+}
+
 /* ---- what only a checkpoint records ---- */
 
 static int fill_saved(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r, u64 how)
@@ -301,6 +357,8 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 	}
 	r->kind = CTM_FILE_PATH;
 	r->handle = 0;
+	if (str_has_prefix(r->path, CTM_CGROUP_MOUNT "/") && strstr(r->path, "/continuum"))
+		name_in_own_cgroup(r->path, r->path);
 	r->path_len = strlen(r->path);
 	r->pos = le64_to_cpu(state.pos);
 	if (c->increment && o->fd >= 0 && o->fd < CTM_STREAMS && !(r->oflags & O_APPEND))
@@ -310,7 +368,10 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 		r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
 		r->u[4] = CTM_SAVED_WRITTEN;
 	}
-	return le32_to_cpu(state.flags) & CTM_RW_WRITABLE ? 0 : fill_unchanged(c, o, r);
+	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE ||
+	    str_has_prefix(r->path, CTM_PATH_OWN_CGROUP))
+		return 0;
+	return fill_unchanged(c, o, r);
 }
 
 static int fill_checkpoint(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
@@ -438,6 +499,8 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 			return ctm_fail(c, -ESTALE, "fd %d: its home no longer has %pD", o->fd,
 					o->file);
 	}
+	if (o->kind == CTM_FILE_PATH)
+		name = portable_name(c, o->file, name, scratch);
 	if (o->kind == CTM_FILE_REMOVED_DIR) {
 		u64 ino;
 

@@ -209,6 +209,51 @@ static long open_protected(struct restore *r, const struct ctm_rec_file *rec, un
 	return fd;
 }
 
+/* The line of cgroup v2 is the last one. @path has room for twice CTM_PATH_MAX. */
+static void own_cgroup_path(struct restore *r, char *path)
+{
+	char *text = path + CTM_PATH_MAX, *line;
+	long fd = restore_must(r, sys_open("/proc/self/cgroup", O_RDONLY | O_CLOEXEC), "its cgroup");
+	long length = restore_must(r, SYS(read, fd, text, CTM_PATH_MAX), "its cgroup");
+
+	SYS(close, fd);
+	line = text + (length ? length - 1 : 0);
+	for (*line = '\0'; line > text && line[-1] != '\n'; line--)
+		;
+	text_format(path, CTM_PATH_MAX, CTM_CGROUP_MOUNT "%s", text_after(line, "0::") ?: "");
+}
+
+/* A cgroup without a controller has no such limit. Return a file that says so, or -ENOENT. */
+static long open_no_limit(const char *name)
+{
+	const char *text = text_equal(name, "cpu.max") ? "max 100000\n" : "max\n", *dot = name;
+	long fd;
+
+	while (*dot && !text_equal(dot, ".max") && !text_equal(dot, ".high"))
+		dot++;
+	fd = *dot ? SYS(memfd_create, name, MFD_CLOEXEC) : -ENOENT;
+	if (fd >= 0)
+		SYS(pwrite64, fd, text, strlen(text), 0);
+	return fd;
+}
+
+/* Runtimes keep cpu.max open, and read it again. A limit may also be set further up. */
+static long open_in_cgroup(struct restore *r, const char *name, unsigned int flags)
+{
+	const size_t mount = sizeof(CTM_CGROUP_MOUNT) - 1;
+	char *path = restore_alloc(r, 2 * CTM_PATH_MAX), *end;
+	long fd = -ENOENT;
+
+	own_cgroup_path(r, path);
+	for (end = path + strlen(path); fd == -ENOENT && end > path + mount; ) {
+		text_format(end, CTM_PATH_MAX, "/%s", name);
+		fd = path_open(r, path, flags);
+		while (*--end != '/')
+			;
+	}
+	return fd == -ENOENT ? open_no_limit(name) : fd;
+}
+
 static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 {
 	unsigned int flags = open_flags(rec);
@@ -219,6 +264,8 @@ static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 		return fd;
 	if (from_host)
 		fd = files_open_host(r, rec->path, flags);
+	else if (text_after(rec->path, CTM_PATH_OWN_CGROUP))
+		fd = open_in_cgroup(r, text_after(rec->path, CTM_PATH_OWN_CGROUP), flags);
 	else if (rec->isize & CTM_FILE_OWNED_BY)
 		fd = path_open_saved(r, rec->path, flags, (__u32)rec->isize);
 	else
@@ -711,16 +758,24 @@ static long timerfd_make(struct restore *r, const struct ctm_rec_file *rec)
 	return restore_must(r, SYS(timerfd_create, t->clock, 0), "timerfd");
 }
 
-/* The pidfd's process had exited.  A pidfd of any other exited process is equivalent. */
-static long pidfd_gone(struct restore *r)
+/*
+ * A descriptor's process had exited, and any other exited process is equivalent.  Return its pidfd
+ * if @name is NULL, and otherwise what @name leads to from its directory in /proc.
+ */
+static long open_gone(struct restore *r, const char *name, unsigned int flags)
 {
 	int fd = -1;
-	struct clone_args args = { .flags = CLONE_PIDFD, .pidfd = (__u64)&fd };
-	long pid = restore_must(r, SYS(clone3, &args, sizeof(args)), "pidfd");
+	struct clone_args args = { .flags = name ? 0 : CLONE_PIDFD, .pidfd = (__u64)&fd };
+	long pid = restore_must(r, SYS(clone3, &args, sizeof(args)), "a process that has exited");
+	char path[32];
 
 	if (!pid)
 		sys_exit(0);
-	restore_must(r, SYS(waitid, P_PID, pid, 0, W_EXITED | W_ALL, 0), "pidfd");
+	if (name) {
+		text_format(path, sizeof(path), "/proc/%ld%s", pid, name[0] ? "/stat" : "");
+		fd = (int)restore_must(r, sys_open(path, flags), "file %s", path);
+	}
+	restore_must(r, SYS(waitid, P_PID, pid, 0, W_EXITED | W_ALL, 0), "a process that has exited");
 	return fd;
 }
 
@@ -730,7 +785,7 @@ static void pidfd_take(struct restore *r, struct file_obj *f, const struct ctm_r
 	f->nonblock = !!(rec->oflags & O_NONBLOCK);
 	f->peer = rec->u[0];
 	if (!f->peer)
-		f->fd = temp_move(r, pidfd_gone(r));
+		f->fd = temp_move(r, open_gone(r, NULL, 0));
 }
 
 void files_pidfds(struct restore *r)
@@ -950,6 +1005,14 @@ static void proc_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	proc_try(r, f);
 }
 
+/* All reads of such a file fail with ESRCH, and so would a seek. */
+static void former_take(struct restore *r, struct file_obj *f, struct ctm_rec_file *rec)
+{
+	f->fd = temp_move(r, open_gone(r, text_after(rec->path, CTM_PATH_FORMER_TASK),
+				       open_flags(rec) & ~O_ACCMODE));
+	rec->pos = rec->u[0] = 0;
+}
+
 /* Remember a descriptor for files_proc().  Return true if the file cannot be opened yet. */
 bool proc_note(struct restore *r, struct file_obj *f, const struct ctm_rec_fd *rec)
 {
@@ -1009,6 +1072,8 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 		f->fd = temp_move(r, open_held(r, (struct ctm_rec_file *)rec));
 	else if (is_proc(rec))
 		proc_take(r, f, rec);
+	else if (rec->kind == CTM_FILE_PATH && text_after(rec->path, CTM_PATH_FORMER_TASK))
+		former_take(r, f, (struct ctm_rec_file *)rec);
 	else
 		f->fd = temp_move(r, obj_make(r, rec));
 	f->kind = rec->kind;

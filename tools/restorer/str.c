@@ -54,6 +54,14 @@ size_t strlen(const char *s)
 	return n;
 }
 
+const char *text_after(const char *text, const char *prefix)
+{
+	while (*prefix)
+		if (*text++ != *prefix++)
+			return NULL;
+	return text;
+}
+
 bool text_equal(const char *a, const char *b)
 {
 	return a && b && strlen(a) == strlen(b) && !memcmp(a, b, strlen(a));

@@ -26,6 +26,9 @@ size_t text_vformat(char *buf, size_t room, const char *fmt, va_list ap);
 /* Are the strings equal?  NULL equals nothing. */
 bool text_equal(const char *a, const char *b);
 
+/* Return what follows @prefix in @text, or NULL if @text begins otherwise. */
+const char *text_after(const char *text, const char *prefix);
+
 /* strerror(3) for common errors, and "error" for the rest. */
 const char *text_errno(int err);
 

@@ -747,6 +747,24 @@ def test_reused(job):
     job.move(AWAY)
 
 
+def test_former_child(job):
+    """A monitor has kept the files of a child that it has reaped, and of a thread."""
+    job("import subprocess; child = subprocess.Popen(['sleep', '100'])")
+    job("stat = os.open(f'/proc/{child.pid}/stat', 0); os.read(stat, 4096)")
+    job("place = os.open(f'/proc/{child.pid}', 0); child.kill(); child.wait()")
+    job("import threading; done = threading.Event(); thread = threading.Thread(target=done.wait)")
+    job("thread.start(); task = f'/proc/self/task/{thread.native_id}'")
+    job("own, own_place = os.open(task + '/stat', 0), os.open(task, 0); done.set(); thread.join()")
+    job("while os.path.exists(task): pass")
+    code = ("[error_of(os.pread, fd, 4096, 0) for fd in (stat, own)], "
+            "[error_of(os.listdir, fd) for fd in (place, own_place)]")
+    expected = job.value(code)
+    job.move(AWAY)
+    job(code, expected)
+    job.move(HOME)
+    restored(job, code, expected)
+
+
 def test_local_inodes(job):
     """On the host, the second library has the inode number that the first has at home."""
     job("first = ctypes.CDLL('/media/libblkid.so.1'); fd = os.open('/media/libblkid.so.1', 0)")

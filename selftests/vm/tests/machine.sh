@@ -66,6 +66,7 @@ machine_tests() {
 	add debug "machine: raw sockets and rare calls on sockets" test_machine root network
 	add debug "machine: long datagrams" test_machine "$USER" datagrams
 	add debug "machine: rare calls on inherited pipes and files" test_machine "$USER" inherited
+	add debug "machine: files in /proc of a child that has ended" test_machine "$USER" former_child
 	add debug "machine: birth times" test_machine "$USER" birth
 	add -     "machine: descriptors that cannot be opened again" test_machine root refused
 	add -     "machine: files of /proc and /sys in a checkpoint" test_machine "$USER" kernel_files
