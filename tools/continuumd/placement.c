@@ -12,7 +12,7 @@
  *     user-UID/              user_memory_max
  *       from-NODE-CGROUP/    a copy of each cgroup with limits above the caller, nested as at home,
  *         ...                so that jobs share here what they share there
- *           cap-NUMBER/      job_memory_max, job_cpu_max, family_budget
+ *           cap-NUMBER/      job_memory_max, job_cpu_max, family_budget, and the limits above again
  *           continuum-files-PID/  a file server or a deputy; job_memory_max
  *
  * A controller is enabled only where a limit needs it.  A job without any limit stays in the
@@ -293,6 +293,14 @@ static int place_limited(const struct config *config, unsigned int number, const
 	own.limits.memory_max = config->job_memory_max;
 	own.limits.cpu_max = config->job_cpu_max;
 	own.limits.pids_max = config->family_budget;
+	/* Runtimes such as the JVM look only at their own cgroup to size their heap and threads. */
+	lower(&own.limits.memory_max, config->user_memory_max);
+	for (unsigned int i = 0; i < CTM_LIMIT_LEVELS && job->caller.level[i].cgroup; i++) {
+		lower(&own.limits.memory_max, job->caller.level[i].limits.memory_max);
+		lower(&own.limits.memory_high, job->caller.level[i].limits.memory_high);
+		lower(&own.limits.swap_max, job->caller.level[i].limits.swap_max);
+		lower(&own.limits.cpu_max, job->caller.level[i].limits.cpu_max);
+	}
 	return check_size(job->rss, config->job_memory_max, "job_memory_max", error, room) ?:
 	       check_size(job->rss, config->user_memory_max, "user_memory_max", error, room) ?:
 	       make_limited(job, config->user_memory_max, &own, path, error, room);

@@ -8,6 +8,8 @@
 #include "restorer/str.h"
 #include "keeper.h"
 #include <asm/errno.h>
+#include <linux/limits.h>
+#include <linux/mount.h>
 
 #define LOGINUID_FILE	"/proc/self/loginuid"
 
@@ -54,6 +56,37 @@ static bool needs_placing(const struct keeper_place *job)
 	       job->caller.level[0].cgroup || !SYS(access, KEEPER_LIMITS_FILE, 0);
 }
 
+/* Return the length of @path without its last part, if that is the cgroup of a job at its home. */
+static long without_job(const char *path, long length)
+{
+	const char *number;
+	long slash = length;
+
+	while (slash > 0 && path[--slash] != '/')
+		;
+	number = text_after(path + slash, "/continuum-");
+	return number && *number >= '0' && *number <= '9' ? slash : length;
+}
+
+/*
+ * A cgroup below one that has processes gets no memory.max or cpu.max.  Runtimes such as the JVM
+ * look only there, and would exceed the caller's limits.  So show the caller's files in that place.
+ */
+static void show_callers_cgroup(void)
+{
+	static char job[PATH_MAX], caller[PATH_MAX];
+	long length, shorter;
+
+	text_format(caller, sizeof(caller), "/proc/self/fd/%d", KEEPER_CGROUP_FD);
+	length = SYS(readlink, caller, job, sizeof(job) - 1);
+	if (length <= 0 || without_job(job, length) == length)
+		return;
+	while ((shorter = without_job(job, length)) < length)	/* the caller may be a job too */
+		length = shorter;
+	text_format(caller, (size_t)length + 1, "%s", job);
+	SYS(mount, caller, job, 0, MS_BIND, 0);
+}
+
 bool keeper_confine(struct keeper *k, struct keeper_place *job)
 {
 	struct keeper_msg m = { .type = KEEPER_PLACE, .place = *job };
@@ -76,5 +109,7 @@ bool keeper_confine(struct keeper *k, struct keeper_place *job)
 	if (n < 0)
 		keeper_fail(k, -n, "cgroup");
 	SYS(close, fd);
+	if (job->caller.level[0].cgroup)
+		show_callers_cgroup();
 	return true;
 }

@@ -123,6 +123,46 @@ test_limits_travel() {
 		runs_out_of_memory && leaves_no_cgroup
 }
 
+# Like a JVM, the job looks for its limits only in its own cgroup. Like Go, it keeps cpu.max open.
+test_limits_are_visible() {
+	local job='own() { echo "/sys/fs/cgroup$(cut -d: -f3 /proc/self/cgroup)"; }
+		for step in 1 2 3 4; do
+			until [ -e "$0.$step" ]; do sleep 0.2; done
+			[ $step != 2 ] || exec 3<"$(own)/cpu.max"
+			[ $step = 1 ] || cat /dev/fd/3
+			cat "$(own)/memory.max"
+		done; exit 7' memory=$((40 << 20)) said
+
+	STEP=$SHARED/step.$count
+	limited_cgroup memory.max=40M "cpu.max=70000 100000" &&
+		GPID=$(in_cgroup "$ctl" run -d -- sh -c "$job" "$STEP") &&
+		allow_step 1 && becomes 60 "${said:=$memory}" logged_lines && move n2 &&
+		allow_step 2 && said+=" 70000 100000 $memory" && becomes 60 "$said" logged_lines && move n1 &&
+		allow_step 3 && said+=" 70000 100000 $memory" && becomes 60 "$said" logged_lines &&
+		keep && put_down && GPID=$(in_cgroup "$ctl" restore -d "$IMAGE") &&
+		allow_step 4 && ends_with_7 && becomes 60 "$said 70000 100000 $memory" logged_lines &&
+		leaves_no_cgroup
+}
+
+# test_limit_open_at_home NODE...: the job opens the file at home, and is saved on the last NODE.
+test_limit_open_at_home() {
+	local node
+
+	STEP=$SHARED/step.$count
+	limited_cgroup "cpu.max=70000 100000" &&
+		GPID=$(in_cgroup "$ctl" run -d -- sh -c 'exec <"/sys/fs/cgroup$(cut -d: -f3 /proc/self/cgroup)/cpu.max"
+			echo ready; until [ -e "$0.2" ]; do sleep 0.2; done; cat; exit 7' "$STEP") &&
+		becomes 60 ready logged_lines || return
+	for node; do move "$node" || return; done
+	keep && put_down && GPID=$(in_cgroup "$ctl" restore -d "$IMAGE") && allow_step 2 && ends_with_7 &&
+		becomes 60 'ready 70000 100000' logged_lines && leaves_no_cgroup
+}
+
+test_restore_stays_idle() {
+	start counter && keep && put_down && GPID=$(as n1 chrt --idle 0 "$ctl" restore -d "$IMAGE") &&
+		on n1 chrt -p "$(field pid)" | grep SCHED_IDLE && stop
+}
+
 # Each job has room by itself.  Their callers' cgroups have a parent whose limit they share.
 test_limit_of_parent_is_shared() {
 	local parent child jobs=() status=0
@@ -342,6 +382,10 @@ security_tests() {
 	add wide,debug       "security: a lock outlives the process that took it" \
 		test_lock_outlives_taker
 	add gate,debug       "security: a job keeps its caller's limits" test_limits_travel
+	add debug            "security: a job can read its caller's limits" test_limits_are_visible
+	add -                "security: a guest with an open limit is restored" test_limit_open_at_home n2
+	add -                "security: an open limit is restored after a return" test_limit_open_at_home n2 n1
+	add -                "security: a restore does not leave SCHED_IDLE" test_restore_stays_idle
 	add -                "security: forked children keep the caller's limits" test_limits_hold_for_forks
 	add -                "security: jobs share the limit of a parent cgroup" \
 		test_limit_of_parent_is_shared
