@@ -440,7 +440,8 @@ static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 	 * All that is read must fit, and an entry grows from 24 bytes to 32 at worst. Going back would
 	 * skip entries on tmpfs, where an offset counts those that the job has not removed.
 	 */
-	got = checked(getdents64(fd, buffer, size / 4 * 3));
+	got = file_check_listing(file_of(info->fh), offset);
+	got = got > 0 ? 0 : got ?: checked(getdents64(fd, buffer, size / 4 * 3));
 	if (got < 0)
 		reply_result(req, got);
 	else

@@ -7,6 +7,7 @@
 #include <elf.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #include <sys/statfs.h>
 #include <sys/sysmacros.h>
 #include <time.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "server.h"
@@ -580,6 +582,39 @@ static void sync_file(struct file *file, int fd)
 	}
 }
 
+static void note_listing(struct file *file)
+{
+	int fd = S_ISDIR(file->node->mode) && !file->record.listing ? file_fd(file) : -1;
+	off_t at = lseek(fd, 0, SEEK_CUR);
+	struct dirent64 next;
+	struct statfs fs;
+
+	if (at > 0 && !fstatfs(fd, &fs) && fs.f_type == TMPFS_MAGIC) {
+		file->record.listing = getdents64(fd, &next, sizeof(next)) ? LISTING_IN_PART :
+									      LISTING_AT_END(at);
+		if (file->record.listing == LISTING_IN_PART)
+			lseek(fd, at, SEEK_SET);
+		report_file(file);
+	}
+	close(fd);
+}
+
+/* The host's kernel drops what does not fit a small buffer, so it may ask for an earlier offset. */
+int file_check_listing(struct file *file, off_t offset)
+{
+	if (!file->record.listing)
+		return 0;
+	if (!offset) {
+		file->record.listing = 0;
+		report_file(file);
+		return 0;
+	}
+	if (file->record.listing == LISTING_AT_END(offset))
+		return 1;
+	link_send(&server.link, FRAME_LOSS, 0, NULL, 0);
+	return -EIO;
+}
+
 void files_sync(bool node_stops)
 {
 	sync_stop();
@@ -595,6 +630,8 @@ void files_sync(bool node_stops)
 		struct file *file = container_of(entry, struct file, by_id);
 		int fd = file->record.dirty_boot ? file_fd(file) : -1;
 
+		if (node_stops)
+			note_listing(file);
 		if (fd < 0)
 			continue;
 		link_flush(&server.link);	/* a slow disk must not hold back what is known */
@@ -652,6 +689,8 @@ static const char *reopen_file(struct file *file)
 	fd = node_fd(file->node);
 	if (fd < 0)
 		return "it was removed or replaced while its home was down";
+	if (file->record.listing == LISTING_IN_PART)
+		return "the job has read a part of it, and it has another order now";
 	if (file->node->locked)
 		return "its locks ended when its home went down";
 	if (file->record.dirty_boot && file->record.dirty_boot != server.boot)
@@ -673,6 +712,8 @@ bool files_reopen(void)
 		if (!file->record.handle)
 			continue;
 		lost = file->record.table == server.table_id ? keep_file(file) : reopen_file(file);
+		if (file->record.table == server.table_id)	/* there was no reboot after all */
+			file->record.listing = 0;
 		kept_release(file->node);
 		if (lost) {
 			log_warning("process %s: calls on its open file \"%s\" fail with EIO: %s",

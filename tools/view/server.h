@@ -235,6 +235,8 @@ int file_enter(struct node *node, int fd, struct fuse_file_info *info);
 void file_release(struct file *file);
 /* Does the host read and write it without its page cache? */
 bool file_bypasses_cache(const struct file *file);
+/* Return 0 if a directory can be read at @offset, 1 if that was its end before a reboot, or -EIO. */
+int file_check_listing(struct file *file, off_t offset);
 /* Store the value of CTM_VIEW_XATTR_PATH for @fd. Return its size, or -errno. */
 int file_path(int fd, char reply[CTM_VIEW_PATH_AT + PATH_MAX]);
 /* Is @fd on a file system that has no server? */

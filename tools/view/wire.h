@@ -145,6 +145,7 @@ struct node_record {
  * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
  * @flags: of open(2)
  * @noexec: 1 if it was opened on a noexec mount
+ * @listing: 0, or LISTING_*: how far the job had read a directory of a tmpfs when its home went down
  */
 struct file_record {
 	uint64_t node;
@@ -152,8 +153,13 @@ struct file_record {
 	uint64_t table;
 	uint64_t dirty_boot;
 	uint32_t flags;
-	uint32_t noexec;
+	uint16_t noexec;
+	uint16_t listing;
 };
+
+/* A tmpfs gets its directories back in another order, so only the two ends keep their meaning. */
+#define LISTING_IN_PART		1
+#define LISTING_AT_END(offset)	(2 + (uint64_t)(offset) % (UINT16_MAX - 1))
 
 /**
  * struct renumbered - the new attributes of a file that was made again

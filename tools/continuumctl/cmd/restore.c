@@ -26,6 +26,7 @@
 #include "common/config.h"
 #include "common/deputy.h"
 #include "common/io.h"
+#include "common/kept_file.h"
 #include "common/tty.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/image_source.h"
@@ -241,6 +242,18 @@ static int check_private_object(struct restoring *r, const struct ctm_rec *rec)
 	return -EEXIST;
 }
 
+/* On ext4, a position is the hash of a name, so it fits a directory that was made again. */
+static bool is_reordered(const struct restoring *r, const char *path, uint64_t position)
+{
+	struct statfs fs;
+	struct statx st;
+
+	return !statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_BTIME, &st) &&
+	       st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) > r->source.reader.head.made_ns &&
+	       mounts_is_own(path) && !statfs(path, &fs) && fs.f_type != EXT4_SUPER_MAGIC &&
+	       position != kept_file_identify(path).end;
+}
+
 /* Each disk lists a directory in its own order. On ext4, the largest position is the end. */
 static int check_position(const struct restoring *r, const struct ctm_rec *rec)
 {
@@ -248,13 +261,16 @@ static int check_position(const struct restoring *r, const struct ctm_rec *rec)
 	char path[CTM_PATH_MAX + 1];
 
 	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || !S_ISDIR(f->mode) || !f->pos ||
-	    f->u[0] || f->pos == INT64_MAX || r->force || is_at_home(r))
+	    f->u[0] || f->pos == INT64_MAX || r->force)
 		return 0;
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
-	if (saved_temporary_covers(path) || !mounts_is_own(path))
+	if (saved_temporary_covers(path) ||
+	    !(is_at_home(r) ? is_reordered(r, path, f->pos) : mounts_is_own(path)))
 		return 0;
-	fail(-ESTALE, "the process has read a part of %s, which has another order on this node; restore it on its home, or use --force",
-	     printable_path(path));
+	fail(-ESTALE, "the process has read a part of %s, which has another order %s --force",
+	     printable_path(path),
+	     is_at_home(r) ? "since it was made again; it may miss entries with" :
+			     "on this node; restore it on its home, or use");
 	return -ESTALE;
 }
 
