@@ -44,7 +44,7 @@ struct search {
 	/* for temporary_each() */
 	struct { unsigned long long device, inode; } *places;
 	unsigned int place_count;
-	bool old;
+	enum { PASS_RECENT, PASS_PLACES, PASS_TREES, PASSES } pass;
 	struct temporary_limits left;
 	void *linked;			/* a tree of struct linked; NULL until one is needed */
 	void (*each)(const char *path, bool savable, void *data);
@@ -84,7 +84,7 @@ static bool is_recent(const struct stat *st, time_t since)
 
 /*
  * Visit the entries of @name in @parent, whose path is s->path. Return true if any visit does.
- * With @all, the directory lies below a job's starting directory.
+ * With @all, the directory lies in a tree that is saved as a whole.
  */
 static bool search_directory(struct search *s, int parent, const char *name, unsigned int depth,
 			     bool all)
@@ -175,13 +175,11 @@ static bool can_search(const struct search *s, const struct stat *st)
 	       (!s->uid || (st->st_mode & (S_IRUSR | S_IXUSR)) == (S_IRUSR | S_IXUSR));
 }
 
-/* The job's results must not lose their room to older files. */
+/* The job's results must not lose their room to older files, nor its inputs to other trees. */
 static void search_by_age(struct search *s)
 {
-	s->old = false;
-	search_roots(s);
-	s->old = true;
-	search_roots(s);
+	for (s->pass = PASS_RECENT; s->pass < PASSES; s->pass++)
+		search_roots(s);
 }
 
 /* A search without a callback only counts names. */
@@ -260,6 +258,26 @@ static void find_places(struct search *s)
 		closedir(marks);
 }
 
+static bool visit_for_use(struct search *s, int directory, const char *name, const struct stat *st,
+			  unsigned int depth, bool all)
+{
+	return st->st_uid == s->uid &&
+	       (is_recent(st, s->since) ||
+		(can_search(s, st) && search_directory(s, directory, name, depth + 1, all)));
+}
+
+/* A job would take a tree that comes back in part for the whole, and finish without the rest. */
+static bool is_tree_in_use(struct search *s, int directory, const char *name, const struct stat *st)
+{
+	typeof(s->visit) visit = s->visit;
+	bool used;
+
+	s->visit = visit_for_use;
+	used = visit_for_use(s, directory, name, st, 0, false);
+	s->visit = visit;
+	return used;
+}
+
 /* Return true if the entry is the user's. A directory is reported only if it has no such entry. */
 static bool visit_to_save(struct search *s, int directory, const char *name, const struct stat *st,
 			  unsigned int depth, bool all)
@@ -268,10 +286,19 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 
 	if (st->st_uid != s->uid)
 		return false;
-	all = all || (S_ISDIR(st->st_mode) && is_place(s, st->st_dev, st->st_ino));
+	if (S_ISDIR(st->st_mode) && is_place(s, st->st_dev, st->st_ino)) {
+		if (s->pass == PASS_TREES)
+			return true;
+		all = true;
+	}
+	if (s->pass == PASS_TREES && !depth) {
+		all = S_ISDIR(st->st_mode) && is_tree_in_use(s, directory, name, st);
+		if (!all)
+			return true;
+	}
 	if (can_search(s, st) && search_directory(s, directory, name, depth + 1, all))
 		return true;
-	if (s->old ? !all || recent : !recent)
+	if (s->pass == PASS_RECENT ? !recent : !all || recent)
 		return true;
 	if (s->each)
 		report(s, st, depth);

@@ -8,7 +8,8 @@
  * Nothing records which other files the job needs, so continuumd saves more when it stops: the
  * files and empty directories of the job's user that were changed or read since it started, in /tmp
  * or on a tmpfs that everyone can write. They count only if the job has used its home's disk at
- * all. So does everything of that user below a directory there in which a job was started.
+ * all. So does everything of that user in a tree there that has such a file, or below a directory
+ * in which a job was started.
  */
 #ifndef COMMON_TEMPORARY_H
 #define COMMON_TEMPORARY_H
