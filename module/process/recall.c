@@ -36,6 +36,15 @@ const char *ctm_recall_reason(const struct ctm_process *p)
 	       READ_ONCE(p->recall.why) : NULL;
 }
 
+bool ctm_recall_is_held_up(const struct ctm_process *p)
+{
+	const struct ctm_recall *r = &p->recall;
+
+	lockdep_assert_held(&p->lock);
+	return r->failures >= REFUSALS_MAX && !r->refusals && !ctm_process_is_home(p) &&
+	       jiffies - r->ended < msecs_to_jiffies(2 * FAILURES_MAX * PAUSE_MS);
+}
+
 /* Would the home take the process by force, although it has an older kernel or fewer CPUs? */
 static bool home_can_fit(struct ctm_process *p)
 {
@@ -62,7 +71,8 @@ static int request_migration(struct ctm_process *p)
 		err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
 	}
 	/* With these errors it is moving already, or is at home. */
-	if (err && err != -EBUSY && err != -EINPROGRESS && err != -EINVAL)
+	if (err && err != -EBUSY && err != -EINPROGRESS && err != -EINVAL &&
+	    READ_ONCE(p->recall.failures) < REFUSALS_MAX)
 		pr_notice_ratelimited("continuum: process %s: cannot be brought home: %.*s\n",
 				      ctm_gpid_string(p->gpid), (int)sizeof(out->reason),
 				      out->reason);

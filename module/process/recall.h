@@ -53,6 +53,9 @@ void ctm_recall_note(struct ctm_process *p, const char *why);
  */
 const char *ctm_recall_reason(const struct ctm_process *p);
 
+/* Does a call wait for a home that does not take the process? The caller holds @p->lock. */
+bool ctm_recall_is_held_up(const struct ctm_process *p);
+
 int ctm_recall_init(void);
 void ctm_recall_exit(void);
 

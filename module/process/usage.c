@@ -12,6 +12,7 @@
 
 #include "compat/compat.h"
 #include "net/peers.h"
+#include "process/recall.h"
 #include "process/usage.h"
 
 u64 ctm_group_cpu(struct task_struct *leader)
@@ -156,6 +157,8 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 		out->cpu_ns = p->exit.cpu_ns;
 	memcpy(out->comm, p->comm, sizeof(out->comm));
 	if (p->state == (p->here ? CTM_STATE_RUNNING : CTM_STATE_ENDED) && READ_ONCE(p->awaits))
+		out->state = CTM_STATE_WAITING;
+	if (p->here && p->state == CTM_STATE_RUNNING && ctm_recall_is_held_up(p))
 		out->state = CTM_STATE_WAITING;
 	if (p->here && READ_ONCE(p->held) && p->state != CTM_STATE_LIMBO)
 		out->state = CTM_STATE_HELD;
