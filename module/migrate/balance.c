@@ -232,7 +232,7 @@ static void fill_process(const struct policy_view *v, struct ctm_process *p, boo
 		.used_ms = min_t(u64, div_u64(cpu_ns, NSEC_PER_MSEC), U32_MAX),
 		.here_ms = min_t(u64, div_u64(ktime_get_ns() - p->here_since, NSEC_PER_MSEC),
 				 U32_MAX),
-		.pinned = READ_ONCE(p->flags) & CTM_ADOPT_PIN,
+		.pinned = READ_ONCE(p->flags) & CTM_ADOPT_PIN || READ_ONCE(p->fetched),
 		.busy = !here || is_busy(p),
 		.cooling = &p->cooling,
 		.abi = &v->abi,

@@ -85,8 +85,10 @@ int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 static int check_offer(const struct ctm_ho_offer *o, u64 gpid, const struct ctm_peer_info *from,
 		       char *why)
 {
-	if (!from->accepting && ctm_home_of(gpid) == ctm_node_id() &&
-	    !(le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER))
+	u32 flags = le32_to_cpu(o->flags);
+
+	if ((!from->accepting || flags & CTM_HO_OFFER_FETCH) &&
+	    ctm_home_of(gpid) == ctm_node_id() && !(flags & CTM_HO_OFFER_CLUSTER))
 		return check_fit(o, 1, why);
 	return ctm_dest_validate(o, 1, why);
 }
@@ -135,6 +137,7 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 	/* The home's file server can know of a use of the disk that the host has not seen. */
 	p->flags = (le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS) |
 		   (ctm_is_rehomed(p->gpid) ? 0 : p->flags & CTM_ADOPT_USED_DISK);
+	WRITE_ONCE(p->fetched, le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_FETCH);
 	if (!ctm_process_is_protected(p) && l->offer.protect_ms) {
 		p->protection.uid = le32_to_cpu(l->offer.uid);
 		p->protection.interval_ms = le32_to_cpu(l->offer.protect_ms);

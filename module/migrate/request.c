@@ -337,7 +337,7 @@ int ctm_migrate(struct ctm_migrate *arg)
 	int err;
 
 	arg->node[CTM_NAME_MAX - 1] = 0;
-	if (arg->flags & CTM_MIGRATE_CLUSTER && !capable(CAP_SYS_ADMIN))
+	if (arg->flags & (CTM_MIGRATE_CLUSTER | CTM_MIGRATE_FETCH) && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	if (arg->bandwidth && arg->bandwidth < CTM_BANDWIDTH_MIN)
 		return -EINVAL;

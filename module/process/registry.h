@@ -164,6 +164,7 @@ struct ctm_process {
 	bool uses_soft_dirty;		/* no lock: a member has cleared its soft-dirty bits */
 	u32 precopy_failures;		/* failed attempts with rounds since the last request */
 	struct ctm_mig_src *under_way;	/* the outgoing handoff; holds no reference */
+	bool fetched;			/* no lock: it has come by CTM_MIGRATE_FETCH */
 	bool sockets_saved;		/* no lock: a checkpoint has sockets of it that are here */
 	bool landlock_used;		/* landlock.c, no lock: by a task with no_new_privs */
 	bool landlock_used_by_admin;	/* by a privileged task without no_new_privs */

@@ -51,6 +51,13 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 	return (unsigned int)abs(count);
 }
 
+bool reboot_loses_lock(int device, const struct ctm_info *p)
+{
+	int count = read_findings(device, p, "reboot: a lock: ", NULL);
+
+	return count && count != -1;
+}
+
 bool reboot_can_save(int device, const struct ctm_info *p)
 {
 	return !read_findings(device, p, "unsaved: ", NULL);

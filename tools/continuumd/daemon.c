@@ -298,7 +298,7 @@ static void look_at_drain(struct timer *timer)
 		timer_set(timer, DRAIN_LOOK_MS);
 		return;
 	}
-	park_gather(&daemon_state.config);
+	park_gather(&daemon_state.config, machine_stops());
 	timer->expired = look_at_gathering;
 	look_at_gathering(timer);
 }

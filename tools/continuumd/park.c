@@ -43,6 +43,7 @@
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PINNED		".pinned"	/* suffix of a mark: park_retain() has pinned it */
+#define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
 #define RETAIN_S	30		/* a user can stall the examination */
 #define PATIENCE_MS	20000
 #define LOOK_MS		200
@@ -463,13 +464,15 @@ static void send_away(int device, __u64 gpid)
 		usleep(LOOK_MS * 1000);
 }
 
-static void release_retained(int device, __u64 gpid)
+static void release_retained(int device, const struct ctm_info *p)
 {
 	char path[PATH_ROOM];
+	bool pinned = !unlink(image_path(p->gpid, PINNED, path));
+	bool fetched = p->host == p->home && !unlink(image_path(p->gpid, FETCHED, path));
 
-	if (!unlink(image_path(gpid, PINNED, path)) && !park_has_image(configuration, gpid) &&
-	    !continuum_set(device, gpid, CTM_SET_PIN, 0, NULL))
-		send_away(device, gpid);
+	if (!park_has_image(configuration, p->gpid) &&
+	    (pinned ? !continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL) : fetched))
+		send_away(device, p->gpid);
 }
 
 /* Return 0, -EBUSY as save_image() does, or -EIO. */
@@ -598,14 +601,14 @@ void park_retain(const struct config *config)
 }
 
 /* The home refuses until it has heard that the host accepts nothing, and both nodes may ask. */
-static void send_home(int device, __u64 gpid, uint64_t busy_until)
+static void send_home(int device, __u64 gpid, uint32_t flags, uint64_t busy_until)
 {
 	char name[CONTINUUM_GPID_MAX];
 	struct ctm_migrate result = { 0 };
-	uint32_t flags = CTM_MIGRATE_STOP_AND_COPY;
 	struct ctm_info info;
 	int error;
 
+	flags |= CTM_MIGRATE_STOP_AND_COPY;
 	for (int i = 0; i < HOME_TRIES; i++, sleep(1)) {
 		if (continuum_info(device, gpid, &info) || info.host == info.home ||
 		    info.state == CTM_STATE_ENDED)
@@ -630,22 +633,19 @@ static void send_home(int device, __u64 gpid, uint64_t busy_until)
 		  result.reason);
 }
 
-static bool is_away(const struct ctm_info *p)
-{
-	return p->host != p->home && p->pid && p->state != CTM_STATE_WAITING;
-}
-
 static bool is_guest(const struct list *list, const struct ctm_info *p, uint32_t node)
 {
 	(void)list;
-	return is_away(p) && p->host == node;
+	return p->host == node && p->home != node && p->pid && p->state != CTM_STATE_WAITING;
 }
 
 static bool is_guest_or_own(const struct list *list, const struct ctm_info *p, uint32_t node)
 {
 	static struct owner owner;
 
-	return is_away(p) && (p->host == node || can_be_parked(list, p, node, &owner));
+	return is_guest(list, p, node) ||
+	       (p->host != node && can_be_parked(list, p, node, &owner) &&
+		!park_obstacle(p->gpid, p->rss));
 }
 
 /* A user can stall the migrations, so their size sets a deadline. */
@@ -659,15 +659,25 @@ static uint64_t leaving_deadline(const struct list *list, uid_t uid)
 	return loop_now_ms() + (ms < GATHER_MAX_MS ? ms : GATHER_MAX_MS);
 }
 
+static bool has_takers;		/* for the worker, which cannot ask */
+
+/* A lock ends with this node's kernel, and its loss ruins the job. A checkpoint keeps it. */
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
 	const struct ctm_info *p = chosen->items;
+	char path[PATH_ROOM];
 
 	alarm(GATHER_MAX_MS / 1000);	/* migrations that are under way go on */
 	for (size_t i = 0; i < chosen->count; i++) {
-		if ((p[i].home == node && reboot_losses(device, &p[i], NULL)) || fork())
+		bool own = p[i].home == node;
+		bool locks = own && shuts_down && reboot_loses_lock(device, &p[i]);
+
+		if ((own && !locks && (has_takers || reboot_losses(device, &p[i], NULL))) || fork())
 			continue;
-		send_home(continuum_open(), p[i].gpid, leaving_deadline(chosen, p[i].uid));
+		if (locks)
+			mknod(image_path(p[i].gpid, FETCHED, path), S_IFREG | 0600, 0);
+		send_home(continuum_open(), p[i].gpid, locks ? CTM_MIGRATE_FETCH : 0,
+			  leaving_deadline(chosen, p[i].uid));
 		_exit(0);
 	}
 }
@@ -676,10 +686,13 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
  * Guests that are still here have nowhere else to go.  If no node accepts processes, the hosts of
  * this node's processes are about to stop too, and could not send them to a home that is down.
  */
-void park_gather(const struct config *config)
+void park_gather(const struct config *config, bool shutdown)
 {
+	configuration = config;
+	shuts_down = shutdown;
+	has_takers = node_has_takers();
 	waits_end = loop_now_ms() + WAITS_MAX_MS;
-	work_on(node_id(config), node_has_takers() ? is_guest : is_guest_or_own, send_all_home);
+	work_on(node_id(config), has_takers && !shutdown ? is_guest : is_guest_or_own, send_all_home);
 }
 
 static uint64_t less(uint64_t a, uint64_t b)
@@ -854,7 +867,7 @@ bool park_all(const struct config *config, bool shutdown)
 		park_fairly(device, &list, chosen);
 		close(lock);	/* the children of send_away() outlive this worker */
 		for (size_t i = 0; i < list.count; i++)
-			release_retained(device, p[i].gpid);
+			release_retained(device, &p[i]);
 		_exit(0);
 	}
 	free(owners);

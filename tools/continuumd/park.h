@@ -53,7 +53,10 @@ bool park_has_image(const struct config *config, __u64 gpid);
  */
 void park_retain(const struct config *config);
 
-/* Before park_all(): bring processes that have nowhere to go to their homes, in the background. */
-void park_gather(const struct config *config);
+/*
+ * Before park_all(): bring processes that have nowhere to go to their homes, in the background.
+ * In a @shutdown, also fetch this node's own that hold a lock here.
+ */
+void park_gather(const struct config *config, bool shutdown);
 
 #endif /* CONTINUUMD_PARK_H */

@@ -250,6 +250,57 @@ test_reboot_with_lock() {
 		GPID=$other && [ "$(host)" != n1 ] && home_ends
 }
 
+# The drain is clean. Then one job takes a lock, and another makes a call that has to wait for home.
+# A pin does not let its user bring that one back.
+test_reboot_late_lock() {
+	local waiter
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'until [ -e "$0.1" ]; do sleep 0.5; done
+		mkfifo $1; exec 3<>$1; exit 7' "$STEP" "$DIR/pipe") && waiter=$GPID &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'until [ -e "$0.1" ]; do sleep 0.5; done
+		exec 3>$1; flock 3; echo 1 >&3; until [ -e "$0.2" ]; do sleep 0.5; done
+		echo 2 >&3; exit 7' "$STEP" "$DIR/db") && ctl n1 drain && allow_step 1 &&
+		has_lines "$DIR/db" 1 && as n1 "$ctl" set "$waiter" pin on &&
+		GPID=$waiter poll 60 is_waiting_on n2
+	local status=$?
+	reboots n1 && [ $status = 0 ] && home_finds "n1 running" && fails as n1 flock -n "$DIR/db" true &&
+		! as n1 "$ctl" explain "$GPID" | grep pinned && allow_step 2 && home_status 7 &&
+		has_lines "$DIR/db" '1 2' && GPID=$waiter home_status 7
+}
+
+# The job has read one of the inputs that were there before it started.
+test_reboot_whole_tree() {
+	local dir=/tmp/tree.$count
+
+	needs_disks || return
+	step_dirs && as n1 sh -c 'mkdir -p "$0/sub" && echo 1 >"$0/a" && echo 2 >"$0/b" && echo 3 >"$0/sub/c"' "$dir" &&
+		poll 30 on n1 sh -c '[ $(($(date +%s) - $(stat -c %Z "$0/sub/c"))) -gt 3 ]' "$dir" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'cat $1/a; until [ -e "$0.2" ]; do sleep 0.5; done
+		find $1 -type f ! -name a | sort | xargs -r cat; exit 7' "$STEP" "$dir") &&
+		becomes 60 1 logged_lines && ctl n1 drain --check && reboots n1 && allow_step 2 && home_status 7 &&
+		becomes 10 '1 2 3' logged_lines
+}
+
+# lists_in_tmp FILES OPTION...: the job waits in a listing. It exits with 0 whatever it finds.
+lists_in_tmp() {
+	GPID=$(as n1 "$ctl" run -d "${@:2}" -- perl -e '($step, $files) = @ARGV; $| = 1; mkdir($d = "/tmp/list.$$");
+		open F, ">$d/" . "x" x 100 . $_ for 1 .. $files; close F; opendir D, $d; @all = scalar readdir D;
+		print "ready\n"; sleep 1 until -e "$step.2"; push @all, readdir D; @seen{@all} = ();
+		print @all - 2, " ", keys(%seen) - 2, "\n"' "$STEP" "$1") && poll 90 has_logged ready
+}
+
+# The C library has fetched all of a small directory, but only a part of a large one.
+test_reboot_listing() {
+	local small large parked
+
+	needs_disks || return
+	step_dirs && lists_in_tmp 9 --to n2 && small=$GPID && lists_in_tmp 400 --to n2 && large=$GPID &&
+		lists_in_tmp 400 --pin && parked=$GPID && lists_in_tmp 9 --pin && reboots n1 && allow_step 2 || return
+	for GPID in "$GPID" "$small"; do home_status 0 && becomes 10 'ready 9 9' logged_lines || return; done
+	GPID=$large home_status 135 && GPID=$parked home_status 125 && home_logged 'has read a part of /tmp/list'
+}
+
 # The job has a socket, but its checkpoint cannot be written. It leaves after all.
 test_reboot_retained_in_vain() {
 	needs_disks || return
@@ -421,6 +472,9 @@ reboot_tests() {
 	add slow "reboot: the clock was set back" test_reboot_clock_set_back
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
+	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
+	add slow "reboot: a tree in /tmp comes back whole" test_reboot_whole_tree
+	add slow "reboot: a listing in /tmp is right, or fails" test_reboot_listing
 	add slow "reboot: a job with a socket leaves if it cannot be saved" test_reboot_retained_in_vain
 	add slow "reboot: large temporary files survive" test_reboot_large_files
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
