@@ -191,7 +191,7 @@ gave_up() {
 }
 
 test_precopy_cancel() {
-	in_rounds n1 && on n1 pkill -INT -f "^$ctl migrate" && gave_up "was cancelled" &&
+	in_rounds n1 && on n1 pkill "-${1:-INT}" -f "^$ctl migrate" && gave_up "was cancelled" &&
 		poll 20 has_freed n3 "$free_before" && stop
 }
 
@@ -308,6 +308,7 @@ precopy_tests() {
 	add - "pre-copy: the valve prefers a process that writes little" test_precopy_valve
 	add - "pre-copy: drain" test_precopy_drain
 	add debug "pre-copy: Ctrl-C" test_precopy_cancel
+	add -     "pre-copy: SIGTERM" test_precopy_cancel TERM
 	add debug "pre-copy: the process ends" test_precopy_ends
 	add - "pre-copy: the destination runs out of memory" test_precopy_no_room
 	add slow "pre-copy: the destination crashes" test_precopy_crash

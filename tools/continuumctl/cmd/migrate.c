@@ -73,9 +73,9 @@ static void *watch(void *data)
 		struct timespec pause = { 0, (cancelled ? CANCEL_MS : PROGRESS_MS) * 1000000l };
 
 		sig = sigtimedwait(&w->signals, NULL, cancelled || w->terminal ? &pause : NULL);
-		if (sig == SIGINT && cancelled)
+		if (sig == SIGINT && cancelled)		/* timeout(1) sends SIGTERM twice */
 			_exit(128 + SIGINT);
-		cancelled |= sig == SIGINT;
+		cancelled |= sig == SIGINT || sig == SIGTERM;
 		/* Repeat it, because another attempt may be about to start. */
 		if (cancelled && sig != WAKE_SIGNAL)
 			continuum_migrate_as(w->device, w->gpid, "", CTM_MIGRATE_CANCEL, NULL);
@@ -100,6 +100,8 @@ static int migrate_watched(int device, const char *node, struct ctm_migrate *m)
 	sigaddset(&w.signals, WAKE_SIGNAL);
 	if (!sigaction(SIGINT, NULL, &interrupt) && interrupt.sa_handler != SIG_IGN)
 		sigaddset(&w.signals, SIGINT);
+	if (!sigaction(SIGTERM, NULL, &interrupt) && interrupt.sa_handler != SIG_IGN)
+		sigaddset(&w.signals, SIGTERM);
 	pthread_sigmask(SIG_BLOCK, &w.signals, &before);
 	watched = !pthread_create(&thread, NULL, watch, &w);
 	if (!watched)
