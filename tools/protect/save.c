@@ -42,6 +42,7 @@
 #define REST_FACTOR	20		/* such early ones take at most a 20th of the time */
 #define FAILURES_TOLD	3		/* a shell often has a descriptor for just a moment */
 #define PATIENCE_NS	(30 * NS_PER_S)	/* with what usually passes, such as a migration */
+#define STALL_NS	(10 * NS_PER_S)	/* a longer step mostly waits for a store or a disk */
 #define PROVEN_NS	(600 * NS_PER_S) /* after this time, the last restart no longer counts */
 #define PROVEN_INTERVALS 3
 
@@ -62,10 +63,15 @@ static struct {
 static _Atomic uint64_t progress_ns;	/* of the checkpoint that is being made; else 0 */
 static unsigned int without_rounds;	/* that many of the next checkpoints */
 static bool saved_suspended;		/* the job was suspended at its last checkpoint */
+static uint64_t stalled_ns;		/* how long it has waited without progress */
 
 static void note_progress(void)
 {
-	progress_ns = clock_ns(CLOCK_MONOTONIC);
+	uint64_t now = clock_ns(CLOCK_MONOTONIC);
+
+	if (progress_ns && now > progress_ns + STALL_NS)
+		stalled_ns += now - progress_ns - STALL_NS;
+	progress_ns = now;
 }
 
 static void end_series(void)
@@ -559,8 +565,10 @@ static int try_checkpoint(void)
 
 	if (!config_read(job.config_path, &config, unused, sizeof(unused)))
 		job.config = config;
+	stalled_ns = 0;
 	note_progress();
 	error = make_checkpoint();
+	note_progress();
 	progress_ns = 0;
 	/* A tracker that has grown old gets a successor.  If that fails too, do without. */
 	if (error == -ENOTRECOVERABLE && fresh)
@@ -580,7 +588,7 @@ int save_regularly(void)
 		uint64_t start = clock_ns(CLOCK_MONOTONIC), wait = interval, took;
 		int error = try_checkpoint();
 
-		took = (clock_ns(CLOCK_MONOTONIC) - start) / NS_PER_MS;
+		took = (clock_ns(CLOCK_MONOTONIC) - start - stalled_ns) / NS_PER_MS;
 		failures = error ? failures + 1 : 0;
 		if (failures == 1)
 			failing_since = start;
