@@ -613,9 +613,135 @@ test_batch_temporary() {
 		batch_exits 7 && has_lines "$DIR/out" "$scratch_result"
 }
 
+# batch_in_shell LINE JOB: run a line of bash in $DIR. In it, "batch" runs the script JOB.
+batch_in_shell() {
+	as n1 env -C "$DIR" bash -o pipefail -c 'ctl=$0 job=$1 step=$2
+		batch() { (echo $BASHPID >pid; exec "$ctl" batch --state state "$@" -- bash -c "$job" "$step" 2>>said); }
+		'"$1" "$ctl" "$2" "$STEP" &
+	RUNNER=$!
+}
+
+# This script adds up its input. It waits for $0.N after the numbers 2000 and 3000.
+sums='while read -r n; do
+	((sum += n))
+	case $n in 2000|3000) echo $n; until [ -e "$0.$n" ]; do sleep 0.2; done; esac
+done; echo $sum; exit 7'
+
+test_batch_piped_input() {
+	step_dirs && batch_in_shell 'seq 4000 | batch >>out' "$sums" && has_lines "$DIR/out" 2000 &&
+		signal_batch USR1 && batch_exits 85 && allow_step 2000 &&
+		batch_in_shell 'seq 2 4000 | batch >>out' "$sums" && batch_exits 125 &&
+		on n1 grep 'lacks what the job has read' "$DIR/said" &&
+		batch_in_shell 'seq 4000 | batch >>out' "$sums" && has_lines "$DIR/out" '2000 3000' &&
+		signal_batch KILL && batch_exits 137 && allow_step 3000 &&
+		batch_in_shell 'seq 4000 | batch >>out' "$sums" && batch_exits 7 &&
+		has_lines "$DIR/out" '2000 3000 8002000' && on n1 test ! -e "$DIR/state"
+}
+
+# A loop resumes the job with the same pipe. After SIGKILL, some of the input is gone.
+test_batch_same_pipe() {
+	step_dirs && batch_in_shell 'seq 4000 | for i in 1 2 3; do batch; done >>out' "$sums" &&
+		has_lines "$DIR/out" 2000 && signal_batch USR1 && poll 60 on n1 test -e "$DIR/state/checkpoint" &&
+		allow_step 2000 && has_lines "$DIR/out" '2000 3000' && signal_batch KILL && batch_exits 125 &&
+		on n1 grep 'since its checkpoint is gone' "$DIR/said" && allow_step 3000 &&
+		batch_in_shell 'seq 4000 | batch >>out' "$sums" && batch_exits 7 &&
+		has_lines "$DIR/out" '2000 3000 8002000'
+}
+
+# What the job does not read is for the next command. A job that has had all needs no more.
+test_batch_rest_of_input() {
+	step_dirs && batch_in_shell 'seq 3 | { batch; cat; } >rest' 'read -r n; echo "job $n"' && batch_exits 0 &&
+		has_lines "$DIR/rest" 'job 1 2 3' &&
+		batch_in_shell 'batch <<<0 >>out' "cat; $steps" && has_lines "$DIR/out" '0 1' &&
+		signal_batch USR1 && batch_exits 85 && allow_step 2 && allow_step 3 &&
+		batch_in_shell 'batch </dev/null >>out' "cat; $steps" && batch_exits 7 && has_lines "$DIR/out" '0 1 2 3'
+}
+
+# The caller reads the pipe while the job runs. That matters only if the job reads it too.
+test_batch_shared_input() {
+	step_dirs && batch_in_shell 'seq 3 | { batch <&0 >out & until [ -s out ]; do sleep 0.2; done; cat >rest; wait $!; }' \
+		"$steps" && has_lines "$DIR/rest" '1 2 3' && allow_step 2 && has_lines "$DIR/out" '1 2' &&
+		allow_step 3 && batch_exits 7 && has_lines "$DIR/said" ''
+}
+
+# The job enlarges its pipe, and relies on whole records. Checkpoints come while it reads.
+test_batch_input_records() {
+	local writer='syswrite STDOUT, sprintf("%099d\n", $_) for 1 .. 6000'
+	local reader='fcntl STDIN, 1031, 1 << 20; while (sysread STDIN, $r, 100) {
+		$r eq sprintf("%099d\n", ++$n) or die "record $n"; $n % 500 or select $u, $u, $u, 0.3 } print $n'
+
+	step_dirs && batch_in_shell "perl -e ${writer@Q} | batch --every 100ms >out" "perl -e ${reader@Q}" &&
+		batch_exits 0 && has_lines "$DIR/out" 6000 &&
+		batch_in_shell 'batch >out <<<"$(seq 5000)"' 'dd bs=20000 count=1 status=none | wc -c' &&
+		batch_exits 0 && has_lines "$DIR/out" 20000 &&
+		batch_in_shell 'seq 5 | batch >out 5<&0' 'read a; read -u 5 b; read c; echo $a $b $c' &&
+		batch_exits 0 && has_lines "$DIR/out" '1 2 3'
+}
+
+# The input had ended, perhaps because its producer was killed. A longer or another one is refused.
+test_batch_ended_input() {
+	step_dirs && batch_in_shell 'batch <<<a >>out' "cat; $steps" && has_lines "$DIR/out" 'a 1' &&
+		signal_batch USR1 && batch_exits 85 && allow_step 2 && allow_step 3 &&
+		batch_in_shell 'batch <<<b >>out' "cat; $steps" && batch_exits 125 &&
+		batch_in_shell "batch <<<\$'a\nb' >>out" "cat; $steps" && batch_exits 125 &&
+		on n1 grep 'is longer now' "$DIR/said" &&
+		batch_in_shell 'echo a | batch >>out' "cat; $steps" && batch_exits 7 && has_lines "$DIR/out" 'a 1 2 3'
+}
+
+test_batch_piped_output() {
+	step_dirs && batch_in_shell 'batch | cat >>out' "$steps" && has_lines "$DIR/out" 1 &&
+		signal_batch USR1 && batch_exits 85 && allow_step 2 && batch_in_shell 'batch | cat >>out' "$steps" &&
+		has_lines "$DIR/out" '1 2' && has_lines "$DIR/said" '' && signal_batch KILL && batch_exits 137 &&
+		allow_step 3 && batch_in_shell 'batch | cat >>out' "$steps" && batch_exits 7 &&
+		on n1 grep 'repeats what it has written to its pipe' "$DIR/said"
+}
+
+test_batch_under_lock() {
+	local line='exec 9>lock; flock -n 9 && batch >>out'
+
+	step_dirs && batch_in_shell "$line" "$steps" && has_lines "$DIR/out" 1 && signal_batch USR1 &&
+		batch_exits 85 && allow_step 2 && batch_in_shell "$line" "$steps" && has_lines "$DIR/out" '1 2' &&
+		fails as n1 flock -n "$DIR/lock" true && allow_step 3 && batch_exits 7
+}
+
+# find is deep in a tree at the checkpoint, and removes it. The restore makes it again.
+test_batch_tree_walk() {
+	local job='mkdir -p t/{a,b}/c/d/e/f/g; touch t/{a,b}/c/d/e/f/g/x
+		find t -type f -exec sh -c "echo in; until [ -e $0.2 ]; do sleep 0.2; done" \; -delete -o -delete
+		echo $? $(ls -d t); mkdir -p other/{1..20}; until [ -e "$0.3" ]; do sleep 0.2; done; exit 7'
+
+	step_dirs && batch_in_shell 'batch >>out' "$job" && has_lines "$DIR/out" in && signal_batch USR1 &&
+		batch_exits 85 && allow_step 2 && batch_in_shell 'batch >>out' "$job" &&
+		has_lines "$DIR/out" 'in in 0' && poll 60 on n1 test -d "$DIR/other/20" && signal_batch KILL &&
+		batch_exits 137 && allow_step 3 && batch_in_shell 'batch >>out' "$job" && batch_exits 7 &&
+		has_lines "$DIR/out" 'in in 0'
+}
+
+# The restore puts an open input back, on a file system that sets times in whole seconds.
+test_batch_coarse_time() {
+	local job="echo a >in; exec 3<in; echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; cat in; rm in
+		echo 2; until [ -e \$0.3 ]; do sleep 0.2; done; exit 7"
+
+	step_dirs && DIR=$STEP.dir && as n1 mkdir "$DIR" && batch_in_shell 'batch >>out' "$job" &&
+		has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && allow_step 2 &&
+		batch_in_shell 'batch >>out' "$job" && has_lines "$DIR/out" '1 a 2' && signal_batch KILL &&
+		batch_exits 137 && allow_step 3 && batch_in_shell 'batch >>out' "$job" && batch_exits 7 &&
+		has_lines "$DIR/out" '1 a 2'
+}
+
 batch_tests() {
 	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
+	add wide  "batch: input from a pipe is read once" test_batch_piped_input
+	add -     "batch: resumed with the same pipe" test_batch_same_pipe
+	add -     "batch: input that the job has not read, or all read" test_batch_rest_of_input
+	add -     "batch: its caller reads the same pipe" test_batch_shared_input
+	add -     "batch: its input keeps its records" test_batch_input_records
+	add -     "batch: an input that had ended" test_batch_ended_input
+	add -     "batch: output that a pipe gets twice is reported" test_batch_piped_output
+	add -     "batch: under a lock of its caller" test_batch_under_lock
+	add debug "batch: a walk through a tree that is made again" test_batch_tree_walk
+	add -     "batch: an input comes back with a coarser time" test_batch_coarse_time
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling
 	add -     "batch: the same command in another directory" test_batch_elsewhere

@@ -25,6 +25,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "batch_input.h"
 #include "common/io.h"
 #include "common/journal_copy.h"
 #include "common/reboot.h"
@@ -76,12 +77,14 @@ struct batch {
 	pid_t deputy;
 	int deputy_status;		/* as from wait(2), once @deputy is 0 */
 	uint64_t gpid;			/* 0 if the job has not started */
+	bool repeats;			/* it has run since the checkpoint from which it resumes */
 	bool stopping;			/* SIGUSR1 or SIGTERM has come */
 	bool terminated;		/* SIGTERM has, and may have reached the job too */
 	bool forwarded;			/* the job is shutting down, and is not to be saved so */
 	bool saved;			/* the job was ended at its checkpoint */
 	char said[MESSAGE_MAX];		/* by the last checkpoint */
 	bool refused;			/* that has failed */
+	bool cut_off;			/* its input has failed, so it was killed */
 	bool filled;			/* it, or the job, has met a full disk */
 	unsigned long oom_kills;	/* in our cgroup, before the job */
 };
@@ -153,7 +156,8 @@ static int sync_results(void)
 static int remove_state(const struct batch *b)
 {
 	static const char *const names[] = {
-		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK, LOCK,
+		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK,
+		BATCH_INPUT, LOCK,
 	};
 	int error = has_file(b, CHECKPOINT) ? sync_results() : 0;
 
@@ -310,6 +314,29 @@ static void on_started(struct deputy *deputy)
 	close(gpid_pipe);
 }
 
+/* A clean stop repeats nothing, and a restore takes back what has gone into a file. */
+static void tell_repeated_output(void)
+{
+	struct stat st;
+
+	if (!fstat(STDOUT_FILENO, &st) && S_ISFIFO(st.st_mode))
+		fputs("continuumctl: the job repeats what it has written to its pipe since its checkpoint; redirect its output to a file to avoid this\n",
+		      stderr);
+}
+
+/* The producer of the input may take long, so let the user end the wait. */
+static int begin_input(struct batch *b, bool resumes)
+{
+	sigset_t blocked, waiting = b->first_mask;
+	int error;
+
+	sigaddset(&waiting, SIGUSR1);
+	sigprocmask(SIG_SETMASK, resumes ? &waiting : NULL, &blocked);
+	error = batch_input_begin(b->directory, b->checkpoint, resumes, b->force);
+	sigprocmask(SIG_SETMASK, &blocked, NULL);
+	return error;
+}
+
 /* The job stays on this node: its checkpoints are made here, and a scheduler has placed it. */
 static int start_job(struct batch *b, bool resumes)
 {
@@ -317,7 +344,9 @@ static int start_job(struct batch *b, bool resumes)
 	enum later_output output = b->keep_output ? OUTPUT_KEEP : OUTPUT_CUT;
 	int ends[2];
 
-	if (!unlinkat(b->directory, STOPPED, 0) && !b->keep_output)
+	if (unlinkat(b->directory, STOPPED, 0))
+		b->repeats = resumes;
+	else if (!b->keep_output)
 		output = OUTPUT_OF_OTHERS;
 	if ((fsync(b->directory) && errno != EINVAL) || pipe2(ends, O_CLOEXEC))
 		return state_error(b, "");
@@ -326,6 +355,7 @@ static int start_job(struct batch *b, bool resumes)
 		return fail(-errno, "fork: %s", strerror(errno)), RUN_FAILED;
 	if (!b->deputy) {
 		gpid_pipe = ends[1];
+		batch_input_hand_over();
 		sigprocmask(SIG_SETMASK, &b->first_mask, NULL);
 		_exit(resumes ? restore_batch_job(b->checkpoint, b->journal, output, b->force,
 						  on_started) :
@@ -335,6 +365,8 @@ static int start_job(struct batch *b, bool resumes)
 	if (read_full(ends[0], &b->gpid, sizeof(b->gpid)) != sizeof(b->gpid))
 		b->gpid = 0;
 	close(ends[0]);
+	if (b->gpid && b->repeats)
+		tell_repeated_output();
 	return DONE;
 }
 
@@ -367,15 +399,27 @@ static void report_checkpoint(struct batch *b, int errors, bool saved)
 			has_file(b, CHECKPOINT) ? "; its last checkpoint stays" : "");
 }
 
+/* The job has lost some input, or got it twice. Its last checkpoint is still right. */
+static void cut_off(struct batch *b)
+{
+	b->cut_off = true;
+	kill(b->deputy, SIGKILL);
+}
+
 static bool save_job(struct batch *b, bool ends)
 {
 	char gpid[CONTINUUM_GPID_MAX];
 	const char *argv[7] = {
 		"continuumctl", "checkpoint", continuum_gpid_print(b->gpid, gpid), b->checkpoint,
 	}, **option = argv + 4;
-	int errors = memfd_create("errors", MFD_CLOEXEC);
+	int errors, error = b->cut_off ? -EBUSY : batch_input_save();
 	bool saved;
 
+	if (error == -EBUSY)
+		cut_off(b);
+	if (error)
+		return false;
+	errors = memfd_create("errors", MFD_CLOEXEC);
 	if (ends)
 		*option++ = "--kill";
 	if (b->skip_temporary)
@@ -482,13 +526,17 @@ static void save_when_due(struct batch *b)
 /* A checkpoint comes early if the job has made a change that a restore cannot take back. */
 static void await_work(struct batch *b)
 {
-	struct pollfd polls[] = { { b->signals, POLLIN, 0 }, { b->lacks, POLLIN, 0 } };
+	struct pollfd polls[3] = { { b->signals, POLLIN, 0 }, { b->lacks, POLLIN, 0 }, { .fd = -1 } };
+	bool feeds = b->gpid && !b->saved && !b->cut_off;
 	int64_t left = b->due - monotonic_ms();
+	int look = feeds ? batch_input_poll(&polls[2]) : INT_MAX;
 
-	if (poll(polls, 2, left > INT_MAX ? INT_MAX : left > 0 ? (int)left : 0) < 0)
+	if (poll(polls, 3, left > look ? look : left > 0 ? (int)left : 0) < 0)
 		return;
 	if (polls[0].revents)
 		handle_signal(b);
+	else if (feeds && batch_input_pass())
+		cut_off(b);
 	else if (polls[1].revents && !eventfd_read(b->lacks, &(eventfd_t){ 0 }) && b->rested < b->due)
 		b->due = b->rested;
 	else if (monotonic_ms() >= b->due)
@@ -506,6 +554,7 @@ static void supervise(struct batch *b)
 	while (b->deputy)
 		await_work(b);
 	b->ended = true;
+	b->cut_off |= !!batch_input_withdraw();
 	if (keeps)
 		pthread_join(keeper, NULL);
 }
@@ -590,6 +639,8 @@ static int finish(struct batch *b)
 {
 	int status = deputy_status(b->deputy_status);
 
+	if (b->cut_off)
+		return RUN_FAILED;
 	if (status && !b->saved && b->gpid && has_file(b, CHECKPOINT))
 		b->filled |= is_full(".") || is_full(b->state) || is_full(getenv("TMPDIR") ?: "/tmp");
 	if (!b->saved && (is_finished(b, status) || !has_file(b, CHECKPOINT)))
@@ -683,6 +734,10 @@ int command_batch(int argc, char **argv)
 			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
 	status = resumes ? check_checkpoint(&b) :
 			   baseline_apply(b.cpu, &b.cpu_level) ?: write_command(&b);
+	if (!status && begin_input(&b, resumes)) {
+		b.deputy_status = W_EXITCODE(RUN_FAILED, 0);	/* like a restore that is refused */
+		return finish(&b);
+	}
 	status = status ?: start_job(&b, resumes);
 	if (status)
 		return status;

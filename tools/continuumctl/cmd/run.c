@@ -311,6 +311,16 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	return finish_deputy(opts, reply.gpid, device, tty);
 }
 
+/* A restart cuts a file back, but it cannot take anything out of a pipe. */
+static void tell_piped_output(void)
+{
+	struct stat st;
+
+	if (!fstat(STDOUT_FILENO, &st) && S_ISFIFO(st.st_mode))
+		fputs("continuumctl: the job writes to a pipe, so a restart repeats its output since the last checkpoint; redirect it to a file to avoid this\n",
+		      stderr);
+}
+
 int command_run(int argc, char **argv)
 {
 	struct run_options opts = { 0 };
@@ -323,5 +333,7 @@ int command_run(int argc, char **argv)
 		return status;
 	if (opts.protect_ms && opts.detach)
 		home_need_tell(argv + optind, opts.host_fs);
+	else if (opts.protect_ms)
+		tell_piped_output();
 	return run_process(&opts, tty_find(&tty) ? &tty : NULL, argv + optind);
 }
