@@ -173,7 +173,7 @@ test_limit_of_parent_is_shared() {
 		on n1 mkdir "$CGROUP" && start_limited eat 1 && move n2 || return
 		jobs+=("$GPID")
 	done
-	[ "$(on n2 sh -c "grep -rlx --include=memory.max $((100 << 20)) /sys/fs/cgroup | wc -l")" = 1 ] ||
+	[ "$(on n2 sh -c "grep -rlx --include=memory.max --exclude-dir=cap-\* $((100 << 20)) /sys/fs/cgroup | wc -l")" = 1 ] ||
 		{ echo "the jobs do not share one limit"; status=1; }
 	for GPID in "${jobs[@]}"; do put_down || status=1; done
 	for CGROUP in "$parent"/{a,b} "$parent"; do leaves_no_cgroup || status=1; done
