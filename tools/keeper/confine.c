@@ -84,7 +84,9 @@ static void show_callers_cgroup(void)
 	while ((shorter = without_job(job, length)) < length)	/* the caller may be a job too */
 		length = shorter;
 	text_format(caller, (size_t)length + 1, "%s", job);
-	SYS(mount, caller, job, 0, MS_BIND, 0);
+	if (!SYS(mount, caller, job, 0, MS_BIND, 0))
+		SYS(mount, 0, job, 0,
+		    MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, 0);
 }
 
 bool keeper_confine(struct keeper *k, struct keeper_place *job)
