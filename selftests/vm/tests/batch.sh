@@ -648,6 +648,15 @@ test_batch_same_pipe() {
 		has_lines "$DIR/out" '2000 3000 8002000'
 }
 
+# The named pipe stays open, so what is in it is not the start of the input.
+test_batch_named_pipe() {
+	step_dirs && batch_in_shell 'mkfifo in; seq 4000 >in & exec <in; batch >>out; batch >>out
+		[ $? = 125 ] && batch --force >>out' "$sums" &&
+		has_lines "$DIR/out" 2000 && signal_batch USR1 &&
+		poll 60 on n1 grep -q 'from this named pipe before: if' "$DIR/said" &&
+		allow_step 2000 && allow_step 3000 && batch_exits 7 && has_lines "$DIR/out" '2000 3000 8002000'
+}
+
 # What the job does not read is for the next command. A job that has had all needs no more.
 test_batch_rest_of_input() {
 	step_dirs && batch_in_shell 'seq 3 | { batch; cat; } >rest' 'read -r n; echo "job $n"' && batch_exits 0 &&
@@ -734,6 +743,7 @@ batch_tests() {
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add wide  "batch: input from a pipe is read once" test_batch_piped_input
 	add -     "batch: resumed with the same pipe" test_batch_same_pipe
+	add slow  "batch: resumed with the same named pipe" test_batch_named_pipe
 	add -     "batch: input that the job has not read, or all read" test_batch_rest_of_input
 	add -     "batch: its caller reads the same pipe" test_batch_shared_input
 	add -     "batch: its input keeps its records" test_batch_input_records

@@ -122,14 +122,19 @@ static int read_record(void)
 	return 0;
 }
 
-/* A named pipe may carry another stream each time, so it has no identity. */
 static uint64_t identify_pipe(void)
 {
-	struct statfs fs;
 	struct stat st;
 
-	return !input.relays || fstat(STDIN_FILENO, &st) || fstatfs(STDIN_FILENO, &fs) ||
-	       fs.f_type != PIPEFS_MAGIC ? 0 : read_boot_id() + st.st_ino;
+	return !input.relays || fstat(STDIN_FILENO, &st) ? 0 :
+	       read_boot_id() + ((uint64_t)st.st_dev << 32) + st.st_ino;
+}
+
+static bool is_named_pipe(void)
+{
+	struct statfs fs;
+
+	return fstatfs(STDIN_FILENO, &fs) || fs.f_type != PIPEFS_MAGIC;
 }
 
 /* Call this before bytes leave the caller's pipe. A restart of this command may get the same one. */
@@ -201,12 +206,25 @@ static int skip_input(mode_t type, bool force)
 	return 0;
 }
 
+/* Nothing tells whether a named pipe has stayed open, or carries a new stream. */
+static int refuse_named_pipe(bool force)
+{
+	if (force)
+		return refuse(true, "the job has read from this named pipe before");
+	fail(-ESTALE,
+	     "the job has read from this named pipe before: if the input starts again, use \"cat PIPE |\"; if it goes on, use --force");
+	return -ESTALE;
+}
+
 static int find_position(mode_t type, bool force)
 {
 	uint64_t pipe = identify_pipe();
 	int error;
 
 	input.now = position_at(checkpoint_time());
+	if (pipe && pipe == input.record.pipe && is_named_pipe() &&
+	    (input.now.count || input.record.pipe_count))
+		return refuse_named_pipe(force);
 	if (pipe && pipe == input.record.pipe)
 		return input.record.pipe_count == input.now.count ? 0 :
 		       refuse(force, "what the job has read from this pipe since its checkpoint is gone");
