@@ -15,6 +15,7 @@
 
 #define PROGRESS_MS	500
 #define CANCEL_MS	50
+#define RESTORE_MS	120000
 #define WAKE_SIGNAL	SIGURG
 
 struct watcher {
@@ -169,6 +170,27 @@ static bool is_unknown(const char *node)
 	return strcmp(node, "any") && strcmp(node, "home") && names_find_id(node, &id) == -ESRCH;
 }
 
+static bool awaits_restore(int device, uint64_t gpid)
+{
+	struct ctm_info info;
+
+	return !continuum_info(device, gpid, &info) && !info.pid && info.host == info.home &&
+	       info.state != CTM_STATE_ENDED && info.state != CTM_STATE_WAITING;
+}
+
+/* A home that has just booted restores the jobs that it has saved. Return false if it does not. */
+static bool await_restore(int device, uint64_t gpid, const char *name)
+{
+	for (int ms = 0; awaits_restore(device, gpid); ms += CANCEL_MS) {
+		if (ms >= RESTORE_MS)
+			return false;
+		if (ms == 2 * PROGRESS_MS)
+			fprintf(stderr, "continuumctl: waiting until %s is restored\n", name);
+		usleep(CANCEL_MS * 1000);
+	}
+	return true;
+}
+
 int command_migrate(int argc, char **argv)
 {
 	struct ctm_migrate m = { 0 };
@@ -185,6 +207,11 @@ int command_migrate(int argc, char **argv)
 		return status;
 	node = argv[optind + 1] ? argv[optind + 1] : "any";
 	m.gpid = gpid;
+	if (!await_restore(device, gpid, argv[optind])) {
+		close(device);
+		return fail(-EBUSY, "%s is saved to disk and not restored yet: see the log of its home",
+			    argv[optind]);
+	}
 	error = migrate_watched(device, node, &m);
 	close(device);
 	if (error == -EHOSTUNREACH && is_unknown(node))
