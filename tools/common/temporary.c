@@ -262,7 +262,7 @@ static bool visit_for_use(struct search *s, int directory, const char *name, con
 			  unsigned int depth, bool all)
 {
 	return st->st_uid == s->uid &&
-	       (is_recent(st, s->since) ||
+	       (is_recent(st, s->since) || (depth && is_place(s, st->st_dev, st->st_ino)) ||
 		(can_search(s, st) && search_directory(s, directory, name, depth + 1, all)));
 }
 

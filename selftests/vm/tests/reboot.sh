@@ -282,6 +282,19 @@ test_reboot_whole_tree() {
 		becomes 10 '1 2 3' logged_lines
 }
 
+# The job has started in one part of a tree, and has not touched the other yet.
+test_reboot_tree_above() {
+	local dir=/tmp/project.$count
+
+	needs_disks || return
+	step_dirs && as n1 sh -c 'mkdir -p "$0/run" "$0/data" && echo 2 >"$0/data/b" && ls -R "$0"' "$dir" >/dev/null &&
+		poll 30 on n1 sh -c '[ $(($(date +%s) - $(stat -c %Z "$0/data/b"))) -gt 3 ]' "$dir" &&
+		GPID=$(as n1 env -C "$dir/run" "$ctl" run -d --to n2 -- sh -c 'echo 1
+		until [ -e "$0.2" ]; do sleep 0.5; done; cat ../data/*; exit 7' "$STEP") &&
+		becomes 60 1 logged_lines && reboots n1 && allow_step 2 && home_status 7 &&
+		becomes 10 '1 2' logged_lines
+}
+
 # lists_in_tmp FILES OPTION...: the job waits in a listing. It exits with 0 whatever it finds.
 lists_in_tmp() {
 	GPID=$(as n1 "$ctl" run -d "${@:2}" -- perl -e '($step, $files) = @ARGV; $| = 1; mkdir($d = "/tmp/list.$$");
@@ -474,6 +487,7 @@ reboot_tests() {
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
 	add slow "reboot: a tree in /tmp comes back whole" test_reboot_whole_tree
+	add slow "reboot: the tree around a job's directory comes back" test_reboot_tree_above
 	add slow "reboot: a listing in /tmp is right, or fails" test_reboot_listing
 	add slow "reboot: a job with a socket leaves if it cannot be saved" test_reboot_retained_in_vain
 	add slow "reboot: large temporary files survive" test_reboot_large_files
