@@ -21,6 +21,8 @@
 /* A user who can list a directory can keep it locked, with a buffer on a FUSE mount. */
 #define UNLISTED_MODE		0711
 #define PARKING_LOCK		"/run/continuum/parking"	/* held while jobs are saved to disk */
+/* Exists while a job that holds a file lock is saved to disk.  View servers grant no lock then. */
+#define LOCK_GATE		"/run/continuum/lock-gate"
 #define STATE_DIR		"/var/lib/continuum"	/* holds the module's sequence numbers */
 #define CONFIG_EVERYONE		UINT32_MAX
 #define CONFIG_PORT		7117

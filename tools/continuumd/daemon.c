@@ -618,7 +618,10 @@ static int prepare(char *error, size_t room)
 		snprintf(error, room, "%s", strerror(-result));
 		return -1;
 	}
-	if (take_pid_file(error, room) || trial_run(error, room) || capsules_init(error, room) ||
+	if (take_pid_file(error, room))
+		return -1;
+	park_init();
+	if (trial_run(error, room) || capsules_init(error, room) ||
 	    record_load(&daemon_state.config, error, room) ||
 	    node_up(&daemon_state.config, error, room) ||
 	    arbiter_configure(&daemon_state.config, error, room) ||
@@ -720,7 +723,6 @@ static int serve(void)
 		return 1;
 	}
 	temporary_restore(&daemon_state.config);
-	park_init();
 	lsm_watch();
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);

@@ -44,6 +44,7 @@
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PINNED		".pinned"	/* suffix of a mark: park_retain() has pinned it */
 #define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
+#define LOCKS		".locks"	/* suffix of a mark: it holds a file lock; see LOCK_GATE */
 #define RETAIN_S	30		/* a user can stall the examination */
 #define PATIENCE_MS	20000
 #define LOOK_MS		200
@@ -176,10 +177,30 @@ static bool find_own_ctl(char path[PATH_MAX])
 	return find_ctl("continuumctl", path) || find_ctl("../bin/continuumctl", path);
 }
 
+static void close_gate(void)
+{
+	int fd = open(LOCK_GATE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+	if (fd < 0)
+		log_error(LOCK_GATE ": %s", strerror(errno));
+	close(fd);
+}
+
+static bool has_saved_locks(void)
+{
+	glob_t found = { 0 };
+	bool any = !glob(PARK_DIR "/*" LOCKS, 0, NULL, &found);
+
+	globfree(&found);
+	return any;
+}
+
 void park_init(void)
 {
 	char path[PATH_MAX];
 
+	if (has_saved_locks())
+		close_gate();
 	if (find_own_ctl(path))
 		first_ctl = open(path, O_PATH | O_CLOEXEC);
 }
@@ -490,6 +511,11 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 		error = save_image(device, p, name, &suspended, reason);
 	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
 	saved = !error || error == -EAGAIN;
+	if (saved && shuts_down && reboot_loses_lock(device, p)) {
+		close_gate();
+		mknod(image_path(p->gpid, LOCKS, path), S_IFREG | 0600, 0);
+		sync_images();
+	}
 	if (saved && fits(p->gpid, room, reason) &&
 	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
@@ -499,6 +525,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	unlink(image_path(p->gpid, "", path));
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	unlink(image_path(p->gpid, FILES, path));
+	unlink(image_path(p->gpid, LOCKS, path));
 	sync_images();
 	if (saved)
 		reserve(device, p->gpid, false);
@@ -705,16 +732,20 @@ struct turn {
 	struct turn *user;
 	uint64_t bytes, ms;
 	uint64_t busy_at;	/* when its last attempt found it busy, or 0 */
-	bool due;
+	bool due, locks;
 };
 
-/* A user can make each attempt slow, so the user who has taken the least time comes next. */
+/*
+ * A user can make each attempt slow, so the user who has taken the least time comes next.  Of that
+ * user's processes, those with locks are last: the others would get the locks.
+ */
 static struct turn *next_turn(struct turn *turns, size_t count)
 {
 	struct turn *next = NULL;
 
 	for (struct turn *t = turns; t < turns + count; t++)
-		if (t->due && (!next || t->user->ms < next->user->ms))
+		if (t->due && (!next || t->user->ms < next->user->ms ||
+			       (t->user == next->user && next->locks && !t->locks)))
 			next = t;
 	if (next)
 		next->due = false;
@@ -724,8 +755,12 @@ static struct turn *next_turn(struct turn *turns, size_t count)
 static bool take_turn(int device, struct turn *t, const struct ctm_info *p, uint64_t room)
 {
 	uint64_t began = loop_now_ms();
-	int error = park_one(device, p, room);
+	int error = -EAGAIN;
 
+	if (shuts_down && !t->locks && reboot_loses_lock(device, p))
+		t->locks = t->due = true;
+	else
+		error = park_one(device, p, room);
 	t->busy_at = error == -EBUSY ? loop_now_ms() : 0;
 	t->user->ms += loop_now_ms() - began;
 	t->user->bytes += saved_bytes(p->gpid);
@@ -939,8 +974,8 @@ static __u64 gpid_of(const struct config *config, const struct dirent *image)
 	return CTM_GPID_NODE(number) ? number : CTM_GPID(node_id(config), number);
 }
 
-/* Return true if an image is left. */
-static bool restore_each(int device, struct dirent **images, int count, bool last_try)
+/* Restore the processes with @locks, or the others.  Return true if an image is left. */
+static bool restore_each(int device, struct dirent **images, int count, bool locks, bool last_try)
 {
 	char path[PATH_ROOM];
 	bool left = false;
@@ -948,6 +983,8 @@ static bool restore_each(int device, struct dirent **images, int count, bool las
 	for (int i = 0; i < count && !is_orphan(); i++) {
 		__u64 gpid = gpid_of(configuration, images[i]);
 
+		if (locks == !!access(image_path(gpid, LOCKS, path), F_OK))
+			continue;
 		if (park_has_image(configuration, gpid))
 			restore_one(configuration, device, gpid, last_try);
 		if (park_has_image(configuration, gpid)) {
@@ -955,17 +992,18 @@ static bool restore_each(int device, struct dirent **images, int count, bool las
 		} else {
 			temporary_unpark(gpid);
 			unlink(image_path(gpid, FILES, path));
+			unlink(image_path(gpid, LOCKS, path));
 		}
 	}
 	return left;
 }
 
 /* During a boot, a disk can stall, and a mount or an address can come late. */
-static void restore_patiently(int device, struct dirent **images, int count)
+static void restore_patiently(int device, struct dirent **images, int count, bool locks)
 {
 	int tries = RESTORE_TRIES;
 
-	while (restore_each(device, images, count, tries == 1) && --tries && !is_orphan())
+	while (restore_each(device, images, count, locks, tries == 1) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
 }
 
@@ -993,9 +1031,14 @@ void park_restore_all(const struct config *config)
 	for (int i = 0, found = 0; owners && i < count; i++)
 		found += database_find_owner(gpid_of(config, images[i]), &owners[found]);
 	if (owners && (device = start_worker()) >= 0) {
-		restore_patiently(device, images, count);
+		restore_patiently(device, images, count, true);
+		if (!is_orphan())
+			unlink(LOCK_GATE);
+		restore_patiently(device, images, count, false);
 		_exit(0);
 	}
+	if (!park_is_busy())
+		unlink(LOCK_GATE);
 	free(owners);
 	for (int i = 0; i < count; i++)
 		free(images[i]);

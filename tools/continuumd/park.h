@@ -12,7 +12,10 @@
 
 #include "common/config.h"
 
-/* Call this at the start.  It keeps the present continuumctl for the stop. */
+/*
+ * Call this at the start, before any job can run.  It keeps the present continuumctl for the stop,
+ * and keeps other jobs from the file locks of the saved ones.
+ */
 void park_init(void);
 
 /**

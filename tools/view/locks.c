@@ -6,6 +6,9 @@
  * The relay has replaced each lock owner by the pid of the member, or by 0 for a lock of the open
  * file description. The main thread must not block. A member's request therefore waits in a thread
  * of its own, so that the kernel detects deadlocks. Other requests are tried again and again.
+ *
+ * A job that is saved to disk for a reboot holds its locks again once it is restored. No other job
+ * may have them in between, so all requests for a lock wait while LOCK_GATE exists.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,8 +17,11 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "common/config.h"
 #include "server.h"
 
 #define RETRY_FIRST_MS	2
@@ -23,6 +29,7 @@
 #define RANGE_END	INT64_MAX
 #define STACK_SIZE	(64 << 10)
 #define PENDING		1
+#define GATE_MAX_S	(30 * 60)	/* continuumd has failed to remove it */
 
 /**
  * struct wanted - a request to take or release a lock
@@ -33,6 +40,8 @@
  * @owner: the member, or 0 for the open file
  * @range: of a byte-range lock
  * @operation: that of flock(2), or 0 for a byte range
+ * @blocks: it waits if the lock is taken
+ * @had_locks: the job may have had locks on the file before
  * @has_thread: @thread waits for it
  * @thread: that thread
  * @handle: for the thread: the file in the table
@@ -45,7 +54,7 @@ struct wanted {
 	uint64_t unique, file, owner;
 	struct flock range;
 	int operation;
-	bool has_thread;
+	bool blocks, had_locks, has_thread;
 	pthread_t thread;
 	uint64_t handle;
 	atomic_bool interrupted;
@@ -131,14 +140,24 @@ static void start_thread(struct wanted *w)
 	pthread_attr_destroy(&attributes);
 }
 
+static bool is_gate_closed(void)
+{
+	struct stat gate;
+
+	return !stat(LOCK_GATE, &gate) && labs(time(NULL) - gate.st_mtime) < GATE_MAX_S;
+}
+
 static void lock_or_wait(struct wanted *w, bool wait)
 {
-	long result = try_lock(w, false);
+	bool releases = w->operation ? w->operation == LOCK_UN : w->range.l_type == F_UNLCK;
+	bool gated = !releases && is_gate_closed();
+	bool had_locks = !file_of(w->file) || file_of(w->file)->node->locked;
+	long result = gated ? -EAGAIN : try_lock(w, false);
 	struct wanted **at = &waiting;
 
 	next_retry = 0;			/* this may have released what another member waits for */
 	interval_ms = RETRY_FIRST_MS;
-	if (result != -EAGAIN || !wait) {
+	if (!gated && (result != -EAGAIN || !wait)) {
 		reply_result(w->req, result);
 		return;
 	}
@@ -147,7 +166,9 @@ static void lock_or_wait(struct wanted *w, bool wait)
 	*at = must_alloc(sizeof(*w));
 	**at = *w;
 	(*at)->unique = server.unique;
-	if (w->owner)
+	(*at)->blocks = wait;
+	(*at)->had_locks = had_locks;
+	if (w->owner && !gated)
 		start_thread(*at);
 }
 
@@ -162,23 +183,58 @@ static void end_wait(struct wanted **at, long result)
 	free(w);
 }
 
+/* The thread has got a lock because its holder is saved. The reboot would count it as lost. */
+static void give_back(struct wanted *w)
+{
+	struct flock range = w->range;
+
+	range.l_type = F_UNLCK;
+	if (w->had_locks || lock_range(w->handle, w->owner, &range, 0))
+		return;
+	pthread_join(w->thread, NULL);
+	w->has_thread = false;
+}
+
+/* Return the answer to @w, or PENDING. */
+static long answer_to(struct wanted *w, bool due)
+{
+	long result;
+
+	if (w->has_thread) {
+		result = w->result;
+		if (result || !is_gate_closed())
+			return result;
+		give_back(w);
+		return PENDING;
+	}
+	if (w->interrupted)
+		return -EINTR;
+	if (!due || is_gate_closed())
+		return PENDING;
+	result = try_lock(w, false);
+	if (result != -EAGAIN || !w->blocks)
+		return result;
+	if (w->owner)
+		start_thread(w);
+	return PENDING;
+}
+
 int locks_retry(void)
 {
 	uint64_t now = now_ms();
 	bool due = now >= next_retry, polling = false;
 
 	for (struct wanted **at = &waiting, *w; (w = *at); ) {
-		long result = w->has_thread ? w->result : w->interrupted ? -EINTR :
-			      due ? try_lock(w, false) : PENDING;
+		long result = answer_to(w, due);
 
-		if (result != PENDING && (w->has_thread || result != -EAGAIN)) {
+		if (result != PENDING) {
 			end_wait(at, result);
 			continue;
 		}
 		/* The signal may come before the thread waits, so repeat it. */
-		if (w->has_thread && w->interrupted)
+		if (w->has_thread && w->interrupted && w->result == PENDING)
 			pthread_kill(w->thread, SIGUSR1);
-		polling |= !w->has_thread || w->interrupted;
+		polling |= !w->has_thread || w->interrupted || w->result != PENDING;
 		at = &w->next;
 	}
 	if (due) {
@@ -190,7 +246,10 @@ int locks_retry(void)
 
 bool locks_waiting(void)
 {
-	return waiting;
+	for (struct wanted *w = waiting; w; w = w->next)
+		if (w->has_thread)
+			return true;
+	return waiting && !is_gate_closed();
 }
 
 void locks_interrupt(uint64_t unique)

@@ -269,6 +269,34 @@ test_reboot_late_lock() {
 		has_lines "$DIR/db" '1 2' && GPID=$waiter home_status 7
 }
 
+# increments HOW FILE STEP OPTION...: a job adds 1 to $DIR/FILE under a lock. It waits for STEP
+# between its read and its write.
+increments() {
+	GPID=$(as n1 "$ctl" run -d "${@:4}" -- perl -e 'use Fcntl; ($step, $how, $file, $inside) = @ARGV;
+		$| = 1; open L, ">>$file.lock"; print "ready\n"; $range = pack "ssx4qqix4", F_WRLCK, 0, 0, 0, 0;
+		if ($how eq "try") { sleep 1 until flock L, 6 }
+		else { ($how eq "flock" ? flock L, 2 : fcntl L, F_SETLKW, $range) or die }
+		open C, $file; $value = <C>; close C; print "locked\n"; sleep 1 until -e "$step.$inside";
+		open C, ">$file"; print C $value + 1, "\n"; close C' "$STEP" "$1" "$DIR/$2" "$3") &&
+		JOBS+=("$GPID") && poll 90 has_logged "$([ "$3" = 1 ] && echo ready || echo locked)"
+}
+
+# The holders are on disk during the reboot. No job that waits may get their locks.
+test_reboot_lock_waiters() {
+	local JOBS=()
+
+	needs_disks || return
+	step_dirs && allow_step 1 && increments flock a 2 --to n2 && increments posix b 2 --pin &&
+		increments flock a 1 --to n2 && increments try a 1 --to n2 &&
+		increments flock a 1 --pin && increments posix b 1 --to n2 && reboots n1 || return
+	GPID=${JOBS[0]} move n3 || return		# it may still be on disk
+	GPID=${JOBS[1]} home_finds "n1 running" || return
+	for GPID in "${JOBS[@]:2}"; do ! has_logged locked || { echo "$GPID has the lock too"; return 1; }; done
+	allow_step 2
+	for GPID in "${JOBS[@]}"; do home_status 0 || return; done
+	has_lines "$DIR/a" 4 && has_lines "$DIR/b" 2
+}
+
 # The job has read one of the inputs that were there before it started.
 test_reboot_whole_tree() {
 	local dir=/tmp/tree.$count
@@ -486,6 +514,7 @@ reboot_tests() {
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
+	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
 	add slow "reboot: a tree in /tmp comes back whole" test_reboot_whole_tree
 	add slow "reboot: the tree around a job's directory comes back" test_reboot_tree_above
 	add slow "reboot: a listing in /tmp is right, or fails" test_reboot_listing
