@@ -122,12 +122,15 @@ static int read_record(void)
 	return 0;
 }
 
+/* A named pipe that is made again often gets its old inode number. */
 static uint64_t identify_pipe(void)
 {
-	struct stat st;
+	struct statx st;
 
-	return !input.relays || fstat(STDIN_FILENO, &st) ? 0 :
-	       read_boot_id() + ((uint64_t)st.st_dev << 32) + st.st_ino;
+	if (!input.relays || statx(STDIN_FILENO, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &st))
+		return 0;
+	return read_boot_id() + st.stx_ino +
+	       (st.stx_mask & STATX_BTIME ? (uint64_t)st.stx_btime.tv_nsec << 32 : 0);
 }
 
 static bool is_named_pipe(void)
