@@ -21,7 +21,11 @@
 /* A user who can list a directory can keep it locked, with a buffer on a FUSE mount. */
 #define UNLISTED_MODE		0711
 #define PARKING_LOCK		"/run/continuum/parking"	/* held while jobs are saved to disk */
-/* Exists while a job that holds a file lock is saved to disk.  View servers grant no lock then. */
+/*
+ * Exists while a job that holds a file lock is saved to disk.  It lists inode numbers of 64 bits,
+ * where 0 stands for all, and view servers grant no lock on those files.  Its time is that of
+ * CLOCK_BOOTTIME.
+ */
 #define LOCK_GATE		"/run/continuum/lock-gate"
 #define STATE_DIR		"/var/lib/continuum"	/* holds the module's sequence numbers */
 #define CONFIG_EVERYONE		UINT32_MAX

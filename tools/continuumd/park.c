@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -64,6 +65,7 @@
 
 static const struct config *configuration;
 static pid_t worker, daemon_pid;
+static pid_t restorer;		/* the worker, if it restores */
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t parking_since;
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
@@ -76,8 +78,11 @@ bool park_is_busy(void)
 
 void park_reaped(pid_t pid)
 {
-	if (pid == worker)
-		worker = 0;
+	if (pid != worker)
+		return;
+	if (pid == restorer)
+		unlink(LOCK_GATE);	/* it may have been killed */
+	worker = restorer = 0;
 }
 
 static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
@@ -177,11 +182,15 @@ static bool find_own_ctl(char path[PATH_MAX])
 	return find_ctl("continuumctl", path) || find_ctl("../bin/continuumctl", path);
 }
 
-static void close_gate(void)
+/* Add @inode to LOCK_GATE. */
+static void close_gate(uint64_t inode)
 {
-	int fd = open(LOCK_GATE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	int fd = open(LOCK_GATE, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+	struct timespec now;
 
-	if (fd < 0)
+	clock_gettime(CLOCK_BOOTTIME, &now);
+	if (fd < 0 || fchmod(fd, 0644) || write_full(fd, &inode, sizeof(inode)) ||
+	    futimens(fd, (struct timespec[]){ now, now }))
 		log_error(LOCK_GATE ": %s", strerror(errno));
 	close(fd);
 }
@@ -199,8 +208,9 @@ void park_init(void)
 {
 	char path[PATH_MAX];
 
+	/* Inode numbers may have changed, and no other job has kept a lock through the reboot. */
 	if (has_saved_locks())
-		close_gate();
+		close_gate(0);
 	if (find_own_ctl(path))
 		first_ctl = open(path, O_PATH | O_CLOEXEC);
 }
@@ -496,6 +506,27 @@ static void release_retained(int device, const struct ctm_info *p)
 		send_away(device, p->gpid);
 }
 
+static int write_inode(void *path)
+{
+	struct stat st;
+
+	return stat(path, &st) ? -errno : write_full(store, &st.st_ino, sizeof(st.st_ino));
+}
+
+/* Other files stay open to locks, or a job that stays away could not end its transaction. */
+static void gate_file(const struct ctm_info *p, const char *path)
+{
+	uint64_t inode = 0;
+
+	store = memfd_create("inode", MFD_CLOEXEC);
+	if (temporary_as_owner(owner_of(p->gpid), store, write_inode, (void *)path) ||
+	    pread(store, &inode, sizeof(inode), 0) != sizeof(inode))
+		inode = 0;
+	close(store);
+	store = -1;
+	close_gate(inode);
+}
+
 /* Return 0, -EBUSY as save_image() does, or -EIO. */
 static int park_one(int device, const struct ctm_info *p, uint64_t room)
 {
@@ -512,7 +543,8 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
 	saved = !error || error == -EAGAIN;
 	if (saved && shuts_down && reboot_loses_lock(device, p)) {
-		close_gate();
+		if (!reboot_each_lock(device, p, gate_file))
+			close_gate(0);
 		mknod(image_path(p->gpid, LOCKS, path), S_IFREG | 0600, 0);
 		sync_images();
 	}
@@ -525,7 +557,8 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	unlink(image_path(p->gpid, "", path));
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	unlink(image_path(p->gpid, FILES, path));
-	unlink(image_path(p->gpid, LOCKS, path));
+	if (!unlink(image_path(p->gpid, LOCKS, path)) && !has_saved_locks())
+		unlink(LOCK_GATE);
 	sync_images();
 	if (saved)
 		reserve(device, p->gpid, false);
@@ -1037,6 +1070,8 @@ void park_restore_all(const struct config *config)
 		restore_patiently(device, images, count, false);
 		_exit(0);
 	}
+	if (owners && worker > 0)
+		restorer = worker;
 	if (!park_is_busy())
 		unlink(LOCK_GATE);
 	free(owners);

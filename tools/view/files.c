@@ -891,8 +891,10 @@ bool adopt_open(struct node *node, struct fuse_file_info *info)
 	    node_fd(node) < 0)
 		return false;
 	last = adopting.handle;
-	if (adopting.state & CTM_HOMEFS_LOCKED)
+	if (adopting.state & CTM_HOMEFS_LOCKED) {
 		node_set_locked(node, true);
+		node->granted = true;
+	}
 	enter_handle(node, adopting.handle, adopting.state, info, true);
 	return true;
 }

@@ -8,13 +8,14 @@
  * of its own, so that the kernel detects deadlocks. Other requests are tried again and again.
  *
  * A job that is saved to disk for a reboot holds its locks again once it is restored. No other job
- * may have them in between, so all requests for a lock wait while LOCK_GATE exists.
+ * may have them in between, so requests wait while LOCK_GATE lists their file.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -41,7 +42,6 @@
  * @range: of a byte-range lock
  * @operation: that of flock(2), or 0 for a byte range
  * @blocks: it waits if the lock is taken
- * @had_locks: the job may have had locks on the file before
  * @has_thread: @thread waits for it
  * @thread: that thread
  * @handle: for the thread: the file in the table
@@ -54,7 +54,7 @@ struct wanted {
 	uint64_t unique, file, owner;
 	struct flock range;
 	int operation;
-	bool blocks, had_locks, has_thread;
+	bool blocks, has_thread;
 	pthread_t thread;
 	uint64_t handle;
 	atomic_bool interrupted;
@@ -140,25 +140,49 @@ static void start_thread(struct wanted *w)
 	pthread_attr_destroy(&attributes);
 }
 
-static bool is_gate_closed(void)
+static bool is_gated(const struct wanted *w)
 {
-	struct stat gate;
+	const struct file *file = file_of(w->file);
+	FILE *gate = file ? fopen(LOCK_GATE, "re") : NULL;
+	struct timespec now;
+	bool listed = false;
+	uint64_t inode;
+	struct stat st;
 
-	return !stat(LOCK_GATE, &gate) && labs(time(NULL) - gate.st_mtime) < GATE_MAX_S;
+	if (!gate)
+		return false;
+	clock_gettime(CLOCK_BOOTTIME, &now);
+	if (!fstat(fileno(gate), &st) && now.tv_sec - st.st_mtime < GATE_MAX_S)
+		while (!listed && fread(&inode, sizeof(inode), 1, gate))
+			listed = !inode || inode == file->node->by_ino.key;
+	fclose(gate);
+	return listed;
+}
+
+static bool releases(const struct wanted *w)
+{
+	return w->operation ? w->operation == LOCK_UN : w->range.l_type == F_UNLCK;
+}
+
+static void reply_lock(const struct wanted *w, long result)
+{
+	struct file *file = file_of(w->file);
+
+	if (!result && file && w->owner && (!releases(w) || (!w->range.l_start && !w->range.l_len)))
+		file->node->granted = !releases(w);
+	reply_result(w->req, result);
 }
 
 static void lock_or_wait(struct wanted *w, bool wait)
 {
-	bool releases = w->operation ? w->operation == LOCK_UN : w->range.l_type == F_UNLCK;
-	bool gated = !releases && is_gate_closed();
-	bool had_locks = !file_of(w->file) || file_of(w->file)->node->locked;
+	bool gated = !releases(w) && is_gated(w);
 	long result = gated ? -EAGAIN : try_lock(w, false);
 	struct wanted **at = &waiting;
 
 	next_retry = 0;			/* this may have released what another member waits for */
 	interval_ms = RETRY_FIRST_MS;
 	if (!gated && (result != -EAGAIN || !wait)) {
-		reply_result(w->req, result);
+		reply_lock(w, result);
 		return;
 	}
 	while (*at)
@@ -167,7 +191,6 @@ static void lock_or_wait(struct wanted *w, bool wait)
 	**at = *w;
 	(*at)->unique = server.unique;
 	(*at)->blocks = wait;
-	(*at)->had_locks = had_locks;
 	if (w->owner && !gated)
 		start_thread(*at);
 }
@@ -179,7 +202,7 @@ static void end_wait(struct wanted **at, long result)
 	*at = w->next;
 	if (w->has_thread)
 		pthread_join(w->thread, NULL);
-	reply_result(w->req, result);
+	reply_lock(w, result);
 	free(w);
 }
 
@@ -189,7 +212,7 @@ static void give_back(struct wanted *w)
 	struct flock range = w->range;
 
 	range.l_type = F_UNLCK;
-	if (w->had_locks || lock_range(w->handle, w->owner, &range, 0))
+	if (file_of(w->file)->node->granted || lock_range(w->handle, w->owner, &range, 0))
 		return;
 	pthread_join(w->thread, NULL);
 	w->has_thread = false;
@@ -202,14 +225,14 @@ static long answer_to(struct wanted *w, bool due)
 
 	if (w->has_thread) {
 		result = w->result;
-		if (result || !is_gate_closed())
+		if (result || !is_gated(w))
 			return result;
 		give_back(w);
 		return PENDING;
 	}
 	if (w->interrupted)
 		return -EINTR;
-	if (!due || is_gate_closed())
+	if (!due || is_gated(w))
 		return PENDING;
 	result = try_lock(w, false);
 	if (result != -EAGAIN || !w->blocks)
@@ -247,9 +270,9 @@ int locks_retry(void)
 bool locks_waiting(void)
 {
 	for (struct wanted *w = waiting; w; w = w->next)
-		if (w->has_thread)
+		if (w->has_thread || !is_gated(w))
 			return true;
-	return waiting && !is_gate_closed();
+	return false;
 }
 
 void locks_interrupt(uint64_t unique)
@@ -298,8 +321,8 @@ static void do_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	struct flock all = { .l_type = F_UNLCK };
 
 	(void)id;
-	if (file && info->lock_owner)
-		lock_range(file->record.handle, info->lock_owner, &all, 0);
+	if (file && info->lock_owner && !lock_range(file->record.handle, info->lock_owner, &all, 0))
+		file->node->granted = false;
 	next_retry = 0;
 	reply_result(req, 0);
 }

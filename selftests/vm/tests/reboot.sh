@@ -275,7 +275,7 @@ increments() {
 	GPID=$(as n1 "$ctl" run -d "${@:4}" -- perl -e 'use Fcntl; ($step, $how, $file, $inside) = @ARGV;
 		$| = 1; open L, ">>$file.lock"; print "ready\n"; $range = pack "ssx4qqix4", F_WRLCK, 0, 0, 0, 0;
 		if ($how eq "try") { sleep 1 until flock L, 6 }
-		else { ($how eq "flock" ? flock L, 2 : fcntl L, F_SETLKW, $range) or die }
+		else { $how eq "posix" && fcntl L, F_SETLK, $range; ($how eq "flock" ? flock L, 2 : fcntl L, F_SETLKW, $range) or die }
 		open C, $file; $value = <C>; close C; print "locked\n"; sleep 1 until -e "$step.$inside";
 		open C, ">$file"; print C $value + 1, "\n"; close C' "$STEP" "$1" "$DIR/$2" "$3") &&
 		JOBS+=("$GPID") && poll 90 has_logged "$([ "$3" = 1 ] && echo ready || echo locked)"
@@ -288,7 +288,12 @@ test_reboot_lock_waiters() {
 	needs_disks || return
 	step_dirs && allow_step 1 && increments flock a 2 --to n2 && increments posix b 2 --pin &&
 		increments flock a 1 --to n2 && increments try a 1 --to n2 &&
-		increments flock a 1 --pin && increments posix b 1 --to n2 && reboots n1 || return
+		increments flock a 1 --pin && increments posix b 1 --to n2 || return
+	# Locks on other files must stay available, so that transactions can end.
+	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && touch /run/nologin && kill "$p" &&
+		while [ -e "/proc/$p" ]; do sleep 0.1; done
+		[ "$(od -An -w8 -tu8 /run/continuum/lock-gate | sort -nu | xargs)" = \
+		  "$(stat -c %i "$0"/*.lock | sort -n | xargs)" ]' "$DIR" && reboots n1 || return
 	GPID=${JOBS[0]} move n3 || return		# it may still be on disk
 	GPID=${JOBS[1]} home_finds "n1 running" || return
 	for GPID in "${JOBS[@]:2}"; do ! has_logged locked || { echo "$GPID has the lock too"; return 1; }; done
