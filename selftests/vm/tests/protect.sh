@@ -163,7 +163,8 @@ test_protect_foreground() {
 	[ $? = 125 ] || { cat "$work/reads"; return 1; }
 	wait $typed
 	[ $? = 7 ] && [ "$(tr -d '\r' <"$work/typed" | xargs)" = '1 2 3' ] &&
-		becomes 30 '1 2 3' xargs -a "$work/piped" || { cat "$work/typed"; return 1; }
+		grep -q '^continuumctl: the job writes to a pipe' "$work/piped" &&
+		becomes 30 '1 2 3' sh -c 'sed 1d "$0" | xargs' "$work/piped" || { cat "$work/typed"; return 1; }
 }
 
 # Three more jobs lose their host: one has a socket, one shares its output with a shell, and one
