@@ -130,7 +130,8 @@ jammed_in_dump() {
 # saves_without_server MODE [CONDITION]: root's checkpoint sends the server nothing to hold.
 saves_without_server() {
 	start borrower "$1" "$fuse/file" && poll 30 "${2:-true}" &&
-		LIMIT=$((30 * SLOW)) USER=root keep && put_down && ! grep holds "$(here "$server")"
+		LIMIT=$((30 * SLOW)) ctl n1 checkpoint "$GPID" "$SHARED/image.$count" && put_down &&
+		! grep holds "$(here "$server")"
 }
 
 pauses() { on n1 grep -q '^34 ' "/proc/$(field pid)/syscall"; }
