@@ -34,7 +34,8 @@ common := call claim config deputy deputy_signals deputy_threads deputy_waker de
 
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view database record \
-	      park calls lsm trial helper disk protect arbiter rehome adopt orphans temporary
+	      park calls lsm trial helper disk protect arbiter rehome adopt orphans temporary \
+	      lock_guard
 
 commands := batch batch_input blocklist blocks check checkpoint drain events image_info logs \
 	    mapreduce metrics metrics_text migrate node peers process ps ps_tree report report_data \
@@ -232,6 +233,7 @@ install: all
 	install -D -m 644 $(here)data/batch/continuum-batch@.service $(DESTDIR)$(PREFIX)/lib/systemd/user/continuum-batch@.service
 ifneq ($(UNITDIR),)
 	install -D -m 644 $(here)data/continuumd.service $(DESTDIR)$(UNITDIR)/continuumd.service
+	install -D -m 644 $(here)data/continuum-locks.service $(DESTDIR)$(UNITDIR)/continuum-locks.service
 	install -D -m 644 $(here)data/metrics/continuum-metrics.service $(DESTDIR)$(UNITDIR)/continuum-metrics.service
 	install -D -m 644 $(here)data/metrics/continuum-metrics.timer $(DESTDIR)$(UNITDIR)/continuum-metrics.timer
 	install -D -m 644 $(here)data/system/udev.rules $(DESTDIR)/lib/udev/rules.d/60-continuum.rules

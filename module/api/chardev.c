@@ -44,6 +44,7 @@
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
+#include "remote/lock_take.h"
 #include "remote/nfs.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
@@ -119,6 +120,7 @@ union arg {
 	struct ctm_land_usage land_usage;
 	struct ctm_land_timer land_timer;
 	struct ctm_land_name land_name;
+	struct ctm_take_lock take_lock;
 	struct ctm_land_socket land_socket;
 	struct ctm_land_epoll land_epoll;
 	struct ctm_event event;
@@ -389,6 +391,13 @@ static int call_land_name(struct ctm_file *cf, void *arg)
 	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_name(cf->dst, arg) : -EINVAL;
 }
 
+static int call_take_lock(struct ctm_file *cf, void *arg)
+{
+	if (get_role(cf) == ROLE_RESTORE)
+		return ctm_mig_dst_lock(cf->dst, arg);
+	return capable(CAP_SYS_ADMIN) ? ctm_lock_take_from_file(arg) : -EPERM;
+}
+
 static int call_land_socket(struct ctm_file *cf, void *arg)
 {
 	return get_role(cf) == ROLE_RESTORE ? ctm_sock_complete(arg) : -EINVAL;
@@ -638,6 +647,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name),
 	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket),
 	CALL(CTM_IOC_LAND_EPOLL, ctm_land_epoll, pad,		call_land_epoll),
+	CALL(CTM_IOC_TAKE_LOCK,	ctm_take_lock,	len,		call_take_lock),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),
 	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell),
 	CALL(CTM_IOC_ARBITER,	ctm_arbiter,	incident,	call_arbiter),

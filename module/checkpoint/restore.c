@@ -778,6 +778,7 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 		r->p->protection = old->protection;
 		r->p->take_nr = old->take_nr;
 		r->p->offered = old->offered;
+		r->p->lock_guard = READ_ONCE(old->lock_guard);
 	}
 	memcpy(r->p->comm, s->comm, sizeof(r->p->comm));
 	spin_unlock(&r->p->lock);

@@ -14,25 +14,8 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/deputy.h"
+#include "remote/file.h"
 #include "remote/homefs.h"
-
-/* The process's POSIX locks may have another owner by now, so look at the open file. */
-static bool has_lock(struct file *f)
-{
-	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
-	struct file_lock_core *l;
-	bool found = false;
-
-	if (!ctx)
-		return false;
-	spin_lock(&ctx->flc_lock);
-	list_for_each_entry(l, &ctx->flc_posix, flc_list)
-		found |= l->flc_file == f;
-	list_for_each_entry(l, &ctx->flc_flock, flc_list)
-		found |= l->flc_file == f;
-	spin_unlock(&ctx->flc_lock);
-	return found;
-}
 
 /* Debian 12 has /tmp on the disk, and empties it at boot, except for what is mounted in it. */
 static bool is_temporary(const struct file *f, const char *path)
@@ -89,8 +72,9 @@ static bool is_saved_removed(const struct ctm_explain_ctx *x, struct file *f)
 	bool own = __kuid_val(inode->i_uid) == READ_ONCE(x->p->uid);
 	int readers, writers;
 
-	if (!S_ISREG(inode->i_mode) || !ctm_is_removed(file_user_path(f)) || has_lock(f) ||
-	    inode->i_mode & (S_ISUID | S_ISGID) || x->kept >= CTM_KEPT_FILES ||
+	if (!S_ISREG(inode->i_mode) || !ctm_is_removed(file_user_path(f)) ||
+	    ctm_file_has_lock(f) || inode->i_mode & (S_ISUID | S_ISGID) ||
+	    x->kept >= CTM_KEPT_FILES ||
 	    x->removed_bytes + i_size_read(inode) > CTM_REMOVED_BYTES ||
 	    !(f->f_mode & FMODE_READ || (own && inode->i_mode & 0400)))
 		return false;
@@ -112,7 +96,7 @@ static const char *why_lost(struct file *f, const char *path)
 		return "a terminal or device";
 	if (!(S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) || magic == ANON_INODE_FS_MAGIC)
 		return "an object that is shared with a program outside";
-	if (has_lock(f))
+	if (ctm_file_has_lock(f))
 		return "a lock";
 	if (!inode->i_nlink || d_unlinked(f->f_path.dentry))
 		return "a removed file that is shared, locked or too large to save";

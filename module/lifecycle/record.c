@@ -418,10 +418,12 @@ static int act_on_process(const struct ctm_home *arg)
 		err = -ESRCH;
 	else if (arg->op == CTM_HOME_PARK)
 		err = park(p);
-	else if (ctm_process_is_parked(p))
-		ctm_exit_lost(p);
-	else
+	else if (!ctm_process_is_parked(p))
 		err = -EINVAL;
+	else if (arg->op == CTM_HOME_GUARD)
+		WRITE_ONCE(p->lock_guard, arg->count);
+	else
+		ctm_exit_lost(p);
 	ctm_process_put(p);
 	return err;
 }
@@ -440,7 +442,7 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 		return ctm_rehome_seek(arg);
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
-	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP)
+	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD)
 		return act_on_process(arg);
 	if (READ_ONCE(recorder) != file)
 		return -EINVAL;

@@ -65,6 +65,8 @@ int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg);
  * Return: 0 or a negative errno.
  */
 int ctm_mig_dst_name(struct ctm_mig_dst *l, const struct ctm_land_name *arg);
+/* Handle CTM_IOC_TAKE_LOCK for a restorer. */
+int ctm_mig_dst_lock(struct ctm_mig_dst *l, const struct ctm_take_lock *arg);
 /* CTM_IOC_LAND_CGROUP */
 int ctm_mig_dst_cgroup(struct ctm_mig_dst *l, const struct ctm_land_cgroup *arg);
 int ctm_mig_dst_fail(struct ctm_mig_dst *l, struct ctm_land_fail *arg);

@@ -27,6 +27,7 @@
 #include "process/usage.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/lock_take.h"
 #include "remote/nfs.h"
 #include "signal/deliver.h"
 
@@ -798,6 +799,11 @@ int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg)
 int ctm_mig_dst_name(struct ctm_mig_dst *l, const struct ctm_land_name *arg)
 {
 	return arg->pad ? -EINVAL : ctm_bound_names_add(&l->names, arg->fd);
+}
+
+int ctm_mig_dst_lock(struct ctm_mig_dst *l, const struct ctm_take_lock *arg)
+{
+	return ctm_lock_take_from_guard(arg, READ_ONCE(l->p->lock_guard));
 }
 
 int ctm_mig_dst_cgroup(struct ctm_mig_dst *l, const struct ctm_land_cgroup *arg)

@@ -216,6 +216,7 @@ struct ctm_process {
 	u64 take_nr;			/* its last TAKE; take_lock in fork/home.c */
 	u64 offered;			/* the child in the answer to that TAKE, or 0 */
 
+	pid_t lock_guard;		/* see CTM_HOME_GUARD; no lock */
 	struct ctm_recall recall;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */
 	bool made_queue;		/* at home: it has called mq_open(O_CREAT); no lock */

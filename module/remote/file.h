@@ -123,6 +123,8 @@ bool ctm_rfiles_delivered(struct ctm_process *p, unsigned int timeout_ms);
  * Return: 0 or -ENOMEM.
  */
 int ctm_rfile_locker(struct ctm_process *p, u32 pid, struct pid *tgid);
+/* Was a lock set through @f, whoever owns it by now? */
+bool ctm_file_has_lock(struct file *f);
 /* Describe a lock for an image. @fd is copied. */
 struct ctm_rec_lock ctm_lock_record(const struct file_lock_core *l, u32 fd);
 /**

@@ -67,6 +67,23 @@ static bool has_lock(struct file_lock_context *ctx, const void *owner)
 	return false;
 }
 
+bool ctm_file_has_lock(struct file *f)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_core *l;
+	bool found = false;
+
+	if (!ctx)
+		return false;
+	spin_lock(&ctx->flc_lock);
+	list_for_each_entry(l, &ctx->flc_posix, flc_list)
+		found |= l->flc_file == f;
+	list_for_each_entry(l, &ctx->flc_flock, flc_list)
+		found |= l->flc_file == f;
+	spin_unlock(&ctx->flc_lock);
+	return found;
+}
+
 /**
  * struct transfer - a change of owner for POSIX locks
  * @from: the present owner

@@ -20,13 +20,8 @@
 #define LOG_DIR			"/var/log/continuum"
 /* A user who can list a directory can keep it locked, with a buffer on a FUSE mount. */
 #define UNLISTED_MODE		0711
-#define PARKING_LOCK		"/run/continuum/parking"	/* held while jobs are saved to disk */
-/*
- * Exists while a job that holds a file lock is saved to disk.  It lists inode numbers of 64 bits,
- * where 0 stands for all, and view servers grant no lock on those files.  Its time is that of
- * CLOCK_BOOTTIME.
- */
-#define LOCK_GATE		"/run/continuum/lock-gate"
+#define RUN_DIR			"/run/continuum"
+#define PARKING_LOCK		RUN_DIR "/parking"	/* held while jobs are saved to disk */
 #define STATE_DIR		"/var/lib/continuum"	/* holds the module's sequence numbers */
 #define CONFIG_EVERYONE		UINT32_MAX
 #define CONFIG_PORT		7117

@@ -58,12 +58,6 @@ bool reboot_loses_lock(int device, const struct ctm_info *p)
 	return count && count != -1;
 }
 
-bool reboot_each_lock(int device, const struct ctm_info *p,
-		      void (*each)(const struct ctm_info *p, const char *path))
-{
-	return read_findings(device, p, "reboot: a lock: ", each) >= 0;
-}
-
 bool reboot_can_save(int device, const struct ctm_info *p)
 {
 	return !read_findings(device, p, "unsaved: ", NULL);

@@ -25,10 +25,6 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 /* Is a lock among those losses? */
 bool reboot_loses_lock(int device, const struct ctm_info *p);
 
-/* Call @each with the path of each such lock. Return false if there may be more. */
-bool reboot_each_lock(int device, const struct ctm_info *p,
-		      void (*each)(const struct ctm_info *p, const char *path));
-
 /* Is a checkpoint possible of a process that runs here and could migrate? */
 bool reboot_can_save(int device, const struct ctm_info *p);
 

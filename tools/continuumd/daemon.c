@@ -46,7 +46,6 @@
 #include "trial.h"
 #include "view.h"
 
-#define RUN_DIR		"/run/continuum"
 #define PID_FILE	RUN_DIR "/continuumd.pid"
 #define STOP_MS		3000	/* time for the standby keepers to exit */
 #define DRAIN_LOOK_MS	200
@@ -80,12 +79,13 @@ static struct {
 } daemon_state = { .config_path = CONFIG_FILE, .pid_file = -1 };
 
 static const char usage[] =
-	"usage: continuumd [--config FILE] [--daemon]\n"
+	"usage: continuumd [--config FILE] [--daemon | --hold-locks]\n"
 	"\n"
 	"The daemon of a Continuum node.  It must be started as root, with the module loaded.\n"
 	"\n"
 	"  --config FILE   instead of " CONFIG_FILE "\n"
-	"  --daemon        go to the background once the node is up\n";
+	"  --daemon        go to the background once the node is up\n"
+	"  --hold-locks    only take the file locks of saved processes, early in a boot\n";
 
 /* If no keeper is configured, prefer one beside this program, as in a build tree. */
 static void find_keeper(struct config *config)
@@ -723,6 +723,7 @@ static int serve(void)
 		return 1;
 	}
 	temporary_restore(&daemon_state.config);
+	park_guard_locks(&daemon_state.config);
 	lsm_watch();
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
@@ -751,10 +752,11 @@ int main(int argc, char **argv)
 		{ "config", required_argument, NULL, 'c' },
 		{ "daemon", no_argument, NULL, 'd' },
 		{ "deputy", optional_argument, NULL, 'D' },
+		{ "hold-locks", no_argument, NULL, 'L' },
 		{ "help", no_argument, NULL, 'h' },
 		{ 0 }
 	};
-	bool background = false;
+	bool background = false, locks_only = false;
 	char error[512];
 	int option;
 
@@ -765,6 +767,9 @@ int main(int argc, char **argv)
 			break;
 		case 'd':
 			background = true;
+			break;
+		case 'L':
+			locks_only = true;
 			break;
 		case 'D':
 			detach_main(3, optarg);
@@ -788,6 +793,11 @@ int main(int argc, char **argv)
 	}
 	make_unlisted(STATE_DIR);	/* the module reserves sequence numbers there */
 	make_unlisted(RUN_DIR);
+	if (locks_only) {
+		temporary_restore_files();
+		park_guard_locks(&daemon_state.config);
+		return 0;
+	}
 	if (strcmp(daemon_state.config.log_dir, LOG_DIR))	/* it may have other uses */
 		make_directory(daemon_state.config.log_dir);
 	else

@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -33,6 +32,7 @@
 #include "detach.h"
 #include "disk.h"
 #include "lib/continuum.h"
+#include "lock_guard.h"
 #include "log.h"
 #include "loop.h"
 #include "node.h"
@@ -45,9 +45,10 @@
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PINNED		".pinned"	/* suffix of a mark: park_retain() has pinned it */
 #define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
-#define LOCKS		".locks"	/* suffix of a mark: it holds a file lock; see LOCK_GATE */
+#define LOCKS		".locks"	/* suffix: its file locks; see lock_guard.h */
 #define RETAIN_S	30		/* a user can stall the examination */
 #define PATIENCE_MS	20000
+#define GUARDS_MS	10000		/* for all guards to take their locks */
 #define LOOK_MS		200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
@@ -65,7 +66,6 @@
 
 static const struct config *configuration;
 static pid_t worker, daemon_pid;
-static pid_t restorer;		/* the worker, if it restores */
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t parking_since;
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
@@ -78,11 +78,8 @@ bool park_is_busy(void)
 
 void park_reaped(pid_t pid)
 {
-	if (pid != worker)
-		return;
-	if (pid == restorer)
-		unlink(LOCK_GATE);	/* it may have been killed */
-	worker = restorer = 0;
+	if (pid == worker)
+		worker = 0;
 }
 
 static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
@@ -182,35 +179,10 @@ static bool find_own_ctl(char path[PATH_MAX])
 	return find_ctl("continuumctl", path) || find_ctl("../bin/continuumctl", path);
 }
 
-/* Add @inode to LOCK_GATE. */
-static void close_gate(uint64_t inode)
-{
-	int fd = open(LOCK_GATE, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-	struct timespec now;
-
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	if (fd < 0 || fchmod(fd, 0644) || write_full(fd, &inode, sizeof(inode)) ||
-	    futimens(fd, (struct timespec[]){ now, now }))
-		log_error(LOCK_GATE ": %s", strerror(errno));
-	close(fd);
-}
-
-static bool has_saved_locks(void)
-{
-	glob_t found = { 0 };
-	bool any = !glob(PARK_DIR "/*" LOCKS, 0, NULL, &found);
-
-	globfree(&found);
-	return any;
-}
-
 void park_init(void)
 {
 	char path[PATH_MAX];
 
-	/* Inode numbers may have changed, and no other job has kept a lock through the reboot. */
-	if (has_saved_locks())
-		close_gate(0);
 	if (find_own_ctl(path))
 		first_ctl = open(path, O_PATH | O_CLOEXEC);
 }
@@ -311,15 +283,16 @@ static void save_files(int device, const struct ctm_info *p)
 	store = -1;
 }
 
-static void restore_files(__u64 gpid, const char *name)
+static void restore_files(const struct owner *owner)
 {
-	char path[PATH_ROOM];
+	char name[NAME_ROOM], path[PATH_ROOM];
 
-	store = open(image_path(gpid, FILES, path), O_RDONLY | O_CLOEXEC);
-	if (store >= 0 &&
-	    (!owner_of(gpid) || temporary_as_owner(owner_of(gpid), store, copy_in, NULL)))
+	process_name(configuration, owner->gpid, name);
+	store = open(image_path(owner->gpid, FILES, path), O_RDONLY | O_CLOEXEC);
+	if (store >= 0 && temporary_as_owner(owner, store, copy_in, NULL))
 		log_error("process %s: its temporary files cannot be made again", name);
 	close(store);
+	store = -1;
 }
 
 /* ---- at the stop ---- */
@@ -506,25 +479,23 @@ static void release_retained(int device, const struct ctm_info *p)
 		send_away(device, p->gpid);
 }
 
-static int write_inode(void *path)
+/* This fails only if the process was resumed or killed in the last moment. */
+static int end_saved(int device, __u64 gpid)
 {
-	struct stat st;
+	char name[NAME_ROOM], path[PATH_ROOM];
+	bool has_locks = lock_guard_start(image_path(gpid, LOCKS, path), owner_of(gpid));
+	int error;
 
-	return stat(path, &st) ? -errno : write_full(store, &st.st_ino, sizeof(st.st_ino));
-}
-
-/* Other files stay open to locks, or a job that stays away could not end its transaction. */
-static void gate_file(const struct ctm_info *p, const char *path)
-{
-	uint64_t inode = 0;
-
-	store = memfd_create("inode", MFD_CLOEXEC);
-	if (temporary_as_owner(owner_of(p->gpid), store, write_inode, (void *)path) ||
-	    pread(store, &inode, sizeof(inode), 0) != sizeof(inode))
-		inode = 0;
-	close(store);
-	store = -1;
-	close_gate(inode);
+	if (has_locks)
+		sync_images();
+	error = record_act(device, CTM_HOME_PARK, gpid);
+	if (error && has_locks) {
+		log_error("process %s was resumed without its locks, and is killed",
+			  continuum_gpid_print(gpid, name));
+		continuum_destroy(device, gpid, NULL);
+		lock_guard_end(path);
+	}
+	return error;
 }
 
 /* Return 0, -EBUSY as save_image() does, or -EIO. */
@@ -542,14 +513,8 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 		error = save_image(device, p, name, &suspended, reason);
 	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
 	saved = !error || error == -EAGAIN;
-	if (saved && shuts_down && reboot_loses_lock(device, p)) {
-		if (!reboot_each_lock(device, p, gate_file))
-			close_gate(0);
-		mknod(image_path(p->gpid, LOCKS, path), S_IFREG | 0600, 0);
-		sync_images();
-	}
-	if (saved && fits(p->gpid, room, reason) &&
-	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
+	if (saved && fits(p->gpid, room, reason) && reserve(device, p->gpid, true) &&
+	    !end_saved(device, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return 0;
 	}
@@ -557,8 +522,6 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	unlink(image_path(p->gpid, "", path));
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	unlink(image_path(p->gpid, FILES, path));
-	if (!unlink(image_path(p->gpid, LOCKS, path)) && !has_saved_locks())
-		unlink(LOCK_GATE);
 	sync_images();
 	if (saved)
 		reserve(device, p->gpid, false);
@@ -765,20 +728,16 @@ struct turn {
 	struct turn *user;
 	uint64_t bytes, ms;
 	uint64_t busy_at;	/* when its last attempt found it busy, or 0 */
-	bool due, locks;
+	bool due;
 };
 
-/*
- * A user can make each attempt slow, so the user who has taken the least time comes next.  Of that
- * user's processes, those with locks are last: the others would get the locks.
- */
+/* A user can make each attempt slow, so the user who has taken the least time comes next. */
 static struct turn *next_turn(struct turn *turns, size_t count)
 {
 	struct turn *next = NULL;
 
 	for (struct turn *t = turns; t < turns + count; t++)
-		if (t->due && (!next || t->user->ms < next->user->ms ||
-			       (t->user == next->user && next->locks && !t->locks)))
+		if (t->due && (!next || t->user->ms < next->user->ms))
 			next = t;
 	if (next)
 		next->due = false;
@@ -788,12 +747,8 @@ static struct turn *next_turn(struct turn *turns, size_t count)
 static bool take_turn(int device, struct turn *t, const struct ctm_info *p, uint64_t room)
 {
 	uint64_t began = loop_now_ms();
-	int error = -EAGAIN;
+	int error = park_one(device, p, room);
 
-	if (shuts_down && !t->locks && reboot_loses_lock(device, p))
-		t->locks = t->due = true;
-	else
-		error = park_one(device, p, room);
 	t->busy_at = error == -EBUSY ? loop_now_ms() : 0;
 	t->user->ms += loop_now_ms() - began;
 	t->user->bytes += saved_bytes(p->gpid);
@@ -946,20 +901,78 @@ bool park_all(const struct config *config, bool shutdown)
 
 /* ---- at the start ---- */
 
+void park_guard_locks(const struct config *config)
+{
+	char image[PATH_ROOM], why[LOCK_GUARD_WHY_MAX];
+	int lock = lock_images(LOCK_EX | LOCK_NB);
+	glob_t lists = { 0 };
+	int64_t until;
+
+	configuration = config;
+	glob(PARK_DIR "/*" LOCKS, 0, NULL, &lists);
+	for (size_t i = 0; i < lists.gl_pathc; i++) {
+		const char *list = lists.gl_pathv[i];
+
+		snprintf(image, sizeof(image), "%.*s", (int)(strlen(list) - strlen(LOCKS)), list);
+		/* A worker of an earlier daemon moves the image away while it restores it. */
+		if (!access(image, F_OK))
+			lock_guard_resume(list, restore_files);
+		else if (lock >= 0)
+			lock_guard_end(list);
+	}
+	close(lock);
+	until = monotonic_ms() + GUARDS_MS;
+	for (size_t i = 0; i < lists.gl_pathc; i++)
+		lock_guard_check(lists.gl_pathv[i], until, why);
+	globfree(&lists);
+}
+
 static bool is_parked(int device, __u64 gpid, struct ctm_info *info)
 {
 	return !continuum_info(device, gpid, info) && info->state == CTM_STATE_SUSPENDED &&
 	       !info->pid;
 }
 
+/* Let the restorer have the locks.  Return 0, or an error of lock_guard_check(). */
+static int offer_locks(int device, __u64 gpid, char why[LOCK_GUARD_WHY_MAX])
+{
+	char path[PATH_ROOM];
+	int guard = lock_guard_check(image_path(gpid, LOCKS, path), monotonic_ms() + PATIENCE_MS, why);
+	struct ctm_home arg = { .op = CTM_HOME_GUARD, .gpid = gpid, .count = (__u32)guard };
+
+	return guard > 0 ? rehome_call(device, &arg) : guard;
+}
+
+/* Return 0, -ESTALE with the cause in @why if no attempt can succeed, or another error. */
+static int try_restore(int device, __u64 gpid, const char *image, char why[LOCK_GUARD_WHY_MAX])
+{
+	struct ctm_info info;
+	int error;
+
+	if (!is_parked(device, gpid, &info)) {
+		strcpy(why, "it is not on record as saved");
+		return -ESTALE;
+	}
+	if (owner_of(gpid))
+		restore_files(owner_of(gpid));
+	if (temporary_were_lost(gpid)) {
+		strcpy(why, "the reboot has removed one of its temporary files");
+		return -ESTALE;
+	}
+	error = offer_locks(device, gpid, why);
+	if (error)
+		return error == -EBUSY ? -ESTALE : error;
+	/* The process has not run since, so what its logs have gained is the output of others. */
+	return run_ctl(info.uid, "restore", "-d", image, "--keep-output");
+}
+
 /* If it fails and the image is still in PARK_DIR, the process has not run. */
 static void restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], kept[PATH_ROOM], reason[CTM_REASON_MAX];
-	struct ctm_info info = { 0 };
-	bool parked = is_parked(device, gpid, &info);
-	bool suspended = !unlink(image_path(gpid, SUSPENDED, path));
-	bool whole = !temporary_were_lost(gpid), again;
+	bool suspended = !unlink(image_path(gpid, SUSPENDED, path)), again;
+	char why[LOCK_GUARD_WHY_MAX];
+	struct ctm_info info;
 	int error;
 
 	process_name(config, gpid, name);
@@ -968,10 +981,7 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 		log_error("process %s stays saved in %s: %s", name, path, strerror(errno));
 		return;
 	}
-	if (parked)
-		restore_files(gpid, name);
-	/* The process has not run since, so what its logs have gained is the output of others. */
-	error = parked && whole ? run_ctl(info.uid, "restore", "-d", kept, "--keep-output") : -ESTALE;
+	error = try_restore(device, gpid, kept, why);
 	if (!error) {
 		if (suspended)
 			continuum_suspend(device, gpid, reason);
@@ -980,8 +990,8 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 		return;
 	}
 	/* A restore needs the daemon.  The next one tries again. */
-	again = is_orphan() || (error != -ESTALE && !last_try);
-	if (whole && again && is_parked(device, gpid, &info) && !rename(kept, path)) {
+	again = error != -ESTALE && (is_orphan() || !last_try);
+	if (again && is_parked(device, gpid, &info) && !rename(kept, path)) {
 		if (suspended)
 			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
 		sync_images();
@@ -989,9 +999,8 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 		return;
 	}
 	/* It stays root's: it may have the memory of a member that its user may not trace. */
-	log_error("process %s is not restored%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s", name,
-		  !parked ? ", because it is not on record as saved" :
-		  !whole ? ", because the reboot has removed one of its temporary files" : "", kept);
+	log_error("process %s is not restored%s%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s",
+		  name, why[0] ? ", because " : "", why, kept);
 	record_act(device, CTM_HOME_GIVE_UP, gpid);
 }
 
@@ -1007,8 +1016,8 @@ static __u64 gpid_of(const struct config *config, const struct dirent *image)
 	return CTM_GPID_NODE(number) ? number : CTM_GPID(node_id(config), number);
 }
 
-/* Restore the processes with @locks, or the others.  Return true if an image is left. */
-static bool restore_each(int device, struct dirent **images, int count, bool locks, bool last_try)
+/* Return true if an image is left. */
+static bool restore_each(int device, struct dirent **images, int count, bool last_try)
 {
 	char path[PATH_ROOM];
 	bool left = false;
@@ -1016,8 +1025,6 @@ static bool restore_each(int device, struct dirent **images, int count, bool loc
 	for (int i = 0; i < count && !is_orphan(); i++) {
 		__u64 gpid = gpid_of(configuration, images[i]);
 
-		if (locks == !!access(image_path(gpid, LOCKS, path), F_OK))
-			continue;
 		if (park_has_image(configuration, gpid))
 			restore_one(configuration, device, gpid, last_try);
 		if (park_has_image(configuration, gpid)) {
@@ -1025,18 +1032,18 @@ static bool restore_each(int device, struct dirent **images, int count, bool loc
 		} else {
 			temporary_unpark(gpid);
 			unlink(image_path(gpid, FILES, path));
-			unlink(image_path(gpid, LOCKS, path));
+			lock_guard_end(image_path(gpid, LOCKS, path));
 		}
 	}
 	return left;
 }
 
 /* During a boot, a disk can stall, and a mount or an address can come late. */
-static void restore_patiently(int device, struct dirent **images, int count, bool locks)
+static void restore_patiently(int device, struct dirent **images, int count)
 {
 	int tries = RESTORE_TRIES;
 
-	while (restore_each(device, images, count, locks, tries == 1) && --tries && !is_orphan())
+	while (restore_each(device, images, count, tries == 1) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
 }
 
@@ -1064,16 +1071,9 @@ void park_restore_all(const struct config *config)
 	for (int i = 0, found = 0; owners && i < count; i++)
 		found += database_find_owner(gpid_of(config, images[i]), &owners[found]);
 	if (owners && (device = start_worker()) >= 0) {
-		restore_patiently(device, images, count, true);
-		if (!is_orphan())
-			unlink(LOCK_GATE);
-		restore_patiently(device, images, count, false);
+		restore_patiently(device, images, count);
 		_exit(0);
 	}
-	if (owners && worker > 0)
-		restorer = worker;
-	if (!park_is_busy())
-		unlink(LOCK_GATE);
 	free(owners);
 	for (int i = 0; i < count; i++)
 		free(images[i]);

@@ -12,11 +12,11 @@
 
 #include "common/config.h"
 
-/*
- * Call this at the start, before any job can run.  It keeps the present continuumctl for the stop,
- * and keeps other jobs from the file locks of the saved ones.
- */
+/* Call this at the start.  It keeps the present continuumctl for the stop. */
 void park_init(void);
+
+/* Take the file locks of the saved processes.  This needs neither the module nor the database. */
+void park_guard_locks(const struct config *config);
 
 /**
  * park_all() - start to park this node's own detached processes that still run here

@@ -320,7 +320,7 @@ static int restore_user(const struct owner *owner)
 	return error;
 }
 
-static void restore_users(void)
+void temporary_restore_files(void)
 {
 	DIR *list = opendir(STORE_DIR);
 	static struct store_head store;
@@ -402,7 +402,7 @@ void temporary_restore(const struct config *config)
 
 	daemon_pid = getpid();
 	make_unlisted(STARTED_DIR);
-	restore_users();
+	temporary_restore_files();
 	while (lists && (e = readdir(lists))) {
 		__u64 family = strtoull(e->d_name, &end, 10);
 

@@ -28,6 +28,9 @@ void temporary_save(const struct config *config);
 /* Make them again if the machine has rebooted, before any job can look for them. */
 void temporary_restore(const struct config *config);
 
+/* The part of that which needs no module.  It can be called earlier. */
+void temporary_restore_files(void);
+
 /* Has a reboot removed one of the job's own files? */
 bool temporary_were_lost(__u64 family);
 

@@ -33,11 +33,25 @@ static long lock_set(const struct ctm_rec_lock *l)
 	return ret;
 }
 
+/* A guard holds the locks of a job that continuumd has saved. Without one, this does nothing. */
+static void lock_take_over(struct restore *r, const struct ctm_rec_lock *l)
+{
+	struct ctm_take_lock arg = {
+		.size = sizeof(arg), .fd = l->fd, .from_fd = -1, .kind = l->kind, .write = l->write,
+		.start = l->start, .len = l->len,
+	};
+
+	if (r->land.flags & CTM_LAND_CHECKPOINT)
+		SYS(ioctl, r->dev, CTM_IOC_TAKE_LOCK, &arg);
+}
+
 void locks_finish(struct restore *r)
 {
 	for (const struct lock *l = r->locks; l; l = l->next) {
-		long ret = lock_set(&l->rec);
+		long ret;
 
+		lock_take_over(r, &l->rec);
+		ret = lock_set(&l->rec);
 		if (ret == -EAGAIN || ret == -EACCES)
 			restore_fail(r, EBUSY, "fd %u: somebody else has locked its file", l->rec.fd);
 		restore_must(r, ret, "fd %u: lock", l->rec.fd);

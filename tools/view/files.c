@@ -376,12 +376,16 @@ void files_checked(uint64_t id)
 /* Locks that the job has released must not count as lost. */
 static void note_unlocked(struct node *node)
 {
-	struct ctm_homefs get = { .handle = node->files->record.handle };
+	for (const struct file *file = node->files; node->locked && file; file = file->next) {
+		struct ctm_homefs get = { .handle = file->record.handle };
 
-	if (!node->locked || homefs_call(server.table, CTM_HOMEFS_GET, &get))
-		return;
-	close(get.fd);
-	node_set_locked(node, get.state & CTM_HOMEFS_LOCKED);
+		if (homefs_call(server.table, CTM_HOMEFS_GET, &get))
+			return;
+		close(get.fd);
+		if (get.state & CTM_HOMEFS_HOLDS_LOCK)
+			return;
+	}
+	node_set_locked(node, false);
 }
 
 bool files_poll(void)
@@ -394,7 +398,7 @@ bool files_poll(void)
 		struct stat st;
 		uint16_t flags;
 
-		if (file == node->files && !locks_waiting())
+		if (file == node->files)
 			note_unlocked(node);
 		any |= node->locked;
 		if (cached_file(node) != file)
@@ -891,10 +895,8 @@ bool adopt_open(struct node *node, struct fuse_file_info *info)
 	    node_fd(node) < 0)
 		return false;
 	last = adopting.handle;
-	if (adopting.state & CTM_HOMEFS_LOCKED) {
+	if (adopting.state & CTM_HOMEFS_HOLDS_LOCK)
 		node_set_locked(node, true);
-		node->granted = true;
-	}
 	enter_handle(node, adopting.handle, adopting.state, info, true);
 	return true;
 }

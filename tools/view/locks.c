@@ -6,23 +6,16 @@
  * The relay has replaced each lock owner by the pid of the member, or by 0 for a lock of the open
  * file description. The main thread must not block. A member's request therefore waits in a thread
  * of its own, so that the kernel detects deadlocks. Other requests are tried again and again.
- *
- * A job that is saved to disk for a reboot holds its locks again once it is restored. No other job
- * may have them in between, so requests wait while LOCK_GATE lists their file.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
-#include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "common/config.h"
 #include "server.h"
 
 #define RETRY_FIRST_MS	2
@@ -30,7 +23,6 @@
 #define RANGE_END	INT64_MAX
 #define STACK_SIZE	(64 << 10)
 #define PENDING		1
-#define GATE_MAX_S	(30 * 60)	/* continuumd has failed to remove it */
 
 /**
  * struct wanted - a request to take or release a lock
@@ -41,7 +33,6 @@
  * @owner: the member, or 0 for the open file
  * @range: of a byte-range lock
  * @operation: that of flock(2), or 0 for a byte range
- * @blocks: it waits if the lock is taken
  * @has_thread: @thread waits for it
  * @thread: that thread
  * @handle: for the thread: the file in the table
@@ -54,7 +45,7 @@ struct wanted {
 	uint64_t unique, file, owner;
 	struct flock range;
 	int operation;
-	bool blocks, has_thread;
+	bool has_thread;
 	pthread_t thread;
 	uint64_t handle;
 	atomic_bool interrupted;
@@ -93,8 +84,6 @@ static long try_lock(struct wanted *w, bool test)
 
 	if (!file || !file->record.handle)
 		return -EIO;
-	if (!test)
-		node_set_locked(file->node, true);
 	if (w->owner || test)
 		return lock_range(file->record.handle, w->owner, &w->range,
 				  test ? CTM_HOMEFS_TEST : 0);
@@ -140,48 +129,24 @@ static void start_thread(struct wanted *w)
 	pthread_attr_destroy(&attributes);
 }
 
-static bool is_gated(const struct wanted *w)
-{
-	const struct file *file = file_of(w->file);
-	FILE *gate = file ? fopen(LOCK_GATE, "re") : NULL;
-	struct timespec now;
-	bool listed = false;
-	uint64_t inode;
-	struct stat st;
-
-	if (!gate)
-		return false;
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	if (!fstat(fileno(gate), &st) && now.tv_sec - st.st_mtime < GATE_MAX_S)
-		while (!listed && fread(&inode, sizeof(inode), 1, gate))
-			listed = !inode || inode == file->node->by_ino.key;
-	fclose(gate);
-	return listed;
-}
-
-static bool releases(const struct wanted *w)
-{
-	return w->operation ? w->operation == LOCK_UN : w->range.l_type == F_UNLCK;
-}
-
+/* A job that only waits for a lock has nothing to lose in a reboot of its home. */
 static void reply_lock(const struct wanted *w, long result)
 {
 	struct file *file = file_of(w->file);
 
-	if (!result && file && w->owner && (!releases(w) || (!w->range.l_start && !w->range.l_len)))
-		file->node->granted = !releases(w);
+	if (!result && file && (w->operation ? w->operation != LOCK_UN : w->range.l_type != F_UNLCK))
+		node_set_locked(file->node, true);
 	reply_result(w->req, result);
 }
 
 static void lock_or_wait(struct wanted *w, bool wait)
 {
-	bool gated = !releases(w) && is_gated(w);
-	long result = gated ? -EAGAIN : try_lock(w, false);
+	long result = try_lock(w, false);
 	struct wanted **at = &waiting;
 
 	next_retry = 0;			/* this may have released what another member waits for */
 	interval_ms = RETRY_FIRST_MS;
-	if (!gated && (result != -EAGAIN || !wait)) {
+	if (result != -EAGAIN || !wait) {
 		reply_lock(w, result);
 		return;
 	}
@@ -190,8 +155,7 @@ static void lock_or_wait(struct wanted *w, bool wait)
 	*at = must_alloc(sizeof(*w));
 	**at = *w;
 	(*at)->unique = server.unique;
-	(*at)->blocks = wait;
-	if (w->owner && !gated)
+	if (w->owner)
 		start_thread(*at);
 }
 
@@ -206,58 +170,23 @@ static void end_wait(struct wanted **at, long result)
 	free(w);
 }
 
-/* The thread has got a lock because its holder is saved. The reboot would count it as lost. */
-static void give_back(struct wanted *w)
-{
-	struct flock range = w->range;
-
-	range.l_type = F_UNLCK;
-	if (file_of(w->file)->node->granted || lock_range(w->handle, w->owner, &range, 0))
-		return;
-	pthread_join(w->thread, NULL);
-	w->has_thread = false;
-}
-
-/* Return the answer to @w, or PENDING. */
-static long answer_to(struct wanted *w, bool due)
-{
-	long result;
-
-	if (w->has_thread) {
-		result = w->result;
-		if (result || !is_gated(w))
-			return result;
-		give_back(w);
-		return PENDING;
-	}
-	if (w->interrupted)
-		return -EINTR;
-	if (!due || is_gated(w))
-		return PENDING;
-	result = try_lock(w, false);
-	if (result != -EAGAIN || !w->blocks)
-		return result;
-	if (w->owner)
-		start_thread(w);
-	return PENDING;
-}
-
 int locks_retry(void)
 {
 	uint64_t now = now_ms();
 	bool due = now >= next_retry, polling = false;
 
 	for (struct wanted **at = &waiting, *w; (w = *at); ) {
-		long result = answer_to(w, due);
+		long result = w->has_thread ? w->result : w->interrupted ? -EINTR :
+			      due ? try_lock(w, false) : PENDING;
 
-		if (result != PENDING) {
+		if (result != PENDING && (w->has_thread || result != -EAGAIN)) {
 			end_wait(at, result);
 			continue;
 		}
 		/* The signal may come before the thread waits, so repeat it. */
-		if (w->has_thread && w->interrupted && w->result == PENDING)
+		if (w->has_thread && w->interrupted)
 			pthread_kill(w->thread, SIGUSR1);
-		polling |= !w->has_thread || w->interrupted || w->result != PENDING;
+		polling |= !w->has_thread || w->interrupted;
 		at = &w->next;
 	}
 	if (due) {
@@ -265,14 +194,6 @@ int locks_retry(void)
 		interval_ms = interval_ms < RETRY_LAST_MS ? 2 * interval_ms : interval_ms;
 	}
 	return polling ? (int)(next_retry - now) : -1;
-}
-
-bool locks_waiting(void)
-{
-	for (struct wanted *w = waiting; w; w = w->next)
-		if (w->has_thread || !is_gated(w))
-			return true;
-	return false;
 }
 
 void locks_interrupt(uint64_t unique)
@@ -321,8 +242,8 @@ static void do_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	struct flock all = { .l_type = F_UNLCK };
 
 	(void)id;
-	if (file && info->lock_owner && !lock_range(file->record.handle, info->lock_owner, &all, 0))
-		file->node->granted = false;
+	if (file && info->lock_owner)
+		lock_range(file->record.handle, info->lock_owner, &all, 0);
 	next_retry = 0;
 	reply_result(req, 0);
 }

@@ -449,10 +449,8 @@ static void forward_interrupt(const struct fuse_in_header *in)
 	struct map_entry *entry =
 		map_find(&pending, ((const struct fuse_interrupt_in *)(in + 1))->unique, NULL);
 	struct request *request = entry ? container_of(entry, struct request, by_unique) : NULL;
-	uint32_t opcode = request ? header_of(request)->opcode : 0;
 
-	/* FUSE_SETLK waits only at a home that is shutting down or starting. */
-	if (opcode != FUSE_SETLKW && (opcode != FUSE_SETLK || request->held))
+	if (!request || header_of(request)->opcode != FUSE_SETLKW)
 		return;
 	if (request->held)
 		fail_request(request, EINTR);

@@ -53,7 +53,6 @@
  * @ctime: the same
  * @stale: those pages may be out of date although the times are the same
  * @locked: the job may hold locks on it
- * @granted: it has got a POSIX lock since it last released all, and has not merely asked for one
  * @mapped: the job may have a mapping of it
  * @held: the job may have an O_PATH descriptor of it, so @fd stays open
  * @protected: the host was last told CTM_VIEW_PROTECTED
@@ -86,7 +85,7 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
-	bool stale, locked, granted, mapped, held, protected, unguarded, alone;
+	bool stale, locked, mapped, held, protected, unguarded, alone;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	unsigned int unchecked;
@@ -427,8 +426,6 @@ long checked(long result);
 
 /* Try the locks that requests wait for again. Return the milliseconds until the next try, or -1. */
 int locks_retry(void);
-/* Does a request wait that can be granted at any moment? */
-bool locks_waiting(void);
 /* End the wait of the request @unique. */
 void locks_interrupt(uint64_t unique);
 

@@ -1696,6 +1696,32 @@ struct ctm_land_name {
 };
 
 /**
+ * struct ctm_take_lock - CTM_IOC_TAKE_LOCK: take over a file lock that is never released meanwhile
+ * @size: sizeof(struct ctm_take_lock)
+ * @flags: must be 0
+ * @fd: the caller's descriptor of the locked file
+ * @from_fd: the open file through which the lock was set. This needs CAP_SYS_ADMIN. A restorer
+ *           passes -1, and takes the lock from the guard of its process; see CTM_HOME_GUARD.
+ * @kind: what the lock becomes: 0 for F_SETLK, 1 for F_OFD_SETLK, 2 for flock(2)
+ * @write: 1 if the lock is exclusive, 0 if it is shared
+ * @start: its first byte
+ * @len: its length in bytes; 0 for everything from @start
+ *
+ * ENOENT means that the holder has no such lock, and EEXIST that it overlaps one of the new owner.
+ * EOPNOTSUPP means that a file server manages the lock.
+ */
+struct ctm_take_lock {
+	__u32 size;
+	__u32 flags;
+	__s32 fd;
+	__s32 from_fd;
+	__u32 kind;
+	__u32 write;
+	__u64 start;
+	__u64 len;
+};
+
+/**
  * struct ctm_land_socket - CTM_IOC_LAND_SOCKET: complete one end of a unix socket pair (restorer)
  * @size: sizeof(struct ctm_land_socket)
  * @flags: 0 or CTM_LAND_SOCKET_ROOM
@@ -2165,6 +2191,8 @@ struct ctm_arbiter {
  * @CTM_HOME_PARK: kill the suspended process @gpid without an exit record. It stays listed until
  *                 CTM_IOC_RESTORE, with CAP_SYS_ADMIN, brings it back with its own restrictions.
  * @CTM_HOME_GIVE_UP: end the parked process @gpid with CTM_END_HOST_LOST
+ * @CTM_HOME_GUARD: note that the process with the pid @count holds the file locks of the parked
+ *                  process @gpid. Its restorer may take them with CTM_IOC_TAKE_LOCK.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
@@ -2185,6 +2213,7 @@ enum ctm_home_op {
 	CTM_HOME_SAVED		= 4,
 	CTM_HOME_PARK		= 5,
 	CTM_HOME_GIVE_UP	= 6,
+	CTM_HOME_GUARD		= 7,
 	CTM_HOME_DESCRIBE	= 20,
 	CTM_HOME_EXAMINE	= 21,
 	CTM_HOME_TURN		= 22,
@@ -2401,8 +2430,9 @@ struct ctm_serve {
  *	somebody has; EMFILE if the table is full; ESRCH if the process has ended. Here and for GET,
  *	state has CTM_HOMEFS_NOEXEC if that applies.
  * @CTM_HOMEFS_GET: On a table. Returns in fd a descriptor for handle, and sets CTM_HOMEFS_LOCKED
- *	in state if its inode has locks. With CTM_HOMEFS_PATH it is, if possible, an O_PATH
- *	descriptor on the caller's own mount. EBADF for an unknown handle, here and below.
+ *	in state if its inode has locks, and CTM_HOMEFS_HOLDS_LOCK if one was set through this open
+ *	file. With CTM_HOMEFS_PATH it is, if possible, an O_PATH descriptor on the caller's own
+ *	mount. EBADF for an unknown handle, here and below.
  * @CTM_HOMEFS_DROP: On a table. Removes handle, and the POSIX locks that were taken through it.
  * @CTM_HOMEFS_SWEEP: On a table. Removes the files that earlier hosts have left, which are those
  *	for which neither this table descriptor nor a later one was used with PUT or GET.
@@ -2612,6 +2642,7 @@ struct ctm_homefs {
 #define CTM_HOMEFS_LOCKED	(1u << 0)
 #define CTM_HOMEFS_READERS	(1u << 1)
 #define CTM_HOMEFS_WRITERS	(1u << 2)
+#define CTM_HOMEFS_HOLDS_LOCK	(1u << 3)
 #define CTM_HOMEFS_RUNS		(1u << 4)	/* it runs here and has not been handed on */
 #define CTM_HOMEFS_KILLED	(1u << 5)	/* it was sent SIGKILL */
 #define CTM_HOMEFS_FREEZING	(1u << 6)	/* no task will return to user mode */
@@ -2745,6 +2776,7 @@ struct ctm_homefs {
 #define CTM_IOC_LAND_SOCKET	CTM_IOC(0x54)
 #define CTM_IOC_LAND_EPOLL	CTM_IOC(0x55)
 #define CTM_IOC_LAND_TIMER	CTM_IOC(0x56)
+#define CTM_IOC_TAKE_LOCK	CTM_IOC(0x57)
 #define CTM_IOC_PIDS		CTM_IOC(0x58)
 #define CTM_IOC_POINTERS	CTM_IOC(0x5e)
 #define CTM_IOC_ARBITER		CTM_IOC(0x64)

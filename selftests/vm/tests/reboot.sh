@@ -274,6 +274,8 @@ test_reboot_late_lock() {
 increments() {
 	GPID=$(as n1 "$ctl" run -d "${@:4}" -- perl -e 'use Fcntl; ($step, $how, $file, $inside) = @ARGV;
 		$| = 1; open L, ">>$file.lock"; print "ready\n"; $range = pack "ssx4qqix4", F_WRLCK, 0, 0, 0, 0;
+		if ($how eq "again") { fcntl L, F_SETLKW, $range; fcntl L, F_SETLK, $_ = pack "ssx4qqix4", F_UNLCK, 0, 0, 0, 0;
+			print "released\n"; sleep 1 until -e "$step.3" }
 		if ($how eq "try") { sleep 1 until flock L, 6 }
 		else { $how eq "posix" && fcntl L, F_SETLK, $range; ($how eq "flock" ? flock L, 2 : fcntl L, F_SETLKW, $range) or die }
 		open C, $file; $value = <C>; close C; print "locked\n"; sleep 1 until -e "$step.$inside";
@@ -286,20 +288,87 @@ test_reboot_lock_waiters() {
 	local JOBS=()
 
 	needs_disks || return
-	step_dirs && allow_step 1 && increments flock a 2 --to n2 && increments posix b 2 --pin &&
+	step_dirs && allow_step 1 && increments again b 1 --to n2 && poll 90 has_logged released &&
+		increments flock a 2 --to n2 && increments posix b 2 --pin && allow_step 3 &&
 		increments flock a 1 --to n2 && increments try a 1 --to n2 &&
-		increments flock a 1 --pin && increments posix b 1 --to n2 || return
-	# Locks on other files must stay available, so that transactions can end.
-	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && touch /run/nologin && kill "$p" &&
-		while [ -e "/proc/$p" ]; do sleep 0.1; done
-		[ "$(od -An -w8 -tu8 /run/continuum/lock-gate | sort -nu | xargs)" = \
-		  "$(stat -c %i "$0"/*.lock | sort -n | xargs)" ]' "$DIR" && reboots n1 || return
+		increments flock a 1 --pin && increments posix b 1 --to n2 && reboots n1 || return
+	JOBS=("${JOBS[@]:1}" "${JOBS[0]}")
 	GPID=${JOBS[0]} move n3 || return		# it may still be on disk
 	GPID=${JOBS[1]} home_finds "n1 running" || return
 	for GPID in "${JOBS[@]:2}"; do ! has_logged locked || { echo "$GPID has the lock too"; return 1; }; done
 	allow_step 2
 	for GPID in "${JOBS[@]}"; do home_status 0 || return; done
-	has_lines "$DIR/a" 4 && has_lines "$DIR/b" 2
+	has_lines "$DIR/a" 4 && has_lines "$DIR/b" 3
+}
+
+# Stop continuumd on n1 as a shutdown does, but let the machine run on.
+stops_as_for_shutdown() {
+	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && touch /run/nologin && kill "$p" &&
+		while [ -e "/proc/$p" ]; do sleep 0.1; done; rm /run/nologin'
+}
+
+no_guards() { ! on n1 pgrep continuum-lock; }
+
+# adds_plainly HOW FILE: a program on n1 that is no job waits for the lock, and then adds 1.
+adds_plainly() {
+	as n1 sh -c 'setsid "$@" >/dev/null 2>&1 &' - perl -e 'use Fcntl; ($how, $file) = @ARGV;
+		open L, ">>$file.lock"; open W, ">$file.waits"; $range = pack "ssx4qqix4", F_WRLCK, 0, 0, 0, 0;
+		($how eq "flock" ? flock L, 2 : fcntl L, F_SETLKW, $range) or die;
+		open C, $file; $value = <C>; open C, ">$file"; print C $value + 1, "\n"' "$1" "$DIR/$2" &&
+		poll 30 on n1 test -e "$DIR/$2.waits"
+}
+
+test_saved_locks_exclude_programs() {
+	local JOBS=()
+
+	needs_disks || return
+	step_dirs && increments flock a 2 --to n2 && increments posix b 2 --pin &&
+		adds_plainly flock a && adds_plainly posix b && stops_as_for_shutdown &&
+		on n1 test ! -e "$DIR/a" -a ! -e "$DIR/b"
+	local status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] || return
+	for GPID in "${JOBS[@]}"; do home_finds "n1 running" || return; done
+	on n1 test ! -e "$DIR/a" -a ! -e "$DIR/b" && allow_step 2 || return
+	for GPID in "${JOBS[@]}"; do home_status 0 || return; done
+	has_lines "$DIR/a" 2 && has_lines "$DIR/b" 2 && poll 30 no_guards
+}
+
+# The end of the guards stands for a boot. One lock is taken before the early service runs.
+test_saved_lock_taken_in_boot() {
+	local JOBS=()
+
+	needs_disks || return
+	step_dirs && increments flock a 2 --pin && increments flock b 2 --pin && stops_as_for_shutdown &&
+		on n1 pkill continuum-lock && poll 30 no_guards &&
+		on n1 flock "$DIR/b.lock" "${ctl%/*}/continuumd" --hold-locks &&
+		fails as n1 flock -n "$DIR/a.lock" true
+	local status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 2 && GPID=${JOBS[0]} home_status 0 &&
+		poll 60 home_logged "is not restored, because another program has locked $DIR/b.lock" &&
+		on n1 rm "/var/lib/continuum/${JOBS[1]}.checkpoint" && on n1 test ! -e "$DIR/b" && poll 30 no_guards
+}
+
+# SQLite has several locks on two files, and maps one of them. The other job's lock is in /tmp.
+test_reboot_in_transaction() {
+	local other
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- flock "/tmp/once.$count" sh -c 'echo ready
+		until [ -e "$0.2" ]; do sleep 0.5; done; exit 7' "$STEP") && other=$GPID &&
+		poll 90 has_logged ready &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -uc 'if True:
+		import os, sqlite3, sys, time
+		db = sqlite3.connect(sys.argv[2], isolation_level=None)
+		db.executescript("pragma journal_mode=wal; create table t(x); begin; insert into t values(1)")
+		print("ready")
+		while not os.path.exists(sys.argv[1] + ".2"): time.sleep(0.5)
+		db.executescript("insert into t values(2)")
+		print(db.execute("select sum(x) from t").fetchone()[0])' "$STEP" "$DIR/db") &&
+		poll 120 has_logged ready && reboots n1 && home_finds "n1 running" &&
+		fails as n1 flock -n "/tmp/once.$count" true &&
+		as n1 python3 -c 'import sqlite3, sys; sqlite3.connect(sys.argv[1], 0).execute("begin immediate")' \
+			"$DIR/db" 2>&1 | grep 'database is locked' &&
+		allow_step 2 && home_status 0 && becomes 10 'ready 3' logged_lines && GPID=$other home_status 7
 }
 
 # The job has read one of the inputs that were there before it started.
@@ -520,6 +589,9 @@ reboot_tests() {
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
+	add slow "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
+	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot
+	add slow "reboot: an SQLite transaction and a lock in /tmp go on" test_reboot_in_transaction
 	add slow "reboot: a tree in /tmp comes back whole" test_reboot_whole_tree
 	add slow "reboot: the tree around a job's directory comes back" test_reboot_tree_above
 	add slow "reboot: a listing in /tmp is right, or fails" test_reboot_listing

@@ -1,0 +1,435 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The guard of a saved job's file locks.
+ *
+ * The guard opens each locked file with the rights of the job's user, once for each lock.  It
+ * listens on a socket in RUN_DIR, and answers each connection with a struct verdict.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "common/config.h"
+#include "common/descriptors.h"
+#include "common/io.h"
+#include "core/image.h"
+#include "lib/continuum.h"
+#include "lock_guard.h"
+
+#define LOCKS_MAX	1000		/* each needs a descriptor */
+#define START_MS	20000
+#define LOOK_MS		5000		/* for a list that was removed without lock_guard_end() */
+#define PID_FILE_MAX	64		/* bytes; a larger file is taken to hold data */
+
+/**
+ * struct saved_lock - an entry of the list
+ * @lock: the lock; its @fd is not used
+ * @on_server: a file server manages it, and has released it when the job was saved
+ * @size: of the file at that time
+ * @mtime_ns: the same
+ * @path: the file
+ */
+struct saved_lock {
+	struct ctm_rec_lock lock;
+	bool on_server;
+	uint64_t size;
+	int64_t mtime_ns;
+	char path[PATH_MAX];
+};
+
+/* The list is this, followed by @count struct saved_lock.  @broken is "" or a lasting failure. */
+struct list_head {
+	struct owner owner;
+	uint32_t count;
+	char broken[LOCK_GUARD_WHY_MAX];
+};
+
+struct verdict {
+	int result;
+	char why[LOCK_GUARD_WHY_MAX];
+};
+
+static struct list_head head;
+static struct saved_lock locks[LOCKS_MAX];
+static int held[LOCKS_MAX];		/* the descriptor of each lock, or 0 */
+static int list_fd = -1;
+
+#define explain(why, ...) \
+	((why)[0] ? (void)0 : (void)(snprintf(why, LOCK_GUARD_WHY_MAX, __VA_ARGS__) < 0))
+
+static void save_list(void)
+{
+	if (pwrite(list_fd, locks, head.count * sizeof(*locks), sizeof(head)) >= 0 &&
+	    !fdatasync(list_fd) && pwrite(list_fd, &head, sizeof(head), 0) >= 0)
+		fdatasync(list_fd);
+}
+
+static bool load_list(const char *list)
+{
+	list_fd = open(list, O_RDWR | O_CLOEXEC);
+	return read_full(list_fd, &head, sizeof(head)) == sizeof(head) && head.count <= LOCKS_MAX &&
+	       read_full(list_fd, locks, sizeof(locks)) >= (ssize_t)(head.count * sizeof(*locks));
+}
+
+static void act_as(uid_t uid)
+{
+	if (seteuid(uid))
+		_exit(1);
+}
+
+/* Return a descriptor in a mode that allows the lock, or -1. */
+static int open_locked(const struct saved_lock *s)
+{
+	const int flags = O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
+	bool any_mode = s->lock.kind == CTM_LOCK_FLOCK;
+	int path_fd, fd;
+
+	act_as(head.owner.uid);
+	fd = open(s->path, flags | (s->lock.write && !any_mode ? O_WRONLY : O_RDONLY));
+	if (fd < 0 && errno == EACCES) {
+		path_fd = open(s->path, O_PATH | O_NOFOLLOW);
+		fd = any_mode || s->lock.write ? reopen_as_owner(path_fd, O_WRONLY) : -1;
+		close(path_fd);
+	}
+	act_as(0);
+	return fd < 0 ? -1 : fd;
+}
+
+/* Read the next line of an fdinfo file that describes a lock. */
+static bool next_lock(FILE *info, struct ctm_rec_lock *lock)
+{
+	char line[256], kind[8], type[8], end[24];
+	uint64_t start;
+
+	while (info && fgets(line, sizeof(line), info)) {
+		if (sscanf(line, "lock: %*s %7s %*s %7s %*s %*s %" SCNu64 " %23s", kind, type, &start,
+			   end) != 4 || !strcmp(kind, "LEASE"))
+			continue;
+		*lock = (struct ctm_rec_lock){
+			.kind = strcmp(kind, "FLOCK") ? CTM_LOCK_OFD : CTM_LOCK_FLOCK,
+			.write = !strcmp(type, "WRITE"), .start = start,
+			.len = strcmp(end, "EOF") ? strtoull(end, NULL, 10) - start + 1 : 0,
+		};
+		return true;
+	}
+	return false;
+}
+
+/* The kernel makes the whole text at the first read, so later changes of the locks do not show. */
+static FILE *open_fdinfo(pid_t pid, int fd)
+{
+	char path[64];
+
+	snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, fd);
+	return fopen(path, "re");
+}
+
+static bool has_lock(pid_t pid, int fd)
+{
+	FILE *info = open_fdinfo(pid, fd);
+	struct ctm_rec_lock lock;
+	bool found = next_lock(info, &lock);
+
+	if (info)
+		fclose(info);
+	return found;
+}
+
+/* ---- taking the locks from the job ---- */
+
+/* Call @each for the descriptors of the job that have locks.  Return their number, or -1. */
+static int each_locked(void (*each)(pid_t pid, int fd))
+{
+	static struct ctm_tree_process members[CTM_TREE_MAX];
+	int device = continuum_open(), found = 0;
+	uint32_t count;
+	int error = continuum_tree(device, head.owner.gpid, members, CTM_TREE_MAX, &count);
+	const struct dirent *e;
+	char path[64];
+
+	close(device);
+	for (uint32_t i = 0; i < count && i < CTM_TREE_MAX; i++) {
+		pid_t pid = (pid_t)members[i].host_pid;
+		DIR *fds;
+
+		snprintf(path, sizeof(path), "/proc/%d/fdinfo", pid);
+		fds = opendir(path);
+		while (fds && (e = readdir(fds))) {
+			if (e->d_name[0] == '.' || !has_lock(pid, atoi(e->d_name)))
+				continue;
+			found++;
+			if (each)
+				each(pid, atoi(e->d_name));
+		}
+		if (fds)
+			closedir(fds);
+	}
+	return error ? -1 : found;
+}
+
+static void take_over(struct saved_lock *s, int from)
+{
+	struct ctm_take_lock arg = {
+		.size = sizeof(arg), .fd = open_locked(s), .from_fd = from, .kind = s->lock.kind,
+		.write = s->lock.write, .start = s->lock.start, .len = s->lock.len,
+	};
+	int device = arg.fd < 0 ? -1 : continuum_open();
+	int error = device < 0 || ioctl(device, CTM_IOC_TAKE_LOCK, &arg) ? errno : 0;
+
+	close(device);
+	s->on_server = error == EOPNOTSUPP;
+	if (error && !s->on_server)
+		explain(head.broken, "its lock on %s could not be kept: %s", s->path, strerror(error));
+	if (error)
+		close(arg.fd);
+	held[head.count++] = error ? 0 : arg.fd;
+}
+
+/* A lock that is taken over no longer shows under the job's other descriptors of the file. */
+static void take_over_all(pid_t pid, int fd)
+{
+	int process = (int)syscall(SYS_pidfd_open, pid, 0);
+	int from = (int)syscall(SYS_pidfd_getfd, process, fd, 0);
+	FILE *info = open_fdinfo(pid, fd);
+	struct saved_lock s = { 0 };
+	struct statx st = { 0 };
+	char link[64];
+
+	snprintf(link, sizeof(link), "/proc/%d/fd/%d", pid, fd);
+	if (readlink(link, s.path, sizeof(s.path) - 1) < 0 ||
+	    statx(from, "", AT_EMPTY_PATH, STATX_BASIC_STATS, &st))
+		explain(head.broken, "its locks could not be listed: %s", strerror(errno));
+	s.size = st.stx_size;
+	s.mtime_ns = statx_ns(st.stx_mtime);
+	/* No other program can open a file without a name. */
+	while (st.stx_nlink && s.path[0] == '/' && next_lock(info, &s.lock)) {
+		if (head.count == LOCKS_MAX) {
+			explain(head.broken, "it had more than %d locks", LOCKS_MAX);
+			break;
+		}
+		locks[head.count] = s;
+		take_over(&locks[head.count], from);
+	}
+	if (info)
+		fclose(info);
+	close(from);
+	close(process);
+}
+
+/* ---- holding them ---- */
+
+static bool set_lock(int fd, const struct ctm_rec_lock *lock)
+{
+	struct flock range = {
+		.l_type = lock->write ? F_WRLCK : F_RDLCK, .l_start = (off_t)lock->start,
+		.l_len = (off_t)lock->len,
+	};
+
+	if (lock->kind == CTM_LOCK_FLOCK)
+		return !flock(fd, (lock->write ? LOCK_EX : LOCK_SH) | LOCK_NB);
+	return !fcntl(fd, F_OFD_SETLK, &range);
+}
+
+/* The file may be on a disk that is mounted later, so a failure to open it does not last. */
+static void hold(const struct saved_lock *s, int *fd, char why[LOCK_GUARD_WHY_MAX])
+{
+	if (*fd > 0) {
+		if (!has_lock(getpid(), *fd))
+			explain(head.broken, "a failed restore has released its lock on %s", s->path);
+		return;
+	}
+	*fd = open_locked(s);
+	if (*fd < 0)
+		explain(why, "its locked file %s cannot be opened: %s", s->path, strerror(errno));
+	else if (!set_lock(*fd, &s->lock))
+		explain(head.broken, "another program has locked %s", s->path);
+}
+
+/*
+ * Any client of the server may have had the lock.  That is harmless if it protects the data of the
+ * file, and that has not changed.  What an empty file or a pid file protects is unknown.
+ */
+static void check_unheld(const struct saved_lock *s, char why[LOCK_GUARD_WHY_MAX])
+{
+	struct statx st;
+
+	act_as(head.owner.uid);
+	if (statx(AT_FDCWD, s->path, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &st))
+		explain(why, "its locked file %s cannot be found: %s", s->path, strerror(errno));
+	else if (!S_ISREG(st.stx_mode) || s->size <= PID_FILE_MAX || st.stx_size != s->size ||
+		 statx_ns(st.stx_mtime) != s->mtime_ns)
+		explain(head.broken, "the file server has released its lock on %s", s->path);
+	act_as(0);
+}
+
+static void judge(struct verdict *v)
+{
+	bool was_broken = head.broken[0];
+
+	*v = (struct verdict){ 0 };
+	for (unsigned int i = 0; i < head.count; i++)
+		if (!locks[i].on_server)
+			hold(&locks[i], &held[i], v->why);
+	for (unsigned int i = 0; i < head.count; i++)
+		if (locks[i].on_server)
+			check_unheld(&locks[i], v->why);
+	if (head.broken[0] && !was_broken)
+		save_list();
+	if (head.broken[0])
+		strcpy(v->why, head.broken);
+	v->result = head.broken[0] ? -EBUSY : v->why[0] ? -EAGAIN : getpid();
+}
+
+static struct sockaddr_un address_of(const char *list)
+{
+	struct sockaddr_un address = { .sun_family = AF_UNIX };
+
+	snprintf(address.sun_path, sizeof(address.sun_path), RUN_DIR "%s", strrchr(list, '/'));
+	return address;
+}
+
+static __attribute__((noreturn)) void serve(int listener)
+{
+	struct pollfd asked = { .fd = listener, .events = POLLIN };
+	struct verdict verdict;
+	struct stat st;
+	int client;
+
+	for (;;) {
+		client = poll(&asked, 1, LOOK_MS) > 0 ? accept(listener, NULL, NULL) : -1;
+		if (fstat(list_fd, &st) || !st.st_nlink)
+			_exit(0);
+		if (client < 0)
+			continue;
+		judge(&verdict);
+		send(client, &verdict, sizeof(verdict), MSG_NOSIGNAL);
+		close(client);
+	}
+}
+
+static void become_guard(int listener)
+{
+	int null = open("/dev/null", O_RDWR);
+	sigset_t none;
+
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	prctl(PR_SET_NAME, "continuum-lock");
+	for (int fd = 0; fd <= STDERR_FILENO; fd++)
+		dup2(null, fd);
+	close_all_but((int[]){ list_fd, listener }, 2);
+	if (setsid() < 0 || chdir("/") || setgroups(head.owner.group_count, head.owner.groups) ||
+	    setegid(head.owner.gid))
+		_exit(1);
+}
+
+/* Start the guard of the list that is open.  Return its pid, or -1. */
+static pid_t spawn(const char *list, bool from_job)
+{
+	int listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+	struct sockaddr_un address = address_of(list);
+	pid_t pid = -1;
+
+	unlink(address.sun_path);
+	if (!fchmod(listener, 0600) && !bind(listener, (void *)&address, sizeof(address)) &&
+	    !listen(listener, SOMAXCONN))
+		pid = fork();
+	if (pid) {
+		close(listener);
+		return pid;
+	}
+	become_guard(listener);
+	if (from_job) {
+		head.broken[0] = '\0';
+		if (each_locked(take_over_all) < 0)
+			explain(head.broken, "its locks could not be listed");
+		save_list();
+	}
+	serve(listener);
+}
+
+/* ---- in continuumd ---- */
+
+static int call_guard(const char *list)
+{
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	struct sockaddr_un address = address_of(list);
+
+	if (!connect(fd, (void *)&address, sizeof(address)))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+int lock_guard_check(const char *list, int64_t until, char why[LOCK_GUARD_WHY_MAX])
+{
+	struct verdict verdict = { -EAGAIN, "the guard of its locks does not answer" };
+	struct pollfd answer = { .events = POLLIN };
+	int64_t left = until - monotonic_ms();
+
+	why[0] = '\0';
+	if (access(list, F_OK))
+		return 0;
+	answer.fd = call_guard(list);
+	if (answer.fd >= 0 && poll(&answer, 1, left > 0 ? (int)left : 0) > 0)
+		recv(answer.fd, &verdict, sizeof(verdict), 0);
+	close(answer.fd);
+	strcpy(why, verdict.why);
+	return verdict.result;
+}
+
+bool lock_guard_start(const char *list, const struct owner *owner)
+{
+	char why[LOCK_GUARD_WHY_MAX];
+	pid_t guard;
+
+	lock_guard_end(list);
+	head = (struct list_head){ .owner = *owner, .broken = "its locks were not kept" };
+	if (!each_locked(NULL))
+		return false;
+	list_fd = open(list, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	save_list();
+	guard = spawn(list, true);
+	close(list_fd);
+	/* A guard that its user stalls would find no more locks once the job is gone. */
+	if (guard > 0 && lock_guard_check(list, monotonic_ms() + START_MS, why) == -EAGAIN)
+		kill(guard, SIGKILL);
+	return true;
+}
+
+void lock_guard_resume(const char *list, void (*prepare)(const struct owner *owner))
+{
+	int guard = call_guard(list);
+
+	if (guard >= 0) {
+		close(guard);
+		return;
+	}
+	if (load_list(list)) {
+		prepare(&head.owner);
+		spawn(list, false);
+	}
+	close(list_fd);
+}
+
+void lock_guard_end(const char *list)
+{
+	if (unlink(list))
+		return;
+	close(call_guard(list));
+	unlink(address_of(list).sun_path);
+}
