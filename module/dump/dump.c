@@ -17,6 +17,7 @@
 #include "dump/internal.h"
 #include "process/capsule.h"
 #include "process/clock.h"
+#include "process/deadline.h"
 #include "process/freeze.h"
 #include "process/raw_clock.h"
 #include "process/usage.h"
@@ -27,6 +28,7 @@
 
 /* How often a possibly transient obstacle is checked, at least 1 ms apart. */
 #define UNSURE_TRIES	20
+#define EXAMINE_MS	2000
 
 /* ---- findings ---- */
 
@@ -87,6 +89,17 @@ int ctm_explain_process(struct ctm_explain_ctx *x)
 	ctm_tgroups_put(&tree);
 	x->leader = x->top = top;
 	return 0;
+}
+
+int ctm_explain_beside(struct ctm_explain_ctx *x)
+{
+	int err;
+
+	if (!ctm_mutex_lock(&x->p->examine_lock, EXAMINE_MS))
+		return -EBUSY;
+	err = ctm_explain_process(x);
+	mutex_unlock(&x->p->examine_lock);
+	return err;
 }
 
 /* ---- the image ---- */
@@ -396,6 +409,15 @@ static int put_end(struct ctm_dump *c)
 	return ctm_identities_check(c) ?: ctm_put(c, CTM_REC_END, &end, sizeof(end));
 }
 
+/* The references to the files have been counted. */
+static int allow_examination(struct ctm_dump *c)
+{
+	if (ctm_state(c)->excludes_examination)
+		mutex_unlock(&c->p->examine_lock);
+	ctm_state(c)->excludes_examination = false;
+	return 0;
+}
+
 typedef int (*step_fn)(struct ctm_dump *c);
 
 static int put_steps(struct ctm_dump *c, const step_fn *step, unsigned int n)
@@ -412,7 +434,7 @@ static int put_fork(struct ctm_dump *c)
 {
 	static const step_fn steps[] = {
 		ctm_dump_creds, ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm, ctm_dump_platform,
-		ctm_dump_files, ctm_dump_fds, ctm_dump_vmas, ctm_dump_sighand,
+		ctm_dump_files, allow_examination, ctm_dump_fds, ctm_dump_vmas, ctm_dump_sighand,
 		ctm_dump_timers, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages, put_devices,
 		ctm_dump_inodes, put_end,
 	};
@@ -427,8 +449,8 @@ static int put_all(struct ctm_dump *c)
 	};
 	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {
-		ctm_dump_platform, ctm_dump_files, ctm_dump_semaphores, ctm_dump_common,
-		ctm_dump_fds, put_tty,
+		ctm_dump_platform, ctm_dump_files, allow_examination, ctm_dump_semaphores,
+		ctm_dump_common, ctm_dump_fds, put_tty,
 	};
 	static const step_fn other_files[] = { ctm_dump_fds };
 	static const step_fn memory[] = {
@@ -480,6 +502,8 @@ int ctm_dump_process(struct ctm_dump *c)
 	xa_init(&s->common);
 	c->records = 0;
 	c->pages = 0;
+	/* A user can stall an examination. The dump then at worst refuses a file. */
+	s->excludes_examination = ctm_mutex_lock(&c->p->examine_lock, EXAMINE_MS);
 	err = ctm_identities_take(c);
 	if (!err && c->may_read)
 		err = c->may_read(c);
@@ -495,6 +519,7 @@ int ctm_dump_process(struct ctm_dump *c)
 		err = c->checkpoint ? put_head_and_mark(c, s) : put_head(c, s);
 	if (!err)
 		err = c->fork ? put_fork(c) : put_all(c);
+	allow_examination(c);
 	if (err == -ESRCH && s->tree.n > 1 && !is_ending(c->leader))
 		return ctm_fail(c, -EAGAIN, "one of its processes is exiting: try again");
 	if (err == -ESRCH)

@@ -328,6 +328,16 @@ __printf(3, 4) void ctm_note(struct ctm_explain_ctx *x, const char *kind, const 
  */
 int ctm_explain_process(struct ctm_explain_ctx *x);
 /**
+ * ctm_explain_beside() - like ctm_explain_process(), while another task holds the op_lock
+ * @x: as there
+ *
+ * An examination holds references to the open files. A dump would take those for another process's,
+ * so the two exclude each other until the dump has classified the files.
+ *
+ * Return: as for ctm_explain_process(), or -EBUSY if a dump has not got that far in time.
+ */
+int ctm_explain_beside(struct ctm_explain_ctx *x);
+/**
  * ctm_explain_frozen() - explain a frozen process, briefly retrying transient blockers
  * @x: the process to examine; receives the findings
  *

@@ -1074,6 +1074,7 @@ struct ctm_dump_state {
 	struct xarray sent;		/* pages.c: first sender of each shared page, by pfn */
 	struct ctm_identity *identities;	/* one for each of ctm_dump.tasks */
 	unsigned int nidentities;
+	bool excludes_examination;	/* it holds the process's examine_lock */
 };
 
 static inline struct ctm_dump_state *ctm_state(const struct ctm_dump *c)

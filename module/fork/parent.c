@@ -908,7 +908,7 @@ static int check_forkable(struct dist_fork *f)
 	int err;
 
 	x.buf = f->cap.buf;
-	err = ctm_explain_process(&x);
+	err = x.frozen ? ctm_explain_frozen(&x) : ctm_explain_process(&x);
 	/* A thread in a system call can make a file look shared. The dump rechecks when frozen. */
 	if (!err && x.blockers && !(x.unsure && !f->cap.self))
 		err = set_fork_reason(f, -EOPNOTSUPP, x.first);

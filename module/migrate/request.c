@@ -431,7 +431,7 @@ static int explain_without_waiting(struct ctm_explain_ctx *x)
 	int err, fd;
 
 	if (!mutex_trylock(&x->p->op_lock))
-		return ctm_explain_process(x);
+		return ctm_explain_beside(x);
 	err = ctm_source_explain(x);
 	/* A stopping node suspends a process before it saves it. */
 	fd = err || x->checkpoint ? -1 : ctm_reused_fd(x->p);

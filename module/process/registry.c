@@ -149,6 +149,7 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family)
 	spin_lock_init(&p->temporaries.lock);
 	INIT_LIST_HEAD(&p->changes.files);
 	mutex_init(&p->op_lock);
+	mutex_init(&p->examine_lock);
 	mutex_init(&p->freeze_lock);
 	mutex_init(&p->fork_lock);
 	mutex_init(&p->signal_lock);

@@ -137,6 +137,7 @@ struct ctm_process {
 	u32 permit_stint;		/* the stint in which it may run */
 	struct ctm_waits *waits;	/* timeouts.c, under @op_lock; set while frozen */
 	struct mutex op_lock;
+	struct mutex examine_lock;	/* see ctm_explain_beside(); taken after @op_lock */
 	bool op_wanted;			/* ctm_op_try() has failed: a pre-copy must give way */
 	struct mutex fork_lock;		/* serialises its forks; taken before @op_lock */
 	u64 cpu_before_ns;		/* CPU time used on earlier hosts */

@@ -439,6 +439,23 @@ test_checkpoint_too_large() {
 	! on n1 ls -A /tmp | grep too-large && stop
 }
 
+# An examination refers to the job's open files, which then look shared with another program.
+test_checkpoint_while_examined() {
+	local i id status=0 flag=/run/examines.$count
+
+	id=$(ctl n1 status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])')
+	GPID=$(as n1 "$ctl" run -d -- perl -e 'for (1 .. 100) { pipe my $r, my $w; push @all, $r, $w }
+		$| = 1; print "ready\n"; sleep 1000') && poll 60 has_logged ready || return
+	# CTM_IOC_EXPLAIN with CTM_EXPLAIN_REBOOT, as "drain --check" calls it.
+	on n1 perl -e '($flag, $node, $seq) = @ARGV; open D, "+<", "/dev/continuum"; open F, ">$flag";
+		$buf = "\0" x 4096; $arg = pack "LLLLx64PLx20", 112, 1, $seq, $node, $buf, 4096;
+		while (-e $flag) { ioctl D, 0x4321, $arg or $! == 16 or die $!; select undef, undef, undef, 0.01 }' \
+		"$flag" "$id" "${GPID##*.}" &
+	poll 30 on n1 test -e "$flag" || status=1
+	for ((i = 0; i < 10 && !status; i++)); do keep || status=1; done
+	on n1 rm "$flag" && wait $! && put_down && return $status
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -470,6 +487,7 @@ checkpoint_tests() {
 	add -                "restore from blocks that are not there" test_blocks_missing
 	add -                "checkpoint in blocks that stops half way" test_blocks_half 1
 	add -                "restored with its log" test_restored_log
+	add -                "checkpoint while the job is examined" test_checkpoint_while_examined
 	add -                "checkpoint refuses" test_checkpoint_refuses
 	add -                "checkpoint: the disk is full" test_checkpoint_disk_full
 	add -                "checkpoint on a user's file system" test_checkpoint_on_users
