@@ -19,6 +19,7 @@
 #include "dump/landlock.h"
 #include "fork/parent.h"
 #include "lifecycle/init.h"
+#include "lifecycle/kill.h"
 #include "lifecycle/ttl.h"
 #include "migrate/balance.h"
 #include "migrate/dest.h"
@@ -134,6 +135,7 @@ static const struct part parts[] = {
 	{ "balance",	ctm_balance_init,	ctm_balance_exit },
 	{ "recall",	ctm_recall_init,	ctm_recall_exit },
 	{ "calls",	ctm_home_calls_init,	ctm_home_calls_exit },
+	{ "kill",	ctm_kill_init,		ctm_kill_exit },
 	{ "exec",	ctm_home_exec_init,	ctm_home_exec_exit },
 	{ "rpc",	register_rpcs,		unregister_rpcs },
 	{ "net",	ctm_net_init,		ctm_net_exit },

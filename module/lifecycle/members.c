@@ -125,29 +125,54 @@ static bool answer_ok(struct ctm_tree_answer *a, size_t len)
 	return true;
 }
 
+/* Return the answer of the host, which the caller frees, or an error pointer. */
+static struct ctm_tree_answer *ask_host(u64 gpid)
+{
+	struct ctm_tree_answer *a = kvzalloc(CTM_RPC_MAX, GFP_KERNEL_ACCOUNT);
+	struct ctm_route r = { .gpid = gpid };
+	size_t len = CTM_RPC_MAX;
+	int err = a ? ctm_route(CTM_RPC_TREE, &r, sizeof(r), a, &len, CTM_ROUTE_MS) : -ENOMEM;
+
+	if (!err && answer_ok(a, len))
+		return a;
+	kvfree(a);
+	return ERR_PTR(err ?: -EPROTO);
+}
+
 int ctm_tree(struct ctm_tree *arg)
 {
-	struct ctm_route r = { .gpid = arg->gpid };
-	struct ctm_tree_answer *a;
-	size_t len = CTM_RPC_MAX, n;
+	struct ctm_tree_answer *a = arg->room > CTM_TREE_MAX ? ERR_PTR(-EINVAL) : ask_host(arg->gpid);
+	size_t n;
 	int err;
 
-	if (arg->room > CTM_TREE_MAX)
-		return -EINVAL;
-	a = kvzalloc(len, GFP_KERNEL_ACCOUNT);
-	if (!a)
-		return -ENOMEM;
-	err = ctm_route(CTM_RPC_TREE, &r, sizeof(r), a, &len, CTM_ROUTE_MS);
-	if (err)
-		goto out;
-	err = -EPROTO;
-	if (!answer_ok(a, len))
-		goto out;
-	n = min3(a->count, arg->room, CTM_TREE_MAX);
+	if (IS_ERR(a))
+		return PTR_ERR(a);
+	n = min(a->count, arg->room);
 	err = copy_to_user(u64_to_user_ptr(arg->list), a->list, n * sizeof(a->list[0])) ?
 	      -EFAULT : 0;
 	arg->count = a->count;
-out:
 	kvfree(a);
 	return err;
+}
+
+int ctm_member_role(u64 gpid, u32 pid)
+{
+	struct ctm_tree_answer *a = ask_host(gpid);
+	const struct ctm_tree_process *found = NULL;
+	unsigned int i, roots = 0;
+	int role;
+
+	if (IS_ERR(a))
+		return PTR_ERR(a);
+	for (i = 0; i < min(a->count, CTM_TREE_MAX); i++) {
+		roots += !a->list[i].ppid;
+		if (a->list[i].pid == pid)
+			found = &a->list[i];
+	}
+	if (found)
+		role = !found->ppid && roots == 1 ? CTM_LEADER : CTM_MEMBER;
+	else
+		role = a->count > CTM_TREE_MAX ? -E2BIG : CTM_NO_MEMBER;
+	kvfree(a);
+	return role;
 }

@@ -302,10 +302,58 @@ test_fork_bomb() {
 	! on n1 pgrep -x forks || { echo "children of the bomb are left"; return 1; }
 }
 
+# Only one copy of this script runs. It and its child note a SIGTERM.
+single_copy='if kill -0 "$(cat $0/pid)"; then exit 3; fi 2>/dev/null
+	(trap "echo child >>$0/got; exit" TERM; echo $BASHPID >$0/child; while sleep 0.2; do :; done) &
+	trap "echo leader >>$0/got; exit 7" TERM; echo $$ >$0/pid; while sleep 0.2; do :; done'
+
+exits_with() { "${@:2}"; [ $? = "$1" ] || { echo "not status $1: ${*:2}"; return 1; }; }
+has_pid_files() { on n1 test -s "$DIR/pid" -a -s "$DIR/child"; }
+sees_copy() {
+	exits_with 3 as n1 bash -c "$single_copy" "$DIR" &&
+		exits_with 3 as n1 "$ctl" run -- bash -c "$single_copy" "$DIR" &&
+		exits_with 3 as n1 "$ctl" run --to n3 -- bash -c "$single_copy" "$DIR"
+}
+
+test_pid_file_of_job() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- bash -c "$single_copy" "$DIR") &&
+		poll 60 has_pid_files && LIMIT=60 sees_copy && move n2 && LIMIT=60 sees_copy &&
+		exec_on -u daemon n1 -- sh -c '/bin/kill "$(cat $0/child)" 2>&1' "$DIR" | grep 'not permitted' &&
+		fails as n1 unshare -rpf sh -c 'kill -0 "$(cat $0/pid)"' "$DIR" && [ "$(host)" = n2 ] &&
+		as n1 sh -c 'kill "$(cat $0/child)"' "$DIR" && has_lines "$DIR/got" child && move n2 &&
+		poll 30 fails as n1 sh -c 'kill -0 "$(cat $0/child)"' "$DIR" &&
+		as n1 "$ctl" run -- sh -c 'kill "$(cat $0/pid)"' "$DIR" && ends_with_7 &&
+		has_lines "$DIR/got" 'child leader' && fails as n1 sh -c 'kill -0 "$(cat $0/pid)"' "$DIR"
+}
+
+# Both copies have a child with the same pid. One of them waits for its own to go.
+test_pids_of_copy() {
+	local first
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'sleep 1000 & echo ready
+		until [ -e "$0.2" ]; do sleep 0.2; done
+		kill $! && wait; ! kill -0 $! && exit 7' "$STEP") && first=$GPID &&
+		poll 60 has_logged ready && as n1 "$ctl" suspend "$GPID" && keep && bring_back n1 --as-new &&
+		allow_step 2 && ends_with_7 && GPID=$first put_down
+}
+
+test_pid_file_of_program() {
+	step_dirs && as n1 sh -c 'setsid "$@" >/dev/null 2>&1 &' - bash -c "$single_copy" "$DIR" &&
+		poll 60 has_pid_files && LIMIT=60 sees_copy &&
+		as n1 "$ctl" run --to n2 -- sh -c '/bin/kill $0 2>&1' \
+			"$(on n1 cat /run/continuum/continuumd.pid)" | grep 'not permitted' &&
+		as n1 "$ctl" run --to n2 -- sh -c 'kill "$(cat $0/child)" && until [ -s $0/got ]; do sleep 0.1
+			done && kill "$(cat $0/pid)" && tail --pid "$(cat $0/pid)" -f /dev/null' "$DIR" &&
+		[ "$(lines_of "$DIR/got")" = 'child leader' ]
+}
+
 signals_tests() {
 	add gate,debug       "signals while it moves" test_signals_while_moving
 	add -                "signals with its home cut off" test_signals_home_cut_off
 	add -                "signals for nobody" test_signals_nobody
+	add wide,debug       "signals: a job is found by its pid file" test_pid_file_of_job
+	add -                "signals: a job finds a program by its pid file" test_pid_file_of_program
+	add -                "signals: a restored copy does not reach its original" test_pids_of_copy
 	add -                "signals for many" test_signals_groups
 	add gate             "lease of one that spins" test_lease_spinning
 	add gate             "time to live" test_ttl

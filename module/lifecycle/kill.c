@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Lets kill(2) reach across the PID namespaces of one home's jobs.
+ *
+ * Programs find each other by pid files, and take over a lock whose holder seems to be gone. The
+ * jobs of a home have distinct ranges of pids (process/pids.c). So a pid that the caller's own
+ * namespace lacks can only mean another job or, for a job, an ordinary process of the home.
+ */
+#include <linux/cred.h>
+#include <linux/pid_namespace.h>
+#include <linux/sched/signal.h>
+
+#include "base/redirect.h"
+#include "base/strerror.h"
+#include "compat/compat.h"
+#include "lifecycle/kill.h"
+#include "lifecycle/members.h"
+#include "process/recall.h"
+#include "signal/deliver.h"
+
+#define SENDS	"signals a process outside the job"
+#define GETS	"has a member that a program at home signals"
+
+static bool owns_pid(const struct ctm_process *p, pid_t nr)
+{
+	return nr - READ_ONCE(p->pids.first) < READ_ONCE(p->pids.count);
+}
+
+static bool may_have(struct ctm_process *p, void *nr)
+{
+	return ctm_process_is_home(p) && !ctm_is_rehomed(p->gpid) && !READ_ONCE(p->ended) &&
+	       owns_pid(p, *(pid_t *)nr);
+}
+
+/* The caller holds RCU. */
+static struct pid *get_task_pid_in(struct pid_namespace *ns, pid_t nr)
+{
+	struct pid *pid = find_pid_ns(nr, ns);
+
+	return pid_task(pid, PIDTYPE_PID) ? get_pid(pid) : NULL;
+}
+
+/* The kernel checks the permission. If the task has just gone, it may have migrated. */
+static long signal_here(struct pid *pid, int sig)
+{
+	long err = pid ? kill_pid(pid, sig, 0) : -ESRCH;
+
+	put_pid(pid);
+	return pid && err == -ESRCH ? restart_syscall() : err;
+}
+
+static bool may_signal(const struct ctm_process *p)
+{
+	kuid_t owner = make_kuid(&init_user_ns, READ_ONCE(p->uid));
+
+	return uid_eq(current_uid(), owner) || uid_eq(current_euid(), owner) || capable(CAP_KILL);
+}
+
+/* A job that is saved to disk, or whose host is silent, counts as alive with all of its pids. */
+static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
+{
+	struct ctm_signal arg = { .gpid = p->gpid, .sig = sig };
+	int role = ctm_member_role(p->gpid, nr);
+
+	if (role == CTM_NO_MEMBER || READ_ONCE(p->ended))
+		return -ESRCH;
+	if (!may_signal(p))
+		return -EPERM;
+	if (!sig)
+		return 0;
+	if (role < 0)
+		return -EHOSTUNREACH;
+	return role == CTM_LEADER ? ctm_signal(&arg) : ctm_recall(p, GETS);
+}
+
+static long signal_job(struct ctm_process *p, pid_t nr, int sig)
+{
+	struct pid *pid = NULL;
+	bool here;
+
+	rcu_read_lock();
+	spin_lock(&p->lock);
+	here = p->here && p->leader && !(p->committed && p->under_way);
+	if (here)
+		pid = get_task_pid_in(ns_of_pid(p->leader), nr);
+	spin_unlock(&p->lock);
+	rcu_read_unlock();
+	return here ? signal_here(pid, sig) : signal_remote(p, nr, sig);
+}
+
+static long signal_from_home(pid_t nr, int sig)
+{
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(may_have, &nr, &v);
+	long err = -ESRCH;
+	struct pid *pid;
+
+	for (i = 0; i < n && err == -ESRCH; i++)
+		err = signal_job(v[i], nr, sig);
+	ctm_process_collect_put(v, n);
+	if (err != -ESRCH)
+		return err;
+	rcu_read_lock();
+	pid = get_task_pid_in(&init_pid_ns, nr);
+	rcu_read_unlock();
+	return signal_here(pid, sig);
+}
+
+/* A copy that was restored beside its original must not take the original's tasks for its own. */
+static bool has_foreign_pids(struct ctm_process *p)
+{
+	bool foreign;
+
+	spin_lock(&p->lock);
+	foreign = !owns_pid(p, pid_vnr(p->leader));
+	spin_unlock(&p->lock);
+	return foreign;
+}
+
+/* Runs in place of __x64_sys_kill(). */
+static long kill_instead(const struct pt_regs *args)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	long ret;
+
+	if (p && has_foreign_pids(p)) {
+		ret = -ESRCH;
+	} else if (p && !ctm_process_is_home(p)) {
+		ret = ctm_recall(p, SENDS);
+	} else {
+		if (p)
+			ctm_recall_note(p, SENDS);
+		ret = signal_from_home(args->di, args->si);
+	}
+	ctm_process_put(p);
+	return ctm_redirect_end(ret);
+}
+
+/* A container or a sandbox keeps its isolation. The caller holds RCU. */
+static bool shares_home_pids(pid_t nr)
+{
+	struct ctm_process *p = ctm_process_under(current);
+
+	if (!p)
+		return task_active_pid_ns(current) == &init_pid_ns;
+	return task_active_pid_ns(current) == READ_ONCE(p->pid_ns) && !owns_pid(p, nr) &&
+	       READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !ctm_is_rehomed(p->gpid);
+}
+
+static int on_kill(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct pt_regs *args = (const struct pt_regs *)regs->di;
+	pid_t nr = args->di;
+	bool outside;
+
+	if (nr <= 0 || !valid_signal((u32)args->si))
+		return 0;
+	rcu_read_lock();
+	outside = !pid_task(find_vpid(nr), PIDTYPE_PID) && shares_home_pids(nr);
+	rcu_read_unlock();
+	return outside && ctm_redirect(regs, kill_instead);
+}
+NOKPROBE_SYMBOL(on_kill);
+
+static struct kprobe probe = { .symbol_name = "__x64_sys_kill", .pre_handler = on_kill };
+static struct kprobe *probes[] = { &probe };
+static bool caught;
+
+int ctm_kill_init(void)
+{
+	int err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
+
+	caught = !err;
+	if (err)
+		pr_notice("continuum: cannot probe kill(2) (%s): pid files do not work across jobs\n",
+			  ctm_error_string(err));
+	return 0;
+}
+
+void ctm_kill_exit(void)
+{
+	if (caught)
+		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+}
