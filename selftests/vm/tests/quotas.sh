@@ -169,19 +169,21 @@ test_guard_quota() {
 	USER=daemon stop && GPID=$first OUT=$first_out STOP=$first_stop stop && return $status
 }
 
-# The job offers 256 MiB to a server that is stopped.
+# The job offers 256 MiB to a server that is stopped. Its memory limit bounds the queue.
 test_relay_queue() {
-	local kib status=0
+	local status=0
 
-	start greedy appends "/var/tmp/queue.$count" && move n2 && step open &&
-		says "$OUT" '^opened' &&
-		on n1 pkill -STOP -u "$USER" -x continuum-files && step go || return
-	says "$OUT" '^got 0: Input/output error' || status=1
-	kib=$(on n2 ps -C continuum-relay -o rss= | sort -n | tail -n 1)
-	note "the relay has $((kib >> 10)) MiB"
-	((kib >> 10 > 150 && kib >> 10 < 220)) || status=1
+	OUT=$SHARED/queue.$count STOP=$SHARED/queue.$count.stop
+	limited_cgroup memory.max=100M &&
+		GPID=$(in_cgroup "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' "$OUT" \
+			"$bin/greedy" "$STOP" appends "/var/tmp/queue.$count") &&
+		says "$OUT" '^ready' && move n2 && step open && says "$OUT" '^opened' &&
+		on n2 dmesg -n err && on n1 pkill -STOP -u "$USER" -x continuum-files && step go || return
+	poll 60 on n2 sh -c 'dmesg | grep "Memory cgroup out of memory: Killed process .*(greedy)"' || status=1
 	on n1 pkill -KILL -u "$USER" -x continuum-files
-	put_down && on n1 sh -c 'rm "$0".*' "/var/tmp/queue.$count" && return $status
+	exits_with 137 as n1 "$ctl" wait "$GPID" || status=1
+	on n2 dmesg -n notice && on n1 sh -c 'rm "$0".*' "/var/tmp/queue.$count" && leaves_no_cgroup &&
+		return $status
 }
 
 # The peers refuse each of root's jobs several times, so the drain always has one to try.
