@@ -56,16 +56,20 @@ static bool id_ok(const struct ctm_sig_id *id)
 	return id->boot && id->node && id->seq && id->seq < ~0ull - 2 * CTM_SIG_WINDOW;
 }
 
-/* Only a node attaches a siginfo, when it forwards a signal that one of its processes received. */
+/*
+ * A node may attach any siginfo, when it forwards a signal that one of its processes received. A
+ * user's signal has that of kill(2), whose si_code is 0, and goes to a whole member.
+ */
 static bool info_ok(const struct ctm_sig *s)
 {
-	s32 signo;
+	s32 head[3];		/* si_signo, si_errno, si_code */
 
 	if (!s->has_info)
 		return true;
-	memcpy(&signo, s->info.siginfo, sizeof(signo));
-	return s->what >= 1 && s->what <= 64 && signo == (s32)s->what && !s->flags &&
-	       (s->info.tid & ~CTM_PENDING_GROUP) <= CTM_TID_MAX && s->caller & CALLER_KILL;
+	memcpy(head, s->info.siginfo, sizeof(head));
+	return s->what >= 1 && s->what <= 64 && head[0] == (s32)s->what && !s->flags &&
+	       (s->info.tid & ~CTM_PENDING_GROUP) <= CTM_TID_MAX &&
+	       (s->caller & CALLER_KILL || (!head[2] && s->info.tid & CTM_PENDING_GROUP));
 }
 
 static bool sig_ok(const struct ctm_sig *s)

@@ -16,10 +16,10 @@
 #include "lifecycle/kill.h"
 #include "lifecycle/members.h"
 #include "process/recall.h"
+#include "remote/deputy.h"
 #include "signal/deliver.h"
 
 #define SENDS	"signals a process outside the job"
-#define GETS	"has a member that a program at home signals"
 
 static bool owns_pid(const struct ctm_process *p, pid_t nr)
 {
@@ -49,28 +49,23 @@ static long signal_here(struct pid *pid, int sig)
 	return pid && err == -ESRCH ? restart_syscall() : err;
 }
 
-static bool may_signal(const struct ctm_process *p)
-{
-	kuid_t owner = make_kuid(&init_user_ns, READ_ONCE(p->uid));
-
-	return uid_eq(current_uid(), owner) || uid_eq(current_euid(), owner) || capable(CAP_KILL);
-}
-
-/* A job that is saved to disk, or whose host is silent, counts as alive with all of its pids. */
+/*
+ * For its owner, a job that is saved to disk or whose host is silent is alive with all of its pids.
+ * The deputy stands in for the job in the checks of security modules; the host checks the ids.
+ */
 static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 {
-	struct ctm_signal arg = { .gpid = p->gpid, .sig = sig };
-	int role = ctm_member_role(p->gpid, nr);
+	kuid_t owner = make_kuid(&init_user_ns, READ_ONCE(p->uid));
+	bool own = uid_eq(current_uid(), owner) || uid_eq(current_euid(), owner);
+	int exists = ctm_member_exists(p->gpid, nr);
 
-	if (role == CTM_NO_MEMBER || READ_ONCE(p->ended))
+	if (!exists || (exists < 0 && !own) || READ_ONCE(p->ended))
 		return -ESRCH;
-	if (!may_signal(p))
-		return -EPERM;
 	if (!sig)
-		return 0;
-	if (role < 0)
+		return own || capable(CAP_KILL) ? 0 : -EPERM;
+	if (exists < 0)
 		return -EHOSTUNREACH;
-	return role == CTM_LEADER ? ctm_signal(&arg) : ctm_recall(p, GETS);
+	return ctm_deputy_may_signal(p) ? ctm_signal_member(p->gpid, nr, sig) : -EPERM;
 }
 
 static long signal_job(struct ctm_process *p, pid_t nr, int sig)
@@ -91,19 +86,20 @@ static long signal_job(struct ctm_process *p, pid_t nr, int sig)
 static long signal_from_home(pid_t nr, int sig)
 {
 	struct ctm_process **v;
-	unsigned int i, n = ctm_process_collect(may_have, &nr, &v);
 	long err = -ESRCH;
+	unsigned int i, n;
 	struct pid *pid;
 
-	for (i = 0; i < n && err == -ESRCH; i++)
-		err = signal_job(v[i], nr, sig);
-	ctm_process_collect_put(v, n);
-	if (err != -ESRCH)
-		return err;
 	rcu_read_lock();
 	pid = get_task_pid_in(&init_pid_ns, nr);
 	rcu_read_unlock();
-	return signal_here(pid, sig);
+	if (pid)
+		return signal_here(pid, sig);
+	n = ctm_process_collect(may_have, &nr, &v);
+	for (i = 0; i < n && err == -ESRCH; i++)
+		err = signal_job(v[i], nr, sig);
+	ctm_process_collect_put(v, n);
+	return err;
 }
 
 /* A copy that was restored beside its original must not take the original's tasks for its own. */

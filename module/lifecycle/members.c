@@ -155,24 +155,18 @@ int ctm_tree(struct ctm_tree *arg)
 	return err;
 }
 
-int ctm_member_role(u64 gpid, u32 pid)
+int ctm_member_exists(u64 gpid, u32 pid)
 {
 	struct ctm_tree_answer *a = ask_host(gpid);
-	const struct ctm_tree_process *found = NULL;
-	unsigned int i, roots = 0;
-	int role;
+	unsigned int i;
+	int ret;
 
 	if (IS_ERR(a))
 		return PTR_ERR(a);
-	for (i = 0; i < min(a->count, CTM_TREE_MAX); i++) {
-		roots += !a->list[i].ppid;
+	ret = a->count > CTM_TREE_MAX ? -E2BIG : 0;
+	for (i = 0; i < min(a->count, CTM_TREE_MAX); i++)
 		if (a->list[i].pid == pid)
-			found = &a->list[i];
-	}
-	if (found)
-		role = !found->ppid && roots == 1 ? CTM_LEADER : CTM_MEMBER;
-	else
-		role = a->count > CTM_TREE_MAX ? -E2BIG : CTM_NO_MEMBER;
+			ret = 1;
 	kvfree(a);
-	return role;
+	return ret;
 }

@@ -15,20 +15,14 @@
  */
 int ctm_tree(struct ctm_tree *arg);
 
-enum ctm_member_role {
-	CTM_NO_MEMBER,
-	CTM_MEMBER,		/* it may be the leader, if the process has orphans */
-	CTM_LEADER,
-};
-
 /**
- * ctm_member_role() - ask the host of a process about one pid
+ * ctm_member_exists() - ask the host of a process about one pid
  * @gpid: the process
  * @pid: a pid in its namespace
  *
  * Context: Sleeps for up to 5 s.
- * Return: an enum ctm_member_role, or a negative errno if the host does not tell.
+ * Return: 1 if a member has that pid, 0 if none has, or a negative errno if that is unknown.
  */
-int ctm_member_role(u64 gpid, u32 pid);
+int ctm_member_exists(u64 gpid, u32 pid);
 
 #endif /* CTM_TREE_H */

@@ -221,6 +221,18 @@ int ctm_deputy_pause(struct ctm_deputy_file *d)
 	return 0;
 }
 
+bool ctm_deputy_may_signal(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+	bool may;
+
+	rcu_read_lock();
+	may = rf && !kill_pid(find_pid_ns(READ_ONCE(ctm_home_server(rf)->deputy_tgid), &init_pid_ns),
+			      0, 0);
+	rcu_read_unlock();
+	return may;
+}
+
 bool ctm_deputy_is_foreground(struct ctm_process *p)
 {
 	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */

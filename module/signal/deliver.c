@@ -228,22 +228,32 @@ static int send_to_thread(struct pid *pid, int sig, kernel_siginfo_t *info)
 	return err;
 }
 
-/* Redeliver a signal that reached an old copy, with its original siginfo and target. */
-static int send_info(struct task_struct *leader, int sig, const struct ctm_sig_info *i)
+static int may_signal_pid(struct ctm_process *p, struct pid *pid, const struct ctm_sig *s)
 {
+	struct task_struct *t = get_pid_task(pid, PIDTYPE_PID);
+	int err = t ? may_signal(p, t, s) : -ESRCH;
+
+	if (t)
+		put_task_struct(t);
+	return err;
+}
+
+/* Deliver a signal that has a siginfo and a target, such as one that reached an old copy. */
+static int send_info(struct ctm_process *p, struct task_struct *leader, const struct ctm_sig *s)
+{
+	const struct ctm_sig_info *i = &s->info;
+	int sig = s->what, err;
 	kernel_siginfo_t info;
 	struct pid *pid;
-	int err;
 
 	BUILD_BUG_ON(sizeof(info) != sizeof(i->siginfo));
 	memcpy(&info, i->siginfo, sizeof(info));
 	pid = i->tid ? pid_in_capsule(leader, i->tid & ~CTM_PENDING_GROUP) :
 	      get_task_pid(leader, PIDTYPE_TGID);
-	if (!pid)
-		err = -ESRCH;
-	else if (i->tid && !(i->tid & CTM_PENDING_GROUP))
+	err = may_signal_pid(p, pid, s);
+	if (!err && i->tid && !(i->tid & CTM_PENDING_GROUP))
 		err = send_to_thread(pid, sig, &info);
-	else
+	else if (!err)
 		err = ctm_kill_info(pid, sig, &info);
 	put_pid(pid);
 	/* A signal for a member or thread that has exited is simply dropped. */
@@ -292,7 +302,7 @@ static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct c
 	if (allowed && s->what == SIGKILL && !s->has_info)
 		mark_killed(p);
 	if (!err && s->has_info)
-		err = send_info(leader, s->what, &s->info);
+		err = send_info(p, leader, s);
 	else if (!err)
 		err = send_plain(p, leader, s);
 	else if (!leader && allowed && !s->has_info)
@@ -1114,6 +1124,22 @@ int ctm_signal(struct ctm_signal *arg)
 	if (err == -ESRCH)
 		ctm_count(CTM_CNT_SIGNALS_NOBODY);
 	return err;
+}
+
+int ctm_signal_member(u64 gpid, u32 pid, int sig)
+{
+	struct ctm_sig s = {
+		.gpid = gpid, .what = sig, .has_info = true, .info.tid = CTM_PENDING_GROUP | pid,
+	};
+	kernel_siginfo_t info;
+
+	set_sender(&s);
+	clear_siginfo(&info);
+	info.si_signo = sig;
+	info.si_code = SI_USER;
+	info.si_uid = s.uid;
+	memcpy(s.info.siginfo, &info, sizeof(info));
+	return send_request(&s, NULL, DEFAULT_MS, NULL);
 }
 
 int ctm_target(unsigned int nr, struct ctm_target *arg)

@@ -21,6 +21,16 @@
 int ctm_signal(struct ctm_signal *arg);
 
 /**
+ * ctm_signal_member() - like ctm_signal(), for any member of a process
+ * @gpid: the process
+ * @pid: the member's pid in the capsule. If it has exited, the signal is dropped.
+ * @sig: the signal number, not 0
+ *
+ * Return: As for ctm_signal().
+ */
+int ctm_signal_member(u64 gpid, u32 pid, int sig);
+
+/**
  * ctm_target() - handle CTM_IOC_DESTROY, CTM_IOC_SUSPEND or CTM_IOC_RESUME
  * @nr: the ioctl
  * @arg: its argument

@@ -320,7 +320,7 @@ test_pid_file_of_job() {
 		poll 60 has_pid_files && LIMIT=60 sees_copy && move n2 && LIMIT=60 sees_copy &&
 		exec_on -u daemon n1 -- sh -c '/bin/kill "$(cat $0/child)" 2>&1' "$DIR" | grep 'not permitted' &&
 		fails as n1 unshare -rpf sh -c 'kill -0 "$(cat $0/pid)"' "$DIR" && [ "$(host)" = n2 ] &&
-		as n1 sh -c 'kill "$(cat $0/child)"' "$DIR" && has_lines "$DIR/got" child && move n2 &&
+		as n1 sh -c 'kill "$(cat $0/child)"' "$DIR" && has_lines "$DIR/got" child && [ "$(host)" = n2 ] &&
 		poll 30 fails as n1 sh -c 'kill -0 "$(cat $0/child)"' "$DIR" &&
 		as n1 "$ctl" run -- sh -c 'kill "$(cat $0/pid)"' "$DIR" && ends_with_7 &&
 		has_lines "$DIR/got" 'child leader' && fails as n1 sh -c 'kill -0 "$(cat $0/pid)"' "$DIR"
