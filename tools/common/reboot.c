@@ -14,6 +14,8 @@
 #include "reboot.h"
 #include "temporary_store.h"
 
+#define BUSY_TRIES	5	/* each waits 2 s for a checkpoint or migration to classify the files */
+
 /* Return the number of lines with @prefix, or -1 - that number if some may be missing. */
 static int read_findings(int device, const struct ctm_info *p, const char *prefix,
 			 void (*each)(const struct ctm_info *p, const char *what))
@@ -24,10 +26,12 @@ static int read_findings(int device, const struct ctm_info *p, const char *prefi
 		.buf = (uintptr_t)text, .buf_len = sizeof(text) - 1,
 	};
 	char *line, *state = NULL;
-	int error, count = 0;
+	int error, count = 0, tries = BUSY_TRIES;
 
 	memset(text, 0, sizeof(text));
-	error = ioctl(device, CTM_IOC_EXPLAIN, &explain) ? errno : 0;
+	do
+		error = ioctl(device, CTM_IOC_EXPLAIN, &explain) ? errno : 0;
+	while (error == EBUSY && --tries);
 	if (error == ESRCH)
 		return 0;
 	text_clean_lines(text);
