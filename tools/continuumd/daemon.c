@@ -723,7 +723,7 @@ static int serve(void)
 		return 1;
 	}
 	temporary_restore(&daemon_state.config);
-	park_guard_locks(&daemon_state.config);
+	park_guard_locks(&daemon_state.config, true);
 	lsm_watch();
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
@@ -744,6 +744,22 @@ static int serve(void)
 	flock(daemon_state.pid_file, LOCK_UN);	/* see is_left_over() */
 	log_info("stopped");
 	return daemon_state.status;
+}
+
+/*
+ * This early in the boot, the name of a group may be unknown, and /tmp may be on a disk that is not
+ * mounted yet.  The locks on all other files can still be taken.
+ */
+static int hold_locks(void)
+{
+	char error[512], disk[PATH_MAX];
+	bool complete = !read_config(&daemon_state.config, error, sizeof(error)) &&
+			!is_disk_missing(disk);
+
+	make_unlisted(RUN_DIR);
+	if (!access(STATE_DIR, F_OK))
+		park_guard_locks(&daemon_state.config, complete);
+	return 0;
 }
 
 int main(int argc, char **argv)
@@ -787,17 +803,14 @@ int main(int argc, char **argv)
 	}
 	close_range(STDERR_FILENO + 1, ~0U, 0);
 	personality(PER_LINUX);		/* undo an inherited ADDR_NO_RANDOMIZE */
+	if (locks_only)
+		return hold_locks();
 	if (read_config(&daemon_state.config, error, sizeof(error))) {
 		fprintf(stderr, "continuumd: %s\n", error);
 		return 1;
 	}
 	make_unlisted(STATE_DIR);	/* the module reserves sequence numbers there */
 	make_unlisted(RUN_DIR);
-	if (locks_only) {
-		temporary_restore_files();
-		park_guard_locks(&daemon_state.config);
-		return 0;
-	}
 	if (strcmp(daemon_state.config.log_dir, LOG_DIR))	/* it may have other uses */
 		make_directory(daemon_state.config.log_dir);
 	else

@@ -4,6 +4,9 @@
  *
  * The guard opens each locked file with the rights of the job's user, once for each lock.  It
  * listens on a socket in RUN_DIR, and answers each connection with a struct verdict.
+ *
+ * The locks of one owner would merge, so each POSIX lock has a thread with its own descriptor table.
+ * A lock of the open file would not do: F_GETLK gives its pid as -1, and programs pass that to kill.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -11,6 +14,9 @@
 #include <grp.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <pthread.h>
+#include <sched.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,6 +39,8 @@
 #define LOCKS_MAX	1000		/* each needs a descriptor */
 #define START_MS	20000
 #define LOOK_MS		5000		/* for a list that was removed without lock_guard_end() */
+#define RETRY_MS	20		/* for a file on a disk that is mounted later */
+#define STACK_SIZE	(64 << 10)
 #define PID_FILE_MAX	64		/* bytes; a larger file is taken to hold data */
 
 /**
@@ -63,9 +71,25 @@ struct verdict {
 	char why[LOCK_GUARD_WHY_MAX];
 };
 
+/**
+ * struct hold - how the guard holds a lock
+ * @lock: the lock
+ * @fd: the locked file, or 0 if it is not open yet
+ * @from: the job's open file, from which the lock is taken over, or -1
+ * @task: the thread that has @fd
+ * @error: 0, or why the lock could not be had
+ */
+struct hold {
+	const struct ctm_rec_lock *lock;
+	int fd, from;
+	pid_t task;
+	int error;
+};
+
 static struct list_head head;
 static struct saved_lock locks[LOCKS_MAX];
-static int held[LOCKS_MAX];		/* the descriptor of each lock, or 0 */
+static struct hold holds[LOCKS_MAX];
+static sem_t acquired;
 static int list_fd = -1;
 
 #define explain(why, ...) \
@@ -85,9 +109,10 @@ static bool load_list(const char *list)
 	       read_full(list_fd, locks, sizeof(locks)) >= (ssize_t)(head.count * sizeof(*locks));
 }
 
+/* seteuid(3) would interrupt all threads. */
 static void act_as(uid_t uid)
 {
-	if (seteuid(uid))
+	if (syscall(SYS_setresuid, -1, uid, -1))
 		_exit(1);
 }
 
@@ -96,16 +121,18 @@ static int open_locked(const struct saved_lock *s)
 {
 	const int flags = O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
 	bool any_mode = s->lock.kind == CTM_LOCK_FLOCK;
-	int path_fd, fd;
+	int path_fd, fd, error;
 
 	act_as(head.owner.uid);
 	fd = open(s->path, flags | (s->lock.write && !any_mode ? O_WRONLY : O_RDONLY));
-	if (fd < 0 && errno == EACCES) {
+	error = errno;
+	if (fd < 0 && error == EACCES) {
 		path_fd = open(s->path, O_PATH | O_NOFOLLOW);
 		fd = any_mode || s->lock.write ? reopen_as_owner(path_fd, O_WRONLY) : -1;
 		close(path_fd);
 	}
 	act_as(0);
+	errno = error;
 	return fd < 0 ? -1 : fd;
 }
 
@@ -120,7 +147,8 @@ static bool next_lock(FILE *info, struct ctm_rec_lock *lock)
 			   end) != 4 || !strcmp(kind, "LEASE"))
 			continue;
 		*lock = (struct ctm_rec_lock){
-			.kind = strcmp(kind, "FLOCK") ? CTM_LOCK_OFD : CTM_LOCK_FLOCK,
+			.kind = !strcmp(kind, "FLOCK") ? CTM_LOCK_FLOCK :
+				!strcmp(kind, "POSIX") ? CTM_LOCK_POSIX : CTM_LOCK_OFD,
 			.write = !strcmp(type, "WRITE"), .start = start,
 			.len = strcmp(end, "EOF") ? strtoull(end, NULL, 10) - start + 1 : 0,
 		};
@@ -147,6 +175,78 @@ static bool has_lock(pid_t pid, int fd)
 	if (info)
 		fclose(info);
 	return found;
+}
+
+/* ---- acquiring a lock ---- */
+
+static int set_lock(int fd, const struct ctm_rec_lock *lock)
+{
+	struct flock range = {
+		.l_type = lock->write ? F_WRLCK : F_RDLCK, .l_start = (off_t)lock->start,
+		.l_len = (off_t)lock->len,
+	};
+
+	if (lock->kind == CTM_LOCK_FLOCK)
+		return flock(fd, (lock->write ? LOCK_EX : LOCK_SH) | LOCK_NB) ? errno : 0;
+	return fcntl(fd, lock->kind == CTM_LOCK_OFD ? F_OFD_SETLK : F_SETLK, &range) ? errno : 0;
+}
+
+static int take_lock(int fd, int from, const struct ctm_rec_lock *lock)
+{
+	struct ctm_take_lock arg = {
+		.size = sizeof(arg), .fd = fd, .from_fd = from, .kind = lock->kind,
+		.write = lock->write, .start = lock->start, .len = lock->len,
+	};
+	int device = continuum_open();
+	int error = device < 0 ? -device : ioctl(device, CTM_IOC_TAKE_LOCK, &arg) ? errno : 0;
+
+	close(device);
+	return error;
+}
+
+static void acquire_here(struct hold *h)
+{
+	h->task = gettid();
+	h->error = h->from < 0 ? set_lock(h->fd, h->lock) : take_lock(h->fd, h->from, h->lock);
+}
+
+static void *own_lock(void *hold)
+{
+	struct hold *h = hold;
+
+	if (unshare(CLONE_FILES))
+		_exit(1);
+	close_all_but((int[]){ h->fd, h->from }, 2);
+	acquire_here(h);
+	sem_post(&acquired);
+	for (;;)
+		pause();
+	return NULL;
+}
+
+/* Return false with errno set if the file cannot be opened.  Otherwise @h->error tells. */
+static bool acquire(struct hold *h, const struct saved_lock *s, int from)
+{
+	int fd = open_locked(s);
+	pthread_attr_t attributes;
+	pthread_t thread;
+
+	if (fd < 0)
+		return false;
+	*h = (struct hold){ .lock = &s->lock, .fd = fd, .from = from };
+	if (s->lock.kind != CTM_LOCK_POSIX) {
+		acquire_here(h);
+		return true;
+	}
+	pthread_attr_init(&attributes);
+	pthread_attr_setstacksize(&attributes, STACK_SIZE);
+	if (pthread_create(&thread, &attributes, own_lock, h))
+		h->error = ENOMEM;
+	else
+		while (sem_wait(&acquired))
+			;
+	pthread_attr_destroy(&attributes);
+	return true;
 }
 
 /* ---- taking the locks from the job ---- */
@@ -181,22 +281,13 @@ static int each_locked(void (*each)(pid_t pid, int fd))
 	return error ? -1 : found;
 }
 
-static void take_over(struct saved_lock *s, int from)
+static void take_over(struct saved_lock *s, struct hold *h, int from)
 {
-	struct ctm_take_lock arg = {
-		.size = sizeof(arg), .fd = open_locked(s), .from_fd = from, .kind = s->lock.kind,
-		.write = s->lock.write, .start = s->lock.start, .len = s->lock.len,
-	};
-	int device = arg.fd < 0 ? -1 : continuum_open();
-	int error = device < 0 || ioctl(device, CTM_IOC_TAKE_LOCK, &arg) ? errno : 0;
+	int error = acquire(h, s, from) ? h->error : errno;
 
-	close(device);
 	s->on_server = error == EOPNOTSUPP;
 	if (error && !s->on_server)
 		explain(head.broken, "its lock on %s could not be kept: %s", s->path, strerror(error));
-	if (error)
-		close(arg.fd);
-	held[head.count++] = error ? 0 : arg.fd;
 }
 
 /* A lock that is taken over no longer shows under the job's other descriptors of the file. */
@@ -222,7 +313,8 @@ static void take_over_all(pid_t pid, int fd)
 			break;
 		}
 		locks[head.count] = s;
-		take_over(&locks[head.count], from);
+		take_over(&locks[head.count], &holds[head.count], from);
+		head.count++;
 	}
 	if (info)
 		fclose(info);
@@ -232,31 +324,22 @@ static void take_over_all(pid_t pid, int fd)
 
 /* ---- holding them ---- */
 
-static bool set_lock(int fd, const struct ctm_rec_lock *lock)
+/* Take the locks that are missing.  A failure to open a file goes to @why, and does not last. */
+static void take_missing(char why[LOCK_GUARD_WHY_MAX])
 {
-	struct flock range = {
-		.l_type = lock->write ? F_WRLCK : F_RDLCK, .l_start = (off_t)lock->start,
-		.l_len = (off_t)lock->len,
-	};
+	for (unsigned int i = 0; i < head.count && !head.broken[0]; i++) {
+		const struct saved_lock *s = &locks[i];
 
-	if (lock->kind == CTM_LOCK_FLOCK)
-		return !flock(fd, (lock->write ? LOCK_EX : LOCK_SH) | LOCK_NB);
-	return !fcntl(fd, F_OFD_SETLK, &range);
-}
-
-/* The file may be on a disk that is mounted later, so a failure to open it does not last. */
-static void hold(const struct saved_lock *s, int *fd, char why[LOCK_GUARD_WHY_MAX])
-{
-	if (*fd > 0) {
-		if (!has_lock(getpid(), *fd))
-			explain(head.broken, "a failed restore has released its lock on %s", s->path);
-		return;
+		if (s->on_server || holds[i].fd)
+			continue;
+		if (!acquire(&holds[i], s, -1)) {
+			explain(why, "its locked file %s cannot be opened: %s", s->path,
+				strerror(errno));
+		} else if (holds[i].error) {
+			explain(head.broken, "another program has locked %s", s->path);
+			save_list();
+		}
 	}
-	*fd = open_locked(s);
-	if (*fd < 0)
-		explain(why, "its locked file %s cannot be opened: %s", s->path, strerror(errno));
-	else if (!set_lock(*fd, &s->lock))
-		explain(head.broken, "another program has locked %s", s->path);
 }
 
 /*
@@ -281,12 +364,13 @@ static void judge(struct verdict *v)
 	bool was_broken = head.broken[0];
 
 	*v = (struct verdict){ 0 };
-	for (unsigned int i = 0; i < head.count; i++)
-		if (!locks[i].on_server)
-			hold(&locks[i], &held[i], v->why);
+	take_missing(v->why);
 	for (unsigned int i = 0; i < head.count; i++)
 		if (locks[i].on_server)
 			check_unheld(&locks[i], v->why);
+		else if (holds[i].fd && !has_lock(holds[i].task, holds[i].fd))
+			explain(head.broken, "a failed restore has released its lock on %s",
+				locks[i].path);
 	if (head.broken[0] && !was_broken)
 		save_list();
 	if (head.broken[0])
@@ -310,7 +394,10 @@ static __attribute__((noreturn)) void serve(int listener)
 	int client;
 
 	for (;;) {
-		client = poll(&asked, 1, LOOK_MS) > 0 ? accept(listener, NULL, NULL) : -1;
+		verdict.why[0] = '\0';
+		take_missing(verdict.why);
+		client = poll(&asked, 1, verdict.why[0] ? RETRY_MS : LOOK_MS) > 0 ?
+			 accept(listener, NULL, NULL) : -1;
 		if (fstat(list_fd, &st) || !st.st_nlink)
 			_exit(0);
 		if (client < 0)
@@ -326,6 +413,7 @@ static void become_guard(int listener)
 	int null = open("/dev/null", O_RDWR);
 	sigset_t none;
 
+	sem_init(&acquired, 0, 0);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_NAME, "continuum-lock");
@@ -420,7 +508,8 @@ void lock_guard_resume(const char *list, void (*prepare)(const struct owner *own
 		return;
 	}
 	if (load_list(list)) {
-		prepare(&head.owner);
+		if (prepare)
+			prepare(&head.owner);
 		spawn(list, false);
 	}
 	close(list_fd);

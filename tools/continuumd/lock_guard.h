@@ -29,7 +29,7 @@ bool lock_guard_start(const char *list, const struct owner *owner);
 /**
  * lock_guard_resume() - start a guard for a list, unless it has one
  * @list: path of the list
- * @prepare: is called before a guard starts, to make the locked files again
+ * @prepare: if not NULL, is called before a guard starts, to make the locked files again
  */
 void lock_guard_resume(const char *list, void (*prepare)(const struct owner *owner));
 

@@ -901,7 +901,7 @@ bool park_all(const struct config *config, bool shutdown)
 
 /* ---- at the start ---- */
 
-void park_guard_locks(const struct config *config)
+void park_guard_locks(const struct config *config, bool with_files)
 {
 	char image[PATH_ROOM], why[LOCK_GUARD_WHY_MAX];
 	int lock = lock_images(LOCK_EX | LOCK_NB);
@@ -909,14 +909,15 @@ void park_guard_locks(const struct config *config)
 	int64_t until;
 
 	configuration = config;
-	glob(PARK_DIR "/*" LOCKS, 0, NULL, &lists);
+	if (!glob(PARK_DIR "/*" LOCKS, 0, NULL, &lists) && with_files)
+		temporary_restore_files();
 	for (size_t i = 0; i < lists.gl_pathc; i++) {
 		const char *list = lists.gl_pathv[i];
 
 		snprintf(image, sizeof(image), "%.*s", (int)(strlen(list) - strlen(LOCKS)), list);
 		/* A worker of an earlier daemon moves the image away while it restores it. */
 		if (!access(image, F_OK))
-			lock_guard_resume(list, restore_files);
+			lock_guard_resume(list, with_files ? restore_files : NULL);
 		else if (lock >= 0)
 			lock_guard_end(list);
 	}

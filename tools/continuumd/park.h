@@ -15,8 +15,11 @@
 /* Call this at the start.  It keeps the present continuumctl for the stop. */
 void park_init(void);
 
-/* Take the file locks of the saved processes.  This needs neither the module nor the database. */
-void park_guard_locks(const struct config *config);
+/*
+ * Take the file locks of the saved processes.  With @with_files, first make the temporary files
+ * again, which may be among the locked ones.  This needs neither the module nor the database.
+ */
+void park_guard_locks(const struct config *config, bool with_files);
 
 /**
  * park_all() - start to park this node's own detached processes that still run here

@@ -324,7 +324,7 @@ test_saved_locks_exclude_programs() {
 	needs_disks || return
 	step_dirs && increments flock a 2 --to n2 && increments posix b 2 --pin &&
 		adds_plainly flock a && adds_plainly posix b && stops_as_for_shutdown &&
-		on n1 test ! -e "$DIR/a" -a ! -e "$DIR/b"
+		on n1 test ! -e "$DIR/a" -a ! -e "$DIR/b" && on n1 grep -E '^[0-9]+: POSIX .*WRITE [1-9]' /proc/locks
 	local status=$?
 	goes_up n1 && all_alive && [ $status = 0 ] || return
 	for GPID in "${JOBS[@]}"; do home_finds "n1 running" || return; done
