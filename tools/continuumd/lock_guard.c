@@ -41,7 +41,6 @@
 #define LOOK_MS		5000		/* for a list that was removed without lock_guard_end() */
 #define RETRY_MS	20		/* for a file on a disk that is mounted later */
 #define STACK_SIZE	(64 << 10)
-#define PID_FILE_MAX	64		/* bytes; a larger file is taken to hold data */
 
 /**
  * struct saved_lock - an entry of the list
@@ -353,8 +352,8 @@ static void check_unheld(const struct saved_lock *s, char why[LOCK_GUARD_WHY_MAX
 	act_as(head.owner.uid);
 	if (statx(AT_FDCWD, s->path, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &st))
 		explain(why, "its locked file %s cannot be found: %s", s->path, strerror(errno));
-	else if (!S_ISREG(st.stx_mode) || s->size <= PID_FILE_MAX || st.stx_size != s->size ||
-		 statx_ns(st.stx_mtime) != s->mtime_ns)
+	else if (!S_ISREG(st.stx_mode) || s->size <= CTM_LOCK_FILE_MAX ||
+		 st.stx_size != s->size || statx_ns(st.stx_mtime) != s->mtime_ns)
 		explain(head.broken, "the file server has released its lock on %s", s->path);
 	act_as(0);
 }

@@ -2674,6 +2674,7 @@ struct ctm_homefs {
  * CTM_KEPT_BYTES needs no room on home's disk, even if it grows to four times that size.
  */
 #define CTM_KEPT_FILES		64
+#define CTM_LOCK_FILE_MAX	64	/* bytes; a larger locked file is taken to hold data */
 #define CTM_KEPT_DEPTH		8
 #define CTM_KEPT_BYTES		(256u << 10)
 /* The removed files of a process count as safe up to this total, and are saved up to twice that. */

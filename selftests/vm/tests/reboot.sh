@@ -348,6 +348,17 @@ test_saved_lock_taken_in_boot() {
 		on n1 rm "/var/lib/continuum/${JOBS[1]}.checkpoint" && on n1 test ! -e "$DIR/b" && poll 30 no_guards
 }
 
+# On its host, the job would be without its lock from the shutdown until continuumd is back.
+test_lock_file_in_tmp() {
+	local file=/tmp/once.$count
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- flock "$file" sh -c 'echo ready
+		until [ -e "$0.2" ]; do sleep 0.5; done; exit 7' "$STEP") && poll 90 has_logged ready &&
+		says_and_fails "a lock: $file" ctl n1 drain --check && reboots n1 &&
+		home_finds "n1 running" && fails as n1 flock -n "$file" true && allow_step 2 && home_status 7
+}
+
 # SQLite has several locks on two files, and maps one of them. The other job's lock is in /tmp.
 test_reboot_in_transaction() {
 	local other
@@ -592,6 +603,7 @@ reboot_tests() {
 	add slow "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
 	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot
 	add slow "reboot: an SQLite transaction and a lock in /tmp go on" test_reboot_in_transaction
+	add slow "reboot: a lock file in /tmp brings its job home" test_lock_file_in_tmp
 	add slow "reboot: a tree in /tmp comes back whole" test_reboot_whole_tree
 	add slow "reboot: the tree around a job's directory comes back" test_reboot_tree_above
 	add slow "reboot: a listing in /tmp is right, or fails" test_reboot_listing
