@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fuse.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
@@ -16,6 +17,24 @@
 
 static struct estate estate;
 
+/* Linux 7.2 gives ECONNREFUSED instead of ENOTCONN if the server has gone before this answer. */
+static int answer_init(int fuse)
+{
+	static uint64_t request[FUSE_MIN_READ_BUFFER / sizeof(uint64_t)];
+	struct {
+		struct fuse_out_header head;
+		struct fuse_init_out init;
+	} reply = {
+		.head.len = sizeof(reply),
+		.init = { .major = FUSE_KERNEL_VERSION, .minor = FUSE_KERNEL_MINOR_VERSION },
+	};
+
+	if (read(fuse, request, sizeof(request)) < 0)
+		return -errno;
+	reply.head.unique = ((struct fuse_in_header *)request)->unique;
+	return write(fuse, &reply, sizeof(reply)) < 0 ? -errno : 0;
+}
+
 /* A FUSE mount without a server fails every call. @path is relative to the future root. */
 static int mount_lost(const char *path)
 {
@@ -24,7 +43,7 @@ static int mount_lost(const char *path)
 
 	snprintf(options, sizeof(options), "fd=%d," VIEW_OPTIONS, fuse);
 	error = fuse < 0 || mount("former-home", path, "fuse.continuum", MS_NOSUID | MS_NODEV,
-				  options) ? -errno : 0;
+				  options) ? -errno : answer_init(fuse);
 	close(fuse);
 	return error;
 }

@@ -56,6 +56,7 @@ retired() {
 			timeout 2 "$0" events -s 0 | tail -n 12' "$ctl"
 	done
 	LIMIT=20 on n1 true || boots n1
+	on n1 test -e /sys/module/continuum || { goes_up n1 && all_alive; }
 	ctl n1 drain off && on n1 rm -f /etc/retire-mark && return $status
 }
 
