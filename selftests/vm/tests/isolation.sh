@@ -216,7 +216,8 @@ restores_beside_stuck_restore() {
 		GPID=$stuck poll 30 has_logged ready && USER=daemon start counter &&
 		home_stops && stalls_now n1 && ctl n1 up && all_alive &&
 		poll 100 home_logged 'its mount is cut off' &&
-		poll 60 home_logged "process $GPID is restored" && USER=daemon stop
+		poll 60 home_logged "process $GPID is restored" && USER=daemon stop &&
+		poll 90 nothing_runs	# the stuck job is tried twice more
 }
 
 holds_requests() { (($(grep -c ^holds "$(here "$server")") >= $1)); }
