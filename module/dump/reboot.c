@@ -119,7 +119,7 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_
 		x->leader = x->top;	/* the line has nothing but the path */
 		if (x->reboot)
 			ctm_note(x, "kept", "%s", path);
-		/* Unlike a JVM's hsperfdata, a mere lock file has rivals, which a reboot lets in. */
+		/* Others wait for a mere lock file, unlike for a JVM's hsperfdata. */
 		if (ctm_file_has_lock(f) && i_size_read(file_inode(f)) <= CTM_LOCK_FILE_MAX)
 			ctm_note(x, "reboot", "a lock: %s", path);
 		return;

@@ -141,10 +141,13 @@ static struct ctm_tree_answer *ask_host(u64 gpid)
 
 int ctm_tree(struct ctm_tree *arg)
 {
-	struct ctm_tree_answer *a = arg->room > CTM_TREE_MAX ? ERR_PTR(-EINVAL) : ask_host(arg->gpid);
+	struct ctm_tree_answer *a;
 	size_t n;
 	int err;
 
+	if (arg->room > CTM_TREE_MAX)
+		return -EINVAL;
+	a = ask_host(arg->gpid);
 	if (IS_ERR(a))
 		return PTR_ERR(a);
 	n = min(a->count, arg->room);

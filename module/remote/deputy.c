@@ -224,11 +224,11 @@ int ctm_deputy_pause(struct ctm_deputy_file *d)
 bool ctm_deputy_may_signal(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+	pid_t deputy = rf ? READ_ONCE(ctm_home_server(rf)->deputy_tgid) : 0;
 	bool may;
 
 	rcu_read_lock();
-	may = rf && !kill_pid(find_pid_ns(READ_ONCE(ctm_home_server(rf)->deputy_tgid), &init_pid_ns),
-			      0, 0);
+	may = !kill_pid(find_pid_ns(deputy, &init_pid_ns), 0, 0);
 	rcu_read_unlock();
 	return may;
 }
