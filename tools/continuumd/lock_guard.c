@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <inttypes.h>
+#include <linux/magic.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -27,6 +28,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/config.h"
@@ -46,13 +48,16 @@
  * struct saved_lock - an entry of the list
  * @lock: the lock; its @fd is not used
  * @on_server: a file server manages it, and has released it when the job was saved
+ * @remake: the file is its user's, is empty, and is where a boot removes it
+ * @mode: of the file
  * @size: of the file at that time
  * @mtime_ns: the same
  * @path: the file
  */
 struct saved_lock {
 	struct ctm_rec_lock lock;
-	bool on_server;
+	bool on_server, remake;
+	mode_t mode;
 	uint64_t size;
 	int64_t mtime_ns;
 	char path[PATH_MAX];
@@ -90,6 +95,7 @@ static struct saved_lock locks[LOCKS_MAX];
 static struct hold holds[LOCKS_MAX];
 static sem_t acquired;
 static int list_fd = -1;
+static bool has_temporary;	/* the saved temporary files are back */
 
 #define explain(why, ...) \
 	((why)[0] ? (void)0 : (void)(snprintf(why, LOCK_GUARD_WHY_MAX, __VA_ARGS__) < 0))
@@ -115,6 +121,19 @@ static void act_as(uid_t uid)
 		_exit(1);
 }
 
+/* A rival would make the file, and could lock and unlock it unnoticed. */
+static void remake_file(const struct saved_lock *s)
+{
+	const struct timespec time = { s->mtime_ns / 1000000000, s->mtime_ns % 1000000000 };
+	int fd = open(s->path, O_WRONLY | O_CREAT | O_EXCL, 0600);
+
+	if (fd < 0)
+		return;
+	fchmod(fd, s->mode & ACCESSPERMS);
+	futimens(fd, (struct timespec[]){ time, time });
+	close(fd);
+}
+
 /* Return a descriptor in a mode that allows the lock, or -1. */
 static int open_locked(const struct saved_lock *s)
 {
@@ -123,6 +142,8 @@ static int open_locked(const struct saved_lock *s)
 	int path_fd, fd, error;
 
 	act_as(head.owner.uid);
+	if (s->remake && has_temporary)
+		remake_file(s);
 	fd = open(s->path, flags | (s->lock.write && !any_mode ? O_WRONLY : O_RDONLY));
 	error = errno;
 	if (fd < 0 && error == EACCES) {
@@ -297,12 +318,16 @@ static void take_over_all(pid_t pid, int fd)
 	FILE *info = open_fdinfo(pid, fd);
 	struct saved_lock s = { 0 };
 	struct statx st = { 0 };
+	struct statfs fs;
 	char link[64];
 
 	snprintf(link, sizeof(link), "/proc/%d/fd/%d", pid, fd);
 	if (readlink(link, s.path, sizeof(s.path) - 1) < 0 ||
 	    statx(from, "", AT_EMPTY_PATH, STATX_BASIC_STATS, &st))
 		explain(head.broken, "its locks could not be listed: %s", strerror(errno));
+	s.remake = S_ISREG(st.stx_mode) && !st.stx_size && st.stx_uid == head.owner.uid &&
+		   (path_is_within(s.path, "/tmp") || (!fstatfs(from, &fs) && fs.f_type == TMPFS_MAGIC));
+	s.mode = st.stx_mode;
 	s.size = st.stx_size;
 	s.mtime_ns = statx_ns(st.stx_mtime);
 	/* No other program can open a file without a name. */
@@ -323,22 +348,27 @@ static void take_over_all(pid_t pid, int fd)
 
 /* ---- holding them ---- */
 
-/* Take the locks that are missing.  A failure to open a file goes to @why, and does not last. */
-static void take_missing(char why[LOCK_GUARD_WHY_MAX])
+/*
+ * Take the locks that are missing.  Return true if a file cannot be opened yet.  Its disk may come
+ * later, or the restore may make it.
+ */
+static bool take_missing(void)
 {
+	bool lacks = false;
+
 	for (unsigned int i = 0; i < head.count && !head.broken[0]; i++) {
 		const struct saved_lock *s = &locks[i];
 
 		if (s->on_server || holds[i].fd)
 			continue;
 		if (!acquire(&holds[i], s, -1)) {
-			explain(why, "its locked file %s cannot be opened: %s", s->path,
-				strerror(errno));
+			lacks = true;
 		} else if (holds[i].error) {
 			explain(head.broken, "another program has locked %s", s->path);
 			save_list();
 		}
 	}
+	return lacks;
 }
 
 /*
@@ -363,7 +393,7 @@ static void judge(struct verdict *v)
 	bool was_broken = head.broken[0];
 
 	*v = (struct verdict){ 0 };
-	take_missing(v->why);
+	take_missing();
 	for (unsigned int i = 0; i < head.count; i++)
 		if (locks[i].on_server)
 			check_unheld(&locks[i], v->why);
@@ -393,9 +423,7 @@ static __attribute__((noreturn)) void serve(int listener)
 	int client;
 
 	for (;;) {
-		verdict.why[0] = '\0';
-		take_missing(verdict.why);
-		client = poll(&asked, 1, verdict.why[0] ? RETRY_MS : LOOK_MS) > 0 ?
+		client = poll(&asked, 1, take_missing() ? RETRY_MS : LOOK_MS) > 0 ?
 			 accept(listener, NULL, NULL) : -1;
 		if (fstat(list_fd, &st) || !st.st_nlink)
 			_exit(0);
@@ -485,6 +513,7 @@ bool lock_guard_start(const char *list, const struct owner *owner)
 	pid_t guard;
 
 	lock_guard_end(list);
+	has_temporary = false;
 	head = (struct list_head){ .owner = *owner, .broken = "its locks were not kept" };
 	if (!each_locked(NULL))
 		return false;
@@ -507,6 +536,7 @@ void lock_guard_resume(const char *list, void (*prepare)(const struct owner *own
 		return;
 	}
 	if (load_list(list)) {
+		has_temporary = prepare;
 		if (prepare)
 			prepare(&head.owner);
 		spawn(list, false);
