@@ -809,8 +809,13 @@ static void unregister_process(struct restore_ctx *r)
 static int assign_pids(struct restore_ctx *r, const struct ctm_image_file *s, char *why)
 {
 	struct ctm_pids_hold hold = {};
-	int err = ctm_pids_hold(&hold, 1, s->head.leader);
+	int err = 0;
 
+	/* A process that was saved, or waits for a restart, has kept its range. */
+	if (r->old && !READ_ONCE(r->old->ended) && r->old->pids.count)
+		hold.range = r->old->pids;
+	else
+		err = ctm_pids_hold(&hold, 1, s->head.leader);
 	if (err == -EUSERS)
 		strscpy(why, "this node has no pids left: raise kernel.pid_max", CTM_REASON_MAX);
 	r->p->pids = hold.range;

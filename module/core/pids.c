@@ -27,7 +27,8 @@ bool ctm_pids_choose(const struct ctm_pid_range *used, u32 live, u32 pid_max, u3
 	size = spare / (2 * (live + jobs) + 6);
 	size = size > CTM_PIDS_RANGE_MAX ? CTM_PIDS_RANGE_MAX : size ? size : 1;
 	for (; size; size /= 2) {
-		at = from > floor ? find_gap(used, live, from, pid_max, size * jobs) : 0;
+		at = from - from % size;
+		at = at > floor ? find_gap(used, live, at, pid_max, size * jobs) : 0;
 		if (!at)
 			at = find_gap(used, live, floor, pid_max, size * jobs);
 		if (at) {

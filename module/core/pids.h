@@ -29,7 +29,8 @@ struct ctm_pid_range {
  * @used: the ranges of the live jobs, sorted by their first pid
  * @live: the number of entries in @used
  * @pid_max: one more than the highest pid
- * @from: the search starts at this pid, and wraps around
+ * @from: the search starts at this pid, rounded down to a multiple of the size, and wraps around.
+ *        So a restored job gets its range again, and does not cover that of its neighbour.
  * @jobs: the number of new jobs, at least 1
  * @out: receives the first job's range. Those of the others follow it.
  *

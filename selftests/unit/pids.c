@@ -50,7 +50,11 @@ static void limits(void)
 	CHECK(ctm_pids_choose(NULL, 0, 32768, 32767, 4096, &out));
 	CHECK(out.count && out.first + 4096 * out.count <= 32768);
 	CHECK(ctm_pids_choose(NULL, 0, 4194304, 1000000, 1, &out));
-	CHECK(out.first == 1000000 && out.count == CTM_PIDS_RANGE_MAX);
+	CHECK(out.first == 30 * CTM_PIDS_RANGE_MAX && out.count == CTM_PIDS_RANGE_MAX);
+	/* Two neighbours are restored. The first must leave the second its leader's pid. */
+	all = out;
+	CHECK(ctm_pids_choose(&all, 1, 4194304, 31 * CTM_PIDS_RANGE_MAX + 5, 1, &out));
+	CHECK(out.first == 31 * CTM_PIDS_RANGE_MAX);
 }
 
 static bool taken(void *arg, u32 pid)

@@ -359,6 +359,26 @@ test_lock_file_in_tmp() {
 		home_finds "n1 running" && fails as n1 flock -n "$file" true && allow_step 2 && home_status 7
 }
 
+# Earlier runs have left the lock files. Each job waits for the one before it.
+test_reboot_pid_files() {
+	local i JOBS=()
+
+	needs_disks || return
+	step_dirs && as n1 sh -c 'touch "$0.1" && echo 1 >"$0.2"' "/tmp/left.$count" &&
+		poll 30 on n1 sh -c '[ $(($(date +%s) - $(stat -c %Z "$0"))) -gt 3 ]' "/tmp/left.$count.2" || return
+	for i in 1 2 3 4; do
+		GPID=$(as n1 "$ctl" run -d --pin -- perl -e 'use Fcntl; ($step, $dir, $left, $i) = @ARGV; $| = 1;
+			open L, ">>$left.$i"; fcntl L, F_SETLK, $_ = pack "ssx4qqix4", F_WRLCK, 0, 0, 0, 0 or die;
+			$before = `cat $dir/pid` if $i > 1; system "echo $$ >$dir/pid"; print "ready\n";
+			sleep 1 while $before ? kill 0, $before + 0 : !-e "$step.2"; system "echo $i >>$dir/ends"' \
+			"$STEP" "$DIR" "/tmp/left.$count" "$i") && JOBS+=("$GPID") && poll 90 has_logged ready || return
+	done
+	reboots n1 || return
+	for GPID in "${JOBS[@]}"; do home_finds "n1 running" || return; done
+	as n1 sh -c 'kill -0 "$(cat $0/pid)"' "$DIR" && on n1 test ! -e "$DIR/ends" && allow_step 2 &&
+		has_lines "$DIR/ends" '1 2 3 4'
+}
+
 # SQLite has several locks on two files, and maps one of them. The other job's lock is in /tmp.
 test_reboot_in_transaction() {
 	local other
@@ -604,6 +624,7 @@ reboot_tests() {
 	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot
 	add slow "reboot: an SQLite transaction and a lock in /tmp go on" test_reboot_in_transaction
 	add slow "reboot: a lock file in /tmp brings its job home" test_lock_file_in_tmp
+	add slow "reboot: saved jobs find each other, and their old lock files" test_reboot_pid_files
 	add slow "reboot: a tree in /tmp comes back whole" test_reboot_whole_tree
 	add slow "reboot: the tree around a job's directory comes back" test_reboot_tree_above
 	add slow "reboot: a listing in /tmp is right, or fails" test_reboot_listing
