@@ -64,7 +64,7 @@ struct saved_lock {
 };
 
 /* The list is this, followed by @count struct saved_lock.  @broken is "" or a lasting failure. */
-struct list_head {
+struct list_header {
 	struct owner owner;
 	uint32_t count;
 	char broken[LOCK_GUARD_WHY_MAX];
@@ -90,7 +90,7 @@ struct hold {
 	int error;
 };
 
-static struct list_head head;
+static struct list_header head;
 static struct saved_lock locks[LOCKS_MAX];
 static struct hold holds[LOCKS_MAX];
 static sem_t acquired;
@@ -514,7 +514,7 @@ bool lock_guard_start(const char *list, const struct owner *owner)
 
 	lock_guard_end(list);
 	has_temporary = false;
-	head = (struct list_head){ .owner = *owner, .broken = "its locks were not kept" };
+	head = (struct list_header){ .owner = *owner, .broken = "its locks were not kept" };
 	if (!each_locked(NULL))
 		return false;
 	list_fd = open(list, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
