@@ -60,8 +60,11 @@ static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char 
 	if (!S_ISREG(inode->i_mode) || !(f->f_mode & FMODE_READ || inode->i_mode & 0400))
 		return false;
 	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
+	if (readers + writers != 1 &&
+	    ((ctx && !list_empty_careful(&ctx->flc_flock)) || !ctm_homefs_has_all_users(x->p, f)))
+		return false;
 	return is_temporary(f, path) && is_plain_text(path) && x->kept < CTM_KEPT_FILES &&
-	       readers + writers == 1 && inode->i_nlink == 1 && uid_eq(inode->i_uid, uid) &&
+	       inode->i_nlink == 1 && uid_eq(inode->i_uid, uid) &&
 	       !d_unlinked(file_user_path(f)->dentry) && !ctm_is_removed(file_user_path(f)) &&
 	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
 }

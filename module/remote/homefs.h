@@ -138,6 +138,9 @@ bool ctm_homefs_may_map(struct file *f);
  */
 int ctm_homefs_refresh(struct file *f);
 
+/* At home: does the table of @p have every open file of the inode of @f? */
+bool ctm_homefs_has_all_users(struct ctm_process *p, const struct file *f);
+
 /** ctm_homefs_wake() - tell the listener that CTM_HOMEFS_LOST has news */
 void ctm_homefs_wake(void);
 

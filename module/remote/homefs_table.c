@@ -197,6 +197,14 @@ static u32 find_other_users(struct ctm_rfiles *rf, const struct file *f)
 	return (readers > 0 ? CTM_HOMEFS_READERS : 0) | (writers > 0 ? CTM_HOMEFS_WRITERS : 0);
 }
 
+bool ctm_homefs_has_all_users(struct ctm_process *p, const struct file *f)
+{
+	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+
+	return rf && !find_other_users(rf, f);
+}
+
 static int call_on_file(struct table *t, struct ctm_hfile *hf, struct ctm_homefs *arg)
 {
 	switch (arg->op) {

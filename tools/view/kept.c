@@ -68,7 +68,7 @@ static struct kept_file *make_copy(const struct node *node, bool node_stops)
 	int fd, readable, lock;
 
 	/* The next server could make the file of a set-user-ID member with another's ids. */
-	if (server.uid != server.owner || !file || file->next ||
+	if (server.uid != server.owner || !file || (file->next && node->locked) ||
 	    node->waiting || now_ms() < node->opened_until ||
 	    (!node->copied && copies >= CTM_KEPT_FILES) ||
 	    homefs_call(server.table, CTM_HOMEFS_USERS, &users) || users.state)

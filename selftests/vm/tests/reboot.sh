@@ -379,6 +379,15 @@ test_reboot_pid_files() {
 		has_lines "$DIR/ends" '1 2 3 4'
 }
 
+test_reboot_open_twice() {
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'exec 3>$1 4<$1 5>>$1; echo 1 >&3; echo 2 >&5
+		read first <&4; echo ready; until [ -e "$0.2" ]; do sleep 0.5; done
+		echo 3 >&5; echo 4 >&3; cat <&4; rm $1; exit 7' "$STEP" "/tmp/twice.$count") &&
+		poll 90 has_logged ready && ctl n1 drain --check && reboots n1 && allow_step 2 && home_status 7 &&
+		becomes 10 'ready 4 3' logged_lines
+}
+
 # SQLite has several locks on two files, and maps one of them. The other job's lock is in /tmp.
 test_reboot_in_transaction() {
 	local other
@@ -625,6 +634,7 @@ reboot_tests() {
 	add slow "reboot: an SQLite transaction and a lock in /tmp go on" test_reboot_in_transaction
 	add slow "reboot: a lock file in /tmp brings its job home" test_lock_file_in_tmp
 	add slow "reboot: saved jobs find each other, and their old lock files" test_reboot_pid_files
+	add slow "reboot: a file in /tmp that is open three times" test_reboot_open_twice
 	add slow "reboot: a tree in /tmp comes back whole" test_reboot_whole_tree
 	add slow "reboot: the tree around a job's directory comes back" test_reboot_tree_above
 	add slow "reboot: a listing in /tmp is right, or fails" test_reboot_listing
