@@ -321,7 +321,6 @@ adds_plainly() {
 test_saved_locks_exclude_programs() {
 	local JOBS=()
 
-	needs_disks || return
 	step_dirs && increments flock a 2 --to n2 && increments posix b 2 --pin &&
 		adds_plainly flock a && adds_plainly posix b && stops_as_for_shutdown &&
 		on n1 test ! -e "$DIR/a" -a ! -e "$DIR/b" && on n1 grep -E '^[0-9]+: POSIX .*WRITE [1-9]' /proc/locks
@@ -629,7 +628,7 @@ reboot_tests() {
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
-	add slow "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
+	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
 	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot
 	add slow "reboot: an SQLite transaction and a lock in /tmp go on" test_reboot_in_transaction
 	add slow "reboot: a lock file in /tmp brings its job home" test_lock_file_in_tmp
