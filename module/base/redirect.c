@@ -10,6 +10,7 @@
 #include <linux/rcupdate.h>
 
 #include "base/redirect.h"
+#include "base/strerror.h"
 
 /* An empty post handler prevents jump optimization, which would ignore the new regs->ip. */
 static void after_call(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
@@ -17,22 +18,40 @@ static void after_call(struct kprobe *kp, struct pt_regs *regs, unsigned long fl
 }
 NOKPROBE_SYMBOL(after_call);
 
-int ctm_redirects_register(struct kprobe **v, unsigned int n)
+int ctm_redirects_register(struct ctm_redirects *set)
 {
 	unsigned int i;
 	int err;
 
-	for (i = 0; i < n; i++)
-		v[i]->post_handler = after_call;
-	err = register_kprobes(v, n);
+	if (set->armed)
+		return 0;
+	for (i = 0; i < set->count; i++) {
+		/* An earlier attempt has resolved the symbol, and has left the probe disabled. */
+		set->probes[i]->addr = NULL;
+		set->probes[i]->flags = 0;
+		set->probes[i]->post_handler = after_call;
+	}
+	err = register_kprobes(set->probes, set->count);
 	if (err)
 		synchronize_rcu_tasks();	/* some of them were armed for a moment */
+	WRITE_ONCE(set->armed, !err);
 	return err;
 }
 
-void ctm_redirects_unregister(struct kprobe **v, unsigned int n)
+void ctm_redirects_try(struct ctm_redirects *set, const char *what, const char *loss)
 {
-	unregister_kprobes(v, n);
+	int err = ctm_redirects_register(set);
+
+	if (err)
+		pr_warn("continuum: cannot probe %s (%s): %s\n", what, ctm_error_string(err), loss);
+}
+
+void ctm_redirects_unregister(struct ctm_redirects *set)
+{
+	if (!set->armed)
+		return;
+	WRITE_ONCE(set->armed, false);
+	unregister_kprobes(set->probes, set->count);
 	synchronize_rcu_tasks();
 }
 

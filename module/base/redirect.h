@@ -33,14 +33,44 @@ static inline bool ctm_take_pass(unsigned long *reg)
 #define ctm_passes(reg)	ctm_take_pass(&(reg))
 
 /**
- * ctm_redirects_register() - register all of some probes, or none
- * @v: the probes, each with a symbol and a pre_handler
- * @n: their number
+ * struct ctm_redirects - probes that are registered together
+ * @probes: the probes, each with a symbol and a pre_handler
+ * @count: their number
+ * @armed: they are registered
+ */
+struct ctm_redirects {
+	struct kprobe **probes;
+	unsigned int count;
+	bool armed;
+};
+
+#define CTM_PROBE(symbol, handler) \
+	(&(struct kprobe){ .symbol_name = symbol, .pre_handler = handler })
+
+/* Define a struct ctm_redirects from a list of CTM_PROBE(). */
+#define CTM_DEFINE_REDIRECTS(name, ...)					\
+	static struct kprobe *name##_probes[] = { __VA_ARGS__ };	\
+	static struct ctm_redirects name = { name##_probes, ARRAY_SIZE(name##_probes) }
+
+/**
+ * ctm_redirects_register() - register all probes of a set, or none
+ * @set: the probes. Nothing happens if they are registered already.
  *
+ * Context: The caller serializes the calls for @set.
  * Return: 0 or -errno.
  */
-int ctm_redirects_register(struct kprobe **v, unsigned int n);
-void ctm_redirects_unregister(struct kprobe **v, unsigned int n);
+int ctm_redirects_register(struct ctm_redirects *set);
+
+/**
+ * ctm_redirects_try() - register probes that the module can do without
+ * @set: the probes
+ * @what: names what they probe, for the kernel log
+ * @loss: says what follows if that fails
+ */
+void ctm_redirects_try(struct ctm_redirects *set, const char *what, const char *loss);
+
+/* Does nothing if @set is not registered. */
+void ctm_redirects_unregister(struct ctm_redirects *set);
 
 /**
  * ctm_redirect() - have the probed call run another function

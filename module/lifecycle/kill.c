@@ -11,7 +11,6 @@
 #include <linux/sched/signal.h>
 
 #include "base/redirect.h"
-#include "base/strerror.h"
 #include "compat/compat.h"
 #include "lifecycle/kill.h"
 #include "lifecycle/members.h"
@@ -158,23 +157,15 @@ static int on_kill(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_kill);
 
-static struct kprobe probe = { .symbol_name = "__x64_sys_kill", .pre_handler = on_kill };
-static struct kprobe *probes[] = { &probe };
-static bool caught;
+CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("__x64_sys_kill", on_kill));
 
 int ctm_kill_init(void)
 {
-	int err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
-
-	caught = !err;
-	if (err)
-		pr_notice("continuum: cannot probe kill(2) (%s): pid files do not work across jobs\n",
-			  ctm_error_string(err));
+	ctm_redirects_try(&redirects, "kill(2)", "pid files do not work across jobs");
 	return 0;
 }
 
 void ctm_kill_exit(void)
 {
-	if (caught)
-		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+	ctm_redirects_unregister(&redirects);
 }

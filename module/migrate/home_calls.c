@@ -24,7 +24,6 @@
 #include <net/net_namespace.h>
 
 #include "base/redirect.h"
-#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/file_id.h"
 #include "dump/mounts.h"
@@ -1021,7 +1020,7 @@ static struct home_call calls[] = {
 };
 
 static struct kprobe *probes[ARRAY_SIZE(calls)];
-static bool caught;
+static struct ctm_redirects redirects = { probes, ARRAY_SIZE(probes) };
 
 /* Runs in place of the probed function, and drops the reference of on_call(). */
 static long recall_instead(struct ctm_process *p, const struct home_call *c)
@@ -1091,28 +1090,22 @@ NOKPROBE_SYMBOL(on_call);
 
 bool ctm_home_calls_caught(void)
 {
-	return caught;
+	return redirects.armed;
 }
 
 int ctm_home_calls_init(void)
 {
 	unsigned int i;
-	int err;
 
 	for (i = 0; i < ARRAY_SIZE(calls); i++) {
 		calls[i].probe.pre_handler = on_call;
 		probes[i] = &calls[i].probe;
 	}
-	err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
-	caught = !err;
-	if (err)
-		pr_notice("continuum: cannot probe system calls (%s): this node accepts no processes of other nodes\n",
-			  ctm_error_string(err));
+	ctm_redirects_try(&redirects, "system calls", "this node accepts no processes of other nodes");
 	return 0;
 }
 
 void ctm_home_calls_exit(void)
 {
-	if (caught)
-		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+	ctm_redirects_unregister(&redirects);
 }

@@ -45,9 +45,7 @@ static int on_attach(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_attach);
 
-static struct kprobe *probe =
-	&(struct kprobe){ .symbol_name = "cgroup_attach_task", .pre_handler = on_attach };
-static bool guarding;
+CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("cgroup_attach_task", on_attach));
 
 /*
  * cgroup_leave_frozen() does the same if the cgroup is freezing again. The last thaw takes the
@@ -78,28 +76,23 @@ static int on_leave(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_leave);
 
-static struct kprobe *leave_probe =
-	&(struct kprobe){ .symbol_name = "cgroup_leave_frozen", .pre_handler = on_leave };
-static bool can_step;
+CTM_DEFINE_REDIRECTS(leaving, CTM_PROBE("cgroup_leave_frozen", on_leave));
 
 bool ctm_freeze_can_step(void)
 {
-	return can_step;
+	return leaving.armed;
 }
 
 int ctm_freeze_guard_init(void)
 {
-	can_step = !ctm_redirects_register(&leave_probe, 1);
-	guarding = !ctm_redirects_register(&probe, 1);
-	if (!guarding)
-		pr_warn("continuum: cannot probe cgroups: users can thaw frozen jobs, so do not set allow_root\n");
+	ctm_redirects_register(&leaving);
+	ctm_redirects_try(&redirects, "cgroups",
+			  "users can thaw frozen jobs, so do not set allow_root");
 	return 0;
 }
 
 void ctm_freeze_guard_exit(void)
 {
-	if (can_step)
-		ctm_redirects_unregister(&leave_probe, 1);
-	if (guarding)
-		ctm_redirects_unregister(&probe, 1);
+	ctm_redirects_unregister(&leaving);
+	ctm_redirects_unregister(&redirects);
 }

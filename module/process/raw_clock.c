@@ -12,12 +12,11 @@
 #include <linux/mm.h>
 
 #include "base/redirect.h"
-#include "base/strerror.h"
 #include "compat/vdso.h"
 #include "process/clock.h"
 #include "process/raw_clock.h"
 
-static bool probed;
+static struct ctm_redirects redirects;
 
 /* Return the entry of @ns, or NULL if it has none. The initial namespace has no page. */
 static struct timens_offset *entry_of(const struct time_namespace *ns)
@@ -59,7 +58,7 @@ void ctm_raw_clock_set(s64 lead)
 	struct timespec64 offset = ns_to_timespec64(ktime_get_ns() - raw + lead +
 						    timespec64_to_ns(&ns->offsets.monotonic));
 
-	if (e && probed)
+	if (e && redirects.armed)
 		*e = (struct timens_offset){ .sec = offset.tv_sec, .nsec = offset.tv_nsec };
 }
 
@@ -106,25 +105,15 @@ static int on_raw_time(struct kprobe *kp, struct pt_regs *regs)
 	       ctm_redirect(regs, get_raw_time) : 0;
 }
 
-static struct kprobe probe = {
-	.symbol_name = "posix_get_monotonic_raw", .pre_handler = on_raw_time,
-};
-
-static struct kprobe *probes[] = { &probe };
+CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("posix_get_monotonic_raw", on_raw_time));
 
 int ctm_raw_clock_init(void)
 {
-	int err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
-
-	probed = !err;
-	if (err)
-		pr_notice("continuum: cannot probe CLOCK_MONOTONIC_RAW (%s): it jumps when a process migrates\n",
-			  ctm_error_string(err));
+	ctm_redirects_try(&redirects, "CLOCK_MONOTONIC_RAW", "it jumps when a process migrates");
 	return 0;
 }
 
 void ctm_raw_clock_exit(void)
 {
-	if (probed)
-		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+	ctm_redirects_unregister(&redirects);
 }

@@ -613,26 +613,21 @@ static int on_open(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_open);
 
-#define CALL(name) \
-	(&(struct kprobe){ .symbol_name = "__x64_sys_" name, .pre_handler = on_descriptor_call })
+#define CALL(name)	CTM_PROBE("__x64_sys_" name, on_descriptor_call)
 
-static struct kprobe *probes[] = {
-	&(struct kprobe){ .symbol_name = "mnt_want_write", .pre_handler = on_want_write },
-	&(struct kprobe){ .symbol_name = "security_file_open", .pre_handler = on_open },
-	&(struct kprobe){ .symbol_name = "security_file_mprotect", .pre_handler = on_mprotect },
-	CALL("ftruncate"), CALL("fallocate"), CALL("copy_file_range"), CALL("ioctl"), CALL("mmap"),
-};
+CTM_DEFINE_REDIRECTS(redirects,
+		     CTM_PROBE("mnt_want_write", on_want_write),
+		     CTM_PROBE("security_file_open", on_open),
+		     CTM_PROBE("security_file_mprotect", on_mprotect),
+		     CALL("ftruncate"), CALL("fallocate"), CALL("copy_file_range"),
+		     CALL("ioctl"), CALL("mmap"));
 
 int ctm_change_calls_init(void)
 {
-	unsigned int i;
-
-	for (i = 0; i < ARRAY_SIZE(probes); i++)
-		probes[i]->addr = NULL;		/* after a failed attempt */
-	return ctm_redirects_register(probes, ARRAY_SIZE(probes));
+	return ctm_redirects_register(&redirects);
 }
 
 void ctm_change_calls_exit(void)
 {
-	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+	ctm_redirects_unregister(&redirects);
 }

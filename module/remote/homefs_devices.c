@@ -49,7 +49,7 @@ struct device_pair {
 static DEFINE_HASHTABLE(pairs, 8);
 /* For changes of the table, of p->devices and p->inodes, and for the next two variables. */
 static DEFINE_MUTEX(pairs_lock);
-static bool copies_probed;
+static struct ctm_redirects redirects;
 static struct ctm_devices *own_mounts;
 
 /* ---- files that home serves ---- */
@@ -62,7 +62,7 @@ static void decode_blocks(struct kstat *st)
 	if (!dev)
 		return;
 	st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));
-	st->attributes |= READ_ONCE(copies_probed) ? FROM_HOME : 0;
+	st->attributes |= READ_ONCE(redirects.armed) ? FROM_HOME : 0;
 }
 
 /* FUSE_STATX would need Linux 6.6 and libfuse 3.18. */
@@ -100,9 +100,7 @@ static int on_getattr(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_getattr);
 
-static struct kprobe *getattr_probe = &(struct kprobe){
-	.symbol_name = "fuse_getattr", .pre_handler = on_getattr,
-};
+CTM_DEFINE_REDIRECTS(getattr, CTM_PROBE("fuse_getattr", on_getattr));
 
 /* ---- files that the host provides ---- */
 
@@ -185,10 +183,9 @@ static int on_copy(struct kprobe *kp, struct pt_regs *regs)
 NOKPROBE_SYMBOL(on_copy);
 
 /* They see every stat(2) on the machine, so they are registered only when they are needed. */
-static struct kprobe *probes[] = {
-	&(struct kprobe){ .symbol_name = "cp_new_stat", .pre_handler = on_copy },
-	&(struct kprobe){ .symbol_name = "cp_statx", .pre_handler = on_copy },
-};
+CTM_DEFINE_REDIRECTS(redirects,
+		     CTM_PROBE("cp_new_stat", on_copy),
+		     CTM_PROBE("cp_statx", on_copy));
 
 static void remove_pair(struct device_pair *pair)
 {
@@ -215,9 +212,8 @@ static int probe_copies(void)
 	static int err;
 
 	lockdep_assert_held(&pairs_lock);
-	if (!copies_probed && !err)
-		err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
-	WRITE_ONCE(copies_probed, !err);
+	if (!err)
+		err = ctm_redirects_register(&redirects);
 	return err;
 }
 
@@ -412,17 +408,16 @@ int ctm_homefs_inodes(struct ctm_homefs *arg)
 
 int ctm_homefs_getattr_init(void)
 {
-	return ctm_redirects_register(&getattr_probe, 1);
+	return ctm_redirects_register(&getattr);
 }
 
 void ctm_homefs_getattr_exit(void)
 {
-	ctm_redirects_unregister(&getattr_probe, 1);
+	ctm_redirects_unregister(&getattr);
 }
 
 void ctm_homefs_devices_exit(void)
 {
-	if (copies_probed)
-		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+	ctm_redirects_unregister(&redirects);
 	kfree(own_mounts);
 }

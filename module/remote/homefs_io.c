@@ -330,27 +330,27 @@ static int on_fdinfo(struct kprobe *kp, struct pt_regs *regs)
 NOKPROBE_SYMBOL(on_fdinfo);
 
 static struct kprobe *probes[] = {
-	&(struct kprobe){ .symbol_name = "seq_fdinfo_open", .pre_handler = on_fdinfo },
-	&(struct kprobe){ .symbol_name = "vfs_open", .pre_handler = on_open },
-	&(struct kprobe){ .symbol_name = "fuse_release", .pre_handler = on_release },
-	&(struct kprobe){ .symbol_name = "fuse_sync_fs", .pre_handler = on_sync },
-	&(struct kprobe){ .symbol_name = "fuse_file_read_iter", .pre_handler = on_read },
-	&(struct kprobe){ .symbol_name = "fuse_file_write_iter", .pre_handler = on_write },
-	&(struct kprobe){ .symbol_name = "vfs_copy_file_range", .pre_handler = on_copy },
-	&(struct kprobe){ .symbol_name = "fuse_file_llseek", .pre_handler = on_seek },
-	&(struct kprobe){ .symbol_name = "fuse_setattr", .pre_handler = on_setattr },
-	&(struct kprobe){ .symbol_name = "fuse_file_fallocate", .pre_handler = on_fallocate },
-	&(struct kprobe){ .symbol_name = "fuse_splice_read", .pre_handler = on_splice },
+	CTM_PROBE("seq_fdinfo_open", on_fdinfo),
+	CTM_PROBE("vfs_open", on_open),
+	CTM_PROBE("fuse_release", on_release),
+	CTM_PROBE("fuse_sync_fs", on_sync),
+	CTM_PROBE("fuse_file_read_iter", on_read),
+	CTM_PROBE("fuse_file_write_iter", on_write),
+	CTM_PROBE("vfs_copy_file_range", on_copy),
+	CTM_PROBE("fuse_file_llseek", on_seek),
+	CTM_PROBE("fuse_setattr", on_setattr),
+	CTM_PROBE("fuse_file_fallocate", on_fallocate),
+	CTM_PROBE("fuse_splice_read", on_splice),
 };
 
-#define PROBES	(ARRAY_SIZE(probes) - !CTM_FUSE_SPLICES_CACHE)
+static struct ctm_redirects redirects = { probes, ARRAY_SIZE(probes) - !CTM_FUSE_SPLICES_CACHE };
 
 int ctm_homefs_io_init(void)
 {
-	return ctm_redirects_register(probes, PROBES);
+	return ctm_redirects_register(&redirects);
 }
 
 void ctm_homefs_io_exit(void)
 {
-	ctm_redirects_unregister(probes, PROBES);
+	ctm_redirects_unregister(&redirects);
 }

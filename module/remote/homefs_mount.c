@@ -173,33 +173,31 @@ static int on_may_open(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_may_open);
 
-static struct kprobe *probes[] = {
-	&(struct kprobe){ .symbol_name = "may_open", .pre_handler = on_may_open },
-	&(struct kprobe){ .symbol_name = "fuse_file_mmap", .pre_handler = on_map },
-	&(struct kprobe){ .symbol_name = "fuse_get_link", .pre_handler = on_get_link },
-	&(struct kprobe){ .symbol_name = "fuse_file_lock", .pre_handler = on_lock },
-	&(struct kprobe){ .symbol_name = "fuse_permission", .pre_handler = on_permission },
-};
+CTM_DEFINE_REDIRECTS(redirects,
+		     CTM_PROBE("may_open", on_may_open),
+		     CTM_PROBE("fuse_file_mmap", on_map),
+		     CTM_PROBE("fuse_get_link", on_get_link),
+		     CTM_PROBE("fuse_file_lock", on_lock),
+		     CTM_PROBE("fuse_permission", on_permission));
 
 static DEFINE_MUTEX(probe_lock);
 static enum { UNTRIED, PROBED, FAILED } probe_state;
 static struct module *fuse_module;	/* referenced while PROBED; NULL if FUSE is built in */
 
+static void unregister_probes(void)
+{
+	ctm_homefs_getattr_exit();
+	ctm_redirects_unregister(&redirects);
+	ctm_homefs_io_exit();
+}
+
 static int register_probes(void)
 {
-	int err = ctm_homefs_getattr_init();
+	int err = ctm_homefs_getattr_init() ?: ctm_redirects_register(&redirects) ?:
+		  ctm_homefs_io_init();
 
 	if (err)
-		return err;
-	err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
-	if (err)
-		goto err_getattr;
-	err = ctm_homefs_io_init();
-	if (!err)
-		return 0;
-	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
-err_getattr:
-	ctm_homefs_getattr_exit();
+		unregister_probes();
 	return err;
 }
 
@@ -225,11 +223,7 @@ static bool probe_fuse(const struct super_block *sb)
 void ctm_homefs_mount_exit(void)
 {
 	ctm_homefs_devices_exit();
-	if (probe_state != PROBED)
-		return;
-	ctm_homefs_getattr_exit();
-	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
-	ctm_homefs_io_exit();
+	unregister_probes();
 	module_put(fuse_module);
 }
 

@@ -480,17 +480,14 @@ static int on_truncate(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_truncate);
 
-static struct kprobe *probe =
-	&(struct kprobe){ .symbol_name = "vfs_truncate", .pre_handler = on_truncate };
-static bool probed;
+CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("vfs_truncate", on_truncate));
 
 void ctm_homefs_table_init(void)
 {
-	probed = !ctm_redirects_register(&probe, 1);
+	ctm_redirects_register(&redirects);
 }
 
 void ctm_homefs_table_exit(void)
 {
-	if (probed)
-		ctm_redirects_unregister(&probe, 1);
+	ctm_redirects_unregister(&redirects);
 }

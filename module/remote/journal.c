@@ -91,7 +91,6 @@ static union {
 static DEFINE_MUTEX(send_lock);		/* keeps the entries in order */
 static DECLARE_WAIT_QUEUE_HEAD(sent_wait);
 static DECLARE_WAIT_QUEUE_HEAD(urgent_wait);
-static bool armed;			/* see ctm_journal_watch() */
 
 static void send_all(struct work_struct *work);
 static DECLARE_DELAYED_WORK(sender, send_all);
@@ -717,8 +716,7 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_write);
 
-static struct kprobe probe = { .symbol_name = "generic_write_checks", .pre_handler = on_write };
-static struct kprobe *probes[] = { &probe };
+CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("generic_write_checks", on_write));
 
 int ctm_journal_watch(void)
 {
@@ -726,14 +724,10 @@ int ctm_journal_watch(void)
 	int err = 0;
 
 	mutex_lock(&arm_lock);
-	if (!armed) {
-		probe.addr = NULL;
-		err = ctm_redirects_register(probes, 1);
-		if (!err && ctm_change_calls_init()) {
-			ctm_redirects_unregister(probes, 1);
-			err = -EOPNOTSUPP;
-		}
-		armed = !err;
+	err = ctm_redirects_register(&redirects);
+	if (!err && ctm_change_calls_init()) {
+		ctm_redirects_unregister(&redirects);
+		err = -EOPNOTSUPP;
 	}
 	mutex_unlock(&arm_lock);
 	return err;
@@ -1137,10 +1131,8 @@ int ctm_journal_init(void)
 
 void ctm_journal_exit(void)
 {
-	if (armed) {
-		ctm_change_calls_exit();
-		ctm_redirects_unregister(probes, 1);
-	}
+	ctm_change_calls_exit();
+	ctm_redirects_unregister(&redirects);
 	cancel_delayed_work_sync(&sender);
 	destroy_workqueue(wq);
 	while (!list_empty(&journals))

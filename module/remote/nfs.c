@@ -17,7 +17,6 @@
 #include <linux/pagemap.h>
 
 #include "base/redirect.h"
-#include "base/strerror.h"
 #include "compat/compat.h"
 #include "compat/nfs.h"
 #include "net/peers.h"
@@ -350,26 +349,21 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_write);
 
-static struct kprobe probe = { .symbol_name = "nfs_file_write", .pre_handler = on_write };
-static struct kprobe *probes[] = { &probe };
-static bool probed;
+CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("nfs_file_write", on_write));
 
 /* Return false if the NFS client is not loaded. */
 static bool attach(void)
 {
 	static DEFINE_MUTEX(attach_lock);
 	unsigned int i;
-	int err;
 
 	mutex_lock(&attach_lock);
 	if (!types[0]) {
 		for (i = 0; i < ARRAY_SIZE(types) && (!i || types[0]); i++)
 			WRITE_ONCE(types[i], __symbol_get(type_names[i]));
-		err = types[0] ? ctm_redirects_register(probes, 1) : 0;
-		probed = types[0] && !err;
-		if (err)
-			pr_warn("continuum: cannot probe NFS (%s): appends from several nodes can overwrite each other\n",
-				ctm_error_string(err));
+		if (types[0])
+			ctm_redirects_try(&redirects, "NFS",
+					  "appends from several nodes can overwrite each other");
 	}
 	mutex_unlock(&attach_lock);
 	return READ_ONCE(types[0]);
@@ -542,8 +536,7 @@ void ctm_nfs_exit(void)
 	struct lease *l;
 	unsigned int i;
 
-	if (probed)
-		ctm_redirects_unregister(probes, 1);
+	ctm_redirects_unregister(&redirects);
 	cancel_work_sync(&expiry.work);
 	cancel_work_sync(&output.work);
 	cancel_delayed_work_sync(&dropper);

@@ -33,7 +33,6 @@
 #include <net/ipv6.h>
 
 #include "base/redirect.h"
-#include "base/strerror.h"
 #include "compat/compat.h"
 #include "process/recall.h"
 #include "remote/file_internal.h"
@@ -276,42 +275,27 @@ static int close_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(close_pre_handler);
 
-static struct kprobe *send_probe = &(struct kprobe){
-	.symbol_name = "security_socket_sendmsg", .pre_handler = send_pre_handler,
-};
-
-static bool hooked, guards_sends;
+CTM_DEFINE_REDIRECTS(sends, CTM_PROBE("security_socket_sendmsg", send_pre_handler));
+CTM_DEFINE_REDIRECTS(redirects,
+		     CTM_PROBE("security_socket_connect", connect_pre_handler),
+		     CTM_PROBE("__sock_create", create_pre_handler),
+		     CTM_PROBE("sock_close", close_pre_handler),
+		     CTM_PROBE("sock_ioctl", ioctl_pre_handler));
 
 void ctm_sockhook_guard_sends(void)
 {
-	if (hooked && !guards_sends)
-		guards_sends = !ctm_redirects_register(&send_probe, 1);
+	if (redirects.armed)
+		ctm_redirects_register(&sends);
 }
-
-static struct kprobe *probes[] = {
-	&(struct kprobe){ .symbol_name = "security_socket_connect",
-			  .pre_handler = connect_pre_handler },
-	&(struct kprobe){ .symbol_name = "__sock_create", .pre_handler = create_pre_handler },
-	&(struct kprobe){ .symbol_name = "sock_close", .pre_handler = close_pre_handler },
-	&(struct kprobe){ .symbol_name = "sock_ioctl", .pre_handler = ioctl_pre_handler },
-};
 
 int ctm_sockhook_init(void)
 {
-	int err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
-
-	hooked = !err;
-	if (err)
-		pr_notice("continuum: cannot probe socket(2) (%s): this node accepts no processes from other nodes\n",
-			  ctm_error_string(err));
+	ctm_redirects_try(&redirects, "socket(2)", "this node accepts no processes from other nodes");
 	return 0;
 }
 
 void ctm_sockhook_exit(void)
 {
-	if (guards_sends)
-		ctm_redirects_unregister(&send_probe, 1);
-	if (hooked)
-		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
-	hooked = false;
+	ctm_redirects_unregister(&sends);
+	ctm_redirects_unregister(&redirects);
 }
