@@ -149,20 +149,43 @@ static struct frame *arg_to_frame(void *arg)
 	return container_of(arg, struct frame, arg);
 }
 
-static int call_info(struct ctm_file *cf, void *arg)
-{
-	return ctm_info(arg);
-}
+/* Define a handler that only passes the argument on. */
+#define FORWARD(name, call) \
+	static int name(struct ctm_file *cf, void *arg) { return call; }
 
-static int call_migrate(struct ctm_file *cf, void *arg)
-{
-	return ctm_migrate(arg);
-}
-
-static int call_place(struct ctm_file *cf, void *arg)
-{
-	return ctm_spread_place(arg);
-}
+FORWARD(call_info, ctm_info(arg))
+FORWARD(call_migrate, ctm_migrate(arg))
+FORWARD(call_place, ctm_spread_place(arg))
+FORWARD(call_result, ctm_result(arg))
+FORWARD(call_signal, ctm_signal(arg))
+FORWARD(call_destroy, ctm_target(CTM_IOC_DESTROY, arg))
+FORWARD(call_suspend, ctm_target(CTM_IOC_SUSPEND, arg))
+FORWARD(call_resume, ctm_target(CTM_IOC_RESUME, arg))
+FORWARD(call_recover, ctm_recover(arg))
+FORWARD(call_explain, ctm_explain(arg))
+FORWARD(call_tree, ctm_tree(arg))
+FORWARD(call_set, ctm_property_set(arg))
+FORWARD(call_worked, ctm_worked(arg))
+FORWARD(call_get, ctm_store_call(CTM_IOC_GET, arg))
+FORWARD(call_pin, ctm_store_call(CTM_IOC_PIN, arg))
+FORWARD(call_drop, ctm_store_call(CTM_IOC_DROP, arg))
+FORWARD(call_locate, ctm_store_locate(arg))
+FORWARD(call_pointers, ctm_dest_try_pointers(arg))
+FORWARD(call_arbiter, ctm_arbiter_call(arg))
+FORWARD(call_daemon, ctm_daemon_call(arg))
+FORWARD(call_appends, ctm_journal_ioctl(arg))
+FORWARD(call_protect, ctm_protect_call(arg))
+FORWARD(call_where, ctm_where(arg))
+FORWARD(call_homefs, ctm_homefs_call(arg))
+FORWARD(call_record, ctm_mig_dst_record(cf->dst, arg))
+FORWARD(call_land_file, ctm_mig_dst_file(cf->dst, arg))
+FORWARD(call_land_fail, ctm_mig_dst_fail(cf->dst, arg))
+FORWARD(call_land_usage, ctm_mig_dst_usage(cf->dst, arg))
+FORWARD(call_land_timer, ctm_timer_complete(arg))
+FORWARD(call_land_cgroup, ctm_mig_dst_cgroup(cf->dst, arg))
+FORWARD(call_land_name, ctm_mig_dst_name(cf->dst, arg))
+FORWARD(call_land_socket, ctm_sock_complete(arg))
+FORWARD(call_land_epoll, ctm_epoll_disarm(arg))
 
 static int call_wait(struct ctm_file *cf, void *arg)
 {
@@ -181,56 +204,6 @@ static int call_dist_fork(struct ctm_file *cf, void *arg)
 	return ctm_dist_fork(arg, arg_to_frame(arg)->user + offsetof(struct ctm_dist_fork, index));
 }
 
-static int call_result(struct ctm_file *cf, void *arg)
-{
-	return ctm_result(arg);
-}
-
-static int call_signal(struct ctm_file *cf, void *arg)
-{
-	return ctm_signal(arg);
-}
-
-static int call_destroy(struct ctm_file *cf, void *arg)
-{
-	return ctm_target(CTM_IOC_DESTROY, arg);
-}
-
-static int call_suspend(struct ctm_file *cf, void *arg)
-{
-	return ctm_target(CTM_IOC_SUSPEND, arg);
-}
-
-static int call_resume(struct ctm_file *cf, void *arg)
-{
-	return ctm_target(CTM_IOC_RESUME, arg);
-}
-
-static int call_recover(struct ctm_file *cf, void *arg)
-{
-	return ctm_recover(arg);
-}
-
-static int call_explain(struct ctm_file *cf, void *arg)
-{
-	return ctm_explain(arg);
-}
-
-static int call_tree(struct ctm_file *cf, void *arg)
-{
-	return ctm_tree(arg);
-}
-
-static int call_set(struct ctm_file *cf, void *arg)
-{
-	return ctm_property_set(arg);
-}
-
-static int call_worked(struct ctm_file *cf, void *arg)
-{
-	return ctm_worked(arg);
-}
-
 static int call_put(struct ctm_file *cf, void *arg)
 {
 	struct ctm_blocks *blocks = arg;
@@ -244,26 +217,6 @@ static int call_put(struct ctm_file *cf, void *arg)
 		 */
 		ctm_worked(&worked);
 	return err;
-}
-
-static int call_get(struct ctm_file *cf, void *arg)
-{
-	return ctm_store_call(CTM_IOC_GET, arg);
-}
-
-static int call_pin(struct ctm_file *cf, void *arg)
-{
-	return ctm_store_call(CTM_IOC_PIN, arg);
-}
-
-static int call_drop(struct ctm_file *cf, void *arg)
-{
-	return ctm_store_call(CTM_IOC_DROP, arg);
-}
-
-static int call_locate(struct ctm_file *cf, void *arg)
-{
-	return ctm_store_locate(arg);
 }
 
 static int call_origin(struct ctm_file *cf, void *arg)
@@ -289,106 +242,37 @@ static int call_origin(struct ctm_file *cf, void *arg)
 
 static int call_pids(struct ctm_file *cf, void *arg)
 {
-	int err;
-
-	if (mutex_lock_interruptible(&cf->lock))
-		return -ERESTARTSYS;
-	err = cf->role == ROLE_NONE ? ctm_pids_reserve(&cf->pids) : -EINVAL;
-	mutex_unlock(&cf->lock);
-	return err;
+	return ctm_pids_reserve(&cf->pids);
 }
 
 static int call_adopt(struct ctm_file *cf, void *arg)
 {
-	struct ctm_keeper *k;
-	int err = -EINVAL;
+	struct ctm_keeper *k = ctm_adopt(arg, &cf->pids.range);
 
-	if (mutex_lock_interruptible(&cf->lock))	/* a checkpoint can hold it for long */
-		return -ERESTARTSYS;
-	if (cf->role != ROLE_NONE)
-		goto out;
-	k = ctm_adopt(arg, &cf->pids.range);
 	ctm_pids_release(&cf->pids);
-	err = PTR_ERR_OR_ZERO(k);
-	if (err)
-		goto out;
+	if (IS_ERR(k))
+		return PTR_ERR(k);
 	cf->keeper = k;
 	set_role(cf, ROLE_KEEPER);
-out:
-	mutex_unlock(&cf->lock);
-	return err;
+	return 0;
 }
 
 static int call_land(struct ctm_file *cf, void *arg)
 {
-	struct ctm_mig_dst *l;
-	int err = -EINVAL;
+	struct ctm_mig_dst *dst = ctm_dest_wait(arg);
 
-	if (!capable(CAP_SYS_ADMIN))
-		return -EPERM;
-	/* The lock is held during a long wait, but only other role changes of this file need it. */
-	if (mutex_lock_interruptible(&cf->lock))
-		return -ERESTARTSYS;
-	if (cf->role != ROLE_NONE)
-		goto out;
-	l = ctm_dest_wait(arg);
-	err = PTR_ERR_OR_ZERO(l);
-	if (err)
-		goto out;
-	cf->dst = l;
+	if (IS_ERR(dst))
+		return PTR_ERR(dst);
+	cf->dst = dst;
 	set_role(cf, ROLE_RESTORE);
-out:
-	mutex_unlock(&cf->lock);
-	return err;
+	return 0;
 }
 
 static int call_dismiss(struct ctm_file *cf, void *arg)
 {
 	const struct ctm_dismiss *d = arg;
 
-	if (!capable(CAP_SYS_ADMIN))
-		return -EPERM;
 	return d->pad || d->pid <= 0 ? -EINVAL : ctm_dest_dismiss(d->pid);
-}
-
-static int call_pointers(struct ctm_file *cf, void *arg)
-{
-	return ctm_dest_try_pointers(arg);
-}
-
-static int call_record(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_record(cf->dst, arg) : -EINVAL;
-}
-
-static int call_land_file(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_file(cf->dst, arg) : -EINVAL;
-}
-
-static int call_land_fail(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_fail(cf->dst, arg) : -EINVAL;
-}
-
-static int call_land_usage(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_usage(cf->dst, arg) : -EINVAL;
-}
-
-static int call_land_timer(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_timer_complete(arg) : -EINVAL;
-}
-
-static int call_land_cgroup(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_cgroup(cf->dst, arg) : -EINVAL;
-}
-
-static int call_land_name(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_name(cf->dst, arg) : -EINVAL;
 }
 
 static int call_take_lock(struct ctm_file *cf, void *arg)
@@ -396,16 +280,6 @@ static int call_take_lock(struct ctm_file *cf, void *arg)
 	if (get_role(cf) == ROLE_RESTORE)
 		return ctm_mig_dst_lock(cf->dst, arg);
 	return capable(CAP_SYS_ADMIN) ? ctm_lock_take_from_file(arg) : -EPERM;
-}
-
-static int call_land_socket(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_sock_complete(arg) : -EINVAL;
-}
-
-static int call_land_epoll(struct ctm_file *cf, void *arg)
-{
-	return get_role(cf) == ROLE_RESTORE ? ctm_epoll_disarm(arg) : -EINVAL;
 }
 
 static int call_event(struct ctm_file *cf, void *arg)
@@ -450,54 +324,26 @@ static int call_deputy(struct ctm_file *cf, void *arg)
 {
 	struct ctm_deputy *a = arg;
 	struct ctm_process *p = ctm_process_find(a->gpid);
-	int err;
+	int err = p ? check_deputy_access(p) : -ESRCH;
 
-	if (!p)
-		return -ESRCH;
-	if (mutex_lock_interruptible(&cf->lock)) {
-		ctm_process_put(p);
-		return -ERESTARTSYS;
+	if (!err) {
+		cf->deputy = ctm_deputy_bind(p, a->flags & CTM_DEPUTY_FOREGROUND);
+		err = PTR_ERR_OR_ZERO(cf->deputy);
 	}
-	err = cf->role == ROLE_NONE ? check_deputy_access(p) : -EINVAL;
-	if (err)
-		goto out;
-	cf->deputy = ctm_deputy_bind(p, a->flags & CTM_DEPUTY_FOREGROUND);
-	err = PTR_ERR_OR_ZERO(cf->deputy);
-	if (err)
-		goto out;
-	cf->p = p;
-	p = NULL;			/* the file now owns the reference */
+	if (err) {
+		ctm_process_put(p);
+		return err;
+	}
+	cf->p = p;			/* the file now owns the reference */
 	set_role(cf, ROLE_DEPUTY);
-out:
-	mutex_unlock(&cf->lock);
-	ctm_process_put(p);
-	return err;
+	return 0;
 }
 
 static int call_home(struct ctm_file *cf, void *arg)
 {
-	int err = -EINVAL;
-
-	if (!capable(CAP_SYS_ADMIN))
-		return -EPERM;
-	if (mutex_lock_interruptible(&cf->lock))
-		return -ERESTARTSYS;
 	if (cf->role == ROLE_NONE)
 		set_role(cf, ROLE_RECORD);
-	if (cf->role == ROLE_RECORD)
-		err = ctm_record_call(arg, cf);
-	mutex_unlock(&cf->lock);
-	return err;
-}
-
-static int call_arbiter(struct ctm_file *cf, void *arg)
-{
-	return ctm_arbiter_call(arg);
-}
-
-static int call_daemon(struct ctm_file *cf, void *arg)
-{
-	return ctm_daemon_call(arg);
+	return cf->role == ROLE_RECORD ? ctm_record_call(arg, cf) : -EINVAL;
 }
 
 /* Gives the file ROLE_IMAGE. @s may be an ERR_PTR(). */
@@ -510,44 +356,20 @@ static int hold_saved(struct ctm_file *cf, struct ctm_image_file *s)
 	return 0;
 }
 
-static int call_appends(struct ctm_file *cf, void *arg)
-{
-	return ctm_journal_ioctl(arg);
-}
-
 static int call_checkpoint(struct ctm_file *cf, void *arg)
 {
-	int err;
-
-	/* The lock is held for the whole checkpoint; see call_land(). */
-	if (mutex_lock_interruptible(&cf->lock))
-		return -ERESTARTSYS;
-	err = cf->role == ROLE_NONE ? hold_saved(cf, ctm_checkpoint(arg)) : -EINVAL;
-	mutex_unlock(&cf->lock);
-	return err;
+	return hold_saved(cf, ctm_checkpoint(arg));
 }
 
 static int call_increment(struct ctm_file *cf, void *arg)
 {
-	int err = 0;
-
-	if (mutex_lock_interruptible(&cf->lock))
-		return -ERESTARTSYS;
 	if (cf->role == ROLE_NONE) {
 		cf->series = ctm_series_new(arg);
-		err = PTR_ERR_OR_ZERO(cf->series);
-		if (!err)
-			set_role(cf, ROLE_SERIES);
+		if (IS_ERR(cf->series))
+			return PTR_ERR(cf->series);
+		set_role(cf, ROLE_SERIES);
 	}
-	if (!err)
-		err = cf->role == ROLE_SERIES ? ctm_series_call(cf->series, arg) : -EINVAL;
-	mutex_unlock(&cf->lock);
-	return err;
-}
-
-static int call_protect(struct ctm_file *cf, void *arg)
-{
-	return ctm_protect_call(arg);
+	return cf->role == ROLE_SERIES ? ctm_series_call(cf->series, arg) : -EINVAL;
 }
 
 static int restore_begin(struct ctm_file *cf, struct ctm_restore *a)
@@ -574,87 +396,105 @@ static int restore_process(struct ctm_file *cf, struct ctm_restore *a)
 static int call_restore(struct ctm_file *cf, void *arg)
 {
 	struct ctm_restore *a = arg;
-	int err;
 
-	if (mutex_lock_interruptible(&cf->lock))
-		return -ERESTARTSYS;
-	err = a->flags & CTM_RESTORE_BEGIN ? restore_begin(cf, a) : restore_process(cf, a);
-	mutex_unlock(&cf->lock);
-	return err;
+	return a->flags & CTM_RESTORE_BEGIN ? restore_begin(cf, a) : restore_process(cf, a);
 }
 
-static int call_where(struct ctm_file *cf, void *arg)
-{
-	return ctm_where(arg);
-}
+/**
+ * enum need - what dispatch() ensures before it calls a handler
+ * @ADMIN: the caller has CAP_SYS_ADMIN
+ * @RESTORER: the file has ROLE_RESTORE
+ * @LOCK: ctm_file.lock is held. LAND and CHECKPOINT hold it for long, which delays only other
+ *        changes of this file's role.
+ * @NO_ROLE: ctm_file.lock is held, and the file has no role yet
+ */
+enum need { ADMIN = 1, RESTORER = 2, LOCK = 4, NO_ROLE = 8 };
 
-static int call_homefs(struct ctm_file *cf, void *arg)
-{
-	return ctm_homefs_call(arg);
-}
-
-/* An entry in the ioctl table. @min is the size up to and including the last required field. */
+/**
+ * struct call - an entry in the ioctl table
+ * @nr: the ioctl
+ * @size: the size of its argument
+ * @min: the size up to and including the last required field
+ * @flags: the flags that the argument may have
+ * @needs: a mask of &enum need
+ * @fn: the handler
+ */
 struct call {
-	unsigned int nr;
-	unsigned int size;
-	unsigned int min;
+	unsigned int nr, size, min, flags, needs;
 	int (*fn)(struct ctm_file *cf, void *arg);
 };
 
-#define CALL(_nr, _struct, _last, _fn) \
+#define CALL(_nr, _struct, _last, _fn, ...) \
 	{ .nr = (_nr), .size = sizeof(struct _struct), \
-	  .min = offsetofend(struct _struct, _last), .fn = (_fn) }
+	  .min = offsetofend(struct _struct, _last), .fn = (_fn), __VA_ARGS__ }
 
 static const struct call calls[] = {
 	CALL(CTM_IOC_INFO,	ctm_info,	gpid,		call_info),
-	CALL(CTM_IOC_MIGRATE,	ctm_migrate,	node,		call_migrate),
-	CALL(CTM_IOC_PLACE,	ctm_place,	at_home,	call_place),
+	CALL(CTM_IOC_MIGRATE,	ctm_migrate,	node,		call_migrate,
+	     .flags = CTM_MIGRATE_FLAGS),
+	CALL(CTM_IOC_PLACE,	ctm_place,	at_home,	call_place,
+	     .flags = CTM_PLACE_QUEUE),
 	CALL(CTM_IOC_WHERE,	ctm_where,	forward,	call_where),
-	CALL(CTM_IOC_WAIT,	ctm_wait,	gpid,		call_wait),
+	CALL(CTM_IOC_WAIT,	ctm_wait,	gpid,		call_wait,
+	     .flags = CTM_WAIT_NOHANG | CTM_WAIT_CHILD),
 	CALL(CTM_IOC_DIST_FORK,	ctm_dist_fork,	made,		call_dist_fork),
 	CALL(CTM_IOC_RESULT,	ctm_result,	data,		call_result),
-	CALL(CTM_IOC_SIGNAL,	ctm_signal,	timeout_ms,	call_signal),
+	CALL(CTM_IOC_SIGNAL,	ctm_signal,	timeout_ms,	call_signal,
+	     .flags = CTM_SIGNAL_GROUP),
 	CALL(CTM_IOC_DESTROY,	ctm_target,	gpid,		call_destroy),
 	CALL(CTM_IOC_SUSPEND,	ctm_target,	gpid,		call_suspend),
 	CALL(CTM_IOC_RESUME,	ctm_target,	gpid,		call_resume),
 	CALL(CTM_IOC_WORKED,	ctm_worked,	flags,		call_worked),
 	CALL(CTM_IOC_RECOVER,	ctm_target,	gpid,		call_recover),
-	CALL(CTM_IOC_EXPLAIN,	ctm_explain,	rss_bytes,	call_explain),
+	CALL(CTM_IOC_EXPLAIN,	ctm_explain,	rss_bytes,	call_explain,
+	     .flags = CTM_EXPLAIN_REBOOT),
 	CALL(CTM_IOC_TREE,	ctm_tree,	count,		call_tree),
 	CALL(CTM_IOC_SET,	ctm_set,	value,		call_set),
-	CALL(CTM_IOC_PUT,	ctm_blocks,	pad,		call_put),
+	CALL(CTM_IOC_PUT,	ctm_blocks,	pad,		call_put,
+	     .flags = CTM_BLOCKS_PIN | CTM_BLOCKS_FAMILY | CTM_BLOCKS_ALL),
 	CALL(CTM_IOC_GET,	ctm_blocks,	pad,		call_get),
 	CALL(CTM_IOC_PIN,	ctm_blocks,	pad,		call_pin),
-	CALL(CTM_IOC_DROP,	ctm_blocks,	pad,		call_drop),
+	CALL(CTM_IOC_DROP,	ctm_blocks,	pad,		call_drop,
+	     .flags = CTM_BLOCKS_PIN | CTM_BLOCKS_FAMILY | CTM_BLOCKS_ALL),
 	CALL(CTM_IOC_LOCATE,	ctm_locate,	copies,		call_locate),
-	CALL(CTM_IOC_CHECKPOINT, ctm_checkpoint, reason,	call_checkpoint),
-	CALL(CTM_IOC_INCREMENT,	ctm_increment,	result,		call_increment),
+	CALL(CTM_IOC_CHECKPOINT, ctm_checkpoint, reason,	call_checkpoint, .needs = NO_ROLE,
+	     .flags = CTM_CHECKPOINT_FILE),
+	CALL(CTM_IOC_INCREMENT,	ctm_increment,	result,		call_increment, .needs = LOCK,
+	     .flags = CTM_INCREMENT_SEND | CTM_INCREMENT_UNTRACKED),
 	CALL(CTM_IOC_PROTECT,	ctm_protect,	text,		call_protect),
-	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore),
+	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore, .needs = LOCK,
+	     .flags = CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW | CTM_RESTORE_FOREGROUND |
+		      CTM_RESTORE_FORCE | CTM_RESTORE_PAGES_LAST | CTM_RESTORE_RESTART),
 	CALL(CTM_IOC_APPENDS,	ctm_appends,	len,		call_appends),
-	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin),
-	CALL(CTM_IOC_PIDS,	ctm_pids,	flags,		call_pids),
-	CALL(CTM_IOC_ADOPT,	ctm_adopt,	protect_ms,	call_adopt),
-	CALL(CTM_IOC_LAND,	ctm_land,	names,		call_land),
-	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup),
-	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss),
+	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin,
+	     .flags = CTM_ORIGIN_READ),
+	CALL(CTM_IOC_PIDS,	ctm_pids,	flags,		call_pids, .needs = NO_ROLE),
+	CALL(CTM_IOC_ADOPT,	ctm_adopt,	protect_ms,	call_adopt, .needs = NO_ROLE,
+	     .flags = CTM_ADOPT_FLAGS),
+	CALL(CTM_IOC_LAND,	ctm_land,	names,		call_land, .needs = ADMIN | NO_ROLE),
+	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup, .needs = RESTORER),
+	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss, .needs = ADMIN),
 	CALL(CTM_IOC_POINTERS,	ctm_pointers,	robust_list,	call_pointers),
-	CALL(CTM_IOC_RECORD,	ctm_record,	len,		call_record),
-	CALL(CTM_IOC_LAND_FILE,	ctm_land_file,	fd,		call_land_file),
-	CALL(CTM_IOC_LAND_FAIL,	ctm_land_fail,	reason,		call_land_fail),
-	CALL(CTM_IOC_LAND_USAGE, ctm_land_usage, step,		call_land_usage),
-	CALL(CTM_IOC_LAND_TIMER, ctm_land_timer, next,		call_land_timer),
-	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name),
-	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket),
-	CALL(CTM_IOC_LAND_EPOLL, ctm_land_epoll, pad,		call_land_epoll),
+	CALL(CTM_IOC_RECORD,	ctm_record,	len,		call_record, .needs = RESTORER),
+	CALL(CTM_IOC_LAND_FILE,	ctm_land_file,	fd,		call_land_file, .needs = RESTORER),
+	CALL(CTM_IOC_LAND_FAIL,	ctm_land_fail,	reason,		call_land_fail, .needs = RESTORER),
+	CALL(CTM_IOC_LAND_USAGE, ctm_land_usage, step,		call_land_usage, .needs = RESTORER),
+	CALL(CTM_IOC_LAND_TIMER, ctm_land_timer, next,		call_land_timer, .needs = RESTORER),
+	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name, .needs = RESTORER),
+	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket, .needs = RESTORER,
+	     .flags = CTM_LAND_SOCKET_ROOM),
+	CALL(CTM_IOC_LAND_EPOLL, ctm_land_epoll, pad,		call_land_epoll, .needs = RESTORER),
 	CALL(CTM_IOC_TAKE_LOCK,	ctm_take_lock,	len,		call_take_lock),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),
 	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell),
 	CALL(CTM_IOC_ARBITER,	ctm_arbiter,	incident,	call_arbiter),
-	CALL(CTM_IOC_HOME,	ctm_home,	pad,		call_home),
-	CALL(CTM_IOC_CALL,	ctm_call,	fd,		call_daemon),
-	CALL(CTM_IOC_DEPUTY,	ctm_deputy,	gpid,		call_deputy),
-	CALL(CTM_IOC_HOMEFS,	ctm_homefs,	end,		call_homefs),
+	CALL(CTM_IOC_HOME,	ctm_home,	pad,		call_home, .needs = ADMIN | LOCK),
+	CALL(CTM_IOC_CALL,	ctm_call,	fd,		call_daemon,
+	     .flags = CTM_CALL_ACCEPT),
+	CALL(CTM_IOC_DEPUTY,	ctm_deputy,	gpid,		call_deputy, .needs = NO_ROLE,
+	     .flags = CTM_DEPUTY_FOREGROUND),
+	CALL(CTM_IOC_HOMEFS,	ctm_homefs,	end,		call_homefs,
+	     .flags = CTM_HOMEFS_FLAGS),
 };
 
 /* CTM_IOC_SERVE bypasses the table, because it blocks for as long as the deputy lives. */
@@ -673,46 +513,23 @@ static const struct call *find_call(unsigned int nr)
 	return NULL;
 }
 
-/* Returns true if the ioctl supports all of @flags. */
-static bool flags_supported(const struct call *c, __u32 flags)
+static int dispatch(struct ctm_file *cf, const struct call *c, union arg *arg)
 {
-	switch (c->nr) {
-	case CTM_IOC_MIGRATE:
-		return !(flags & ~CTM_MIGRATE_FLAGS);
-	case CTM_IOC_PLACE:
-		return !(flags & ~CTM_PLACE_QUEUE);
-	case CTM_IOC_WAIT:
-		return !(flags & ~(CTM_WAIT_NOHANG | CTM_WAIT_CHILD));
-	case CTM_IOC_SIGNAL:
-		return !(flags & ~CTM_SIGNAL_GROUP);
-	case CTM_IOC_PUT:
-	case CTM_IOC_DROP:
-		return !(flags & ~(CTM_BLOCKS_PIN | CTM_BLOCKS_FAMILY | CTM_BLOCKS_ALL));
-	case CTM_IOC_CHECKPOINT:
-		return !(flags & ~CTM_CHECKPOINT_FILE);
-	case CTM_IOC_RESTORE:
-		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW |
-				   CTM_RESTORE_FOREGROUND | CTM_RESTORE_FORCE |
-				   CTM_RESTORE_PAGES_LAST | CTM_RESTORE_RESTART));
-	case CTM_IOC_INCREMENT:
-		return !(flags & ~(CTM_INCREMENT_SEND | CTM_INCREMENT_UNTRACKED));
-	case CTM_IOC_LAND_SOCKET:
-		return !(flags & ~CTM_LAND_SOCKET_ROOM);
-	case CTM_IOC_ORIGIN:
-		return !(flags & ~CTM_ORIGIN_READ);
-	case CTM_IOC_DEPUTY:
-		return !(flags & ~CTM_DEPUTY_FOREGROUND);
-	case CTM_IOC_EXPLAIN:
-		return !(flags & ~CTM_EXPLAIN_REBOOT);
-	case CTM_IOC_CALL:
-		return !(flags & ~CTM_CALL_ACCEPT);
-	case CTM_IOC_ADOPT:
-		return !(flags & ~CTM_ADOPT_FLAGS);
-	case CTM_IOC_HOMEFS:
-		return !(flags & ~CTM_HOMEFS_FLAGS);
-	default:
-		return !flags;
-	}
+	int err;
+
+	if (arg->head.flags & ~c->flags)
+		return -EINVAL;
+	if (c->needs & ADMIN && !capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	if (c->needs & RESTORER && get_role(cf) != ROLE_RESTORE)
+		return -EINVAL;
+	if (!(c->needs & (LOCK | NO_ROLE)))
+		return c->fn(cf, arg);
+	if (mutex_lock_interruptible(&cf->lock))
+		return -ERESTARTSYS;
+	err = c->needs & NO_ROLE && cf->role != ROLE_NONE ? -EINVAL : c->fn(cf, arg);
+	mutex_unlock(&cf->lock);
+	return err;
 }
 
 static long ctm_ioctl(struct file *file, unsigned int nr, unsigned long uarg)
@@ -744,10 +561,7 @@ static long ctm_ioctl(struct file *file, unsigned int nr, unsigned long uarg)
 	ret = copy_struct_from_user(arg, c->size, user, usize);
 	if (ret)
 		goto out;
-	ret = -EINVAL;
-	if (!flags_supported(c, arg->head.flags))
-		goto out;
-	ret = c->fn(cf, arg);
+	ret = dispatch(cf, c, arg);
 	arg->head.size = usize;
 	if (copy_to_user(user, arg, min_t(size_t, usize, c->size)) && !ret)
 		ret = -EFAULT;
