@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <inttypes.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <pthread.h>
@@ -33,8 +32,8 @@
 
 #include "common/config.h"
 #include "common/descriptors.h"
+#include "common/fdinfo.h"
 #include "common/io.h"
-#include "core/image.h"
 #include "lib/continuum.h"
 #include "lock_guard.h"
 
@@ -156,47 +155,6 @@ static int open_locked(const struct saved_lock *s)
 	return fd < 0 ? -1 : fd;
 }
 
-/* Read the next line of an fdinfo file that describes a lock. */
-static bool next_lock(FILE *info, struct ctm_rec_lock *lock)
-{
-	char line[256], kind[8], type[8], end[24];
-	uint64_t start;
-
-	while (info && fgets(line, sizeof(line), info)) {
-		if (sscanf(line, "lock: %*s %7s %*s %7s %*s %*s %" SCNu64 " %23s", kind, type, &start,
-			   end) != 4 || !strcmp(kind, "LEASE"))
-			continue;
-		*lock = (struct ctm_rec_lock){
-			.kind = !strcmp(kind, "FLOCK") ? CTM_LOCK_FLOCK :
-				!strcmp(kind, "POSIX") ? CTM_LOCK_POSIX : CTM_LOCK_OFD,
-			.write = !strcmp(type, "WRITE"), .start = start,
-			.len = strcmp(end, "EOF") ? strtoull(end, NULL, 10) - start + 1 : 0,
-		};
-		return true;
-	}
-	return false;
-}
-
-/* The kernel makes the whole text at the first read, so later changes of the locks do not show. */
-static FILE *open_fdinfo(pid_t pid, int fd)
-{
-	char path[64];
-
-	snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, fd);
-	return fopen(path, "re");
-}
-
-static bool has_lock(pid_t pid, int fd)
-{
-	FILE *info = open_fdinfo(pid, fd);
-	struct ctm_rec_lock lock;
-	bool found = next_lock(info, &lock);
-
-	if (info)
-		fclose(info);
-	return found;
-}
-
 /* ---- acquiring a lock ---- */
 
 static int set_lock(int fd, const struct ctm_rec_lock *lock)
@@ -289,7 +247,7 @@ static int each_locked(void (*each)(pid_t pid, int fd))
 		snprintf(path, sizeof(path), "/proc/%d/fdinfo", pid);
 		fds = opendir(path);
 		while (fds && (e = readdir(fds))) {
-			if (e->d_name[0] == '.' || !has_lock(pid, atoi(e->d_name)))
+			if (e->d_name[0] == '.' || !fdinfo_lock_kinds(pid, atoi(e->d_name)))
 				continue;
 			found++;
 			if (each)
@@ -315,7 +273,7 @@ static void take_over_all(pid_t pid, int fd)
 {
 	int process = (int)syscall(SYS_pidfd_open, pid, 0);
 	int from = (int)syscall(SYS_pidfd_getfd, process, fd, 0);
-	FILE *info = open_fdinfo(pid, fd);
+	FILE *info = fdinfo_open(pid, fd);
 	struct saved_lock s = { 0 };
 	struct statx st = { 0 };
 	struct statfs fs;
@@ -330,18 +288,18 @@ static void take_over_all(pid_t pid, int fd)
 	s.mode = st.stx_mode;
 	s.size = st.stx_size;
 	s.mtime_ns = statx_ns(st.stx_mtime);
-	/* No other program can open a file without a name. */
-	while (st.stx_nlink && s.path[0] == '/' && next_lock(info, &s.lock)) {
+	while (fdinfo_next_lock(info, &s.lock)) {
+		/* No other program can open a file without a name. */
+		if (!st.stx_nlink || s.path[0] != '/')
+			continue;
 		if (head.count == LOCKS_MAX) {
 			explain(head.broken, "it had more than %d locks", LOCKS_MAX);
-			break;
+			continue;
 		}
 		locks[head.count] = s;
 		take_over(&locks[head.count], &holds[head.count], from);
 		head.count++;
 	}
-	if (info)
-		fclose(info);
 	close(from);
 	close(process);
 }
@@ -397,7 +355,7 @@ static void judge(struct verdict *v)
 	for (unsigned int i = 0; i < head.count; i++)
 		if (locks[i].on_server)
 			check_unheld(&locks[i], v->why);
-		else if (holds[i].fd && !has_lock(holds[i].task, holds[i].fd))
+		else if (holds[i].fd && !fdinfo_lock_kinds(holds[i].task, holds[i].fd))
 			explain(head.broken, "a failed restore has released its lock on %s",
 				locks[i].path);
 	if (head.broken[0] && !was_broken)

@@ -18,6 +18,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "common/fdinfo.h"
 #include "common/kept_file.h"
 #include "server.h"
 
@@ -27,20 +28,11 @@
 static int find_lock(int fd)
 {
 	struct flock range = { .l_type = F_WRLCK };
-	char path[48], text[1024] = "";
-	const char *line;
-	ssize_t got;
-	int info;
 
-	snprintf(path, sizeof(path), "/proc/self/fdinfo/%d", fd);
-	info = open(path, O_RDONLY | O_CLOEXEC);
-	got = read(info, text, sizeof(text) - 1);
-	close(info);
-	if (got <= 0 || strstr(text, "OFDLCK") || fcntl(fd, F_OFD_GETLK, &range) ||
+	if (fdinfo_lock_kinds(0, fd) & 1u << CTM_LOCK_OFD || fcntl(fd, F_OFD_GETLK, &range) ||
 	    range.l_type != F_UNLCK)
 		return -1;
-	line = strstr(text, "FLOCK");
-	return !line ? 0 : strstr(line, "WRITE") ? LOCK_EX : LOCK_SH;
+	return fdinfo_flock(fd);
 }
 
 static unsigned int copies;

@@ -17,12 +17,14 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <time.h>
 
+#include "common/fdinfo.h"
 #include "common/io.h"
 #include "common/trusted_path.h"
 #include "continuumctl/util/ctl.h"
@@ -859,18 +861,9 @@ static void find_copies(const struct saved_files *s, struct ctm_inode *entry, si
 
 static bool holds_flock(int fd, bool exclusive)
 {
-	char line[256], kind[8];
-	bool holds = false;
-	FILE *info;
+	int how = fdinfo_flock(fd);
 
-	snprintf(line, sizeof(line), "/proc/self/fdinfo/%d", fd);
-	info = fopen(line, "re");
-	while (info && !holds && fgets(line, sizeof(line), info))
-		holds = sscanf(line, "lock: %*s FLOCK %*s %7s", kind) == 1 &&
-			(!exclusive || !strcmp(kind, "WRITE"));
-	if (info)
-		fclose(info);
-	return holds;
+	return exclusive ? how == LOCK_EX : how;
 }
 
 /* Under "flock FILE continuumctl batch", the process had the lock that this command has now. */
