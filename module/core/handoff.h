@@ -421,11 +421,6 @@ enum ctm_ho_outcome_type ctm_ho_dest_outcome(const struct ctm_ho_dest *d);
 bool ctm_ho_source_over(const struct ctm_ho_source *s);
 bool ctm_ho_dest_over(const struct ctm_ho_dest *d);
 
-const char *ctm_ho_source_state_name(enum ctm_ho_source_state s);
-const char *ctm_ho_dest_state_name(enum ctm_ho_dest_state s);
-const char *ctm_ho_event_name(enum ctm_ho_event_type t);
-const char *ctm_ho_action_name(enum ctm_ho_action a);
-
 /* ---- outcome table ---- */
 
 /**

@@ -65,3 +65,17 @@ unsigned int ctm_place(const u8 *name, const struct ctm_member *m, unsigned int 
 	}
 	return found;
 }
+
+int ctm_place_next(const u8 *name, const struct ctm_member *m, unsigned int n, int last)
+{
+	int best = -1;
+	unsigned int k;
+
+	for (k = 0; k < n; k++) {
+		if (last >= 0 && !ctm_place_above(name, &m[last], &m[k]))
+			continue;
+		if (best < 0 || ctm_place_above(name, &m[k], &m[best]))
+			best = k;
+	}
+	return best;
+}

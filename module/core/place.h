@@ -62,4 +62,15 @@ bool ctm_place_above(const u8 *name, const struct ctm_member *a, const struct ct
 unsigned int ctm_place(const u8 *name, const struct ctm_member *m, unsigned int n,
 		       unsigned int *out, unsigned int max);
 
+/**
+ * ctm_place_next() - walk through the nodes in their order for a block
+ * @name: block name
+ * @m: the live nodes
+ * @n: number of entries in @m
+ * @last: the previous result, or -1 to start
+ *
+ * Return: the index of the node that ranks next below @last, or -1.
+ */
+int ctm_place_next(const u8 *name, const struct ctm_member *m, unsigned int n, int last);
+
 #endif /* CTM_CORE_PLACE_H */

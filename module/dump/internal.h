@@ -663,14 +663,6 @@ bool ctm_is_shmem(const struct file *f);	/* memfd, shared anonymous memory, SysV
 u32 ctm_huge_shift(const struct file *f);	/* log2 of its hugetlb page size, or 0 */
 const char *ctm_shmem_name(const struct file *f);	/* for memfd_create(2) */
 bool ctm_is_anon_shmem(const struct file *f);	/* created by mmap(2) for MAP_ANONYMOUS? */
-/**
- * ctm_shmem_outside() - check whether shared memory is open outside the capsule
- * @t: file table
- * @inode: inode of the memory
- *
- * Return: true if its dentries have references that the members do not account for.
- */
-bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode);
 bool ctm_shmem_same(const struct file *a, const struct file *b);	/* same inode? */
 bool ctm_shmem_constant(const struct ctm_open *o);	/* a sealed memfd that is only mapped? */
 /* Each fill function completes a FILE record whose common fields are already set. */
@@ -1010,16 +1002,6 @@ void ctm_explain_regs(struct ctm_explain_ctx *x, struct task_struct *t);
 int ctm_dump_threads(struct ctm_dump *c);
 int ctm_xstate_get(struct task_struct *t, void **data, u32 *len);	/* kvfree() *data */
 u64 ctm_xstate_features(const void *data, u32 len);
-/**
- * ctm_dump_regs() - read a thread's registers, signal mask and system call restart state
- * @c: dump
- * @t: thread
- * @w: receives the state
- *
- * Return: 0 or -errno.
- */
-int ctm_dump_regs(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thread *w);
-
 /* ---- seccomp.c ---- */
 /**
  * ctm_seccomp_stop() - check whether a thread's seccomp state can migrate

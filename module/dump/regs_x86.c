@@ -320,7 +320,8 @@ static int abort_rseq(struct ctm_dump *c, struct task_struct *t, struct ctm_land
 	return 0;
 }
 
-int ctm_dump_regs(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thread *w)
+/* Read the registers, the signal mask and the restart state of the system call of @t. */
+static int dump_regs(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thread *w)
 {
 	int err;
 
@@ -400,7 +401,7 @@ int ctm_dump_threads(struct ctm_dump *c)
 	for (i = 0; !err && i < m->ntasks; i++) {
 		memset(&r, 0, sizeof(r));
 		ctm_thread_fill(c, m->tasks[i], &r);
-		err = ctm_use_creds_of(c, m->tasks[i]) ?: ctm_dump_regs(c, m->tasks[i], &r.wait);
+		err = ctm_use_creds_of(c, m->tasks[i]) ?: dump_regs(c, m->tasks[i], &r.wait);
 		if (!err)
 			err = ctm_put(c, CTM_REC_THREAD, &r, sizeof(r));
 		if (!err)

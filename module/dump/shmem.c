@@ -4,7 +4,7 @@
  *
  * Both are files on the kernel's internal tmpfs or hugetlbfs mounts and cannot be looked up by
  * name. Each open file holds one reference to its dentry, so the reference count shows whether a
- * process outside the capsule has the file (see ctm_shmem_outside()). The same applies to a mapped
+ * process outside the capsule has the file (see is_open_outside()). The same applies to a mapped
  * file that has been unlinked from /dev/shm or another tmpfs. Python's multiprocessing, for
  * example, creates such files with sem_open() and sem_unlink().
  */
@@ -110,7 +110,7 @@ static unsigned int count_opens(const struct ctm_files *t, const struct file *f,
  * Sum over all aliases: sem_open() creates its file under a temporary name, so two users may hold
  * different dentries. A dentry that is still linked has one extra reference for its name.
  */
-bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode)
+static bool is_open_outside(const struct ctm_files *t, struct inode *inode)
 {
 	unsigned int held = 0, have = 0;
 	const struct ctm_open *o;
@@ -144,7 +144,7 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
 	else if (ctm_open_outside(t, o))
 		snprintf(o->refused, sizeof(o->refused), "%s shared with another process",
 			 is_memfd(f) ? "a memfd" : "memory");
-	else if (ctm_shmem_outside(t, file_inode(f)))
+	else if (is_open_outside(t, file_inode(f)))
 		strscpy(o->refused, "a memfd that another process also has open",
 			sizeof(o->refused));
 	else if (!count_opens(t, f, &readable) || !readable || f->f_mode & FMODE_PATH)

@@ -59,7 +59,7 @@ out:
 }
 
 /* pids.events contains "max N", where N is the number of failed forks. */
-u64 ctm_budget_hits(struct file *f)
+static u64 budget_hits(struct file *f)
 {
 	char text[64];
 	loff_t pos = 0;
@@ -82,7 +82,7 @@ bool ctm_capsule_again(struct ctm_capsule *c)
 	if (taken)
 		return false;
 	/* Thaw it, in case it was killed while suspended. The next process would inherit hits. */
-	return !ctm_cgroup_write(c->freeze, "0") && (!c->budget || !ctm_budget_hits(c->budget));
+	return !ctm_cgroup_write(c->freeze, "0") && (!c->budget || !budget_hits(c->budget));
 }
 
 void ctm_capsule_close(struct ctm_capsule *c)
@@ -153,7 +153,7 @@ u64 ctm_expiry_budget_hits(struct ctm_process *p)
 	spin_unlock(&p->lock);
 	if (!f)
 		return 0;
-	hits = ctm_budget_hits(f);
+	hits = budget_hits(f);
 	fput(f);
 	return hits;
 }

@@ -29,13 +29,6 @@ struct ctm_capsule {
 int ctm_capsule_open(int cgroup_fd, struct ctm_capsule *c);
 void ctm_capsule_close(struct ctm_capsule *c);
 /**
- * ctm_budget_hits() - read how many forks the process budget has refused
- * @events: the capsule's pids.events
- *
- * Return: the number of failed forks, or 0 if it cannot be read.
- */
-u64 ctm_budget_hits(struct file *events);
-/**
  * ctm_capsule_again() - reset a capsule whose process has ended, for reuse
  * @c: the capsule
  *

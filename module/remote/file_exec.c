@@ -99,11 +99,6 @@ void ctm_hfile_flags(struct ctm_hfile *hf, unsigned int oflags)
 	spin_unlock(&f->f_lock);
 }
 
-static struct ctm_rw_time put_time(struct timespec64 t)
-{
-	return (struct ctm_rw_time){ .sec = cpu_to_le64(t.tv_sec), .nsec = cpu_to_le32(t.tv_nsec) };
-}
-
 int ctm_hfile_attr(struct ctm_hfile *hf, struct ctm_rw_attr *out, unsigned int sync)
 {
 	struct kstat st;
@@ -127,10 +122,10 @@ int ctm_hfile_attr(struct ctm_hfile *hf, struct ctm_rw_attr *out, unsigned int s
 	out->size = cpu_to_le64(st.size);
 	out->blocks = cpu_to_le64(st.blocks);
 	out->attributes = cpu_to_le64(st.attributes);
-	out->atime = put_time(st.atime);
-	out->mtime = put_time(st.mtime);
-	out->ctime = put_time(st.ctime);
-	out->btime = put_time(st.btime);
+	out->atime = ctm_rw_put_time(st.atime);
+	out->mtime = ctm_rw_put_time(st.mtime);
+	out->ctime = ctm_rw_put_time(st.ctime);
+	out->btime = ctm_rw_put_time(st.btime);
 	return 0;
 }
 
@@ -142,13 +137,6 @@ static s64 do_getattr(struct ctm_hop *op)
 	if (!err)
 		op->out = sizeof(*out);
 	return err;
-}
-
-static struct timespec64 get_time(struct ctm_rw_time t)
-{
-	struct timespec64 ts = { .tv_sec = le64_to_cpu(t.sec), .tv_nsec = le32_to_cpu(t.nsec) };
-
-	return ts;
 }
 
 /* Returns the ATTR_KILL_* flags that clear a file's setuid and setgid bits and its capabilities. */
@@ -206,11 +194,11 @@ static s64 decode_setattr(struct ctm_hop *op, struct iattr *ia)
 		ia->ia_valid |= ATTR_MTIME;
 	if (valid & CTM_RW_SET_ATIME_TO) {
 		ia->ia_valid |= ATTR_ATIME_SET;
-		ia->ia_atime = get_time(s->atime);
+		ia->ia_atime = ctm_rw_get_time(s->atime);
 	}
 	if (valid & CTM_RW_SET_MTIME_TO) {
 		ia->ia_valid |= ATTR_MTIME_SET;
-		ia->ia_mtime = get_time(s->mtime);
+		ia->ia_mtime = ctm_rw_get_time(s->mtime);
 	}
 	if (valid & CTM_RW_SET_SIZE) {
 		if (!(op->hf->file->f_mode & FMODE_WRITE) ||

@@ -444,13 +444,6 @@ static __poll_t rfile_poll(struct file *f, struct poll_table_struct *pt)
 
 /* ---- attributes ---- */
 
-static struct timespec64 get_time(struct ctm_rw_time t)
-{
-	struct timespec64 ts = { .tv_sec = le64_to_cpu(t.sec), .tv_nsec = le32_to_cpu(t.nsec) };
-
-	return ts;
-}
-
 static void set_size(struct inode *inode, u64 size)
 {
 	if (S_ISREG(inode->i_mode))
@@ -495,10 +488,10 @@ static void fill_stat(struct ctm_rnode *n, struct kstat *st, const struct ctm_rw
 	st->size = le64_to_cpu(a->size);
 	st->blocks = le64_to_cpu(a->blocks);
 	st->attributes = le64_to_cpu(a->attributes);
-	st->atime = get_time(a->atime);
-	st->mtime = get_time(a->mtime);
-	st->ctime = get_time(a->ctime);
-	st->btime = get_time(a->btime);
+	st->atime = ctm_rw_get_time(a->atime);
+	st->mtime = ctm_rw_get_time(a->mtime);
+	st->ctime = ctm_rw_get_time(a->ctime);
+	st->btime = ctm_rw_get_time(a->btime);
 }
 
 static int fetch_attr(struct ctm_rhost *host, u64 handle, enum ctm_rw_op_code code,
@@ -544,11 +537,6 @@ static int rfile_getattr(struct ctm_idmap *idmap, const struct path *path, struc
 	return 0;
 }
 
-static struct ctm_rw_time put_time(struct timespec64 t)
-{
-	return (struct ctm_rw_time){ .sec = cpu_to_le64(t.tv_sec), .nsec = cpu_to_le32(t.tv_nsec) };
-}
-
 static void encode_setattr(struct ctm_rw_setattr *s, const struct iattr *ia)
 {
 	u32 valid = 0;
@@ -578,9 +566,9 @@ static void encode_setattr(struct ctm_rw_setattr *s, const struct iattr *ia)
 	if (valid & CTM_RW_SET_SIZE)
 		s->size = cpu_to_le64(ia->ia_size);
 	if (valid & CTM_RW_SET_ATIME_TO)
-		s->atime = put_time(ia->ia_atime);
+		s->atime = ctm_rw_put_time(ia->ia_atime);
 	if (valid & CTM_RW_SET_MTIME_TO)
-		s->mtime = put_time(ia->ia_mtime);
+		s->mtime = ctm_rw_put_time(ia->ia_mtime);
 }
 
 /*

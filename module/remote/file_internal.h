@@ -810,12 +810,6 @@ bool ctm_rhost_member(const struct ctm_rhost *host);
  */
 long ctm_rhost_patience(struct ctm_rhost *host);
 /**
- * ctm_rw_cred_current() - get the credentials of the current task
- *
- * Return: The credentials in wire format.
- */
-struct ctm_rw_cred ctm_rw_cred_current(void);
-/**
  * ctm_rop_new() - allocate an operation
  * @code: what to do
  * @handle: handle of the file
@@ -1161,5 +1155,15 @@ void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info);
 /* The parts of ctm_hop_exec() and ctm_hop_want() that handle the CTM_RW_SOCK_* codes. */
 enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc);
 __poll_t ctm_hsock_want(const struct ctm_hop *op);
+
+static inline struct ctm_rw_time ctm_rw_put_time(struct timespec64 t)
+{
+	return (struct ctm_rw_time){ .sec = cpu_to_le64(t.tv_sec), .nsec = cpu_to_le32(t.tv_nsec) };
+}
+
+static inline struct timespec64 ctm_rw_get_time(struct ctm_rw_time t)
+{
+	return (struct timespec64){ .tv_sec = le64_to_cpu(t.sec), .tv_nsec = le32_to_cpu(t.nsec) };
+}
 
 #endif /* CTM_RFILE_PRIV_H */

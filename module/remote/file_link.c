@@ -49,7 +49,7 @@ void ctm_rop_put(struct ctm_rop *op)
 		kref_put(&op->ref, release_rop);
 }
 
-struct ctm_rw_cred ctm_rw_cred_current(void)
+static struct ctm_rw_cred current_rw_cred(void)
 {
 	const struct cred *c = current_cred();
 
@@ -87,7 +87,7 @@ struct ctm_rop *ctm_rop_new(enum ctm_rw_op_code code, u64 handle, unsigned int o
 	op->w.handle = cpu_to_le64(handle);
 	op->w.len = cpu_to_le32(len);
 	op->w.room = cpu_to_le32(room);
-	op->w.by = ctm_rw_cred_current();
+	op->w.by = current_rw_cred();
 	return op;
 }
 

@@ -229,21 +229,6 @@ static void item_fail(struct block_item *it, int err, u32 node, const struct ctm
 		it->what = *what;
 }
 
-/* Return the member ranked after @last (the first if @last < 0), or -1 at the end. */
-static int next_by_rank(const struct store_op *op, const u8 *name, int last)
-{
-	int best = -1;
-	unsigned int k;
-
-	for (k = 0; k < op->n; k++) {
-		if (last >= 0 && !ctm_place_above(name, &op->m[last], &op->m[k]))
-			continue;
-		if (best < 0 || ctm_place_above(name, &op->m[k], &op->m[best]))
-			best = k;
-	}
-	return best;
-}
-
 /* ---- error messages ---- */
 
 static void format_quota_error(char *why, const struct block_item *it, const struct store_op *op)
@@ -482,7 +467,7 @@ static void put_try_members(struct store_op *op, struct block_item *it)
 
 	it->err = 0;
 	while (!put_has_enough(op, it) && !op->stop && it->err != -EFAULT && it->err != -EBADMSG) {
-		k = next_by_rank(op, it->u.name, k);
+		k = ctm_place_next(it->u.name, op->m, op->n, k);
 		if (k < 0)
 			break;
 		if (is_holder(it, &op->m[k]))
@@ -712,7 +697,7 @@ static void get_try_members(struct store_op *op, struct block_item *it)
 	int k = -1;
 
 	while (!get_is_finished(op, it)) {
-		k = next_by_rank(op, it->u.name, k);
+		k = ctm_place_next(it->u.name, op->m, op->n, k);
 		if (k < 0)
 			break;
 		if (!k)
@@ -1060,7 +1045,7 @@ int ctm_store_locate(struct ctm_locate *arg)
 	memcpy(q.name, arg->name, sizeof(q.name));
 	memcpy(op->items[0].u.name, arg->name, sizeof(q.name));
 	err = refresh_members(op);
-	for (k = -1; !err && (k = next_by_rank(op, arg->name, k)) >= 0;) {
+	for (k = -1; !err && (k = ctm_place_next(arg->name, op->m, op->n, k)) >= 0;) {
 		err = note_stop(op, ctm_ask_change(op->m[k].id, &q.c, &out));
 		if (op->stop)
 			break;

@@ -156,30 +156,6 @@ static void piece_hash(struct blake2s_ctx *hash, const struct piece *p)
 
 /* ---- spans ---- */
 
-int ctm_span_hash(const struct ctm_span *s, u8 name[CTM_BLOCK_NAME])
-{
-	struct blake2s_ctx hash;
-	struct piece *p;
-	u32 off;
-	int err = 0;
-
-	p = kmalloc(sizeof(*p), GFP_KERNEL);
-	if (!p)
-		return -ENOMEM;
-	blake2s_init(&hash, CTM_BLOCK_NAME);
-	for (off = 0; off < s->len; off += p->bytes) {
-		err = piece_get(p, s, off, PIECE, false);
-		if (err)
-			break;
-		piece_hash(&hash, p);
-		piece_put(p, false);
-		cond_resched();
-	}
-	blake2s_final(&hash, name);
-	kfree(p);
-	return err;
-}
-
 /*
  * The socket refers to the pages until the peer acknowledges them. Stored blocks never change. If
  * a program breaks the rule and changes its buffer, the receiver's hash check fails the put.
@@ -199,17 +175,24 @@ int ctm_span_send(struct ctm_conn *c, const struct ctm_span *s, u8 *name)
 		err = piece_get(p, s, off, PIECE, false);
 		if (err)
 			break;
-		err = ctm_conn_send_bvec(c, p->bv, p->n, p->bytes, off + p->bytes < s->len);
+		if (c)
+			err = ctm_conn_send_bvec(c, p->bv, p->n, p->bytes, off + p->bytes < s->len);
 		if (name)		/* hash after sending, in parallel with the receiver */
 			piece_hash(&hash, p);
 		piece_put(p, false);
 		if (err)
 			break;
+		cond_resched();
 	}
 	if (name)
 		blake2s_final(&hash, name);
 	kfree(p);
 	return err;
+}
+
+int ctm_span_hash(const struct ctm_span *s, u8 name[CTM_BLOCK_NAME])
+{
+	return ctm_span_send(NULL, s, name);
 }
 
 int ctm_span_recv(struct ctm_conn *c, const struct ctm_span *s, u8 name[CTM_BLOCK_NAME], int *lost)
@@ -244,35 +227,15 @@ int ctm_span_recv(struct ctm_conn *c, const struct ctm_span *s, u8 name[CTM_BLOC
 	return err;
 }
 
-static void copy_bvec_range(const struct bio_vec *to, u32 to_off, const struct bio_vec *from,
-			    u32 from_off,
-			    u32 len)
-{
-	u8 *a = kmap_local_page(to->bv_page), *b = kmap_local_page(from->bv_page);
-
-	memcpy(a + to->bv_offset + to_off, b + from->bv_offset + from_off, len);
-	kunmap_local(b);
-	kunmap_local(a);
-}
-
 static void piece_copy(const struct piece *to, const struct piece *from)
 {
-	u32 done, len, i = 0, k = 0, at_i = 0, at_k = 0;
+	struct iov_iter dest;
+	unsigned int i;
 
-	for (done = 0; done < to->bytes; done += len) {
-		len = min(to->bv[i].bv_len - at_i, from->bv[k].bv_len - at_k);
-		copy_bvec_range(&to->bv[i], at_i, &from->bv[k], at_k, len);
-		at_i += len;
-		at_k += len;
-		if (at_i == to->bv[i].bv_len) {
-			i++;
-			at_i = 0;
-		}
-		if (at_k == from->bv[k].bv_len) {
-			k++;
-			at_k = 0;
-		}
-	}
+	iov_iter_bvec(&dest, ITER_DEST, to->bv, to->n, to->bytes);
+	for (i = 0; i < from->n; i++)
+		copy_page_to_iter(from->bv[i].bv_page, from->bv[i].bv_offset, from->bv[i].bv_len,
+				  &dest);
 }
 
 int ctm_span_copy(const struct ctm_span *to, const struct ctm_span *from, u8 name[CTM_BLOCK_NAME])

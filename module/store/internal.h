@@ -75,7 +75,7 @@ int ctm_span_hash(const struct ctm_span *s, u8 name[CTM_BLOCK_NAME]);
 
 /**
  * ctm_span_send() - send a span without copying it
- * @c: the connection
+ * @c: the connection, or NULL to compute only the hash
  * @s: the span; its contents must not change until the peer has acknowledged them
  * @name: receives the hash of the data sent; may be NULL
  *

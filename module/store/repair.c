@@ -308,21 +308,6 @@ static enum ctm_bw_held query_held(struct repair_round *r, unsigned int k, struc
 	return t->answer[0];
 }
 
-/* Return the member ranked after @last, or -1 at the end. */
-static int next_member(const struct repair_round *r, const u8 *name, int last)
-{
-	int best = -1;
-	unsigned int k;
-
-	for (k = 0; k < r->n; k++) {
-		if (!ctm_place_above(name, &r->m[last], &r->m[k]))
-			continue;
-		if (best < 0 || ctm_place_above(name, &r->m[k], &r->m[best]))
-			best = k;
-	}
-	return best;
-}
-
 /*
  * Copy @b to members in rank order until there are enough copies. A full node is skipped, so a
  * lower-ranked node holds the copy until there is room.
@@ -335,7 +320,7 @@ static void copy_block(struct repair_round *r, struct ctm_block_here *b)
 	if (!ctm_place(b->name, r->m, r->n, &first, 1))
 		return;
 	for (k = first; k >= 0 && held < copies && !stopped_or_kicked();
-	     k = next_member(r, b->name, k)) {
+	     k = ctm_place_next(b->name, r->m, r->n, k)) {
 		if (!k || query_held(r, k, b) != CTM_BW_NO || !copy_to_member(r, k, b))
 			held++;
 	}

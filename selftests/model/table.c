@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "handoff.h"
+#include "../unit/handoff_names.h"
 
 enum guard { OUTCOME, SAME_BOOT, DYING, OK, FROZEN, CONSENTED, RECOVERED, TIRED, GUARDS };
 

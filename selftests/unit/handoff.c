@@ -7,6 +7,7 @@
  */
 #include "../../module/core/handoff.h"
 #include "../lib/ktap.h"
+#include "handoff_names.h"
 
 static const struct ctm_ho_id the_id = {
 	.gpid = CTM_GPID(3, 17), .epoch = 5, .attempt = 2, .src_boot = 100, .dst_boot = 200,

@@ -21,6 +21,7 @@
  */
 #include "../../module/core/handoff.h"
 #include "../lib/ktap.h"
+#include "handoff_names.h"
 #include "random.h"
 
 #define MS		1000000ull

@@ -155,7 +155,6 @@ struct restore {
 	void *bypass_page;	/* seccomp bypass page; see <linux/continuum.h> */
 
 	unsigned int nthreads;	/* THREAD records seen */
-	bool threads_run;
 	unsigned int threads_named;	/* threads that have their ids; atomic; futex */
 	unsigned int threads_done;	/* atomic; futex */
 };
