@@ -737,8 +737,8 @@ static int check_common(struct ctm_image_state *st, const void *data, u32 len, c
 {
 	const struct ctm_rec_range *c = data;
 
-	if (!st->members || !user_pages_ok(st, c->start, c->end) || c->start < st->common_end)
-		return reject(why, "common: not the next range of user pages of a tree");
+	if (!user_pages_ok(st, c->start, c->end) || c->start < st->common_end)
+		return reject(why, "common: not the next range of user pages");
 	if (c->flags & ~(CTM_VMA_NORESERVE | CTM_VMA_STAGED) ||
 	    (c->flags & CTM_VMA_STAGED ? c->window >= st->windows : c->window))
 		return reject(why, "common: value out of range");

@@ -261,8 +261,10 @@ int ctm_dump_common(struct ctm_dump *c)
 	struct ctm_batch *b;
 	int err;
 
-	if (state->tree.n == 1 || c->trial)
+	if (c->trial)
 		return 0;
+	if (state->tree.n == 1)		/* it may have had children in an earlier round */
+		return c->tracker ? put_ranges(c) : 0;
 	if (c->tracker)
 		return put_staged(c);
 	b = kvzalloc(sizeof(*b), GFP_KERNEL_ACCOUNT);

@@ -13,6 +13,8 @@
  *
  * Members that were forked from one another share pages. Such a page is sent once, to a common
  * window, and each member that maps the same page frame at that address is marked as its user.
+ * A fork therefore costs nothing if the child is gone by the next scan. Otherwise the pages are
+ * sent once more, as common pages, and they stay there for later forks.
  */
 #include <linux/fdtable.h>
 #include <linux/hugetlb.h>
@@ -36,12 +38,15 @@
 #define OUTGROWN_MIN	SZ_16M		/* a smaller area without a window goes into the image */
 #define STACK_MIN	SZ_1M		/* a smaller main stack is not worth a window */
 #define SHARED_MIN	8		/* an area uses common pages if one in so many is shared */
+#define REGROUPINGS_MAX	4		/* rounds that forks and exits can add */
 
 /* A kernel without MMU notifiers gets no tracker; see ctm_trackable_bytes(). */
 #ifdef CONFIG_MMU_NOTIFIER
 #define is_clearing(range)		((range)->event == MMU_NOTIFY_SOFT_DIRTY)
+#define is_protecting(range)		((range)->event == MMU_NOTIFY_PROTECTION_PAGE)
 #else
 #define is_clearing(range)		false
+#define is_protecting(range)		false
 #define __mmu_notifier_register(n, mm)	(-EOPNOTSUPP)
 #define mmu_notifier_unregister(n, mm)	do { } while (0)
 #endif
@@ -190,7 +195,45 @@ void ctm_chunk_get_pages(struct ctm_chunk *chunk, unsigned long *mask, struct pa
 
 /* ---- members ---- */
 
-static void name_range(struct mmu_notifier *n, const struct mmu_notifier_range *range)
+/*
+ * Only fork(2) write-protects anonymous pages with this event, and it holds mmap_lock for writing.
+ * Writeback uses the event too, for mapped files. Those have no clean pages.
+ */
+static bool is_fork(const struct mmu_notifier *n, const struct mmu_notifier_range *range)
+{
+	return is_protecting(range) && current->mm == n->mm && rwsem_is_locked(&n->mm->mmap_lock);
+}
+
+static bool is_protected(const struct ctm_table *table, unsigned int i)
+{
+	pte_t pte;
+
+	if (!table->pte)
+		return pmd_present(table->pmd) && !pmd_write(table->pmd);
+	pte = READ_ONCE(table->pte[i]);
+	return pte_present(pte) && !pte_write(pte);
+}
+
+/*
+ * A fork keeps the soft-dirty bits, but it hides that an entry was writable. So leave in @mask the
+ * pages that are writable, or that can become so without a fault, as after a migration of the page.
+ */
+static void spare_protected(struct ctm_chunk *chunk, unsigned long *mask)
+{
+	struct ctm_table table;
+	unsigned int i;
+
+	if (!bitmap_intersects(mask, chunk->clean, CHUNK_PAGES) ||
+	    ctm_table_lock(current->mm, chunk->start, &table) != chunk->start)
+		return;
+	for_each_set_bit(i, mask, CHUNK_PAGES)
+		if (is_protected(&table, i))
+			__clear_bit(i, mask);
+	ctm_table_unlock(&table);
+	cond_resched();
+}
+
+static void name_range(struct mmu_notifier *n, const struct mmu_notifier_range *range, bool fork)
 {
 	struct ctm_track *track = container_of(n, struct ctm_track, notifier);
 	struct ctm_space *space;
@@ -206,6 +249,8 @@ static void name_range(struct mmu_notifier *n, const struct mmu_notifier_range *
 	each_space(space, track) {
 		ctm_each_chunk_in(chunk, i, space, range->start, range->end) {
 			ctm_chunk_mask(chunk, range->start & PAGE_MASK, range->end, mask);
+			if (fork)
+				spare_protected(chunk, mask);
 			ctm_chunk_forget(chunk, mask);
 		}
 	}
@@ -213,14 +258,20 @@ static void name_range(struct mmu_notifier *n, const struct mmu_notifier_range *
 
 static int invalidate_start(struct mmu_notifier *n, const struct mmu_notifier_range *range)
 {
-	name_range(n, range);
+	name_range(n, range, is_fork(n, range));
 	return 0;
 }
 
-/* A scan may run between the start and the end, so both name the range. */
+/* A scan may run between the start and the end, except those of a fork. */
+static void invalidate_end(struct mmu_notifier *n, const struct mmu_notifier_range *range)
+{
+	if (!is_fork(n, range))
+		name_range(n, range, false);
+}
+
 static const struct mmu_notifier_ops notifier_ops = {
 	.invalidate_range_start = invalidate_start,
-	.invalidate_range_end = name_range,
+	.invalidate_range_end = invalidate_end,
 };
 
 static struct ctm_track *find_track(struct ctm_tracker *t, const struct ctm_tgroup *m)
@@ -554,16 +605,16 @@ static int scan_area(struct ctm_tracker *t, struct ctm_space *space, const struc
 	return err;
 }
 
-/*
- * The destination copies a member's own pages into an area of common pages while the process is
- * frozen. An area with few shared pages therefore stays private, and those few are duplicated.
- */
-static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_areas *as,
-			 const struct ctm_area *a)
+/* The pages of an area. Another member maps the shared ones; the common ones have not changed. */
+struct tally {
+	u64 present, shared, common;
+};
+
+static int tally_area(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_area *a,
+		      struct tally *n)
 {
-	u64 npresent = 0, nshared = 0;
 	struct ctm_chunk *chunk;
-	DECLARE_BITMAP(shared, CHUNK_PAGES);
+	DECLARE_BITMAP(shared, CHUNK_PAGES) = { };
 	DECLARE_BITMAP(mask, CHUNK_PAGES);
 	unsigned long i;
 	int err;
@@ -571,14 +622,52 @@ static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const s
 	ctm_each_chunk_in(chunk, i, space, a->start, a->end) {
 		ctm_chunk_mask(chunk, a->start, a->end, mask);
 		bitmap_and(mask, mask, chunk->present, CHUNK_PAGES);
-		err = read_frames(chunk, mask, t->pfn, shared);
+		err = a->inherited ? read_frames(chunk, mask, t->pfn, shared) : 0;
 		if (err)
 			return err;
-		npresent += bitmap_weight(mask, CHUNK_PAGES);
-		nshared += bitmap_weight(shared, CHUNK_PAGES);
+		n->present += bitmap_weight(mask, CHUNK_PAGES);
+		n->shared += bitmap_weight(shared, CHUNK_PAGES);
+		bitmap_and(mask, mask, chunk->clean, CHUNK_PAGES);
+		n->common += bitmap_weight_and(mask, chunk->common, CHUNK_PAGES);
 	}
-	if (!nshared || nshared * SHARED_MIN < npresent)
-		return 0;
+	return 0;
+}
+
+/* Areas from two windows never merge again, and mremap(2) of both would then fail. */
+static bool may_merge(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_area *a,
+		      const struct ctm_area *b)
+{
+	struct tally n = { };
+
+	return (a->end == b->start || b->end == a->start) && a->origin == b->origin &&
+	       (tally_area(t, space, b, &n) || n.present);
+}
+
+/* An area that is no longer shared keeps its common pages, if it has few others. */
+static bool stays_common(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_areas *as,
+			 const struct ctm_area *a, const struct tally *n)
+{
+	return n->common && (n->present - n->common) * SHARED_MIN <= n->present &&
+	       !(a > as->a && may_merge(t, space, a, a - 1)) &&
+	       !(a + 1 < as->a + as->n && may_merge(t, space, a, a + 1));
+}
+
+/*
+ * The destination copies a member's own pages into an area of common pages while the process is
+ * frozen. An area with few shared pages therefore stays private, and those few are duplicated.
+ */
+static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_areas *as,
+			 const struct ctm_area *a)
+{
+	struct ctm_chunk *chunk;
+	DECLARE_BITMAP(mask, CHUNK_PAGES);
+	struct tally n = { };
+	unsigned long i;
+	int err = tally_area(t, space, a, &n);
+
+	if (err || !((n.shared && n.shared * SHARED_MIN >= n.present) ||
+		     stays_common(t, space, as, a, &n)))
+		return err;
 	err = add_window(t, ctm_common_space(t, a->flags), as, a);
 	if (err || !ctm_space_window(ctm_common_space(t, a->flags), a))
 		return err;
@@ -632,7 +721,7 @@ static int scan_member(struct ctm_tracker *t, struct ctm_track *track, const str
 			err = scan_area(t, space_for(track, a), a);
 	mmap_read_unlock(as->mm);
 	each_area(a, as)
-		if (!err && a->inherited && !(a->flags & CTM_VMA_GROWSDOWN) && tracked_in(track, a))
+		if (!err && !(a->flags & CTM_VMA_GROWSDOWN) && tracked_in(track, a))
 			err = allow_sharing(t, space_for(track, a), as, a);
 	return err;
 }
@@ -669,6 +758,7 @@ static int list_changed(struct ctm_tracker *t, struct ctm_chunk *chunk)
 		ctm_chunk_forget(chunk, chunk->read_only);
 	bitmap_andnot(unshared, chunk->common, chunk->may_share, CHUNK_PAGES);
 	spin_lock(&chunk->space->track->lock);
+	t->regrouped += bitmap_weight_and(unshared, chunk->clean, CHUNK_PAGES);
 	bitmap_andnot(chunk->clean, chunk->clean, unshared, CHUNK_PAGES);
 	bitmap_andnot(chunk->todo, chunk->present, chunk->clean, CHUNK_PAGES);
 	bitmap_copy(chunk->clean, chunk->present, CHUNK_PAGES);
@@ -745,6 +835,36 @@ static int share_changed(struct ctm_tracker *t, struct ctm_chunk *chunk)
 	return 0;
 }
 
+/*
+ * A parent shares its unchanged pages with a new child, which has just made them common. The parent
+ * provides them, because the child may not last for the round.
+ */
+static int share_unchanged(struct ctm_tracker *t, struct ctm_chunk *chunk)
+{
+	struct ctm_space *space = ctm_common_space(t, chunk->space->flags);
+	struct ctm_chunk *common = find_chunk(space, chunk->start);
+	DECLARE_BITMAP(shared, CHUNK_PAGES);
+	DECLARE_BITMAP(mask, CHUNK_PAGES);
+	unsigned int i;
+	int err;
+
+	if (!common || !bitmap_and(mask, chunk->may_share, common->todo, CHUNK_PAGES) ||
+	    !bitmap_andnot(mask, mask, chunk->common, CHUNK_PAGES) ||
+	    !bitmap_andnot(mask, mask, chunk->todo, CHUNK_PAGES))
+		return 0;
+	err = read_frames(chunk, mask, t->pfn, shared);
+	if (err)
+		return err;
+	for_each_set_bit(i, shared, CHUNK_PAGES) {
+		if (!test_bit(i, common->present) || !is_common_page(common, i, t->pfn[i]))
+			continue;
+		set_owner(common, i, chunk, t->pfn[i]);
+		__set_bit(i, chunk->common);
+		t->regrouped++;
+	}
+	return 0;
+}
+
 /* Leave out the parts of a huge page that equal their copy, and count the rest. */
 static int count_changed(struct ctm_tracker *t, struct ctm_chunk *chunk)
 {
@@ -770,13 +890,19 @@ static int list_todo(struct ctm_tracker *t)
 {
 	struct ctm_chunk *common;
 	unsigned long i, k;
+	int err;
 
 	t->todo = 0;
+	t->regrouped = 0;
 	for (k = 0; k < ARRAY_SIZE(t->common); k++)
 		xa_for_each(&t->common[k].chunks, i, common)
 			bitmap_zero(common->present, CHUNK_PAGES);
-	return each_member_chunk(t, list_changed) ?: each_member_chunk(t, keep_common) ?:
-	       each_member_chunk(t, share_changed) ?: each_member_chunk(t, count_changed);
+	err = each_member_chunk(t, list_changed) ?: each_member_chunk(t, keep_common) ?:
+	      each_member_chunk(t, share_changed) ?: each_member_chunk(t, share_unchanged) ?:
+	      each_member_chunk(t, count_changed);
+	if (t->regrouped > t->todo / 2 && t->regroupings++ < REGROUPINGS_MAX)
+		t->started_anew = true;
+	return err;
 }
 
 /* ---- what prevents tracking ---- */

@@ -59,7 +59,10 @@ int ctm_tracker_survey(struct ctm_tracker *t, bool frozen);
  */
 int ctm_tracker_scan(struct ctm_tracker *t, bool last, u64 *rest, u64 *untracked);
 
-/* Did the last scan list all pages of a member again, because it had outgrown its window? */
+/*
+ * Did the last scan list many pages that have not changed? That happens when a member outgrows its
+ * window, and when members begin or cease to share their memory.
+ */
 bool ctm_tracker_started_anew(const struct ctm_tracker *t);
 
 /**

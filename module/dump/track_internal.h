@@ -136,6 +136,8 @@ struct ctm_track {
  * @common: the pages that several members share since a fork, divided like ctm_track.space
  * @objects: shared memory, or NULL; see track_shmem.c
  * @todo: number of private pages to send after the last scan
+ * @regrouped: how many of those are unchanged, but have become common or have ceased to be
+ * @regroupings: number of scans in which those were the majority
  * @size: the anonymous memory of the members at the last scan, in bytes
  * @used: bytes allocated for chunks and their copies
  * @copies: number of chunks that have a copy
@@ -154,7 +156,8 @@ struct ctm_tracker {
 	u64 next_at;
 	struct ctm_space common[2];
 	struct ctm_objects *objects;
-	u64 todo;
+	u64 todo, regrouped;
+	unsigned int regroupings;
 	u64 size, used;
 	unsigned int copies;
 	u32 rounds;

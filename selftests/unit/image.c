@@ -1240,7 +1240,7 @@ static void other_creds(void)
 static void common_memory(void)
 {
 	fresh();
-	ADD(refused, FD, COMMON, ctm_rec_range, 0x401000, 0x601000, 0, 0);
+	ADD(passes, FD, COMMON, ctm_rec_range, 0x401000, 0x601000, 0, 0);
 	fresh_tree();
 	SET(struct ctm_rec_vma, CTM_REC_VMA, 1, flags, CTM_VMA_COMMON);
 	ADD(refused, FD, PAGES, ctm_rec_pages, 0x401000, 1, 0);

@@ -7,6 +7,9 @@
  *   warm     keep writing the same 256 KiB
  *   hot      keep rewriting everything
  *   pool     four forked workers share the memory; each keeps writing some pages of its copy
+ *   spawner  as warm, and a thread keeps forking children that exit at once
+ *   saver    the same with children that take four seconds to check their copy, as a database saves
+ *   leaver   as warm, with only one such child
  *   random   three threads write, map, remap, protect, discard, swap out, merge and fork
  *   text     as warm, with memory that compresses well
  *   busy     as warm, without pauses
@@ -169,7 +172,10 @@ static void random_step(struct region *whole, struct region *parts)
 		write_pages(r, from, n);
 		break;
 	case 2:
-		madvise(at, n * PAGE, next(&r->random) % 4 ? MADV_PAGEOUT : MADV_COLLAPSE);
+		if (next(&r->random) % 4)
+			madvise(at, n * PAGE, MADV_PAGEOUT);
+		else
+			madvise(r->at, r->pages * PAGE, MADV_COLLAPSE);
 		break;
 	case 3:
 		for (size_t i = from; i < from + n; i++)
@@ -288,6 +294,44 @@ static void run_pool(struct region *r)
 	keep_writing(r, WARM_PAGES, 8, 50);
 	for (int i = 0; i < WORKERS; i++)
 		await_child(worker[i]);
+}
+
+/* Fork every 100 ms, or once. The children leave out the pages that the main thread writes. */
+struct forker {
+	const struct region *r;
+	unsigned int child_ms;
+	bool once;
+};
+
+static void *keep_forking(void *arg)
+{
+	const struct forker *f = arg;
+	pid_t child;
+
+	do {
+		child = fork();
+		if (!child) {
+			pause_ms(f->child_ms);
+			check(f->r, 0, f->child_ms ? f->r->pages / 2 : 1);
+			_exit(work_failures != 0);
+		}
+		await_child(child);
+		pause_ms(100 + f->child_ms);
+	} while (!f->once && !ended);
+	return NULL;
+}
+
+static void run_forker(struct region *r, unsigned int child_ms, bool once)
+{
+	struct forker f = { r, child_ms, once };
+	pthread_t thread;
+
+	MUST(!pthread_create(&thread, NULL, keep_forking, &f));
+	work_ready();
+	keep_writing(r, r->pages / 2, 8, 50);
+	ended = true;
+	pthread_join(thread, NULL);
+	MUST(mremap(r->at, r->pages * PAGE, 2 * r->pages * PAGE, MREMAP_MAYMOVE) != MAP_FAILED);
 }
 
 /* ---- shared ---- */
@@ -430,6 +474,10 @@ int main(int argc, char **argv)
 		MUST(open("/proc/self/pagemap", O_RDONLY) >= 0);
 	if (!strcmp(mode, "pool")) {
 		run_pool(&r);
+		return work_end();
+	}
+	if (!strcmp(mode, "spawner") || !strcmp(mode, "saver") || !strcmp(mode, "leaver")) {
+		run_forker(&r, strcmp(mode, "spawner") ? 4000 : 0, !strcmp(mode, "leaver"));
 		return work_end();
 	}
 	work_ready();

@@ -33,6 +33,18 @@ test_precopy() {
 	stop
 }
 
+# A round takes six seconds, in which children come and go. It is repeated at most once.
+test_precopy_forks() {
+	local before frozen
+
+	start heap 12 "$1" || return
+	before=$(counter_of n1 precopy_bytes)
+	precopy n2 --bandwidth 2M --max-downtime 1s || return
+	frozen=$((bytes - $(counter_of n1 precopy_bytes) + before))
+	((bytes < 30 << 20 && frozen < 3 << 20)) || { echo "$frozen bytes while frozen"; return 1; }
+	stop
+}
+
 test_precopy_unseen() { start unseen "$@" && precopy n2 --bandwidth 2M && stop; }
 
 test_precopy_top() {
@@ -108,10 +120,24 @@ memory_pressure() {
 	done
 }
 
+# The nodes are so small that the kernel has turned huge pages off.
+with_huge_pages() {
+	local n status=0 setting=/sys/kernel/mm/transparent_hugepage/enabled
+	local -A was
+
+	for n in n1 n2; do
+		was[$n]=$(on $n sed 's/.*\[\(.*\)\].*/\1/' $setting) && on $n sh -c "echo always >$setting" || return
+	done
+	"$@" && on n2 grep '^thp_fault_alloc [1-9]' /proc/vmstat || status=1
+	for n in n1 n2; do on $n sh -c "echo ${was[$n]} >$setting"; done
+	return $status
+}
+
+# test_precopy_random [MIB]
 test_precopy_random() {
 	local i said rounds=0 to=(n2 n1) status=0
 
-	memory_pressure on && start heap 6 random || return
+	memory_pressure on && start heap "${1:-6}" random || return
 	for ((i = 0; i < ${SOAK:-8} && !status; i++)); do
 		said=$(as n1 "$ctl" migrate --max-downtime 1ms "$GPID" "${to[i % 2]}" 2>&1) || status=1
 		echo "$said"
@@ -285,6 +311,11 @@ precopy_tests() {
 	add - "pre-copy: a job that grows before it is frozen" test_precopy_grown
 	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
+	add debug "pre-copy: a parent keeps forking" test_precopy_forks spawner
+	add debug "pre-copy: children save the parent's memory" test_precopy_forks saver
+	add - "pre-copy: the last child ends" test_precopy_forks leaver
+	add - "pre-copy: huge pages, a parent keeps forking" with_huge_pages test_precopy_forks spawner
+	add - "pre-copy: huge pages, a pool of workers" with_huge_pages test_precopy_pool
 	add debug "pre-copy: a heap outgrows its window" test_precopy unseen growing
 	add wide,debug "pre-copy: a large stack" test_precopy unseen stack
 	add - "pre-copy: a large stack at the highest address" test_precopy_top
@@ -293,6 +324,7 @@ precopy_tests() {
 	add - "pre-copy: asynchronous reads" test_precopy_async
 	add debug "pre-copy: shared memory" test_precopy_shared
 	add debug,soak,slow "pre-copy: random changes" test_precopy_random
+	add debug,slow "pre-copy: huge pages, random changes" with_huge_pages test_precopy_random 30
 	add debug,slow "pre-copy: lanes, random changes" with_lanes test_precopy_random
 	add debug "pre-copy: lanes, shared memory" with_lanes test_precopy_shared
 	add debug "pre-copy: lanes, Ctrl-C" with_lanes test_precopy_cancel
