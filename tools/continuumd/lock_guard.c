@@ -5,7 +5,8 @@
  * The guard opens each locked file with the rights of the job's user, once for each lock.  It
  * listens on a socket in RUN_DIR, and answers each connection with a struct verdict.
  *
- * The locks of one owner would merge, so each POSIX lock has a thread with its own descriptor table.
+ * POSIX locks of different members would merge, so each member has a thread with its own
+ * descriptor table.  A user thus gets no more threads than the job had processes.
  * A lock of the open file would not do: F_GETLK gives its pid as -1, and programs pass that to kill.
  */
 #include <dirent.h>
@@ -24,6 +25,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
@@ -34,10 +36,12 @@
 #include "common/descriptors.h"
 #include "common/fdinfo.h"
 #include "common/io.h"
+#include "common/trusted_path.h"
 #include "lib/continuum.h"
 #include "lock_guard.h"
 
-#define LOCKS_MAX	1000		/* each needs a descriptor */
+#define LOCKS_MAX	1000
+#define FILES_MAX	(2 * LOCKS_MAX + 16)	/* descriptors of a thread */
 #define START_MS	20000
 #define LOOK_MS		5000		/* for a list that was removed without lock_guard_end() */
 #define RETRY_MS	20		/* for a file on a disk that is mounted later */
@@ -46,6 +50,7 @@
 /**
  * struct saved_lock - an entry of the list
  * @lock: the lock; its @fd is not used
+ * @member: the pid that its owner had
  * @on_server: a file server manages it, and has released it when the job was saved
  * @remake: the file is its user's, is empty, and is where a boot removes it
  * @mode: of the file
@@ -55,6 +60,7 @@
  */
 struct saved_lock {
 	struct ctm_rec_lock lock;
+	pid_t member;
 	bool on_server, remake;
 	mode_t mode;
 	uint64_t size;
@@ -89,9 +95,22 @@ struct hold {
 	int error;
 };
 
+/**
+ * struct stand_in - the thread that owns the POSIX locks of a member
+ * @member: the member, or 0 if there is no thread yet
+ * @asked: is posted when @hold has the next lock to acquire
+ * @hold: that lock
+ */
+struct stand_in {
+	pid_t member;
+	sem_t asked;
+	struct hold *hold;
+};
+
 static struct list_header head;
 static struct saved_lock locks[LOCKS_MAX];
 static struct hold holds[LOCKS_MAX];
+static struct stand_in stand_ins[LOCKS_MAX];
 static sem_t acquired;
 static int list_fd = -1;
 static bool has_temporary;	/* the saved temporary files are back */
@@ -120,11 +139,21 @@ static void act_as(uid_t uid)
 		_exit(1);
 }
 
+/* Another user may have replaced a directory of the path by a symbolic link. */
+static int open_saved(const struct saved_lock *s, int flags)
+{
+	int fd = (int)trusted_open(s->path, head.owner.uid, (unsigned int)flags | O_NOFOLLOW,
+				   flags & O_CREAT ? 0600 : 0);
+
+	errno = fd < 0 ? -fd : 0;
+	return fd;
+}
+
 /* A rival would make the file, and could lock and unlock it unnoticed. */
 static void remake_file(const struct saved_lock *s)
 {
 	const struct timespec time = { s->mtime_ns / 1000000000, s->mtime_ns % 1000000000 };
-	int fd = open(s->path, O_WRONLY | O_CREAT | O_EXCL, 0600);
+	int fd = open_saved(s, O_WRONLY | O_CREAT | O_EXCL);
 
 	if (fd < 0)
 		return;
@@ -136,17 +165,17 @@ static void remake_file(const struct saved_lock *s)
 /* Return a descriptor in a mode that allows the lock, or -1. */
 static int open_locked(const struct saved_lock *s)
 {
-	const int flags = O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
+	const int flags = O_NONBLOCK | O_NOCTTY;
 	bool any_mode = s->lock.kind == CTM_LOCK_FLOCK;
 	int path_fd, fd, error;
 
 	act_as(head.owner.uid);
 	if (s->remake && has_temporary)
 		remake_file(s);
-	fd = open(s->path, flags | (s->lock.write && !any_mode ? O_WRONLY : O_RDONLY));
+	fd = open_saved(s, flags | (s->lock.write && !any_mode ? O_WRONLY : O_RDONLY));
 	error = errno;
 	if (fd < 0 && error == EACCES) {
-		path_fd = open(s->path, O_PATH | O_NOFOLLOW);
+		path_fd = open_saved(s, O_PATH);
 		fd = any_mode || s->lock.write ? reopen_as_owner(path_fd, O_WRONLY) : -1;
 		close(path_fd);
 	}
@@ -188,42 +217,71 @@ static void acquire_here(struct hold *h)
 	h->error = h->from < 0 ? set_lock(h->fd, h->lock) : take_lock(h->fd, h->from, h->lock);
 }
 
-static void *own_lock(void *hold)
+static void await(sem_t *semaphore)
 {
-	struct hold *h = hold;
+	while (sem_wait(semaphore))
+		;
+}
+
+/* The thread closes no file, because that would release its other locks on the file. */
+static void *run_stand_in(void *stand_in)
+{
+	struct stand_in *s = stand_in;
+	int guard;
 
 	if (unshare(CLONE_FILES))
 		_exit(1);
-	close_all_but((int[]){ h->fd, h->from }, 2);
-	acquire_here(h);
-	sem_post(&acquired);
-	for (;;)
-		pause();
+	close_all_but(NULL, 0);
+	guard = (int)syscall(SYS_pidfd_open, getpid(), 0);
+	for (;;) {
+		await(&s->asked);
+		s->hold->fd = (int)syscall(SYS_pidfd_getfd, guard, s->hold->fd, 0);
+		if (s->hold->from >= 0)
+			s->hold->from = (int)syscall(SYS_pidfd_getfd, guard, s->hold->from, 0);
+		acquire_here(s->hold);
+		sem_post(&acquired);
+	}
 	return NULL;
 }
 
-/* Return false with errno set if the file cannot be opened.  Otherwise @h->error tells. */
-static bool acquire(struct hold *h, const struct saved_lock *s, int from)
+/* Return NULL with errno set if the thread cannot be made. */
+static struct stand_in *stand_in_for(pid_t member)
 {
-	int fd = open_locked(s);
+	struct stand_in *s = stand_ins;
 	pthread_attr_t attributes;
 	pthread_t thread;
+
+	while (s->member && s->member != member)
+		s++;
+	if (s->member)
+		return s;
+	sem_init(&s->asked, 0, 0);
+	pthread_attr_init(&attributes);
+	pthread_attr_setstacksize(&attributes, STACK_SIZE);
+	errno = pthread_create(&thread, &attributes, run_stand_in, s);
+	s->member = errno ? 0 : member;
+	pthread_attr_destroy(&attributes);
+	return s->member ? s : NULL;
+}
+
+/* Return false with errno set if the lock cannot be tried yet.  Otherwise @h->error tells. */
+static bool acquire(struct hold *h, const struct saved_lock *s, int from)
+{
+	bool is_posix = s->lock.kind == CTM_LOCK_POSIX;
+	struct stand_in *owner = is_posix ? stand_in_for(s->member) : NULL;
+	int fd = is_posix && !owner ? -1 : open_locked(s);
 
 	if (fd < 0)
 		return false;
 	*h = (struct hold){ .lock = &s->lock, .fd = fd, .from = from };
-	if (s->lock.kind != CTM_LOCK_POSIX) {
+	if (!owner) {
 		acquire_here(h);
 		return true;
 	}
-	pthread_attr_init(&attributes);
-	pthread_attr_setstacksize(&attributes, STACK_SIZE);
-	if (pthread_create(&thread, &attributes, own_lock, h))
-		h->error = ENOMEM;
-	else
-		while (sem_wait(&acquired))
-			;
-	pthread_attr_destroy(&attributes);
+	owner->hold = h;
+	sem_post(&owner->asked);
+	await(&acquired);
+	close(fd);
 	return true;
 }
 
@@ -274,7 +332,7 @@ static void take_over_all(pid_t pid, int fd)
 	int process = (int)syscall(SYS_pidfd_open, pid, 0);
 	int from = (int)syscall(SYS_pidfd_getfd, process, fd, 0);
 	FILE *info = fdinfo_open(pid, fd);
-	struct saved_lock s = { 0 };
+	struct saved_lock s = { .member = pid };
 	struct statx st = { 0 };
 	struct statfs fs;
 	char link[64];
@@ -399,6 +457,7 @@ static void become_guard(int listener)
 	sigset_t none;
 
 	sem_init(&acquired, 0, 0);
+	setrlimit(RLIMIT_NOFILE, &(struct rlimit){ FILES_MAX, FILES_MAX });
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_NAME, "continuum-lock");

@@ -347,6 +347,34 @@ test_saved_lock_taken_in_boot() {
 		on n1 rm "/var/lib/continuum/${JOBS[1]}.checkpoint" && on n1 test ! -e "$DIR/b" && poll 30 no_guards
 }
 
+# Each lock would otherwise take a thread of root's, and the jobs of others would not be saved.
+test_many_saved_locks() {
+	local status
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- perl -e 'use Fcntl; $| = 1; open L, ">>$ARGV[0]";
+		for (1 .. 600) { fcntl L, F_SETLK, $r = pack "ssx4qqix4", F_WRLCK, 0, 2 * $_, 1, 0 or die }
+		print "locked\n"; sleep 1 until -e $ARGV[1]; open I, "/proc/self/fdinfo/" . fileno L;
+		exit(600 != grep /^lock/, <I>)' "$DIR/many" "$STEP.1") && poll 90 has_logged locked &&
+		stops_as_for_shutdown && [ "$(on n1 pgrep -wx continuum-lock | wc -l)" = 2 ] &&
+		[ "$(on n1 grep -c POSIX /proc/locks)" -ge 600 ]
+	status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 1 && home_status 0
+}
+
+# The boot has removed the directory of a lock file, and another user puts a link in its place.
+test_saved_lock_behind_link() {
+	local JOBS=() lost=/tmp/lost.$count status
+
+	step_dirs && as n1 mkdir "$lost" "$DIR/private" && DIR=$lost increments posix a 2 --pin &&
+		stops_as_for_shutdown && on n1 pkill continuum-lock && poll 30 no_guards &&
+		on n1 sh -c 'rm -r "$0" /var/lib/continuum/parked/*.files; ln -s "$1" "$0" && chown -h daemon "$0"' \
+			"$lost" "$DIR/private" && on n1 "${ctl%/*}/continuumd" --hold-locks &&
+		on n1 test ! -e "$DIR/private/a.lock"
+	status=$?
+	on n1 rm "$lost" && as n1 mkdir "$lost" && goes_up n1 && all_alive && [ $status = 0 ] &&
+		allow_step 2 && home_status 0
+}
+
 # On its host, the job would be without its lock from the shutdown until continuumd is back.
 test_lock_file_in_tmp() {
 	local file=/tmp/once.$count
@@ -629,6 +657,8 @@ reboot_tests() {
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
 	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
+	add slow "reboot: the guard of 600 locks has two threads" test_many_saved_locks
+	add slow "reboot: a guard follows no link of another user" test_saved_lock_behind_link
 	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot
 	add slow "reboot: an SQLite transaction and a lock in /tmp go on" test_reboot_in_transaction
 	add slow "reboot: a lock file in /tmp brings its job home" test_lock_file_in_tmp
