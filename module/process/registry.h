@@ -62,6 +62,7 @@ struct ctm_recall {
 	bool stranded;			/* it could not be brought home for its exit; no lock */
 	int failures, refusals;		/* of consecutive requests */
 	unsigned long ended, noted;	/* jiffies of the last request and of @why */
+	unsigned long given_up;		/* when ctm_recall() last did so, or 0 */
 	unsigned long excused;		/* when ctm_recall_if_movable() gave up, or 0; no lock */
 	const char *why;
 	atomic_t opening;		/* members that wait in remote/file_open.c; no lock */
