@@ -253,6 +253,20 @@ static bool changes_mode(const struct home_call *c, struct ctm_process *p, struc
 	return f;
 }
 
+/* The open has decided whether the file is cached. A cached file would append in pieces. */
+static bool changes_append(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+	struct file *f = (u32)a->si == F_SETFL ? fget((unsigned int)a->di) : NULL;
+	bool ret = f && (f->f_flags ^ a->dx) & O_APPEND && (f->f_flags & O_ACCMODE) == O_RDWR &&
+		   S_ISREG(file_inode(f)->i_mode) && file_inode(f)->i_nlink &&
+		   ctm_fs_view(file_inode(f)->i_sb);
+
+	if (f)
+		fput(f);
+	return ret;
+}
+
 static long announce_mode(struct ctm_process *p, const struct pt_regs *a)
 {
 	int nonblocking;
@@ -934,6 +948,7 @@ static struct home_call calls[] = {
 	CALL("ioctl",		wants_signals,	SIGNALS),
 	CALL("fcntl",		wants_signals,	SIGNALS),
 	CALL("fcntl",		needs_real_pipe, PIPE),
+	CALL("fcntl",		changes_append,	"changes O_APPEND of a file that it can read"),
 	ASK("__x64_sys_splice",	needs_real_pipe, splice_at_home),
 	CALL("tee",		needs_real_pipe, PIPE),
 	CALL("vmsplice",	needs_real_pipe, PIPE),

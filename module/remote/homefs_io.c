@@ -33,11 +33,27 @@ struct append {
 static LIST_HEAD(appends);
 static DEFINE_SPINLOCK(appends_lock);
 
+/* FUSE ignores the reply if a write has ended meanwhile. The inode's lock keeps writers out. */
 int ctm_homefs_refresh(struct file *f)
 {
+	struct inode *inode = file_inode(f);
 	struct kstat st;
+	int err = down_read_killable(&inode->i_rwsem);
 
-	return vfs_getattr(&f->f_path, &st, STATX_SIZE, AT_STATX_FORCE_SYNC);
+	if (err)
+		return err;
+	err = vfs_getattr(&f->f_path, &st, STATX_SIZE, AT_STATX_FORCE_SYNC);
+	inode_unlock_shared(inode);
+	return err;
+}
+
+/* Could another task's write make FUSE ignore the size that it asks for on behalf of @f? */
+static bool may_miss_size(struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	return atomic_read(&inode->i_writecount) > (f->f_mode & FMODE_WRITE && file_count(f) == 1) &&
+	       ctm_fs_view(inode->i_sb);
 }
 
 int ctm_homefs_appended(struct ctm_homefs *arg)
@@ -179,33 +195,46 @@ NOKPROBE_SYMBOL(on_splice);
 
 /* ---- calls that must come after the changes of a mapping ---- */
 
+static bool may_end_early(const struct kiocb *iocb, const struct iov_iter *to)
+{
+	return iocb->ki_pos + iov_iter_count(to) > i_size_read(file_inode(iocb->ki_filp)) &&
+	       may_miss_size(iocb->ki_filp);
+}
+
 static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
 {
-	return ctm_redirect_end(pass_on(iocb->ki_filp->f_op->read_iter, iocb, to));
+	int err = may_end_early(iocb, to) ? ctm_homefs_refresh(iocb->ki_filp) : 0;
+
+	return ctm_redirect_end(err ?: pass_on(iocb->ki_filp->f_op->read_iter, iocb, to));
 }
 
 static int on_read(struct kprobe *kp, struct pt_regs *regs)
 {
-	return !ctm_passes(regs->dx) && passes_changed_pages(((struct kiocb *)regs->di)->ki_filp) &&
+	const struct kiocb *iocb = (void *)regs->di;
+
+	return !ctm_passes(regs->dx) &&
+	       (passes_changed_pages(iocb->ki_filp) || may_end_early(iocb, (void *)regs->si)) &&
 	       ctm_redirect(regs, read_instead);
 }
 NOKPROBE_SYMBOL(on_read);
 
-/* The server executes requests in order, so it is enough that the writes have been sent. */
+/* The relay keeps the request behind the writes, so it is enough that they have been queued. */
 static loff_t seek_instead(struct file *f, loff_t offset, int whence)
 {
 	loff_t (*seek)(struct file *f, loff_t offset, u64 whence) = (void *)f->f_op->llseek;
+	int err = whence == SEEK_END ? ctm_homefs_refresh(f) : filemap_write_and_wait(f->f_mapping);
 
-	return ctm_redirect_end(filemap_write_and_wait(f->f_mapping) ?:
-				seek(f, offset, CTM_PASS | whence));
+	return ctm_redirect_end(err ?: seek(f, offset, CTM_PASS | whence));
 }
 
 static int on_seek(struct kprobe *kp, struct pt_regs *regs)
 {
+	struct file *f = (void *)regs->di;
 	int whence = regs->dx;
 
-	return !ctm_passes(regs->dx) && (whence == SEEK_DATA || whence == SEEK_HOLE) &&
-	       has_changed_pages(file_inode((struct file *)regs->di)) &&
+	return !ctm_passes(regs->dx) &&
+	       (whence == SEEK_END ? may_miss_size(f) :
+		(whence == SEEK_DATA || whence == SEEK_HOLE) && has_changed_pages(file_inode(f))) &&
 	       ctm_redirect(regs, seek_instead);
 }
 NOKPROBE_SYMBOL(on_seek);

@@ -273,7 +273,7 @@ static int purge_pages(struct super_block *sb, struct ctm_homefs *arg)
 
 	if (!inode)
 		return -ENOENT;
-	/* This writes dirty pages back and waits for them. Errors are the relay's to report. */
+	/* This writes dirty pages back. The relay waits for that, and reports errors. */
 	invalidate_inode_pages2(inode->i_mapping);
 	iput(inode);
 	return 0;

@@ -15,7 +15,6 @@
 #include <sys/statfs.h>
 #include <sys/sysmacros.h>
 #include <time.h>
-#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "server.h"
@@ -132,8 +131,10 @@ void files_update_guard(struct node *node)
 	unsigned int wanted, had = node->guard;
 	int fd;
 
-	if (!cached_file(node))
+	if (!cached_file(node)) {
 		node_set_mapped(node, false);
+		writers_forget(node);
+	}
 	wanted = may_map_shared(node) ? GUARD_ALL : node->mapped ? GUARD_WRITERS : GUARD_NONE;
 	if (wanted == had || (wanted && (!has_name(node) || !is_local(node->fd))))
 		return;
@@ -188,6 +189,8 @@ static bool take_staleness(struct node *node, const struct stat *st)
 	bool stale = node->stale || !is_same_time(node->ctime, st->st_ctim) ||
 		     !is_same_time(node->mtime, st->st_mtim);
 
+	if (node->hides_writers && (!node->guard || node->unguarded) && st->st_nlink)
+		stale |= writers_have_passed(node);
 	node->stale = false;
 	node->mtime = st->st_mtim;
 	node->ctime = st->st_ctim;
@@ -456,8 +459,11 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 		file_set_dirty(file, true);
 	files_update_guard(node);
 	info->direct_io = file_bypasses_cache(file);
+	if (first)
+		node->hides_writers = !info->direct_io && writers_may_hide(node);
 	/* While another file uses the pages, they are validated before each read anyway. */
-	info->keep_cache = !first || !(take_staleness(node, &st) || other_users(node));
+	info->keep_cache = !first || !(take_staleness(node, &st) || other_users(node) ||
+				       node->hides_writers);
 }
 
 int file_enter(struct node *node, int fd, struct fuse_file_info *info)

@@ -4,8 +4,8 @@
  * at home and stay held while the job moves.
  *
  * The relay has replaced each lock owner by the pid of the member, or by 0 for a lock of the open
- * file description. The main thread must not block. A member's request therefore waits in a thread
- * of its own, so that the kernel detects deadlocks. Other requests are tried again and again.
+ * file description. The main thread must not block. A request therefore waits in a thread of its
+ * own, so that it gets its turn among the programs at home, and the kernel detects deadlocks.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -36,6 +36,7 @@
  * @has_thread: @thread waits for it
  * @thread: that thread
  * @handle: for the thread: the file in the table
+ * @fd: the same, for a lock of the open file
  * @interrupted: the thread is to give up
  * @result: from the thread: PENDING, 0 or -errno
  */
@@ -48,6 +49,7 @@ struct wanted {
 	bool has_thread;
 	pthread_t thread;
 	uint64_t handle;
+	int fd;
 	atomic_bool interrupted;
 	atomic_long result;
 };
@@ -76,6 +78,13 @@ static long lock_range(uint64_t handle, uint64_t owner, struct flock *range, uin
 	return result;
 }
 
+static long lock_file(int fd, struct wanted *w, bool wait)
+{
+	w->range.l_pid = 0;
+	return checked(w->operation ? flock(fd, w->operation | (wait ? 0 : LOCK_NB)) :
+		       fcntl(fd, wait ? F_OFD_SETLKW : F_OFD_SETLK, &w->range));
+}
+
 static long try_lock(struct wanted *w, bool test)
 {
 	struct file *file = file_of(w->file);
@@ -90,9 +99,7 @@ static long try_lock(struct wanted *w, bool test)
 	fd = file_fd(file);
 	if (fd < 0)
 		return fd;
-	w->range.l_pid = 0;
-	result = checked(w->operation ? flock(fd, w->operation | LOCK_NB) :
-			 fcntl(fd, F_OFD_SETLK, &w->range));
+	result = lock_file(fd, w, false);
 	close(fd);
 	return result;
 }
@@ -103,7 +110,8 @@ static void *await_lock(void *argument)
 	long result = -EINTR;
 
 	while (result == -EINTR && !w->interrupted)
-		result = lock_range(w->handle, w->owner, &w->range, CTM_HOMEFS_WAIT);
+		result = w->owner ? lock_range(w->handle, w->owner, &w->range, CTM_HOMEFS_WAIT) :
+				    lock_file(w->fd, w, true);
 	w->result = result;
 	server_wake();
 	return NULL;
@@ -114,7 +122,7 @@ static void ignore_signal(int signal)
 	(void)signal;
 }
 
-/* Without a thread the request is still granted in time, but a deadlock goes unnoticed. */
+/* Without a thread the request is tried again and again, and a deadlock goes unnoticed. */
 static void start_thread(struct wanted *w)
 {
 	const struct sigaction interrupt = { .sa_handler = ignore_signal };
@@ -122,6 +130,9 @@ static void start_thread(struct wanted *w)
 
 	sigaction(SIGUSR1, &interrupt, NULL);
 	w->handle = file_of(w->file)->record.handle;
+	w->fd = w->owner ? -1 : file_fd(file_of(w->file));
+	if (!w->owner && w->fd < 0)
+		return;
 	w->result = PENDING;
 	pthread_attr_init(&attributes);
 	pthread_attr_setstacksize(&attributes, STACK_SIZE);
@@ -155,8 +166,7 @@ static void lock_or_wait(struct wanted *w, bool wait)
 	*at = must_alloc(sizeof(*w));
 	**at = *w;
 	(*at)->unique = server.unique;
-	if (w->owner)
-		start_thread(*at);
+	start_thread(*at);
 }
 
 static void end_wait(struct wanted **at, long result)
@@ -166,6 +176,7 @@ static void end_wait(struct wanted **at, long result)
 	*at = w->next;
 	if (w->has_thread)
 		pthread_join(w->thread, NULL);
+	close(w->fd);
 	reply_lock(w, result);
 	free(w);
 }

@@ -29,11 +29,12 @@ struct chore {
 	struct frame_head head;
 	unsigned int server;
 	uint64_t due;		/* for a purge that nobody waits for */
+	uint64_t purged;	/* for a check: when its pages had left the cache */
 	uint64_t reply[];
 };
 
 static enum { IDLE, FREEZING, FROZEN } recall;
-static struct chore *held, *waiting, **waiting_end = &waiting;
+static struct chore *held, *flushing, *waiting, **waiting_end = &waiting;
 static unsigned int chores, waiting_count, servers;
 static uint64_t recall_began;
 static _Atomic uint64_t last_conflict;
@@ -227,6 +228,14 @@ static void purge(void *data)
 	ask_cache(&((struct chore *)data)->head, CTM_HOMEFS_PURGE, &state);
 }
 
+/* FUSE takes a page for written once it has queued a copy, as munmap(2) makes it do. */
+static void await_writeback(struct chore *chore)
+{
+	chore->purged = now_ms();
+	chore->next = flushing;
+	flushing = chore;
+}
+
 /* The job may have mapped the file meanwhile. */
 static void purged(void *data)
 {
@@ -234,8 +243,22 @@ static void purged(void *data)
 
 	if (recall == IDLE && is_conflict(&chore->head))
 		advance(chore);
+	else if (chore->head.type == FRAME_CHECK)
+		await_writeback(chore);
 	else
 		finish(chore);
+}
+
+void recall_answer_checks(void)
+{
+	for (struct chore **at = &flushing, *chore; (chore = *at); ) {
+		if (requests_written_back(chore->head.node, chore->purged)) {
+			*at = chore->next;
+			finish(chore);
+		} else {
+			at = &chore->next;
+		}
+	}
 }
 
 /* A reply can go once no task will return to user mode. An opener must wait until none runs. */

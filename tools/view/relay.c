@@ -589,6 +589,7 @@ static int do_chores(void)
 
 	if (!requests_read())
 		finish();
+	recall_answer_checks();
 	answer_keepers();
 	if (now >= next_watch || !watching) {
 		next_watch = now + WATCH_MS;

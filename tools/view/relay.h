@@ -105,6 +105,8 @@ void requests_expire(void);
 void requests_note_running(void);
 /* Does home have all changes to mapped files, and all closes? */
 bool requests_settled(void);
+/* Has home all writes of @node that the kernel began before @since? /dev/fuse must be empty. */
+bool requests_written_back(uint64_t node, uint64_t since);
 /* Has home left a request unanswered, and been silent, for this long? */
 bool requests_stalled(uint64_t ms);
 /* End the waits that must not go on. Return true if this has to be called again soon. */
@@ -170,6 +172,8 @@ void recall_forget_checks(void);
 bool recall_holds_replies(void);
 /* Continue what is held back. Return true if this has to be called again within a millisecond. */
 bool recall_continue(void);
+/* Answer the checks whose pages have reached home. Call this right after requests_read(). */
+void recall_answer_checks(void);
 /* Changes to a mapped file are lost. The job gets SIGBUS, as it would from a full disk. */
 void recall_report_loss(int error);
 

@@ -120,16 +120,24 @@ static bool gets_xattr(const struct fuse_in_header *in, const char *name)
 	       !strcmp((const char *)(in + 1) + sizeof(struct fuse_getxattr_in), name);
 }
 
+/* A later write would undo this. */
+static bool sets_time(const struct fuse_in_header *in)
+{
+	return in->opcode == FUSE_SETATTR &&
+	       (((const struct fuse_setattr_in *)(in + 1))->valid & (FATTR_MTIME | FATTR_MTIME_NOW)) ==
+	       FATTR_MTIME;
+}
+
 /*
  * The kernel keeps background requests beyond BACKGROUND_MAX to itself, and lets others overtake
  * them. These must not: a lock or an execve(2) would meet a file that the job has closed, and a
- * sync would miss writes.
+ * sync or a search for holes would miss writes.
  */
 static bool follows_background(const struct fuse_in_header *in)
 {
 	return in->opcode == FUSE_OPEN || in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK ||
-	       in->opcode == FUSE_SETLKW || gets_xattr(in, CTM_VIEW_XATTR_SYNC) ||
-	       gets_xattr(in, CTM_VIEW_XATTR_CLOSED);
+	       in->opcode == FUSE_SETLKW || in->opcode == FUSE_LSEEK || sets_time(in) ||
+	       gets_xattr(in, CTM_VIEW_XATTR_SYNC) || gets_xattr(in, CTM_VIEW_XATTR_CLOSED);
 }
 
 static int compare_requests(const void *a, const void *b)
@@ -195,6 +203,8 @@ static void fail_request(struct request *request, int error)
 {
 	if (is_writeback(header_of(request)))
 		recall_report_loss(error);
+	/* Few programs check each write, and the next one succeeds when home is back. */
+	relay.file_lost |= relay.expired && header_of(request)->opcode == FUSE_WRITE;
 	if (!request->answered)
 		answer(request->by_unique.key, error, NULL, 0);
 	remove_request(request);
@@ -575,6 +585,19 @@ static uint64_t background_seen(void)
 			oldest = request->since;
 	}
 	return oldest > settled_since ? oldest : 0;
+}
+
+/* The kernel also keeps a write to itself while an earlier one of the same page is unanswered. */
+bool requests_written_back(uint64_t node, uint64_t since)
+{
+	for (struct map_entry *entry = NULL; unsettled && (entry = map_next(&pending, entry)); ) {
+		const struct fuse_in_header *in =
+			header_of(container_of(entry, struct request, by_unique));
+
+		if (is_writeback(in) && in->nodeid == node)
+			return false;
+	}
+	return since < background_seen();
 }
 
 /* Call this when /dev/fuse is empty. */

@@ -52,6 +52,8 @@
  * @mtime: as the host's cached pages are known to be good for
  * @ctime: the same
  * @stale: those pages may be out of date although the times are the same
+ * @hides_writers: see writers_may_hide(); valid while the host caches pages
+ * @watched: if not 0, writers_have_passed() watches it
  * @locked: the job may hold locks on it
  * @mapped: the job may have a mapping of it
  * @held: the job may have an O_PATH descriptor of it, so @fd stays open
@@ -85,7 +87,8 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
-	bool stale, locked, mapped, held, protected, unguarded, alone;
+	uint64_t watched;
+	bool stale, hides_writers, locked, mapped, held, protected, unguarded, alone;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	unsigned int unchecked;
@@ -428,5 +431,14 @@ long checked(long result);
 int locks_retry(void);
 /* End the wait of the request @unique. */
 void locks_interrupt(uint64_t unique);
+
+/* ---- writers.c ---- */
+
+/* Can a mapping change the file without changing its times, not even at the first store? */
+bool writers_may_hide(const struct node *node);
+/* May a writer have closed the file since the last call? The first call says yes. */
+bool writers_have_passed(struct node *node);
+/* Stop watching the file. */
+void writers_forget(struct node *node);
 
 #endif /* VIEW_SERVER_H */

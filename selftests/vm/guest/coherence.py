@@ -5,6 +5,7 @@
 import ctypes
 import errno
 import fcntl
+import mmap
 import os
 import shutil
 import signal
@@ -291,6 +292,97 @@ def test_unwritten(job):
     job("m[0] = 1; os.utime(fd, (7, 7)); m.flush(); m.close(); os.close(fd)")
     job.is_on(AWAY)
     assert os.stat("file").st_mtime == 7
+
+
+SCATTER = """import mmap; fd = os.open('file', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 600 << 13)
+def scatter(first):
+    at = libc.mmap(None, 600 << 13, 3, mmap.MAP_SHARED, fd, 0)
+    for i in range(first, first + 300):
+        ctypes.memset(at + (i << 13), 1, 1)
+    return libc.munmap(ctypes.c_void_p(at), 600 << 13)
+libc.mmap.restype = ctypes.c_void_p"""
+
+
+def test_scattered(job):
+    """munmap leaves more writes than the kernel gives out at once. Nothing overtakes them."""
+    job(SCATTER)
+    job.move(AWAY)
+    job("scatter(0), os.lseek(fd, 299 << 13, os.SEEK_DATA)", (0, 299 << 13))
+    job("scatter(0), os.utime(fd, (7, 7)), os.fsync(fd)", (0, None, None))
+    assert os.stat("file").st_mtime == 7
+    job.is_on(AWAY)
+
+
+def test_published(job):
+    """A program at home opens a file as soon as the job has unmapped and renamed it."""
+    job(SCATTER)
+    job.move(AWAY)
+    job.begin("scatter(300), os.rename('file', 'done')")
+    while not os.path.exists("done"):
+        time.sleep(.001)
+    assert os.pread(os.open("done", os.O_RDONLY), 1, 599 << 13) == b"\1"
+    assert job.result() == "(0, None)"
+
+
+def test_timeless(job):
+    """A store after a load changes no time stamp on a tmpfs. The job sees it all the same."""
+    def increment():
+        with open("file", "r+b") as f, mmap.mmap(f.fileno(), 0) as m:
+            m[0] += 1
+
+    with open("file", "wb") as f:
+        f.write(b"1")
+    job.move(AWAY)
+    job("open('file').read()", "1")
+    increment()
+    job("open('file').read()", "2")
+    job("fd = os.open('file', 0)")
+    for value in b"2", b"3", b"4":
+        job("os.pread(fd, 1, 0)", value)
+        increment()
+    job.is_on(AWAY)
+
+
+def test_busy_log(job):
+    """The job reads to the end of a log, to which it appends without pause itself."""
+    home = open("log", "ab", 0)
+    job.move(AWAY)
+    job("child = subprocess.Popen(['sh', '-c', 'while echo; do :; done >>log'])")
+    job("fd = os.open('log', 0)")
+    for i in range(10):
+        home.write(b"." * 50000 + b"done")
+        job(f"os.lseek(fd, 0, os.SEEK_END) >= {home.tell()}" if i % 2 else
+            f"os.pread(fd, 9, {home.tell() - 4})[:4] == b'done'", True)
+    job("child.kill(), child.wait()", (None, -9))
+    job.is_on(AWAY)
+
+
+def test_late_append(job):
+    """fdopen(3) sets O_APPEND on a file that is open. A line across two pages stays whole."""
+    job.move(AWAY)
+    job("import fcntl; fd = os.open('log', os.O_RDWR | os.O_CREAT)")
+    job("fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)", 0)
+    job.move(AWAY)
+    other = subprocess.Popen(["sh", "-c", "while echo; do :; done >>log"])
+    job("sum(os.write(fd, b'x' * 3000 + b'\\n') for _ in range(50))", 50 * 3001)
+    other.kill()
+    other.wait()
+    assert open("log", "rb").read().split() == [b"x" * 3000] * 50
+
+
+def test_queued(job):
+    """A flock waits in the kernel's queue at home, where it gets its turn."""
+    lock = open("lock", "w")
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    job.move(AWAY)
+    job.begin("import fcntl; f = open('lock'); fcntl.flock(f, fcntl.LOCK_EX)")
+    until = time.monotonic() + 30
+    while "-> FLOCK" not in open("/proc/locks").read():
+        assert time.monotonic() < until, "the job is not in the queue"
+    job.move(HOME, AWAY)
+    lock.close()
+    assert job.result() == "None"
+    assert error_of(fcntl.flock, open("lock"), fcntl.LOCK_EX | fcntl.LOCK_NB) == "EAGAIN"
 
 
 def test_uncached(job):

@@ -142,6 +142,12 @@ coherence_tests() {
 	add wide,debug       "coherence: appends" test_coherence appends
 	add wide,debug  "coherence: a file that grows" test_coherence grown
 	add debug      "coherence: holes and times of a mapped file" test_coherence unwritten
+	add debug      "coherence: holes and times after many scattered writes" test_coherence scattered
+	add debug      "coherence: a mapped file is renamed and read at home" test_coherence published
+	add -          "coherence: a mapping at home changes no time" test_coherence timeless
+	add wide,debug "coherence: the end of a log that the job writes too" test_coherence busy_log
+	add -          "coherence: O_APPEND is set later" test_coherence late_append
+	add -          "coherence: flock waits its turn" test_coherence queued
 	add debug      "coherence: a mapping and uncached descriptors" test_coherence uncached
 	add debug      "coherence: a lock after many closes" test_coherence closed
 	add debug      "coherence: the mount table" test_coherence_on_disk mounts
