@@ -919,6 +919,9 @@ void ctm_outage_report(u64 gpid, const char *path, const char *what);
 void ctm_outage_unopened(u64 gpid, const char *path, int err);
 /* Note that the process has lost data of a file, so that it cannot end with status 0. */
 void ctm_outage_loss(struct ctm_rhost *host);
+
+/* The caller of @op gets an error without @op having been sent. */
+void ctm_outage_refused(struct ctm_rhost *host, const struct ctm_rop *op);
 /* Returns true if the link has to be connected. */
 bool ctm_rhost_needs_home(struct ctm_rhost *host);
 /* Returns true if home is away, or at least suspected. */

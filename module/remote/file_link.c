@@ -480,8 +480,10 @@ static int submit_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr)
 							   (added = try_add_op(host, op)) ||
 							   gives_up(host), left);
 	}
-	if (!added)
+	if (!added) {
+		ctm_outage_refused(host, op);
 		return left < 0 ? -EINTR : left ? -EIO : -ETIMEDOUT;
+	}
 	ctm_rop_push(host, op);
 	return 0;
 }

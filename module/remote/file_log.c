@@ -210,7 +210,12 @@ static int await_room(struct ctm_rhost *host, u32 len)
 	if (wait_event_killable(host->room, backlog(&host->log) + len <= BACKLOG_MAX ||
 				ctm_rhost_lost(host) || READ_ONCE(host->expired)))
 		return -EINTR;
-	return ctm_rhost_lost(host) || backlog(&host->log) + len > BACKLOG_MAX ? -EIO : 0;
+	if (ctm_rhost_lost(host))
+		return -EIO;
+	if (backlog(&host->log) + len <= BACKLOG_MAX)
+		return 0;
+	ctm_outage_loss(host);
+	return -EIO;
 }
 
 /* Cancels the WRITE in flight, if it has only the caller's bytes and none of them has arrived. */

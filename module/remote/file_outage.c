@@ -129,6 +129,18 @@ static bool has_caller(const struct ctm_rop *op, void *arg)
 	return !op->nowait;
 }
 
+static bool is_awaited_write(const struct ctm_rop *op, void *arg)
+{
+	return !op->nowait && op->w.op == cpu_to_le32(CTM_RW_WRITE);
+}
+
+/* Few programs check each write, and the next one succeeds when home is back. */
+void ctm_outage_refused(struct ctm_rhost *host, const struct ctm_rop *op)
+{
+	if (READ_ONCE(host->expired) && is_awaited_write(op, NULL))
+		ctm_outage_loss(host);
+}
+
 void ctm_outage_tick(struct ctm_rhost *host)
 {
 	u64 now = ktime_get_seconds();
@@ -148,6 +160,8 @@ void ctm_outage_tick(struct ctm_rhost *host)
 	if (expires) {
 		ctm_outage_report(host->gpid, NULL,
 				  "its home has been away for longer than home_timeout; calls that need it fail with EIO");
+		if (ctm_rops_fail(host, is_awaited_write, NULL))
+			ctm_outage_loss(host);
 		ctm_rops_fail(host, has_caller, NULL);
 		ctm_rnodes_wake(host);
 	}

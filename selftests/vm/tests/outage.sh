@@ -131,6 +131,20 @@ outage_timeout() {
 	poll 60 move n1 && lines_end 8 && as n1 grep -q '^one end' "/local/timeout.$count"
 }
 
+# outage_hole SECONDS: a script goes on after a failed write. It must not end as if all were well.
+# A program at home shares the open file for that long, which makes it a remote file.
+outage_hole() {
+	local path=/local/hole.$count STEP=$SHARED/hole.$count
+
+	GPID=$(as n1 sh -c 'exec 3>>"$0"; setsid sleep "$1" >/dev/null 2>&1 & shift; "$@"' "$path" "$1" \
+		"$ctl" run -d -- bash -c 'echo 1 >&3; until [ -e "$0.1" ]; do :; done
+			echo 2 >&3; : >"$0.2"; until [ -e "$0.3" ]; do :; done; echo 3 >&3; true' "$STEP") &&
+		says "$path" '^1$' && move n2 && ctl n2 set home_timeout 2 && lab net n1 cut &&
+		allow_step 1 && poll 90 test -e "$(here "$STEP.2")"
+	local status=$?
+	lab net n1 heal && all_alive && allow_step 3 && home_status 135 && return $status
+}
+
 # The module of n1 is unloaded and loaded again while n1 holds the log of a job.
 test_outage_down() {
 	lines_to_log 50 1 && ctl n1 down || return
@@ -233,6 +247,8 @@ outage_tests() {
 	add gate,debug       "outage: home goes down and up under a job's log" test_outage_down
 	add debug,slow       "outage: a partition loses no output" healed outage_partition
 	add slow             "outage: kill and home_timeout end a wait" healed outage_timeout
+	add slow             "outage: a write fails at home_timeout, in the view" healed outage_hole 0
+	add slow             "outage: a write fails at home_timeout, to a remote file" healed outage_hole 1000
 	add slow             "outage: files go on after a reboot" healed outage_reboot
 	add debug            "outage: a file was replaced meanwhile" healed outage_replaced
 	add slow             "outage: a crash of home is repaired or reported" healed outage_crash
