@@ -530,6 +530,11 @@ attribute-sets:
         type: u8
         value: 21
         doc: The highest baseline x86-64-vN with which processes can move to the peer, or 0.
+      -
+        name: no-seed
+        type: flag
+        value: 21
+        doc: Give the address up once it has answered, or after ten attempts.
   -
     name: process
     enum-name: ctm-process-attr
@@ -911,7 +916,7 @@ operations:
       flags: [admin-perm]
       do:
         request:
-          attributes: [addr, port, background]
+          attributes: [addr, port, background, no-seed]
     -
       name: peer-leave
       value: 6

@@ -147,12 +147,12 @@ static int require_up(char *why)
 	return -ENETDOWN;
 }
 
-int ctm_node_join(const struct ctm_addr *addr, bool wait, char *why)
+int ctm_node_join(const struct ctm_addr *addr, bool wait, bool seed, char *why)
 {
 	int err;
 
 	mutex_lock(&node_mutex);
-	err = require_up(why) ?: ctm_peers_join(addr, wait, why);
+	err = require_up(why) ?: ctm_peers_join(addr, wait, seed, why);
 	mutex_unlock(&node_mutex);
 	return err;
 }

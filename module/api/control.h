@@ -18,7 +18,7 @@ int ctm_node_up(const struct ctm_node_config *cfg, const u8 (*keys)[CTM_NODE_KEY
 int ctm_node_down(bool force, char *why);
 
 /* See net/peers.h. Both return -ENETDOWN while the node is down. */
-int ctm_node_join(const struct ctm_addr *addr, bool wait, char *why);
+int ctm_node_join(const struct ctm_addr *addr, bool wait, bool seed, char *why);
 int ctm_node_leave(char *why);
 
 int ctm_net_init(void);		/* module init */

@@ -103,6 +103,7 @@ static const struct nla_policy peer_policy[CTM_PEER_A_MAX + 1] = {
 	[CTM_PEER_A_ADDR]	= { .type = NLA_BINARY, .len = 16 },
 	[CTM_PEER_A_PORT]	= { .type = NLA_U16 },
 	[CTM_PEER_A_BACKGROUND]	= { .type = NLA_FLAG },
+	[CTM_PEER_A_NO_SEED]	= { .type = NLA_FLAG },
 };
 
 static const struct nla_policy process_policy[CTM_PROCESS_A_MAX + 1] = {
@@ -559,7 +560,8 @@ static int do_peer_join(struct sk_buff *skb, struct genl_info *info)
 		return refuse_attr(info, a[CTM_PEER_A_ADDR],
 				   "address: a wildcard address does not identify a node");
 	addr.port = get_port(a[CTM_PEER_A_PORT]);
-	err = ctm_node_join(&addr, !nla_get_flag(a[CTM_PEER_A_BACKGROUND]), why);
+	err = ctm_node_join(&addr, !nla_get_flag(a[CTM_PEER_A_BACKGROUND]),
+			    !nla_get_flag(a[CTM_PEER_A_NO_SEED]), why);
 	return err ? refuse(info, err, why) : 0;
 }
 

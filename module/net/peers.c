@@ -763,14 +763,14 @@ static bool is_permanent_error(int err)
 	       err == -EAFNOSUPPORT;
 }
 
-int ctm_peers_join(const struct ctm_addr *addr, bool wait, char *why)
+int ctm_peers_join(const struct ctm_addr *addr, bool wait, bool seed, char *why)
 {
 	char cause[CTM_REASON_MAX], text[CTM_ADDR_TEXT];
 	u32 id = 0;
 	int err;
 
 	set_alone(false);
-	err = ctm_target_add(addr, 0, CTM_TARGET_SEED, 0);
+	err = ctm_target_add(addr, 0, seed ? CTM_TARGET_SEED : CTM_TARGET_WANTED, 0);
 	if (err) {
 		snprintf(why, CTM_REASON_MAX, "too many seeds (or no memory)");
 		return err;

@@ -9,8 +9,9 @@
 
 /**
  * ctm_peers_join() - join a cluster
- * @addr: address of a member. It is added to the seeds.
+ * @addr: address of a member
  * @wait: run the handshake now instead of in the background
+ * @seed: add the address to the seeds
  * @why: receives the error message
  *
  * After a transient error the seed is kept and retried in the background.
@@ -18,7 +19,7 @@
  * Context: Process context. Sleeps for up to 10 s.
  * Return: 0 or -errno.
  */
-int ctm_peers_join(const struct ctm_addr *addr, bool wait, char *why);
+int ctm_peers_join(const struct ctm_addr *addr, bool wait, bool seed, char *why);
 /**
  * ctm_peers_leave() - leave the cluster
  *

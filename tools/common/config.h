@@ -23,6 +23,7 @@
 #define RUN_DIR			"/run/continuum"
 #define PARKING_LOCK		RUN_DIR "/parking"	/* held while jobs are saved to disk */
 #define STATE_DIR		"/var/lib/continuum"	/* holds the module's sequence numbers */
+#define PEERS_FILE		STATE_DIR "/peers"	/* see continuumd/rejoin.h */
 #define CONFIG_EVERYONE		UINT32_MAX
 #define CONFIG_PORT		7117
 #define CONFIG_SEEDS_MAX	64

@@ -36,6 +36,15 @@ void reboot_kept_files(int device, const struct ctm_info *p,
 int reboot_sync_disks(void);
 
 /**
+ * reboot_lacks_mount() - look for an entry of fstab that is not mounted
+ * @above: consider the mounts above this path; if NULL, those for which the boot does not wait
+ * @path: receives its mount point
+ *
+ * Return: true if there is one.
+ */
+bool reboot_lacks_mount(const char *above, char path[PATH_MAX]);
+
+/**
  * reboot_sync_job() - make a job's files at home outlast a crash
  * @gpid: the job whose temporary files are saved, or 0
  * @lost: receives the path of a temporary file that cannot be saved, if there is one

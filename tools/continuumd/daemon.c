@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
-#include <mntent.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -22,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/reboot.h"
 #include "arbiter.h"
 #include "capsule.h"
 #include "client.h"
@@ -39,6 +39,7 @@
 #include "protect.h"
 #include "record.h"
 #include "rehome.h"
+#include "rejoin.h"
 #include "standby.h"
 #include "placement.h"
 #include "start.h"
@@ -209,6 +210,7 @@ static void finish_terminating(void)
 	char error[256];
 
 	disk_release_reserve();
+	rejoin_save();
 	view_stop();
 	temporary_list(&daemon_state.config);
 	protect_finish();
@@ -397,6 +399,7 @@ static void request_stop(struct client *client, unsigned int flags)
 	int result = 0;
 
 	if (!(flags & DAEMON_KEEP)) {
+		rejoin_save();
 		view_stop();
 		temporary_list(&daemon_state.config);
 	}
@@ -673,25 +676,6 @@ static void tell_watchdog(struct timer *timer)
 	timer_set(timer, notify_watchdog_ms());
 }
 
-static bool is_disk_missing(char path[PATH_MAX])
-{
-	FILE *table = setmntent(_PATH_MNTTAB, "re");
-	const struct mntent *m;
-	bool missing = false;
-	struct statx st;
-
-	while (table && !missing && (m = getmntent(table))) {
-		missing = (hasmntopt(m, "nofail") || hasmntopt(m, "bg")) &&
-			  !hasmntopt(m, MNTOPT_NOAUTO) && m->mnt_dir[0] == '/' &&
-			  (statx(AT_FDCWD, m->mnt_dir, AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, 0, &st) ||
-			   !(st.stx_attributes & STATX_ATTR_MOUNT_ROOT));
-		snprintf(path, PATH_MAX, "%s", m->mnt_dir);
-	}
-	if (table)
-		endmntent(table);
-	return missing;
-}
-
 /* The boot does not wait for a disk with "nofail", but a job's files are opened again only once. */
 static void await_disks(void)
 {
@@ -700,7 +684,7 @@ static void await_disks(void)
 	/* Only the first start after a boot waits. */
 	if (!access(STARTED_DIR, F_OK) || access(DATABASE_FILE, F_OK))
 		return;
-	for (unsigned int waited = 0; waited < DISKS_S && is_disk_missing(path); waited++) {
+	for (unsigned int waited = 0; waited < DISKS_S && reboot_lacks_mount(NULL, path); waited++) {
 		if (!waited)
 			log_info("waiting up to %d s for %s to be mounted", DISKS_S, path);
 		notify(DRAIN_EXTEND);
@@ -730,6 +714,7 @@ static int serve(void)
 	disk_configure(&daemon_state.config);
 	record_start();
 	rehome_start(&daemon_state.config);
+	rejoin_start();
 	daemon_state.join_left_ms = JOIN_MS;
 	daemon_state.open_timer.expired = fresh ? look_for_peers : open_for_clients;
 	timer_set(&daemon_state.open_timer, 0);
@@ -754,7 +739,7 @@ static int hold_locks(void)
 {
 	char error[512], disk[PATH_MAX];
 	bool complete = !read_config(&daemon_state.config, error, sizeof(error)) &&
-			!is_disk_missing(disk);
+			!reboot_lacks_mount(NULL, disk);
 
 	make_unlisted(RUN_DIR);
 	if (!access(STATE_DIR, F_OK))

@@ -93,7 +93,7 @@ static void join_announcer(const struct announcement *a, const struct sockaddr_i
 		if (discover.found[i] == id)
 			return;
 	memcpy(address.bytes, &from->sin_addr, 4);
-	if (node_join(&address, error, sizeof(error))) {
+	if (node_join(&address, true, error, sizeof(error))) {
 		log_warning("discovered %s: %s", address_print(&address, text), error);
 		return;
 	}

@@ -192,24 +192,27 @@ static int send_up(struct netlink *nl, const struct config *config, char *error,
 	return result ? result : send_request(nl, request, error, room);
 }
 
-static int send_join(struct netlink *nl, const struct address *address, char *error, size_t room)
+static int send_join(struct netlink *nl, const struct address *address, bool as_seed, char *error,
+		     size_t room)
 {
 	struct nlmsghdr *request = netlink_begin(nl, CTM_CMD_PEER_JOIN, false);
 
 	mnl_attr_put(request, CTM_PEER_A_ADDR, address->length, address->bytes);
 	mnl_attr_put_u16(request, CTM_PEER_A_PORT, address->port);
 	mnl_attr_put(request, CTM_PEER_A_BACKGROUND, 0, NULL);
+	if (!as_seed)
+		mnl_attr_put(request, CTM_PEER_A_NO_SEED, 0, NULL);
 	return send_request(nl, request, error, room);
 }
 
-int node_join(const struct address *address, char *error, size_t room)
+int node_join(const struct address *address, bool as_seed, char *error, size_t room)
 {
 	struct netlink *nl = connect_kernel(error, room);
 	int result;
 
 	if (!nl)
 		return -errno;
-	result = send_join(nl, address, error, room);
+	result = send_join(nl, address, as_seed, error, room);
 	disconnect_kernel(nl);
 	return result;
 }
@@ -225,7 +228,7 @@ static bool join_seed(struct netlink *nl, const char *seed)
 		log_warning("seed %s: %s", seed, result == -EINVAL ? "not an address" : strerror(-result));
 		return result == -EINVAL;
 	}
-	if (send_join(nl, &address, error, sizeof(error)))
+	if (send_join(nl, &address, true, error, sizeof(error)))
 		log_warning("seed %s: %s", seed, error);
 	return true;
 }
@@ -381,6 +384,19 @@ bool node_has_peers(void)
 	if (nl)
 		disconnect_kernel(nl);
 	return some;
+}
+
+struct list node_peers(void)
+{
+	char error[256];
+	struct netlink *nl = connect_kernel(error, sizeof(error));
+	struct list peers = { 0 };
+
+	if (nl && cluster_peers(nl, &peers))
+		peers.count = 0;
+	if (nl)
+		disconnect_kernel(nl);
+	return peers;
 }
 
 bool node_has_takers(void)

@@ -30,6 +30,9 @@ uint32_t node_id(const struct config *config);
 /* Does this node see a live peer? */
 bool node_has_peers(void);
 
+/* List the peers, as struct peer.  The caller frees the items.  An error gives an empty list. */
+struct list node_peers(void);
+
 /* Does one of them accept processes? */
 bool node_has_takers(void);
 
@@ -46,9 +49,9 @@ int node_reload(const struct config *config, char *error, size_t room);
  * Return: 0 or -errno.
  */
 int node_drain(bool on, bool *done, char *error, size_t room);
-struct address;
-/* Join through a discovered node, in the background.  Returns 0, or -errno with @error set. */
-int node_join(const struct address *address, char *error, size_t room);
+
+/* Join in the background.  Only a seed is retried for ever.  Returns 0, or -errno and @error. */
+int node_join(const struct address *address, bool as_seed, char *error, size_t room);
 
 /* Returns 0 or -errno.  If processes remain, returns -EBUSY and lists them in @error. */
 int node_down(char *error, size_t room);

@@ -363,21 +363,6 @@ static bool list_files(__u64 gpid)
 	return !error || ((error == -ETIMEDOUT || error == -E2BIG) && shuts_down);
 }
 
-static unsigned long long pending_signals(pid_t pid)
-{
-	unsigned long long mask = 0;
-	char line[256];
-	FILE *status;
-
-	snprintf(line, sizeof(line), "/proc/%d/status", pid);
-	status = fopen(line, "re");
-	while (status && fgets(line, sizeof(line), status))
-		sscanf(line, "ShdPnd: %llx", &mask);
-	if (status)
-		fclose(status);
-	return mask;
-}
-
 /*
  * Suspend the process, and cancel its migration for that.  On a slow network the cancellation takes
  * longer than a suspension waits, and the drain may then start another migration.
@@ -439,7 +424,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	if (!access(image_path(p->gpid, PINNED, path), F_OK))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
-	pending = pending_signals((pid_t)now.pid);
+	pending = process_status((pid_t)now.pid, "ShdPnd: %llx");
 	if (!list_files(p->gpid))
 		return -EIO;
 	error = run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary");
@@ -447,7 +432,8 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		remove_unfinished(p->gpid);
 	if (error || continuum_info(device, p->gpid, &now) || !now.pid)
 		return error ?: -EIO;
-	if (now.state == CTM_STATE_SUSPENDED && pending_signals((pid_t)now.pid) == pending)
+	if (now.state == CTM_STATE_SUSPENDED &&
+	    process_status((pid_t)now.pid, "ShdPnd: %llx") == pending)
 		return 0;
 	log_warning("process %s was resumed or signalled while it was saved", name);
 	return -EAGAIN;
@@ -642,6 +628,10 @@ static void send_home(int device, __u64 gpid, uint32_t flags, uint64_t busy_unti
 		/* A node runs only so many migrations at once. */
 		if (error == -EBUSY && info.state != CTM_STATE_MOVING && loop_now_ms() < busy_until)
 			i--;
+		/* An older kernel is a smaller risk than the loss of the job or of its lock. */
+		if (error == -EXDEV && shuts_down &&
+		    (flags & CTM_MIGRATE_FETCH || info.host == node_id(configuration)))
+			flags |= CTM_MIGRATE_FORCE;
 		/* A call on a closed descriptor then restarts as after SIGSTOP, but the job lives. */
 		if (error == -EOPNOTSUPP && !(flags & CTM_MIGRATE_RESUME) &&
 		    !continuum_suspend(device, gpid, NULL)) {
@@ -967,6 +957,14 @@ static int try_restore(int device, __u64 gpid, const char *image, char why[LOCK_
 	return run_ctl(info.uid, "restore", "-d", image, "--keep-output");
 }
 
+/* Its image lacks its temporary files, and they are saved only for as long as it is on record. */
+static bool has_files(__u64 gpid)
+{
+	char path[PATH_ROOM];
+
+	return !access(image_path(gpid, FILES, path), F_OK) || temporary_are_listed(gpid);
+}
+
 /* If it fails and the image is still in PARK_DIR, the process has not run. */
 static void restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
@@ -991,12 +989,13 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 		return;
 	}
 	/* A restore needs the daemon.  The next one tries again. */
-	again = error != -ESTALE && (is_orphan() || !last_try);
+	again = error != -ESTALE && (is_orphan() || !last_try || has_files(gpid));
 	if (again && is_parked(device, gpid, &info) && !rename(kept, path)) {
 		if (suspended)
 			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
 		sync_images();
-		log_warning("process %s stays saved for another attempt", name);
+		log_warning("process %s stays saved for another attempt%s", name,
+			    last_try ? ", at the next start of continuumd" : "");
 		return;
 	}
 	/* It stays root's: it may have the memory of a member that its user may not trace. */

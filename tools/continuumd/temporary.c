@@ -33,6 +33,7 @@
 
 #define STORE_DIR	STATE_DIR "/temporary"
 #define LIST_DIR	STATE_DIR "/own-files"
+#define RESTORED_MARK	RUN_DIR "/temporary.restored"	/* the stores have been read in this boot */
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
 #define TIMEOUTS_MAX	3		/* of searches for jobs that are being parked */
 #define RESTORE_TRIES	3
@@ -320,23 +321,32 @@ static int restore_user(const struct owner *owner)
 	return error;
 }
 
-void temporary_restore_files(void)
+/* The early service leaves the stores: if no daemon follows, nothing saves the files again. */
+static void restore_stores(bool remove)
 {
+	bool first = access(RESTORED_MARK, F_OK);
 	DIR *list = opendir(STORE_DIR);
 	static struct store_head store;
 	struct dirent *e;
 
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
-		if (read_full(store_fd, &store, sizeof(store)) == sizeof(store) &&
+		if (first && read_full(store_fd, &store, sizeof(store)) == sizeof(store) &&
 		    store.boot != read_boot_id() && restore_user(&store.owner))
 			log_error("not all temporary files of user %u can be made again",
 				  store.owner.uid);
 		close(store_fd);
-		unlinkat(dirfd(list), e->d_name, 0);
+		if (remove)
+			unlinkat(dirfd(list), e->d_name, 0);
 	}
 	if (list)
 		closedir(list);
+	mknod(RESTORED_MARK, S_IFREG | 0600, 0);
+}
+
+void temporary_restore_files(void)
+{
+	restore_stores(false);
 }
 
 /* Tell the module of each listed file that exists.  @name is the job's, or NULL without a boot. */
@@ -371,6 +381,13 @@ bool temporary_were_lost(__u64 family)
 	return !access(list_path(family, LOST, path), F_OK);
 }
 
+bool temporary_are_listed(__u64 family)
+{
+	char path[80];
+
+	return !access(list_path(family, "", path), F_OK);
+}
+
 /* A parked job needs its list until it runs, because the node may crash before that. */
 static void check_list(__u64 family, bool parked)
 {
@@ -402,7 +419,7 @@ void temporary_restore(const struct config *config)
 
 	daemon_pid = getpid();
 	make_unlisted(STARTED_DIR);
-	temporary_restore_files();
+	restore_stores(true);
 	while (lists && (e = readdir(lists))) {
 		__u64 family = strtoull(e->d_name, &end, 10);
 

@@ -28,11 +28,14 @@ void temporary_save(const struct config *config);
 /* Make them again if the machine has rebooted, before any job can look for them. */
 void temporary_restore(const struct config *config);
 
-/* The part of that which needs no module.  It can be called earlier. */
+/* The part of that which needs no module.  It can be called earlier, and keeps the copies. */
 void temporary_restore_files(void);
 
 /* Has a reboot removed one of the job's own files? */
 bool temporary_were_lost(__u64 family);
+
+/* Did a parked job have temporary files of its own? */
+bool temporary_are_listed(__u64 family);
 
 /* The job is no longer parked, so the list of its files is outdated. */
 void temporary_unpark(__u64 gpid);

@@ -165,6 +165,7 @@
  *   CTM_PEER_A_ADDR:        4 or 16 bytes, required
  *   CTM_PEER_A_PORT:        u16, default CTM_PORT
  *   CTM_PEER_A_BACKGROUND:  flag. Reply without waiting for the peer
+ *   CTM_PEER_A_NO_SEED:     flag. Give the address up once it has answered, or after ten attempts
  *
  *   The node connects, authenticates and fetches the peer's table. It then contacts the other
  *   peers in the background. Without BACKGROUND, the reply comes when the first peer is known, or
@@ -424,6 +425,7 @@ enum ctm_peer_attr {
 	CTM_PEER_A_WHY,
 	CTM_PEER_A_MODE,
 	CTM_PEER_A_CPU_LEVEL,
+	CTM_PEER_A_NO_SEED,
 	__CTM_PEER_A_LAST
 };
 #define CTM_PEER_A_MAX		(__CTM_PEER_A_LAST - 1)

@@ -347,6 +347,58 @@ test_saved_lock_taken_in_boot() {
 		on n1 rm "/var/lib/continuum/${JOBS[1]}.checkpoint" && on n1 test ! -e "$DIR/b" && poll 30 no_guards
 }
 
+# without_seeds NODE COMMAND...: run the command while the node's configuration has no seeds.
+without_seeds() {
+	local status=0
+
+	on "$1" sed -i 's/^seeds/#seeds/' /etc/continuum/continuum.conf && "${@:2}" || status=1
+	on "$1" sed -i 's/^#seeds/seeds/' /etc/continuum/continuum.conf && return $status
+}
+
+restarts_node() { ctl "$1" down && goes_up "$1"; }
+
+# As in the README, no node has seeds. The others do not call n1 after its orderly stop.
+rejoins() {
+	local n
+
+	for n in "${NODES[@]}"; do restarts_node "$n" && all_alive || return; done
+	restarts_node n1 && all_alive
+}
+
+test_rejoin() {
+	local n command=(rejoins) status=0
+
+	for n in "${NODES[@]}"; do command=(without_seeds "$n" "${command[@]}"); done
+	"${command[@]}" || status=1
+	for n in "${NODES[@]}"; do ctl "$n" reload; done
+	all_alive && return $status
+}
+
+# The module is missing in one boot, so only the early service runs. Then /tmp is emptied again.
+test_boot_without_daemon() {
+	local JOBS=() file=/tmp/kept.$count status
+
+	needs_disks && step_dirs && increments flock a 2 --pin &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'echo data >"$1"; echo ready
+			until [ -e "$0.2" ]; do sleep 0.2; done; grep data "$1" && exit 7' "$STEP" "$file") &&
+		poll 60 has_logged ready && stops_as_for_shutdown &&
+		on n1 sh -c 'rm -f /run/continuum/temporary.restored; "$0" --hold-locks' "${ctl%/*}/continuumd"
+	status=$?
+	reboots n1 && [ $status = 0 ] && allow_step 2 && home_status 7 && GPID=${JOBS[0]} home_status 0
+}
+
+# The first boot lacks the job's input. Its checkpoint would be of no use without its file in /tmp.
+test_restored_in_later_boot() {
+	local file=/tmp/later.$count
+
+	needs_disks && step_dirs && as n1 touch "$DIR/in" &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec 3<"$2"; echo data >"$1"; echo ready
+			until [ -e "$0.2" ]; do sleep 0.2; done; grep data "$1" && exit 7' "$STEP" "$file" "$DIR/in") &&
+		poll 60 has_logged ready && stops_as_for_shutdown && on n1 mv "$DIR" "$DIR.away" && reboots n1 &&
+		poll 90 home_logged "$GPID stays saved .* at the next start" && on n1 mv "$DIR.away" "$DIR" &&
+		reboots n1 && allow_step 2 && home_status 7
+}
+
 # Each lock would otherwise take a thread of root's, and the jobs of others would not be saved.
 test_many_saved_locks() {
 	local status
@@ -657,6 +709,9 @@ reboot_tests() {
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
 	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
+	add slow "reboot: a node without seeds finds the cluster again" test_rejoin
+	add slow "reboot: temporary files outlast a boot without continuumd" test_boot_without_daemon
+	add slow "reboot: a job that one boot cannot restore keeps its temporary files" test_restored_in_later_boot
 	add slow "reboot: the guard of 600 locks has two threads" test_many_saved_locks
 	add slow "reboot: a guard follows no link of another user" test_saved_lock_behind_link
 	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot

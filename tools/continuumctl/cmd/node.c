@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "common/config.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/output.h"
 #include "lib/base64.h"
@@ -115,6 +116,8 @@ int command_leave(int argc, char **argv)
 	else if (optind < argc)
 		mnl_attr_put_strz(request, CTM_PEER_A_NAME, argv[optind]);
 	status = send_request(nl, request, argv[0]);
+	if (!status)
+		unlink(PEERS_FILE);	/* or the next start would join them again */
 	close_netlink(nl);
 	return status;
 }
