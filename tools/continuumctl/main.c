@@ -213,7 +213,7 @@ static const struct command commands[] = {
 	  "\"host lost\". Work done elsewhere in the meantime may be repeated, so first try to\n"
 	  "bring back the node that does not answer.\n",
 	  command_recover, ACTS },
-	{ "checkpoint", "[-j] [--kill] [--skip-temporary]\n                           GPID FILE | GPID --blocks",
+	{ "checkpoint", "[-j] [--kill] [--skip-temporary] [--unless-terminated]\n                           GPID FILE | GPID --blocks",
 	  "save a process to a file or to the block store",
 	  "  --kill    end the process, at the saved state, once the checkpoint is complete\n"
 	  "  --blocks  save it in the block store and print an id for restore --blocks,\n"
@@ -221,6 +221,8 @@ static const struct command commands[] = {
 	  "            calling user until they are dropped\n"
 	  "  --skip-temporary\n"
 	  "            leave out the files that it has written in /tmp and /dev/shm\n"
+	  "  --unless-terminated\n"
+	  "            keep FILE as it is if the process's whole cgroup has got SIGTERM\n"
 	  "\n"
 	  "This works on any node. Without --kill, the process keeps running. FILE is\n"
 	  "replaced atomically, and anyone who can read it can read the memory of the process.\n"

@@ -229,6 +229,27 @@ batch_refused() {
 	[ $? = 125 ] && grep "$1" "$work/said" || { cat "$work/said"; return 1; }
 }
 
+# systemd signals a whole unit, and the job catches the signal. It must not be saved in that state.
+test_batch_unit_stopped() {
+	local group=/sys/fs/cgroup/batch.$count
+	local steps='trap "stop=1" TERM; echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		[ -z "$stop" ] || exit 0; echo 2; exit 7'
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		on n1 mkdir "$group" || return
+	on n1 sh -c 'echo $$ >"$0/cgroup.procs"; cd "$1"; echo $$ >pid; shift; exec "$@" >>out 2>>said' \
+		"$group" "$DIR" setpriv --reuid "$USER" --regid nogroup --clear-groups \
+		"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" &
+	RUNNER=$!
+	poll 60 eval '[[ $(ctl n1 ps) == *running* ]]' &&
+		on n1 sh -c 'kill $(find "$0" -name cgroup.procs -exec cat {} + | grep -vx "$(cat "$1")"); kill "$(cat "$1")"' \
+			"$group" "$DIR/pid" &&
+		poll 60 on n1 grep -q 'SIGTERM with its whole cgroup' "$DIR/said"
+	local status=$?
+	allow_step 2 && batch_exits 85 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2' &&
+		poll 20 on n1 rmdir "$group" && return $status
+}
+
 test_batch() {
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && batch_refused 'in use' true &&
 		signal_batch USR1 && batch_exits 85 && batch_refused 'another command' true || return
@@ -741,6 +762,7 @@ test_batch_coarse_time() {
 batch_tests() {
 	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
+	add -     "batch: its whole unit gets SIGTERM" test_batch_unit_stopped
 	add wide  "batch: input from a pipe is read once" test_batch_piped_input
 	add -     "batch: resumed with the same pipe" test_batch_same_pipe
 	add slow  "batch: resumed with the same named pipe" test_batch_named_pipe

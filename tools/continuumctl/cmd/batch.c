@@ -409,9 +409,10 @@ static void cut_off(struct batch *b)
 static bool save_job(struct batch *b, bool ends)
 {
 	char gpid[CONTINUUM_GPID_MAX];
-	const char *argv[7] = {
+	const char *argv[8] = {
 		"continuumctl", "checkpoint", continuum_gpid_print(b->gpid, gpid), b->checkpoint,
-	}, **option = argv + 4;
+		"--unless-terminated",
+	}, **option = argv + 5;
 	int errors, error = b->cut_off ? -EBUSY : batch_input_save();
 	bool saved;
 

@@ -483,6 +483,30 @@ static int compress_to(struct image_file *plain, const char *path)
 			   image_zstd_pack(plain, &packed.place) ?: sync_closed_files(plain));
 }
 
+static bool unless_terminated;
+
+/*
+ * systemd signals all processes of a unit. The keeper blocks the signal, so there it stays pending.
+ * A program that has caught it would give up its work as soon as it is restored.
+ */
+static int check_terminated(uint64_t gpid, const char *name)
+{
+	struct ctm_info info;
+	pid_t keeper;
+	int device;
+
+	if (!unless_terminated)
+		return DONE;
+	device = continuum_open();
+	keeper = continuum_info(device, gpid, &info) ? 0 :
+		 (pid_t)process_status((pid_t)info.pid, "PPid: %llu");
+	close(device);
+	return process_status(keeper, "ShdPnd: %llx") & 1u << (SIGTERM - 1) ?
+	       fail(-ECANCELED,
+		    "%s: it has got SIGTERM with its whole cgroup; signal only batch (KillMode=mixed)",
+		    name) : DONE;
+}
+
 static int save_file(int device, uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
 {
 	const char *why = irreplaceable(path);
@@ -499,7 +523,8 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 	if (error && !is_file_error(error, c))
 		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
 	else
-		status = error ? DONE : copy_temporary(c, name, path);
+		status = error ? DONE :
+			 check_terminated(gpid, name) ?: copy_temporary(c, name, path);
 	if (!status) {
 		error = error ?: copy_image(device, &file.place, c) ?:
 			saved_files_sync(&file.place) ?: compress_to(&file, path);
@@ -573,6 +598,7 @@ static int parse_checkpoint(int argc, char **argv, const char **gpid, const char
 		{ "blocks", no_argument, NULL, 'b' },
 		{ "kill", no_argument, NULL, 'k' },
 		{ "skip-temporary", no_argument, NULL, 't' },
+		{ "unless-terminated", no_argument, NULL, 'u' },
 		{ 0 }
 	};
 	bool blocks = false;
@@ -582,6 +608,7 @@ static int parse_checkpoint(int argc, char **argv, const char **gpid, const char
 		blocks |= option == 'b';
 		held.kills |= option == 'k';
 		temporary.skipped |= option == 't';
+		unless_terminated |= option == 'u';
 	}
 	if (option < 0)
 		return USAGE;

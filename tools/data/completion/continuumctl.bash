@@ -50,7 +50,7 @@ _continuumctl_options() {
 	get|status|peers|wait|explain|check|locate|whereami) echo -j --json ;;
 	blocks) echo -j --json -l --list --node ;;
 	image) echo -j --json --blocks ;;
-	checkpoint) echo -j --json --blocks --kill --skip-temporary ;;
+	checkpoint) echo -j --json --blocks --kill --skip-temporary --unless-terminated ;;
 	logs) echo -f --follow ;;
 	events) echo -j --json -s --since ;;
 	ps) echo -a --tree -j --json ;;
