@@ -64,7 +64,8 @@ static int assemble(void)
 	/* After a reboot, the file system may not be mounted yet, and the peers not joined. */
 	error = store_open(&store);
 	if (error)
-		return error == -ENOENT ? -EAGAIN : -EINPROGRESS;
+		return error == -ENOENT && !(known->flags & CTM_PROTECTION_IN_DIR) ? -EAGAIN :
+		       -EINPROGRESS;
 	error = state_load(&store, &state);
 	if (error)
 		return error == -ENODATA ? error : -EINPROGRESS;
@@ -180,7 +181,8 @@ static int restore(void)
 	if (!pid) {
 		dup2(said, STDERR_FILENO);
 		saved_files_set_guard(job_is_claimed);
-		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, &revived, streams));
+		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, &revived, streams,
+					     state.damage[0]));
 	}
 	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status)) {
 		close(said);
@@ -271,12 +273,26 @@ static void sync_file_system(const char *file)
 	close(fd);
 }
 
+/* The checkpoint lacks the temporary files, and their copies are removed with the job. */
+static void leave_files(void)
+{
+	char why[sizeof(job.why)];
+
+	strcpy(why, job.why);
+	if (revive_files())
+		job_tell(CTM_PROTECT_NOTE, "%s", job.why);
+	else if (revived.count)
+		job_tell(CTM_PROTECT_NOTE, "its temporary files are back, until this node reboots");
+	strcpy(job.why, why);
+}
+
 /* The store is removed with the job, so leave its work where "restore" can use it. */
 static void keep_work(void)
 {
 	char kept[PATH_MAX] = "", link[32];
 	struct stat st;
 
+	leave_files();
 	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", job.name);
 	if (rename(path, kept)) {		/* it is in the job's directory, which then stays */
 		snprintf(link, sizeof(link), "/proc/self/fd/%d", store.dir);

@@ -25,6 +25,7 @@
 #include "continuumctl/cmd/checkpoint.h"
 #include "continuumctl/cmd/saved_journal.h"
 #include "continuumctl/util/call.h"
+#include "continuumctl/util/libexec.h"
 #include "continuumctl/util/output.h"
 #include "files.h"
 #include "job.h"
@@ -385,11 +386,11 @@ static int begin_piece(uint64_t rss)
 /* With "run --to", the job's first program is the launcher, which is about to migrate. */
 static bool is_launcher(const struct ctm_info *info)
 {
-	char link[32], path[PATH_MAX] = "";
+	char link[32], path[PATH_MAX] = "", launcher[PATH_MAX];
 
 	snprintf(link, sizeof(link), "/proc/%u/exe", info->pid);
 	return !info->restarts && !info->saved_ns && readlink(link, path, sizeof(path) - 1) > 0 &&
-	       strrchr(path, '/') && !strcmp(strrchr(path, '/'), "/launch");
+	       libexec_find("launch", launcher) && !strcmp(path, launcher);
 }
 
 static int ask_home(struct ctm_info *info)

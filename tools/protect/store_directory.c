@@ -16,6 +16,7 @@
 #include <sys/statvfs.h>
 
 #include "common/claim.h"
+#include "common/reboot.h"
 #include "continuumctl/util/output.h"
 #include "job.h"
 #include "store.h"
@@ -59,12 +60,16 @@ static int open_directory(int parent, const char *name, bool create)
 
 static int open_user_directory(bool create)
 {
-	char name[NAME_ROOM];
+	char name[NAME_ROOM], mount[PATH_MAX];
 	int top, fd;
 
 	if (!job.config.protect_dir[0])
 		return job_fail(-ENXIO, "its home has a protect_dir, but %s has none",
 				job.config.name);
+	/* The checkpoints would land on this node's own disk, where no other node finds them. */
+	if (reboot_lacks_mount(job.config.protect_dir, mount))
+		return job_fail(-ENXIO, "protect_dir on %s: %.100s is not mounted", job.config.name,
+				mount);
 	top = open_directory(AT_FDCWD, job.config.protect_dir, create);
 	if (top < 0)
 		return top == -ENOENT ? -ENXIO : top;

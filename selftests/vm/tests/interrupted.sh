@@ -60,6 +60,18 @@ test_refused_halfway() {
 		as n1 touch "$DIR/in" && refused n1 'in cannot be put back.*has its name' "$IMAGE" && resumes_swaps
 }
 
+# The first restore comes before the mount. The second one must still take the increment back.
+test_restore_before_mount() {
+	local real
+
+	changes_dirs shared && real=$DIR && DIR=/local/mounted.$count &&
+		on n1 sh -c 'mkdir "$1" && mount --bind "$0" "$1"' "$real" "$DIR" &&
+		two_steps 'echo 1 >count' 'read -r n <count; echo $((n + 1)) >count' && allow_step 2 &&
+		ends_with_7 && poll 30 on n1 umount "$DIR" && refused n1 'is not mounted' "$IMAGE" &&
+		on n1 mount --bind "$real" "$DIR" && bring_back n1 && ends_with_7 &&
+		has_lines "$DIR/count" 2 && poll 30 on n1 umount "$DIR"
+}
+
 test_given_up_halfway() {
 	changes_dirs tmp && protected --to n2 -- bash -c "cd $DIR; $before_swaps; echo 1
 		until [ -e $STEP.2 ]; do sleep 0.2; done; $swaps; echo 2
@@ -132,6 +144,7 @@ interrupted_tests() {
 	add -    "interrupted: while a file is made again" test_interrupted_filling
 	add -    "interrupted: the user removes half a file" test_half_file_removed
 	add slow "interrupted: a restart is given up halfway" test_given_up_halfway
+	add - "interrupted: a restore before its file system is mounted" test_restore_before_mount
 	add slow "interrupted: the node of a batch job crashes halfway" test_crash_halfway
 	add -    "interrupted: by SIGTERM" test_terminated_restore
 	add slow "interrupted: many times" test_interrupted 40 disk

@@ -257,6 +257,29 @@ test_protect_given_up() {
 		as n1 "$ctl" image "/var/lib/continuum/$GPID.checkpoint"
 }
 
+# Its checkpoints must not go to the node's own disk, below the mount point.
+test_protect_unmounted() {
+	local status
+
+	on n1 sh -c 'cp /etc/fstab /run/fstab 2>/dev/null || : >/run/fstab; mkdir -p /shared/.protect
+		echo "server:/ /shared/.protect nfs nofail" >>/etc/fstab' || return
+	as n1 "$ctl" run -d --protect 1s true 2>&1 | grep '/shared/.protect is not mounted'
+	status=$?
+	on n1 cp /run/fstab /etc/fstab && return $status
+}
+
+# The home crashes, and the job is given up. Its kept checkpoint needs its temporary files.
+test_protect_given_up_files() {
+	local file=/tmp/given-up.$count
+
+	needs_disks && step_dirs || return
+	protected -- sh -c "echo data >$file; echo 1; until [ -e $STEP.2 ]; do sleep 0.2; done
+		grep data $file && exit 7" && becomes 60 1 logged_lines && is_saved && is_saved || return
+	for _ in 1 2 3; do lab crash n1 && boots n1 && told_event restarted 'n1 was lost' || return; done
+	lab crash n1 && boots n1 && told_problem 'given up after 3 restarts' && allow_step 2 &&
+		poll 60 as n1 "$ctl" restore -d "/var/lib/continuum/$GPID.checkpoint" && ends_with_7
+}
+
 # The job is at home when that crashes.
 test_protect_home_crash() {
 	needs_disks || return
@@ -436,6 +459,8 @@ protect_tests() {
 	add slow "protect: a kill outlasts a crash of the home" test_protect_kill_is_saved
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
+	add slow "protect: a job that is given up keeps its temporary files" test_protect_given_up_files
+	add - "protect: protect_dir is not mounted" test_protect_unmounted
 	add slow "protect: the home crashes" test_protect_home_crash
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
 	add slow "protect: links and named pipes in a crash" test_protect_links

@@ -59,6 +59,7 @@ struct restoring {
 	const char *journal;		/* the copy of its journal of appends, or NULL */
 	const int *streams;		/* only for the restart of a protected job */
 	const struct revived *revived;	/* likewise */
+	bool is_outdated;		/* the process has made later checkpoints */
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
 	struct saved_journal changes;
@@ -442,15 +443,17 @@ static void load_journal(struct restoring *r)
 		saved_changes_find(&r->saved, r->path, r->journal);
 }
 
-/* See journal_copy_abandon(). */
+/* See journal_copy_abandon(). A journal may also have dropped the mark of an old checkpoint. */
 static int check_abandoned(const struct restoring *r)
 {
 	struct stat st;
 
-	if (!r->journal || r->output != OUTPUT_CUT || lstat(r->journal, &st) || st.st_size)
+	if (!r->journal || r->output != OUTPUT_CUT || lstat(r->journal, &st) ||
+	    (st.st_size && !r->is_outdated))
 		return 0;
 	fail(-ESTALE,
-	     "its changes to files since the checkpoint are unknown: its journal had no copy on disk; --keep-output goes on with the files as they are");
+	     "its changes to files since the checkpoint are unknown: its journal %s; --keep-output goes on with the files as they are",
+	     st.st_size ? "does not go back that far" : "had no copy on disk");
 	return -ESTALE;
 }
 
@@ -832,7 +835,7 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 }
 
 int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
-			  const int streams[CTM_STREAMS])
+			  const int streams[CTM_STREAMS], bool is_outdated)
 {
 	static struct restoring r = { .device = -1, .log = -1 };
 
@@ -840,6 +843,7 @@ int restore_protected_job(const char *path, const char *journal, const struct re
 	r.journal = journal;
 	r.revived = revived;
 	r.streams = streams;
+	r.is_outdated = is_outdated;
 	return open_and_restore(&r, false) ? r.error ?: -EINVAL : 0;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 
 #include "common/io.h"
 #include "common/journal_copy.h"
@@ -363,4 +364,27 @@ void saved_journal_rewind(const struct saved_files *s, const struct image_head *
 	if (old_home)
 		rewind_to(s->mark.mark, head->uid, old_home, 0, false);
 	rewind_to(s->mark.mark, head->uid, 0, gpid, copied);
+}
+
+uint64_t saved_journal_file_system(const struct ctm_append *a)
+{
+	static struct { char directory[PATH_MAX]; uint64_t id; } last;
+	char path[PATH_MAX], *slash;
+	struct statfs fs = { 0 };
+	const char *base;
+	int fd;
+
+	snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
+	slash = strrchr(path, '/');
+	if (!slash)
+		return 0;
+	slash[1] = '\0';
+	if (!strcmp(path, last.directory))
+		return last.id;
+	strcpy(last.directory, path);
+	while ((fd = saved_files_open_parent(path, &base)) < 0 && base > path)
+		path[base - path - 1] = '\0';
+	last.id = fstatfs(fd, &fs) ? 0 : (uint64_t)fs.f_type << 32 | (uint32_t)fs.f_fsid.__val[0];
+	close(fd);
+	return last.id;
 }

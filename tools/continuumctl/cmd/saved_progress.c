@@ -9,7 +9,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "common/io.h"
@@ -40,30 +39,6 @@ static struct {
 	bool resumes;
 } record = { .fd = -1 };
 
-/* Return a number for the file system of the deepest directory above @a's path that exists. */
-static uint64_t file_system_of(const struct ctm_append *a)
-{
-	static struct { char directory[PATH_MAX]; uint64_t id; } last;
-	char path[PATH_MAX], *slash;
-	struct statfs fs = { 0 };
-	const char *base;
-	int fd;
-
-	snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
-	slash = strrchr(path, '/');
-	if (!slash)
-		return 0;
-	slash[1] = '\0';
-	if (!strcmp(path, last.directory))
-		return last.id;
-	strcpy(last.directory, path);
-	while ((fd = saved_files_open_parent(path, &base)) < 0 && base > path)
-		path[base - path - 1] = '\0';
-	last.id = fstatfs(fd, &fs) ? 0 : (uint64_t)fs.f_type << 32 | (uint32_t)fs.f_fsid.__val[0];
-	close(fd);
-	return last.id;
-}
-
 static struct key key_of(uint64_t mark, const struct saved_journal *j)
 {
 	struct key key = {
@@ -76,7 +51,7 @@ static struct key key_of(uint64_t mark, const struct saved_journal *j)
 			continue;
 		key.epoch = j->entry[i]->epoch;
 		key.changes++;
-		key.mounts += file_system_of(j->entry[i]);
+		key.mounts += saved_journal_file_system(j->entry[i]);
 	}
 	return key;
 }

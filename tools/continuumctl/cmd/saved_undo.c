@@ -23,6 +23,7 @@
 
 #include "common/io.h"
 #include "continuumctl/util/output.h"
+#include "core/fs_magic.h"
 #include "lib/text.h"
 #include "saved_place.h"
 #include "saved_progress.h"
@@ -1097,6 +1098,24 @@ static int check_gaps(uint32_t gaps)
 	return -ESTALE;
 }
 
+/* Each step would find nothing to do, and the journal would be gone for the next attempt. */
+static int check_mounts(const struct saved_journal *j)
+{
+	char path[PATH_MAX];
+
+	for (ssize_t i = 0; i < j->count; i++) {
+		const struct ctm_append *a = j->entry[i];
+
+		if (a->dev || !a->path_len ||
+		    ctm_magic_is_shared((uint32_t)(saved_journal_file_system(a) >> 32)))
+			continue;
+		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
+		refuse(path, "its shared file system is not mounted, or does not answer");
+		return -EAGAIN;
+	}
+	return 0;
+}
+
 /* The same as in catch_up(), for a file that an earlier attempt has finished. */
 static int check_finished(struct undo *u, const struct file *f)
 {
@@ -1139,7 +1158,7 @@ static int undo_all(struct undo *u)
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
 {
 	struct undo u = { .saved = s, .journal = j, .end = &u.files };
-	int error = check_gaps(j->gaps);
+	int error = check_gaps(j->gaps) ?: check_mounts(j);
 
 	if (error || !drop_others(j, at_home))
 		return error;
