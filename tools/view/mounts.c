@@ -41,6 +41,30 @@ static bool is_network_type(const char *type)
 	return false;
 }
 
+bool mounts_is_network(int fd)
+{
+	static struct { unsigned long long id; bool is_network; } last = { .id = ~0ull };
+	char *line = NULL, *rest, type[16];
+	struct statx st;
+	size_t room;
+	FILE *table;
+
+	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_MNT_ID, &st))
+		return false;
+	if (st.stx_mnt_id == last.id)
+		return last.is_network;
+	last.id = st.stx_mnt_id;
+	last.is_network = false;
+	table = fopen("/proc/self/mountinfo", "re");
+	while (table && getline(&line, &room, table) > 0)
+		if (strtoull(line, NULL, 10) == last.id && (rest = strstr(line, " - ")))
+			last.is_network = sscanf(rest, " - %15s", type) == 1 && is_network_type(type);
+	free(line);
+	if (table)
+		fclose(table);
+	return last.is_network;
+}
+
 static bool is_within(const char *path, const char *directory, size_t length)
 {
 	return !strncmp(path, directory, length) && (!path[length] || path[length] == '/');

@@ -42,6 +42,9 @@ bool mounts_device(const char *path, uint64_t *device);
 /* Has this node numbered and ordered the files at @path itself, unlike those of an image? */
 bool mounts_is_own(const char *path);
 
+/* Is the open file on a network file system? statfs(2) cannot tell: 9p reports its server's type. */
+bool mounts_is_network(int fd);
+
 #define SAMPLE_SIZE	32
 
 /* Some inodes of a tree. Those that are equal on two nodes are from a common disk image. */

@@ -237,8 +237,9 @@ test_batch_unit_stopped() {
 
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
 		on n1 mkdir "$group" || return
-	on n1 sh -c 'echo $$ >"$0/cgroup.procs"; cd "$1"; echo $$ >pid; shift; exec "$@" >>out 2>>said' \
-		"$group" "$DIR" setpriv --reuid "$USER" --regid nogroup --clear-groups \
+	on n1 sh -c 'echo $$ >"$0/cgroup.procs"; d=$1; echo $$ >"$d/pid"; shift
+		exec "$@" >>"$d/out" 2>>"$d/said"' \
+		"$group" "$DIR" setpriv --reuid "$USER" --regid nogroup --init-groups \
 		"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" &
 	RUNNER=$!
 	poll 60 eval '[[ $(ctl n1 ps) == *running* ]]' &&

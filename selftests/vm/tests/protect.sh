@@ -261,11 +261,11 @@ test_protect_given_up() {
 test_protect_unmounted() {
 	local status
 
-	on n1 sh -c 'cp /etc/fstab /run/fstab 2>/dev/null || : >/run/fstab; mkdir -p /shared/.protect
+	on n1 sh -c 'cp /etc/fstab /run/fstab 2>/dev/null || : >/run/fstab; mkdir -pm 700 /shared/.protect
 		echo "server:/ /shared/.protect nfs nofail" >>/etc/fstab' || return
-	as n1 "$ctl" run -d --protect 1s true 2>&1 | grep '/shared/.protect is not mounted'
+	GPID=$(as n1 "$ctl" run -d --protect 1s sleep 1000) && told_problem '.protect is not mounted'
 	status=$?
-	on n1 cp /run/fstab /etc/fstab && return $status
+	on n1 cp /run/fstab /etc/fstab && [ $status = 0 ] && is_saved && ctl n1 kill -s KILL "$GPID"
 }
 
 # The home crashes, and the job is given up. Its kept checkpoint needs its temporary files.

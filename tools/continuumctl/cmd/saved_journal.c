@@ -16,6 +16,7 @@
 #include "common/reboot.h"
 #include "continuumctl/util/ctl.h"
 #include "lib/cluster.h"
+#include "view/mounts.h"
 #include "saved_journal.h"
 
 #define JOURNAL_ROOM	(6 * CTM_APPENDS_MAX)
@@ -366,9 +367,10 @@ void saved_journal_rewind(const struct saved_files *s, const struct image_head *
 	rewind_to(s->mark.mark, head->uid, 0, gpid, copied);
 }
 
-uint64_t saved_journal_file_system(const struct ctm_append *a)
+struct saved_mount saved_journal_mount(const struct ctm_append *a)
 {
-	static struct { char directory[PATH_MAX]; uint64_t id; } last;
+	static char directory[PATH_MAX];
+	static struct saved_mount last;
 	char path[PATH_MAX], *slash;
 	struct statfs fs = { 0 };
 	const char *base;
@@ -377,14 +379,15 @@ uint64_t saved_journal_file_system(const struct ctm_append *a)
 	snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
 	slash = strrchr(path, '/');
 	if (!slash)
-		return 0;
+		return (struct saved_mount){ 0 };
 	slash[1] = '\0';
-	if (!strcmp(path, last.directory))
-		return last.id;
-	strcpy(last.directory, path);
+	if (!strcmp(path, directory))
+		return last;
+	strcpy(directory, path);
 	while ((fd = saved_files_open_parent(path, &base)) < 0 && base > path)
 		path[base - path - 1] = '\0';
 	last.id = fstatfs(fd, &fs) ? 0 : (uint64_t)fs.f_type << 32 | (uint32_t)fs.f_fsid.__val[0];
+	last.is_shared = last.id && mounts_is_network(fd);
 	close(fd);
-	return last.id;
+	return last;
 }

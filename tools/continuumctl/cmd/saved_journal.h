@@ -77,11 +77,14 @@ void saved_journal_doubt(const struct image_head *head);
 /* Note that @gpid is restored from @head. Return true if another such copy runs on some node. */
 bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers);
 
-/*
- * Identify the file system of the deepest directory above @a's path that exists. The upper half has
- * its type. Return 0 if it does not answer.
- */
-uint64_t saved_journal_file_system(const struct ctm_append *a);
+/* A file system. @id is 0 if it does not answer. */
+struct saved_mount {
+	uint64_t id;
+	bool is_shared;
+};
+
+/* Find the file system of the deepest directory above @a's path that exists. */
+struct saved_mount saved_journal_mount(const struct ctm_append *a);
 
 /* Return when this node was booted, in nanoseconds since 1970. */
 int64_t saved_journal_boot_ns(void);

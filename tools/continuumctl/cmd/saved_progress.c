@@ -51,7 +51,7 @@ static struct key key_of(uint64_t mark, const struct saved_journal *j)
 			continue;
 		key.epoch = j->entry[i]->epoch;
 		key.changes++;
-		key.mounts += saved_journal_file_system(j->entry[i]);
+		key.mounts += saved_journal_mount(j->entry[i]).id;
 	}
 	return key;
 }

@@ -23,7 +23,6 @@
 
 #include "common/io.h"
 #include "continuumctl/util/output.h"
-#include "core/fs_magic.h"
 #include "lib/text.h"
 #include "saved_place.h"
 #include "saved_progress.h"
@@ -1106,8 +1105,7 @@ static int check_mounts(const struct saved_journal *j)
 	for (ssize_t i = 0; i < j->count; i++) {
 		const struct ctm_append *a = j->entry[i];
 
-		if (a->dev || !a->path_len ||
-		    ctm_magic_is_shared((uint32_t)(saved_journal_file_system(a) >> 32)))
+		if (a->dev || !a->path_len || saved_journal_mount(a).is_shared)
 			continue;
 		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
 		refuse(path, "its shared file system is not mounted, or does not answer");
