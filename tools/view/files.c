@@ -189,7 +189,8 @@ static bool take_staleness(struct node *node, const struct stat *st)
 	bool stale = node->stale || !is_same_time(node->ctime, st->st_ctim) ||
 		     !is_same_time(node->mtime, st->st_mtim);
 
-	if (node->hides_writers && (!node->guard || node->unguarded) && st->st_nlink)
+	/* A guard reports writers too. That of a mapping is the only way: its pages are in use. */
+	if (node->hides_writers && !node->guard && !node->mapped && st->st_nlink)
 		stale |= writers_have_passed(node);
 	node->stale = false;
 	node->mtime = st->st_mtim;

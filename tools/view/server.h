@@ -53,7 +53,7 @@
  * @ctime: the same
  * @stale: those pages may be out of date although the times are the same
  * @hides_writers: see writers_may_hide(); valid while the host caches pages
- * @watched: if not 0, writers_have_passed() watches it
+ * @watch: the state of writers_have_passed()
  * @locked: the job may hold locks on it
  * @mapped: the job may have a mapping of it
  * @held: the job may have an O_PATH descriptor of it, so @fd stays open
@@ -87,7 +87,7 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
-	uint64_t watched;
+	struct { struct node *next; uint64_t generation, blind_until; } watch;
 	bool stale, hides_writers, locked, mapped, held, protected, unguarded, alone;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;

@@ -17,7 +17,10 @@
 
 #include "server.h"
 
+#define BLIND_MS	500	/* without a mark, cached pages are good for this long */
+
 static int group = -1;
+static struct node *watched;
 static uint64_t generation = 1;		/* changes with each event */
 
 /* statfs(2) costs a round trip on NFS, so the last answer is kept. */
@@ -34,8 +37,7 @@ bool writers_may_hide(const struct node *node)
 		return true;
 	last.mount = node->mount;
 	last.device = node->device;
-	last.hides = fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC ||
-		     fs.f_type == OVERLAYFS_SUPER_MAGIC;
+	last.hides = fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC;
 	return last.hides;
 }
 
@@ -53,17 +55,37 @@ bool writers_have_passed(struct node *node)
 				      O_RDONLY);
 	/* A program that closes the file without pause must not hold up the server. */
 	generation += read(group, events, sizeof(events)) > 0;
-	if (node->watched == generation)
+	if (node->watch.generation == generation || now_ms() < node->watch.blind_until)
 		return false;
-	node->watched = mark(node, FAN_MARK_ADD) ? generation : 0;
+	if (!mark(node, FAN_MARK_ADD)) {	/* as on a ramfs */
+		node->watch.blind_until = now_ms() + BLIND_MS;
+		return true;
+	}
+	if (!node->watch.generation) {
+		node->watch.next = watched;
+		watched = node;
+	}
+	node->watch.generation = generation;
 	return true;
 }
 
+/* The node of another mount may need the same mark. */
 void writers_forget(struct node *node)
 {
-	if (!node->watched)
+	bool needed = false;
+
+	node->watch.blind_until = 0;
+	if (!node->watch.generation)
 		return;
-	mark(node, FAN_MARK_REMOVE);
-	node->watched = 0;
-	generation++;		/* a node of another mount may have had the same mark */
+	for (struct node **at = &watched, *other; (other = *at); ) {
+		if (other == node) {
+			*at = node->watch.next;
+			continue;
+		}
+		needed |= other->device == node->device && other->by_ino.key == node->by_ino.key;
+		at = &other->watch.next;
+	}
+	if (!needed)
+		mark(node, FAN_MARK_REMOVE);
+	node->watch.generation = 0;
 }
