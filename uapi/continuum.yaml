@@ -533,7 +533,7 @@ attribute-sets:
       -
         name: no-seed
         type: flag
-        value: 21
+        value: 22
         doc: Give the address up once it has answered, or after ten attempts.
   -
     name: process

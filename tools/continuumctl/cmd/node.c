@@ -116,7 +116,7 @@ int command_leave(int argc, char **argv)
 	else if (optind < argc)
 		mnl_attr_put_strz(request, CTM_PEER_A_NAME, argv[optind]);
 	status = send_request(nl, request, argv[0]);
-	if (!status)
+	if (!status && optind == argc)
 		unlink(PEERS_FILE);	/* or the next start would join them again */
 	close_netlink(nl);
 	return status;
