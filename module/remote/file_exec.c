@@ -7,7 +7,7 @@
  *
  * It does not wait for readiness: a file that can block is polled first, and the operation is
  * parked if the file is not ready. One race remains on kernels whose pipes lack IOCB_NOWAIT. If
- * another reader or writer gets there first, this thread blocks like any process.
+ * another reader or writer gets there first, this thread sleeps. A cancellation wakes it.
  */
 #include <linux/capability.h>
 #include <linux/cred.h>
@@ -346,8 +346,12 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	n = op->op == CTM_RW_WRITE ? limit_write(op, pos, len, flags) : len;
 	if (op->op == CTM_RW_WRITE && op->hf->regular && op->rf->p)
 		ctm_appender_begin(&appender, op->rf->p);
+	if (op->hf->pollable)
+		ctm_hop_set_sleeper(op, current);
 	if (n >= 0)
 		n = rw_once(op, sc, data, n, ppos, flags);
+	if (op->hf->pollable)
+		ctm_hop_set_sleeper(op, NULL);
 	ctm_appender_end(&appender);
 	/* The program reads through its host's client, and its close(2) hears of no full quota. */
 	if (n > 0 && op->op == CTM_RW_WRITE && op->hf->regular && f->f_op->flush &&

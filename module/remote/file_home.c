@@ -68,7 +68,16 @@ static void free_op(struct ctm_hop *op)
 	kfree(op);
 }
 
-/* A thread that waits in open(2) returns as if a signal had come. The caller holds rf->lock. */
+void ctm_hop_set_sleeper(struct ctm_hop *op, struct task_struct *task)
+{
+	spin_lock(&op->rf->lock);
+	op->sleeper = task;
+	if (task && op->cancelled)
+		set_thread_flag(TIF_SIGPENDING);
+	spin_unlock(&op->rf->lock);
+}
+
+/* A thread that sleeps for @op returns as if a signal had come. The caller holds rf->lock. */
 static void mark_cancelled(struct ctm_hop *op)
 {
 	op->cancelled = true;
@@ -240,7 +249,7 @@ int ctm_home_run(struct ctm_rfiles *rf, struct ctm_hop *op, const struct ctm_hsc
 	op->ret = alloc_reply(op);
 	if (!op->ret)
 		how = ctm_hop_exec(op, scratch);
-	if (how == CTM_HEXEC_SIGNAL && signal_pending(current)) {
+	if (how == CTM_HEXEC_SIGNAL && (signal_pending(current) || READ_ONCE(op->cancelled))) {
 		spin_lock(&rf->lock);
 		if (!op->cancelled) {
 			queue_op(rf, op, true);

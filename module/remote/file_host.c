@@ -241,7 +241,7 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 	return ret;
 }
 
-static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
+static ssize_t write_pieces(struct kiocb *iocb, struct iov_iter *from)
 {
 	size_t done = 0;
 	ssize_t ret = 0;
@@ -258,6 +258,30 @@ static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
 	}
 	advance_pos(iocb, done);
 	return done ?: ret;
+}
+
+/* A write to a regular file is atomic, so no other may come between its pieces. */
+static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
+{
+	struct ctm_rnode *n = ctm_rnode_of(iocb->ki_filp);
+	bool several = iov_iter_count(from) > CTM_RW_DATA_MAX;
+	ssize_t ret;
+
+	if (n->stream)
+		return write_pieces(iocb, from);
+	if (several ? down_write_killable(&n->writers) : down_read_killable(&n->writers))
+		return -EINTR;
+	ret = write_pieces(iocb, from);
+	if (several)
+		up_write(&n->writers);
+	else
+		up_read(&n->writers);
+	return ret;
+}
+
+bool ctm_rfile_is_own_position(struct file *f, loff_t pos)
+{
+	return is_remote(f) && pos >= POS_HERE;
 }
 
 static loff_t rfile_llseek(struct file *f, loff_t off, int whence)
@@ -909,6 +933,7 @@ struct ctm_rnode *ctm_rnode_new(struct ctm_rhost *host, u64 handle)
 	n->host = host;
 	n->handle = handle;
 	init_waitqueue_head(&n->wait);
+	init_rwsem(&n->writers);
 	INIT_LIST_HEAD(&n->link);
 	atomic_inc(&nodes_alive);
 	return n;

@@ -528,6 +528,8 @@ void ctm_hfile_sync_log(struct ctm_hfile *hf);
 /* Returns true if @op changes a regular file in a way that its size would not show. */
 bool ctm_hop_rewrites(const struct ctm_hop *op);
 s64 ctm_hop_reopen(struct ctm_hop *op);
+/* Lets a cancellation of @op interrupt the sleep of @task, which is current; or NULL to end that. */
+void ctm_hop_set_sleeper(struct ctm_hop *op, struct task_struct *task);
 /* Performs CTM_RW_OPEN in a thread of the deputy, and returns its result. */
 s64 ctm_hop_open(struct ctm_hop *op);
 
@@ -989,6 +991,7 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
  * @handle: handle of the file at home
  * @reopens: its open files besides the first; negative when none is left
  * @stream: I/O can block indefinitely
+ * @writers: a write of several operations holds it exclusively, and others shared
  * @wait: pollers wait here
  * @mask: last poll mask from home, protected by host->lock
  * @told: number of READY frames received, protected by host->lock
@@ -1004,6 +1007,7 @@ struct ctm_rnode {
 	u64 handle;
 	atomic_t reopens;
 	bool stream;
+	struct rw_semaphore writers;
 	wait_queue_head_t wait;
 	__poll_t mask;
 	u32 told;

@@ -700,6 +700,7 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 {
 	struct ctm_rop *op = find_op(host, id);
 	struct ctm_rw_result r;
+	bool left = false;
 	int err;
 
 	err = ctm_conn_recv(conn, &r, sizeof(r));
@@ -721,9 +722,11 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 	op->state = r.state;
 	ctm_rkept_update(host, op);
 	finish_op(host, op);
+	left = op->left;
 out:
 	ctm_rop_put(op);
-	if (!err && add_ack(host, id))
+	/* The result keeps the file open at home. A caller that has left may have closed it already. */
+	if (!err && (add_ack(host, id) || left))
 		queue_kick(host);
 	return err;
 }

@@ -59,15 +59,6 @@ static struct file *open_checked(const struct path *path, const char *name, int 
 	return err ? ERR_PTR(err) : dentry_open(path, flags | O_LARGEFILE, current_cred());
 }
 
-static void set_sleeper(struct ctm_hop *op, struct task_struct *task)
-{
-	spin_lock(&op->rf->lock);
-	op->sleeper = task;
-	if (task && op->cancelled)
-		set_thread_flag(TIF_SIGPENDING);
-	spin_unlock(&op->rf->lock);
-}
-
 /* A named pipe blocks this thread of the deputy until its other end is opened. */
 s64 ctm_hop_open(struct ctm_hop *op)
 {
@@ -84,9 +75,9 @@ s64 ctm_hop_open(struct ctm_hop *op)
 	err = kern_path(name, LOOKUP_FOLLOW | LOOKUP_NO_MAGICLINKS, &path);
 	if (err)
 		return err;
-	set_sleeper(op, current);
+	ctm_hop_set_sleeper(op, current);
 	f = open_checked(&path, name, op->a);
-	set_sleeper(op, NULL);
+	ctm_hop_set_sleeper(op, NULL);
 	path_put(&path);
 	if (IS_ERR(f))
 		return PTR_ERR(f);

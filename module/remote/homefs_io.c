@@ -17,6 +17,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "process/recall.h"
+#include "remote/file.h"
 #include "remote/homefs_internal.h"
 #include "remote/proc.h"
 
@@ -172,8 +173,16 @@ static ssize_t copy_instead(struct file *in, loff_t from, struct file *out, loff
 				copy(in, from, out, to, len, CTM_PASS | flags));
 }
 
+static ssize_t refuse_copy(void)
+{
+	return ctm_redirect_end(-EINVAL);
+}
+
 static int on_copy(struct kprobe *kp, struct pt_regs *regs)
 {
+	/* The kernel would take that offset for a file beyond RLIMIT_FSIZE, and send SIGXFSZ. */
+	if (ctm_rfile_is_own_position((struct file *)regs->dx, regs->cx))
+		return ctm_redirect(regs, refuse_copy);
 	return !ctm_passes(regs->r9) && ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
 	       ctm_redirect(regs, copy_instead);
 }

@@ -286,15 +286,17 @@ static enum ctm_hexec do_recv(struct ctm_hop *op, struct socket *sock)
 	u32 room = op->room - (bytes - op->data);
 	bool may_wait = ctm_hop_want(op);
 	bool all = may_wait && op->a & MSG_WAITALL && is_stream(sock) && !(op->a & MSG_PEEK);
+	bool shut;
 	int n;
 
 	do {
-		n = recv_once(op, sock, bytes + op->done, room - op->done);
 		/*
 		 * After shutdown a datagram socket polls readable forever, and a blocking receive
-		 * returns 0.
+		 * returns 0. Look first: the last data and the shutdown may arrive after the attempt.
 		 */
-		if (n == -EAGAIN && may_wait && READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN)
+		shut = READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN;
+		n = recv_once(op, sock, bytes + op->done, room - op->done);
+		if (n == -EAGAIN && may_wait && shut)
 			n = 0;
 		if (n == -EAGAIN && may_wait)
 			return CTM_HEXEC_WAIT;

@@ -13,6 +13,7 @@ import socket
 import struct
 import subprocess
 import sys
+import termios
 import threading
 import time
 
@@ -383,6 +384,43 @@ def test_queued(job):
     lock.close()
     assert job.result() == "None"
     assert error_of(fcntl.flock, open("lock"), fcntl.LOCK_EX | fcntl.LOCK_NB) == "EAGAIN"
+
+
+def test_sleeping(job):
+    """A terminal at home polls readable, but its read waits 25 s for more. The job can move."""
+    master, slave = os.openpty()
+    subprocess.run(["stty", "-icanon", "min", "9", "time", "250"], stdin=slave, check=True)
+    job("box = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); box.bind('box')")
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+        sender.connect("box")
+        socket.send_fds(sender, [b"."], [slave])
+    job("(fd,) = socket.recv_fds(box, 1, 1)[1]; box.close()")
+    job.move(AWAY)
+    job.begin("os.read(fd, 9)")
+    os.write(master, b"x")
+    assert os.read(master, 9) == b"x"
+    while fcntl.ioctl(slave, termios.FIONREAD, bytes(4)) != bytes(4):
+        time.sleep(.01)
+    job.is_on(AWAY)
+    job.move(HOME)
+    assert job.result() == "b'x'"
+
+
+def test_left_socket(job):
+    """The peer of a member that is killed in a receive sees the end of the stream."""
+    server = socket.create_server(("127.0.0.1", 0))
+    job.move(AWAY)
+    job(f"child = subprocess.Popen(['bash', '-c', 'exec cat 3<>/dev/tcp/127.0.0.1/"
+        f"{server.getsockname()[1]} <&3 >&3'], stdin=subprocess.DEVNULL)")
+    peer = server.accept()[0]
+    peer.settimeout(30)
+    peer.send(b"echo")
+    assert peer.recv(9) == b"echo"
+    time.sleep(1)       # for the next receive to reach home
+    job.begin("child.kill(), child.wait(), select.select([], [], [], 1000)")
+    assert peer.recv(9) == b""
+    job.run.terminate()
+    job.run.wait()
 
 
 def test_uncached(job):

@@ -312,10 +312,32 @@ test_host_files_stay() {
 	lock_dir && start locks "$dir" && stays_for 'holds a file lock' && stop
 }
 
+test_large_writes() {
+	as n1 sh -c '"$0" run --to n2 perl -e "fork; fork; syswrite STDOUT, chr(97 + \$\$ % 26) x 300000 . qq(\n) for 1 .. 3;
+		1 while wait > 0" >>"$1" && [ "$(tr -s a-z <"$1" | grep -cx .)" = 12 ]' "$ctl" "/tmp/large.$count"
+}
+
+# Both files share their positions with the shell, so they stay at home.
+test_copy_with_limit() {
+	as n1 sh -c 'echo data >"$1.in"; ulimit -f 100000; { "$0" run --to n2 cat; :; } <"$1.in" >"$1.out" &&
+		grep -x data "$1.out"' "$ctl" "/tmp/limited.$count"
+}
+
+with_delay() {
+	local status=0
+
+	lab net n2 delay 30ms && "$@" || status=$?
+	lab net n2 heal && return $status
+}
+
 files_tests() {
 	add debug            "a shared file is mapped and locked at home" test_shared_file_recalls
 	add -                "mappings and locks keep a job without the view at home" test_host_files_stay
 	add gate,debug       "home pipes and files" test_home home
+	add debug            "a read that sleeps at home is interrupted" test_coherence sleeping
+	add debug            "large writes to a file at home stay whole" test_large_writes
+	add -                "copy_file_range under ulimit -f" test_copy_with_limit
+	add -                "a killed member's socket is closed at home" with_delay test_coherence left_socket
 	add wide,debug       "memory in files at home" test_home_memory
 	add wide,debug       "temporary files" test_temporary
 	add debug            "a named pipe within the program" test_named_pipe
