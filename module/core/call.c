@@ -43,6 +43,7 @@ bool ctm_call_repeats(u64 nr)
 	case 43: case 288:		/* accept, accept4 */
 	case 275:			/* splice */
 	case 65:			/* semop */
+	case 285:			/* fallocate, on a tmpfs */
 		return true;
 	}
 	return ctm_call_timeout(nr);

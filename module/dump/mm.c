@@ -120,6 +120,10 @@ static void fill_area(struct ctm_area *a, struct vm_area_struct *vma)
 	a->prot = prot_of(vma->vm_flags);
 	a->flags = flags_of(vma->vm_flags);
 	a->pkey = vma_pkey(vma);
+#ifdef CONFIG_X86_INTEL_MEMORY_PROTECTION_KEYS
+	if (a->pkey == vma->vm_mm->context.execute_only_pkey)
+		a->pkey = 0;		/* PROT_EXEC brings that key back */
+#endif
 	a->has_anon = vma->anon_vma;
 	if (vma->vm_file && !vma_is_anonymous(vma))
 		a->origin = file_inode(vma->vm_file);

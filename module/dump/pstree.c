@@ -507,6 +507,8 @@ void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 			ctm_stop(x, "%s: cannot move", tree->m[i].refused);
 	}
 	x->leader = x->top;
+	if (tree->n == 1 && !x->fork && tree->m[0].e.sid == tree->m[0].e.pid)
+		ctm_stop(x, "its only process leads a session: cannot move");
 	if (tree->n > 1 && threads > CTM_THREADS_MAX)
 		ctm_stop(x, "has %u threads in all: at most %u can move", threads, CTM_THREADS_MAX);
 }

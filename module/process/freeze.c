@@ -166,9 +166,15 @@ bool ctm_in_vdso(struct task_struct *t)
 
 const char *ctm_unsettled(struct task_struct *t)
 {
+	struct pt_regs regs;
+
 	if (t->vfork_done)
 		return "is between vfork and exec";
-	return ctm_in_vdso(t) ? "is reading the clock in the vDSO" : NULL;
+	/* A restored main thread that had exited calls exit(2) from the vDSO, and may stop first. */
+	if (!ctm_in_vdso(t) || (ctm_task_regs(t, &regs) && regs.orig_ax == __NR_exit))
+		return NULL;
+	return task_is_stopped(t) ? "was stopped in the vDSO, and has to be continued for a moment" :
+	       "is reading the clock in the vDSO";
 }
 
 static bool all_settled(struct ctm_process *p)

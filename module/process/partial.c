@@ -551,9 +551,12 @@ static void on_delivery(void *data, int sig, struct kernel_siginfo *info, struct
 	struct pt_regs *regs = task_pt_regs(current);
 	const struct state *s = state_of(current);
 
-	if (current->restart_block.fn != go_on || ka->sa.sa_handler == SIG_DFL ||
-	    ka->sa.sa_handler == SIG_IGN)
+	if (ka->sa.sa_handler == SIG_DFL || ka->sa.sa_handler == SIG_IGN)
 		return;
+	if (current->restart_block.fn != go_on) {
+		ctm_timeout_before_handler(regs);
+		return;
+	}
 	if (is_pending(current)) {
 		regs->ip = s->ip;
 		regs->orig_ax = s->call.nr;

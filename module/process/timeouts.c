@@ -375,9 +375,37 @@ bool ctm_waits_deadline(struct ctm_waits *ws, struct task_struct *t, s64 *ns)
 
 /* ---- the remaining time ---- */
 
+/* Return where the time goes if the call's own memory cannot take it. */
+static u64 timeout_slot(u64 sp)
+{
+	return (sp - RED_ZONE - sizeof(struct __kernel_timespec)) & ~15ull;
+}
+
+static unsigned long *sleep_reg(struct pt_regs *regs, u64 nr)
+{
+	return nr == __NR_futex ? &regs->r10 : nr == __NR_nanosleep ? &regs->di :
+	       nr == __NR_clock_nanosleep ? &regs->dx : NULL;
+}
+
+/* %rcx still has the address behind the syscall instruction, to which the kernel has gone back. */
+void ctm_timeout_before_handler(struct pt_regs *regs)
+{
+	const struct ctm_timeout *to;
+	const unsigned long *reg;
+
+	if (regs->cx != regs->ip + 2)
+		return;
+	to = ctm_call_timeout(regs->ax);
+	reg = to ? pt_reg(regs, to->reg) : sleep_reg(regs, regs->ax);
+	if (!reg || *reg != timeout_slot(regs->sp))
+		return;
+	regs->ip += 2;
+	regs->ax = -EINTR;
+}
+
 int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *reg, u64 sp, s64 ns)
 {
-	u64 at = (sp - RED_ZONE - 2 * sizeof(s64)) & ~15ull;
+	u64 at = timeout_slot(sp);
 	s64 v[2];
 
 	if (to->form == CTM_TIMEOUT_MS) {
@@ -388,7 +416,7 @@ int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *re
 	if (to->updated && !(t->personality & STICKY_TIMEOUTS) &&
 	    ctm_access_memory(t, *reg, v, sizeof(v), FOLL_WRITE))
 		return 0;
-	/* A signal frame may overwrite this, but only after the call has read it. */
+	/* A signal frame would overwrite this; see ctm_timeout_before_handler(). */
 	if (!ctm_access_memory(t, at, v, sizeof(v), FOLL_WRITE))
 		return -EFAULT;
 	*reg = at;
@@ -400,20 +428,15 @@ int ctm_sleep_set(u32 nr, s64 ns)
 	struct pt_regs *regs = task_pt_regs(current);
 	struct timespec64 left = ns_to_timespec64(max(ns, 1ll));
 	struct __kernel_timespec ts = { left.tv_sec, left.tv_nsec };
-	unsigned long at = (regs->sp - RED_ZONE - sizeof(ts)) & ~15ul;
+	unsigned long at = timeout_slot(regs->sp), *reg = sleep_reg(regs, nr);
 
 	if (nr == __NR_poll) {
 		regs->dx = min_t(u64, DIV_ROUND_UP_ULL(max(ns, 1ll), NSEC_PER_MSEC), INT_MAX);
 		return 0;
 	}
-	if (copy_to_user((void __user *)at, &ts, sizeof(ts)))
+	if (!reg || copy_to_user((void __user *)at, &ts, sizeof(ts)))
 		return -EFAULT;
-	if (nr == __NR_futex)
-		regs->r10 = at;
-	else if (nr == __NR_nanosleep)
-		regs->di = at;
-	else
-		regs->dx = at;
+	*reg = at;
 	return 0;
 }
 

@@ -88,6 +88,17 @@ int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *re
 int ctm_sleep_set(u32 nr, s64 ns);
 
 /**
+ * ctm_timeout_before_handler() - end a call whose timeout a signal frame would overwrite
+ * @regs: the registers of the current thread, which is about to run a signal handler
+ *
+ * A handler can run after the kernel has prepared the restart of a call, and before the call has
+ * read its timeout below the red zone. The call then fails with EINTR, as it would a moment later.
+ *
+ * Context: any.
+ */
+void ctm_timeout_before_handler(struct pt_regs *regs);
+
+/**
  * ctm_timeouts_selftest() - check that the running kernel keeps timeouts as this file assumes
  *
  * Return: 0, or -EOPNOTSUPP after logging the difference.

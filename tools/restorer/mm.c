@@ -457,8 +457,8 @@ static void copy_back(struct restore *r, const struct ctm_rec_vma *rec)
 
 /*
  * The kernel allocates protection keys in ascending order.  Allocate up to the highest key that
- * the process owns or an area uses (the kernel picks one for execute-only memory), then free the
- * unused ones.  The access rights for each key are in the threads' extended state.
+ * the process owns or an area uses, then free the unused ones.  The access rights for each key are
+ * in the threads' extended state.
  */
 static void pkeys_take(struct restore *r)
 {

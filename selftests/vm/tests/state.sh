@@ -149,6 +149,13 @@ test_overdue() { start events overdue=20 && move n2 && move n1 && stop; }
 
 test_parent_death() { start events doomed && fails_as_explained "parent-death signal" && stop; }
 
+# Each suspension has an even chance to interrupt the call.
+test_allocating() {
+	start corners allocating || return
+	for _ in {1..10}; do ctl n1 suspend "$GPID" && ctl n1 resume "$GPID" || break; done
+	stop
+}
+
 state_tests() {
 	local unread=urgent,typed,inherited,execed,booted
 
@@ -174,6 +181,9 @@ state_tests() {
 	add -                "state: events that fall due during a stop" test_overdue
 	add -                "state: events for the main thread" test_main_thread
 	add -                "state: events that a restore would cause" test_parent_death
+	add debug            "state: a handler runs before a wait restarts" travels corners masked
+	add -                "state: fallocate on a tmpfs" test_allocating
+	add -                "state: execute-only memory" travels corners execute_only
 	add slow             "state: stress-ng timerfd" test_stressor --timerfd 1
 	add slow             "state: stress-ng sockpair" test_sockpair_stressor
 }
