@@ -92,7 +92,7 @@ int ctm_sleep_set(u32 nr, s64 ns);
  * @regs: the registers of the current thread, which is about to run a signal handler
  *
  * A handler can run after the kernel has prepared the restart of a call, and before the call has
- * read its timeout below the red zone. The call then fails with EINTR, as it would a moment later.
+ * read its timeout below the red zone. The call then fails with EINTR, because a handler has run.
  *
  * Context: any.
  */

@@ -334,6 +334,9 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	struct file *f = op->hf->file;
 	rwf_t flags = (__force rwf_t)op->a & (RWF_APPEND | RWF_DSYNC | RWF_SYNC);
 	struct ctm_appender appender = { .thread = current, .fsuid = le32_to_cpu(op->by.uid) };
+	/* A terminal would give up a cancelled write although it has room. */
+	bool may_sleep = op->hf->pollable &&
+			 (op->op == CTM_RW_READ || S_ISFIFO(file_inode(f)->i_mode));
 	loff_t pos, *ppos;
 	s64 n;
 
@@ -346,11 +349,11 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	n = op->op == CTM_RW_WRITE ? limit_write(op, pos, len, flags) : len;
 	if (op->op == CTM_RW_WRITE && op->hf->regular && op->rf->p)
 		ctm_appender_begin(&appender, op->rf->p);
-	if (op->hf->pollable)
+	if (may_sleep)
 		ctm_hop_set_sleeper(op, current);
 	if (n >= 0)
 		n = rw_once(op, sc, data, n, ppos, flags);
-	if (op->hf->pollable)
+	if (may_sleep)
 		ctm_hop_set_sleeper(op, NULL);
 	ctm_appender_end(&appender);
 	/* The program reads through its host's client, and its close(2) hears of no full quota. */

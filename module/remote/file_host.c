@@ -267,11 +267,13 @@ static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
 	bool several = iov_iter_count(from) > CTM_RW_DATA_MAX;
 	ssize_t ret;
 
-	if (n->stream)
+	/* Others must not wait for a member, whose user can stop the deputy. */
+	if (n->stream || !ctm_rhost_member(n->host))
 		return write_pieces(iocb, from);
 	if (several ? down_write_killable(&n->writers) : down_read_killable(&n->writers))
 		return -EINTR;
-	ret = write_pieces(iocb, from);
+	/* Otherwise a freeze would wait for each queued writer in turn. */
+	ret = ctm_freezer_waits() && is_plain_call() ? restart_syscall() : write_pieces(iocb, from);
 	if (several)
 		up_write(&n->writers);
 	else

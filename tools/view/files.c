@@ -190,7 +190,8 @@ static bool take_staleness(struct node *node, const struct stat *st)
 		     !is_same_time(node->mtime, st->st_mtim);
 
 	/* A guard reports writers too. That of a mapping is the only way: its pages are in use. */
-	if (node->hides_writers && !node->guard && !node->mapped && st->st_nlink)
+	if (node->hides_writers && (!node->guard || node->unguarded) && !node->mapped &&
+	    st->st_nlink)
 		stale |= writers_have_passed(node);
 	node->stale = false;
 	node->mtime = st->st_mtim;
