@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "server.h"
@@ -424,6 +425,42 @@ static void seek_directory(int fd, off_t offset)
 		lseek(fd, offset, SEEK_SET);
 }
 
+/* Return the bytes of the last entries that follow the one at @offset, and move them to @buffer. */
+static size_t take_unread(const struct file *file, off_t offset, size_t room)
+{
+	const struct dirent64 *entry;
+
+	for (size_t at = 0; file && at < file->listed_size; ) {
+		entry = (const void *)(file->listed + at);
+		at += entry->d_reclen;
+		if (entry->d_off != offset || file->listed_size - at > room)
+			continue;
+		memcpy(buffer, file->listed + at, file->listed_size - at);
+		return file->listed_size - at;
+	}
+	return 0;
+}
+
+/*
+ * Going back would skip entries on a tmpfs, where an offset counts those that the job has not
+ * removed. But the host drops what does not fit into the program's buffer, and asks for it again.
+ */
+static long list_entries(struct file *file, int fd, off_t offset, size_t room)
+{
+	long got = (long)take_unread(file, offset, room);
+
+	if (got)
+		return got;
+	seek_directory(fd, offset);
+	got = checked(getdents64(fd, buffer, room));
+	if (!file)
+		return got;
+	free(file->listed);
+	file->listed_size = got > 0 && !major(file->node->device) ? (size_t)got : 0;
+	file->listed = memcpy(must_alloc(file->listed_size + 1), buffer, file->listed_size);
+	return got;
+}
+
 static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 		       struct fuse_file_info *info)
 {
@@ -435,13 +472,9 @@ static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 	if (fd < 0)
 		return;
 	size = size < sizeof(buffer) / 2 ? size : sizeof(buffer) / 2;
-	seek_directory(fd, offset);
-	/*
-	 * All that is read must fit, and an entry grows from 24 bytes to 32 at worst. Going back would
-	 * skip entries on tmpfs, where an offset counts those that the job has not removed.
-	 */
 	got = file_check_listing(file_of(info->fh), offset);
-	got = got > 0 ? 0 : got ?: checked(getdents64(fd, buffer, size / 4 * 3));
+	/* All that is read must fit, and an entry grows from 24 bytes to 32 at worst. */
+	got = got > 0 ? 0 : got ?: list_entries(file_of(info->fh), fd, offset, size / 4 * 3);
 	if (got < 0)
 		reply_result(req, got);
 	else

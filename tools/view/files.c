@@ -495,6 +495,7 @@ void file_release(struct file *file)
 		at = &(*at)->next;
 	*at = file->next;
 	map_remove(&by_id, &file->by_id);
+	free(file->listed);
 	free(file);
 	files_update_guard(node);
 	node_files_changed(node);

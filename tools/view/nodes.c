@@ -563,7 +563,8 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	node->users++;
 	update_node(node, &st);
 	/* An open that follows must get this one of the file's names. */
-	if (!S_ISDIR(st.stx_mode) && (st.stx_nlink > 1 || !node->files))
+	if (!S_ISDIR(st.stx_mode) && (st.stx_nlink > 1 || !node->files ||
+				      (name && node->name && strcmp(name, node->name))))
 		close_node(node);
 	if (node->fd < 0)
 		node->fd = fd;
@@ -628,6 +629,21 @@ static bool has_moved(const struct node *node)
 	       strcmp(path + length + 1, node->name);
 }
 
+/* The name that was looked up last may be a hard link that is gone, unlike that of an open file. */
+static void find_name(struct node *node)
+{
+	const struct file *first = node->files;		/* without one, @node may go meanwhile */
+	struct node *found = node_enter_path(node->fd);
+
+	for (const struct file *file = first; !found && file; file = file->next) {
+		int fd = file_fd(file);
+
+		found = fd < 0 ? NULL : node_enter_path(fd);
+		close(fd);
+	}
+	node_put(found, 1);
+}
+
 void nodes_follow_renames(void)
 {
 	uint64_t *ids = must_alloc((by_id.count + 1) * sizeof(*ids));
@@ -637,7 +653,7 @@ void nodes_follow_renames(void)
 		ids[count++] = entry->key;
 	for (size_t i = 0; i < count; i++)
 		if (has_moved(node_of(ids[i])))
-			node_put(node_enter_path(node_of(ids[i])->fd), 1);
+			find_name(node_of(ids[i]));
 	free(ids);
 }
 

@@ -162,15 +162,22 @@ static void do_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, co
 static void do_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t parent, const char *name)
 {
 	int from = fd_or_reply(req, id), to = from < 0 ? from : fd_or_reply(req, parent);
-	struct stat st;
+	struct fuse_entry_param entry = { .ino = id };
 	long result;
 
 	if (to < 0)
 		return;
 	result = checked(linkat(AT_FDCWD, fd_path(from), to, name, AT_SYMLINK_FOLLOW));
-	node_stat(node_of(id), &st);	/* overlayfs may have given it a new identity */
+	node_stat(node_of(id), &entry.attr);	/* overlayfs may have given it a new identity */
 	files_update_guard(node_of(id));
-	reply_entry(req, result, parent, name);
+	if (result) {
+		reply_result(req, result);
+		return;
+	}
+	/* The reader of a spool may have taken the new name away already. */
+	if (look_up(node_of(parent), name, &entry))
+		node_of(id)->users++;
+	fuse_reply_entry(req, &entry);
 }
 
 /*

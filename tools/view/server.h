@@ -107,6 +107,8 @@ struct node {
  * @next: the node's next open file
  * @record: what the relay keeps of it
  * @written: number of the last write to it
+ * @listed: for a directory, the last result of getdents64(2), or NULL
+ * @listed_size: its bytes
  */
 struct file {
 	struct map_entry by_id;
@@ -114,6 +116,8 @@ struct file {
 	struct file *next;
 	struct file_record record;
 	uint64_t written;
+	char *listed;
+	size_t listed_size;
 };
 
 /**

@@ -386,6 +386,27 @@ def test_queued(job):
     assert error_of(fcntl.flock, open("lock"), fcntl.LOCK_EX | fcntl.LOCK_NB) == "EAGAIN"
 
 
+def test_small_listing(job):
+    """With a small buffer, as musl has, a job that removes what it lists still gets all names."""
+    for i in range(400):
+        os.mknod(f"file{i:03}")
+    job("fd, buffer, names = os.open('.', 0), ctypes.create_string_buffer(2048), []")
+    job.move(AWAY)
+    job("while (size := libc.syscall(217, fd, buffer, 2048)) > 0:\n"
+        " for rest in buffer.raw[:size].split(b'file')[1:]:\n"
+        "  names.append(rest[:3]); os.unlink(b'file' + rest[:3])")
+    job("len(names)", 400)
+    job.is_on(AWAY)
+
+
+def test_second_name(job):
+    """A file that is opened by its second name has that name, although the first is still open."""
+    job.move(AWAY)
+    job("first = open('tmp', 'w'); os.link('tmp', 'final'); os.unlink('tmp'); f = open('final')")
+    job.move(HOME)
+    job("os.readlink(f'/proc/self/fd/{f.fileno()}')", os.getcwd() + "/final")
+
+
 def test_sleeping(job):
     """A terminal at home polls readable, but its read waits 25 s for more. The job can move."""
     master, slave = os.openpty()

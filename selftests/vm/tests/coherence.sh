@@ -147,6 +147,8 @@ coherence_tests() {
 	add -          "coherence: a mapping at home changes no time" test_coherence timeless
 	add wide,debug "coherence: the end of a log that the job writes too" test_coherence busy_log
 	add -          "coherence: O_APPEND is set later" test_coherence late_append
+	add -          "coherence: a listing with a small buffer" test_coherence small_listing
+	add -          "coherence: a file is opened by its second name" test_coherence second_name
 	add -          "coherence: flock waits its turn" test_coherence queued
 	add debug      "coherence: a mapping and uncached descriptors" test_coherence uncached
 	add debug      "coherence: a lock after many closes" test_coherence closed

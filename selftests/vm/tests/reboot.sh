@@ -185,6 +185,14 @@ test_reboot_clock_set_back() {
 		allow_step 2 && ends_with_7 && has_lines "/tmp/set.$count" '1 2'
 }
 
+# A snapshot of hard links comes and goes. The name under which the file is open stays.
+test_reboot_after_link() {
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'exec 3>>"$1"; ln "$1" "$1.bak"; rm "$1.bak"
+		echo 1 >&3; echo ready; until [ -e "$0.2" ]; do sleep 0.5; done; echo 2 >&3 && exit 7' "$STEP" "$DIR/log") &&
+		poll 60 has_logged ready && reboots n1 && allow_step 2 && home_status 7 && has_lines "$DIR/log" '1 2'
+}
+
 # sort has closed runs of more than 1 MiB in /tmp. Two other jobs have a sparse file, and two large
 # ones open. One of these jobs is parked.
 test_reboot_large_files() {
@@ -698,6 +706,7 @@ reboot_tests() {
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
 	add slow "reboot: a mapping on an overlay stays on its host" test_reboot_overlay_mapping
 	add slow "reboot: a file in /tmp is saved with a parked job" test_reboot_tmp_file_parked
+	add slow "reboot: an open file that has had a second name" test_reboot_after_link
 	add slow "reboot: removed and replaced files survive" test_reboot_removed_files
 	add slow "reboot: SQLite, a renamed directory and an update" test_reboot_everyday_files
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
