@@ -56,6 +56,7 @@ struct checkpoint_ctx {
 	void *tty;
 	char *why;			/* CTM_REASON_MAX bytes */
 	struct ctm_step *step;		/* only for an increment */
+	unsigned long frozen_at;	/* jiffies */
 	/* Only with CTM_CHECKPOINT_FILE, where @image holds the checksums. */
 	struct file *file;
 	loff_t begin, pos;
@@ -387,6 +388,7 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 
 	if (err)
 		return err;
+	m->frozen_at = jiffies;
 	err = ctm_may_act(m->p, &m->by);
 	if (err)
 		strscpy(m->why, "its owner changed during the checkpoint", CTM_REASON_MAX);
@@ -464,6 +466,7 @@ static int make_image(struct checkpoint_ctx *m)
 
 static void fill_result(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 {
+	unsigned long terminated = READ_ONCE(m->p->terminated);
 	const struct ctm_abi abi = ctm_abi_self();
 	struct ctm_life life;
 	struct ctm_info info;
@@ -481,6 +484,7 @@ static void fill_result(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 	arg->uid = info.uid;
 	arg->gid = from_kgid(&init_user_ns, task_cred_xxx(m->leader, gid));
 	arg->threads = m->cap.ntasks;
+	arg->terminated = terminated && time_after(terminated + 60 * HZ, m->frozen_at);
 	arg->ttl = life.ttl_max;
 	arg->lease_ms = info.lease_ms;
 	memcpy(arg->comm, info.comm, sizeof(arg->comm));

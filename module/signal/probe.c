@@ -22,6 +22,7 @@
 
 #include "base/probe.h"
 #include "compat/compat.h"
+#include "process/registry.h"
 #include "signal/probe.h"
 
 #define RT_FIRST	32		/* the kernel's SIGRTMIN; libc's is higher */
@@ -251,6 +252,15 @@ int ctm_kill_info(struct pid *pid, int sig, const kernel_siginfo_t *info)
 
 /* ---- the probe ---- */
 
+/* See ctm_checkpoint.terminated. The caller holds RCU. */
+static void note_termination(struct task_struct *t)
+{
+	struct ctm_process *p = ctm_process_under(t);
+
+	if (p && in_task() && p != ctm_process_under(current))
+		WRITE_ONCE(p->terminated, jiffies ?: 1);
+}
+
 static void on_signal(void *data, int sig, struct kernel_siginfo *info, struct task_struct *t,
 		      int group, int result)
 {
@@ -262,6 +272,8 @@ static void on_signal(void *data, int sig, struct kernel_siginfo *info, struct t
 	    sig == inject.sig && task_tgid(t) == inject.to && result == TRACE_SIGNAL_DELIVERED)
 		attach_siginfo(t);
 	rcu_read_lock();
+	if (sig == SIGTERM && result != TRACE_SIGNAL_IGNORED)
+		note_termination(t);
 	list_for_each_entry_rcu(w, &watches, list)
 		for (i = 0; i < w->ngroups; i++)
 			if (w->group[i].leader->signal == t->signal)

@@ -165,18 +165,3 @@ int64_t realtime_ns(void)
 	clock_gettime(CLOCK_REALTIME, &now);
 	return now.tv_sec * 1000000000 + now.tv_nsec;
 }
-
-unsigned long long process_status(pid_t pid, const char *format)
-{
-	unsigned long long value = 0;
-	char line[256];
-	FILE *status;
-
-	snprintf(line, sizeof(line), "/proc/%d/status", pid);
-	status = fopen(line, "re");
-	while (status && fgets(line, sizeof(line), status) && sscanf(line, format, &value) != 1)
-		;
-	if (status)
-		fclose(status);
-	return value;
-}

@@ -74,9 +74,6 @@ bool path_is_within(const char *path, const char *top);
 /* Decode a path of /proc/self/mountinfo, which has some characters in octal. */
 void unescape_mount(char *text);
 
-/* Return a number from /proc/PID/status, or 0.  @format matches its line, as "PPid: %llu" does. */
-unsigned long long process_status(pid_t pid, const char *format);
-
 /* Return a number, not 0, that identifies this boot of the machine. */
 uint64_t read_boot_id(void);
 

@@ -222,7 +222,7 @@ static const struct command commands[] = {
 	  "  --skip-temporary\n"
 	  "            leave out the files that it has written in /tmp and /dev/shm\n"
 	  "  --unless-terminated\n"
-	  "            keep FILE as it is if the process's whole cgroup has got SIGTERM\n"
+	  "            keep FILE as it is if the process has just got SIGTERM\n"
 	  "\n"
 	  "This works on any node. Without --kill, the process keeps running. FILE is\n"
 	  "replaced atomically, and anyone who can read it can read the memory of the process.\n"

@@ -363,6 +363,21 @@ static bool list_files(__u64 gpid)
 	return !error || ((error == -ETIMEDOUT || error == -E2BIG) && shuts_down);
 }
 
+static unsigned long long pending_signals(pid_t pid)
+{
+	unsigned long long mask = 0;
+	char line[256];
+	FILE *status;
+
+	snprintf(line, sizeof(line), "/proc/%d/status", pid);
+	status = fopen(line, "re");
+	while (status && fgets(line, sizeof(line), status))
+		sscanf(line, "ShdPnd: %llx", &mask);
+	if (status)
+		fclose(status);
+	return mask;
+}
+
 /*
  * Suspend the process, and cancel its migration for that.  On a slow network the cancellation takes
  * longer than a suspension waits, and the drain may then start another migration.
@@ -424,7 +439,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	if (!access(image_path(p->gpid, PINNED, path), F_OK))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
-	pending = process_status((pid_t)now.pid, "ShdPnd: %llx");
+	pending = pending_signals((pid_t)now.pid);
 	if (!list_files(p->gpid))
 		return -EIO;
 	error = run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary");
@@ -432,8 +447,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		remove_unfinished(p->gpid);
 	if (error || continuum_info(device, p->gpid, &now) || !now.pid)
 		return error ?: -EIO;
-	if (now.state == CTM_STATE_SUSPENDED &&
-	    process_status((pid_t)now.pid, "ShdPnd: %llx") == pending)
+	if (now.state == CTM_STATE_SUSPENDED && pending_signals((pid_t)now.pid) == pending)
 		return 0;
 	log_warning("process %s was resumed or signalled while it was saved", name);
 	return -EAGAIN;

@@ -868,6 +868,9 @@ struct ctm_checkpoint_sum {
  * @comm: out: the process's command name
  * @home_name: out: name of its home node
  * @reason: out: error text
+ * @terminated: out: 1 if a member has got SIGTERM from outside the process, at most a minute before
+ *	the freeze. The image may then be that of a program which is giving up its work.
+ * @pad: unused
  *
  * Call this on a newly opened /dev/continuum. The caller needs CAP_SYS_ADMIN, or must own all
  * members of the process and be allowed to read their memory (they must be dumpable).
@@ -914,6 +917,8 @@ struct ctm_checkpoint {
 	char comm[CTM_COMM_MAX];
 	char home_name[CTM_NAME_MAX];
 	char reason[CTM_REASON_MAX];
+	__u32 terminated;
+	__u32 pad;
 };
 
 #define CTM_INCREMENT_SEND	(1u << 0)

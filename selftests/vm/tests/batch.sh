@@ -245,7 +245,7 @@ test_batch_unit_stopped() {
 	poll 60 eval '[[ $(ctl n1 ps) == *running* ]]' &&
 		on n1 sh -c 'kill $(find "$0" -name cgroup.procs -exec cat {} + | grep -vx "$(cat "$1")"); kill "$(cat "$1")"' \
 			"$group" "$DIR/pid" &&
-		poll 60 on n1 grep -q 'SIGTERM with its whole cgroup' "$DIR/said"
+		poll 60 on n1 grep -q 'has just got SIGTERM' "$DIR/said"
 	local status=$?
 	allow_step 2 && batch_exits 85 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2' &&
 		poll 20 on n1 rmdir "$group" && return $status

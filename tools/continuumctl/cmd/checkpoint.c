@@ -485,26 +485,12 @@ static int compress_to(struct image_file *plain, const char *path)
 
 static bool unless_terminated;
 
-/*
- * systemd signals all processes of a unit. The keeper blocks the signal, so there it stays pending.
- * A program that has caught it would give up its work as soon as it is restored.
- */
-static int check_terminated(uint64_t gpid, const char *name)
+/* systemd signals all processes of a unit. The job would give up its work when it is restored. */
+static int check_terminated(const struct ctm_checkpoint *c, const char *name)
 {
-	struct ctm_info info;
-	pid_t keeper;
-	int device;
-
-	if (!unless_terminated)
-		return DONE;
-	device = continuum_open();
-	keeper = continuum_info(device, gpid, &info) ? 0 :
-		 (pid_t)process_status((pid_t)info.pid, "PPid: %llu");
-	close(device);
-	return process_status(keeper, "ShdPnd: %llx") & 1u << (SIGTERM - 1) ?
-	       fail(-ECANCELED,
-		    "%s: it has got SIGTERM with its whole cgroup; signal only batch (KillMode=mixed)",
-		    name) : DONE;
+	return !unless_terminated || !c->terminated ? DONE :
+	       fail(-ECANCELED, "%s: it has just got SIGTERM; signal only batch (KillMode=mixed)",
+		    name);
 }
 
 static int save_file(int device, uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
@@ -524,7 +510,7 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
 	else
 		status = error ? DONE :
-			 check_terminated(gpid, name) ?: copy_temporary(c, name, path);
+			 check_terminated(c, name) ?: copy_temporary(c, name, path);
 	if (!status) {
 		error = error ?: copy_image(device, &file.place, c) ?:
 			saved_files_sync(&file.place) ?: compress_to(&file, path);
