@@ -149,43 +149,43 @@ static struct frame *arg_to_frame(void *arg)
 	return container_of(arg, struct frame, arg);
 }
 
-/* Define a handler that only passes the argument on. */
+/* Define call_NAME(), a handler that only passes the argument on. */
 #define FORWARD(name, call) \
-	static int name(struct ctm_file *cf, void *arg) { return call; }
+	static int call_##name(struct ctm_file *cf, void *arg) { return call; }
 
-FORWARD(call_info, ctm_info(arg))
-FORWARD(call_migrate, ctm_migrate(arg))
-FORWARD(call_place, ctm_spread_place(arg))
-FORWARD(call_result, ctm_result(arg))
-FORWARD(call_signal, ctm_signal(arg))
-FORWARD(call_destroy, ctm_target(CTM_IOC_DESTROY, arg))
-FORWARD(call_suspend, ctm_target(CTM_IOC_SUSPEND, arg))
-FORWARD(call_resume, ctm_target(CTM_IOC_RESUME, arg))
-FORWARD(call_recover, ctm_recover(arg))
-FORWARD(call_explain, ctm_explain(arg))
-FORWARD(call_tree, ctm_tree(arg))
-FORWARD(call_set, ctm_property_set(arg))
-FORWARD(call_worked, ctm_worked(arg))
-FORWARD(call_get, ctm_store_call(CTM_IOC_GET, arg))
-FORWARD(call_pin, ctm_store_call(CTM_IOC_PIN, arg))
-FORWARD(call_drop, ctm_store_call(CTM_IOC_DROP, arg))
-FORWARD(call_locate, ctm_store_locate(arg))
-FORWARD(call_pointers, ctm_dest_try_pointers(arg))
-FORWARD(call_arbiter, ctm_arbiter_call(arg))
-FORWARD(call_daemon, ctm_daemon_call(arg))
-FORWARD(call_appends, ctm_journal_ioctl(arg))
-FORWARD(call_protect, ctm_protect_call(arg))
-FORWARD(call_where, ctm_where(arg))
-FORWARD(call_homefs, ctm_homefs_call(arg))
-FORWARD(call_record, ctm_mig_dst_record(cf->dst, arg))
-FORWARD(call_land_file, ctm_mig_dst_file(cf->dst, arg))
-FORWARD(call_land_fail, ctm_mig_dst_fail(cf->dst, arg))
-FORWARD(call_land_usage, ctm_mig_dst_usage(cf->dst, arg))
-FORWARD(call_land_timer, ctm_timer_complete(arg))
-FORWARD(call_land_cgroup, ctm_mig_dst_cgroup(cf->dst, arg))
-FORWARD(call_land_name, ctm_mig_dst_name(cf->dst, arg))
-FORWARD(call_land_socket, ctm_sock_complete(arg))
-FORWARD(call_land_epoll, ctm_epoll_disarm(arg))
+FORWARD(info, ctm_info(arg))
+FORWARD(migrate, ctm_migrate(arg))
+FORWARD(place, ctm_spread_place(arg))
+FORWARD(result, ctm_result(arg))
+FORWARD(signal, ctm_signal(arg))
+FORWARD(destroy, ctm_target(CTM_IOC_DESTROY, arg))
+FORWARD(suspend, ctm_target(CTM_IOC_SUSPEND, arg))
+FORWARD(resume, ctm_target(CTM_IOC_RESUME, arg))
+FORWARD(recover, ctm_recover(arg))
+FORWARD(explain, ctm_explain(arg))
+FORWARD(tree, ctm_tree(arg))
+FORWARD(set, ctm_property_set(arg))
+FORWARD(worked, ctm_worked(arg))
+FORWARD(get, ctm_store_call(CTM_IOC_GET, arg))
+FORWARD(pin, ctm_store_call(CTM_IOC_PIN, arg))
+FORWARD(drop, ctm_store_call(CTM_IOC_DROP, arg))
+FORWARD(locate, ctm_store_locate(arg))
+FORWARD(pointers, ctm_dest_try_pointers(arg))
+FORWARD(arbiter, ctm_arbiter_call(arg))
+FORWARD(daemon, ctm_daemon_call(arg))
+FORWARD(appends, ctm_journal_ioctl(arg))
+FORWARD(protect, ctm_protect_call(arg))
+FORWARD(where, ctm_where(arg))
+FORWARD(homefs, ctm_homefs_call(arg))
+FORWARD(record, ctm_mig_dst_record(cf->dst, arg))
+FORWARD(land_file, ctm_mig_dst_file(cf->dst, arg))
+FORWARD(land_fail, ctm_mig_dst_fail(cf->dst, arg))
+FORWARD(land_usage, ctm_mig_dst_usage(cf->dst, arg))
+FORWARD(land_timer, ctm_timer_complete(arg))
+FORWARD(land_cgroup, ctm_mig_dst_cgroup(cf->dst, arg))
+FORWARD(land_name, ctm_mig_dst_name(cf->dst, arg))
+FORWARD(land_socket, ctm_sock_complete(arg))
+FORWARD(land_epoll, ctm_epoll_disarm(arg))
 
 static int call_wait(struct ctm_file *cf, void *arg)
 {
@@ -471,8 +471,10 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_PIDS,	ctm_pids,	flags,		call_pids, .needs = NO_ROLE),
 	CALL(CTM_IOC_ADOPT,	ctm_adopt,	protect_ms,	call_adopt, .needs = NO_ROLE,
 	     .flags = CTM_ADOPT_FLAGS),
-	CALL(CTM_IOC_LAND,	ctm_land,	names,		call_land, .needs = ADMIN | NO_ROLE),
-	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup, .needs = RESTORER),
+	CALL(CTM_IOC_LAND,	ctm_land,	names,		call_land,
+	     .needs = ADMIN | NO_ROLE),
+	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup,
+	     .needs = RESTORER),
 	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss, .needs = ADMIN),
 	CALL(CTM_IOC_POINTERS,	ctm_pointers,	robust_list,	call_pointers),
 	CALL(CTM_IOC_RECORD,	ctm_record,	len,		call_record, .needs = RESTORER),

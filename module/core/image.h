@@ -748,7 +748,7 @@ struct ctm_rec_vma {
  * COMMON ranges ascend and do not overlap. The leader maps them and fills them from the PAGES that
  * follow before it clones the other members, so all share these pages copy-on-write. A member keeps
  * the parts that its VMAs claim with CTM_VMA_COMMON. There its own PAGES replace common pages, and
- * its DROP records remove them. After pre-copy, a process without children can have such ranges too.
+ * its DROP records remove them. After pre-copy, even a single process can have such ranges.
  */
 struct ctm_rec_range {
 	__u64 start, end;

@@ -321,7 +321,8 @@ static int abort_rseq(struct ctm_dump *c, struct task_struct *t, struct ctm_land
 }
 
 /* Read the registers, the signal mask and the restart state of the system call of @t. */
-static int dump_regs(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thread *w)
+static noinline_for_stack int dump_regs(struct ctm_dump *c, struct task_struct *t,
+					struct ctm_land_thread *w)
 {
 	int err;
 

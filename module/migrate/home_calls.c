@@ -1116,7 +1116,8 @@ int ctm_home_calls_init(void)
 		calls[i].probe.pre_handler = on_call;
 		probes[i] = &calls[i].probe;
 	}
-	ctm_redirects_try(&redirects, "system calls", "this node accepts no processes of other nodes");
+	ctm_redirects_try(&redirects, "system calls",
+			  "this node accepts no processes of other nodes");
 	return 0;
 }
 

@@ -170,10 +170,10 @@ const char *ctm_unsettled(struct task_struct *t)
 
 	if (t->vfork_done)
 		return "is between vfork and exec";
-	/* A restored main thread that had exited calls exit(2) from the vDSO, and may stop first. */
+	/* A main thread that had exited calls exit(2) from the vDSO after a restore. */
 	if (!ctm_in_vdso(t) || (ctm_task_regs(t, &regs) && regs.orig_ax == __NR_exit))
 		return NULL;
-	return task_is_stopped(t) ? "was stopped in the vDSO, and has to be continued for a moment" :
+	return task_is_stopped(t) ? "was stopped in the vDSO, and must be continued for a moment" :
 	       "is reading the clock in the vDSO";
 }
 

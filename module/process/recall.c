@@ -113,7 +113,7 @@ int ctm_recall(struct ctm_process *p, const char *why)
 		r->failures = 0;
 		r->given_up = jiffies ?: 1;
 	}
-	/* All tasks that wait at home must learn of it. Otherwise a user's could keep root's waiting. */
+	/* All tasks that wait at home must learn of it, or a user's could keep root's waiting. */
 	give_up |= ctm_process_is_home(p) && r->given_up &&
 		   jiffies - r->given_up < msecs_to_jiffies(2 * FAILURES_MAX * PAUSE_MS);
 	pause = msecs_to_jiffies(r->failures * PAUSE_MS);

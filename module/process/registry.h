@@ -218,7 +218,7 @@ struct ctm_process {
 	u64 take_nr;			/* its last TAKE; take_lock in fork/home.c */
 	u64 offered;			/* the child in the answer to that TAKE, or 0 */
 
-	unsigned long terminated;	/* jiffies of the last SIGTERM from outside, or 0; no lock */
+	unsigned long terminated;	/* jiffies of a SIGTERM from outside, or 0; no lock */
 	pid_t lock_guard;		/* see CTM_HOME_GUARD; no lock */
 	struct ctm_recall recall;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */

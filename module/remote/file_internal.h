@@ -528,7 +528,7 @@ void ctm_hfile_sync_log(struct ctm_hfile *hf);
 /* Returns true if @op changes a regular file in a way that its size would not show. */
 bool ctm_hop_rewrites(const struct ctm_hop *op);
 s64 ctm_hop_reopen(struct ctm_hop *op);
-/* Lets a cancellation of @op interrupt the sleep of @task, which is current; or NULL to end that. */
+/* Lets a cancellation of @op interrupt the sleep of @task, which is current. NULL ends that. */
 void ctm_hop_set_sleeper(struct ctm_hop *op, struct task_struct *task);
 /* Performs CTM_RW_OPEN in a thread of the deputy, and returns its result. */
 s64 ctm_hop_open(struct ctm_hop *op);

@@ -725,7 +725,7 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 	left = op->left;
 out:
 	ctm_rop_put(op);
-	/* The result keeps the file open at home. A caller that has left may have closed it already. */
+	/* The result keeps the file open at home, and a caller that has left may have closed it. */
 	if (!err && (add_ack(host, id) || left))
 		queue_kick(host);
 	return err;

@@ -52,9 +52,9 @@ int ctm_homefs_refresh(struct file *f)
 static bool may_miss_size(struct file *f)
 {
 	const struct inode *inode = file_inode(f);
+	int own = f->f_mode & FMODE_WRITE && file_count(f) == 1;
 
-	return atomic_read(&inode->i_writecount) > (f->f_mode & FMODE_WRITE && file_count(f) == 1) &&
-	       ctm_fs_view(inode->i_sb);
+	return atomic_read(&inode->i_writecount) > own && ctm_fs_view(inode->i_sb);
 }
 
 int ctm_homefs_appended(struct ctm_homefs *arg)

@@ -292,7 +292,7 @@ static enum ctm_hexec do_recv(struct ctm_hop *op, struct socket *sock)
 	do {
 		/*
 		 * After shutdown a datagram socket polls readable forever, and a blocking receive
-		 * returns 0. Look first: the last data and the shutdown may arrive after the attempt.
+		 * returns 0. Look first: data and the shutdown may arrive after the attempt.
 		 */
 		shut = READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN;
 		n = recv_once(op, sock, bytes + op->done, room - op->done);

@@ -290,7 +290,8 @@ void ctm_sockhook_guard_sends(void)
 
 int ctm_sockhook_init(void)
 {
-	ctm_redirects_try(&redirects, "socket(2)", "this node accepts no processes from other nodes");
+	ctm_redirects_try(&redirects, "socket(2)",
+			  "this node accepts no processes from other nodes");
 	return 0;
 }
 
