@@ -46,7 +46,8 @@ static bool remember(void)
 	for (size_t i = 0; i < peers.count && found < REMEMBERED; i++) {
 		if (peer[i].state != CTM_NL_PEER_ALIVE)
 			continue;
-		length += (size_t)sprintf(text + length, "%s\n", address_print(&peer[i].address, address));
+		address_print(&peer[i].address, address);
+		length += (size_t)sprintf(text + length, "%s\n", address);
 		found++;
 	}
 	free(peers.items);
