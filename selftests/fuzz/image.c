@@ -215,8 +215,7 @@ static const char *common(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_range *c = data;
 
-	PROMISED(s->tree && !s->member && c->start >= s->common_end &&
-		 common_area(s, c->start, c->end));
+	PROMISED(!s->member && c->start >= s->common_end && common_area(s, c->start, c->end));
 	s->common_end = c->end;
 	return NULL;
 }
