@@ -45,7 +45,6 @@
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PINNED		".pinned"	/* suffix of a mark: park_retain() has pinned it */
 #define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
-#define DEFERRED	".deferred"	/* suffix of a mark: see earns_next_start() */
 #define LOCKS		".locks"	/* suffix: its file locks; see lock_guard.h */
 #define RETAIN_S	30		/* a user can stall the examination */
 #define PATIENCE_MS	20000
@@ -972,18 +971,6 @@ static int try_restore(int device, __u64 gpid, const char *image, char why[LOCK_
 	return run_ctl(info.uid, "restore", "-d", image, "--keep-output");
 }
 
-/*
- * An image lacks the temporary files, which outlast a reboot only while their process is on record.
- * The remedy may be a reboot, so such a process gets one more start of the daemon.
- */
-static bool earns_next_start(__u64 gpid)
-{
-	char path[PATH_ROOM];
-
-	return (!access(image_path(gpid, FILES, path), F_OK) || temporary_are_listed(gpid)) &&
-	       !mknod(image_path(gpid, DEFERRED, path), S_IFREG | 0600, 0);
-}
-
 /* If it fails and the image is still in PARK_DIR, the process has not run. */
 static void restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
@@ -1008,13 +995,12 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 		return;
 	}
 	/* A restore needs the daemon.  The next one tries again. */
-	again = error != -ESTALE && (is_orphan() || !last_try || earns_next_start(gpid));
+	again = error != -ESTALE && (is_orphan() || !last_try);
 	if (again && is_parked(device, gpid, &info) && !rename(kept, path)) {
 		if (suspended)
 			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
 		sync_images();
-		log_warning("process %s stays saved for another attempt%s", name,
-			    last_try ? ", the last one, at the next start of continuumd" : "");
+		log_warning("process %s stays saved for another attempt", name);
 		return;
 	}
 	/* It stays root's: it may have the memory of a member that its user may not trace. */
@@ -1051,7 +1037,6 @@ static bool restore_each(int device, struct dirent **images, int count, bool las
 		} else {
 			temporary_unpark(gpid);
 			unlink(image_path(gpid, FILES, path));
-			unlink(image_path(gpid, DEFERRED, path));
 			lock_guard_end(image_path(gpid, LOCKS, path));
 		}
 	}

@@ -381,13 +381,6 @@ bool temporary_were_lost(__u64 family)
 	return !access(list_path(family, LOST, path), F_OK);
 }
 
-bool temporary_are_listed(__u64 family)
-{
-	char path[80];
-
-	return !access(list_path(family, "", path), F_OK);
-}
-
 /* A parked job needs its list until it runs, because the node may crash before that. */
 static void check_list(__u64 family, bool parked)
 {

@@ -34,9 +34,6 @@ void temporary_restore_files(void);
 /* Has a reboot removed one of the job's own files? */
 bool temporary_were_lost(__u64 family);
 
-/* Did a parked job have temporary files of its own? */
-bool temporary_are_listed(__u64 family);
-
 /* The job is no longer parked, so the list of its files is outdated. */
 void temporary_unpark(__u64 gpid);
 

@@ -395,18 +395,6 @@ test_boot_without_daemon() {
 	reboots n1 && [ $status = 0 ] && allow_step 2 && home_status 7 && GPID=${JOBS[0]} home_status 0
 }
 
-# The first boot lacks the job's input. Its checkpoint would be of no use without its file in /tmp.
-test_restored_in_later_boot() {
-	local file=/tmp/later.$count
-
-	needs_disks && step_dirs && as n1 touch "$DIR/in" &&
-		GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec 3<"$2"; echo data >"$1"; echo ready
-			until [ -e "$0.2" ]; do sleep 0.2; done; grep data "$1" && exit 7' "$STEP" "$file" "$DIR/in") &&
-		poll 60 has_logged ready && stops_as_for_shutdown && on n1 mv "$DIR" "$DIR.away" && reboots n1 &&
-		poll 90 home_logged "$GPID stays saved .* at the next start" && on n1 mv "$DIR.away" "$DIR" &&
-		reboots n1 && allow_step 2 && home_status 7
-}
-
 # Each lock would otherwise take a thread of root's, and the jobs of others would not be saved.
 test_many_saved_locks() {
 	local status
@@ -720,7 +708,6 @@ reboot_tests() {
 	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
 	add slow "reboot: a node without seeds finds the cluster again" test_rejoin
 	add slow "reboot: temporary files outlast a boot without continuumd" test_boot_without_daemon
-	add slow "reboot: a job that one boot cannot restore keeps its temporary files" test_restored_in_later_boot
 	add slow "reboot: the guard of 600 locks has two threads" test_many_saved_locks
 	add slow "reboot: a guard follows no link of another user" test_saved_lock_behind_link
 	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot
