@@ -3,6 +3,8 @@
 #include <linux/ctype.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
+#include <linux/major.h>
+#include <linux/tty.h>
 #include <linux/user_namespace.h>
 
 #include "base/fs_kind.h"
@@ -70,4 +72,15 @@ const char *ctm_link_target(struct dentry *link, struct delayed_call *done)
 	    (d_inode(link)->i_op->readlink && !ctm_fs_holds_files(link->d_sb)))
 		return ERR_PTR(-ELOOP);
 	return vfs_get_link(link, done);
+}
+
+struct tty_struct *ctm_tty_of(const struct file *f)
+{
+	dev_t dev = file_inode(f)->i_rdev;
+	bool tty = (MAJOR(dev) >= UNIX98_PTY_SLAVE_MAJOR &&
+		    MAJOR(dev) < UNIX98_PTY_SLAVE_MAJOR + UNIX98_PTY_MAJOR_COUNT) ||
+		   dev == MKDEV(TTYAUX_MAJOR, 0) || dev == MKDEV(TTYAUX_MAJOR, 2);	/* tty, ptmx */
+
+	return S_ISCHR(file_inode(f)->i_mode) && tty && f->private_data ?
+		((struct tty_file_private *)f->private_data)->tty : NULL;
 }

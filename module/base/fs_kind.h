@@ -9,6 +9,7 @@ struct delayed_call;
 struct dentry;
 struct file;
 struct super_block;
+struct tty_struct;
 
 bool ctm_fs_shared(const struct super_block *sb);
 /* Does the file system hold files, and not the state of this node's kernel? */
@@ -24,6 +25,14 @@ bool ctm_fs_disk(const struct super_block *sb);	/* local, and outlasts a boot */
  * Return: true for FUSE and for file systems that were mounted in a user namespace.
  */
 bool ctm_fs_users(const struct super_block *sb);
+
+/**
+ * ctm_tty_of() - get the terminal behind a file
+ * @f: any file
+ *
+ * Return: the terminal if @f was opened as a pty slave, /dev/ptmx or /dev/tty, otherwise NULL.
+ */
+struct tty_struct *ctm_tty_of(const struct file *f);
 
 /**
  * ctm_link_target() - read an ordinary symbolic link

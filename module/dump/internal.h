@@ -718,13 +718,6 @@ int ctm_inotify_watches(struct ctm_dump *c, const struct ctm_open *o);
  * Return: 0 or -errno.
  */
 int ctm_ptys_put(struct ctm_dump *c, struct ctm_files *t);
-/**
- * ctm_tty_of() - get the terminal behind a file
- * @f: any file
- *
- * Return: the terminal if @f was opened as a pty slave, /dev/ptmx or /dev/tty, otherwise NULL.
- */
-struct tty_struct *ctm_tty_of(const struct file *f);
 
 /* ---- netlink.c, sock_filter.c ---- */
 bool ctm_netlink_classify(struct ctm_files *t, struct ctm_open *o);	/* false: another kind */

@@ -21,23 +21,12 @@
 #include <linux/tty_flip.h>
 #include <linux/tty_ldisc.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/deadline.h"
 
 #define BYTES_MAX	(64u << 10)	/* per direction; the kernel buffers about 20 KiB */
-#define PTMX		MKDEV(TTYAUX_MAJOR, 2)
-
-struct tty_struct *ctm_tty_of(const struct file *f)
-{
-	dev_t dev = file_inode(f)->i_rdev;
-	bool tty = (MAJOR(dev) >= UNIX98_PTY_SLAVE_MAJOR &&
-		    MAJOR(dev) < UNIX98_PTY_SLAVE_MAJOR + UNIX98_PTY_MAJOR_COUNT) ||
-		   dev == MKDEV(TTYAUX_MAJOR, 0) || dev == PTMX;	/* /dev/tty, /dev/ptmx */
-
-	return S_ISCHR(file_inode(f)->i_mode) && tty && f->private_data ?
-		((struct tty_file_private *)f->private_data)->tty : NULL;
-}
 
 static bool is_master(const struct tty_struct *tty)
 {

@@ -19,6 +19,7 @@
 #include <linux/tty.h>
 #include <linux/uaccess.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "core/keeper.h"
 #include "lifecycle/exit.h"
@@ -361,11 +362,6 @@ static int handle_ask_home(struct ctm_process *p, u64 waited)
 	return waits && READ_ONCE(p->awaits) ? -EAGAIN : 0;
 }
 
-static struct tty_struct *tty_of(const struct file *f)
-{
-	return ((struct tty_file_private *)f->private_data)->tty;
-}
-
 static u64 find_readers(struct files_struct *files, unsigned int argument, struct file *pty)
 {
 	struct file *f;
@@ -374,7 +370,8 @@ static u64 find_readers(struct files_struct *files, unsigned int argument, struc
 	spin_lock(&files->file_lock);
 	for (unsigned int i = 0; i <= CTM_KEEPER_ARGUMENT; i++) {
 		f = files_lookup_fd_locked(files, i == CTM_KEEPER_ARGUMENT ? argument : i);
-		if (f && f->f_op == pty->f_op && f->f_mode & FMODE_READ && tty_of(f) == tty_of(pty))
+		if (f && f->f_op == pty->f_op && f->f_mode & FMODE_READ &&
+		    ctm_tty_of(f) == ctm_tty_of(pty))
 			found |= BIT_ULL(i);
 	}
 	spin_unlock(&files->file_lock);

@@ -17,6 +17,7 @@
 #include <linux/sched/signal.h>
 #include <linux/security.h>
 #include <linux/termios.h>
+#include <linux/tty.h>
 #include <linux/uaccess.h>
 #include <linux/uio.h>
 
@@ -364,9 +365,18 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	return n;
 }
 
+/* With VMIN=0, a terminal ends a read without input, but never polls as readable for that. */
+static bool reads_without_input(const struct file *f)
+{
+	const struct tty_struct *tty = ctm_tty_of(f);
+
+	return tty && !L_ICANON(tty) && !MIN_CHAR(tty);
+}
+
 static enum ctm_hexec do_read(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
-	bool wait = op->hf->pollable && !(op->hf->file->f_flags & O_NONBLOCK);
+	bool wait = op->hf->pollable && !(op->hf->file->f_flags & O_NONBLOCK) &&
+		    !reads_without_input(op->hf->file);
 
 	if (wait && !ctm_hop_ready(op))
 		return CTM_HEXEC_WAIT;
