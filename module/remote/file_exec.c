@@ -6,8 +6,8 @@
  * first gives up any privilege that the requesting task does not have.
  *
  * It does not wait for readiness: a file that can block is polled first, and the operation is
- * parked if the file is not ready. One race remains on kernels whose pipes lack IOCB_NOWAIT. If
- * another reader or writer gets there first, this thread sleeps. A cancellation wakes it.
+ * parked if the file is not ready. One race remains for files that lack IOCB_NOWAIT. If another
+ * reader gets there first, this thread sleeps. A cancellation wakes it.
  */
 #include <linux/capability.h>
 #include <linux/cred.h>
@@ -27,8 +27,7 @@
 #include "remote/journal.h"
 #include "remote/sock.h"
 
-/* PIPE_BUF: a pipe that is writable accepts this many bytes without blocking. */
-#define PIPE_CHUNK	4096u
+#define DEVICE_CHUNK	4096u	/* limits the sleep in a write to a device that has little room */
 
 #define WANT_IN		(EPOLLIN | EPOLLRDNORM | EPOLLRDBAND | EPOLLHUP | EPOLLERR)
 #define WANT_OUT	(EPOLLOUT | EPOLLWRNORM | EPOLLWRBAND | EPOLLERR)
@@ -336,8 +335,7 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	rwf_t flags = (__force rwf_t)op->a & (RWF_APPEND | RWF_DSYNC | RWF_SYNC);
 	struct ctm_appender appender = { .thread = current, .fsuid = le32_to_cpu(op->by.uid) };
 	/* A terminal would give up a cancelled write although it has room. */
-	bool may_sleep = op->hf->pollable &&
-			 (op->op == CTM_RW_READ || S_ISFIFO(file_inode(f)->i_mode));
+	bool may_sleep = op->hf->pollable && op->op == CTM_RW_READ;
 	loff_t pos, *ppos;
 	s64 n;
 
@@ -394,6 +392,29 @@ static enum ctm_hexec do_read(struct ctm_hop *op, const struct ctm_hscratch *sc)
 }
 
 /*
+ * poll(2) calls a pipe full while its last page has room, and not all pipes have IOCB_NOWAIT. But a
+ * writer with a pending signal stores what fits, and returns. take_signal() clears the flag.
+ */
+static enum ctm_hexec write_pipe(struct ctm_hop *op, const struct ctm_hscratch *sc)
+{
+	s64 n;
+
+	while (op->done < op->len) {
+		set_thread_flag(TIF_SIGPENDING);
+		n = rw_at(op, sc, op->data + op->done, op->len - op->done, false);
+		if (ctm_interrupted(n))
+			return CTM_HEXEC_WAIT;
+		if (n <= 0) {
+			op->ret = op->done ? op->done : n;
+			return CTM_HEXEC_DONE;
+		}
+		op->done += n;
+	}
+	op->ret = op->done;
+	return CTM_HEXEC_DONE;
+}
+
+/*
  * A blocking write continues, in pieces that fit, until everything is written. A non-blocking
  * write, or a write to a file that never blocks, is a single call.
  */
@@ -404,17 +425,19 @@ static enum ctm_hexec do_write(struct ctm_hop *op, const struct ctm_hscratch *sc
 	u32 len;
 	s64 n;
 
+	if (wait && S_ISFIFO(file_inode(op->hf->file)->i_mode))
+		return write_pipe(op, sc);
 	while (op->done < op->len) {
 		if (wait && !ctm_hop_ready(op))
 			return CTM_HEXEC_WAIT;
 		len = op->len - op->done;
 		if (wait && !nowait)
-			len = min(len, PIPE_CHUNK);
+			len = min(len, DEVICE_CHUNK);
 		n = rw_at(op, sc, op->data + op->done, len, wait);
 		if (wait && n == -EAGAIN) {
 			if (!ctm_hop_ready(op))
 				return CTM_HEXEC_WAIT;
-			n = rw_at(op, sc, op->data + op->done, min(len, PIPE_CHUNK), false);
+			n = rw_at(op, sc, op->data + op->done, min(len, DEVICE_CHUNK), false);
 		}
 		if (ctm_interrupted(n))
 			return CTM_HEXEC_SIGNAL;
