@@ -160,8 +160,9 @@ struct ctm_rw_welcome {
  *                     is a struct ifreq in both directions. SIOCGIFCONF sends none, and returns
  *                     the size of its list; the list itself comes back as data if there is room.
  * @CTM_RW_SOCK_SAVE: a is an enum ctm_sock_part, b the position in it; returns that part
- * @CTM_RW_OPEN: takes no handle; the data is the path of a named pipe or of a file that describes
- *               the network, a is the flags. It blocks, and returns a new handle.
+ * @CTM_RW_OPEN: the data is the path of a named pipe or of a file that describes the network, a is
+ *               the flags. With a handle, the path is "/", and it opens that pipe or terminal
+ *               again. It blocks, and returns a new handle.
  * @CTM_RW_OP_END: one more than the highest value
  *
  * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a.

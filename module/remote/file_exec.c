@@ -681,9 +681,9 @@ enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scrat
 	sigset_t block, old;
 
 	op->by_clock = false;
-	/* GETATTR and SETATTR come from inode operations, so they carry no file flags. */
+	/* These operations concern the inode, so they carry no file flags. */
 	if (op->hf && op->op != CTM_RW_GETATTR && op->op != CTM_RW_SETATTR &&
-	    op->op != CTM_RW_REOPEN)
+	    op->op != CTM_RW_REOPEN && op->op != CTM_RW_OPEN)
 		ctm_hfile_flags(op->hf, op->oflags);
 	if (reports_loss(op)) {
 		op->ret = -EIO;

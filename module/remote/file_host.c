@@ -66,6 +66,13 @@ u64 ctm_rfile_handle(struct file *f)
 	return n ? n->handle : 0;
 }
 
+u64 ctm_rfile_stream_handle(const struct inode *inode)
+{
+	const struct ctm_rnode *n = inode->i_private;
+
+	return inode->i_fop == &stream_fops && ctm_rhost_member(n->host) ? n->handle : 0;
+}
+
 bool ctm_rfile_is_of(struct file *f, struct ctm_process *p)
 {
 	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
@@ -721,8 +728,8 @@ static int rfile_lock(struct file *f, int cmd, struct file_lock *fl)
 }
 
 /*
- * Opens the file again through /proc, as a write to /dev/stderr does. If the position plays no
- * part, the file at home can serve both. Otherwise only home can open it.
+ * Opens the file again through /proc, as a write to /dev/stderr does. For appends, the open file at
+ * home can serve both. A pipe or a terminal needs its own O_NONBLOCK, so the deputy opens it.
  */
 static int rfile_reopen(struct inode *inode, struct file *f)
 {
@@ -731,14 +738,14 @@ static int rfile_reopen(struct inode *inode, struct file *f)
 
 	if (!ctm_rhost_member(n->host))
 		return -ENXIO;
-	if ((had == O_RDWR || had == (f->f_flags & O_ACCMODE)) &&
-	    !ctm_rfile_changes_mode(f, f->f_flags & O_NONBLOCK) &&
-	    (n->stream || (n->oflags & f->f_flags & O_APPEND && !(f->f_mode & FMODE_READ)))) {
+	if (n->stream)
+		return ctm_open_again();
+	if (had != O_RDONLY && n->oflags & f->f_flags & O_APPEND && !(f->f_mode & FMODE_READ)) {
 		f->f_pos = POS_HERE;
 		f->f_mode &= ~FMODE_ATOMIC_POS;
 		return atomic_inc_unless_negative(&n->reopens) ? 0 : -ENXIO;
 	}
-	return ctm_recall_caller("opens a file again that stays at home");
+	return ctm_recall_caller(CTM_OPENS_AGAIN);
 }
 
 static const struct file_operations plain_fops = {

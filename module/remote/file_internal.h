@@ -1017,6 +1017,13 @@ struct ctm_rnode {
 	bool inherited, nonblocking;
 };
 
+/* Returns the handle if @inode is a remote pipe or terminal of the current process, or 0. */
+u64 ctm_rfile_stream_handle(const struct inode *inode);
+
+#define CTM_OPENS_AGAIN	"opens a file again that stays at home"
+/* Lets the deputy make the current open(2) of such an inode. Returns the error that ends the call. */
+long ctm_open_again(void);
+
 static inline struct ctm_rnode *ctm_rnode_of(const struct file *f)
 {
 	return file_inode(f)->i_private;

@@ -7,15 +7,18 @@
  * the file for it, and for the other members meanwhile, which may be the pipe's other end.
  *
  * The deputy always opens the mount table and home's settings, because many programs read them at
- * start.
+ * start. It also opens a remote pipe or terminal again, as through /dev/stdout.
  */
 #include <linux/compat.h>
 #include <linux/file.h>
 #include <linux/magic.h>
+#include <linux/major.h>
+#include <linux/mount.h>
 #include <linux/namei.h>
 #include <linux/sched/task_stack.h>
 #include <asm/syscall.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "process/partial.h"
 #include "process/recall.h"
@@ -41,14 +44,15 @@ static bool describes_mounts(const char *path)
 
 /* ---- home ---- */
 
-static struct file *open_checked(const struct path *path, const char *name, int flags)
+static struct file *open_checked(const struct path *path, const char *name, int flags,
+				 bool terminal)
 {
 	struct inode *inode = d_inode(path->dentry);
 	int may = ((flags & O_ACCMODE) != O_WRONLY ? MAY_READ : 0) |
 		  (flags & O_ACCMODE ? MAY_WRITE : 0);
 	int err;
 
-	if (!S_ISFIFO(inode->i_mode) &&
+	if (!S_ISFIFO(inode->i_mode) && !(terminal && !(path->mnt->mnt_flags & MNT_NODEV)) &&
 	    !(S_ISREG(inode->i_mode) && may == MAY_READ &&
 	      (describes_network(name) || describes_mounts(name) ||
 	       ctm_proc_is_home_setting(name))))
@@ -56,7 +60,24 @@ static struct file *open_checked(const struct path *path, const char *name, int 
 	err = inode_permission(ctm_mnt_idmap(path->mnt), inode, may | MAY_OPEN);
 	if (err == -EACCES)		/* the deputy may lack the member's groups */
 		return ERR_PTR(CTM_RW_RECALL);
-	return err ? ERR_PTR(err) : dentry_open(path, flags | O_LARGEFILE, current_cred());
+	if (err)
+		return ERR_PTR(err);
+	return dentry_open(path, flags | O_LARGEFILE | O_NOCTTY, current_cred());
+}
+
+static int find_path(const struct ctm_hop *op, const char *name, struct path *path)
+{
+	if (!op->hf)
+		return kern_path(name, LOOKUP_FOLLOW | LOOKUP_NO_MAGICLINKS, path);
+	*path = op->hf->file->f_path;
+	path_get(path);
+	return 0;
+}
+
+/* /dev/tty would be the deputy's terminal. */
+static bool is_named_terminal(const struct ctm_hfile *hf)
+{
+	return hf && ctm_tty_of(hf->file) && imajor(file_inode(hf->file)) != TTYAUX_MAJOR;
 }
 
 /* A named pipe blocks this thread of the deputy until its other end is opened. */
@@ -72,11 +93,11 @@ s64 ctm_hop_open(struct ctm_hop *op)
 		return -EINVAL;
 	if (op->stronger)
 		return CTM_RW_RECALL;
-	err = kern_path(name, LOOKUP_FOLLOW | LOOKUP_NO_MAGICLINKS, &path);
+	err = find_path(op, name, &path);
 	if (err)
 		return err;
 	ctm_hop_set_sleeper(op, current);
-	f = open_checked(&path, name, op->a);
+	f = open_checked(&path, op->hf ? "/" : name, op->a, is_named_terminal(op->hf));
 	ctm_hop_set_sleeper(op, NULL);
 	path_put(&path);
 	if (IS_ERR(f))
@@ -88,8 +109,8 @@ s64 ctm_hop_open(struct ctm_hop *op)
 
 /* ---- the host ---- */
 
-/* Return the path for home, which is somewhere in @buf, or NULL. */
-static const char *find_name(int dir, const char __user *given, char *buf)
+/* Return the path for home, which may be in @buf, or NULL. Set @handle for a remote file. */
+static const char *find_name(int dir, const char __user *given, char *buf, u64 *handle)
 {
 	long len = strncpy_from_user(buf, given, CTM_RW_PATH_MAX);
 	const char *name = NULL;
@@ -102,7 +123,10 @@ static const char *find_name(int dir, const char __user *given, char *buf)
 	/* Another way into /proc/net fails here, because it cannot be diverted again. */
 	if (user_path_at(dir, given, LOOKUP_FOLLOW, &path))
 		return NULL;
-	if (d_is_special(path.dentry) && !d_unlinked(path.dentry))
+	*handle = ctm_rfile_stream_handle(d_inode(path.dentry));
+	if (*handle)
+		name = "/";
+	else if (d_is_special(path.dentry) && !d_unlinked(path.dentry))
 		name = d_path(&path, buf, CTM_RW_PATH_MAX);
 	else if (path.dentry->d_sb->s_magic == PROC_SUPER_MAGIC &&
 		 str_has_prefix(path.dentry->d_name.name, "mount"))
@@ -113,9 +137,9 @@ static const char *find_name(int dir, const char __user *given, char *buf)
 	return IS_ERR(name) ? NULL : name;
 }
 
-static struct file *ask_deputy(struct ctm_rhost *host, const char *name, int flags)
+static struct file *ask_deputy(struct ctm_rhost *host, const char *name, u64 again, int flags)
 {
-	struct ctm_rop *op = ctm_rop_new(CTM_RW_OPEN, 0, 0, strlen(name) + 1, 0);
+	struct ctm_rop *op = ctm_rop_new(CTM_RW_OPEN, again, 0, strlen(name) + 1, 0);
 	struct file *f;
 	s64 handle;
 
@@ -124,7 +148,8 @@ static struct file *ask_deputy(struct ctm_rhost *host, const char *name, int fla
 	memcpy(op->data, name, op->len);
 	op->w.a = cpu_to_le64(flags);
 	handle = ctm_rop_call(host, op, true);
-	if (handle == -ERESTARTSYS && str_has_prefix(name, "/proc/") && !READ_ONCE(host->away))
+	if (handle == -ERESTARTSYS && (again || str_has_prefix(name, "/proc/")) &&
+	    !READ_ONCE(host->away))
 		handle = restart_syscall();	/* only a named pipe waits */
 	f = handle > 0 ? ctm_remote_open(host, handle, flags | O_LARGEFILE, 0, NULL) :
 			 ERR_PTR(handle ?: -EIO);
@@ -140,12 +165,14 @@ static long open_with(struct ctm_rhost *host, const struct pt_regs *a, bool at)
 	char *buf = fd < 0 ? NULL : kmalloc(CTM_RW_PATH_MAX, GFP_KERNEL_ACCOUNT);
 	const char *name = NULL;
 	struct file *f;
+	u64 again = 0;
 
 	if (fd < 0)
 		return fd;
 	if (buf && !(flags & (O_PATH | O_DIRECTORY)))
-		name = find_name(at ? a->di : AT_FDCWD, (char __user *)(at ? a->si : a->di), buf);
-	f = name ? ask_deputy(host, name, flags & OPEN_FLAGS) : ERR_PTR(CTM_RW_RECALL);
+		name = find_name(at ? a->di : AT_FDCWD, (char __user *)(at ? a->si : a->di), buf,
+				 &again);
+	f = name ? ask_deputy(host, name, again, flags & OPEN_FLAGS) : ERR_PTR(CTM_RW_RECALL);
 	kfree(buf);
 	if (IS_ERR(f)) {
 		put_unused_fd(fd);
@@ -181,6 +208,15 @@ long ctm_open_at_home(struct ctm_process *p, const char *why)
 	if ((nr == __NR_open || nr == __NR_openat) && !in_compat_syscall())
 		ret = ctm_partial_divert(open_instead);
 	return ret ?: ctm_recall(p, why);
+}
+
+long ctm_open_again(void)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	long ret = p ? ctm_open_at_home(p, CTM_OPENS_AGAIN) : -ENXIO;
+
+	ctm_process_put(p);
+	return ret;
 }
 
 long ctm_open_or_recall(struct ctm_process *p, const char *why)
