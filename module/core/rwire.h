@@ -47,11 +47,12 @@
 
 #include "env.h"
 
-#define CTM_RW_VERSION		3u	/* of remote files, the terminal and the view */
-#define CTM_RW_OLDEST		3u
+#define CTM_RW_VERSION		4u	/* of remote files, the terminal and the view */
+#define CTM_RW_OLDEST		4u
 #define CTM_RW_DATA_MAX		(128u * 1024)	/* data bytes in one OP or RESULT */
+#define CTM_RW_WRITE_MAX	(4u << 20)	/* or in a write to a regular file */
 #define CTM_RW_OPS_MAX		4352u		/* open OPs per process: one a thread, plus spare */
-#define CTM_RW_FULL_MAX		256u		/* of these, large ones; see ctm_rw_is_full() */
+#define CTM_RW_FULL_MAX		256u		/* their weight; see ctm_rw_weight() */
 #define CTM_RW_ACKS_MAX		64u		/* ids in one ACK */
 #define CTM_RW_PATH_MAX		4096u		/* with the NUL */
 #define CTM_RW_HANDLE_MAX	(1ull << 62)
@@ -467,7 +468,7 @@ struct ctm_rw_tack {
 	__le64 limit;
 };
 
-#define CTM_RW_FRAME_MAX	(sizeof(struct ctm_rw_op) + CTM_RW_DATA_MAX)
+#define CTM_RW_FRAME_MAX	(sizeof(struct ctm_rw_op) + CTM_RW_WRITE_MAX)
 
 /**
  * ctm_rw_head_check() - check that a header has a known kind and a valid length for that kind
@@ -486,7 +487,7 @@ static inline int ctm_rw_head_check(const struct ctm_rw_head *h)
 		break;
 	case CTM_RW_OP:
 		min = sizeof(struct ctm_rw_op);
-		max = min + CTM_RW_DATA_MAX;
+		max = CTM_RW_FRAME_MAX;
 		break;
 	case CTM_RW_CANCEL:
 		min = max = 0;
@@ -536,7 +537,8 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 {
 	u32 op = le32_to_cpu(o->op), data = le32_to_cpu(o->len), room = le32_to_cpu(o->room);
 
-	if (len < sizeof(*o) || data != len - sizeof(*o) || room > CTM_RW_DATA_MAX)
+	if (len < sizeof(*o) || data != len - sizeof(*o) || room > CTM_RW_DATA_MAX ||
+	    data > (op == CTM_RW_WRITE ? CTM_RW_WRITE_MAX : CTM_RW_DATA_MAX))
 		return -EBADMSG;
 	switch (op) {
 	case CTM_RW_READ:
@@ -610,10 +612,10 @@ static inline int ctm_rw_result_check(const struct ctm_rw_result *r, u32 len, u3
 	return 0;
 }
 
-/* True if an OP with @len data bytes is large. Addresses and typical options are not. */
-static inline bool ctm_rw_is_full(u32 len)
+/* The weight of an OP with @len data bytes. Addresses and typical options weigh nothing. */
+static inline u32 ctm_rw_weight(u32 len)
 {
-	return len > 512;
+	return len > 512 ? (len + CTM_RW_DATA_MAX - 1) / CTM_RW_DATA_MAX : 0;
 }
 
 #endif /* CTM_CORE_RWIRE_H */

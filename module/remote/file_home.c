@@ -93,7 +93,7 @@ static void forget_op(struct ctm_rfiles *rf, struct ctm_hop *op, struct list_hea
 	lockdep_assert_held(&rf->lock);
 	list_del_init(&op->all);
 	rf->nops--;
-	rf->nfull -= ctm_rw_is_full(op->len);
+	rf->nfull -= ctm_rw_weight(op->len);
 	if (op->state == CTM_HOP_RUNNING) {
 		op->dead = true;	/* the serving thread frees it */
 		mark_cancelled(op);
@@ -824,7 +824,7 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 	if (!err) {
 		list_add_tail(&op->all, &rf->ops);
 		rf->nops++;
-		rf->nfull += ctm_rw_is_full(op->len);
+		rf->nfull += ctm_rw_weight(op->len);
 		if (gone)
 			op->state = CTM_HOP_RUNNING;
 		else

@@ -248,6 +248,13 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 	return ret;
 }
 
+/* Programs at home write to the file too, so a write to it is one operation if possible. */
+static u32 piece_size(const struct ctm_rnode *n)
+{
+	return n->stream || n->handle == READ_ONCE(n->host->log.handle) ? CTM_RW_DATA_MAX :
+									  CTM_RW_WRITE_MAX;
+}
+
 static ssize_t write_pieces(struct kiocb *iocb, struct iov_iter *from)
 {
 	size_t done = 0;
@@ -255,7 +262,7 @@ static ssize_t write_pieces(struct kiocb *iocb, struct iov_iter *from)
 	u32 len;
 
 	while (iov_iter_count(from)) {
-		len = min_t(size_t, iov_iter_count(from), CTM_RW_DATA_MAX);
+		len = min_t(size_t, iov_iter_count(from), piece_size(ctm_rnode_of(iocb->ki_filp)));
 		ret = write_once(iocb, from, len, done);
 		if (ret <= 0)
 			break;
@@ -267,16 +274,30 @@ static ssize_t write_pieces(struct kiocb *iocb, struct iov_iter *from)
 	return done ?: ret;
 }
 
+/* Return 0 if the process cannot be brought home, so that the write goes on here. */
+static int write_at_home(void)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	int err = p && is_plain_call() && !ctm_recall_excused(p) ?
+		  ctm_recall_if_movable(p, "makes large writes to a file that it shares") : 0;
+
+	ctm_process_put(p);
+	return err;
+}
+
 /* A write to a regular file is atomic, so no other may come between its pieces. */
 static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct ctm_rnode *n = ctm_rnode_of(iocb->ki_filp);
-	bool several = iov_iter_count(from) > CTM_RW_DATA_MAX;
+	bool several = iov_iter_count(from) > piece_size(n);
 	ssize_t ret;
 
 	/* Others must not wait for a member, whose user can stop the deputy. */
 	if (n->stream || !ctm_rhost_member(n->host))
 		return write_pieces(iocb, from);
+	ret = several && piece_size(n) == CTM_RW_WRITE_MAX ? write_at_home() : 0;
+	if (ret)
+		return ret;
 	if (several ? down_write_killable(&n->writers) : down_read_killable(&n->writers))
 		return -EINTR;
 	/* Otherwise a freeze would wait for each queued writer in turn. */

@@ -84,7 +84,7 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @nfiles: length of @files
  * @ops: all operations in order of arrival (ctm_hop.all)
  * @nops: length of @ops
- * @nfull: how many of @ops carry a payload that counts for ctm_rw_is_full()
+ * @nfull: the sum of ctm_rw_weight() over @ops
  * @queue: operations that wait for a thread (ctm_hop.link)
  * @nqueue: length of @queue
  * @epoch: epoch to which @ops belong
@@ -639,7 +639,7 @@ struct ctm_rlog {
  * @next_id: highest operation ID assigned so far
  * @ops: operations in flight, by ascending ID (ctm_rop.link)
  * @nops: length of @ops
- * @nfull: how many of @ops carry a payload that counts for ctm_rw_is_full()
+ * @nfull: the sum of ctm_rw_weight() over @ops
  * @room: woken when @nops or @nfull drops
  * @acks: IDs to acknowledge; home keeps the results of any that do not fit until the next
  *   connection

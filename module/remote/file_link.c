@@ -104,7 +104,7 @@ static bool remove_op(struct ctm_rhost *host, struct ctm_rop *op, bool *left)
 	if (was) {
 		list_del_init(&op->link);
 		host->nops--;
-		host->nfull -= ctm_rw_is_full(op->len);
+		host->nfull -= ctm_rw_weight(op->len);
 	}
 	*left = op->left;
 	spin_unlock(&host->lock);
@@ -424,7 +424,7 @@ static bool has_room(struct ctm_rhost *host, const struct ctm_rop *op)
 	    !is_answered_inline(op) && ctm_rlog_owes(host))
 		return false;
 	return !host->expired && host->nops < CTM_RW_OPS_MAX &&
-	       (!ctm_rw_is_full(op->len) || host->nfull < CTM_RW_FULL_MAX);
+	       (!ctm_rw_weight(op->len) || host->nfull < CTM_RW_FULL_MAX);
 }
 
 /* Assigns an ID and adds @op to host->ops. Returns false if it has to wait or home is lost. */
@@ -440,7 +440,7 @@ static bool try_add_op(struct ctm_rhost *host, struct ctm_rop *op)
 		kref_get(&op->ref);
 		list_add_tail(&op->link, &host->ops);
 		host->nops++;
-		host->nfull += ctm_rw_is_full(op->len);
+		host->nfull += ctm_rw_weight(op->len);
 	}
 	spin_unlock(&host->lock);
 	return added;

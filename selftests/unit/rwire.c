@@ -48,6 +48,9 @@ static void ops(void)
 	CHECK(op(CTM_RW_READ, 1, 1, 1));
 	CHECK(!op(CTM_RW_WRITE, 5, 0, 5));
 	CHECK(op(CTM_RW_WRITE, 5, 0, 4));
+	CHECK(!op(CTM_RW_WRITE, CTM_RW_WRITE_MAX, 0, CTM_RW_WRITE_MAX));
+	CHECK(op(CTM_RW_WRITE, CTM_RW_WRITE_MAX + 1, 0, CTM_RW_WRITE_MAX + 1));
+	CHECK(op(CTM_RW_SOCK_SEND, CTM_RW_DATA_MAX + 1, 0, CTM_RW_DATA_MAX + 1));
 	CHECK(op(CTM_RW_WRITE, 0xffffffff, 0, 5));
 	CHECK(!op(CTM_RW_GETATTR, 0, sizeof(struct ctm_rw_attr), 0));
 	CHECK(op(CTM_RW_GETATTR, 0, sizeof(struct ctm_rw_attr) - 1, 0));
