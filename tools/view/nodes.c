@@ -581,6 +581,15 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	return 0;
 }
 
+void node_enter_vanished(mode_t type, struct fuse_entry_param *entry)
+{
+	struct node *node = new_node(server.next_id++, 0, type);
+
+	node->users++;
+	node_report(node);
+	*entry = (struct fuse_entry_param){ .ino = node->by_id.key, .attr.st_mode = type };
+}
+
 void node_renamed(struct node *parent, const char *name)
 {
 	struct statx st;

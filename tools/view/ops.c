@@ -75,17 +75,22 @@ static int look_up(struct node *directory, const char *name, struct fuse_entry_p
 	return node_enter(fd, directory, name, entry);
 }
 
-/* Reply to a request for the name @name in @parent, unless @result is an error. */
-static void reply_entry(fuse_req_t req, long result, fuse_ino_t parent, const char *name)
+/* Reply to a request that has made @name in @parent, unless @result is an error. */
+static void reply_made(fuse_req_t req, long result, fuse_ino_t parent, const char *name,
+		       mode_t type)
 {
 	struct fuse_entry_param entry;
 
-	if (result >= 0)
-		result = look_up(node_of(parent), name, &entry);
 	if (result) {
 		reply_result(req, result);
 		return;
 	}
+	/* Another program may have taken the name away already, or used it again. */
+	result = look_up(node_of(parent), name, &entry);
+	if (!result && (entry.attr.st_mode & S_IFMT) != type)
+		node_put(node_of(entry.ino), 1);
+	if (result || (entry.attr.st_mode & S_IFMT) != type)
+		node_enter_vanished(type, &entry);
 	fuse_reply_entry(req, &entry);
 }
 
@@ -139,7 +144,8 @@ static void do_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t
 
 	umask(fuse_req_ctx(req)->umask);
 	if (fd >= 0)
-		reply_entry(req, checked(mknodat(fd, name, mode, device)), parent, name);
+		reply_made(req, checked(mknodat(fd, name, mode, device)), parent, name,
+			   mode & S_IFMT);
 }
 
 static void do_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
@@ -148,7 +154,7 @@ static void do_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t
 
 	umask(fuse_req_ctx(req)->umask);
 	if (fd >= 0)
-		reply_entry(req, checked(mkdirat(fd, name, mode)), parent, name);
+		reply_made(req, checked(mkdirat(fd, name, mode)), parent, name, S_IFDIR);
 }
 
 static void do_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, const char *name)
@@ -156,7 +162,7 @@ static void do_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, co
 	int fd = fd_or_reply(req, parent);
 
 	if (fd >= 0)
-		reply_entry(req, checked(symlinkat(target, fd, name)), parent, name);
+		reply_made(req, checked(symlinkat(target, fd, name)), parent, name, S_IFLNK);
 }
 
 static void do_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t parent, const char *name)

@@ -197,6 +197,8 @@ int node_stat(struct node *node, struct stat *st);
  * Return: 0 or -errno.
  */
 int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry);
+/* The same for a file of this type that was made, and was gone before it could be looked up. */
+void node_enter_vanished(mode_t type, struct fuse_entry_param *entry);
 /* If the host knows the file @name in @parent, note that it has this name now. */
 void node_renamed(struct node *parent, const char *name);
 /* Close the files that were only looked up. NFS would rename such a file instead of removing it. */
