@@ -7,6 +7,7 @@ import errno
 import fcntl
 import mmap
 import os
+import select
 import shutil
 import signal
 import socket
@@ -227,17 +228,97 @@ def test_linked(job):
 
 def test_position(job):
     """FIONREAD and sendfile use the position of a file that a program at home shares."""
-    with open("file", "w+b", 0) as f, bound("door") as door:
+    with open("file", "w+b", 0) as f:
         f.write(b"0123456789")
-        job("import fcntl, termios; s = connected('door'); out = os.open('out', os.O_CREAT | 1)")
-        socket.send_fds(door.accept()[0], [b"x"], [f.fileno()])
-        job("fd = socket.recv_fds(s, 1, 1)[1][0]")
-        job.move(AWAY)
+        job("import fcntl, termios; out = os.open('out', os.O_CREAT | 1)")
+        share(job, f.fileno())
+        job("fd = fds[0]")
         f.seek(3)
         job("fcntl.ioctl(fd, termios.FIONREAD, bytes(4))[0]", 7)
         job.move(AWAY)
         job("os.sendfile(out, fd, None, 4)", 4)
         assert (open("out").read(), f.tell()) == ("3456", 7)
+
+
+def share(job, *fds):
+    """Give the job these descriptors as the list fds, and migrate it."""
+    with bound("door") as door:
+        job("s = connected('door')")
+        socket.send_fds(door.accept()[0], [b"x"], fds)
+        job(f"fds = socket.recv_fds(s, 1, {len(fds)})[1]")
+    job.move(AWAY)
+
+
+def test_whole_writes(job):
+    """No program at home comes between the bytes of one write, however large that is."""
+    fd = os.open("log", os.O_RDWR | os.O_CREAT)
+    share(job, fd)
+    other = subprocess.Popen(["sh", "-c", "while :; do echo; sleep 0.01; done"], stdout=fd)
+    for size, host in (1 << 20, AWAY), (5 << 20, HOME):
+        job(f"os.write(fds[0], b'x' * {size})", size)
+        job.is_on(host)
+    other.kill()
+    other.wait()
+    assert [len(word) for word in open("log").read().split()] == [1 << 20, 5 << 20]
+
+
+def test_opened_again(job):
+    """A pipe or terminal that is opened through /dev/fd has its own O_NONBLOCK."""
+    (r, w), (master, slave) = os.pipe(), os.openpty()
+    share(job, w, slave)
+    job("again = [os.open(f'/dev/fd/{fd}', os.O_WRONLY) for fd in fds]")
+    job("for fd in again: os.set_blocking(fd, False); os.write(fd, b'x')")
+    job.is_on(AWAY)
+    assert (os.read(r, 9), os.read(master, 9)) == (b"x", b"x")
+    for node in AWAY, HOME:
+        job.move(node)
+        job("[os.get_blocking(fd) for fd in fds + again]", [True, True, False, False])
+        assert os.get_blocking(w) and os.get_blocking(slave)
+
+
+def test_pipe_room(job):
+    """A pipe at home takes small writes until it is full."""
+    r, w = os.pipe()
+    room = fcntl.fcntl(w, fcntl.F_GETPIPE_SZ)
+    share(job, w)
+    job(f"import signal; signal.alarm(100); os.write(fds[0], bytes({room - 4000}))")
+    job("[os.write(fds[0], bytes(1000)) for _ in range(4)]", [1000] * 4)
+    job.begin("os.write(fds[0], b'last')")
+    job.move(OTHER)
+    assert not select.select([job.run.stdout], [], [], 0)[0]
+    assert len(os.read(r, room)) == room and job.result() == "4" and os.read(r, 9) == b"last"
+
+
+def test_no_input(job):
+    """With VMIN=0, a read of a terminal at home ends without input."""
+    master, slave = os.openpty()
+    share(job, slave)
+    job("import signal; signal.alarm(100); pass")
+    for tenths in 0, 2:
+        mode = termios.tcgetattr(slave)
+        mode[3] &= ~termios.ICANON
+        mode[6][termios.VMIN], mode[6][termios.VTIME] = 0, tenths
+        termios.tcsetattr(slave, termios.TCSANOW, mode)
+        job("os.read(fds[0], 9)", b"")
+    job.is_on(AWAY)
+
+
+def test_spool(job):
+    """Making a name succeeds although a program at home takes it away at once."""
+    os.mkdir("spool")
+    other = subprocess.Popen([sys.executable, "-Sc", """import ctypes, os
+libc = ctypes.CDLL(None)
+events = libc.inotify_init()
+libc.inotify_add_watch(events, b"spool", 0x100)
+print(flush=True)
+while os.read(events, 4096):
+    for name in os.listdir("spool"): os.rename("spool/" + name, name)"""], stdout=subprocess.PIPE)
+    other.stdout.readline()
+    job.move(AWAY)
+    job("makers = os.mkdir, os.mkfifo, lambda name: os.symlink('target', name)")
+    job("{error_of(makers[i % 3], f'spool/{i}') for i in range(300)}", {None})
+    other.kill()
+    other.wait()
 
 
 def test_appends(job):

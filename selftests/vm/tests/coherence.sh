@@ -139,6 +139,11 @@ coherence_tests() {
 	add debug,slow "coherence: private mappings and truncate" test_coherence changed
 	add debug      "coherence: the name of a hard link" test_coherence linked
 	add debug      "coherence: a shared position" test_coherence position
+	add debug      "coherence: large writes to a shared file" test_coherence whole_writes
+	add debug      "coherence: a pipe is opened again" test_coherence opened_again
+	add debug      "coherence: the last page of a pipe" test_coherence pipe_room
+	add -          "coherence: a terminal with VMIN=0" test_coherence no_input
+	add -          "coherence: new names in a spool" test_coherence spool
 	add wide,debug       "coherence: appends" test_coherence appends
 	add wide,debug  "coherence: a file that grows" test_coherence grown
 	add debug      "coherence: holes and times of a mapped file" test_coherence unwritten
