@@ -76,6 +76,7 @@ void link_queue(struct link *link, struct frame *frame)
 	link->last = frame;
 	if (!link->unsent)
 		link->unsent = frame;
+	link->count++;
 	link->queued += frame->head.size;
 }
 
@@ -94,6 +95,7 @@ static void drop_first(struct link *link)
 	struct frame *frame = link->first;
 
 	link->first = frame->next;
+	link->count--;
 	link->queued -= frame->head.size;
 	link->acked++;
 	frame_put(frame);

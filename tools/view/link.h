@@ -34,6 +34,7 @@ struct frame {
  * @last: newest frame
  * @unsent: first frame that is not completely written to this stream
  * @done: bytes of @unsent that are
+ * @count: frames from @first to @last
  * @queued: payload bytes from @first to @last
  * @acked: number of frames before @first
  * @received: number of frames received
@@ -48,7 +49,7 @@ struct link {
 	int fd;
 	bool up;
 	struct frame *first, *last, *unsent;
-	size_t done, queued;
+	size_t done, count, queued;
 	uint64_t acked, received;
 	size_t owed;
 	struct frame_head extra;

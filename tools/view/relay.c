@@ -29,6 +29,7 @@
 #define WATCH_MS	100
 #define WAITING_MS	1000
 #define ABANDON_MS	5000
+#define PROVOKED_MAX	(1u << 20)	/* twice the checks that may wait */
 #define STACK_SIZE	(128 << 10)
 
 struct relay relay;
@@ -436,12 +437,29 @@ static void judge_boot(const struct frame_head *ready)
 	relay.lost = true;
 }
 
+/* A frame may cause an answer. A server that acknowledges none would fill this node's memory. */
+static bool is_flooded(void)
+{
+	static size_t provoked;
+
+	provoked = provoked < relay.link.count ? provoked + 1 : relay.link.count;
+	return provoked > PROVOKED_MAX;
+}
+
 static void handle_frame(const struct frame_head *head, void *data)
 {
 	static bool begun;	/* the present server has sent FRAME_READY */
 	static bool adopted;
 
-	relay.heard = now_ms();
+	if (head->type != FRAME_HELLO && (is_flooded() || (head->type == FRAME_READY && begun))) {
+		log_warning("process %s: its file server breaks the protocol, and is replaced",
+			    relay.job);
+		link_detach(&relay.link);
+		connection.session = 0;
+		return;
+	}
+	if (!relay.ready)
+		relay.heard = now_ms();
 	switch (head->type) {
 	case FRAME_HELLO:
 		relay.expired = false;

@@ -43,7 +43,7 @@
  * @expired: home has been away for longer than home_timeout
  * @lost: changes to files were lost
  * @file_lost: an open file has lost data or a lock
- * @heard: when the last frame arrived
+ * @heard: when the last reply arrived, or a frame of a server that is not @ready
  * @unsynced: the boot of home that has unwritten changes of the job, or 0
  * @saving: the boot of home whose stop has to save temporary files of the job, or 0
  * @numbers: the first server's FRAME_NUMBERS, or NULL

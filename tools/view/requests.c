@@ -25,6 +25,7 @@
 #define SILENT_MS	3000
 #define SERIES_GAP_MS	1000	/* between the barriers of one dump */
 #define KILLED_MS	200
+#define PATIENCE_MS	60000		/* for a request, while home answers others */
 #define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms for home */
 #define OWN_MAX		(8u << 20)	/* bytes of queued requests that are not charged to the job */
 #define EARLY_FREE	(4u << 20)	/* bytes of writes that are confirmed in any outage */
@@ -339,9 +340,8 @@ static void answer_barriers(void)
 	for (struct barrier **at = &barriers, *barrier; (barrier = *at); ) {
 		if (relay.ready && !unsettled) {
 			answer_handle(barrier->unique, barrier->file);
-		} else if (now - relay.heard > SILENT_MS &&
-			   (relay.ready ? requests_stalled(SILENT_MS) :
-					  now - first_asked > SILENT_MS)) {
+		} else if (relay.ready ? requests_stalled(SILENT_MS) :
+			   now - relay.heard > SILENT_MS && now - first_asked > SILENT_MS) {
 			answer(barrier->unique, EAGAIN, NULL, 0);
 		} else {
 			at = &barrier->next;
@@ -723,6 +723,7 @@ void requests_take_reply(const struct frame_head *head, struct fuse_out_header *
 		ahead_drop();
 		return;
 	}
+	relay.heard = now_ms();
 	inspect_reply(request, out);
 	if (!may_purge(header_of(request)))
 		hint.flags &= ~FRAME_F_STALE;
@@ -821,15 +822,23 @@ bool requests_settled(void)
 	return !unsettled;
 }
 
+/* For how long has home been silent about @request? Other replies excuse it only for a while. */
+static uint64_t silence(const struct request *request, uint64_t now)
+{
+	uint64_t limit = request->since + PATIENCE_MS;
+	uint64_t heard = relay.heard < limit ? relay.heard : limit;
+
+	return now - (heard > request->since ? heard : request->since);
+}
+
 bool requests_stalled(uint64_t ms)
 {
 	uint64_t now = now_ms();
 
-	for (struct map_entry *entry = NULL;
-	     now - relay.heard >= ms && (entry = map_next(&pending, entry));) {
+	for (struct map_entry *entry = NULL; (entry = map_next(&pending, entry)); ) {
 		const struct request *request = container_of(entry, struct request, by_unique);
 
-		if (now - request->since >= ms &&
+		if (silence(request, now) >= ms &&
 		    (!relay.ready || header_of(request)->opcode != FUSE_SETLKW))
 			return true;
 	}
@@ -860,7 +869,7 @@ static bool is_doomed(uint32_t tid)
 static void watch_request(struct request *request, uint64_t now, bool hurry)
 {
 	const struct fuse_in_header *in = header_of(request);
-	uint64_t silent = now - (relay.heard > request->since ? relay.heard : request->since);
+	uint64_t silent = silence(request, now);
 
 	if (is_writeback(in) && (hurry || (silent > (relay.ready ? OUTSIDER_MS : SILENT_MS) &&
 					   early_bytes + in->len <= EARLY_FREE)))
@@ -876,7 +885,8 @@ static void watch_request(struct request *request, uint64_t now, bool hurry)
 bool requests_watch(void)
 {
 	uint64_t now = now_ms();
-	bool hurry = now - relay.heard > SILENT_MS && (now < hurry_until || relay_abandoned());
+	bool hurry = (relay.ready ? requests_stalled(SILENT_MS) : now - relay.heard > SILENT_MS) &&
+		     (now < hurry_until || relay_abandoned());
 	struct request **list;
 
 	if (!pending.count)

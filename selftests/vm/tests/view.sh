@@ -286,6 +286,58 @@ while True:
 	return $status
 }
 
+# test_view_server_lies HOW: see guest/liar.py. The job keeps making calls of many kinds.
+test_view_server_lies() {
+	local liar status=0
+
+	view_job "/tmp/view.$count" python3 -c 'import fcntl, mmap, os, signal
+fd = os.open("file", os.O_RDWR | os.O_CREAT)
+os.ftruncate(fd, 8192)
+m = mmap.mmap(fd, 8192)
+os.symlink("file", "link")
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+print("ready", flush=True)
+signal.sigwait([signal.SIGUSR1])
+while True:
+    m[0] = 1
+    for call in (lambda: os.stat("link"), os.listdir, os.getcwd, lambda: os.pread(fd, 9, 4096),
+                 lambda: os.pwrite(fd, b"x", 0), lambda: os.close(os.open("new", os.O_CREAT)),
+                 lambda: os.mkdir("new"), lambda: os.listxattr(fd), lambda: os.statvfs("."),
+                 lambda: fcntl.lockf(fd, fcntl.LOCK_EX), lambda: os.lseek(fd, 0, os.SEEK_HOLE)):
+        try: call()
+        except Exception: pass' && says "$OUT" ^ready && move n2 && poll 60 servers_rest || return
+	on n1 python3 "$top/selftests/vm/guest/liar.py" "$1" "$SEED" >"$(here "$OUT.liar")" 2>&1 &
+	liar=$!
+	says "$OUT.liar" ^ready && ctl n1 kill -s USR1 "$GPID" && says "$OUT.liar" ^lied &&
+		ctl n1 run --to n2 cat /etc/hostname | grep -x n1 || status=1
+	ctl n2 drain --force
+	(($? < 124)) || { echo "drain is stuck"; status=1; }
+	ctl n1 kill -s KILL "$GPID"
+	poll 120 nothing_runs && poll 120 fails on n2 pgrep -x continuum-relay || status=1
+	on n1 pkill -KILL -f guest/liar.py
+	on n1 pkill -KILL -x continuum-files
+	wait $liar
+	note "$(grep -m 1 ^lied "$(here "$OUT.liar")")"
+	ctl n2 drain off && return $status
+}
+
+# The user's quota at home is used up. Root's writes are not affected.
+test_view_quota() {
+	local dir=/local/view.$count said status=0
+
+	needs_disks && on n1 sh -c 'modprobe -a loop quota_v2 && truncate -s 8M "$0.disk" && mkdir "$0" &&
+		mkfs.ext4 -qO quota "$0.disk" && mount -o loop,usrquota "$0.disk" "$0" && chmod 777 "$0"' "$dir" &&
+		on n1 python3 -c 'import ctypes, os, struct, sys
+limits = struct.pack("8QI", 64, 0, 0, 2, 0, 0, 0, 0, 5)   # 64 KiB and two files
+sys.exit(ctypes.CDLL(None).syscall(443, os.open(sys.argv[1], 0), 0x80000800, 65534, limits))' "$dir" || status=1
+	said=$(as n1 "$ctl" run --to n2 sh -c 'cd "$0"; dd if=/dev/zero of=big bs=4k count=100
+		fallocate -l 1M big; touch second third' "$dir" 2>&1)
+	ctl n1 run --to n2 dd if=/dev/zero of="$dir/roots" bs=4k count=100 || status=1
+	on n1 sh -c 'umount -l "$0"; rm "$0.disk"' "$dir"
+	[ "$(grep -c 'Disk quota exceeded' <<<"$said")" = 3 ] || { echo "$said"; return 1; }
+	return $status
+}
+
 # Home's disk is full. A write fails with ENOSPC, and lost changes to a mapping give SIGBUS.
 test_view_full() {
 	local dir=/tmp/view.$count said status=0
@@ -564,6 +616,9 @@ view_tests() {
 	add debug,slow       "view: the file server is stopped" test_view_server_stopped
 	add debug            "view: standard streams by name" test_view_streams
 	add -                "view: a full disk" test_view_full
+	add -                "view: a user's quota" test_view_quota
+	add debug,slow       "view: the file server talks but does not answer" test_view_server_lies chatter
+	add debug,slow       "view: the file server gives random answers" test_view_server_lies random
 	add -                "view: local_paths" test_view_local_paths
 	add -                "view: root" test_view_root
 	add -                "view: a repeated call keeps its credentials" \
