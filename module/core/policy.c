@@ -612,10 +612,17 @@ int ctm_po_best(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peers,
 	static const struct ctm_po_load nothing;
 	struct ctm_po_process least = without_shared(proc);
 	int t;
+	u32 i;
 
 	forget_promises(po, now);
 	t = find_target(po, now, &nothing, peers, npeers, proc, CTM_PO_DRAIN);
-	return t < 0 ? find_target(po, now, &nothing, peers, npeers, &least, CTM_PO_DRAIN) : t;
+	if (t >= 0)
+		return t;
+	/* A refusal may have concerned another process. Asking again gives the real cause. */
+	for (i = 0; i < CTM_PO_PROMISES; i++)
+		if (po->promises[i].refused)
+			po->promises[i].at = 0;
+	return find_target(po, now, &nothing, peers, npeers, &least, CTM_PO_DRAIN);
 }
 
 static bool goes_before(const struct ctm_po_peer *a, const struct ctm_po_peer *b)

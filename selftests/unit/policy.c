@@ -440,6 +440,21 @@ static void any(void)
 	CHECK(ctm_po_best(&po, SEC, peers, 0, &p) == -1);
 }
 
+/* The only peer has just refused a process of a drain. An operator can still send it one. */
+static void any_after_refusal(void)
+{
+	struct ctm_po_load self = load(0, 10);
+	struct ctm_po_peer peers[] = { peer(2, 0, 10) };
+	struct ctm_po_process p[] = { process(0, 1, 50) };
+	struct ctm_po_move m;
+
+	fresh(&self, 3);
+	ctm_po_drain(&po, true, false);
+	REQUIRE(CHOOSE(SEC, self, peers, p, &m));
+	ctm_po_done(&po, SEC, CTM_PO_REFUSED);
+	CHECK(ctm_po_best(&po, SEC, peers, 1, &p[0]) == 0);
+}
+
 /* Peers are untrusted. No value may cause an overflow or a result that is out of range. */
 static u32 odd(struct rng *r)
 {
@@ -579,6 +594,7 @@ static const struct ktap_test tests[] = {
 	{ "policy: drain", drain },
 	{ "policy: a drain tries every process", drain_rest },
 	{ "policy: any", any },
+	{ "policy: any, after a refusal", any_after_refusal },
 	{ "policy: children of a fork", spread },
 	{ "policy: why not", why_not },
 	{ "policy: nonsense", nonsense },
