@@ -399,6 +399,9 @@ static enum ctm_hexec write_pipe(struct ctm_hop *op, const struct ctm_hscratch *
 {
 	s64 n;
 
+	/* Each attempt wakes the pipe's pollers, and so would have this operation tried again. */
+	if (op->tries++ && !ctm_hop_ready(op))
+		return CTM_HEXEC_WAIT;
 	while (op->done < op->len) {
 		set_thread_flag(TIF_SIGPENDING);
 		n = rw_at(op, sc, op->data + op->done, op->len - op->done, false);

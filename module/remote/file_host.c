@@ -216,6 +216,7 @@ static bool is_buffered(struct file *f, const struct ctm_rop *op)
 	struct ctm_rnode *n = ctm_rnode_of(f);
 
 	return n->handle == READ_ONCE(n->host->log.handle) && f->f_flags & O_APPEND && !op->w.a &&
+	       op->len <= CTM_RW_DATA_MAX &&	/* the log may have been unknown a moment ago */
 	       READ_ONCE(n->host->live) && ctm_rhost_patience(n->host) == MAX_SCHEDULE_TIMEOUT;
 }
 
@@ -750,7 +751,8 @@ static int rfile_lock(struct file *f, int cmd, struct file_lock *fl)
 
 /*
  * Opens the file again through /proc, as a write to /dev/stderr does. For appends, the open file at
- * home can serve both. A pipe or a terminal needs its own O_NONBLOCK, so the deputy opens it.
+ * home can serve both. A pipe or a terminal needs its own O_NONBLOCK, so the deputy opens it, unless
+ * a reboot of home has closed it.
  */
 static int rfile_reopen(struct inode *inode, struct file *f)
 {
@@ -759,9 +761,10 @@ static int rfile_reopen(struct inode *inode, struct file *f)
 
 	if (!ctm_rhost_member(n->host))
 		return -ENXIO;
-	if (n->stream)
+	if (n->stream && !ctm_rnode_lost(n))
 		return ctm_open_again();
-	if (had != O_RDONLY && n->oflags & f->f_flags & O_APPEND && !(f->f_mode & FMODE_READ)) {
+	if ((had == O_RDWR || had == (f->f_flags & O_ACCMODE)) &&
+	    (n->stream || (n->oflags & f->f_flags & O_APPEND && !(f->f_mode & FMODE_READ)))) {
 		f->f_pos = POS_HERE;
 		f->f_mode &= ~FMODE_ATOMIC_POS;
 		return atomic_inc_unless_negative(&n->reopens) ? 0 : -ENXIO;

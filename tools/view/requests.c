@@ -340,8 +340,10 @@ static void answer_barriers(void)
 	for (struct barrier **at = &barriers, *barrier; (barrier = *at); ) {
 		if (relay.ready && !unsettled) {
 			answer_handle(barrier->unique, barrier->file);
-		} else if (relay.ready ? requests_stalled(SILENT_MS) :
-			   now - relay.heard > SILENT_MS && now - first_asked > SILENT_MS) {
+		} else if (now - barrier->since > 2 * PATIENCE_MS ||
+			   (now - relay.heard > SILENT_MS &&
+			    (relay.ready ? requests_stalled(SILENT_MS) :
+					   now - first_asked > SILENT_MS))) {
 			answer(barrier->unique, EAGAIN, NULL, 0);
 		} else {
 			at = &barrier->next;
@@ -822,10 +824,10 @@ bool requests_settled(void)
 	return !unsettled;
 }
 
-/* For how long has home been silent about @request? Other replies excuse it only for a while. */
-static uint64_t silence(const struct request *request, uint64_t now)
+/* For how long has home been silent? Unless @patient, other frames excuse it only for a while. */
+static uint64_t silence(const struct request *request, uint64_t now, bool patient)
 {
-	uint64_t limit = request->since + PATIENCE_MS;
+	uint64_t limit = patient ? now : request->since + PATIENCE_MS;
 	uint64_t heard = relay.heard < limit ? relay.heard : limit;
 
 	return now - (heard > request->since ? heard : request->since);
@@ -838,7 +840,7 @@ bool requests_stalled(uint64_t ms)
 	for (struct map_entry *entry = NULL; (entry = map_next(&pending, entry)); ) {
 		const struct request *request = container_of(entry, struct request, by_unique);
 
-		if (silence(request, now) >= ms &&
+		if (silence(request, now, relay.ready) >= ms &&
 		    (!relay.ready || header_of(request)->opcode != FUSE_SETLKW))
 			return true;
 	}
@@ -869,7 +871,7 @@ static bool is_doomed(uint32_t tid)
 static void watch_request(struct request *request, uint64_t now, bool hurry)
 {
 	const struct fuse_in_header *in = header_of(request);
-	uint64_t silent = silence(request, now);
+	uint64_t silent = silence(request, now, is_background(in));
 
 	if (is_writeback(in) && (hurry || (silent > (relay.ready ? OUTSIDER_MS : SILENT_MS) &&
 					   early_bytes + in->len <= EARLY_FREE)))
@@ -885,7 +887,7 @@ static void watch_request(struct request *request, uint64_t now, bool hurry)
 bool requests_watch(void)
 {
 	uint64_t now = now_ms();
-	bool hurry = (relay.ready ? requests_stalled(SILENT_MS) : now - relay.heard > SILENT_MS) &&
+	bool hurry = (requests_stalled(SILENT_MS) || (!relay.ready && now - relay.heard > SILENT_MS)) &&
 		     (now < hurry_until || relay_abandoned());
 	struct request **list;
 
