@@ -702,7 +702,7 @@ static int inherit_applied_signals(struct restore_ctx *r)
 	v = kvmalloc_array(CTM_APPLIED_MAX, sizeof(*v), GFP_KERNEL);
 	if (!v)
 		return -ENOMEM;
-	n = ctm_signals_save(r->old, v, true);
+	n = ctm_signals_save(r->old, v);
 	err = ctm_signals_load(r->p, v, n);
 	kvfree(v);
 	return err;

@@ -550,17 +550,16 @@ static_assert(sizeof(struct ctm_ho_frame) == 40, "wire");
 /* OFFER flags, in addition to CTM_ADOPT_*. */
 #define CTM_HO_OFFER_CLUSTER	(1u << 16)	/* requested by the cluster, not by an operator */
 #define CTM_HO_OFFER_SELF	(1u << 17)	/* the process called MIGRATE on itself */
-#define CTM_HO_OFFER_SUSPENDED	(1u << 18)	/* the process stays frozen on the destination */
 #define CTM_HO_OFFER_PRIVILEGED	(1u << 20)	/* see ctm_privileged() */
 #define CTM_HO_OFFER_TRIAL	(1u << 21)	/* for explain: the copy must never be prepared */
 #define CTM_HO_OFFER_PRECOPY	(1u << 22)	/* early pages precede the image */
 #define CTM_HO_OFFER_FETCH	(1u << 23)	/* see CTM_MIGRATE_FETCH */
 #define CTM_HO_OFFER_FLAGS	(CTM_ADOPT_FLAGS | CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF | \
-				 CTM_HO_OFFER_SUSPENDED | CTM_HO_OFFER_PRIVILEGED | \
+				 CTM_HO_OFFER_PRIVILEGED | \
 				 CTM_HO_OFFER_TRIAL | CTM_HO_OFFER_PRECOPY | CTM_HO_OFFER_FETCH | \
 				 CTM_NEEDS_FLAGS)
 static_assert(!(CTM_ADOPT_FLAGS & (CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF |
-				   CTM_HO_OFFER_SUSPENDED | CTM_HO_OFFER_PRIVILEGED |
+				   CTM_HO_OFFER_PRIVILEGED |
 				   CTM_HO_OFFER_TRIAL | CTM_HO_OFFER_PRECOPY | CTM_HO_OFFER_FETCH |
 				   CTM_NEEDS_FLAGS)),
 	      "the flags of a process share a word with those of its OFFER");

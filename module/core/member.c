@@ -340,7 +340,6 @@ static void start_suspicion(struct ctm_mb *m, struct ctm_mb_peer *p, u32 from, u
 	set_state(m, p, CTM_MB_SUSPECT, now, out);
 	p->from[0] = from;
 	p->confirmed = 0;
-	m->stats.suspicions++;
 	if (!(p->queued & IN_SUSPECTS)) {
 		p->queued |= IN_SUSPECTS;
 		m->suspects[m->nsuspects++] = slot_of(m, p);
@@ -498,7 +497,6 @@ static void handle_self_update(struct ctm_mb *m, u64 boot, u32 inc, enum ctm_mb_
 	me->inc = inc + 1;
 	queue_update(m, me);
 	if (boot == me->boot) {
-		m->stats.refuted++;
 		adjust_health(m, 1);
 	}
 }
@@ -557,7 +555,6 @@ static void handle_update(struct ctm_mb *m, u64 now, const struct ctm_wire_mb_up
 		if (inc < p->inc || !is_live(p))
 			return;
 		p->inc = inc;
-		m->stats.died += u->state == CTM_MB_DEAD;
 		set_state(m, p, u->state, now, out);
 		return;
 	}
@@ -1043,7 +1040,6 @@ static void probe_begin(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 		.ask_at = now + m->cfg.timeout * (m->health + 1),
 		.again_at = now + ping_interval(m),
 	};
-	m->stats.probes++;
 	queue_send(out, p->id, CTM_MB_PING, m->probe.seq, 0);
 }
 
@@ -1082,7 +1078,6 @@ static void check_suspects(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out
 				m->next_suspect = now;
 				return;
 			}
-			m->stats.died++;
 			set_state(m, p, CTM_MB_DEAD, now, out);
 		}
 		if (p->state == CTM_MB_SUSPECT) {

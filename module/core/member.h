@@ -300,7 +300,7 @@ struct ctm_mb_actions {
 
 /* Event counters since ctm_mb_init(). */
 struct ctm_mb_stats {
-	u64 probes, failed, suspicions, refuted, died, stalls;
+	u64 failed, stalls;
 };
 
 struct ctm_mb;

@@ -65,7 +65,6 @@ enum ctm_wire_type {
  * @CTM_WIRE_NO_TLS: kernel TLS is not available on the node
  * @CTM_WIRE_CHANNEL: the node has no handler for the channel
  * @CTM_WIRE_LEFT: the node has left the cluster
- * @CTM_WIRE_STATUS_MAX: number of values
  */
 enum ctm_wire_status {
 	CTM_WIRE_OK		= 0,
@@ -81,7 +80,6 @@ enum ctm_wire_status {
 	CTM_WIRE_NO_TLS		= 10,
 	CTM_WIRE_CHANNEL	= 11,
 	CTM_WIRE_LEFT		= 12,
-	CTM_WIRE_STATUS_MAX
 };
 
 /**

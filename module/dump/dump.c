@@ -353,7 +353,7 @@ static int put_applied(struct ctm_dump *c)
 {
 	struct ctm_rec_applied *a = c->buf + sizeof(struct ctm_rec);
 	/* A process restored from a checkpoint does not receive the same signals again. */
-	unsigned int n = c->checkpoint ? 0 : ctm_signals_save(c->p, a, true);
+	unsigned int n = c->checkpoint ? 0 : ctm_signals_save(c->p, a);
 
 	return n ? ctm_put_record(c, CTM_REC_APPLIED, 0, n * sizeof(*a)) : 0;
 }

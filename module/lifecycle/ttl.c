@@ -179,9 +179,8 @@ void ctm_expiry_work(struct work_struct *work)
 }
 
 /* Runs in hard interrupt context. */
-static void on_tick(const struct ctm_tick *tick)
+static void on_tick(struct ctm_process *p)
 {
-	struct ctm_process *p = tick->p;
 	u64 due = READ_ONCE(p->lease_due);
 
 	if (likely(!due) || atomic64_read(&p->charged_ns) < due)

@@ -99,9 +99,9 @@ static void start_work_fn(struct work_struct *work)
 }
 
 /* Runs in hard interrupt context. */
-static void on_tick(const struct ctm_tick *tick)
+static void on_tick(struct ctm_process *p)
 {
-	if (READ_ONCE(armed) == tick->p && cmpxchg(&armed, tick->p, NULL) == tick->p)
+	if (READ_ONCE(armed) == p && cmpxchg(&armed, p, NULL) == p)
 		queue_work(system_highpri_wq, &start_work);
 }
 

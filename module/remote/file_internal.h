@@ -285,7 +285,7 @@ enum ctm_hop_state { CTM_HOP_QUEUED, CTM_HOP_RUNNING, CTM_HOP_PARKED, CTM_HOP_DO
  * @data: kvmalloc'ed buffer for the request data and then the reply data
  * @done: bytes written, or received from a socket, so far
  * @by_clock: retry on a timer, because no wakeup will come (too little buffer space)
- * @tries: number of timer retries
+ * @tries: number of timer retries, or of attempts to write to a pipe
  * @ret: return value
  * @flags: result flags (CTM_RW_CANCELLED)
  * @sig: signal that the operation raised, or 0

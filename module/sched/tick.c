@@ -20,7 +20,6 @@
 #include <linux/mutex.h>
 #include <linux/percpu.h>
 #include <linux/sched.h>
-#include <asm/irq_regs.h>
 
 #include "base/strerror.h"
 #include "base/trace.h"
@@ -60,23 +59,17 @@ static u64 watched_ticks, watched_busy, watched_ns;	/* used only by watch_work *
 
 /* ---- the tick ---- */
 
-static notrace void charge_tick(struct ctm_process *p, struct task_struct *t)
+static notrace void charge_tick(struct ctm_process *p)
 {
-	struct ctm_tick tick = { .p = p };
-	struct pt_regs *regs;
 	ctm_tick_fn fn;
 	unsigned int i;
 
 	this_cpu_inc(seen.hits);
-	regs = get_irq_regs();
-	tick.task = t;
-	tick.user = regs && user_mode(regs);
-	tick.ns = TICK_NSEC;
-	atomic64_add(TICK_NSEC, &tick.p->charged_ns);
+	atomic64_add(TICK_NSEC, &p->charged_ns);
 	for (i = 0; i < CTM_TICK_SLOTS; i++) {
 		fn = READ_ONCE(slots[i]);
 		if (fn)
-			fn(&tick);
+			fn(p);
 	}
 }
 
@@ -92,7 +85,7 @@ static notrace void handle_tick(void)
 		return;
 	p = ctm_process_under(t);
 	if (p)
-		charge_tick(p, t);
+		charge_tick(p);
 	if (began)
 		trace_tick_hook(p ? p->gpid : 0, ktime_get_ns() - began);
 }

@@ -11,20 +11,6 @@
 #include "process/registry.h"
 
 /**
- * struct ctm_tick - a tick that interrupted a Continuum process
- * @p: the process, valid until the callback returns; use kref_get_unless_zero() to keep it
- * @task: current, which is a task of the process
- * @user: the task was in user mode
- * @ns: the length of a tick, already added to @p->charged_ns
- */
-struct ctm_tick {
-	struct ctm_process *p;
-	struct task_struct *task;
-	bool user;
-	u32 ns;
-};
-
-/**
  * enum ctm_tick_slot - the tick callbacks, in calling order
  * @CTM_TICK_LEASE: lease checks (lifecycle/ttl.c)
  * @CTM_TICK_BALANCE: starts the migration that the load balancer chose (migrate/balance.c)
@@ -38,14 +24,15 @@ enum ctm_tick_slot {
 
 /**
  * typedef ctm_tick_fn - a tick callback
- * @tick: the tick
+ * @p: the process that the tick has interrupted and charged. It is valid until the callback
+ *     returns; use kref_get_unless_zero() to keep it.
  *
  * A callback may read counters, update atomics and queue work. queue_work() is safe because no
  * scheduler lock is held. All callbacks of one tick have a total budget of 1,500 instructions.
  *
  * Context: Hard interrupt, with interrupts disabled, on several CPUs concurrently.
  */
-typedef void (*ctm_tick_fn)(const struct ctm_tick *tick);
+typedef void (*ctm_tick_fn)(struct ctm_process *p);
 
 /**
  * ctm_tick_register() - set or remove a tick callback

@@ -400,13 +400,13 @@ static enum ctm_sig_outcome apply_local(u64 gpid, const struct ctm_sig *s)
 
 /* ---- migrating the record of applied signals ---- */
 
-unsigned int ctm_signals_save(struct ctm_process *p, struct ctm_rec_applied *out, bool all)
+unsigned int ctm_signals_save(struct ctm_process *p, struct ctm_rec_applied *out)
 {
 	unsigned int n = 0;
 
 	mutex_lock(&p->signal_lock);
 	if (p->applied)
-		n = ctm_sig_applied_save(p->applied, out, all, ktime_get_ns());
+		n = ctm_sig_applied_save(p->applied, out, true, ktime_get_ns());
 	mutex_unlock(&p->signal_lock);
 	return n;
 }

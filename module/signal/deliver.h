@@ -90,11 +90,10 @@ int ctm_signals_forward(struct ctm_process *p, const struct ctm_rec_pending *r,
  * ctm_signals_save() - export the record of applied signals
  * @p: the process
  * @out: room for CTM_APPLIED_MAX entries
- * @all: export everything, not only the changes since the last call
  *
  * Return: The number of entries.
  */
-unsigned int ctm_signals_save(struct ctm_process *p, struct ctm_rec_applied *out, bool all);
+unsigned int ctm_signals_save(struct ctm_process *p, struct ctm_rec_applied *out);
 
 /**
  * ctm_signals_close() - stop applying signals to this copy, while COMMIT is built

@@ -172,7 +172,6 @@ static void query_members(struct repair_round *r, unsigned int n)
 
 /* Summary of the replies from the nodes that should hold one block. */
 struct replica_summary {
-	unsigned int held;	/* copies, including the local one */
 	unsigned int same;	/* remote copies with the same owners */
 	unsigned int missing, unknown;
 	bool above;		/* a higher-ranked node holds the block */
@@ -181,7 +180,7 @@ struct replica_summary {
 
 static struct replica_summary summarize_replicas(const struct repair_batch *t, unsigned int i)
 {
-	struct replica_summary v = { .held = 1 };
+	struct replica_summary v = {};
 	unsigned int at;
 
 	for (at = 0; at < t->tops[i]; at++) {
@@ -192,7 +191,6 @@ static struct replica_summary summarize_replicas(const struct repair_batch *t, u
 		case CTM_BW_YES:
 		case CTM_BW_DIFFERS:
 			v.same += t->held[i][at] == CTM_BW_YES;
-			v.held++;
 			v.above |= !v.mine;
 			break;
 		case CTM_BW_NO:

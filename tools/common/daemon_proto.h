@@ -22,8 +22,7 @@
  * DAEMON_DEPUTY starts a detached deputy.  The only descriptor is a /dev/continuum that is bound
  * as the deputy of @gpid.
  *
- * DAEMON_RELOAD and DAEMON_STOP need root.  The reply to STOP comes when the node is down.  With
- * DAEMON_KEEP in @flags, the daemon stops but the node stays up.
+ * DAEMON_RELOAD and DAEMON_STOP need root.  The reply to STOP comes when the node is down.
  *
  * DAEMON_CHECK needs root, and asks what a SIGTERM would do.  It fails if the node would not be
  * drained.  With a @gpid, it also fails if that process could not be parked, given that parking
@@ -48,7 +47,6 @@ enum daemon_request_type {
 };
 
 #define DAEMON_DETACH	(1u << 0)
-#define DAEMON_KEEP	(1u << 1)
 
 struct daemon_request {
 	__u32 version;

@@ -149,7 +149,7 @@ static int watch_fences(void)
 		return -errno;
 	fences = (struct source){ .fd = ends[0], .ready = take_fences };
 	fences_in = ends[1];
-	rehome_prepare(true);
+	rehome_prepare();
 	return loop_add(&fences, EPOLLIN);
 }
 

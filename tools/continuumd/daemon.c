@@ -393,19 +393,16 @@ static void stopper_gone(void *waiting)
 	daemon_state.stopper = NULL;
 }
 
-static void request_stop(struct client *client, unsigned int flags)
+static void request_stop(struct client *client)
 {
 	char error[256];
-	int result = 0;
+	int result;
 
-	if (!(flags & DAEMON_KEEP)) {
-		rejoin_save();
-		view_stop();
-		temporary_list(&daemon_state.config);
-	}
+	rejoin_save();
+	view_stop();
+	temporary_list(&daemon_state.config);
 	protect_finish();
-	if (!(flags & DAEMON_KEEP))
-		result = node_down(error, sizeof(error));
+	result = node_down(error, sizeof(error));
 	if (result) {
 		temporary_restore(&daemon_state.config);	/* the lists would get out of date */
 		view_configure(&daemon_state.config);
@@ -523,7 +520,7 @@ static void take_request(struct client *client)
 	else if (client->peer.uid)
 		client_refuse(client, EPERM, "only root may stop, reload or check the node");
 	else if (type == DAEMON_STOP)
-		request_stop(client, client->head.flags);
+		request_stop(client);
 	else if (type == DAEMON_RELOAD)
 		request_reload(client);
 	else if (type == DAEMON_CHECK)

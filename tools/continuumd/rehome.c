@@ -204,14 +204,11 @@ void rehome_guest_arrived(void)
 	timer_set(&arrival, ARRIVAL_MS);
 }
 
-void rehome_prepare(bool on)
+void rehome_prepare(void)
 {
 	arrival.expired = copy_estates;
-	prepares = on;
-	if (on)
-		timer_set(&arrival, ARRIVAL_MS);
-	else
-		timer_cancel(&arrival);
+	prepares = true;
+	timer_set(&arrival, ARRIVAL_MS);
 }
 
 static bool list_peers(struct list *peers)

@@ -19,7 +19,7 @@ void rehome_load(int device);
 void rehome_start(const struct config *config);
 
 /* Keep copies of the guests' estates, because their homes may be fenced without warning. */
-void rehome_prepare(bool on);
+void rehome_prepare(void);
 void rehome_guest_arrived(void);
 
 /**

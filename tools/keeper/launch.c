@@ -45,11 +45,6 @@ static __attribute__((noreturn, format(printf, 2, 3))) void fail(int status, con
 	sys_exit(status);
 }
 
-static bool equal(const char *a, const char *b)
-{
-	return strlen(a) == strlen(b) && !memcmp(a, b, strlen(a));
-}
-
 static int number(const char *text)
 {
 	int value = 0;
@@ -65,7 +60,7 @@ static bool is_on(int device, const char *node)
 	struct ctm_info self = { .size = sizeof(self) };
 
 	return !SYS(ioctl, device, CTM_IOC_INFO, &self) &&
-	       equal(self.host_name, equal(node, "home") ? self.home_name : node);
+	       text_equal(self.host_name, text_equal(node, "home") ? self.home_name : node);
 }
 
 static long migrate(int device, const char *node, struct ctm_migrate *move)
@@ -87,7 +82,7 @@ static long migrate(int device, const char *node, struct ctm_migrate *move)
 static void travel(int device, const char *node, bool queue)
 {
 	struct ctm_place place = { .size = sizeof(place), .flags = queue ? CTM_PLACE_QUEUE : 0 };
-	bool any = equal(node, "any");
+	bool any = text_equal(node, "any");
 	struct ctm_migrate move;
 
 	for (unsigned int refused = 0; ; refused++) {
@@ -139,7 +134,7 @@ __attribute__((noreturn, used)) void launch_main(unsigned long *stack)
 	device = sys_open("/dev/continuum", O_RDWR | O_CLOEXEC);
 	if (device < 0)
 		fail(125, "/dev/continuum: %s", text_errno(-device));
-	travel(device, argv[ARG_NODE], equal(argv[ARG_WHEN], "queue"));
+	travel(device, argv[ARG_NODE], text_equal(argv[ARG_WHEN], "queue"));
 	ret = exec_search(argv + ARG_COMMAND, argv + stack[0] + 1);
 	fail(ret == -ENOENT ? 127 : 126, "%s: %s", argv[ARG_COMMAND], text_errno(-ret));
 }

@@ -10,9 +10,6 @@
 #include <linux/memfd.h>
 #include <linux/prctl.h>
 
-#ifndef MADV_GUARD_INSTALL
-#define MADV_GUARD_INSTALL	102	/* 6.13 */
-#endif
 #ifndef MADV_POPULATE_WRITE
 #define MADV_POPULATE_WRITE	23	/* 5.14 */
 #endif

@@ -31,7 +31,6 @@ struct file_owner;
 struct filter;
 struct pty_obj;
 struct rights;
-struct shut;
 struct tree_sync;
 
 /* One of the restorer's vDSO and vvar areas. */

@@ -134,7 +134,7 @@ int command_reload(int argc, char **argv)
 		return status;
 	if (optind < argc)
 		return usage_error("unexpected argument \"%s\"", argv[optind]);
-	error = daemon_ask(DAEMON_RELOAD, 0, &reply);
+	error = daemon_ask(DAEMON_RELOAD, &reply);
 	if (error == -ENOENT || error == -ECONNREFUSED) {
 		fail(error, "continuumd is not running on this machine (run continuumctl up)");
 		return FAILED;

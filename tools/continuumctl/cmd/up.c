@@ -192,7 +192,7 @@ static int check_empty(struct netlink *nl, bool force)
 static int take_down(struct netlink *nl)
 {
 	struct daemon_reply reply;
-	int error = daemon_ask(DAEMON_STOP, 0, &reply);
+	int error = daemon_ask(DAEMON_STOP, &reply);
 
 	if (!error)
 		return reply.error ? fail(-(int)reply.error, "%s", reply.text) : DONE;

@@ -88,11 +88,9 @@ int daemon_ask_with(const struct daemon_request *request, const int *fds, unsign
 	return result;
 }
 
-int daemon_ask(__u32 type, __u32 flags, struct daemon_reply *reply)
+int daemon_ask(__u32 type, struct daemon_reply *reply)
 {
-	const struct daemon_request request = {
-		.version = DAEMON_VERSION, .type = type, .flags = flags,
-	};
+	const struct daemon_request request = { .version = DAEMON_VERSION, .type = type };
 	int fd = -1;
 	int result = daemon_ask_with(&request, NULL, 0, reply, &fd);
 

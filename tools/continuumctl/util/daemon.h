@@ -51,11 +51,10 @@ int daemon_ask_with(const struct daemon_request *request, const int *fds, unsign
 /**
  * daemon_ask() - like daemon_ask_with(), for a request without descriptors
  * @type: request type
- * @flags: request flags
  * @reply: receives the reply
  *
  * Return: 0 or -errno.
  */
-int daemon_ask(__u32 type, __u32 flags, struct daemon_reply *reply);
+int daemon_ask(__u32 type, struct daemon_reply *reply);
 
 #endif /* CONTINUUMCTL_DAEMON_H */
