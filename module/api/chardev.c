@@ -201,7 +201,8 @@ static int call_wait(struct ctm_file *cf, void *arg)
 /* Passes the user address too, because each child's index is written to its copy of @arg. */
 static int call_dist_fork(struct ctm_file *cf, void *arg)
 {
-	return ctm_dist_fork(arg, arg_to_frame(arg)->user + offsetof(struct ctm_dist_fork, index));
+	return ctm_journal_note_job() ?:
+	       ctm_dist_fork(arg, arg_to_frame(arg)->user + offsetof(struct ctm_dist_fork, index));
 }
 
 static int call_put(struct ctm_file *cf, void *arg)
@@ -237,7 +238,7 @@ static int call_origin(struct ctm_file *cf, void *arg)
 	if (!err)
 		set_role(cf, ROLE_TICKET);
 	mutex_unlock(&cf->lock);
-	return err;
+	return err ?: ctm_journal_note_job();
 }
 
 static int call_pids(struct ctm_file *cf, void *arg)

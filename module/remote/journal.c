@@ -631,6 +631,19 @@ int ctm_journal_wait(struct ctm_writer *w)
 	return err == -EAGAIN ? 0 : err;
 }
 
+int ctm_journal_note_job(void)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	struct ctm_writer w = {};
+
+	if (p && READ_ONCE(p->flags) & CTM_ADOPT_SAVED) {
+		ctm_writer_init(&w, p);
+		ctm_journal_add_gap(&w, CTM_GAP_JOB);
+	}
+	ctm_process_put(p);
+	return ctm_journal_wait(&w);
+}
+
 static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)
 {
 	struct iov_iter copy = *from;

@@ -76,6 +76,16 @@ void ctm_journal_add_gap(struct ctm_writer *w, u32 gap);
  */
 int ctm_journal_wait(struct ctm_writer *w);
 
+/**
+ * ctm_journal_note_job() - record that the current task is about to start another job
+ *
+ * The changes of that job are not in the journal of this task's process, which would start it again
+ * after a restore.
+ *
+ * Return: as for ctm_journal_wait().
+ */
+int ctm_journal_note_job(void);
+
 /* The subvolumes of btrfs have one device and the same inode numbers, but other generations. */
 static inline u32 ctm_inode_origin(const struct inode *inode)
 {
