@@ -708,9 +708,19 @@ static const struct file_operations fops = {
 };
 
 /* A file with a role (keeper, restore, deputy) has state, so it cannot be opened again by path. */
-static bool is_plain_file(const struct file *f)
+static enum ctm_device_use get_use(const struct file *f)
 {
-	return f->f_op == &fops && get_role(f->private_data) == ROLE_NONE;
+	if (f->f_op != &fops)
+		return CTM_DEVICE_OTHER;
+	switch (get_role(f->private_data)) {
+	case ROLE_NONE:
+		return CTM_DEVICE_PLAIN;
+	case ROLE_TICKET:
+	case ROLE_DEPUTY:
+		return CTM_DEVICE_JOB;
+	default:
+		return CTM_DEVICE_OTHER;
+	}
 }
 
 static struct miscdevice device = {
@@ -722,7 +732,7 @@ static struct miscdevice device = {
 
 int ctm_chardev_init(void)
 {
-	ctm_dump_set_device_check(is_plain_file);
+	ctm_dump_set_device_check(get_use);
 	return misc_register(&device);
 }
 

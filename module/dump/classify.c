@@ -31,11 +31,11 @@
 #define MAPPED_MAX	(4 * CTM_FILES_MAX)
 
 /* Set once, before /dev/continuum exists, and so before any process can be dumped. */
-static bool (*is_plain_device)(const struct file *f);
+static enum ctm_device_use (*device_use)(const struct file *f);
 
-void ctm_dump_set_device_check(bool (*fn)(const struct file *f))
+void ctm_dump_set_device_check(enum ctm_device_use (*fn)(const struct file *f))
 {
-	is_plain_device = fn;
+	device_use = fn;
 }
 
 /* ---- open files ---- */
@@ -355,8 +355,10 @@ static void classify_chr(struct ctm_files *t, struct ctm_open *o)
 		o->kind = CTM_FILE_TTY;
 	else if (ctm_pty_classify(t, o))
 		return;
-	else if (ctm_mem_device_path(o->file) || is_plain_device(o->file))
+	else if (ctm_mem_device_path(o->file) || device_use(o->file) == CTM_DEVICE_PLAIN)
 		o->kind = CTM_FILE_PATH;
+	else if (device_use(o->file) == CTM_DEVICE_JOB)
+		refuse_file(o, "waits for a job that it has started");
 	else if (ctm_tty_of(o->file))
 		ctm_stay_home(t, o, "a terminal");
 	else

@@ -346,12 +346,20 @@ int ctm_explain_beside(struct ctm_explain_ctx *x);
 int ctm_explain_frozen(struct ctm_explain_ctx *x);
 
 /**
- * ctm_dump_set_device_check() - tell the dump how to recognise a stateless open /dev/continuum
- * @fn: returns true for such a file, which the destination then opens by its path
+ * enum ctm_device_use - what an open character device is to the dump
+ * @CTM_DEVICE_OTHER: none of the following
+ * @CTM_DEVICE_PLAIN: /dev/continuum without state, which the destination opens by its path
+ * @CTM_DEVICE_JOB: /dev/continuum, by which a member starts another job or is its deputy
+ */
+enum ctm_device_use { CTM_DEVICE_OTHER, CTM_DEVICE_PLAIN, CTM_DEVICE_JOB };
+
+/**
+ * ctm_dump_set_device_check() - tell the dump how to recognise an open /dev/continuum
+ * @fn: examines a file
  *
  * Context: module load, before the device is registered.
  */
-void ctm_dump_set_device_check(bool (*fn)(const struct file *f));
+void ctm_dump_set_device_check(enum ctm_device_use (*fn)(const struct file *f));
 
 /**
  * ctm_explain_home_reboot() - add findings for what the deputy holds that a reboot would end

@@ -221,6 +221,17 @@ test_changes_chroot() {
 		on n1 test -d "$DIR/same"
 }
 
+# The job starts another one, which appends to a file. A restore would make it do so again.
+test_changes_other_job() {
+	changes_dirs disk &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e "$0.2" ]; do sleep 0.2; done
+			"$2" run --to n2 sh -c "echo line >>$1/out; touch $0.3; until [ -e $0.4 ]; do sleep 0.2; done"
+			exit 7' "$STEP" "$DIR" "$ctl") && keep && allow_step 2 && reached_step 3 &&
+		says_and_fails 'a job that it has started' as n1 "$ctl" checkpoint "$GPID" "$IMAGE.2" &&
+		allow_step 4 && ends_with_7 && refused n1 'started other jobs.*--keep-output' "$IMAGE" &&
+		has_lines "$DIR/out" line
+}
+
 # test_changes_gap PLACE NODE CASE PATTERN: the journal lacks a change, so nothing is put back.
 # After --keep-output the job makes no change, and the gap is gone.
 test_changes_gap() {
@@ -424,6 +435,7 @@ changes_tests() {
 	add -     "changes: the lock file of another program stays" test_changes_other_lock
 	add -     "changes: nothing is put into the directory of another user" test_changes_other_directory
 	add slow  "changes: git commit and gc" test_changes disk n1 repository
+	add debug "changes: by another job" test_changes_other_job
 	add debug "changes: in a chroot" test_changes_chroot
 	add debug "changes: a path that is too long" test_changes_gap disk n1 deep 'path is too long'
 	add debug "changes: too many" test_changes_gap disk n1 many 'more changes than'
