@@ -220,8 +220,9 @@ static void tell_restart(void)
 		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
 	job_tell(CTM_PROTECT_RESTARTED,
 		 "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
-		 host, measured ? "up to" : "about", lost > made ? (double)(lost - made) / 1e9 : 0,
-		 known->restarts, job.config.protect_restarts);
+		 host, measured ? "up to" : known->problem[0] ? "more than" : "about",
+		 lost > made ? (double)(lost - made) / 1e9 : 0, known->restarts,
+		 job.config.protect_restarts);
 }
 
 /* A task that waits for the copy of the journal cannot be frozen, and the next helper comes later. */
