@@ -10,6 +10,8 @@
 #include <linux/magic.h>
 #include <linux/mount.h>
 #include <linux/slab.h>
+#include <net/sock.h>
+#include <net/tcp_states.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -111,6 +113,28 @@ static const char *why_lost(struct file *f, const char *path)
 	return NULL;
 }
 
+/* Would a checkpoint keep what the reboot takes? It does not keep connections and plain pipes. */
+static bool is_worth_saving(struct file *f)
+{
+	const struct socket *sock = sock_from_file(f);
+	const struct inode *inode = file_inode(f);
+
+	if (sock)
+		return sock->sk && BIT(READ_ONCE(sock->sk->sk_state)) & (TCPF_LISTEN | TCPF_CLOSE);
+	if (S_ISFIFO(inode->i_mode))
+		return inode->i_sb->s_magic != PIPEFS_MAGIC;
+	if (inode->i_sb->s_magic == ANON_INODE_FS_MAGIC)
+		return !strcmp(f->f_path.dentry->d_name.name, "inotify");
+	return ctm_file_has_lock(f);
+}
+
+static void note_loss(struct ctm_explain_ctx *x, struct file *f, const char *why, const char *path)
+{
+	ctm_note(x, "reboot", "%s: %s", why, path);
+	if (x->reboot && is_worth_saving(f))
+		ctm_note(x, "save", "%s", why);
+}
+
 void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_view, char *buf)
 {
 	const char *path = ctm_path(file_user_path(f), buf), *why;
@@ -124,7 +148,7 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_
 			ctm_note(x, "kept", "%s", path);
 		/* Others wait for a mere lock file, unlike for a JVM's hsperfdata. */
 		if (ctm_file_has_lock(f) && i_size_read(file_inode(f)) <= CTM_LOCK_FILE_MAX)
-			ctm_note(x, "reboot", "a lock: %s", path);
+			note_loss(x, f, "a lock", path);
 		return;
 	}
 	if (in_view && is_saved_removed(x, f)) {
@@ -134,7 +158,7 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_
 	}
 	why = why_lost(f, path);
 	if (why)
-		ctm_note(x, "reboot", "%s: %s", why, path);
+		note_loss(x, f, why, path);
 }
 
 int ctm_explain_home_reboot(struct ctm_explain_ctx *x)

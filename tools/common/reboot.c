@@ -55,9 +55,9 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 	return (unsigned int)abs(count);
 }
 
-bool reboot_loses_lock(int device, const struct ctm_info *p)
+bool reboot_needs_saving(int device, const struct ctm_info *p)
 {
-	int count = read_findings(device, p, "reboot: a lock: ", NULL);
+	int count = read_findings(device, p, "save: ", NULL);
 
 	return count && count != -1;
 }

@@ -688,7 +688,7 @@ static uint64_t leaving_deadline(const struct list *list, uid_t uid)
 
 static bool has_takers;		/* for the worker, which cannot ask */
 
-/* A lock ends with this node's kernel, and its loss ruins the job. A checkpoint keeps it. */
+/* A lock or a listening socket ends with this node's kernel. A checkpoint keeps it. */
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
 	const struct ctm_info *p = chosen->items;
@@ -697,13 +697,13 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
 	alarm(GATHER_MAX_MS / 1000);	/* migrations that are under way go on */
 	for (size_t i = 0; i < chosen->count; i++) {
 		bool own = p[i].home == node;
-		bool locks = own && shuts_down && reboot_loses_lock(device, &p[i]);
+		bool fetch = own && shuts_down && reboot_needs_saving(device, &p[i]);
 
-		if ((own && !locks && (has_takers || reboot_losses(device, &p[i], NULL))) || fork())
+		if ((own && !fetch && (has_takers || reboot_losses(device, &p[i], NULL))) || fork())
 			continue;
-		if (locks)
+		if (fetch)
 			mknod(image_path(p[i].gpid, FETCHED, path), S_IFREG | 0600, 0);
-		send_home(continuum_open(), p[i].gpid, locks ? CTM_MIGRATE_FETCH : 0,
+		send_home(continuum_open(), p[i].gpid, fetch ? CTM_MIGRATE_FETCH : 0,
 			  leaving_deadline(chosen, p[i].uid));
 		_exit(0);
 	}

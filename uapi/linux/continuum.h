@@ -538,6 +538,8 @@ struct ctm_target {
  * - "reboot: " for a resource that does not survive a reboot of the home node
  * - "kept: " for the path of a temporary file that is saved across that reboot (only with
  *   CTM_EXPLAIN_REBOOT)
+ * - "save: " after a "reboot: " line, if a checkpoint would keep that resource (only with
+ *   CTM_EXPLAIN_REBOOT)
  * - "unsaved: " for something that prevents only a checkpoint (only with CTM_EXPLAIN_REBOOT)
  * - "note: " for other information
  * - "valve: " for the view of the host's load balancer (only without @node)

@@ -277,6 +277,23 @@ test_reboot_late_lock() {
 		has_lines "$DIR/db" '1 2' && GPID=$waiter home_status 7
 }
 
+# test_reboot_drained SETUP CHECK: the drain names what the job would lose, and moves it. The reboot
+# keeps that all the same.
+test_reboot_drained() {
+	needs_disks && step_dirs || return
+	GPID=$(as n1 "$ctl" run -d -- python3 -c 'import ctypes, os, socket, sys, time
+libc = ctypes.CDLL(None)
+os.chdir(sys.argv[1])
+exec(sys.argv[3])
+print("ready", flush=True)
+while not os.path.exists(sys.argv[2]): time.sleep(.2)
+exec(sys.argv[4])
+sys.exit(7)' "$DIR" "$STEP.1" "$@") && poll 90 has_logged ready &&
+		says_and_fails 'would lose' ctl n1 drain && [ "$(host)" != n1 ]
+	local status=$?
+	reboots n1 && [ $status = 0 ] && home_finds "n1 running" && allow_step 1 && home_status 7
+}
+
 # increments HOW FILE STEP OPTION...: a job adds 1 to $DIR/FILE under a lock. It waits for STEP
 # between its read and its write.
 increments() {
@@ -704,6 +721,12 @@ reboot_tests() {
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
+	add slow "reboot: a drained server goes on listening" test_reboot_drained \
+		's = socket.create_server(("", 0))' 'c = socket.create_connection(s.getsockname()); s.accept()'
+	add slow "reboot: a drained job keeps its named pipe" test_reboot_drained \
+		'os.mkfifo("p"); p = os.open("p", os.O_RDWR); os.write(p, b"x")' 'assert os.read(p, 9) == b"x"'
+	add slow "reboot: a drained job goes on watching" test_reboot_drained \
+		'w = libc.inotify_init(); libc.inotify_add_watch(w, b".", 256)' 'os.mkdir("new"); os.read(w, 99)'
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
 	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
 	add slow "reboot: a node without seeds finds the cluster again" test_rejoin
