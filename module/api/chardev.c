@@ -201,8 +201,7 @@ static int call_wait(struct ctm_file *cf, void *arg)
 /* Passes the user address too, because each child's index is written to its copy of @arg. */
 static int call_dist_fork(struct ctm_file *cf, void *arg)
 {
-	return ctm_journal_note_job() ?:
-	       ctm_dist_fork(arg, arg_to_frame(arg)->user + offsetof(struct ctm_dist_fork, index));
+	return ctm_dist_fork(arg, arg_to_frame(arg)->user + offsetof(struct ctm_dist_fork, index));
 }
 
 static int call_put(struct ctm_file *cf, void *arg)
@@ -375,7 +374,9 @@ static int call_increment(struct ctm_file *cf, void *arg)
 
 static int restore_begin(struct ctm_file *cf, struct ctm_restore *a)
 {
-	return cf->role == ROLE_NONE ? hold_saved(cf, ctm_restore_begin(a)) : -EINVAL;
+	if (cf->role != ROLE_NONE)
+		return -EINVAL;
+	return hold_saved(cf, ctm_restore_begin(a)) ?: ctm_journal_note_job();
 }
 
 static int restore_process(struct ctm_file *cf, struct ctm_restore *a)

@@ -41,6 +41,7 @@
 #include "process/route.h"
 #include "process/usage.h"
 #include "remote/file.h"
+#include "remote/journal.h"
 #include "sched/load.h"
 
 #define CONNECT_MS	5000
@@ -1017,7 +1018,7 @@ static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 in
 	if (!err) {
 		err = ctm_op_wait(p);
 		if (!err) {
-			err = wait_for_arrival(p, f->why) ?: run_fork(f);
+			err = wait_for_arrival(p, f->why) ?: ctm_journal_note_job() ?: run_fork(f);
 			mutex_unlock(&p->op_lock);
 		}
 	}

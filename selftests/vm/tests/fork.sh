@@ -230,7 +230,8 @@ test_fork_moves_between_waits() { start dfork collect 3 && children_end && move 
 test_fork_restored() {
 	local was
 
-	start dfork collect 3 && was=$GPID && keep && children_end && put_down && bring_back n1 || return
+	start dfork collect 3 && was=$GPID && keep && children_end && put_down &&
+		refused n1 'started other jobs' "$IMAGE" && bring_back n1 --keep-output || return
 	[ "$GPID" = "$was" ] || { echo "$was came back as $GPID"; return 1; }
 	stop && nothing_left
 }
