@@ -52,7 +52,7 @@
 /* The state of the restore command. */
 struct restoring {
 	const char *path;		/* the file, or the name of the index block */
-	bool as_new, detach, json;
+	bool as_new, detach, json, parked;
 	bool force;
 	enum later_output output;
 	void (*started)(struct deputy *deputy);	/* only for a batch job */
@@ -346,8 +346,12 @@ static int call_begin(struct restoring *r)
 static int begin_restore(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
-	int error = call_begin(r);
+	struct ctm_info info;
+	int error;
 
+	r->parked = !continuum_info(r->device, head->gpid, &info) &&
+		    info.state == CTM_STATE_SUSPENDED && !info.pid && info.host == info.home;
+	error = call_begin(r);
 	/* The lock of a batch job shows that its last run is over, or is just being ended. */
 	for (int i = 0; r->started && error == -EEXIST && i < ENDING_MS / POLL_MS; i++) {
 		usleep(POLL_MS * 1000);
@@ -370,7 +374,8 @@ static int commit_restore(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
 	struct ctm_restore *c = &r->call;
-	int null = open("/dev/null", O_RDWR | O_CLOEXEC), error;
+	/* A reboot has cut the input of a parked job, which must not take that for its end. */
+	int null = open("/dev/null", (r->parked ? O_WRONLY : O_RDWR) | O_CLOEXEC), error;
 
 	c->flags = (r->as_new ? CTM_RESTORE_AS_NEW : 0) | (r->detach ? 0 : CTM_RESTORE_FOREGROUND);
 	c->ttl = head->ttl;
