@@ -13,6 +13,7 @@
 #include <net/sock.h>
 #include <net/tcp_states.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/deputy.h"
@@ -113,6 +114,28 @@ static const char *why_lost(struct file *f, const char *path)
 	return NULL;
 }
 
+/* A boot does not bring back the directories of /run, so no name could be made there again. */
+static bool has_lasting_place(const struct dentry *name)
+{
+	return ctm_fs_disk(name->d_sb) || d_inode(name->d_sb->s_root)->i_mode & 0002;
+}
+
+static bool awaits_peers(struct sock *sk)
+{
+	bool listens = READ_ONCE(sk->sk_state) == TCP_LISTEN, ret;
+
+	if (!listens && (sk->sk_type != SOCK_DGRAM || READ_ONCE(sk->sk_state) != TCP_CLOSE))
+		return false;
+	if (sk->sk_family != AF_UNIX)
+		return (sk->sk_family == AF_INET || sk->sk_family == AF_INET6) &&
+		       READ_ONCE(sk->sk_num);
+	unix_state_lock(sk);
+	ret = unix_sk(sk)->addr &&
+	      (!unix_sk(sk)->path.dentry || has_lasting_place(unix_sk(sk)->path.dentry));
+	unix_state_unlock(sk);
+	return ret;
+}
+
 /* Would a checkpoint keep what the reboot takes? It does not keep connections and plain pipes. */
 static bool is_worth_saving(struct file *f)
 {
@@ -120,11 +143,9 @@ static bool is_worth_saving(struct file *f)
 	const struct inode *inode = file_inode(f);
 
 	if (sock)
-		return sock->sk && BIT(READ_ONCE(sock->sk->sk_state)) & (TCPF_LISTEN | TCPF_CLOSE);
+		return sock->sk && awaits_peers(sock->sk);
 	if (S_ISFIFO(inode->i_mode))
-		return inode->i_sb->s_magic != PIPEFS_MAGIC;
-	if (inode->i_sb->s_magic == ANON_INODE_FS_MAGIC)
-		return !strcmp(f->f_path.dentry->d_name.name, "inotify");
+		return inode->i_sb->s_magic != PIPEFS_MAGIC && has_lasting_place(f->f_path.dentry);
 	return ctm_file_has_lock(f);
 }
 

@@ -55,11 +55,21 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 	return (unsigned int)abs(count);
 }
 
-bool reboot_needs_saving(int device, const struct ctm_info *p)
+static bool has_finding(int device, const struct ctm_info *p, const char *prefix)
 {
-	int count = read_findings(device, p, "save: ", NULL);
+	int count = read_findings(device, p, prefix, NULL);
 
 	return count && count != -1;
+}
+
+bool reboot_loses_lock(int device, const struct ctm_info *p)
+{
+	return has_finding(device, p, "reboot: a lock: ");
+}
+
+bool reboot_needs_saving(int device, const struct ctm_info *p)
+{
+	return has_finding(device, p, "save: ");
 }
 
 bool reboot_can_save(int device, const struct ctm_info *p)

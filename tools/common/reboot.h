@@ -22,7 +22,10 @@
 unsigned int reboot_losses(int device, const struct ctm_info *p,
 			   void (*each)(const struct ctm_info *p, const char *what));
 
-/* Would a checkpoint prevent one of those losses, such as that of a lock or a listening socket? */
+/* Is a lock among those losses? */
+bool reboot_loses_lock(int device, const struct ctm_info *p);
+
+/* Would a checkpoint prevent one of them, such as that of a listening socket? */
 bool reboot_needs_saving(int device, const struct ctm_info *p);
 
 /* Is a checkpoint possible of a process that runs here and could migrate? */

@@ -644,7 +644,8 @@ static void send_home(int device, __u64 gpid, uint32_t flags, uint64_t busy_unti
 			i--;
 		/* An older kernel is a smaller risk than the loss of the job or of its lock. */
 		if (error == -EXDEV && shuts_down &&
-		    (flags & CTM_MIGRATE_FETCH || info.host == node_id(configuration)))
+		    (flags & CTM_MIGRATE_FETCH ? reboot_loses_lock(device, &info) :
+						 info.host == node_id(configuration)))
 			flags |= CTM_MIGRATE_FORCE;
 		/* A call on a closed descriptor then restarts as after SIGSTOP, but the job lives. */
 		if (error == -EOPNOTSUPP && !(flags & CTM_MIGRATE_RESUME) &&
@@ -688,7 +689,10 @@ static uint64_t leaving_deadline(const struct list *list, uid_t uid)
 
 static bool has_takers;		/* for the worker, which cannot ask */
 
-/* A lock or a listening socket ends with this node's kernel. A checkpoint keeps it. */
+/*
+ * A lock or a listening socket ends with this node's kernel, and a checkpoint keeps it. Only a lock
+ * is worth the risk that the job can neither be saved nor leave again.
+ */
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
 	const struct ctm_info *p = chosen->items;
@@ -697,7 +701,8 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
 	alarm(GATHER_MAX_MS / 1000);	/* migrations that are under way go on */
 	for (size_t i = 0; i < chosen->count; i++) {
 		bool own = p[i].home == node;
-		bool fetch = own && shuts_down && reboot_needs_saving(device, &p[i]);
+		bool fetch = own && shuts_down && reboot_needs_saving(device, &p[i]) &&
+			     (has_takers || reboot_loses_lock(device, &p[i]));
 
 		if ((own && !fetch && (has_takers || reboot_losses(device, &p[i], NULL))) || fork())
 			continue;

@@ -281,8 +281,7 @@ test_reboot_late_lock() {
 # keeps that all the same.
 test_reboot_drained() {
 	needs_disks && step_dirs || return
-	GPID=$(as n1 "$ctl" run -d -- python3 -c 'import ctypes, os, socket, sys, time
-libc = ctypes.CDLL(None)
+	GPID=$(as n1 "$ctl" run -d -- python3 -c 'import os, socket, sys, time
 os.chdir(sys.argv[1])
 exec(sys.argv[3])
 print("ready", flush=True)
@@ -292,6 +291,15 @@ sys.exit(7)' "$DIR" "$STEP.1" "$@") && poll 90 has_logged ready &&
 		says_and_fails 'would lose' ctl n1 drain && [ "$(host)" != n1 ]
 	local status=$?
 	reboots n1 && [ $status = 0 ] && home_finds "n1 running" && allow_step 1 && home_status 7
+}
+
+# The writer of the job's named pipe ends with the reboot.
+test_reboot_cut_input() {
+	needs_disks && step_dirs && as n1 mkfifo "$DIR/fifo" || return
+	as n1 sh -c 'setsid sleep 1000 3<>"$0" >/dev/null 2>&1 &' "$DIR/fifo"
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec <"$1"; echo ready
+		until [ -e "$0.1" ]; do sleep 0.5; done; cat || exit 7' "$STEP" "$DIR/fifo") &&
+		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 7
 }
 
 # increments HOW FILE STEP OPTION...: a job adds 1 to $DIR/FILE under a lock. It waits for STEP
@@ -725,8 +733,7 @@ reboot_tests() {
 		's = socket.create_server(("", 0))' 'c = socket.create_connection(s.getsockname()); s.accept()'
 	add slow "reboot: a drained job keeps its named pipe" test_reboot_drained \
 		'os.mkfifo("p"); p = os.open("p", os.O_RDWR); os.write(p, b"x")' 'assert os.read(p, 9) == b"x"'
-	add slow "reboot: a drained job goes on watching" test_reboot_drained \
-		'w = libc.inotify_init(); libc.inotify_add_watch(w, b".", 256)' 'os.mkdir("new"); os.read(w, 99)'
+	add slow "reboot: a drained job's input is cut, not ended" test_reboot_cut_input
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
 	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
 	add slow "reboot: a node without seeds finds the cluster again" test_rejoin
