@@ -91,10 +91,10 @@ print("ready", flush=True)
 requests = pauses = 0
 for kind, payload in frames():
     requests += kind == FUSE
-    pauses = 0 if kind else pauses + 1
+    pauses += requests and not kind
     if kind == FUSE and sys.argv[1] == "random":
         answer(payload)
     elif not kind:
         send(PING)
-    if requests and (pauses == 20 or (kind == FUSE and requests == 2000)):
+    if (not kind and pauses == 50) or (kind == FUSE and requests == 1000):
         print("lied to", requests, "requests", flush=True)
