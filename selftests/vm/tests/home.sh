@@ -151,7 +151,8 @@ test_home_drain_check() {
 
 	needs_disks || return
 	home_counter && clean=$GPID && ctl n1 drain --check && home_shows "n1 running" || return
-	GPID=$(as n1 bash -c 'exec 5> >(exec cat >/dev/null 2>&1) 6>/local/locked 7>/dev/udp/127.0.0.1/9 8>/tmp/kept 9</tmp/kept
+	on n1 touch /tmp/roots || return	# a user's own file would be saved
+	GPID=$(as n1 bash -c 'exec 5> >(exec cat >/dev/null 2>&1) 6>/local/locked 7>/dev/udp/127.0.0.1/9 8</tmp/roots
 		flock 6 && "$0" run -d -- sh -c "exec sleep 1000" >/tmp/gpid 2>&5; cat /tmp/gpid' "$ctl") &&
 		home_loses "${losses[@]}" && move n2 && home_loses "${losses[@]}" || return
 	! grep "^$clean " "$work/said" && fails ctl n1 drain -j >"$work/json" &&
