@@ -79,7 +79,8 @@ struct tty_struct *ctm_tty_of(const struct file *f)
 	dev_t dev = file_inode(f)->i_rdev;
 	bool tty = (MAJOR(dev) >= UNIX98_PTY_SLAVE_MAJOR &&
 		    MAJOR(dev) < UNIX98_PTY_SLAVE_MAJOR + UNIX98_PTY_MAJOR_COUNT) ||
-		   dev == MKDEV(TTYAUX_MAJOR, 0) || dev == MKDEV(TTYAUX_MAJOR, 2);	/* tty, ptmx */
+		   dev == MKDEV(TTYAUX_MAJOR, 0) ||	/* /dev/tty */
+		   dev == MKDEV(TTYAUX_MAJOR, 2);	/* /dev/ptmx */
 
 	return S_ISCHR(file_inode(f)->i_mode) && tty && f->private_data ?
 		((struct tty_file_private *)f->private_data)->tty : NULL;

@@ -751,8 +751,8 @@ static int rfile_lock(struct file *f, int cmd, struct file_lock *fl)
 
 /*
  * Opens the file again through /proc, as a write to /dev/stderr does. For appends, the open file at
- * home can serve both. A pipe or a terminal needs its own O_NONBLOCK, so the deputy opens it, unless
- * a reboot of home has closed it.
+ * home can serve both. A pipe or a terminal needs its own O_NONBLOCK, so the deputy opens it,
+ * unless a reboot of home has closed it.
  */
 static int rfile_reopen(struct inode *inode, struct file *f)
 {

@@ -1021,7 +1021,7 @@ struct ctm_rnode {
 u64 ctm_rfile_stream_handle(const struct inode *inode);
 
 #define CTM_OPENS_AGAIN	"opens a file again that stays at home"
-/* Lets the deputy make the current open(2) of such an inode. Returns the error that ends the call. */
+/* Lets the deputy make the current open(2) of such an inode. Returns the error that ends it. */
 long ctm_open_again(void);
 
 static inline struct ctm_rnode *ctm_rnode_of(const struct file *f)
