@@ -496,9 +496,8 @@ static void handle_self_update(struct ctm_mb *m, u64 boot, u32 inc, enum ctm_mb_
 		return;
 	me->inc = inc + 1;
 	queue_update(m, me);
-	if (boot == me->boot) {
+	if (boot == me->boot)
 		adjust_health(m, 1);
-	}
 }
 
 static void report_new_node(u32 id, u64 boot, const struct ctm_wire_mb_addr *w,
