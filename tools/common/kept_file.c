@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "io.h"
+#include "kept_attributes.h"
 #include "kept_file.h"
 #include "trusted_path.h"
 
@@ -50,7 +51,7 @@ static bool outlasts_boot(const char *directory, const struct stat *st)
 		more.stx_attributes & STATX_ATTR_MOUNT_ROOT);
 }
 
-/* Without its access control list, a file's mode could admit users whom the list kept out. */
+/* Until its access control list is back, a file's mode could admit users whom the list keeps out. */
 static mode_t safe_mode(const char *path, const struct stat *st)
 {
 	return getxattr(path, "system.posix_acl_access", NULL, 0) > 0 ?
@@ -117,7 +118,7 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && !st.st_nlink) ||
 	    S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
 	    !(kept_file_path(fd, copy->path) || (anywhere && copy->path[0] == '/')) ||
-	    !note_parents(copy, anywhere))
+	    !note_parents(copy, anywhere) || kept_attributes_save(copy->path) < 0)
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	if (!S_ISLNK(st.st_mode))
@@ -223,10 +224,34 @@ static int make_link(const struct kept_file *copy, struct kept_source *from)
 static int set_mode(const struct kept_file *copy)
 {
 	mode_t mode = copy->mode & ALLPERMS;
+	int fd, error;
 
-	if (lchown(copy->path, (uid_t)-1, copy->gid))
+	if (lchown(copy->path, (uid_t)-1, copy->gid)) {
+		if (kept_attributes_exist(copy->path))
+			return -errno;
 		mode &= ~(mode_t)(S_IRWXG | S_ISGID) | (mode & S_IRWXO) << 3;
-	return chmod(copy->path, mode) ? -errno : 0;
+	}
+	fd = open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	error = kept_attributes_restore(copy->path, fd, mode);
+	close(fd);
+	return error;
+}
+
+/* In a store, a directory with attributes follows its entries, for which it has been made. */
+static int make_kept_directory(const struct kept_file *copy)
+{
+	struct stat st;
+
+	if (!mkdir(copy->path, S_IRWXU))
+		return set_mode(copy);
+	if (errno != EEXIST)
+		return -errno;
+	if (!kept_attributes_exist(copy->path) || lstat(copy->path, &st) || !S_ISDIR(st.st_mode) ||
+	    st.st_uid != geteuid())
+		return -EEXIST;
+	return set_mode(copy) ?: -EEXIST;
 }
 
 /* Make a directory, a link or a named pipe. */
@@ -236,10 +261,10 @@ static int make_special(const struct kept_file *copy, struct kept_source *from)
 
 	if (S_ISLNK(copy->mode) || copy->mode & KEPT_LINK)
 		error = make_link(copy, from);
-	else if (S_ISDIR(copy->mode) ? mkdir(copy->path, S_IRWXU) : mkfifo(copy->path, 0))
-		error = -errno;
+	else if (S_ISDIR(copy->mode))
+		error = make_kept_directory(copy);
 	else
-		error = set_mode(copy);
+		error = mkfifo(copy->path, 0) ? -errno : set_mode(copy);
 	if (!error && utimensat(AT_FDCWD, copy->path, copy->times, AT_SYMLINK_NOFOLLOW))
 		error = -errno;
 	return error ?: open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
@@ -247,8 +272,10 @@ static int make_special(const struct kept_file *copy, struct kept_source *from)
 
 static bool complete_file(int fd, const struct kept_file *copy, struct kept_source *from)
 {
-	return fill_file(fd, copy, from) && !fchown(fd, (uid_t)-1, copy->gid) &&
-	       !fchmod(fd, copy->mode & ACCESSPERMS) && !futimens(fd, copy->times);
+	if (!fill_file(fd, copy, from) || fchown(fd, (uid_t)-1, copy->gid))
+		return false;
+	errno = -kept_attributes_restore(copy->path, fd, copy->mode & ACCESSPERMS);
+	return !errno && !futimens(fd, copy->times);
 }
 
 /* The caller may be killed during a long copy, and half a file would then pass for the whole. */

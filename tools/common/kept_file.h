@@ -26,7 +26,7 @@
  * @parents: their permissions, from the file upwards
  * @size_high: the upper 32 bits of the size; 0 unless the copy is on disk
  * @times: of the last access and the last change
- * @path: its path
+ * @path: its path, and then its extended attributes; see kept_attributes.h
  * @contents: its bytes, or the target of a symbolic link
  */
 struct kept_file {

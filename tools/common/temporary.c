@@ -19,6 +19,7 @@
 #include "config.h"
 #include "homefs.h"
 #include "io.h"
+#include "kept_attributes.h"
 #include "kept_writer.h"
 #include "temporary.h"
 
@@ -208,7 +209,7 @@ static void report(struct search *s, const struct stat *st, unsigned int depth)
 {
 	uint64_t size = S_ISDIR(st->st_mode) ? 0 : (uint64_t)st->st_size;
 	bool savable = depth <= CTM_KEPT_DEPTH && s->left.files && size <= s->left.file_bytes &&
-		       can_be_copied(s, st);
+		       can_be_copied(s, st) && kept_attributes_count(s->path) >= 0;
 
 	if (savable && linked_is_charged(&s->linked, st, false))
 		size = PATH_MAX;	/* the record has only the first name */
@@ -278,7 +279,10 @@ static bool is_tree_in_use(struct search *s, int directory, const char *name, co
 	return used;
 }
 
-/* Return true if the entry is the user's. A directory is reported only if it has no such entry. */
+/*
+ * Return true if the entry is the user's. A directory is reported only if it has no such entry, or
+ * if it has extended attributes.
+ */
 static bool visit_to_save(struct search *s, int directory, const char *name, const struct stat *st,
 			  unsigned int depth, bool all)
 {
@@ -296,7 +300,8 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 		if (!all)
 			return true;
 	}
-	if (can_search(s, st) && search_directory(s, directory, name, depth + 1, all))
+	if (can_search(s, st) && search_directory(s, directory, name, depth + 1, all) &&
+	    !kept_attributes_count(s->path))
 		return true;
 	if (s->pass == PASS_RECENT ? !recent : !all || recent)
 		return true;

@@ -388,7 +388,7 @@ test_scratch_acl() {
 
 	scratch_job n1 "echo 1 >\$0; python3 -c 'import os, sys
 os.setxattr(sys.argv[1], \"system.posix_acl_access\", bytes.fromhex(\"$acl\"))' \$0
-		stat -c %a \$0; pause; stat -c %a \$0" && scratch_prints n2 '660 600'
+		stat -c %a \$0; pause; stat -c %a \$0" && scratch_prints n2 '660 660'
 }
 
 test_scratch_from_afar() { scratch_job n2 'echo 1 >$0; pause; cat $0' && scratch_prints n2 1; }

@@ -607,6 +607,30 @@ test_reboot_lost_input() {
 		GPID=$reader home_status 135
 }
 
+# One file is open, and one is older than the list that its directory passes on to new files.
+test_reboot_attributes() {
+	local job='import os, sys, time
+acl = bytes.fromhex("0200000001000700ffffffff020006000100000004000000ffffffff10000600ffffffff20000000ffffffff")
+os.mkdir(top := sys.argv[2]); os.chdir(top); open("older", "w").close()
+os.setxattr(".", "system.posix_acl_default", acl); os.mkdir("below"); os.mkfifo("pipe")
+held = open("held", "w"); open("below/closed", "w").close()
+try: os.setxattr("below/closed", "user.sum", b"1\0002")
+except OSError: pass	# a tmpfs before Linux 6.6
+os.chmod("below/closed", 0o440)
+def look(): return [(os.stat(p).st_mode, {n: os.getxattr(p, n) for n in os.listxattr(p)})
+	for p in (".", "older", "below", "pipe", "held", "below/closed")]
+before = look(); print("ready", flush=True)
+while not os.path.exists(sys.argv[1] + ".2"): time.sleep(0.5)
+print(before, look(), sep="\n"); sys.exit(7 if look() == before else 1)' away
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- python3 -c "$job" "$STEP" "/tmp/acl.$count") &&
+		away=$GPID && poll 90 has_logged ready && move n2 &&
+		GPID=$(as n1 "$ctl" run -d --pin -- python3 -c "$job" "$STEP" "/tmp/acl.$count.parked") &&
+		poll 90 has_logged ready && ctl n1 drain --check && reboots n1 && allow_step 2 || return
+	for GPID in "$GPID" "$away"; do home_status 7 || { logged_lines; return 1; }; done
+}
+
 # Permissions that even their owner runs into.
 test_reboot_odd_modes() {
 	local dir=/tmp/modes.$count
@@ -724,6 +748,7 @@ reboot_tests() {
 	add slow "reboot: SQLite, a renamed directory and an update" test_reboot_everyday_files
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes
+	add slow "reboot: temporary files keep their extended attributes" test_reboot_attributes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add slow "reboot: the clock was set back" test_reboot_clock_set_back
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
