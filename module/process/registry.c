@@ -300,23 +300,32 @@ void ctm_process_forget(struct ctm_process *p)
 		ctm_process_put(p);
 }
 
+/* Put @new in the place of @old, so that a lookup finds one of them. The caller must put @old. */
+static void swap_entry(struct ctm_process *old, struct ctm_process *new)
+{
+	lockdep_assert_held(&registry_lock);
+	WARN_ON(rhashtable_replace_fast(&registry, &old->node, &new->node, by_gpid));
+	list_del_init(&old->all);
+	list_add_tail(&new->all, &registry_list);
+	ctm_process_get(new);
+	ctm_temporary_move(new, old);
+}
+
 struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 {
 	struct ctm_process *p = alloc_process(gpid, 0);
-	bool was = false;
-	int err;
+	int err = 0;
+	bool was;
 
 	if (!p)
 		return ERR_PTR(-ENOMEM);
 	p->forking = true;
 	mutex_lock(&registry_lock);
-	if (old && (READ_ONCE(old->ended) || ctm_process_is_parked(old)))
-		was = remove_entry(old);
-	err = insert_entry(p);
-	if (err && was)
-		insert_entry(old);		/* without memory, the exit record is lost */
-	else if (was)
-		ctm_temporary_move(p, old);
+	was = old && !list_empty(&old->all) && (READ_ONCE(old->ended) || ctm_process_is_parked(old));
+	if (was)
+		swap_entry(old, p);
+	else
+		err = insert_entry(p);
 	mutex_unlock(&registry_lock);
 	if (was)
 		ctm_process_put(old);
@@ -331,12 +340,13 @@ void ctm_process_put_back(struct ctm_process *p, struct ctm_process *old)
 	bool was;
 
 	mutex_lock(&registry_lock);
-	was = remove_entry(p);
-	if (old && list_empty(&old->all)) {
-		ctm_temporary_move(old, p);
-		insert_entry(old);		/* without memory, the exit record is lost */
-	}
+	was = !list_empty(&p->all);
+	if (was && old)
+		swap_entry(p, old);
+	else
+		remove_entry(p);
 	mutex_unlock(&registry_lock);
+	wake_up_all(&p->wait);		/* its waiters go back to @old */
 	if (was)
 		ctm_process_put(p);
 }

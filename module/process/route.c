@@ -181,7 +181,8 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 						READ_ONCE(p->ended) || list_empty(&p->all),
 						msecs_to_jiffies(min_t(u32, c->slice_ms,
 								       WAIT_SLICE_MS)));
-	if (READ_ONCE(p->ended)) {
+	/* The entry of a restore that has failed is marked as ended, but has no exit record. */
+	if (READ_ONCE(p->ended) && READ_ONCE(p->exit.end)) {
 		spin_lock(&p->lock);
 		memcpy(resp, &p->exit, sizeof(p->exit));
 		spin_unlock(&p->lock);

@@ -53,6 +53,10 @@ exec_on() {
 }
 ctl() { local n=$1; shift; on "$n" "$ctl" "$@"; }
 
+# fault NODE POINT=ACTION: inject a fault; see module/base/fault.c.
+fault() { on "$1" sh -c 'echo "$0" >/sys/module/continuum/parameters/fault' "$2"; }
+fault_says() { on "$1" cat /sys/module/continuum/parameters/fault 2>/dev/null | grep -q "$2"; }
+
 # ---- the lab ----
 
 lab_begin() {

@@ -296,7 +296,7 @@ test_blocks_crash() {
 test_blocks_corrupt() {
 	local n i names=()
 
-	on n2 sh -c 'echo "store block=drop" >/sys/module/continuum/parameters/fault' || return
+	fault n2 "store block=drop" || return
 	# Put enough blocks for n2 to get one of them.
 	for i in 1 2 3 4 5; do
 		random_file n1 "block$i" 30000 && as n1 "$ctl" put "$FILE" >/dev/null || return
