@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The file locks of a descriptor; see fdinfo.h. */
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,15 +8,15 @@
 
 #include "fdinfo.h"
 
-FILE *fdinfo_open(pid_t pid, int fd)
+FILE *fdinfo_open(int proc, pid_t pid, int fd)
 {
 	char path[64];
 
 	if (pid)
-		snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, fd);
+		snprintf(path, sizeof(path), "%d/fdinfo/%d", pid, fd);
 	else
 		snprintf(path, sizeof(path), "/proc/self/fdinfo/%d", fd);
-	return fopen(path, "re");
+	return fdopen(openat(proc, path, O_RDONLY | O_CLOEXEC), "r");
 }
 
 bool fdinfo_next_lock(FILE *info, struct ctm_rec_lock *lock)
@@ -42,7 +43,7 @@ bool fdinfo_next_lock(FILE *info, struct ctm_rec_lock *lock)
 
 int fdinfo_flock(int fd)
 {
-	FILE *info = fdinfo_open(0, fd);
+	FILE *info = fdinfo_open(-1, 0, fd);
 	struct ctm_rec_lock lock;
 	int how = 0;
 
@@ -52,9 +53,9 @@ int fdinfo_flock(int fd)
 	return how;
 }
 
-unsigned int fdinfo_lock_kinds(pid_t pid, int fd)
+unsigned int fdinfo_lock_kinds(int proc, pid_t pid, int fd)
 {
-	FILE *info = fdinfo_open(pid, fd);
+	FILE *info = fdinfo_open(proc, pid, fd);
 	struct ctm_rec_lock lock;
 	unsigned int kinds = 0;
 

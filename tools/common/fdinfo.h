@@ -11,6 +11,7 @@
 
 /**
  * fdinfo_open() - start to list the locks of a descriptor
+ * @proc: from open_private_proc(); not used for this process
  * @pid: a thread that has the descriptor, or 0 for this process
  * @fd: the descriptor
  *
@@ -18,7 +19,7 @@
  *
  * Return: the stream, or NULL.
  */
-FILE *fdinfo_open(pid_t pid, int fd);
+FILE *fdinfo_open(int proc, pid_t pid, int fd);
 
 /* Read the next lock of @info, which may be NULL.  At the end, close @info and return false. */
 bool fdinfo_next_lock(FILE *info, struct ctm_rec_lock *lock);
@@ -27,6 +28,6 @@ bool fdinfo_next_lock(FILE *info, struct ctm_rec_lock *lock);
 int fdinfo_flock(int fd);
 
 /* Return a bit for each kind of lock that the descriptor has: 1 << CTM_LOCK_POSIX, and so on. */
-unsigned int fdinfo_lock_kinds(pid_t pid, int fd);
+unsigned int fdinfo_lock_kinds(int proc, pid_t pid, int fd);
 
 #endif /* COMMON_FDINFO_H */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -164,4 +165,30 @@ int64_t realtime_ns(void)
 
 	clock_gettime(CLOCK_REALTIME, &now);
 	return now.tv_sec * 1000000000 + now.tv_nsec;
+}
+
+int mount_privately(const char *type)
+{
+	int context = fsopen(type, FSOPEN_CLOEXEC);
+	int root = context < 0 || fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) ? -1 :
+		   fsmount(context, FSMOUNT_CLOEXEC, 0);
+
+	if (context >= 0)
+		close(context);
+	return root;
+}
+
+int open_private_proc(void)
+{
+	int proc = mount_privately("proc");
+
+	return proc >= 0 ? proc : open("/proc", O_PATH | O_CLOEXEC);
+}
+
+int64_t boot_time_ns(void)
+{
+	struct timespec up;
+
+	clock_gettime(CLOCK_BOOTTIME, &up);
+	return realtime_ns() - up.tv_sec * 1000000000 - up.tv_nsec;
 }

@@ -83,4 +83,13 @@ int64_t monotonic_ms(void);
 /* Return the time since 1970. */
 int64_t realtime_ns(void);
 
+/* Return when this node was booted, in nanoseconds since 1970. */
+int64_t boot_time_ns(void);
+
+/* Return the root of a new mount that has no path, or -1. Needs root. */
+int mount_privately(const char *type);
+
+/* Open a /proc whose directories no user can lock, or else the mounted one. Return -1 on failure. */
+int open_private_proc(void);
+
 #endif /* COMMON_IO_H */

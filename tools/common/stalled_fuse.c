@@ -8,27 +8,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "io.h"
 #include "lib/continuum.h"
 #include "stalled_fuse.h"
 
 #define STALL_MS	10000
 #define LOOK_MS		50
-
-/* It need not be mounted anywhere. */
-static int open_control(void)
-{
-	int context = fsopen("fusectl", FSOPEN_CLOEXEC);
-	int control = context < 0 || fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) ? -1 :
-		      fsmount(context, FSMOUNT_CLOEXEC, 0);
-
-	if (context >= 0)
-		close(context);
-	return control;
-}
 
 static int open_file(int control, const struct dirent *connection, const char *name, int flags)
 {
@@ -88,7 +76,7 @@ void stalled_fuse_end(uid_t uid, bool (*is_stuck)(void *data), void *data,
 		      char report[CTM_REASON_MAX])
 {
 	struct dirent **list = NULL;
-	int control = open_control(), waited = 0;
+	int control = mount_privately("fusectl"), waited = 0;
 	int count = control < 0 ? 0 : scandirat(control, ".", &list, NULL, NULL);
 
 	report[0] = '\0';
@@ -103,6 +91,20 @@ void stalled_fuse_end(uid_t uid, bool (*is_stuck)(void *data), void *data,
 	free(list);
 	if (control >= 0)
 		close(control);
+}
+
+bool stalled_fuse_is_possible(void)
+{
+	struct dirent **list = NULL;
+	int control = mount_privately("fusectl");
+	int count = control < 0 ? 0 : scandirat(control, ".", &list, NULL, NULL);
+
+	count = drop_idle(control, list, count);
+	for (int i = 0; i < count; i++)
+		free(list[i]);
+	free(list);
+	close(control);
+	return count;
 }
 
 static bool job_lives(void *data)

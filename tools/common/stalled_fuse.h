@@ -28,4 +28,7 @@ void stalled_fuse_end(uid_t uid, bool (*is_stuck)(void *data), void *data,
 /* The same for the user of a job on this node that was killed, but does not end. */
 void stalled_fuse_end_for(__u64 gpid, char report[CTM_REASON_MAX]);
 
+/* Does a request wait on any user's FUSE connection right now? */
+bool stalled_fuse_is_possible(void);
+
 #endif /* COMMON_STALLED_FUSE_H */

@@ -31,6 +31,7 @@
 #include "disk.h"
 #include "helper.h"
 #include "keeper.h"
+#include "locked_directories.h"
 #include "log.h"
 #include "lsm.h"
 #include "node.h"
@@ -695,6 +696,7 @@ static int serve(void)
 		     (daemon_state.config.seed_count || daemon_state.config.discover);
 	char error[512];
 
+	locked_directories_watch();
 	await_disks();
 	loop_room();
 	setenv("RES_OPTIONS", "timeout:1 attempts:1", 0);	/* seeds are retried anyway */

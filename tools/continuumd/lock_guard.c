@@ -287,6 +287,25 @@ static bool acquire(struct hold *h, const struct saved_lock *s, int from)
 
 /* ---- taking the locks from the job ---- */
 
+static int proc = -1;	/* from open_private_proc() */
+
+static bool read_path(pid_t pid, int fd, char *path, size_t size)
+{
+	char link[64];
+
+	snprintf(link, sizeof(link), "%d/fd/%d", pid, fd);
+	return readlinkat(proc, link, path, size) > 0;
+}
+
+/* Only a file with a path matters.  The fdinfo of an epoll waits for a mutex that a user can hold. */
+static bool has_locks(pid_t pid, int fd)
+{
+	char first = '/';
+
+	read_path(pid, fd, &first, 1);
+	return first == '/' && fdinfo_lock_kinds(proc, pid, fd);
+}
+
 /* Call @each for the descriptors of the job that have locks.  Return their number, or -1. */
 static int each_locked(void (*each)(pid_t pid, int fd))
 {
@@ -302,10 +321,10 @@ static int each_locked(void (*each)(pid_t pid, int fd))
 		pid_t pid = (pid_t)members[i].host_pid;
 		DIR *fds;
 
-		snprintf(path, sizeof(path), "/proc/%d/fdinfo", pid);
-		fds = opendir(path);
+		snprintf(path, sizeof(path), "%d/fdinfo", pid);
+		fds = fdopendir(openat(proc, path, O_DIRECTORY | O_CLOEXEC));
 		while (fds && (e = readdir(fds))) {
-			if (e->d_name[0] == '.' || !fdinfo_lock_kinds(pid, atoi(e->d_name)))
+			if (e->d_name[0] == '.' || !has_locks(pid, atoi(e->d_name)))
 				continue;
 			found++;
 			if (each)
@@ -314,7 +333,7 @@ static int each_locked(void (*each)(pid_t pid, int fd))
 		if (fds)
 			closedir(fds);
 	}
-	return error ? -1 : found;
+	return error || proc < 0 ? -1 : found;
 }
 
 static void take_over(struct saved_lock *s, struct hold *h, int from)
@@ -331,14 +350,12 @@ static void take_over_all(pid_t pid, int fd)
 {
 	int process = (int)syscall(SYS_pidfd_open, pid, 0);
 	int from = (int)syscall(SYS_pidfd_getfd, process, fd, 0);
-	FILE *info = fdinfo_open(pid, fd);
+	FILE *info = fdinfo_open(proc, pid, fd);
 	struct saved_lock s = { .member = pid };
 	struct statx st = { 0 };
 	struct statfs fs;
-	char link[64];
 
-	snprintf(link, sizeof(link), "/proc/%d/fd/%d", pid, fd);
-	if (readlink(link, s.path, sizeof(s.path) - 1) < 0 ||
+	if (!read_path(pid, fd, s.path, sizeof(s.path) - 1) ||
 	    statx(from, "", AT_EMPTY_PATH, STATX_BASIC_STATS, &st))
 		explain(head.broken, "its locks could not be listed: %s", strerror(errno));
 	s.remake = S_ISREG(st.stx_mode) && !st.stx_size && st.stx_uid == head.owner.uid &&
@@ -413,7 +430,7 @@ static void judge(struct verdict *v)
 	for (unsigned int i = 0; i < head.count; i++)
 		if (locks[i].on_server)
 			check_unheld(&locks[i], v->why);
-		else if (holds[i].fd && !fdinfo_lock_kinds(holds[i].task, holds[i].fd))
+		else if (holds[i].fd && !fdinfo_lock_kinds(proc, holds[i].task, holds[i].fd))
 			explain(head.broken, "a failed restore has released its lock on %s",
 				locks[i].path);
 	if (head.broken[0] && !was_broken)
@@ -464,6 +481,7 @@ static void become_guard(int listener)
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)
 		dup2(null, fd);
 	close_all_but((int[]){ list_fd, listener }, 2);
+	proc = open_private_proc();
 	if (setsid() < 0 || chdir("/") || setgroups(head.owner.group_count, head.owner.groups) ||
 	    setegid(head.owner.gid))
 		_exit(1);
@@ -532,6 +550,8 @@ bool lock_guard_start(const char *list, const struct owner *owner)
 	lock_guard_end(list);
 	has_temporary = false;
 	head = (struct list_header){ .owner = *owner, .broken = "its locks were not kept" };
+	if (proc < 0)
+		proc = open_private_proc();
 	if (!each_locked(NULL))
 		return false;
 	list_fd = open(list, O_RDWR | O_CREAT | O_CLOEXEC, 0600);

@@ -366,15 +366,17 @@ static bool list_files(__u64 gpid)
 static unsigned long long pending_signals(pid_t pid)
 {
 	unsigned long long mask = 0;
+	int proc = open_private_proc();
 	char line[256];
 	FILE *status;
 
-	snprintf(line, sizeof(line), "/proc/%d/status", pid);
-	status = fopen(line, "re");
+	snprintf(line, sizeof(line), "%d/status", pid);
+	status = fdopen(openat(proc, line, O_RDONLY | O_CLOEXEC), "r");
 	while (status && fgets(line, sizeof(line), status))
 		sscanf(line, "ShdPnd: %llx", &mask);
 	if (status)
 		fclose(status);
+	close(proc);
 	return mask;
 }
 

@@ -29,7 +29,7 @@ static int find_lock(int fd)
 {
 	struct flock range = { .l_type = F_WRLCK };
 
-	if (fdinfo_lock_kinds(0, fd) & 1u << CTM_LOCK_OFD || fcntl(fd, F_OFD_GETLK, &range) ||
+	if (fdinfo_lock_kinds(-1, 0, fd) & 1u << CTM_LOCK_OFD || fcntl(fd, F_OFD_GETLK, &range) ||
 	    range.l_type != F_UNLCK)
 		return -1;
 	return fdinfo_flock(fd);

@@ -322,6 +322,30 @@ parks_beside_locked_directory() {
 		USER=daemon stop && on n1 rm -r "$dir" "$file" && return $status
 }
 
+# The user holds the lock of the directory in /proc that tells the job's file locks.
+parks_beside_locked_proc() {
+	local run_options=(--pin) pid status=0
+
+	start counter && pid=$(field pid) && locks_directory n1 "/proc/$pid/fdinfo" || return
+	LIMIT=$((90 * SLOW)) home_stops && home_logged "process $GPID is saved to disk" || status=1
+	end_fuse n1
+	ctl n1 up && all_alive && poll 60 state_is running && stop && return $status
+}
+
+# Each new process has to look up its own directory there, and so has the worker that saves jobs.
+parks_beside_locked_root_of_proc() {
+	local run_options=(--pin) status=0
+
+	USER=daemon start counter && on n1 sh -c '(until [ -e "$0" ]; do sleep 0.2; done
+		kill "$(cat /run/continuum/continuumd.pid)") >/dev/null 2>&1 &' "$SHARED/term.$count" &&
+		jams n1 directory /proc && says "$server" '^holds' && touch "$(here "$SHARED/term.$count")" || return
+	poll 120 home_logged "process $GPID is saved to disk" &&
+		home_logged 'keeps a directory locked: .* is cut off' || status=1
+	end_fuse n1
+	poll 30 fails on n1 pgrep -x continuumd && ctl n1 up && all_alive && poll 60 state_is running &&
+		USER=daemon stop && return $status
+}
+
 # The job is root's, but has become $USER, who can therefore reach its root directory in /proc.
 test_outsider_in_view() {
 	local dir=/var/tmp/outsider.$count root
@@ -590,6 +614,10 @@ isolation_tests() {
 		with_stalled_fuse n1 read drains_beside_locked_directory
 	add slow       "security: a locked directory in /tmp does not keep a job from being saved" \
 		with_stalled_fuse n1 read parks_beside_locked_directory
+	add slow       "security: a locked directory in /proc does not hold up the stop" \
+		with_stalled_fuse n1 read parks_beside_locked_proc
+	add slow       "security: a user cannot keep /proc locked" \
+		with_stalled_fuse n1 read parks_beside_locked_root_of_proc
 	add -          "security: root's job has only its own capabilities in the view" \
 		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \

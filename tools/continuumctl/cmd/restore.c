@@ -218,7 +218,7 @@ static bool has_local_journal(const struct restoring *r)
 /* Can the process have left System V objects in this kernel? */
 static bool is_same_boot(const struct restoring *r)
 {
-	return saved_journal_boot_ns() <= r->source.reader.head.made_ns && is_at_home(r);
+	return boot_time_ns() <= r->source.reader.head.made_ns && is_at_home(r);
 }
 
 /* The restorer would take an object with the same id for the original, and overwrite it. */

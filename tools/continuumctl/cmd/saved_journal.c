@@ -308,19 +308,11 @@ void saved_journal_renumber(struct saved_journal *j, const struct revived *reviv
 	}
 }
 
-int64_t saved_journal_boot_ns(void)
-{
-	struct timespec up;
-
-	clock_gettime(CLOCK_BOOTTIME, &up);
-	return realtime_ns() - up.tv_sec * 1000000000 - up.tv_nsec;
-}
-
 /* The process has not run since this node's boot, but other programs have. */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns)
 {
 	int64_t later = seconds * 1000000000 + ns - j->busy_ns;
-	int64_t boot = saved_journal_boot_ns() - j->busy_ns;
+	int64_t boot = boot_time_ns() - j->busy_ns;
 
 	return j->lags && j->busy_ns && later >= -SKEW_NS && later <= TAIL_NS &&
 	       (later <= SKEW_NS || boot < 0 || later < boot);

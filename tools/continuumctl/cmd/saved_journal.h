@@ -86,9 +86,6 @@ struct saved_mount {
 /* Find the file system of the deepest directory above @a's path that exists. */
 struct saved_mount saved_journal_mount(const struct ctm_append *a);
 
-/* Return when this node was booted, in nanoseconds since 1970. */
-int64_t saved_journal_boot_ns(void);
-
 /* Can a file with this mtime end with appends that a crash has kept out of the copy? */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns);
 
