@@ -95,19 +95,19 @@ static void put_directory(struct packing *p, const char *path)
 }
 
 /* The copy has no access control list, so it could be open to a user whom the list excludes. */
-static bool has_acl(const char *path)
+static bool has_acl(int fd)
 {
-	return getxattr(path, "system.posix_acl_access", NULL, 0) > 0;
+	return fgetxattr(fd, "system.posix_acl_access", NULL, 0) > 0;
 }
 
-static bool put_copy(struct packing *p)
+static bool put_copy(struct packing *p, int directory, const char *name, int flags)
 {
 	static char data[FILE_MAX];
-	int fd = open(p->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	int fd = openat(directory, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC | flags);
 	struct stat st;
 	bool copied = fd >= 0 && !fstat(fd, &st) && S_ISREG(st.st_mode) && st.st_mode & S_IROTH &&
 		      st.st_size <= FILE_MAX && p->copied + (size_t)st.st_size <= COPIES_MAX &&
-		      !has_acl(p->path) && read_full(fd, data, sizeof(data)) == st.st_size;
+		      !has_acl(fd) && read_full(fd, data, sizeof(data)) == st.st_size;
 
 	if (copied) {
 		put_item(p, &st, data, (size_t)st.st_size);
@@ -117,21 +117,41 @@ static bool put_copy(struct packing *p)
 	return copied;
 }
 
-static bool put_link(struct packing *p)
+static bool put_link(struct packing *p, int directory, const char *name)
 {
 	char target[PATH_MAX];
-	ssize_t length = readlink(p->path, target, sizeof(target));
+	ssize_t length = readlinkat(directory, name, target, sizeof(target));
 
 	if (length > 0)
 		put_item(p, &(struct stat){ .st_mode = S_IFLNK }, target, (size_t)length);
 	return length > 0;
 }
 
-static void put_contents(struct packing *p);
+static void put_contents(struct packing *p, int directory);
 
-/* Return false if p->path is lost. No tree is touched, because its server may be down. */
-static bool put_name(struct packing *p, unsigned char type)
+/* With @leads, it is on the way to a tree. */
+static bool put_subdirectory(struct packing *p, int directory, const char *name, bool leads)
 {
+	int fd = openat(directory, name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	struct stat st;
+	bool public = !fstat(fd, &st) && !has_acl(fd) &&
+		      (leads || (st.st_mode & S_IRWXO & ~S_IWOTH) == (S_IROTH | S_IXOTH));
+
+	if (public) {
+		put_item(p, &st, "", 0);
+		put_contents(p, fd);
+	}
+	close(fd);
+	return public;
+}
+
+/*
+ * Return false if p->path is lost. No tree is touched, because its server may be down. A user who
+ * owns the directory can replace the entry with a symbolic link at any time.
+ */
+static bool put_name(struct packing *p, int directory, const struct dirent *entry)
+{
+	const char *name = entry->d_name;
 	bool leads = leads_to_tree(p->trees, p->path);
 	struct stat st = { .st_mode = S_IFDIR | 0755 };
 
@@ -140,26 +160,22 @@ static bool put_name(struct packing *p, unsigned char type)
 		return true;
 	}
 	/* This one is usually a link into /run. */
-	if (!strcmp(p->path, "/etc/resolv.conf") && put_copy(p))
+	if (!strcmp(p->path, "/etc/resolv.conf") && put_copy(p, directory, name, 0))
 		return true;
-	if ((type == DT_LNK || type == DT_UNKNOWN) && put_link(p))
+	if ((entry->d_type == DT_LNK || entry->d_type == DT_UNKNOWN) && put_link(p, directory, name))
 		return true;
-	if ((!leads && !is_in_etc(p->path)) || lstat(p->path, &st))
+	if ((!leads && !is_in_etc(p->path)) || fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW))
 		return false;
-	if (!S_ISDIR(st.st_mode))
-		return S_ISREG(st.st_mode) && put_copy(p);
-	if (has_acl(p->path) || (!leads && (st.st_mode & S_IRWXO & ~S_IWOTH) != (S_IROTH | S_IXOTH)))
-		return false;
-	put_item(p, &st, "", 0);
-	put_contents(p);
-	return true;
+	if (S_ISDIR(st.st_mode))
+		return put_subdirectory(p, directory, name, leads);
+	return S_ISREG(st.st_mode) && put_copy(p, directory, name, O_NOFOLLOW);
 }
 
-static void put_contents(struct packing *p)
+static void put_contents(struct packing *p, int directory)
 {
 	size_t length = strlen(p->path);
 	struct dirent **names = NULL;
-	int count = scandir(length ? p->path : "/", &names, NULL, alphasort);
+	int count = scandirat(directory, ".", &names, NULL, alphasort);
 
 	for (int i = 0; i < count; free(names[i++])) {
 		const char *name = names[i]->d_name;
@@ -169,7 +185,7 @@ static void put_contents(struct packing *p)
 			continue;
 		p->path[length] = '/';
 		strcpy(p->path + length + 1, name);
-		if (!put_name(p, names[i]->d_type))
+		if (!put_name(p, directory, names[i]))
 			put_item(p, &(struct stat){ .st_mode = S_IFLNK }, ESTATE_LOST,
 				 strlen(ESTATE_LOST));
 	}
@@ -183,6 +199,7 @@ int estate_pack(const struct config *config, int fd)
 	struct packing p = { .out = fdopen(dup(fd), "w"), .trees = estate.trees };
 	struct utsname names;
 	bool failed;
+	int root;
 
 	if (!p.out)
 		return -errno;
@@ -194,7 +211,9 @@ int estate_pack(const struct config *config, int fd)
 	strcpy(local_paths, config->local_paths);
 	mounts_describe(estate.trees, sizeof(estate.trees));
 	fwrite(&estate, sizeof(estate), 1, p.out);
-	put_contents(&p);
+	root = open("/", O_PATH | O_CLOEXEC);
+	put_contents(&p, root);
+	close(root);
 	put_directory(&p, "/dev/shm");
 	put_directory(&p, ESTATE_LOST);
 	failed = ferror(p.out);

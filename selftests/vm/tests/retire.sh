@@ -161,7 +161,28 @@ retire_foreign_log() {
 	! on n2 grep -rs secret /var/log/continuum && ! on n3 grep -rs secret /var/log/continuum
 }
 
+# The user has a directory in /etc, and keeps exchanging its files with links to a closed directory.
+retire_swapped_links() {
+	local i status=0 swap='import ctypes, os
+libc = ctypes.CDLL(None); os.chdir("/etc/users")
+for i in range(100): open(f"a{i}", "w").close(); os.symlink("/etc/closed/file", f"b{i}")
+print("ready", flush=True)
+while True: [libc.renameat2(-100, b"a%d" % i, -100, b"b%d" % i, 2) for i in range(100)]'
+
+	on n1 sh -c 'install -d -o "$0" /etc/users; install -d -m 700 /etc/closed
+		echo roots-secret >/etc/closed/file' "$USER" && retire_job && move n2 || return
+	as n1 python3 -c "$swap" >"$work/swaps" &
+	poll 60 grep -q ready "$work/swaps" || status=1
+	for i in {1..5}; do
+		sleep 2; ctl n1 drain --retire --check >/dev/null && on n2 sh -c 'cd /var/lib/continuum/estates &&
+			grep -qa /etc/users/a1 copy-* && ! grep -a -c roots-secret copy-*' || status=1
+	done
+	as n1 pkill -x python3; wait
+	on n1 rm -r /etc/users /etc/closed && retire_ends n1 && return $status
+}
+
 retire_tests() {
+	add -     "retire: the copy of /etc follows no link of a user" retire_swapped_links
 	add - "retire: a job keeps its log, names and files" retired retire_moves
 	add -     "retire: drain names the jobs that need this node" retired retire_refuses
 	add -     "retire: 127.0.0.1 is never another machine" retired retire_loopback
