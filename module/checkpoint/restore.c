@@ -27,6 +27,7 @@
 #include "compat/compat.h"
 #include "core/ttl.h"
 #include "lifecycle/exit.h"
+#include "lifecycle/record.h"
 #include "migrate/dest.h"
 #include "migrate/source.h"
 #include "migrate/frame.h"
@@ -640,6 +641,7 @@ static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 		return -EAGAIN;		/* another node may have adopted it meanwhile */
 	spin_lock(&p->lock);
 	p->forking = false;
+	p->replaced = NULL;
 	p->entry |= CTM_ENTRY_RESTORED;
 	p->host_boot = 0;
 	p->epoch = o->epoch + 1;
@@ -798,7 +800,10 @@ static void unregister_process(struct restore_ctx *r)
 		ctm_process_put_back(r->p, r->old);
 		spin_lock(&r->p->lock);
 		r->p->ended = true;	/* so that unbinding the deputy notifies nobody */
+		r->p->replaced = NULL;
 		spin_unlock(&r->p->lock);
+		if (r->old)
+			ctm_record_changed(r->old);
 	}
 	if (r->deputy)
 		ctm_deputy_unbind(r->deputy);

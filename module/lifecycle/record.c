@@ -368,6 +368,21 @@ static struct ctm_process *next_unsaved(u64 *serial)
 	return p;
 }
 
+/* Exchange the reference to @p for one to the entry that belongs on record under its GPID. */
+static struct ctm_process *entry_on_record(struct ctm_process *p)
+{
+	struct ctm_process *old;
+
+	spin_lock(&p->lock);
+	old = p->replaced;
+	if (old)
+		ctm_process_get(old);
+	spin_unlock(&p->lock);
+	if (old)
+		ctm_process_put(p);
+	return old ?: p;
+}
+
 static int read_entries(struct ctm_home *arg)
 {
 	struct ctm_entry __user *to = u64_to_user_ptr(arg->entries);
@@ -376,6 +391,7 @@ static int read_entries(struct ctm_home *arg)
 	struct ctm_entry e;
 
 	for (arg->count = 0; arg->count < room && (p = next_unsaved(&arg->serial)); arg->count++) {
+		p = entry_on_record(p);
 		ctm_record_describe(p, &e);
 		/* The entry is loaded only after the buffer of the log has gone with the module. */
 		if (e.state & CTM_ENTRY_HELD && ctm_rfiles_owe_log(p))

@@ -322,10 +322,13 @@ struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 	p->forking = true;
 	mutex_lock(&registry_lock);
 	was = old && !list_empty(&old->all) && (READ_ONCE(old->ended) || ctm_process_is_parked(old));
-	if (was)
+	if (was) {
+		p->replaced = old;
+		p->recorded = READ_ONCE(old->recorded);
 		swap_entry(old, p);
-	else
+	} else {
 		err = insert_entry(p);
+	}
 	mutex_unlock(&registry_lock);
 	if (was)
 		ctm_process_put(old);

@@ -208,6 +208,7 @@ struct ctm_process {
 	bool queued;			/* spread.c: it has waited for a free CPU */
 	bool starts_jobs;		/* a member has taken a ticket; no lock */
 	bool forking;			/* only reserved: the fork may still fail */
+	struct ctm_process *replaced;	/* stays on record until a restore has started this one */
 	bool fork_over;			/* the fork is over; it must not start any more */
 	bool doomed;			/* its family has ended, so it must end too */
 	u32 fork_node;			/* constant: the forking node and its boot id */
@@ -327,7 +328,8 @@ struct ctm_process *ctm_process_recall(const struct ctm_entry *e,
  * @gpid: its id
  * @old: the exit record or parked process with that id, which is replaced, or NULL
  *
- * If the restore fails, ctm_process_put_back() removes the new entry and reinserts @old.
+ * If the restore fails, ctm_process_put_back() removes the new entry and reinserts @old. The caller
+ * holds a reference to @old until then, or until it has cleared p->replaced under p->lock.
  *
  * Return: as for ctm_process_new(). p->forking is set.
  */

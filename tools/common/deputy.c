@@ -507,7 +507,9 @@ static int exit_status(struct session *s)
 
 	if (!s->deputy->gpid)
 		return s->have_status ? deputy_status(s->status) : FAILED;
-	if (continuum_wait(s->deputy->device, s->deputy->gpid, CTM_WAIT_NOHANG, &record))
+	/* The record may be that of a later process, which was restored under this GPID. */
+	if (continuum_wait(s->deputy->device, s->deputy->gpid, CTM_WAIT_NOHANG, &record) ||
+	    (s->have_status && record.status != s->status))
 		return s->have_status ? deputy_status(s->status) : FAILED;
 	text = end_text(record.end);
 	if (text && !(record.end == CTM_END_DESTROYED && s->deputy->may_destroy))

@@ -978,6 +978,23 @@ static int try_restore(int device, __u64 gpid, const char *image, char why[LOCK_
 	return run_ctl(info.uid, "restore", "-d", image, "--keep-output");
 }
 
+static char *kept_path(const char *name, char path[PATH_ROOM])
+{
+	snprintf(path, PATH_ROOM, STATE_DIR "/%s.checkpoint", name);
+	return path;
+}
+
+/* The checkpoint stays root's: it may have the memory of a member that its user may not trace. */
+static void give_up(int device, __u64 gpid, const char *why)
+{
+	char name[NAME_ROOM], kept[PATH_ROOM];
+
+	kept_path(process_name(configuration, gpid, name), kept);
+	log_error("process %s is not restored%s%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s",
+		  name, why[0] ? ", because " : "", why, kept);
+	record_act(device, CTM_HOME_GIVE_UP, gpid);
+}
+
 /* If it fails and the image is still in PARK_DIR, the process has not run. */
 static void restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
@@ -987,14 +1004,14 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 	struct ctm_info info;
 	int error;
 
-	process_name(config, gpid, name);
-	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", name);
+	kept_path(process_name(config, gpid, name), kept);
 	if (rename(image_path(gpid, "", path), kept) || !sync_images()) {
 		log_error("process %s stays saved in %s: %s", name, path, strerror(errno));
 		return;
 	}
 	error = try_restore(device, gpid, kept, why);
-	if (!error) {
+	/* The command can fail after it has started the process. */
+	if (!error || (error != -ESTALE && !continuum_info(device, gpid, &info) && info.pid)) {
 		if (suspended)
 			continuum_suspend(device, gpid, reason);
 		unlink(kept);
@@ -1010,10 +1027,35 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 		log_warning("process %s stays saved for another attempt", name);
 		return;
 	}
-	/* It stays root's: it may have the memory of a member that its user may not trace. */
-	log_error("process %s is not restored%s%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s",
-		  name, why[0] ? ", because " : "", why, kept);
-	record_act(device, CTM_HOME_GIVE_UP, gpid);
+	give_up(device, gpid, why);
+}
+
+/* Remove what was saved together with an image that has left PARK_DIR. */
+static void remove_companions(__u64 gpid)
+{
+	char path[PATH_ROOM];
+
+	temporary_unpark(gpid);
+	unlink(image_path(gpid, FILES, path));
+	lock_guard_end(image_path(gpid, LOCKS, path));
+}
+
+/* A worker that is killed may have taken an image away without restoring it. */
+static void give_up_stranded(void)
+{
+	int device = continuum_open();
+	struct list all = { 0 };
+	struct ctm_entry entry;
+
+	node_processes(&all);
+	for (const struct ctm_info *p = all.items; p < (struct ctm_info *)all.items + all.count; p++)
+		if (p->state == CTM_STATE_SUSPENDED && !home_describe(device, p->gpid, &entry) &&
+		    entry.state & CTM_ENTRY_PARKED && !park_has_image(configuration, p->gpid)) {
+			give_up(device, p->gpid, "its restore was interrupted");
+			remove_companions(p->gpid);
+		}
+	free(all.items);
+	close(device);
 }
 
 static int is_image(const struct dirent *entry)
@@ -1031,7 +1073,6 @@ static __u64 gpid_of(const struct config *config, const struct dirent *image)
 /* Return true if an image is left. */
 static bool restore_each(int device, struct dirent **images, int count, bool last_try)
 {
-	char path[PATH_ROOM];
 	bool left = false;
 
 	for (int i = 0; i < count && !is_orphan(); i++) {
@@ -1039,13 +1080,10 @@ static bool restore_each(int device, struct dirent **images, int count, bool las
 
 		if (park_has_image(configuration, gpid))
 			restore_one(configuration, device, gpid, last_try);
-		if (park_has_image(configuration, gpid)) {
+		if (park_has_image(configuration, gpid))
 			left = true;
-		} else {
-			temporary_unpark(gpid);
-			unlink(image_path(gpid, FILES, path));
-			lock_guard_end(image_path(gpid, LOCKS, path));
-		}
+		else
+			remove_companions(gpid);
 	}
 	return left;
 }
@@ -1078,6 +1116,7 @@ void park_restore_all(const struct config *config)
 		timer_set(&later, LOOK_MS);
 		return;
 	}
+	give_up_stranded();
 	count = scandir(PARK_DIR, &images, is_image, versionsort);
 	owners = count > 0 ? calloc((size_t)count + 1, sizeof(*owners)) : NULL;
 	for (int i = 0, found = 0; owners && i < count; i++)

@@ -469,6 +469,40 @@ home_is_killed_in() {
 	on n1 umount -l "$ctl" && ctl n1 up && on n1 touch "$dir/on" && all_alive && return $status
 }
 
+# The worker has taken the image away, as for a restore, and is killed. The module stays loaded.
+test_home_stranded() {
+	local kept
+
+	home_counter --pin && kept=/var/lib/continuum/$GPID.checkpoint && home_stops &&
+		on n1 mv "/var/lib/continuum/parked/${GPID#*.}" "$kept" && ctl n1 up && all_alive &&
+		home_status 125 && home_logged "$GPID .* was interrupted.*$kept" &&
+		ctl n1 restore -d --keep-output "$kept" && on n1 rm "$kept" && home_ends
+}
+
+# The daemon writes its whole database again while a restore, which then fails, has the job's entry.
+# That restore waits for signals that may be under way, because the job has ended on another node.
+test_home_rewrite_in_restore() {
+	home_job && keep && move n2 && home_ends || return
+	as n1 sh -c 'echo $$ >"$1.pid"; exec "$0" restore -d "$1"' "$ctl" "$IMAGE" &
+	poll 10 fails state_is ended && on n1 sh -c 'kill -9 "$(cat /run/continuum/continuumd.pid)"' &&
+		ctl n1 up && on n1 sh -c 'kill -9 "$(cat "$0.pid")"' "$IMAGE" && ! wait $! &&
+		home_cycles : && home_status 7
+}
+
+test_home_earlier_run() {
+	local runner status=0
+
+	step_dirs || return
+	as n1 sh -c 'echo $$ >"$1.pid"; exec "$0" run -- sh -c "$2" "$1" >/dev/null 2>&1' "$ctl" "$STEP" \
+		'"'"$ctl"'" whereami -j >$0.id; touch $0.1; until [ -e $0.2 ]; do sleep 0.2; done' &
+	runner=$! IMAGE=$STEP.image
+	reached_step 1 && GPID=$(sed -n 's/.*"gpid": *"\([^"]*\)".*/\1/p' "$(here "$STEP.id")") &&
+		as n1 sh -c 'kill -STOP "$(cat "$0.pid")"' "$STEP" && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		allow_step 2 && bring_back n1 && home_status 0 && as n1 sh -c 'kill -CONT "$(cat "$0.pid")"' "$STEP" || return
+	wait $runner || status=$?
+	[ $status = 137 ] || { echo "run returned $status"; return 1; }
+}
+
 # The job has never used its home's disk. That disk is too slow for a sync before the crash.
 test_home_visit() {
 	needs_disks && needs_io_limits && home_job n2 && move n1 || return
@@ -526,6 +560,9 @@ home_tests() {
 	add slow             "home: a reboot waits for a slow disk" test_home_slow_disk
 	add -                "home: continuumd is killed while it saves a job" home_parks home_is_killed_in checkpoint
 	add -                "home: continuumd is killed while it restores a job" home_parks home_is_killed_in restore
+	add -                "home: a saved job whose restore was interrupted" test_home_stranded
+	add -                "home: the database is written again during a restore" test_home_rewrite_in_restore
+	add -                "home: run does not return the status of a later restore" test_home_earlier_run
 	add slow             "home: a crash does not harm a job that has only visited" test_home_visit
 	add slow             "home: a guest with a reused descriptor outlives its host" test_home_stale_reader
 	add -                "home: a damaged database" test_home_damaged

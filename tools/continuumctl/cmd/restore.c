@@ -46,6 +46,7 @@
 #define failed(error, ...)	(fail(error, __VA_ARGS__), RUN_FAILED)
 
 #define NO_FD		UINT32_MAX
+#define DAEMON_RESTART_S 60
 #define ENDING_MS	10000
 #define POLL_MS		100
 
@@ -583,6 +584,11 @@ static int cut_output(struct restoring *r)
 
 /* ---- continuumd's part in a detached restore ---- */
 
+static bool is_daemon_away(int error)
+{
+	return error == -ENOENT || error == -ECONNREFUSED || error == -ECONNRESET || error == -EPIPE;
+}
+
 /* @number and @owner identify a log. Only root may ask for the log of another user. */
 static int ask_daemon(uint32_t type, uint64_t gpid, uint32_t owner, const int *fds, unsigned int count, int *fd)
 {
@@ -594,7 +600,10 @@ static int ask_daemon(uint32_t type, uint64_t gpid, uint32_t owner, const int *f
 
 	if (ticket < 0)
 		return RUN_FAILED;
-	error = daemon_ask_with(&request, fds, count, &reply, fd);
+	/* The process runs by now, and this command is its deputy until the daemon is back. */
+	for (int waited = 0; is_daemon_away(error = daemon_ask_with(&request, fds, count, &reply, fd)) &&
+			     type == DAEMON_DEPUTY && waited < DAEMON_RESTART_S; waited++)
+		sleep(1);
 	close(ticket);
 	if (error == -ENOENT || error == -ECONNREFUSED)
 		return failed(error, "continuumd is not running on this machine (run continuumctl up)");
