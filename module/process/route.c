@@ -175,7 +175,10 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 	p = ctm_process_find(c->route.gpid);
 	if (!p || !ctm_process_is_home(p)) {
 		ctm_process_put(p);
-		return ctm_node_is_up() ? -ESRCH : -ENETDOWN;
+		if (!ctm_node_is_up())
+			return -ENETDOWN;
+		/* The host turns to a new home before that has adopted the process. */
+		return ctm_home_of(c->route.gpid) == ctm_node_id() ? -ESRCH : -EHOSTUNREACH;
 	}
 	left = wait_event_interruptible_timeout(p->wait,
 						READ_ONCE(p->ended) || list_empty(&p->all),

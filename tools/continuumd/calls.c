@@ -28,6 +28,7 @@
 #include "calls.h"
 #include "detach.h"
 #include "log.h"
+#include "node.h"
 #include "rehome.h"
 
 #define STREAM		3
@@ -68,10 +69,17 @@ static void serve_log(const struct config *config, const struct call_request *re
 {
 	char path[PATH_MAX + CTM_NAME_MAX + 32], name[PROCESS_NAME_MAX];
 	struct call_reply reply = { 0 };
+	struct ctm_forward forward;
 	ssize_t got = -1;
 	struct stat st;
 	int fd;
 
+	/* Until this node has adopted the process, the name would be that of one of its own. */
+	if (CTM_GPID_NODE(request->gpid) != node_id(config) &&
+	    continuum_where(request->gpid, &forward) == CTM_GPID_NODE(request->gpid)) {
+		send_reply(EHOSTUNREACH, 0, "");
+		return;
+	}
 	snprintf(path, sizeof(path), "%s/%s", config->log_dir,
 		 process_name(config, request->gpid, name));
 	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
