@@ -261,6 +261,22 @@ test_batch() {
 		has_lines "$DIR/said" '' && on n1 test ! -e "$DIR/state"
 }
 
+# At some limit of processes, the restore works and the deputy then lacks a thread.
+test_batch_deputy_fails() {
+	local limit
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 || return
+	for ((limit = 2; ; limit++)); do
+		LIMIT=$((30 * SLOW)) as n1 sh -c 'exec "$@" >>"$0/out" 2>"$0/said"' "$DIR" prlimit --nproc=$limit: \
+			"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP"
+		[ $? = 125 ] || { echo "with $limit processes: $(lines_of "$DIR/said")"; return 1; }
+		on n1 test -e "$DIR/state" || { echo "the checkpoint is gone: $(lines_of "$DIR/said")"; return 1; }
+		lines_of "$DIR/said" | tee "$work/said"
+		! grep -q "was killed" "$work/said" || break
+	done
+	allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
 # The command is killed while it writes a checkpoint that is not its first.
 test_batch_crash() {
 	step_dirs && begin_batch --every 100ms && has_lines "$DIR/out" 1 && allow_step 2 &&
@@ -763,6 +779,7 @@ test_batch_coarse_time() {
 batch_tests() {
 	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
+	add -     "batch: the checkpoint stays if the deputy fails" test_batch_deputy_fails
 	add -     "batch: its whole unit gets SIGTERM" test_batch_unit_stopped
 	add wide  "batch: input from a pipe is read once" test_batch_piped_input
 	add -     "batch: resumed with the same pipe" test_batch_same_pipe

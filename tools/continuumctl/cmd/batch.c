@@ -616,14 +616,19 @@ static const char *find_shortage(const struct batch *b)
 	       b->filled ? "has failed after the disk was full" : NULL;
 }
 
-/* Has the job come to its own end? Otherwise its last checkpoint is still of use. */
-static bool is_finished(const struct batch *b, int status)
+/*
+ * Has the job come to its own end? Otherwise its last checkpoint is still of use. Only the exit
+ * record tells, because a deputy that fails takes the job with it.
+ */
+static bool is_finished(const struct batch *b)
 {
 	struct ctm_wait record;
+	int status;
 
 	/* A job that catches SIGTERM may exit with any status. */
 	if (!b->gpid || b->terminated || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
 		return false;
+	status = deputy_status(record.status);
 	if (status && find_shortage(b))
 		return false;
 	switch (status - 128) {
@@ -644,7 +649,7 @@ static int finish(struct batch *b)
 		return RUN_FAILED;
 	if (status && !b->saved && b->gpid && has_file(b, CHECKPOINT))
 		b->filled |= is_full(".") || is_full(b->state) || is_full(getenv("TMPDIR") ?: "/tmp");
-	if (!b->saved && (is_finished(b, status) || !has_file(b, CHECKPOINT)))
+	if (!b->saved && (is_finished(b) || !has_file(b, CHECKPOINT)))
 		return remove_state(b) && !status ? RUN_FAILED : status;
 	if (b->saved || (b->stopping && status != RUN_FAILED)) {
 		requeue(b, "requeue");
