@@ -274,9 +274,7 @@ lost:
 /* HEAD must agree with OFFER and BEGIN, because the restorer relies on it. */
 static int handle_head(struct ctm_mig_dst *l)
 {
-	/* The module notes these while the process runs, so HEAD may be more recent. */
-	const u32 used = CTM_ADOPT_USED_DISK | CTM_ADOPT_USED_LOOPBACK;
-	const u32 noted = used | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED;
+	const u32 noted = CTM_FLAGS_USED | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED;
 	const struct ctm_rec *rec = l->buf;
 
 	memcpy(&l->head, rec + 1, sizeof(l->head));
@@ -286,7 +284,7 @@ static int handle_head(struct ctm_mig_dst *l)
 	    l->head.leader == le32_to_cpu(l->begin.leader) &&
 	    l->head.hole == le64_to_cpu(l->begin.hole) &&
 	    l->head.hole_len == le64_to_cpu(l->begin.hole_len)) {
-		ctm_process_add_flags(l->p, l->head.flags & used);
+		ctm_process_add_flags(l->p, l->head.flags & CTM_FLAGS_USED);
 		l->threads = l->head.threads;
 		l->building = l->head.leader;
 		ctm_nfs_expire();

@@ -137,4 +137,7 @@ int ctm_ho_ask(u32 node, const struct ctm_ho_id *id, bool from_source,
 int ctm_handoff_io_init(void);
 void ctm_handoff_io_exit(void);
 
+/* The module notes these while a process runs, so HEAD may have more of them than the OFFER. */
+#define CTM_FLAGS_USED	(CTM_ADOPT_USED_DISK | CTM_ADOPT_USED_LOOPBACK)
+
 #endif /* CTM_HANDOFF_IO_H */

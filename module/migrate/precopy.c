@@ -78,7 +78,7 @@ int ctm_precopy_check(struct ctm_mig_src *j)
 		return stop_rounds(j, -ENETDOWN, "the node is going down");
 	if (READ_ONCE(j->p->op_wanted))
 		return stop_rounds(j, -EAGAIN, "another operation on it came first: try again");
-	if (READ_ONCE(j->p->flags) != j->pre.job_flags)
+	if ((READ_ONCE(j->p->flags) ^ j->pre.job_flags) & ~CTM_FLAGS_USED)
 		return stop_rounds(j, -EAGAIN, "its settings have changed: try again");
 	return 0;
 }

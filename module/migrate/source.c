@@ -667,7 +667,7 @@ static void report_result(struct ctm_mig_src *j, int err)
 	j->err = err;
 	if (j->trial)
 		return;
-	if (!err || (j->cap.tracker && !READ_ONCE(j->cancelled) && !j->pre.pc.strict))
+	if (!err || (j->pre.progress.round && !READ_ONCE(j->cancelled) && !j->pre.pc.strict))
 		WRITE_ONCE(j->p->precopy_failures, err ? j->p->precopy_failures + 1 : 0);
 	if (!err && !j->bandwidth && !j->lanes.n)	/* stop-and-copy has no lanes */
 		ctm_pace_learn(r, r->bytes - j->pre.sent_before);

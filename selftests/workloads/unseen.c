@@ -138,10 +138,9 @@ static void async(const char *path)
 	aio_context_t context = 0;
 	struct io_event event;
 
-	/* The first use of the home's disk would make the migration start again. */
-	read.aio_fildes = open(path, O_RDONLY | O_DIRECT);
 	memset(map(BASE, MIB, RW, 0), 'o', MIB);
 	await_first_round();
+	read.aio_fildes = open(path, O_RDONLY | O_DIRECT);
 	fill(ballast, 12 * MIB);
 	MUST(!syscall(SYS_io_setup, 16, &context));
 	for (size_t i = 0; i < MIB / PAGE && !round_began(); i++) {

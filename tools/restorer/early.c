@@ -113,11 +113,11 @@ void early_window(struct restore *r, const struct ctm_rec_window *rec)
 			  MREMAP_MAYMOVE | MREMAP_FIXED, rec->at), "mremap");
 }
 
-/* Only a range that is open as a whole can get a huge page. */
+/* A range that is open as a whole can get a huge page.  The process may have forbidden those. */
 static void private_open(struct restore *r, const struct ctm_rec_early *rec, __u64 at)
 {
 	if (rec->op == CTM_EARLY_PAGES) {
-		stage_open(r, at, rec->end - rec->start);
+		stage_open(r, at, CTM_PAGE);
 		*(volatile char *)at = 0;
 	}
 	stage_open(r, at & ~(HUGE_BYTES - 1), HUGE_BYTES);

@@ -53,14 +53,16 @@ test_precopy_top() {
 		"$bin/unseen" "$STOP" stack) && says "$OUT" ^ready && precopy n2 && precopy n1 && stop
 }
 
+# The job's first use of its home's disk falls into the rounds, and does not end them.
 test_precopy_async() {
-	local status=0 limit='cd /sys/fs/cgroup; echo +io >cgroup.subtree_control
+	local aborted status=0 limit='cd /sys/fs/cgroup; echo +io >cgroup.subtree_control
 		echo "$(stat -c %Hd:%Ld /local) riops=5" >"$(cut -d/ -f2 /proc/"$(pgrep -nx unseen)"/cgroup)/io.max"'
 
 	needs_io_limits || return
 	as n1 sh -c 'yes N | head -c 4096 >"$0"; sync' "/local/async.$count" &&
 		start unseen async "/local/async.$count" && on n1 sh -ec "$limit" &&
-		precopy n2 --bandwidth 2M && stop || status=1
+		aborted=$(counter_of n1 handoff_aborted) && precopy n2 --bandwidth 2M &&
+		becomes 1 "$aborted" counter_of n1 handoff_aborted && stop || status=1
 	on n1 sh -c 'echo -io >/sys/fs/cgroup/cgroup.subtree_control' && return $status
 }
 
@@ -121,17 +123,19 @@ memory_pressure() {
 }
 
 # The nodes are so small that the kernel has turned huge pages off.
-with_huge_pages() {
+with_huge_pages_allowed() {
 	local n status=0 setting=/sys/kernel/mm/transparent_hugepage/enabled
 	local -A was
 
 	for n in n1 n2; do
 		was[$n]=$(on $n sed 's/.*\[\(.*\)\].*/\1/' $setting) && on $n sh -c "echo always >$setting" || return
 	done
-	"$@" && on n2 grep '^thp_fault_alloc [1-9]' /proc/vmstat || status=1
+	"$@" || status=1
 	for n in n1 n2; do on $n sh -c "echo ${was[$n]} >$setting"; done
 	return $status
 }
+
+with_huge_pages() { with_huge_pages_allowed "$@" && on n2 grep '^thp_fault_alloc [1-9]' /proc/vmstat; }
 
 # test_precopy_random [MIB]
 test_precopy_random() {
@@ -242,15 +246,52 @@ test_precopy_ends() {
 }
 
 # Something else takes the destination's memory after it has accepted the process.
+# leave_only NODE KIB: take the rest of the node's memory, until /run/ballast is unmounted.
+leave_only() {
+	on "$1" sh -c 'mkdir -p /run/ballast && mount -t tmpfs -o size=100% none /run/ballast &&
+		fallocate -l "$(awk "/^MemAvailable/ { print \$2 - $0 }" /proc/meminfo)K" /run/ballast/a' "$2"
+}
+
+test_precopy_source_short() {
+	local before status=0
+
+	start heap 12 warm && move n2 && before=$(counter_of n2 precopy_rounds) || return
+	leave_only n2 30000 && poll 20 eval 'ctl n1 peers -j | grep -qE "\"mem_pct\": *9[0-9]"' &&
+		ctl n2 drain && ! rounds_above n2 "$before" || { ctl n2 peers; status=1; }
+	on n2 umount /run/ballast
+	ctl n2 drain off && stop && return $status
+}
+
+test_precopy_setting() {
+	local status=0
+
+	ctl n1 set max_downtime 1m && test_without_rounds warm || status=1
+	ctl n1 set max_downtime 300ms && return $status
+}
+
+# The process is small, so nothing tells in advance that the slow link will exceed the limit.
+test_precopy_strict_in_freeze() {
+	local status=0
+
+	start counter && lab net n2 delay 400ms || return
+	says_and_fails 'the downtime has reached the limit' as n1 "$ctl" migrate --strict "$GPID" n2 || status=1
+	lab net n2 heal && [ "$(host) $(state)" = "n1 running" ] && stop && return $status
+}
+
 test_precopy_no_room() {
 	local status=0
 
 	in_rounds n1 || return
-	on n3 sh -c 'mkdir -p /run/ballast && mount -t tmpfs -o size=100% none /run/ballast &&
-		fallocate -l "$(awk "/^MemAvailable/ { print \$2 - 18000 }" /proc/meminfo)K" /run/ballast/a' &&
-		gave_up "n3: no room" || status=1
+	leave_only n3 18000 && gave_up "n3: no room" || status=1
 	on n3 umount /run/ballast
-	stop && return $status
+	poll 20 has_freed n3 "$free_before" && stop && return $status
+}
+
+# Like Redis, the job has turned huge pages off for itself: prctl(PR_SET_THP_DISABLE).
+test_precopy_small_pages() {
+	view_job "/tmp/small.$count" perl -e '$| = 1; syscall 157, 41, 1, 0, 0, 0; $heap = "x"; $heap x= 24 << 20;
+		print "ready\n"; select undef, undef, undef, .1 until -e "end"' && says "$OUT" ^ready &&
+		precopy n2 && on n2 grep '^AnonHugePages: *0 ' "/proc/$(field pid)/smaps_rollup" && put_down
 }
 
 test_precopy_progress() {
@@ -315,6 +356,7 @@ precopy_tests() {
 	add debug "pre-copy: children save the parent's memory" test_precopy_forks saver
 	add - "pre-copy: the last child ends" test_precopy_forks leaver
 	add - "pre-copy: huge pages, a parent keeps forking" with_huge_pages test_precopy_forks spawner
+	add - "pre-copy: no huge pages for a job that forbids them" with_huge_pages_allowed test_precopy_small_pages
 	add - "pre-copy: huge pages, a pool of workers" with_huge_pages test_precopy_pool
 	add debug "pre-copy: a heap outgrows its window" test_precopy unseen growing
 	add wide,debug "pre-copy: a large stack" test_precopy unseen stack
@@ -334,6 +376,9 @@ precopy_tests() {
 	add debug "pre-copy: --throttle" test_precopy_throttle
 	add - "pre-copy: --stop-and-copy" test_without_rounds warm --stop-and-copy
 	add - "pre-copy: not within a generous limit" test_without_rounds warm --max-downtime 1m
+	add - "pre-copy: the node's own limit" test_precopy_setting
+	add - "pre-copy: --strict gives up in the freeze" test_precopy_strict_in_freeze
+	add - "pre-copy: not on a node that is short of memory" test_precopy_source_short
 	add - "pre-copy: not if it reads soft-dirty bits" test_precopy_watcher
 	add - "pre-copy: progress on a terminal" test_precopy_progress
 	add - "pre-copy: trace, metrics and report" test_precopy_shown
