@@ -67,6 +67,9 @@ static int assemble(void)
 		return error == -ENOENT && !(known->flags & CTM_PROTECTION_IN_DIR) ? -EAGAIN :
 		       -EINPROGRESS;
 	error = state_load(&store, &state);
+	/* The only node that has a block may be cut off. */
+	if (error == -ENODATA && state.damage[0] && !(known->flags & CTM_PROTECTION_IN_DIR))
+		return -EAGAIN;
 	if (error)
 		return error == -ENODATA ? error : -EINPROGRESS;
 	if (access(temporary_journal(job.gpid, journal), F_OK) && errno == ENOENT)
@@ -300,6 +303,7 @@ static void keep_work(void)
 		memset(kept, 0, sizeof(kept));
 		if (readlink(link, kept, sizeof(kept) - sizeof("/restart")) > 0)
 			strcat(kept, "/restart");
+		will_revoke(store.dir);		/* or a survivor would restart the job some day */
 		job.known.entry.protection.flags = 0;
 		job_call(CTM_PROTECT_PLACE);
 	} else if (user_may_read() && chown(kept, job.known.entry.protection.uid, (gid_t)-1)) {

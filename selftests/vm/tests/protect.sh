@@ -436,6 +436,16 @@ test_protect_folds() {
 		(($(protect_files | grep -c 'base$') <= 2)) && stop
 }
 
+# Some blocks of the checkpoint are only on the lost host and on a node that is cut off for a while.
+test_protect_blocks_away() {
+	local run_options=(--protect 1s --to n2) status=0
+
+	protect_sets n1 'protect_dir =' start heap 16 warm && is_saved && lab net n3 cut && loses n2 &&
+		as n1 "$ctl" recover "$GPID" && sleep 15 || status=1
+	lab net n3 heal && protect_is "n1 running" && stop || status=1
+	regains n2 && poll 30 has_no_copy n2 && poll 30 sees_no_blocks on && return $status
+}
+
 test_protect_hot() {
 	local run_options=(--protect 1s)
 
@@ -457,6 +467,7 @@ protect_tests() {
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed
 	add slow "protect: a kill outlasts a crash of the home" test_protect_kill_is_saved
+	add slow "protect: the node with its blocks is cut off for a while" test_protect_blocks_away
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: a job that is given up keeps its temporary files" test_protect_given_up_files
