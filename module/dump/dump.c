@@ -15,6 +15,7 @@
 #include "compat/compat.h"
 #include "core/devices.h"
 #include "dump/internal.h"
+#include "net/peers.h"
 #include "process/capsule.h"
 #include "process/clock.h"
 #include "process/deadline.h"
@@ -336,10 +337,16 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 static int put_head_and_mark(struct ctm_dump *c, struct ctm_dump_state *s)
 {
 	struct ctm_rec_mark m = {
-		.mark = ctm_journal_mark(c->p), .home = ctm_home_of(c->p->gpid),
+		.home = ctm_home_of(c->p->gpid),
 		.suspended = READ_ONCE(c->p->state) == CTM_STATE_SUSPENDED,
 	};
+	int err = ctm_journal_mark(c->p, &m.mark);
+	struct ctm_peer_info home;
 
+	/* Without a mark, a restore takes nothing back. That is only good for a rescue. */
+	if (err && (c->increment || (!ctm_peer_by_id(m.home, &home) &&
+				     home.state != CTM_PEER_DEAD && home.state != CTM_PEER_LEFT)))
+		return ctm_fail(c, -EHOSTUNREACH, "its home does not answer in time: try again");
 	return put_head(c, s) ?: ctm_put_spare(c, CTM_REC_MARK, &m, sizeof(m));
 }
 

@@ -864,7 +864,7 @@ static void send_all(struct work_struct *work)
 		queue_delayed_work(wq, &sender, waits || send_queue(gpid, uid) ? HZ / 4 : 0);
 }
 
-u64 ctm_journal_mark(struct ctm_process *p)
+int ctm_journal_mark(struct ctm_process *p, u64 *result)
 {
 	struct ctm_append mark = {
 		.mark = get_random_u64() | 1, .epoch = READ_ONCE(p->epoch),
@@ -873,7 +873,9 @@ u64 ctm_journal_mark(struct ctm_process *p)
 	bool outgoing = !ctm_process_is_home(p);
 	u32 uid = READ_ONCE(p->uid);
 	struct journal *j;
+	int err;
 
+	*result = 0;
 	if (ctm_journal_watch())
 		return 0;
 	spin_lock(&p->lock);
@@ -885,10 +887,12 @@ u64 ctm_journal_mark(struct ctm_process *p)
 	if (j)
 		add_entry(j, &mark);
 	spin_unlock(&lock);
-	if (!outgoing || !send_queue(p->gpid, uid))
-		return j ? mark.mark : 0;
-	queue_delayed_work(wq, &sender, HZ);
-	return 0;
+	err = outgoing ? send_queue(p->gpid, uid) : 0;
+	if (err)
+		queue_delayed_work(wq, &sender, HZ);
+	else if (j)
+		*result = mark.mark;
+	return err == -EOPNOTSUPP ? 0 : err;
 }
 
 /* ---- requests ---- */
@@ -1036,7 +1040,7 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 		return -EBADMSG;
 	err = call->op == OP_ADD || call->op == CTM_APPENDS_REWIND ? ctm_journal_watch() : 0;
 	if (err)
-		return err;
+		return -EOPNOTSUPP;
 	spin_lock(&lock);
 	if (call->op == OP_ADD)
 		err = add_batch(call, len - sizeof(*call));

@@ -98,11 +98,12 @@ u32 ctm_journal_device(const struct inode *inode);
 /**
  * ctm_journal_mark() - put a mark into the journal, and keep the journal from now on
  * @p: a frozen process
+ * @result: receives the mark, or 0 if the journal cannot be kept
  *
  * Context: Waits for its home, with a deadline.
- * Return: The mark, or 0 if the journal cannot be kept.
+ * Return: 0, or -errno if its home has not confirmed the mark.
  */
-u64 ctm_journal_mark(struct ctm_process *p);
+int ctm_journal_mark(struct ctm_process *p, u64 *result);
 /**
  * ctm_journal_watch() - begin to look at the appends on this node
  *
