@@ -100,6 +100,8 @@ static const char *why_lost(struct file *f, const char *path)
 		return "a socket or connection";
 	if (S_ISCHR(inode->i_mode))
 		return "a terminal or device";
+	if (!strcmp(path, "anon_inode:inotify"))
+		return "its watches of files";
 	if (!(S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) || magic == ANON_INODE_FS_MAGIC)
 		return "an object that is shared with a program outside";
 	if (ctm_file_has_lock(f))

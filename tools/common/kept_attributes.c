@@ -73,10 +73,18 @@ static int set_attributes(const char path[PATH_MAX], const char *file,
 		memcpy(&length, path + value - sizeof(length), sizeof(length));
 		if (value + length >= PATH_MAX)
 			return -EINVAL;
-		if (is_wanted(path + at) && setxattr(file, path + at, path + value, length, 0))
+		/* On a file system without them, the job gets the same error when it asks. */
+		if (is_wanted(path + at) && setxattr(file, path + at, path + value, length, 0) &&
+		    errno != EOPNOTSUPP)
 			return -errno;
 	}
 	return 0;
+}
+
+void kept_attributes_disinherit(const char *path)
+{
+	removexattr(path, ACCESS_ACL);
+	removexattr(path, DEFAULT_ACL);
 }
 
 int kept_attributes_restore(const char path[PATH_MAX], int fd, mode_t mode)
@@ -85,8 +93,7 @@ int kept_attributes_restore(const char path[PATH_MAX], int fd, mode_t mode)
 	int error = 0;
 
 	snprintf(file, sizeof(file), "/proc/self/fd/%d", fd);
-	removexattr(file, ACCESS_ACL);
-	removexattr(file, DEFAULT_ACL);
+	kept_attributes_disinherit(file);
 	/* Even the owner needs the permission to write for an attribute in the user namespace. */
 	if (kept_attributes_exist(path))
 		error = chmod(file, mode | S_IWUSR) ? -errno : set_attributes(path, file, is_users);

@@ -26,6 +26,9 @@ int kept_attributes_count(const char *path);
 /* Are there any behind @path? */
 bool kept_attributes_exist(const char path[PATH_MAX]);
 
+/* Remove the access control lists that a new file has got from its directory. */
+void kept_attributes_disinherit(const char *path);
+
 /**
  * kept_attributes_restore() - give a new file its mode and its attributes
  * @path: from kept_attributes_save()

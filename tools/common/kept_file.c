@@ -201,7 +201,8 @@ static int link_to_own(const struct kept_file *copy, const char *first)
 
 	if (fd < 0)
 		return fd;
-	if (fstat(fd, &st) || st.st_uid != geteuid() || st.st_mode & ~copy->mode & (S_IWGRP | S_IWOTH))
+	if (fstat(fd, &st) || st.st_uid != geteuid() ||
+	    safe_mode(first, &st) & ~copy->mode & (S_IWGRP | S_IWOTH))
 		error = -EACCES;
 	else
 		error = add_name(fd, copy->path);
@@ -332,10 +333,12 @@ static int make_from(const struct kept_file *copy, struct kept_source *from, uns
 		return make_file(copy, from);
 	if (!ancestor(copy->path, level, directory))
 		return -EINVAL;
-	if (!mkdir(directory, S_IRWXU))
+	if (!mkdir(directory, S_IRWXU)) {
+		kept_attributes_disinherit(directory);
 		chmod(directory, copy->parents[level - 1]);
-	else if (errno == ENOSPC || errno == EDQUOT)
+	} else if (errno == ENOSPC || errno == EDQUOT) {
 		return -errno;
+	}
 	if (lstat(directory, &st))
 		return -errno;
 	if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid())

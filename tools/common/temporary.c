@@ -29,6 +29,7 @@
 #define SAMPLE_MAX	15	/* lasting files of each directory, besides the newest */
 #define VISITS_MAX	4096	/* in the search for those that have left it */
 #define SLACK_S		2	/* the job runs before its mark is made */
+#define RELATIME_S	(24 * 3600)
 #define PUBLIC		(S_ISVTX | ACCESSPERMS)
 
 /* A walk through /tmp and each tmpfs whose root has @root_mode. It is at @path, on @device. */
@@ -41,11 +42,12 @@ struct search {
 	void *data;
 	bool ended;
 	dev_t device;
+	bool noatime;
 	char path[PATH_MAX];
 	/* for temporary_each() */
 	struct { unsigned long long device, inode; } *places;
 	unsigned int place_count;
-	enum { PASS_RECENT, PASS_PLACES, PASS_TREES, PASSES } pass;
+	enum { PASS_RECENT, PASS_PLACES, PASS_TREES, PASS_UNSURE, PASSES } pass;
 	struct temporary_limits left;
 	void *linked;			/* a tree of struct linked; NULL until one is needed */
 	void (*each)(const char *path, bool savable, void *data);
@@ -131,11 +133,13 @@ static void check_suspect(struct search *s, const char *root)
 
 static void search_root(struct search *s, const char *path)
 {
+	struct statvfs fs;
 	struct stat st;
 
 	if (stat(path, &st) || (st.st_mode & s->root_mode) != s->root_mode)
 		return;
 	s->device = st.st_dev;
+	s->noatime = !statvfs(path, &fs) && fs.f_flag & ST_NOATIME;
 	snprintf(s->path, sizeof(s->path), "%s", path);
 	s->suspect[0] = '\0';
 	s->found = 0;
@@ -166,7 +170,7 @@ struct temporary_limits temporary_share(unsigned int users)
 	uint64_t room = statvfs(STATE_DIR, &disk) ? 0 : (uint64_t)disk.f_bavail * disk.f_frsize;
 
 	room = room > RESERVE_BYTES ? (room - RESERVE_BYTES) / 4 * 3 / (users ?: 1) : 0;
-	return (struct temporary_limits){ TEMPORARY_FILES_MAX, room, UINT64_MAX };
+	return (struct temporary_limits){ TEMPORARY_FILES_MAX, room, UINT64_MAX, true };
 }
 
 /* The files are saved with their user's rights, though root may be searching now. */
@@ -179,7 +183,7 @@ static bool can_search(const struct search *s, const struct stat *st)
 /* The job's results must not lose their room to older files, nor its inputs to other trees. */
 static void search_by_age(struct search *s)
 {
-	for (s->pass = PASS_RECENT; s->pass < PASSES; s->pass++)
+	for (s->pass = PASS_RECENT; s->pass < (s->left.unsure ? PASSES : PASS_UNSURE); s->pass++)
 		search_roots(s);
 }
 
@@ -259,11 +263,22 @@ static void find_places(struct search *s)
 		closedir(marks);
 }
 
+/* With relatime, only the first read after a change sets the time, and then one each day. */
+static bool hides_reads(const struct search *s, const struct stat *st)
+{
+	bool was_read = st->st_atime > st->st_ctime ||
+			(st->st_atime == st->st_ctime && st->st_atim.tv_nsec > st->st_ctim.tv_nsec);
+
+	return s->pass == PASS_UNSURE && s->since != LONG_MAX && !S_ISDIR(st->st_mode) &&
+	       (s->noatime || (was_read && st->st_atime >= s->since - RELATIME_S));
+}
+
 static bool visit_for_use(struct search *s, int directory, const char *name, const struct stat *st,
 			  unsigned int depth, bool all)
 {
 	return st->st_uid == s->uid &&
-	       (is_recent(st, s->since) || (depth && is_place(s, st->st_dev, st->st_ino)) ||
+	       (is_recent(st, s->since) || hides_reads(s, st) ||
+		(depth && is_place(s, st->st_dev, st->st_ino)) ||
 		(can_search(s, st) && search_directory(s, directory, name, depth + 1, all)));
 }
 
@@ -279,6 +294,19 @@ static bool is_tree_in_use(struct search *s, int directory, const char *name, co
 	return used;
 }
 
+/* Is it this pass's turn to save the whole tree? */
+static bool takes_tree(struct search *s, int directory, const char *name, const struct stat *st)
+{
+	bool is_taken;
+
+	if (s->pass == PASS_TREES)
+		return is_tree_in_use(s, directory, name, st);
+	s->pass = PASS_TREES;
+	is_taken = is_tree_in_use(s, directory, name, st);
+	s->pass = PASS_UNSURE;
+	return !is_taken && is_tree_in_use(s, directory, name, st);
+}
+
 /*
  * Return true if the entry is the user's. A directory is reported only if it has no such entry, or
  * if it has extended attributes.
@@ -291,12 +319,12 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 	if (st->st_uid != s->uid)
 		return false;
 	if (S_ISDIR(st->st_mode) && is_place(s, st->st_dev, st->st_ino)) {
-		if (s->pass == PASS_TREES)
+		if (s->pass >= PASS_TREES)
 			return true;
 		all = true;
 	}
-	if (s->pass == PASS_TREES && !depth) {
-		all = S_ISDIR(st->st_mode) && is_tree_in_use(s, directory, name, st);
+	if (s->pass >= PASS_TREES && !depth) {
+		all = takes_tree(s, directory, name, st);
 		if (!all)
 			return true;
 	}
@@ -574,6 +602,15 @@ static char *back_path(__u64 family, char path[64])
 {
 	snprintf(path, 64, BACK_DIR "/%llu", family);
 	return path;
+}
+
+bool temporary_was_restored(const char *path)
+{
+	int64_t born_ns = kept_file_identify(path).born_ns;
+	struct statx mark;
+
+	return born_ns && !statx(AT_FDCWD, RESTORED_MARK, 0, STATX_ATIME | STATX_MTIME, &mark) &&
+	       born_ns >= statx_ns(mark.stx_atime) && born_ns <= statx_ns(mark.stx_mtime);
 }
 
 bool temporary_are_back(__u64 family)

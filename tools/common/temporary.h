@@ -27,6 +27,9 @@
  */
 #define STARTED_DIR	"/run/continuum/started"
 
+/* The stores were read in this boot, between the times of access and of change of this file. */
+#define RESTORED_MARK	"/run/continuum/temporary.restored"
+
 #define TEMPORARY_FILES_MAX	16384	/* of one user, in a reboot */
 #define TEMPORARY_OWN_MAX	32768	/* of one job, with all their directories */
 
@@ -35,10 +38,12 @@
  * @files: the number of files and empty directories
  * @bytes: their total size, with a struct kept_file for each
  * @file_bytes: the size of one file
+ * @unsure: include the files whose time of access would not show that the job has read them
  */
 struct temporary_limits {
 	unsigned int files;
 	uint64_t bytes, file_bytes;
+	bool unsure;
 };
 
 /**
@@ -110,6 +115,9 @@ bool temporary_is_surely_own(int table, int fd);
 
 /* Make @fd one of them, or forget it if it has been removed. */
 void temporary_note_own(int table, int fd);
+
+/* Was the file at @path made while continuumd read the stores? */
+bool temporary_was_restored(const char *path);
 
 /* Did all own files of this family come back after the last boot? */
 bool temporary_are_back(__u64 family);

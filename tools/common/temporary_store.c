@@ -429,7 +429,7 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 		return work_end(w, -errno, lost);
 	w->limits = (struct temporary_limits){
 		PROTECTED_FILES, disk.f_bavail * disk.f_frsize / DISK_SHARE,
-		KEPT_FILE_MAX - sizeof(struct kept_file),
+		KEPT_FILE_MAX - sizeof(struct kept_file), false,
 	};
 	if (w->limits.bytes > PROTECTED_BYTES)
 		w->limits.bytes = PROTECTED_BYTES;

@@ -33,7 +33,6 @@
 
 #define STORE_DIR	STATE_DIR "/temporary"
 #define LIST_DIR	STATE_DIR "/own-files"
-#define RESTORED_MARK	RUN_DIR "/temporary.restored"	/* the stores have been read in this boot */
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
 #define TIMEOUTS_MAX	3		/* of searches for jobs that are being parked */
 #define RESTORE_TRIES	3
@@ -326,9 +325,11 @@ static void restore_stores(bool remove)
 {
 	bool first = access(RESTORED_MARK, F_OK);
 	DIR *list = opendir(STORE_DIR);
+	struct timespec times[2] = { [1].tv_nsec = UTIME_NOW };
 	static struct store_head store;
 	struct dirent *e;
 
+	clock_gettime(CLOCK_REALTIME_COARSE, &times[0]);
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
 		if (first && read_full(store_fd, &store, sizeof(store)) == sizeof(store) &&
@@ -341,7 +342,8 @@ static void restore_stores(bool remove)
 	}
 	if (list)
 		closedir(list);
-	mknod(RESTORED_MARK, S_IFREG | 0600, 0);
+	if (!mknod(RESTORED_MARK, S_IFREG | 0600, 0))
+		utimensat(AT_FDCWD, RESTORED_MARK, times, 0);
 }
 
 void temporary_restore_files(void)

@@ -17,6 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/io.h"
+#include "common/kept_file.h"
 #include "server.h"
 #include "service.h"
 
@@ -594,6 +596,7 @@ static void sync_file(struct file *file, int fd)
 	}
 }
 
+/* On ext4, a position is the hash of a name, so it fits a directory that was made again. */
 static void note_listing(struct file *file)
 {
 	int fd = S_ISDIR(file->node->mode) && !file->record.listing ? file_fd(file) : -1;
@@ -601,7 +604,8 @@ static void note_listing(struct file *file)
 	struct dirent64 next;
 	struct statfs fs;
 
-	if (at > 0 && !fstatfs(fd, &fs) && fs.f_type == TMPFS_MAGIC) {
+	if (at > 0 && !fstatfs(fd, &fs) && fs.f_type != EXT4_SUPER_MAGIC &&
+	    kept_file_path(fd, (char[PATH_MAX]){ 0 })) {
 		file->record.listing = getdents64(fd, &next, sizeof(next)) ? LISTING_IN_PART :
 									      LISTING_AT_END(at);
 		if (file->record.listing == LISTING_IN_PART)
@@ -690,6 +694,15 @@ static const char *put_again(struct file *file, int fd)
 	return result ? strerror(-result) : NULL;
 }
 
+/* Has the boot left this directory alone? */
+static bool has_outlasted_boot(int fd)
+{
+	struct statx st;
+
+	return !statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &st) && st.stx_mask & STATX_BTIME &&
+	       statx_ns(st.stx_btime) < boot_time_ns();
+}
+
 /* Return NULL, or why the job cannot go on with the file. */
 static const char *reopen_file(struct file *file)
 {
@@ -701,6 +714,8 @@ static const char *reopen_file(struct file *file)
 	fd = node_fd(file->node);
 	if (fd < 0)
 		return "it was removed or replaced while its home was down";
+	if (file->record.listing == LISTING_IN_PART && has_outlasted_boot(fd))
+		file->record.listing = 0;
 	if (file->record.listing == LISTING_IN_PART)
 		return "the job has read a part of it, and it has another order now";
 	if (file->node->locked)

@@ -20,6 +20,7 @@
 
 #include "common/fdinfo.h"
 #include "common/kept_file.h"
+#include "common/temporary.h"
 #include "server.h"
 
 #define BACKLOG_MAX	(8u << 20)	/* beyond this, a new copy waits for kept_refresh() */
@@ -206,29 +207,41 @@ static int open_survivor(struct node *node, int flags)
 	return -ENOLCK;
 }
 
-/* continuumd sets the time of a file when it has written all of it. */
-static int find_large(const struct kept_file *copy)
+/* A write through a mapping may change no time, so the copy of continuumd can be older. */
+static bool has_contents(int fd, const struct kept_file *copy)
 {
-	int fd = (int)checked(open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC));
-	struct stat st;
+	int readable = open(fd_path(fd), O_RDONLY | O_CLOEXEC);
+	struct kept_file *now = kept_file_save(readable);
+	bool same = now && now->size == copy->size &&
+		    !memcmp(now->contents, copy->contents, kept_file_length(copy));
 
-	if (fd < 0 || (!fstat(fd, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid() &&
-		       is_unchanged(copy, &st)))
-		return fd;
-	close(fd);
-	return -ESTALE;
+	free(now);
+	close(readable);
+	return same;
 }
 
+/*
+ * continuumd does not know that the file is open, and may have made it again already. Another job
+ * can have opened it since, and written to it, as it could have without the reboot.
+ */
 static int make_again(const struct kept_file *copy)
 {
+	int fd = (int)checked(open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+	bool large = copy->mode & KEPT_LARGE;
 	struct stat st;
 
-	if (copy->mode & KEPT_LARGE)
-		return find_large(copy);
-	/* continuumd does not know that the file is open, and may have made it again already. */
-	if (!lstat(copy->path, &st) && st.st_uid == geteuid() && is_unchanged(copy, &st))
-		unlink(copy->path);
-	return kept_file_restore(copy, copy->size);
+	if (fd >= 0 && !fstat(fd, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid()) {
+		if (!is_unchanged(copy, &st)) {
+			if (!copy->lock && temporary_was_restored(copy->path))
+				return fd;
+		} else if (large || has_contents(fd, copy)) {
+			return fd;
+		} else {
+			unlink(copy->path);
+		}
+	}
+	close(fd);
+	return large ? -ESTALE : kept_file_restore(copy, copy->size);
 }
 
 int kept_open(struct node *node, int flags)
@@ -257,7 +270,7 @@ int kept_open(struct node *node, int flags)
 	link_send(&server.link, FRAME_RENUMBERED, node->by_id.key,
 		  &(struct renumbered){ node->by_ino.key, (uint64_t)st.st_blocks },
 		  sizeof(struct renumbered))->head.ino = old;
-	if (removed || (flags == O_RDWR && !(node->kept->mode & KEPT_LARGE)))
+	if (removed || (flags == O_RDWR && !(fcntl(fd, F_GETFL) & O_PATH)))
 		return fd;
 	close(fd);
 	return open_locked(node, flags);

@@ -145,7 +145,7 @@ struct node_record {
  * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
  * @flags: of open(2)
  * @noexec: 1 if it was opened on a noexec mount
- * @listing: 0, or LISTING_*: how far the job had read a directory of a tmpfs when its home went down
+ * @listing: 0, or LISTING_*: how far the job had read a temporary directory when its home went down
  */
 struct file_record {
 	uint64_t node;

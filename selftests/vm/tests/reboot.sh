@@ -160,6 +160,31 @@ test_reboot_inputs_in_tmp() {
 		says "$OUT" ^ready && move n2 && ctl n1 drain --check && reboots n1 && move n3 && stop
 }
 
+# Somebody has read the input before, so relatime does not record that the job reads it.
+test_reboot_input_read_before() {
+	local file=/tmp/patterns.$count
+
+	needs_disks || return
+	step_dirs && as n1 sh -c 'echo one >"$0"; sleep 1; cat "$0"; sleep 4' "$file" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'echo >$2/used; cat $1; until [ -e $0.2 ]; do sleep 0.5; done
+			cat $1; exit 7' "$STEP" "$file" "$DIR") && becomes 60 one logged_lines && move n2 &&
+		ctl n1 drain --check && reboots n1 && allow_step 2 && home_status 7 &&
+		becomes 10 'one one' logged_lines
+}
+
+# One job has the file open, and comes back late. Another one opens it and writes before that.
+test_reboot_shared_log() {
+	local file=/tmp/shared.$count status=0
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'exec 3>>$1; echo 1 >&3
+		until [ -e $0.2 ]; do sleep 0.5; done; echo 3 >&3; exit 7' "$STEP" "$file") &&
+		has_lines "$file" 1 && home_stops && lab net n2 cut || return
+	lab reboot n1 && as n1 sh -c 'echo 2 >>"$0"' "$file" || status=1
+	lab net n2 heal && all_alive && allow_step 2 && home_status 7 && has_lines "$file" '1 2 3' &&
+		return $status
+}
+
 # The job closes its files at once, one of them abroad, and reads them after the reboot.
 test_reboot_closed_files() {
 	local dir=/tmp/closed.$count
@@ -616,9 +641,9 @@ os.setxattr(".", "system.posix_acl_default", acl); os.mkdir("below"); os.mkfifo(
 held = open("held", "w"); open("below/closed", "w").close()
 try: os.setxattr("below/closed", "user.sum", b"1\0002")
 except OSError: pass	# a tmpfs before Linux 6.6
-os.chmod("below/closed", 0o440)
+os.chmod("below/closed", 0o440); open("first", "w").close(); os.link("first", "second")
 def look(): return [(os.stat(p).st_mode, {n: os.getxattr(p, n) for n in os.listxattr(p)})
-	for p in (".", "older", "below", "pipe", "held", "below/closed")]
+	for p in (".", "older", "below", "pipe", "held", "below/closed", "first", "second")]
 before = look(); print("ready", flush=True)
 while not os.path.exists(sys.argv[1] + ".2"): time.sleep(0.5)
 print(before, look(), sep="\n"); sys.exit(7 if look() == before else 1)' away
@@ -747,6 +772,8 @@ reboot_tests() {
 	add slow "reboot: removed and replaced files survive" test_reboot_removed_files
 	add slow "reboot: SQLite, a renamed directory and an update" test_reboot_everyday_files
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
+	add slow "reboot: an input in /tmp whose time does not show the job's read" test_reboot_input_read_before
+	add slow "reboot: another program appends to an open file in /tmp first" test_reboot_shared_log
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes
 	add slow "reboot: temporary files keep their extended attributes" test_reboot_attributes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
