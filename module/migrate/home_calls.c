@@ -437,12 +437,16 @@ static bool maps_view(const struct home_call *c, struct ctm_process *p, struct p
 static long map_guarded(struct ctm_process *p, const struct pt_regs *a)
 {
 	struct file *f = fget((unsigned int)a->r8);
-	bool here;
+	bool here, in_view;
 	long ret;
 
 	if (!f)
 		return -EBADF;
-	here = !ctm_fs_view(file_inode(f)->i_sb) || ctm_homefs_may_map(f);
+	in_view = ctm_fs_view(file_inode(f)->i_sb);
+	here = !in_view || ctm_homefs_may_map(f);
+	/* FUSE drops stores beyond the size that it has cached, and the file may have grown. */
+	if (here && in_view && a->r9 + a->si > i_size_read(file_inode(f)))
+		ctm_homefs_refresh(f);
 	ret = here ? vm_mmap(f, a->di, a->si, a->dx, a->r10, a->r9) : 0;
 	fput(f);
 	return here ? ret : ctm_recall(p, "maps a file that another process may write");

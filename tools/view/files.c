@@ -282,8 +282,12 @@ int files_map(struct node *node)
 	node_set_mapped(node, true);
 	files_update_guard(node);
 	files_hint(node, PAGES_VALIDATE);
-	if (may_map_shared(node))	/* the first page fault finds out about other users */
+	if (may_map_shared(node)) {
+		/* The first page fault finds out about other users, unless its page is cached. */
+		if (server.hint.flags & FRAME_F_OPENED)
+			server.hint.flags |= FRAME_F_STALE;
 		return node->guard || !has_name(node) ? 0 : -EBUSY;
+	}
 	if (server.hint.flags & FRAME_F_WRITTEN)
 		return -EBUSY;
 	return node->parent && has_free_writers(node) && !is_constant(node) ? -EBUSY : 0;

@@ -30,7 +30,6 @@
 #define OWN_MAX		(8u << 20)	/* bytes of queued requests that are not charged to the job */
 #define EARLY_FREE	(4u << 20)	/* bytes of writes that are confirmed in any outage */
 #define DIRECT_MAX	(16u << 20)	/* bytes of direct reads that home is asked for at once */
-#define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
 #define FOREVER		(1ull << 32)	/* seconds */
 #define PINS_MAX	1024
 
@@ -679,12 +678,8 @@ static void pin_entry(const struct fuse_in_header *in, struct fuse_entry_out *en
 
 static void note_entry(const struct fuse_in_header *in, struct fuse_entry_out *entry)
 {
-	bool directory = S_ISDIR(entry->attr.mode);
-
-	if (directory && relay.mounting && pin_count < PINS_MAX)
+	if (S_ISDIR(entry->attr.mode) && relay.mounting && pin_count < PINS_MAX)
 		pin_entry(in, entry);
-	else if (directory && !relay.has_run && !relay.privileged && !entry->entry_valid)
-		entry->entry_valid_nsec = RESTORE_NS;
 	note_looked_up(in, entry);
 }
 
@@ -694,6 +689,7 @@ static void inspect_reply(const struct request *request, struct fuse_out_header 
 	size_t size = out->len - sizeof(*out);
 	struct fuse_lk_out *lock = (void *)(out + 1);
 
+	looked_up.until = 0;	/* this reply may confirm a change that is later than that lookup */
 	if (out->error && is_writeback(in))
 		recall_report_loss(-out->error);
 	ahead_assign(in);
