@@ -510,6 +510,13 @@ static inline void security_task_getlsmprop_obj(struct task_struct *p, struct ls
  */
 #define CTM_FUSE_SPLICES_CACHE	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 9, 0))
 
+/* da549bdd15c2 "dentry: switch the lists of children to hlist" (6.8) */
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 8, 0)
+#define ctm_for_each_child(child, dir)	list_for_each_entry(child, &(dir)->d_subdirs, d_child)
+#else
+#define ctm_for_each_child(child, dir)	hlist_for_each_entry(child, &(dir)->d_children, d_sib)
+#endif
+
 /* 269aed7014b3 "fs: move file_start_write() into vfs_iter_write()" (6.8) */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 8, 0)
 static inline ssize_t ctm_compat_iter_write(struct file *file, struct iov_iter *iter,

@@ -364,7 +364,7 @@ static int check_task(struct ctm_image_state *st, const void *data, u32 len, con
 	if (t->pgid > CTM_TID_MAX || t->umask > 0777 || t->personality & ~0x0ffe00ffu ||
 	    t->oom_score_adj < -1000 || t->oom_score_adj > 1000 || t->dumpable > 2 ||
 	    t->oom_score_adj_min < -1000 || t->oom_score_adj_min > 1000 ||
-	    t->child_subreaper > 1 ||
+	    t->child_subreaper > 1 || t->no_terminal > 1 ||
 	    (t->report && t->report != (t->stopped ? CTM_REPORT_SEEN : CTM_REPORT_CONTINUED)) ||
 	    (t->cwd_removed && t->cwd_mode > 07777))
 		return reject(why, "task: value out of range");
@@ -492,7 +492,8 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 	switch (f->kind) {
 	case CTM_FILE_PATH:
 	case CTM_FILE_MAPPED:
-		return path_ok(f->path, f->path_len) && f->u[0] <= 1 && f->u[1] <= 0xffffffff;
+		return path_ok(f->path, f->path_len) && f->u[1] <= 0xffffffff &&
+		       f->u[0] <= (f->kind == CTM_FILE_PATH ? CTM_SEEK_LINE : 1);
 	case CTM_FILE_REMOVED_DIR:
 		return path_ok(f->path, f->path_len) && f->peer &&
 		       removed_ok(f->path, f->path_len, f->peer);

@@ -313,7 +313,8 @@ struct ctm_rec_task {
 	__u32 personality;
 	__s32 oom_score_adj;
 	__u32 dumpable;
-	__u32 child_subreaper;
+	__u16 child_subreaper;
+	__u16 no_terminal;	/* its session has a controlling terminal, but it has none */
 	__u32 stopped;		/* the stop signal if stopped by job control, otherwise 0 */
 	__u32 cwd_len;		/* @paths holds the cwd, then the executable's path, without NULs */
 	__u32 exe_len;
@@ -402,9 +403,21 @@ struct ctm_rec_mark {
 #define CTM_STREAM(fd)		((fd) + 1)
 
 /**
+ * enum ctm_seek - how to find the position in a file whose contents the kernel generates
+ * @CTM_SEEK_EXACT: seek to it
+ * @CTM_SEEK_END: read to the end; the process has read all of a directory or of a text
+ * @CTM_SEEK_LINE: go to the first start of a line from there; the process has read whole lines
+ */
+enum ctm_seek {
+	CTM_SEEK_EXACT,
+	CTM_SEEK_END,
+	CTM_SEEK_LINE,
+};
+
+/**
  * enum ctm_file_kind - how to recreate an open file, and what the fields of its FILE record mean
- * @CTM_FILE_PATH: Open path with oflags, then seek to pos. If u[0] is 1, it is a directory that is
- *      read to its end instead. u[1] is 1 + the uid that must own the file, unless root does; 0
+ * @CTM_FILE_PATH: Open path with oflags, then go to pos as the enum ctm_seek in u[0] says.
+ *      u[1] is 1 + the uid that must own the file, unless root does; 0
  *      skips this check. If handle is not 0, the home node keeps the file open for the view, and
  *      path is only for messages; u[2] is then 1 if a copy in local_paths may be used instead.
  * @CTM_FILE_HOME: A file that stays on the home node; pass handle to CTM_IOC_LAND_FILE. In a

@@ -17,6 +17,24 @@ bool ctm_dir_at_end(struct file *f)
 	return f->f_pos && ctm_fs_local(file_inode(f)->i_sb) && !ctm_dir_unread(f);
 }
 
+/* Such a directory follows a cursor while it is open, but lseek(2) counts its entries again. */
+loff_t ctm_dir_position(const struct file *f)
+{
+	struct dentry *dir = f->f_path.dentry, *child;
+	loff_t pos = 2;		/* behind "." and ".." */
+
+	if (f->f_op->iterate_shared != dcache_readdir || f->f_pos <= pos)
+		return f->f_pos;
+	spin_lock(&dir->d_lock);
+	ctm_for_each_child(child, dir) {
+		if (child == f->private_data)
+			break;
+		pos += simple_positive(child);
+	}
+	spin_unlock(&dir->d_lock);
+	return pos;
+}
+
 void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	int left;

@@ -14,6 +14,7 @@
 #include <linux/pid.h>
 #include <linux/pipe_fs_i.h>
 #include <linux/sched/signal.h>
+#include <linux/seq_file.h>
 #include <linux/slab.h>
 #include <linux/tty.h>
 
@@ -73,7 +74,7 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	if (f->f_flags & __O_TMPFILE)		/* a creation flag, not a status flag */
 		r->oflags &= ~O_TMPFILE;
 	r->oflags &= ~__FMODE_EXEC;		/* execve(2) leaves it in the program's file */
-	r->pos = f->f_pos;
+	r->pos = ctm_dir_position(f);
 	r->handle = o->handle;
 	r->peer = o->kind == CTM_FILE_MEMFD || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS ?
 		  o->peer : 0;
@@ -104,6 +105,25 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	}
 }
 
+/*
+ * The text of a file in /proc or /sys is made anew on the destination, with another length. At the
+ * old offset, the process would get the tail of a line instead of the end of the file.
+ */
+static enum ctm_seek text_position(const struct file *f)
+{
+	unsigned long magic = file_inode(f)->i_sb->s_magic;
+	struct seq_file m;
+
+	if ((magic != PROC_SUPER_MAGIC && magic != SYSFS_MAGIC && magic != CGROUP2_SUPER_MAGIC) ||
+	    !f->f_pos || !f->private_data ||
+	    copy_from_kernel_nofault(&m, f->private_data, sizeof(m)) || m.file != f ||
+	    m.read_pos != f->f_pos || m.count)
+		return CTM_SEEK_EXACT;
+	/* A read does not stop after a short first record, unless that is the only one. */
+	return m.index == -1 || (m.index == 1 && f->f_pos < PAGE_SIZE / 4) ? CTM_SEEK_END :
+									     CTM_SEEK_LINE;
+}
+
 static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file *r,
 		     const char **name)
 {
@@ -113,7 +133,7 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 	}
 	switch (o->kind) {
 	case CTM_FILE_PATH:
-		r->u[0] = o->at_end;
+		r->u[0] = o->at_end ? CTM_SEEK_END : text_position(o->file);
 		r->u[2] = o->copy_will_do;
 		return 0;
 	case CTM_FILE_MAPPED:

@@ -797,6 +797,8 @@ u64 ctm_view_ino(const struct path *dir, bool at_home);
  * Return: true if so.
  */
 bool ctm_dir_at_end(struct file *f);
+/* Return the offset at which a new open file goes on like @f, which may be of any type. */
+loff_t ctm_dir_position(const struct file *f);
 
 /* ---- view.c ---- */
 bool ctm_in_view(const struct file *f);		/* is it a file of a view on this host? */

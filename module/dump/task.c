@@ -265,6 +265,19 @@ static int put_cwd(struct ctm_dump *c, struct ctm_rec_task *r, char *scratch)
 	return len;
 }
 
+/* TIOCNOTTY takes the terminal from one process only, unless that leads the session. */
+static bool has_left_terminal(struct task_struct *t)
+{
+	struct task_struct *first;
+	bool ret;
+
+	rcu_read_lock();
+	first = pid_task(task_session(t), PIDTYPE_PID);
+	ret = first && READ_ONCE(first->signal->tty) && !READ_ONCE(t->signal->tty);
+	rcu_read_unlock();
+	return ret;
+}
+
 int ctm_dump_task(struct ctm_dump *c)
 {
 	struct ctm_rec_task *r = c->buf + sizeof(struct ctm_rec);
@@ -286,6 +299,7 @@ int ctm_dump_task(struct ctm_dump *c)
 	/* A forked child is alone in its PID namespace, so it leads its own process group. */
 	r->pgid = pid_nr_ns(c->fork ? task_pid(c->leader) : task_pgrp(c->leader), ctm_state(c)->ns);
 	rcu_read_unlock();
+	r->no_terminal = !c->fork && has_left_terminal(c->leader);
 	r->personality = c->leader->personality;
 	r->oom_score_adj = sig->oom_score_adj;
 	r->oom_score_adj_min = sig->oom_score_adj_min;

@@ -176,7 +176,7 @@ static void read_itimers(struct task_struct *l, struct ctm_rec_itimers *r, u64 u
 	r->it[0].interval = ktime_to_ns(sig->it_real_incr);
 	if (hrtimer_active(&sig->real_timer))
 		r->it[0].value = time_left(&sig->real_timer);
-	else if (sig->it_real_incr)
+	else if (sig->it_real_incr && sigismember(&sig->shared_pending.signal, SIGALRM))
 		r->it[0].value = restart_left(&sig->real_timer, sig->it_real_incr);
 	r->it[1].interval = sig->it[CPUCLOCK_VIRT].incr;
 	r->it[1].value = cpu_left(sig->it[CPUCLOCK_VIRT].expires, user);

@@ -140,6 +140,7 @@ static void process(void)
 	T(oom_score_adj, 1001);
 	T(dumpable, 3);
 	T(child_subreaper, 2);
+	T(no_terminal, 2);
 	T(stopped, 9);
 	T(stopped, 23);
 	T(pgid, -1);
@@ -215,7 +216,7 @@ static void files(void)
 	F(0, path_len, 0xffffffff);
 	F(0, path[0], 'e');
 	F(0, path[12], 0);
-	F(0, u[0], 2);
+	F(0, u[0], 3);
 	F(0, kind, CTM_FILE_HOME);	/* with a path */
 	F(1, handle, 0);
 	F(1, mode, 0100644);		/* a file on the home node has only a file type */

@@ -862,12 +862,24 @@ static long obj_make(struct restore *r, const struct ctm_rec_file *rec)
 	restore_fail(r, EBADMSG, "file %u: kind %u", rec->id, rec->kind);
 }
 
-/* Go to the end of a directory by reading it: the end offset differs between nodes. */
-static void dir_end(struct restore *r, int fd, const char *path)
+/* Go to the end of a directory or a generated text by reading it: the end offset differs between nodes. */
+static void read_to_end(struct restore *r, int fd, const struct ctm_rec_file *rec)
 {
-	char entries[2048];
+	char data[2048];
+	long got;
 
-	while (restore_must(r, SYS(getdents64, fd, entries, sizeof(entries)), "directory %s", path))
+	do {
+		got = SYS(getdents64, fd, data, sizeof(data));
+		got = got == -ENOTDIR ? SYS(read, fd, data, sizeof(data)) : got;
+	} while (restore_must(r, got, "file %s", rec->path));
+}
+
+static void seek_to_line(struct restore *r, int fd, const struct ctm_rec_file *rec)
+{
+	char last = 0;
+
+	restore_must(r, SYS(lseek, fd, rec->pos - 1, 0), "file %u %s: position", rec->id, rec->path);
+	while (last != '\n' && restore_must(r, SYS(read, fd, &last, 1), "file %s", rec->path))
 		;
 }
 
@@ -876,7 +888,7 @@ static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_f
 	restore_must(r, SYS(fcntl, fd, F_SETFL, rec->oflags & FLAGS_SET & ~FASYNC),
 		     "file %u %s: flags", rec->id, rec->path);
 	if (rec->kind == CTM_FILE_PATH && rec->u[0])
-		dir_end(r, fd, rec->path);
+		(rec->u[0] == CTM_SEEK_END ? read_to_end : seek_to_line)(r, fd, rec);
 	else if (rec->pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
 		restore_must(r, SYS(lseek, fd, rec->pos, 0), "file %u %s: position", rec->id, rec->path);
 }

@@ -4,6 +4,7 @@
  */
 #include "restore.h"
 #include <asm/errno.h>
+#include <asm/ioctls.h>
 #include <asm/statfs.h>
 #include <linux/magic.h>
 #include <linux/openat2.h>
@@ -166,6 +167,17 @@ void task_settle(struct restore *r)
 	limits_prepare(r);
 }
 
+/* Each member has inherited the terminal of its session. */
+static void terminal_leave(struct restore *r)
+{
+	long fd = sys_open("/dev/tty", O_RDONLY | O_NONBLOCK);
+
+	if (fd == -ENXIO)
+		return;
+	restore_must(r, fd < 0 ? fd : SYS(ioctl, fd, TIOCNOTTY, 0), "leaving its terminal");
+	SYS(close, fd);
+}
+
 void task_finish(struct restore *r)
 {
 	unsigned int i;
@@ -176,6 +188,8 @@ void task_finish(struct restore *r)
 	/* Set this after the tree is built, or the process would adopt the wrong orphans. */
 	restore_must(r, sys_prctl(PR_SET_CHILD_SUBREAPER, !!r->task->child_subreaper, 0, 0, 0),
 		     "child subreaper");
+	if (r->task->no_terminal)
+		terminal_leave(r);
 	for (i = 0; i < 16; i++)
 		limit_set(r, i, r->rlimits->lim[i].cur, r->rlimits->lim[i].max);
 }

@@ -119,6 +119,69 @@ def test_parent(job):
     job.is_on(AWAY)
 
 
+def test_replaced_directory(job):
+    """A directory that the restore has just looked up is replaced."""
+    os.mkdir("out")
+    job("fd = os.open('out/keep', os.O_RDWR | os.O_CREAT)")
+    job.move(AWAY)
+    os.rename("out", "old")
+    os.mkdir("out")
+    job("open('out/result', 'w').close()")
+    assert os.path.exists("out/result")
+
+
+def test_grown_mapping(job):
+    """The job maps a file that has grown at home, and does not ask for its size."""
+    with open("f", "wb") as f:
+        f.write(b"a" * 100)
+    job.move(AWAY)
+    job("libc.mmap.restype = ctypes.c_void_p; fd = os.open('f', os.O_RDWR)")
+    os.truncate("f", 200)
+    time.sleep(3)       # home no longer counts the writer
+    job("at = libc.mmap(None, 200, 3, 1, fd, 0); _ = ctypes.memset(at + 150, 88, 1)")
+    job("libc.msync(ctypes.c_void_p(at), 200, 4)", 0)
+    with open("f", "rb") as f:
+        assert f.read()[150] == 88
+
+
+def test_generated_text(job):
+    """A text of /proc that was read to its end, or by whole lines, does not go on in a line."""
+    job("fds = [os.open('/proc/self/' + name, 0) for name in ('maps', 'stat', 'status')]")
+    job("_ = [list(iter(lambda: os.read(fd, 4096), b'')) for fd in fds]")
+    job("maps = os.open('/proc/self/maps', 0)")
+    job("os.read(maps, 8192)[-1:]", b"\n")
+    job.move(AWAY)
+    job("[os.read(fd, 4096) for fd in fds]", [b""] * 3)
+    job("import re; line = os.read(maps, 4096).split(b'\\n')[0]")
+    job("bool(re.match(rb'[0-9a-f]{8,}-[0-9a-f]{8,} [-r][-w][-x][ps] ', line))", True)
+
+
+def test_dead_timer(job):
+    """A periodic timer whose signal was ignored does not start again."""
+    job("import signal; _ = signal.signal(signal.SIGALRM, signal.SIG_IGN)")
+    job("_ = signal.setitimer(signal.ITIMER_REAL, .02, .02)")
+    time.sleep(.5)
+    job("_ = signal.signal(signal.SIGALRM, signal.SIG_DFL)")
+    job.move(AWAY)
+    job("signal.getitimer(signal.ITIMER_REAL)[0]", 0.0)
+
+
+def test_no_terminal(job):
+    """A member that has given up the terminal of its session does not get it back."""
+    member = """if 1:
+        import fcntl, os, sys, termios
+        if os.fork(): sys.exit(os.waitstatus_to_exitcode(os.wait()[1]))
+        fcntl.ioctl(0, termios.TIOCNOTTY); print(flush=True); os.read(int(sys.argv[1]), 1)
+        try: os.open('/dev/tty', 0)
+        except OSError: sys.exit(7)"""
+    job("import pty, sys; r, w = os.pipe(); os.set_inheritable(r, True)")
+    job(f"argv = [sys.executable, '-c', {member!r}, str(r)]")
+    job("pid, master = pty.fork(); pid or os.execv(argv[0], argv)")
+    job("os.read(master, 9)", b"\r\n")
+    job.move(AWAY)
+    job("os.write(w, b'x'), os.waitpid(pid, 0)[1] >> 8", (1, 7))
+
+
 def test_swapped(job):
     """Two directories swap their names all the time. A move fails, or the job keeps its own."""
     def swap():

@@ -134,6 +134,11 @@ coherence_tests() {
 	add debug      "coherence: names after a rename" test_coherence renamed
 	add debug      "coherence: the parent after a rename" test_coherence parent
 	add slow       "coherence: a rename during a move" test_coherence swapped
+	add -          "coherence: a directory is replaced just after a move" test_coherence replaced_directory
+	add debug      "coherence: a mapping of a file that has grown" test_coherence grown_mapping
+	add wide,debug "coherence: a text of /proc that has been read" test_coherence generated_text
+	add -          "coherence: a periodic timer that has died" test_coherence dead_timer
+	add debug      "coherence: a member without the terminal" test_coherence no_terminal
 	add debug      "coherence: read-only mappings" test_coherence mapped
 	add debug      "coherence: a reader does not hold up the owner" test_coherence_foreign
 	add debug,slow "coherence: private mappings and truncate" test_coherence changed
