@@ -407,6 +407,23 @@ os.setxattr(sys.argv[1], \"system.posix_acl_access\", bytes.fromhex(\"$acl\"))' 
 		stat -c %a \$0; pause; stat -c %a \$0" && scratch_prints n2 '660 660'
 }
 
+# consumes_directory NODE: the job removes the files of a large directory as it lists them. It is
+# saved on NODE after 500 of them, and prints how many it has missed.
+consumes_directory() {
+	scratch_job "$1" "mkdir \$0; cd \$0; seq 3000 | xargs touch; perl -e 'opendir D, \".\";
+		sub pause { open F, \">\$ENV{STEP}.\$_[0]\"; close F; sleep 1 until -e \"\$ENV{STEP}.\$_[1]\" }
+		while (defined(\$_ = readdir D)) { unlink or next; pause 1, 2 if ++\$n == 500; pause 3, 4 if \$n == 600 }'
+		ls | wc -l"
+}
+
+test_scratch_consumed() { consumes_directory n1 && allow_step 4 && scratch_prints n1 0; }
+
+# The files that it has removed since the checkpoint come back at other positions.
+test_scratch_consumed_again() {
+	consumes_directory n1 && bring_back n1 && reached_step 3 && put_down &&
+		refused n1 'has read a part of' "$IMAGE"
+}
+
 test_scratch_from_afar() { scratch_job n2 'echo 1 >$0; pause; cat $0' && scratch_prints n2 1; }
 
 # The file is replaced by another of the user's, and then by the start of an interrupted restore.
@@ -812,6 +829,8 @@ batch_tests() {
 	add -     "restored: closed temporary files, twice on another node" test_scratch_twice
 	add debug "restored: closed temporary files, saved from another node" test_scratch_from_afar
 	add -     "restored: a temporary file with an access control list" test_scratch_acl
+	add slow  "restored: a directory that the job empties as it reads it" test_scratch_consumed
+	add slow  "restored: a directory whose entries are put back" test_scratch_consumed_again
 	add -     "restored: a temporary file that is replaced" test_scratch_replaced
 	add -     "restored: a temporary file below an unlisted directory" test_scratch_hidden
 	add -     "restored: a temporary file below another user's directory" test_scratch_squatted

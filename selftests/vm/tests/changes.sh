@@ -94,6 +94,26 @@ test_changes_large_unread() {
 		restore_said 'large_unread is not put back.*had not read it' && has_plain_result large_unread
 }
 
+# changed_between BEFORE AFTER: a shell is saved between the two, killed after them, and restored.
+changed_between() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "cd \$1
+		pause() { touch \$0.\$1; until [ -e \$0.\$2 ]; do sleep 0.2; done; }
+		$1; pause 1 2; $2; pause 3 4; exit 7" "$STEP" "$DIR") && reached_step 1 && keep &&
+		allow_step 2 && reached_step 3 && put_down && allow_step 4 && bring_back n1 && changes_end
+}
+
+# The checkpoint falls into the writing of a large snapshot, which the next one has replaced since.
+test_changes_snapshots() {
+	changed_between 'exec 3>new; yes | head -c 2M >&3' \
+		'echo 1 >&3; exec 3>&-; mv new snapshot; echo 2 >new; mv -f new snapshot' &&
+		has_lines "$DIR/snapshot" 2
+}
+
+test_changes_append_beside_lock() {
+	changed_between 'echo 1 >results; exec 9<>results; flock 9' 'echo 2 >>results' &&
+		has_lines "$DIR/results" '1 2'
+}
+
 # make has begun to rebuild two large targets: one in place, and one after it has removed it.
 test_changes_half_made() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1; yes | head -c 2M | tee a >b
@@ -425,6 +445,8 @@ changes_tests() {
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
+	add -     "changes: a snapshot that was half written, and is replaced" test_changes_snapshots
+	add -     "changes: appends to a file that is also open for its lock" test_changes_append_beside_lock
 	add -     "changes: make finishes a large file" test_changes_half_made
 	add -     "changes: a large file that the job has read" test_changes_large_read n1
 	add -     "changes: a large file that a guest has read" test_changes_large_read n2

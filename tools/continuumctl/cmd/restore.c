@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <libgen.h>
 #include <linux/magic.h>
 #include <pthread.h>
 #include <pwd.h>
@@ -244,36 +245,93 @@ static int check_private_object(struct restoring *r, const struct ctm_rec *rec)
 	return -EEXIST;
 }
 
-/* On ext4, a position is the hash of a name, so it fits a directory that was made again. */
-static bool is_reordered(const struct restoring *r, const char *path, uint64_t position)
+/* On ext4, a position is the hash of a name, so it fits whatever happens to the directory. */
+static bool is_position_fragile(const char *path, uint64_t position)
 {
 	struct statfs fs;
-	struct statx st;
 
-	return !statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_BTIME, &st) &&
-	       st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) > r->source.reader.head.made_ns &&
-	       mounts_is_own(path) && !statfs(path, &fs) && fs.f_type != EXT4_SUPER_MAGIC &&
-	       position != kept_file_identify(path).end;
+	return position && !saved_temporary_ends_at(path, position) && mounts_is_own(path) &&
+	       !statfs(path, &fs) && fs.f_type != EXT4_SUPER_MAGIC;
 }
 
-/* Each disk lists a directory in its own order. On ext4, the largest position is the end. */
+static bool is_made_again(const struct restoring *r, const char *path)
+{
+	struct statx st;
+
+	return !saved_temporary_covers(path) &&
+	       !statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_BTIME, &st) &&
+	       st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) > r->source.reader.head.made_ns;
+}
+
+/* Before Linux 6.6, a tmpfs counts its entries. Only a checkpoint at home has the right count. */
+static bool is_reordered(const struct restoring *r, const char *path, uint64_t position)
+{
+	const struct image_head *head = &r->source.reader.head;
+	struct kept_identity now;
+
+	if (!is_position_fragile(path, position))
+		return false;
+	now = kept_file_identify(path);
+	return position != now.end &&
+	       (is_made_again(r, path) || (now.end == now.entries && strcmp(head->home, head->host)));
+}
+
+static int refuse_listing(const char *path, const char *cause)
+{
+	fail(-ESTALE, "the process has read a part of %s, which has another order %s --force",
+	     printable_path(path), cause);
+	return -ESTALE;
+}
+
+/* Each disk lists a directory in its own order. */
 static int check_position(const struct restoring *r, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *f = (const void *)(rec + 1);
 	char path[CTM_PATH_MAX + 1];
 
-	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || !S_ISDIR(f->mode) || !f->pos ||
-	    f->u[0] || f->pos == INT64_MAX || r->force)
+	if (rec->type != CTM_REC_FILE || !saved_files_listed(f) || r->force)
 		return 0;
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
-	if (saved_temporary_covers(path) ||
-	    !(is_at_home(r) ? is_reordered(r, path, f->pos) : mounts_is_own(path)))
-		return 0;
-	fail(-ESTALE, "the process has read a part of %s, which has another order %s --force",
-	     printable_path(path),
-	     is_at_home(r) ? "since it was made again; it may miss entries with" :
-			     "on this node; restore it on its home, or use");
-	return -ESTALE;
+	if (is_at_home(r))
+		return is_reordered(r, path, f->pos) ?
+		       refuse_listing(path, "by now; it may miss entries with") : 0;
+	return !saved_temporary_covers(path) && mounts_is_own(path) ?
+	       refuse_listing(path, "on this node; restore it on its home, or use") : 0;
+}
+
+/* Has the process given a file the path of entry @at since the checkpoint? */
+static bool has_new_name(const struct saved_journal *j, ssize_t at, const char *path)
+{
+	while (at--) {
+		const struct ctm_append *a = j->entry[at];
+		size_t skip = a->kind == CTM_CHANGE_RENAME ? strlen(a->path) + 1 : 0;
+
+		if ((skip || a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_LINK) &&
+		    skip < a->path_len && strnlen(a->path + skip, a->path_len - skip) == strlen(path) &&
+		    !memcmp(a->path + skip, path, strlen(path)))
+			return true;
+	}
+	return false;
+}
+
+/* An entry that the restore puts back gets another position in its directory. */
+static int check_listings(const struct restoring *r)
+{
+	char path[CTM_PATH_MAX + 1], copy[sizeof(path)];
+
+	for (ssize_t i = 0; !r->force && has_local_journal(r) && i < r->changes.count; i++) {
+		const struct ctm_append *a = r->changes.entry[i];
+		const char *directory;
+
+		if (a->kind != CTM_CHANGE_REMOVE && a->kind != CTM_CHANGE_RENAME)
+			continue;
+		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
+		directory = dirname(strcpy(copy, path));
+		if (is_position_fragile(directory, saved_files_listed_in(&r->saved, directory)) &&
+		    !has_new_name(&r->changes, i, path))
+			return refuse_listing(directory, "once its files are back; it may miss entries with");
+	}
+	return 0;
 }
 
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
@@ -548,7 +606,7 @@ static int put_files_back(struct restoring *r)
 	note_journal(r);
 	returned = change_node(r);
 	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
-	undone = check_mappings(r) ?: undo_changes(r);
+	undone = check_mappings(r) ?: check_listings(r) ?: undo_changes(r);
 	r->error = undone < 0 ? undone : 0;
 	/* A mapped file may only now have its old name again. */
 	if (undone < 0 || (undone && check_mappings(r)))

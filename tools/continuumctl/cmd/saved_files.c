@@ -64,6 +64,7 @@ struct saved_directory {
 	struct saved_directory *next;
 	uint32_t id;
 	const struct ctm_rec_creds *creds;
+	uint64_t listed;
 	char path[];
 };
 
@@ -339,7 +340,9 @@ static int add_directory(struct saved_files *s, const struct ctm_rec_file *rec)
 
 	if (!d)
 		return no_memory();
-	*d = (struct saved_directory){ s->directories, s->count, s->creds[s->selected] };
+	*d = (struct saved_directory){
+		s->directories, s->count, s->creds[s->selected], saved_files_listed(rec),
+	};
 	sprintf(d->path, "%.*s", (int)rec->path_len, rec->path);
 	s->directories = d;
 	return 0;
@@ -934,6 +937,12 @@ static bool appends(const struct saved_file *f)
 	return f->rec->oflags & O_APPEND;
 }
 
+/* Other files, such as a database, are written in place. Cutting one would damage it. */
+static bool is_output(const struct saved_file *f)
+{
+	return appends(f) || f->rec->pos >= f->rec->size;
+}
+
 static bool is_journaled(const struct saved_file *f)
 {
 	return was_written(f->rec) && appends(f) && !f->own;
@@ -949,11 +958,19 @@ int64_t saved_files_size(const struct saved_files *s, const char *path)
 		if (!f || f->rec->kind != CTM_FILE_PATH || !(f->rec->oflags & O_ACCMODE) ||
 		    strcmp(f->rec->path, path))
 			continue;
-		if (!is_journaled(f))
+		if (!is_journaled(f) && (is_output(f) || !was_written(f->rec)))
 			return SAVED_BY_SIZE;
 		size = (int64_t)f->rec->size;
 	}
 	return size;
+}
+
+uint64_t saved_files_listed_in(const struct saved_files *s, const char *directory)
+{
+	for (const struct saved_directory *d = s->directories; d; d = d->next)
+		if (d->listed && !strcmp(d->path, directory))
+			return d->listed;
+	return 0;
 }
 
 bool saved_files_has(const struct saved_files *s, const char *path)
@@ -962,12 +979,6 @@ bool saved_files_has(const struct saved_files *s, const char *path)
 		if (s->file[i] && !strcmp(s->file[i]->rec->path, path))
 			return true;
 	return false;
-}
-
-/* Other files, such as a database, are written in place. Cutting one would damage it. */
-static bool is_output(const struct saved_file *f)
-{
-	return appends(f) || f->rec->pos >= f->rec->size;
 }
 
 bool saved_files_is_log(const char *log_dir, const struct ctm_rec_file *f)

@@ -61,6 +61,15 @@ static inline bool saved_files_was_stopped(const struct saved_files *s, const st
 
 bool saved_files_is_log(const char *log_dir, const struct ctm_rec_file *f);
 
+/* Return the position in a directory that may be read in part, or 0. On ext4, the largest is the end. */
+static inline uint64_t saved_files_listed(const struct ctm_rec_file *f)
+{
+	return f->kind == CTM_FILE_PATH && S_ISDIR(f->mode) && !f->u[0] && f->pos != INT64_MAX ? f->pos : 0;
+}
+
+/* The same for a directory by its path, after the first pass. */
+uint64_t saved_files_listed_in(const struct saved_files *s, const char *directory);
+
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);
 
@@ -97,7 +106,7 @@ int saved_files_cut(struct saved_files *s, enum later_output how);
 #define SAVED_NOT_OPEN	(-1)
 #define SAVED_BY_SIZE	(-2)		/* saved_files_cut() has dealt with it */
 
-/* Return the size at the checkpoint of a file that was open for appending, or SAVED_*. */
+/* Return the size at the checkpoint of a file that was open for writing, or SAVED_*. */
 int64_t saved_files_size(const struct saved_files *s, const char *path);
 
 /* Did the process have this regular file open or mapped? */

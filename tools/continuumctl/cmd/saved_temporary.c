@@ -579,6 +579,13 @@ int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mod
 	return error ?: annex.changed;
 }
 
+bool saved_temporary_ends_at(const char *path, uint64_t position)
+{
+	const struct item *i = find_item(path, strlen(path));
+
+	return i && S_ISDIR(i->mode) && position == i->identity.end;
+}
+
 /* The C library reads a small directory at once, so most positions are at the end. */
 int saved_temporary_edit(struct ctm_rec *rec)
 {
@@ -592,7 +599,7 @@ int saved_temporary_edit(struct ctm_rec *rec)
 	if (!i || !S_ISDIR(i->mode))
 		return 0;
 	now = kept_file_identify(i->path);
-	if (!i->reordered && is_same_file(i, &now))
+	if (f->pos != i->identity.end && !i->reordered && is_same_file(i, &now))
 		return 0;
 	if (f->pos < i->identity.end)
 		return object(i, -ESTALE,

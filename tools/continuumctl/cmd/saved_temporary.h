@@ -17,6 +17,9 @@ int saved_temporary_list(struct image_reader *reader);
 /* Is @path one of the saved files, or below one? */
 bool saved_temporary_covers(const char *path);
 
+/* Was @position behind the last entry of this temporary directory at the checkpoint? */
+bool saved_temporary_ends_at(const char *path, uint64_t position);
+
 /* Has saved_temporary_revive() made @path again? */
 bool saved_temporary_is_made(const char *path);
 

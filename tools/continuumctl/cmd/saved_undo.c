@@ -91,7 +91,7 @@ enum remark { NOT_EMPTY, STAND_IN, COPY, NO_ACL, REMARKS };
 
 static const char *const remarks[] = {
 	[NOT_EMPTY] = "is new since the checkpoint, but stays: it has other files",
-	[STAND_IN] = "has an unreadable stand-in, which the process will remove again",
+	[STAND_IN] = "has lost its contents, and has an unreadable stand-in, which the process will remove again",
 	[COPY] = "comes back as a copy: its other hard links were not found",
 	[NO_ACL] = "has lost its access control list, so only its owner has access",
 };
@@ -553,17 +553,19 @@ static bool is_still_there(const struct place *p, const struct ctm_append *a, co
 
 /*
  * The process has removed a file without reading or changing it, and would fail to do that again.
- * It gets one of that size which nobody but root can read.
+ * It gets one of that size which nobody but root can read. So does a process that was writing the
+ * file at the checkpoint, and has removed it unread.
  */
 static int make_stand_in(struct undo *u, struct place *p, const struct ctm_append *a, struct file *f)
 {
 	const struct ctm_append unreadable = { .mode = S_IWUSR };
+	bool unchanged = a->pos == f->size && a->time_ns == f->sized->time_ns;
 	int fd, result;
 
-	if (!a->fsuid || f->read || f->link || a->pos != f->size || a->time_ns != f->sized->time_ns)
+	if (!a->fsuid || f->read || f->link || !(unchanged || saved_files_has(u->saved, f->first)))
 		return 0;
 	fd = make_file(p, a) || place_set_mode(p, &unreadable, true) ? -1 : place_open(p, O_WRONLY);
-	result = note_result(u, NULL, fd < 0 ? -1 : ftruncate(fd, (off_t)a->pos));
+	result = note_result(u, NULL, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size));
 	close(fd);
 	place_set_time(p, a);
 	f->now = p->st.st_ino;
