@@ -119,9 +119,10 @@ static enum ctm_seek text_position(const struct file *f)
 	    copy_from_kernel_nofault(&m, f->private_data, sizeof(m)) || m.file != f ||
 	    m.read_pos != f->f_pos || m.count)
 		return CTM_SEEK_EXACT;
-	/* A read does not stop after a short first record, unless that is the only one. */
-	return m.index == -1 || (m.index == 1 && f->f_pos < PAGE_SIZE / 4) ? CTM_SEEK_END :
-									     CTM_SEEK_LINE;
+	/* "maps" ends with a negative index. A short first record is read alone only if it is all. */
+	if (m.index < 0 || (m.index == 1 && f->f_pos < PAGE_SIZE / 4))
+		return CTM_SEEK_END;
+	return CTM_SEEK_LINE;
 }
 
 static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file *r,
