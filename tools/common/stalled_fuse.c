@@ -93,18 +93,34 @@ void stalled_fuse_end(uid_t uid, bool (*is_stuck)(void *data), void *data,
 		close(control);
 }
 
-bool stalled_fuse_is_possible(void)
+unsigned int stalled_fuse_users(int control, uid_t *users, unsigned int room)
 {
 	struct dirent **list = NULL;
-	int control = mount_privately("fusectl");
-	int count = control < 0 ? 0 : scandirat(control, ".", &list, NULL, NULL);
+	int count = scandirat(control, ".", &list, NULL, NULL);
+	unsigned int found = 0, known;
 
-	count = drop_idle(control, list, count);
-	for (int i = 0; i < count; i++)
-		free(list[i]);
+	for (int i = 0; i < count; free(list[i++])) {
+		uid_t user = found < room ? waits_for(control, list[i]) : 0;
+
+		for (known = 0; known < found && users[known] != user; known++)
+			;
+		if (user && known == found)
+			users[found++] = user;
+	}
 	free(list);
-	close(control);
-	return count;
+	return found;
+}
+
+void stalled_fuse_cut(int control, uid_t uid, char report[CTM_REASON_MAX])
+{
+	struct dirent **list = NULL;
+	int count = scandirat(control, ".", &list, NULL, NULL);
+
+	report[0] = '\0';
+	for (int i = 0; i < count; free(list[i++]))
+		if (waits_for(control, list[i]) == uid)
+			end_or_name(control, list[i], uid, report);
+	free(list);
 }
 
 static bool job_lives(void *data)

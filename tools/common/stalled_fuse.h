@@ -28,7 +28,13 @@ void stalled_fuse_end(uid_t uid, bool (*is_stuck)(void *data), void *data,
 /* The same for the user of a job on this node that was killed, but does not end. */
 void stalled_fuse_end_for(__u64 gpid, char report[CTM_REASON_MAX]);
 
-/* Does a request wait on any user's FUSE connection right now? */
-bool stalled_fuse_is_possible(void);
+/*
+ * Find the users on whose connections a request waits right now, and return their number.
+ * @control is from mount_privately("fusectl").
+ */
+unsigned int stalled_fuse_users(int control, uid_t *users, unsigned int room);
+
+/* End those connections of @uid at once.  @report is as for stalled_fuse_end(). */
+void stalled_fuse_cut(int control, uid_t uid, char report[CTM_REASON_MAX]);
 
 #endif /* COMMON_STALLED_FUSE_H */

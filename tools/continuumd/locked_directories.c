@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,123 +19,116 @@
 #include "locked_directories.h"
 #include "log.h"
 
-/* With the 10 s of stalled_fuse_end(), this stays below WatchdogSec of the service. */
+/* continuumd must get its lock within two thirds of the service's WatchdogSec. */
 #define LOOK_S		10
 #define STRIKES		3
 #define STACK_S		2
 #define SUSPECTS_MAX	64
 
-/* The users who have held a lock in the last look, and in how many looks in a row. */
+/* The users on whose FUSE mounts requests wait, and in how many looks in a row they held a lock. */
 struct suspects {
 	unsigned int count;
-	struct { uid_t uid; unsigned int strikes; } user[SUSPECTS_MAX];
+	uid_t uid[SUSPECTS_MAX];
+	unsigned int strikes[SUSPECTS_MAX];
 };
 
 static unsigned int strikes_of(const struct suspects *s, uid_t uid)
 {
 	for (unsigned int i = 0; i < s->count; i++)
-		if (s->user[i].uid == uid)
-			return s->user[i].strikes;
+		if (s->uid[i] == uid)
+			return s->strikes[i];
 	return 0;
 }
 
-/* Return the start of a task's file, which lasts until the next call. */
-static const char *text_of(int task, const char *name)
+/* Return the start of a file in the directory of a task. It lasts until the next call. */
+static const char *text_of(int tasks, const char *tid, const char *name)
 {
 	static char text[4096];
-	int fd = openat(task, name, O_RDONLY | O_CLOEXEC);
-	ssize_t got = read_full(fd, text, sizeof(text) - 1);
+	ssize_t got;
+	int fd;
 
+	snprintf(text, sizeof(text), "%s/%s", tid, name);
+	fd = openat(tasks, text, O_RDONLY | O_CLOEXEC);
+	got = read_full(fd, text, sizeof(text) - 1);
 	close(fd);
 	text[got > 0 ? got : 0] = '\0';
 	return text;
 }
 
-/* Return the user of a task that may be waiting for a page, or 0. */
-static uid_t waiting_user(int task)
+/* A user can also stall the reading of a stack.  SIGALRM then ends the caller. */
+static bool faults_in_listing(int tasks, const char *tid, uid_t uid)
 {
-	const char *status = text_of(task, "status"), *ids = strstr(status, "\nUid:");
-	uid_t uid = ids ? (uid_t)strtoul(ids + strlen("\nUid:"), NULL, 10) : 0;
+	const char *text = strstr(text_of(tasks, tid, "status"), "\nUid:");
 
-	return strstr(status, "\nState:\tD") || strstr(text_of(task, "wchan"), "request_wait") ? uid : 0;
+	if (!text || strtoul(text + strlen("\nUid:"), NULL, 10) != uid)
+		return false;
+	alarm(STACK_S);
+	text = text_of(tasks, tid, "stack");
+	alarm(0);
+	return strstr(text, "iterate_dir") && strstr(text, "page_fault");
 }
 
-/* Its user can also stall the reading of the stack.  No other program does that. */
-static bool faults_in_listing(int task)
-{
-	pid_t pid = fork();
-	const char *stack;
-	int status = 0;
-
-	if (!pid) {
-		alarm(STACK_S);
-		stack = text_of(task, "stack");
-		_exit(strstr(stack, "iterate_dir") && strstr(stack, "page_fault"));
-	}
-	return pid > 0 && waitpid(pid, &status, 0) == pid && status;
-}
-
-static void look_at_process(int proc, const char *pid, const struct suspects *before,
-			    struct suspects *now)
+static bool process_holds_lock(int proc, const char *pid, uid_t uid)
 {
 	char path[NAME_MAX + sizeof("/task")];
 	const struct dirent *e;
+	bool found = false;
 	DIR *tasks;
 
 	snprintf(path, sizeof(path), "%s/task", pid);
 	tasks = fdopendir(openat(proc, path, O_DIRECTORY | O_CLOEXEC));
-	while (tasks && now->count < SUSPECTS_MAX && (e = readdir(tasks))) {
-		int task = atoi(e->d_name) ? openat(dirfd(tasks), e->d_name, O_PATH | O_CLOEXEC) : -1;
-		uid_t uid = waiting_user(task);
-
-		if (uid && !strikes_of(now, uid) && faults_in_listing(task)) {
-			now->user[now->count].uid = uid;
-			now->user[now->count++].strikes = strikes_of(before, uid) + 1;
-		}
-		close(task);
-	}
-	if (tasks)
-		closedir(tasks);
+	if (!tasks)
+		return false;
+	while (!found && (e = readdir(tasks)))
+		found = atoi(e->d_name) && faults_in_listing(dirfd(tasks), e->d_name, uid);
+	closedir(tasks);
+	return found;
 }
 
-static struct suspects look(const struct suspects *before)
+/* A child searches, and any other end than status 0 counts. */
+static bool user_holds_lock(uid_t uid)
 {
-	int proc = stalled_fuse_is_possible() ? open_private_proc() : -1;
-	DIR *processes = fdopendir(openat(proc, ".", O_DIRECTORY | O_CLOEXEC));
-	struct suspects now = { 0 };
+	pid_t pid = fork();
 	const struct dirent *e;
+	DIR *processes;
+	int status;
 
+	if (pid)
+		return pid > 0 && waitpid(pid, &status, 0) == pid && status;
+	processes = fdopendir(openat(open_private_proc(), ".", O_DIRECTORY));
 	while (processes && (e = readdir(processes)))
-		if (atoi(e->d_name))
-			look_at_process(proc, e->d_name, before, &now);
-	if (processes)
-		closedir(processes);
-	close(proc);
-	return now;
+		if (atoi(e->d_name) && process_holds_lock(dirfd(processes), e->d_name, uid))
+			_exit(1);
+	_exit(0);
 }
 
-static bool always(void *unused)
+static struct suspects look(int control, const struct suspects *before)
 {
-	(void)unused;
-	return true;
+	char report[CTM_REASON_MAX];
+	struct suspects now;
+
+	now.count = stalled_fuse_users(control, now.uid, SUSPECTS_MAX);
+	for (unsigned int i = 0; i < now.count; i++) {
+		now.strikes[i] = user_holds_lock(now.uid[i]) ? strikes_of(before, now.uid[i]) + 1 : 0;
+		if (now.strikes[i] < STRIKES)
+			continue;
+		stalled_fuse_cut(control, now.uid[i], report);
+		if (report[0])
+			log_warning("user %u keeps a directory locked: %s", now.uid[i], report);
+	}
+	return now;
 }
 
 static __attribute__((noreturn)) void watch(void)
 {
 	struct suspects suspects = { 0 };
-	char report[CTM_REASON_MAX];
+	int control = -1;
 
-	for (;;) {
-		sleep(LOOK_S);
-		suspects = look(&suspects);
-		for (unsigned int i = 0; i < suspects.count; i++) {
-			if (suspects.user[i].strikes % STRIKES)
-				continue;
-			stalled_fuse_end(suspects.user[i].uid, always, NULL, report);
-			if (report[0])
-				log_warning("user %u keeps a directory locked: %s",
-					    suspects.user[i].uid, report);
-		}
+	for (;; sleep(LOOK_S)) {
+		/* All mounts of fusectl share this directory, so a user could lock it too. */
+		if (control < 0 && (control = mount_privately("fusectl")) >= 0)
+			fchmodat(control, ".", 0711, 0);
+		suspects = look(control, &suspects);
 	}
 }
 

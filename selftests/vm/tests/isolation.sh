@@ -30,7 +30,10 @@ with_stalled_fuse() {
 	return $status
 }
 
-end_fuse() { on "$1" kill -9 "$(awk '/^ready/ { print $2 }' "$(here "$server")")" 2>/dev/null; }
+end_fuse() {
+	on "$1" pkill -CONT -x continuum-dirs
+	on "$1" kill -9 "$(awk '/^ready/ { print $2 }' "$(here "$server")")" 2>/dev/null
+}
 
 # The job's file has the name of one in the mount, directly and through a link on the destination.
 arrives_beside_mount() {
@@ -88,6 +91,7 @@ gives_up_on_jammed_pipe() {
 # jams NODE KIND ARGUMENT: start guest/jam.py, and wait until it is ready. It ends with the server.
 jams() {
 	rm -f "$work/jam"
+	on "$1" pkill -STOP -x continuum-dirs	# it would cut the server off, and hide a wait
 	as "$1" "$top/selftests/vm/guest/jam.py" "$fuse/file" "${@:2}" >"$work/jam" 2>&1 &
 	poll 90 grep -qs '^ready' "$work/jam" || { cat "$work/jam"; return 1; }
 }
@@ -336,8 +340,8 @@ parks_beside_locked_proc() {
 parks_beside_locked_root_of_proc() {
 	local run_options=(--pin) status=0
 
-	USER=daemon start counter && on n1 sh -c '(until [ -e "$0" ]; do sleep 0.2; done
-		kill "$(cat /run/continuum/continuumd.pid)") >/dev/null 2>&1 &' "$SHARED/term.$count" &&
+	USER=daemon start counter && on n1 sh -c 'p=$(pgrep -x continuum-dirs); (until [ -e "$0" ]; do sleep 0.2; done
+		kill -CONT "$p"; kill "$(cat /run/continuum/continuumd.pid)") >/dev/null 2>&1 &' "$SHARED/term.$count" &&
 		jams n1 directory /proc && says "$server" '^holds' && touch "$(here "$SHARED/term.$count")" || return
 	poll 120 home_logged "process $GPID is saved to disk" &&
 		home_logged 'keeps a directory locked: .* is cut off' || status=1
