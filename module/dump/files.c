@@ -105,6 +105,22 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	}
 }
 
+/* Was @m opened by single_open()? Its functions are not exported, so compare with a sample. */
+static bool is_single_record(const struct seq_file *m)
+{
+	struct file *sample = kzalloc(sizeof(*sample), GFP_KERNEL);
+	struct seq_operations op;
+	bool ret = false;
+
+	if (sample && !single_open(sample, NULL, NULL)) {
+		ret = !copy_from_kernel_nofault(&op, m->op, sizeof(op)) &&
+		      op.start == ((struct seq_file *)sample->private_data)->op->start;
+		single_release(NULL, sample);
+	}
+	kfree(sample);
+	return ret;
+}
+
 /*
  * The text of a file in /proc or /sys is made anew on the destination, with another length. At the
  * old offset, the process would get the tail of a line instead of the end of the file.
@@ -119,8 +135,8 @@ static enum ctm_seek text_position(const struct file *f)
 	    copy_from_kernel_nofault(&m, f->private_data, sizeof(m)) || m.file != f ||
 	    m.read_pos != f->f_pos || m.count)
 		return CTM_SEEK_EXACT;
-	/* "maps" ends with a negative index. A short first record is read alone only if it is all. */
-	if (m.index < 0 || (m.index == 1 && f->f_pos < PAGE_SIZE / 4))
+	/* The file "maps" ends with a negative index. */
+	if (m.index < 0 || magic == SYSFS_MAGIC || is_single_record(&m))
 		return CTM_SEEK_END;
 	return CTM_SEEK_LINE;
 }

@@ -862,34 +862,40 @@ static long obj_make(struct restore *r, const struct ctm_rec_file *rec)
 	restore_fail(r, EBADMSG, "file %u: kind %u", rec->id, rec->kind);
 }
 
-/* Go to the end of a directory or a generated text by reading it: the end offset differs between nodes. */
-static void read_to_end(struct restore *r, int fd, const struct ctm_rec_file *rec)
+/* Read a directory to its end, whose offset differs between nodes.  Return false for other files. */
+static bool dir_end(struct restore *r, int fd, const char *path)
 {
-	char data[2048];
+	char entries[2048];
 	long got;
 
-	do {
-		got = SYS(getdents64, fd, data, sizeof(data));
-		got = got == -ENOTDIR ? SYS(read, fd, data, sizeof(data)) : got;
-	} while (restore_must(r, got, "file %s", rec->path));
+	do
+		got = SYS(getdents64, fd, entries, sizeof(entries));
+	while (got != -ENOTDIR && restore_must(r, got, "directory %s", path));
+	return !got;
 }
 
-static void seek_to_line(struct restore *r, int fd, const struct ctm_rec_file *rec)
+/* Return false if the text cannot be read here, like the speed of a link that is down. */
+static bool text_seek(int fd, const struct ctm_rec_file *rec)
 {
-	char last = 0;
+	bool to_line = rec->u[0] == CTM_SEEK_LINE;
+	long got = to_line ? SYS(lseek, fd, rec->pos - 1, 0) : 0;
+	char text[2048];
 
-	restore_must(r, SYS(lseek, fd, rec->pos - 1, 0), "file %u %s: position", rec->id, rec->path);
-	while (last != '\n' && restore_must(r, SYS(read, fd, &last, 1), "file %s", rec->path))
-		;
+	if (got < 0)
+		return false;
+	do
+		got = SYS(read, fd, text, to_line ? 1 : sizeof(text));
+	while (got > 0 && !(to_line && text[0] == '\n'));
+	return got >= 0;
 }
 
 static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_file *rec)
 {
 	restore_must(r, SYS(fcntl, fd, F_SETFL, rec->oflags & FLAGS_SET & ~FASYNC),
 		     "file %u %s: flags", rec->id, rec->path);
-	if (rec->kind == CTM_FILE_PATH && rec->u[0])
-		(rec->u[0] == CTM_SEEK_END ? read_to_end : seek_to_line)(r, fd, rec);
-	else if (rec->pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
+	if (rec->kind == CTM_FILE_PATH && rec->u[0] && (dir_end(r, fd, rec->path) || text_seek(fd, rec)))
+		return;
+	if (rec->pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
 		restore_must(r, SYS(lseek, fd, rec->pos, 0), "file %u %s: position", rec->id, rec->path);
 }
 

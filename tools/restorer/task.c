@@ -167,10 +167,10 @@ void task_settle(struct restore *r)
 	limits_prepare(r);
 }
 
-/* Each member has inherited the terminal of its session. */
+/* Each member has inherited the terminal of its session.  That may have TIOCEXCL. */
 static void terminal_leave(struct restore *r)
 {
-	long fd = sys_open("/dev/tty", O_RDONLY | O_NONBLOCK);
+	long fd = retry_with_cap(r, CAP_SYS_ADMIN, sys_open("/dev/tty", O_RDONLY | O_NONBLOCK));
 
 	if (fd == -ENXIO)
 		return;
