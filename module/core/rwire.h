@@ -151,8 +151,8 @@ struct ctm_rw_welcome {
  *	of home applies to the call.
  * @CTM_RW_SOCK_SET: a is the level, b the option; the data is the value
  * @CTM_RW_SOCK_GET: a is the level, b the option; the value goes both ways as data
- * @CTM_RW_SOCK_ERROR: clears the pending error if it equals a, then returns the pending error (a
- *                     positive errno, or 0)
+ * @CTM_RW_SOCK_ERROR: clears the pending error if it equals a, or sets it to b if there is none;
+ *                     then returns the pending error (a positive errno, or 0)
  * @CTM_RW_SOCK_CREATE: takes no handle; a is CTM_RW_PARTS(family, type), b the protocol; returns
  *                      the same as ACCEPT
  * @CTM_RW_REOPEN: the data is struct ctm_rw_file and the path; returns the size that the file had

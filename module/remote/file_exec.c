@@ -14,6 +14,7 @@
 #include <linux/falloc.h>
 #include <linux/moduleparam.h>
 #include <linux/mount.h>
+#include <linux/pipe_fs_i.h>
 #include <linux/sched/signal.h>
 #include <linux/security.h>
 #include <linux/termios.h>
@@ -363,11 +364,16 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	return n;
 }
 
-/* With VMIN=0, a terminal ends a read without input, but never polls as readable for that. */
+/*
+ * With VMIN=0, a terminal ends a read without input, but never polls as readable for that. Nor does
+ * a named pipe that has had no writer yet.
+ */
 static bool reads_without_input(const struct file *f)
 {
 	const struct tty_struct *tty = ctm_tty_of(f);
 
+	if (S_ISFIFO(file_inode(f)->i_mode) && file_inode(f)->i_pipe)
+		return !READ_ONCE(file_inode(f)->i_pipe->writers);
 	return tty && !L_ICANON(tty) && !MIN_CHAR(tty);
 }
 

@@ -722,10 +722,13 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 	op->state = r.state;
 	ctm_rkept_update(host, op);
 	finish_op(host, op);
-	left = op->left;
+	left = op->left || op->w.op == cpu_to_le32(CTM_RW_CLOSE);
 out:
 	ctm_rop_put(op);
-	/* The result keeps the file open at home, and a caller that has left may have closed it. */
+	/*
+	 * A result keeps its file open at home. A caller that has left may have closed the file, and
+	 * a close may have overtaken the acknowledgement of an earlier result.
+	 */
 	if (!err && (add_ack(host, id) || left))
 		queue_kick(host);
 	return err;

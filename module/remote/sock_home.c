@@ -152,7 +152,9 @@ static int send_once(struct ctm_hop *op, struct socket *sock)
 	u32 name = (u32)op->b, control = op->b >> 32;
 	u8 *at = op->data + ctm_rw_part(name), *bytes = at + ctm_rw_part(control);
 	struct sockaddr_storage to = {};
-	struct msghdr msg = { .msg_flags = (op->a & SEND_FLAGS) | MSG_DONTWAIT };
+	struct msghdr msg = {
+		.msg_flags = (op->a & SEND_FLAGS) | MSG_DONTWAIT | (op->done ? MSG_NOSIGNAL : 0),
+	};
 	struct kvec kv = {
 		.iov_base = bytes + op->done,
 		.iov_len = op->len - (bytes - op->data) - op->done,
@@ -749,6 +751,8 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	case CTM_RW_SOCK_ERROR:
 		if (op->a)
 			cmpxchg(&sock->sk->sk_err, (int)op->a, 0);
+		else if (op->b && op->b <= EHWPOISON)
+			cmpxchg(&sock->sk->sk_err, 0, (int)op->b);
 		return set_result(op, READ_ONCE(sock->sk->sk_err));
 	default:
 		return set_result(op, -ENOSYS);

@@ -340,9 +340,27 @@ static int take_own_error(struct socket *sock)
 	return err && cmpxchg(&r->error, -err, 0) == -err ? 0 : err;
 }
 
+/* A partial transfer has left its error here. Without it, a reset would pass for the end. */
+static bool return_own_error(struct socket *sock)
+{
+	struct rsock *r = container_of(sock->sk, struct rsock, sk);
+	int err = READ_ONCE(r->sk.sk_err);
+	struct ctm_rop *op;
+
+	if (!err || cmpxchg(&r->error, 0, err))
+		return false;
+	op = new_op_with_arg(CTM_RW_SOCK_ERROR, sock, 0);
+	if (op)
+		op->w.b = cpu_to_le64(err);
+	call_or_post(sock, op, false);
+	return true;
+}
+
 bool ctm_rsock_leaves(struct file *f)
 {
-	return ctm_rsock_node(f) && send_changes(sock_from_file(f), false);
+	struct socket *sock = sock_from_file(f);
+
+	return ctm_rsock_node(f) && (send_changes(sock, false) + return_own_error(sock));
 }
 
 int ctm_rsock_save(struct file *f, enum ctm_sock_part part, u32 at, void *buf, u32 room)
@@ -744,9 +762,10 @@ static int partial_result(struct socket *sock, size_t done, int ret)
 	return done ? done : ctm_or_recall(ret);
 }
 
-static int send_once(struct socket *sock, struct msghdr *msg, u32 len)
+/* A call that has sent something returns its count, and raises no SIGPIPE. */
+static int send_once(struct socket *sock, struct msghdr *msg, u32 len, size_t done)
 {
-	u32 flags = msg->msg_flags & ~MSG_ZEROCOPY;
+	u32 flags = (msg->msg_flags & ~MSG_ZEROCOPY) | (done ? MSG_NOSIGNAL : 0);
 	struct ctm_rop *op = new_send_op(sock, msg, len);
 	s64 ret;
 
@@ -783,7 +802,7 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 	do {
 		u32 piece = min_t(size_t, len - done, room);
 
-		ret = send_once(sock, msg, piece);
+		ret = send_once(sock, msg, piece, done);
 		if (ret < 0)
 			break;
 		done += ret;

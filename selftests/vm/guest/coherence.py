@@ -314,6 +314,45 @@ def share(job, *fds):
     job.move(AWAY)
 
 
+def test_late_reset(job):
+    """A reset that has ended a partial transfer is still reported after a move."""
+    door = socket.create_server(("127.0.0.1", 0))
+    job(f"s = socket.create_connection({door.getsockname()})")
+    connection = door.accept()[0]
+    job.move(AWAY)
+    job.begin("s.recv(9, socket.MSG_WAITALL)")
+    connection.send(b"part")
+    time.sleep(2)
+    job.move(OTHER)
+    time.sleep(2)
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    connection.close()
+    assert job.result() == "b'part'"
+    job.move(HOME)
+    job("error_of(s.recv, 1)", "ECONNRESET")
+
+
+def test_cut_send(job):
+    """A send that has made progress returns its count if the peer closes, without SIGPIPE."""
+    ours, theirs = socket.socketpair()
+    share(job, theirs.fileno())
+    job("import signal; _ = signal.signal(signal.SIGPIPE, signal.SIG_DFL)")
+    job.begin("0 < os.write(fds[0], bytes(4 << 20)) < 4 << 20")
+    select.select([ours], [], [])
+    time.sleep(2)
+    ours.close()
+    assert job.result() == "True"
+
+
+def test_no_writer(job):
+    """A blocking read of a named pipe returns at once while that has had no writer."""
+    os.mkfifo("p")
+    job("fd = os.open('p', os.O_RDONLY | os.O_NONBLOCK); os.set_blocking(fd, True)")
+    job.move(AWAY)
+    job("import signal; _ = signal.alarm(30)")
+    job("os.read(fd, 1)", b"")
+
+
 def test_whole_writes(job):
     """No program at home comes between the bytes of one write, however large that is."""
     fd = os.open("log", os.O_RDWR | os.O_CREAT)

@@ -145,6 +145,9 @@ coherence_tests() {
 	add debug      "coherence: the name of a hard link" test_coherence linked
 	add debug      "coherence: a shared position" test_coherence position
 	add debug      "coherence: large writes to a shared file" test_coherence whole_writes
+	add debug      "coherence: a reset outlasts a move" test_coherence late_reset
+	add debug      "coherence: no SIGPIPE after a partial send" test_coherence cut_send
+	add debug      "coherence: a named pipe without a writer" test_coherence no_writer
 	add debug      "coherence: a pipe is opened again" test_coherence opened_again
 	add debug      "coherence: the last page of a pipe" test_coherence pipe_room
 	add -          "coherence: a terminal with VMIN=0" test_coherence no_input
