@@ -692,21 +692,23 @@ void node_restore(uint64_t id, const struct node_record *record, size_t size)
 	node->born_ns = record->born_ns;
 	node->locked = record->locked;
 	node->mapped = record->mapped;
+	node->held = record->held;
 	node->stale = true;
 	node->name = strcpy(must_alloc(size), record->name);
 	node->mount = record->parent;		/* until nodes_connect() */
 }
 
 /*
- * In an estate, directories have other inode numbers. A lookup must still find the old node, or the
- * host's kernel would detach what is mounted on it.
+ * Only a descriptor follows a later rename, as of the working directory. And in an estate,
+ * directories have other inode numbers. A lookup must still find the old node, or the host's kernel
+ * would detach what is mounted on it.
  */
 static void find_directories(void)
 {
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct node *node = container_of(entry, struct node, by_id);
 
-		if (S_ISDIR(node->mode))
+		if (S_ISDIR(node->mode) || node->held)
 			node_fd(node);
 	}
 }
@@ -720,6 +722,5 @@ void nodes_connect(void)
 		if (parent && !descends_from(parent, node))
 			node->parent = parent;
 	}
-	if (server.adopted)
-		find_directories();
+	find_directories();
 }

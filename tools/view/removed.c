@@ -59,7 +59,8 @@ void removed_prepare(void)
 	mkdir(PRIVATE_DIR, S_IRWXU);
 	if (!mkdir(REMOVED_DIR, S_IRWXU))
 		chmod(REMOVED_DIR, S_ISVTX | ACCESSPERMS);
-	stat(LAST_START, &last);
+	if (!stat(LAST_START, &last) && last.st_mtime > time(NULL))
+		last.st_mtime = 0;	/* the clock has been set back since */
 	close(creat(LAST_START, S_IRUSR | S_IWUSR));
 	all = opendir(REMOVED_DIR);
 	if (!all)

@@ -160,6 +160,16 @@ test_reboot_inputs_in_tmp() {
 		says "$OUT" ^ready && move n2 && ctl n1 drain --check && reboots n1 && move n3 && stop
 }
 
+# The job has not used its working directory between the boot and the rename.
+test_reboot_later_rename() {
+	needs_disks || return
+	step_dirs && as n1 mkdir "$DIR/run" &&
+		GPID=$(as n1 env -C "$DIR/run" "$ctl" run -d --to n2 -- sh -c 'echo ready
+			until [ -e $0.2 ]; do :; done; echo 1 >out && exit 7' "$STEP") &&
+		poll 60 has_logged ready && reboots n1 && poll 60 on n1 pgrep -x continuum-files && sleep 3 &&
+		as n1 mv "$DIR/run" "$DIR/moved" && allow_step 2 && home_status 7 && has_lines "$DIR/moved/out" 1
+}
+
 # Somebody has read the input before, so relatime does not record that the job reads it.
 test_reboot_input_read_before() {
 	local file=/tmp/patterns.$count
@@ -774,6 +784,7 @@ reboot_tests() {
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: an input in /tmp whose time does not show the job's read" test_reboot_input_read_before
 	add slow "reboot: another program appends to an open file in /tmp first" test_reboot_shared_log
+	add slow "reboot: the working directory is renamed after the boot" test_reboot_later_rename
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes
 	add slow "reboot: temporary files keep their extended attributes" test_reboot_attributes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
