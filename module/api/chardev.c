@@ -674,6 +674,8 @@ static int ctm_release(struct inode *inode, struct file *file)
 		break;
 	case ROLE_DEPUTY:
 		ctm_deputy_unbind(cf->deputy);
+		if (READ_ONCE(cf->p->entry) & CTM_ENTRY_PAUSED && READ_ONCE(cf->p->recorded))
+			ctm_record_changed(cf->p);	/* continuumd then starts the next one */
 		ctm_process_put(cf->p);
 		break;
 	case ROLE_TICKET:

@@ -117,6 +117,9 @@ struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p, bool foreground)
 		kfree(d);
 		return ERR_PTR(err);
 	}
+	spin_lock(&p->lock);
+	p->entry &= ~CTM_ENTRY_PAUSED;
+	spin_unlock(&p->lock);
 	ctm_process_get(p);
 	d->p = p;
 	d->rf = rf;
@@ -218,6 +221,9 @@ int ctm_deputy_pause(struct ctm_deputy_file *d)
 	if (d->foreground)
 		return -EINVAL;
 	pause_processes(d->p, false);
+	spin_lock(&d->p->lock);
+	d->p->entry |= CTM_ENTRY_PAUSED;
+	spin_unlock(&d->p->lock);
 	return 0;
 }
 

@@ -176,7 +176,7 @@ static void follow_up(struct ctm_entry *entry)
 {
 	char path[64];
 
-	if (entry->state & CTM_ENTRY_FOUND)
+	if (entry->state & (CTM_ENTRY_FOUND | CTM_ENTRY_PAUSED))
 		revive(entry, NULL);
 	if (entry->state & CTM_ENTRY_FORGOTTEN && !entry->end)		/* it has another home */
 		temporary_forget(entry->gpid);

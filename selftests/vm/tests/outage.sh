@@ -243,7 +243,15 @@ outage_at_random() {
 	[ "$1" = crash ] || { GPID=${JOBS[0]} lines_end && file_whole "$path" one; }
 }
 
+# Init stops the unit that has started the job, with rt_sigqueueinfo() in its place.
+outage_unit_stops() {
+	lines_to_log && on n1 perl -e 'syscall 129, 0 + shift, 15, $info = pack "i6x104", 15, 0, -1, 0, 1, 0 and die $!' \
+		"$(on n1 pgrep -n -u "$USER" -f '^continuumd --deputy')" &&
+		poll 30 home_logged "$GPID: its deputy runs again" && lines_advance && move n3 && lines_end && log_whole
+}
+
 outage_tests() {
+	add debug            "outage: init stops the deputy while the node stays up" outage_unit_stops
 	add gate,debug       "outage: home goes down and up under a job's log" test_outage_down
 	add debug,slow       "outage: a partition loses no output" healed outage_partition
 	add slow             "outage: kill and home_timeout end a wait" healed outage_timeout
