@@ -245,7 +245,7 @@ outage_at_random() {
 
 # Init stops the unit that has started the job, with rt_sigqueueinfo() in its place.
 outage_unit_stops() {
-	lines_to_log && on n1 perl -e 'syscall 129, 0 + shift, 15, $info = pack "i6x104", 15, 0, -1, 0, 1, 0 and die $!' \
+	lines_to_log 50 1 && on n1 perl -e 'syscall 129, 0 + shift, 15, $info = pack "i6x104", 15, 0, -1, 0, 1, 0 and die $!' \
 		"$(on n1 pgrep -n -u "$USER" -f '^continuumd --deputy')" &&
 		poll 30 home_logged "$GPID: its deputy runs again" && lines_advance && move n3 && lines_end && log_whole
 }
