@@ -384,8 +384,13 @@ bool ctm_rfiles_owe_log(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
 	struct ctm_rhost *host = rf ? get_rhost(rf, false) : NULL;
-	bool owes = host && ctm_rlog_owes(host);
+	bool owes;
 
+	if (!host)
+		return false;
+	spin_lock(&host->lock);
+	owes = ctm_rhost_keeps_output(host);
+	spin_unlock(&host->lock);
 	ctm_rhost_put(host);
 	return owes;
 }

@@ -591,6 +591,7 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
  * @start: offset of the last write
  * @head: offset after the last write
  * @end: size of the file at home at @acked
+ * @acked_at: ktime_get_seconds() when @acked last grew, or 0
  * @op: the WRITE in flight, or NULL; host->ops holds the reference
  * @by: credentials of the last writer
  * @error: why home refused the bytes that were last dropped
@@ -605,7 +606,7 @@ struct ctm_rlog {
 	u8 *buf;
 	size_t size;
 	u64 base, held, acked, promised, start, head;
-	u64 end;
+	u64 end, acked_at;
 	struct ctm_rop *op;
 	struct ctm_rw_cred by;
 	int error;
@@ -930,6 +931,8 @@ bool ctm_rhost_needs_home(struct ctm_rhost *host);
 bool ctm_rhost_cut_off(struct ctm_rhost *host);
 /* Returns true unless this host has output for home, or files to open again there. */
 bool ctm_rhost_settled(struct ctm_rhost *host);
+/* May this host have the only copy of some output? The caller holds host->lock. */
+bool ctm_rhost_keeps_output(struct ctm_rhost *host);
 /* These bracket a call that waits for home, so that ps can show it. They may sleep. */
 void ctm_rhost_enter(struct ctm_rhost *host);
 void ctm_rhost_leave(struct ctm_rhost *host);

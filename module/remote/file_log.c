@@ -103,6 +103,7 @@ void ctm_rlog_done(struct ctm_rhost *host, const struct ctm_rop *op)
 	WRITE_ONCE(log->op, NULL);
 	if (op->ret > 0 && op->ret <= op->len) {
 		WRITE_ONCE(log->acked, log->acked + op->ret);
+		WRITE_ONCE(log->acked_at, ktime_get_seconds());
 		if (size != log->end + op->ret)	/* someone else has changed the file */
 			log->held = log->acked;
 		log->end = size;

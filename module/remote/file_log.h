@@ -12,7 +12,7 @@
  * @p: the process
  *
  * Context: May sleep.
- * Return: True if writes to its log have returned whose data its home does not have yet.
+ * Return: True if writes to its log have returned whose data its home may not have on disk.
  */
 bool ctm_rfiles_owe_log(struct ctm_process *p);
 

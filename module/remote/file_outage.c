@@ -17,6 +17,8 @@
 #include "process/format.h"
 #include "remote/file_internal.h"
 
+#define WRITEBACK_S	45	/* the default age of dirty pages, and the time to notice a crash */
+
 /**
  * struct ctm_rkept - what the host needs to have a regular file opened again
  * @link: entry in host->kept
@@ -93,8 +95,10 @@ void ctm_rhost_show_waiting(struct ctm_rhost *host)
 	/* Output is kept beyond home_timeout, as long as the home belongs to the cluster. */
 	patient = !READ_ONCE(p->here) && !ctm_peer_by_id(ctm_home_of(host->gpid), &home);
 	spin_lock(&host->lock);
-	waits = READ_ONCE(p->here) ? host->away && atomic_read(&host->callers) :
-				     ctm_rlog_owes(host);
+	if (READ_ONCE(p->here))
+		waits = host->away && atomic_read(&host->callers);
+	else
+		waits = host->away ? ctm_rhost_keeps_output(host) : ctm_rlog_owes(host);
 	assign_bit(CTM_AWAITS_FILES, &p->awaits,
 		   waits && (patient || !host->expired) && !ctm_rhost_lost(host));
 	spin_unlock(&host->lock);
@@ -193,6 +197,17 @@ static struct ctm_rkept *find_kept(struct ctm_rhost *host, __le64 handle)
 		if (k->file.handle == handle)
 			return k;
 	return NULL;
+}
+
+/* If home has crashed, it has lost the output that was still in its page cache. */
+bool ctm_rhost_keeps_output(struct ctm_rhost *host)
+{
+	const struct ctm_rkept *k = find_kept(host, cpu_to_le64(READ_ONCE(host->log.handle)));
+	u64 heard = host->away ? host->away_since : ktime_get_seconds();
+	u64 written = READ_ONCE(host->log.acked_at);
+
+	return ctm_rlog_owes(host) || (written && heard < written + WRITEBACK_S && k &&
+				       !ctm_rw_has(&k->file.state, CTM_RW_CLEAN));
 }
 
 bool ctm_rfile_describe(struct file *f, struct ctm_rw_state *state, char *path)

@@ -52,6 +52,17 @@ test_home_held_exit() {
 		lab reboot n2 && boots n1 && booted n2 && home_status 7
 }
 
+# Home has taken the last line, and crashes before it is on disk. Then the host loses its copy.
+test_home_unwritten_output() {
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'trap "kill \$!; wait; exit 0" USR1
+		sleep 1000 & until [ -e $0.1 ]; do :; done; echo result; wait' "$STEP") &&
+		poll 60 servers_rest && on n1 sync && allow_step 1 && poll 60 has_logged result &&
+		lab crash n1 && as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 fails on n2 pgrep -u "$USER" -x sh &&
+		poll 60 eval '[ "$(state n2)" = waiting ]' && on n2 sync && lab crash n2 && lab boot n2 &&
+		boots n1 && booted n2 && home_status 135
+}
+
 # After the crash, home still knows whose children they are, and ends them with their parent.
 test_home_family() {
 	needs_disks || return
@@ -560,6 +571,7 @@ home_tests() {
 	add slow             "home: a reboot waits for a slow disk" test_home_slow_disk
 	add -                "home: continuumd is killed while it saves a job" home_parks home_is_killed_in checkpoint
 	add -                "home: continuumd is killed while it restores a job" home_parks home_is_killed_in restore
+	add slow             "home: output that a crash may have lost changes the status 0" test_home_unwritten_output
 	add -                "home: a saved job whose restore was interrupted" test_home_stranded
 	add -                "home: the database is written again during a restore" test_home_rewrite_in_restore
 	add -                "home: run does not return the status of a later restore" test_home_earlier_run
