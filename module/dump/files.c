@@ -109,12 +109,12 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 static bool is_single_record(const struct seq_file *m)
 {
 	struct file *sample = kzalloc(sizeof(*sample), GFP_KERNEL);
-	struct seq_operations op;
+	void *start;
 	bool ret = false;
 
 	if (sample && !single_open(sample, NULL, NULL)) {
-		ret = !copy_from_kernel_nofault(&op, m->op, sizeof(op)) &&
-		      op.start == ((struct seq_file *)sample->private_data)->op->start;
+		ret = !copy_from_kernel_nofault(&start, &m->op->start, sizeof(start)) &&
+		      start == ((struct seq_file *)sample->private_data)->op->start;
 		single_release(NULL, sample);
 	}
 	kfree(sample);

@@ -321,7 +321,8 @@ struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 		return ERR_PTR(-ENOMEM);
 	p->forking = true;
 	mutex_lock(&registry_lock);
-	was = old && !list_empty(&old->all) && (READ_ONCE(old->ended) || ctm_process_is_parked(old));
+	was = old && !list_empty(&old->all) &&
+	      (READ_ONCE(old->ended) || ctm_process_is_parked(old));
 	if (was) {
 		p->replaced = old;
 		p->recorded = READ_ONCE(old->recorded);

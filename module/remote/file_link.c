@@ -726,8 +726,8 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 out:
 	ctm_rop_put(op);
 	/*
-	 * A result keeps its file open at home. A caller that has left may have closed the file, and
-	 * a close may have overtaken the acknowledgement of an earlier result.
+	 * A result keeps its file open at home. A caller that has left may have closed the file,
+	 * and a close may have overtaken the acknowledgement of an earlier result.
 	 */
 	if (!err && (add_ack(host, id) || left))
 		queue_kick(host);

@@ -2108,7 +2108,7 @@ struct ctm_entry {
 #define CTM_ENTRY_UNSURE	(1u << 4)	/* it may have migrated without being recorded */
 #define CTM_ENTRY_PARKED	(1u << 5)	/* it waits in a checkpoint on this node's disk */
 #define CTM_ENTRY_HELD		(1u << 6)	/* an exit that this node holds for another home */
-#define CTM_ENTRY_PAUSED	(1u << 7)	/* its deputy has sent CTM_EV_PAUSE; it needs another */
+#define CTM_ENTRY_PAUSED	(1u << 7)	/* it needs a deputy, after CTM_EV_PAUSE */
 
 /*
  * If continuumd cannot save a consent in time, the module creates this file, with the process's

@@ -301,7 +301,8 @@ test_image_hostile() {
 test_restored_user() {
 	start counter && keep && put_down || return
 	chmod 644 "$(here "$IMAGE")"
-	(USER=daemon; refused n1 'another user' "$IMAGE" && refused n1 'another user' --as-new "$IMAGE") || return
+	USER=daemon refused n1 'another user' "$IMAGE" &&
+		USER=daemon refused n1 'another user' --as-new "$IMAGE" || return
 	GPID=$(on n1 "$ctl" restore -d "$IMAGE" 2>"$work/said") || { cat "$work/said"; return 1; }
 	[ "$(field uid)" = "$(as n1 id -u)" ] || { echo "uid $(field uid)"; return 1; }
 	stop
@@ -388,7 +389,7 @@ test_blocks_missing() {
 	start ballast 12 && keep_in_blocks && put_down || return
 	piece=${PIECES[1]}
 	refused n1 "not a checkpoint index" --blocks "$piece" || return
-	(USER=daemon; refused n1 "$ID: index: " --blocks "$ID") || return
+	USER=daemon refused n1 "$ID: index: " --blocks "$ID" || return
 	as n2 "$ctl" drop "$piece" || return
 	refused n2 "$ID: block 2 of ${#PIECES[@]}, $piece: " --blocks "$ID" || return
 	[ "$(state)" = ended ] || { echo "the record: $(state)"; return 1; }
