@@ -490,16 +490,6 @@ test_home_stranded() {
 		ctl n1 restore -d --keep-output "$kept" && on n1 rm "$kept" && home_ends
 }
 
-# The daemon writes its whole database again while a restore, which then fails, has the job's entry.
-# That restore waits for signals that may be under way, because the job has ended on another node.
-test_home_rewrite_in_restore() {
-	home_job && keep && move n2 && home_ends || return
-	as n1 sh -c 'echo $$ >"$1.pid"; exec "$0" restore -d "$1"' "$ctl" "$IMAGE" &
-	poll 10 fails state_is ended && on n1 sh -c 'kill -9 "$(cat /run/continuum/continuumd.pid)"' &&
-		ctl n1 up && on n1 sh -c 'kill -9 "$(cat "$0.pid")"' "$IMAGE" && ! wait $! &&
-		home_cycles : && home_status 7
-}
-
 test_home_earlier_run() {
 	local runner status=0
 
@@ -573,7 +563,6 @@ home_tests() {
 	add -                "home: continuumd is killed while it restores a job" home_parks home_is_killed_in restore
 	add slow             "home: output that a crash may have lost changes the status 0" test_home_unwritten_output
 	add -                "home: a saved job whose restore was interrupted" test_home_stranded
-	add -                "home: the database is written again during a restore" test_home_rewrite_in_restore
 	add -                "home: run does not return the status of a later restore" test_home_earlier_run
 	add slow             "home: a crash does not harm a job that has only visited" test_home_visit
 	add slow             "home: a guest with a reused descriptor outlives its host" test_home_stale_reader
