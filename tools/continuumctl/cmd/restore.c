@@ -319,7 +319,9 @@ static int check_listings(const struct restoring *r)
 {
 	char path[CTM_PATH_MAX + 1], copy[sizeof(path)];
 
-	for (ssize_t i = 0; !r->force && has_local_journal(r) && i < r->changes.count; i++) {
+	if (r->force || !has_local_journal(r))
+		return 0;
+	for (ssize_t i = 0; i < r->changes.count; i++) {
 		const struct ctm_append *a = r->changes.entry[i];
 		const char *directory;
 
