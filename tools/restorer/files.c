@@ -10,8 +10,10 @@
 #include "pty.h"
 #include <asm/errno.h>
 #include <asm/socket.h>
+#include <asm/statfs.h>
 #include <linux/eventpoll.h>
 #include <linux/inotify.h>
+#include <linux/magic.h>
 #include <linux/memfd.h>
 #include <linux/openat2.h>
 #include <linux/timerfd.h>
@@ -874,14 +876,23 @@ static bool dir_end(struct restore *r, int fd, const char *path)
 	return !got;
 }
 
+/* A forged image may ask for the end of a file that has none, such as /dev/zero. */
+static bool is_kernel_text(int fd)
+{
+	struct statfs fs;
+
+	return !SYS(fstatfs, fd, &fs) && (fs.f_type == PROC_SUPER_MAGIC ||
+					  fs.f_type == SYSFS_MAGIC || fs.f_type == CGROUP2_SUPER_MAGIC);
+}
+
 /* Return false if the text cannot be read here, like the speed of a link that is down. */
 static bool text_seek(int fd, const struct ctm_rec_file *rec)
 {
 	bool to_line = rec->u[0] == CTM_SEEK_LINE;
-	long got = to_line ? SYS(lseek, fd, rec->pos - 1, 0) : 0;
 	char text[2048];
+	long got;
 
-	if (got < 0)
+	if (!is_kernel_text(fd) || (to_line && SYS(lseek, fd, rec->pos - 1, 0) < 0))
 		return false;
 	do
 		got = SYS(read, fd, text, to_line ? 1 : sizeof(text));
