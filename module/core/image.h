@@ -732,7 +732,7 @@ enum ctm_vma_kind {
 #define CTM_VMA_GUARD		(1u << 13)	/* MADV_GUARD_INSTALL range; has its own record */
 
 #define CTM_VMA_DROPPABLE	(1u << 15)	/* the kernel may discard it; no contents sent */
-#define CTM_VMA_READ_ONLY	(1u << 14)	/* a SEGMENT attached with SHM_RDONLY */
+#define CTM_VMA_READ_ONLY	(1u << 14)	/* shared memory that cannot become writable */
 #define CTM_VMA_COMMON		(1u << 16)	/* part of a COMMON range, whose pages it keeps */
 #define CTM_VMA_STAGED		(1u << 17)	/* ANON: its pages are in the window @off */
 

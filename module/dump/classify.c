@@ -752,6 +752,10 @@ static void map_shmem(struct ctm_files *t, struct ctm_area *a)
 		o = ctm_files_add(t, a->file, false);
 	if (!o)
 		return;
+	/* F_SEAL_FUTURE_WRITE affects only the mappings that were made after it. */
+	if (a->kind == CTM_VMA_FILE_SHARED && !(a->vm_flags & VM_MAYWRITE) &&
+	    a->file->f_mode & FMODE_WRITE)
+		a->flags |= CTM_VMA_READ_ONLY;
 	count_area(o);
 	a->id = o->id;
 }

@@ -33,6 +33,7 @@ static int packets[2], quiet[2], half[2], quiet_event;
 static int once, told, untold;		/* epoll, one-shot entries; @told is still ready */
 static int plain, sealed;		/* memfds: no-exec (-1 on old kernels), write-sealed */
 static const char *sealed_text;
+static char *before_seal, *after_seal;
 static uint64_t put, got;
 static uint64_t *shared;
 
@@ -202,12 +203,22 @@ static void prepare_sealed(void)
 	fd = open(name, O_RDONLY);
 	sealed_text = mmap(NULL, 4096, PROT_READ, MAP_SHARED, fd, 0);
 	MUST(sealed_text != MAP_FAILED && !close(fd));
+	fd = memfd_create("one writer", MFD_ALLOW_SEALING);
+	MUST(!ftruncate(fd, 4096));
+	before_seal = mmap(NULL, 4096, PROT_READ, MAP_SHARED, fd, 0);
+	MUST(before_seal != MAP_FAILED && !fcntl(fd, F_ADD_SEALS, F_SEAL_FUTURE_WRITE));
+	after_seal = mmap(NULL, 4096, PROT_READ, MAP_SHARED, fd, 0);
+	MUST(after_seal != MAP_FAILED && !close(fd));
 }
 
 static void check_sealed(void)
 {
 	VERIFY(!strcmp(sealed_text, "sealed") && fcntl(sealed, F_GET_SEALS) == F_SEAL_WRITE);
 	VERIFY(write(sealed, "x", 1) == -1 && errno == EPERM);
+	VERIFY(mprotect(after_seal, 4096, PROT_READ | PROT_WRITE) == -1 && errno == EACCES);
+	VERIFY(!mprotect(before_seal, 4096, PROT_READ | PROT_WRITE));
+	before_seal[0]++;
+	VERIFY(after_seal[0] == before_seal[0]);
 	if (plain < 0)
 		return;
 	VERIFY(write(plain, "more", 4) == 4 && !ftruncate(plain, 100) && fchmod(plain, 0700) == -1);

@@ -1127,6 +1127,17 @@ bool files_guard(struct restore *r, __u32 id, bool shared)
 	return SYS(fgetxattr, f->fd, CTM_VIEW_XATTR_MAP, 0, 0) != -EBUSY;
 }
 
+int files_map_read_only(struct restore *r, __u32 id)
+{
+	const struct file_obj *f = obj_of(r, id);
+	char path[32];
+
+	if (f->kind != CTM_FILE_MEMFD)
+		restore_fail(r, EBADMSG, "file %u: not a memfd", id);
+	text_format(path, sizeof(path), "/proc/self/fd/%d", f->fd);
+	return (int)restore_must(r, sys_open(path, O_RDONLY), "file %u: open for reading", id);
+}
+
 int files_map(struct restore *r, __u32 id)
 {
 	struct file_obj *f = obj_of(r, id);

@@ -266,6 +266,15 @@ static long map_shared(const struct ctm_rec_vma *rec, int flags, int fd)
 	return at < 0 ? at : SYS(mprotect, rec->start, length, rec->prot);
 }
 
+static void map_read_only(struct restore *r, const struct ctm_rec_vma *rec, int flags)
+{
+	int fd = files_map_read_only(r, rec->id);
+
+	restore_must(r, mm_map(rec->start, rec->end - rec->start, rec->prot, flags, fd, rec->off),
+		     "memory at %llx, file %u", rec->start, rec->id);
+	SYS(close, fd);
+}
+
 void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 {
 	bool anon = rec->kind == CTM_VMA_ANON || (rec->flags & CTM_VMA_CONTENT);
@@ -307,6 +316,8 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 	else if (rec->huge)
 		restore_must(r, sys_mmap(rec->start, rec->end - rec->start, rec->prot,
 					 flags | MAP_HUGETLB | rec->huge << MAP_HUGE_SHIFT, -1, 0), NO_HUGE_PAGES);
+	else if (fd >= 0 && rec->flags & CTM_VMA_READ_ONLY)
+		map_read_only(r, rec, flags);
 	else if (fd >= 0 && flags & MAP_SHARED && rec->prot & PROT_WRITE)
 		restore_must(r, map_shared(rec, flags, fd), "memory at %llx, file %u", rec->start,
 			     rec->id);
