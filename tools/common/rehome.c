@@ -89,26 +89,57 @@ bool will_read(const char *directory, uint64_t gpid, struct will *will)
 	return whole && will->version == WILL_VERSION;
 }
 
-int will_write(const char *directory, const struct will *will)
-{
-	char path[ESTATE_PATH_MAX], fresh[ESTATE_PATH_MAX];
-	int fd, error;
+/* A file with room for a will, which nobody reads yet. */
+struct blank {
+	const char *directory;
+	char path[ESTATE_PATH_MAX];
+	int fd;
+};
 
+static void blank_drop(struct blank *blank)
+{
+	close(blank->fd);
+	unlink(blank->path);
+}
+
+static int blank_make(struct blank *blank, const char *directory)
+{
+	int error;
+
+	blank->directory = directory;
 	mkdir(directory, 0700);
-	snprintf(fresh, sizeof(fresh), "%s/new-XXXXXX", directory);
-	fd = mkostemp(fresh, O_CLOEXEC);
-	if (fd < 0)
+	snprintf(blank->path, sizeof(blank->path), "%s/new-XXXXXX", directory);
+	blank->fd = mkostemp(blank->path, O_CLOEXEC);
+	if (blank->fd < 0)
 		return -errno;
-	error = write_full(fd, will, sizeof(*will));
-	if (!error && (fsync(fd) || rename(fresh, will_path(directory, will->forward.gpid, path))))
+	error = -posix_fallocate(blank->fd, 0, sizeof(struct will));
+	if (error)
+		blank_drop(blank);
+	return error;
+}
+
+/* This drops @blank, also after a failure. */
+static int blank_fill(struct blank *blank, const struct will *will)
+{
+	int fd, error = write_full(blank->fd, will, sizeof(*will));
+	char path[ESTATE_PATH_MAX];
+
+	will_path(blank->directory, will->forward.gpid, path);
+	if (!error && (fsync(blank->fd) || rename(blank->path, path)))
 		error = -errno;
-	close(fd);
-	unlink(fresh);
-	fd = open(directory, O_DIRECTORY | O_CLOEXEC);
+	blank_drop(blank);
+	fd = open(blank->directory, O_DIRECTORY | O_CLOEXEC);
 	if (!error && fsync(fd))
 		error = -errno;
 	close(fd);
 	return error;
+}
+
+int will_write(const char *directory, const struct will *will)
+{
+	struct blank blank;
+
+	return blank_make(&blank, directory) ?: blank_fill(&blank, will);
 }
 
 static int send_will(int stream, enum call_type type, const struct will *will, char *why)
@@ -541,14 +572,24 @@ static int carry_out(const struct config *config, struct will *will, int estate,
 	bool claims = !will->entry.end && claim_is_needed(&will->entry);
 	char path[ESTATE_PATH_MAX], said[CTM_REASON_MAX], from[32];
 	struct claim last;
-	int error = (claims ? read_claim(config, will, &last, why) : 0) ?: turn(will, flags, why);
+	struct blank owed;
+	int error = claims ? read_claim(config, will, &last, why) : 0;
 
 	if (error)
 		return error;
+	/* After the turn, only the will can lead to a new home. */
+	error = blank_make(&owed, OWED_DIR);
+	if (error)
+		return refuse(error, why, OWED_DIR " on %s: %s", self.name, strerror(-error));
+	error = turn(will, flags, why);
+	if (error) {
+		blank_drop(&owed);
+		return error;
+	}
 	prepare_entry(&will->entry);
 	if (claims)
 		plan_claim(will, &last);
-	will_write(OWED_DIR, will);	/* without it, there is only the one try below */
+	blank_fill(&owed, will);	/* after an I/O error, there is only the one try below */
 	snprintf(from, sizeof(from), "/proc/self/fd/%d", estate);
 	linkat(AT_FDCWD, from, AT_FDCWD, copy_path(&will->forward, path), AT_SYMLINK_FOLLOW);
 	error = rehome_deliver(config, will, said);

@@ -5,7 +5,8 @@
  *
  * 1. It checks that the job needs nothing of its home but its log and its estate.
  * 2. It finds a node that would adopt the job, and gives that node the estate.
- * 3. The module turns the job to that node. From now on the old home has no say.
+ * 3. It reserves room on its disk, and the module turns the job to that node. From now on the old
+ *    home has no say.
  * 4. It writes the *will* to its own disk, and delivers it. If that fails, continuumd repeats it.
  *
  * The host keeps the will. Even after a reboot, it then tells an old home that asks for the job
