@@ -7,6 +7,7 @@
  *
  * CALL_LOG returns the log of @gpid from @offset on, up to CALL_LOG_MAX bytes at a time. A user
  * can restore a checkpoint under a past GPID, so root names the @owner whose log it wants to copy.
+ * CALL_SPARSE_LOG does the same, but may answer with CALL_F_HOLE.
  *
  * CALL_SYNC, for root, writes the node's disks and saves the temporary files of the job @gpid.
  * After a success, the reason is the path of such a file that cannot be saved, or empty.
@@ -44,6 +45,7 @@ enum call_type {
 	CALL_END_FUSE	= 13,
 	CALL_HAS_ANNEX	= 14,
 	CALL_ANNEX	= 15,
+	CALL_SPARSE_LOG	= 16,
 };
 
 struct call_request {
@@ -70,6 +72,7 @@ struct call_reply {
 
 /* CALL_LOG: the zeros at the start of the log stand for output that a former home has. */
 #define CALL_F_GAP	(1u << 0)
+#define CALL_F_HOLE	(1u << 1)	/* @length is that of a hole, and no data follows */
 #define LOG_GAP_SUFFIX	".gap"		/* of an empty file beside such a log */
 
 struct call_checkpoint {

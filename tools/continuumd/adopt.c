@@ -94,11 +94,22 @@ static int may_adopt(const struct config *config, const struct will *will, char 
 
 /* ---- the log ---- */
 
+/* No quota counts the holes of a log, and its user can make terabytes of them. */
+static int copy_piece(int fd, int stream, const struct call_reply *reply)
+{
+	int error;
+
+	if (reply->flags & CALL_F_HOLE)
+		return ftruncate(fd, lseek(fd, (off_t)reply->length, SEEK_CUR)) ? -errno : 0;
+	error = copy_full(fd, stream, reply->length);
+	return error == -EIO ? -ECONNRESET : error;	/* a short read */
+}
+
 /* Return 0, -ENOENT if the former home has no log, or another -errno. */
 static int fetch_log(const struct will *will, int fd, bool *gap)
 {
 	struct call_request request = {
-		.type = CALL_LOG, .gpid = will->forward.gpid,
+		.type = CALL_SPARSE_LOG, .gpid = will->forward.gpid,
 		.owner = call_log_owner(&will->entry),
 	};
 	struct call_reply reply = { .length = 1 };
@@ -106,9 +117,7 @@ static int fetch_log(const struct will *will, int fd, bool *gap)
 
 	for (; !error && reply.length; request.offset += reply.length) {
 		alarm(CALL_S);
-		error = call_ask(stream, &request, &reply);
-		if (!error && (error = copy_full(fd, stream, reply.length)) == -EIO)
-			error = -ECONNRESET;	/* a short read */
+		error = call_ask(stream, &request, &reply) ?: copy_piece(fd, stream, &reply);
 		*gap |= !error && reply.flags & CALL_F_GAP;
 	}
 	close(stream);

@@ -65,11 +65,22 @@ static void send_reply(int error, __u64 length, const char *reason)
 	send_bytes(&reply, sizeof(reply));
 }
 
+static uint64_t hole_at(int fd, uint64_t offset)
+{
+	off_t data = lseek(fd, (off_t)offset, SEEK_DATA);
+	struct stat st;
+
+	if (data < 0 && errno == ENXIO && !fstat(fd, &st) && lseek(fd, (off_t)offset, SEEK_DATA) < 0)
+		data = st.st_size;
+	return data > (off_t)offset ? (uint64_t)data - offset : 0;
+}
+
 static void serve_log(const struct config *config, const struct call_request *request)
 {
 	char path[PATH_MAX + CTM_NAME_MAX + 32], name[PROCESS_NAME_MAX];
 	struct call_reply reply = { 0 };
 	struct ctm_forward forward;
+	uint64_t hole = 0;
 	ssize_t got = -1;
 	struct stat st;
 	int fd;
@@ -87,11 +98,14 @@ static void serve_log(const struct config *config, const struct call_request *re
 		errno = ENOENT;
 	else if (fd >= 0)
 		got = pread(fd, buffer, sizeof(buffer), (off_t)request->offset);
+	if (got > 0 && request->type == CALL_SPARSE_LOG)
+		hole = hole_at(fd, request->offset);
 	reply.error = got < 0 ? (__u32)errno : 0;
-	reply.length = got < 0 ? 0 : (__u64)got;
-	reply.flags = access(strcat(path, LOG_GAP_SUFFIX), F_OK) ? 0 : CALL_F_GAP;
+	reply.length = got < 0 ? 0 : hole ?: (__u64)got;
+	reply.flags = (access(strcat(path, LOG_GAP_SUFFIX), F_OK) ? 0 : CALL_F_GAP) |
+		      (hole ? CALL_F_HOLE : 0);
 	send_bytes(&reply, sizeof(reply));
-	if (got > 0)
+	if (got > 0 && !hole)
 		send_bytes(buffer, (size_t)got);
 	if (fd >= 0)
 		close(fd);
@@ -165,7 +179,7 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 		receive_request(&request);
 		if (request.version != CTM_ABI_VERSION) {
 			send_reply(EPROTO, 0, "that node runs another version of Continuum");
-		} else if (request.type == CALL_LOG) {
+		} else if (request.type == CALL_LOG || request.type == CALL_SPARSE_LOG) {
 			serve_log(config, &request);
 		} else if (request.type >= CALL_REHOME && request.type <= CALL_ADOPT) {
 			if (!(call->flags & CTM_CALL_ADMIN) || rehome_serve(config, STREAM, &request))

@@ -181,7 +181,32 @@ while True: [libc.renameat2(-100, b"a%d" % i, -100, b"b%d" % i, 2) for i in rang
 	on n1 rm -r /etc/users /etc/closed && retire_ends n1 && return $status
 }
 
+# The host cannot record the change. The job keeps its home until it can.
+retire_unwritable() {
+	local owed=/var/lib/continuum/owed status=0
+
+	retire_job && move n2 && on n2 sh -c 'mkdir -p "$0" && mount -t tmpfs -o ro none "$0"' $owed || return
+	fails ctl n1 drain --retire >"$work/said" 2>&1 && grep "$owed on n2: Read-only" "$work/said" &&
+		retire_home_is n2 n1 && retire_advances n1 || { cat "$work/said"; status=1; }
+	on n2 umount $owed && ctl n1 drain --retire && retire_home_is n2 n3 && retire_ends n2 && return $status
+}
+
+# The user has made the logs of two jobs sparse. Neither takes room on the new home.
+retire_sparse_logs() {
+	local size n jobs=()
+
+	for size in 30M 1T; do
+		retire_job && retire_ends n1 && as n1 truncate -s $size "/var/log/continuum/$GPID" &&
+			jobs+=("$GPID") || return
+	done
+	ctl n1 drain --retire && [ "$(GPID=${jobs[0]} retire_logs n2 | wc -c)" = $((30 << 20)) ] || return
+	for n in n2 n3; do (($(on $n du -sm /var/log/continuum | cut -f1) < 20)) || return; done
+	for n in "${NODES[@]}"; do on "$n" rm -f "/var/log/continuum/${jobs[1]}"; done
+}
+
 retire_tests() {
+	add slow  "retire: holes in a log take no room" retired retire_sparse_logs
+	add -     "retire: a host that cannot write its disk changes nothing" retired retire_unwritable
 	add -     "retire: the copy of /etc follows no link of a user" retire_swapped_links
 	add - "retire: a job keeps its log, names and files" retired retire_moves
 	add -     "retire: drain names the jobs that need this node" retired retire_refuses
