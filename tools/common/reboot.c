@@ -8,8 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "config.h"
 #include "lib/text.h"
 #include "reboot.h"
 #include "temporary_store.h"
@@ -81,6 +83,16 @@ void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path))
 {
 	read_findings(device, p, "kept: ", each);
+}
+
+/* A user who owns an earlier one could keep it locked, and a rename onto it would wait. */
+void reboot_kept_path(const char *name, char *path, size_t room)
+{
+	struct stat st;
+
+	snprintf(path, room, STATE_DIR "/%s.checkpoint", name);
+	for (unsigned int i = 2; !lstat(path, &st) && st.st_uid; i++)
+		snprintf(path, room, STATE_DIR "/%s.checkpoint.%u", name, i);
 }
 
 int reboot_sync_job(__u64 gpid, char lost[PATH_MAX])

@@ -8,6 +8,9 @@
 #include <limits.h>
 #include <linux/continuum.h>
 #include <stdbool.h>
+#include <stddef.h>
+
+#define RESERVE_FILE	STATE_DIR "/reserve"	/* keeps room for the jobs that a stop saves */
 
 /**
  * reboot_losses() - find what one process would lose
@@ -34,6 +37,9 @@ bool reboot_can_save(int device, const struct ctm_info *p);
 /* Call @each for the temporary files to save with a process that runs here; see kept_file.h. */
 void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path));
+
+/* Name the file that keeps the checkpoint of the job @name if that cannot be restored. */
+void reboot_kept_path(const char *name, char *path, size_t room);
 
 /* Write all file systems on this node's own disks. Return 0 or -errno. */
 int reboot_sync_disks(void);

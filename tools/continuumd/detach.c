@@ -82,16 +82,25 @@ int process_log_create(struct process_log *log, const struct config *config,
 	return 0;
 }
 
-/* A rename waits for the file's lock, which a write holds during its page faults. */
+static bool is_older(const struct timespec *a, const struct timespec *b)
+{
+	return a->tv_sec < b->tv_sec || (a->tv_sec == b->tv_sec && a->tv_nsec < b->tv_nsec);
+}
+
+/* A rename waits for the locks of both files, which a write holds during its page faults. */
 int process_log_name(struct process_log *log, const struct config *config, __u64 gpid,
 		     const struct ucred *peer)
 {
 	char path[PATH_MAX + CTM_NAME_MAX + 32];
+	struct stat own, other;
 
 	if (log->fd < 0)
 		return 0;
 	snprintf(path, sizeof(path), "%s/%s.%u", config->log_dir, config->name,
 		 CTM_GPID_SEQ(gpid));
+	/* The user may have got that name from process_log_open() since the start began. */
+	if (!lstat(path, &other) && (fstat(log->fd, &own) || !is_older(&other.st_ctim, &own.st_ctim)))
+		return -EEXIST;
 	if (rename(log->path, path))
 		return -errno;
 	log->path[0] = '\0';

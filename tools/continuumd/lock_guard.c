@@ -176,7 +176,7 @@ static int open_locked(const struct saved_lock *s)
 	error = errno;
 	if (fd < 0 && error == EACCES) {
 		path_fd = open_saved(s, O_PATH);
-		fd = any_mode || s->lock.write ? reopen_as_owner(path_fd, O_WRONLY) : -1;
+		fd = any_mode || s->lock.write ? reopen_as_owner(path_fd, flags | O_WRONLY) : -1;
 		close(path_fd);
 	}
 	act_as(0);

@@ -978,18 +978,12 @@ static int try_restore(int device, __u64 gpid, const char *image, char why[LOCK_
 	return run_ctl(info.uid, "restore", "-d", image, "--keep-output");
 }
 
-static char *kept_path(const char *name, char path[PATH_ROOM])
-{
-	snprintf(path, PATH_ROOM, STATE_DIR "/%s.checkpoint", name);
-	return path;
-}
-
 /* The checkpoint stays root's: it may have the memory of a member that its user may not trace. */
 static void give_up(int device, __u64 gpid, const char *why)
 {
 	char name[NAME_ROOM], kept[PATH_ROOM];
 
-	kept_path(process_name(configuration, gpid, name), kept);
+	reboot_kept_path(process_name(configuration, gpid, name), kept, sizeof(kept));
 	log_error("process %s is not restored%s%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s",
 		  name, why[0] ? ", because " : "", why, kept);
 	record_act(device, CTM_HOME_GIVE_UP, gpid);
@@ -1004,7 +998,7 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 	struct ctm_info info;
 	int error;
 
-	kept_path(process_name(config, gpid, name), kept);
+	reboot_kept_path(process_name(config, gpid, name), kept, sizeof(kept));
 	if (rename(image_path(gpid, "", path), kept) || !sync_images()) {
 		log_error("process %s stays saved in %s: %s", name, path, strerror(errno));
 		return;

@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "assemble.h"
+#include "common/reboot.h"
 #include "common/temporary_store.h"
 #include "continuumctl/cmd/restore.h"
 #include "continuumctl/cmd/saved_progress.h"
@@ -297,7 +298,7 @@ static void keep_work(void)
 	struct stat st;
 
 	leave_files();
-	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", job.name);
+	reboot_kept_path(job.name, kept, sizeof(kept));
 	if (rename(path, kept)) {		/* it is in the job's directory, which then stays */
 		snprintf(link, sizeof(link), "/proc/self/fd/%d", store.dir);
 		memset(kept, 0, sizeof(kept));
