@@ -339,17 +339,31 @@ static const char *set_job_cpu_max(struct config *config, const char *value)
 
 static const char *set_allow_group(struct config *config, const char *value)
 {
+	if (!value[0] || strlen(value) >= sizeof(config->allow_group_name))
+		return "the name or number of a group";
+	strcpy(config->allow_group_name, value);
+	config->allow_group = 0;	/* until config_find_group() */
+	return NULL;
+}
+
+int config_find_group(struct config *config, char *error, size_t room)
+{
+	const char *name = config->allow_group_name;
 	const struct group *group;
 	unsigned long gid;
 
-	if (parse_number(value, CONFIG_EVERYONE - 1, &gid)) {
-		group = getgrnam(value);
-		if (!group)
-			return "the name or number of a group";
+	if (!name[0])
+		return 0;
+	if (parse_number(name, CONFIG_EVERYONE - 1, &gid)) {
+		group = getgrnam(name);
+		if (!group) {
+			snprintf(error, room, "allow_group: the group \"%.64s\" is unknown", name);
+			return -EINVAL;
+		}
 		gid = group->gr_gid;
 	}
 	config->allow_group = (uint32_t)gid;
-	return NULL;
+	return 0;
 }
 
 static const char *set_path(char *to, const char *value)

@@ -53,7 +53,8 @@ struct config {
 	unsigned int family_budget;	/* most tasks of one family on this node */
 	uint64_t job_memory_max, user_memory_max;	/* bytes, or CTM_UNLIMITED */
 	uint64_t job_cpu_max;		/* thousandths of a CPU, or CTM_UNLIMITED */
-	uint32_t allow_group;		/* a gid, or CONFIG_EVERYONE */
+	uint32_t allow_group;		/* a gid, or CONFIG_EVERYONE; see config_find_group() */
+	char allow_group_name[256];
 	unsigned int seed_count;
 	char seeds[CONFIG_SEEDS_MAX][CONFIG_SEED_LENGTH];	/* ADDR[:PORT] */
 	char local_paths[PATH_MAX];	/* absolute paths, separated by spaces */
@@ -80,6 +81,9 @@ struct config {
  * Return: 0 or -errno.
  */
 int config_read(const char *path, struct config *config, char *error, size_t room);
+
+/* Look allow_group up.  config_read() does not, because a directory server may be down. */
+int config_find_group(struct config *config, char *error, size_t room);
 
 /* Parse "x86-64-v3" into 3, or "native" into 0.  Returns NULL, or the valid values. */
 const char *config_parse_cpu(const char *value, unsigned int *level);

@@ -112,7 +112,8 @@ static void find_keeper(struct config *config)
 
 static int read_config(struct config *config, char *error, size_t room)
 {
-	int result = config_read(daemon_state.config_path, config, error, room);
+	int result = config_read(daemon_state.config_path, config, error, room) ?:
+		     config_find_group(config, error, room);
 
 	if (!result)
 		find_keeper(config);

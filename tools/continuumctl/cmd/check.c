@@ -75,7 +75,8 @@ static void probe_machine(struct machine *m)
 	struct netlink *nl = malloc(sizeof(*nl));
 
 	memset(m, 0, sizeof(*m));
-	config_read(CONFIG_FILE, &m->config, m->config_error, sizeof(m->config_error));
+	if (!config_read(CONFIG_FILE, &m->config, m->config_error, sizeof(m->config_error)))
+		config_find_group(&m->config, m->config_error, sizeof(m->config_error));
 	if (!nl || netlink_open(nl)) {
 		snprintf(m->node_error, sizeof(m->node_error), "the module is not loaded");
 		free(nl);
