@@ -34,7 +34,10 @@ struct append {
 static LIST_HEAD(appends);
 static DEFINE_SPINLOCK(appends_lock);
 
-/* FUSE ignores the reply if a write has ended meanwhile. The inode's lock keeps writers out. */
+/*
+ * FUSE ignores the reply if a write has ended meanwhile, or another reply has come. The inode's
+ * lock keeps writers out. The other reply can be older, but not if this one is asked for again.
+ */
 int ctm_homefs_refresh(struct file *f)
 {
 	struct inode *inode = file_inode(f);
@@ -44,6 +47,8 @@ int ctm_homefs_refresh(struct file *f)
 	if (err)
 		return err;
 	err = vfs_getattr(&f->f_path, &st, STATX_SIZE, AT_STATX_FORCE_SYNC);
+	if (!err && i_size_read(inode) < st.size)
+		err = vfs_getattr(&f->f_path, &st, STATX_SIZE, AT_STATX_FORCE_SYNC);
 	inode_unlock_shared(inode);
 	return err;
 }

@@ -267,6 +267,17 @@ static int note_mappings(struct inode *inode, ctm_inode_hash_t hash, void *data)
 	return 1;
 }
 
+/* While a rename holds its locks, a lookup cannot move the old name of a directory, and fails. */
+static void forget_name(struct inode *dir)
+{
+	struct dentry *name = d_find_any_alias(dir);
+
+	if (name)
+		shrink_dcache_parent(name);
+	dput(name);
+	d_prune_aliases(dir);
+}
+
 static int purge_pages(struct super_block *sb, struct ctm_homefs *arg)
 {
 	struct inode *inode = ilookup5(sb, arg->handle, has_number, arg);
@@ -275,6 +286,8 @@ static int purge_pages(struct super_block *sb, struct ctm_homefs *arg)
 		return -ENOENT;
 	/* This writes dirty pages back. The relay waits for that, and reports errors. */
 	invalidate_inode_pages2(inode->i_mapping);
+	if (S_ISDIR(inode->i_mode))
+		forget_name(inode);
 	iput(inode);
 	return 0;
 }

@@ -53,6 +53,19 @@ int fdinfo_flock(int fd)
 	return how;
 }
 
+off_t fdinfo_position(int fd)
+{
+	FILE *info = fdinfo_open(-1, 0, fd);
+	long long position;
+
+	if (!info)
+		return -1;
+	if (fscanf(info, "pos: %lld", &position) != 1)
+		position = -1;
+	fclose(info);
+	return position;
+}
+
 unsigned int fdinfo_lock_kinds(int proc, pid_t pid, int fd)
 {
 	FILE *info = fdinfo_open(proc, pid, fd);

@@ -27,6 +27,9 @@ bool fdinfo_next_lock(FILE *info, struct ctm_rec_lock *lock);
 /* Return LOCK_EX or LOCK_SH if the open file has such a lock of flock(2), or else 0. */
 int fdinfo_flock(int fd);
 
+/* Return the position of the open file without a call of lseek(2), or -1. */
+off_t fdinfo_position(int fd);
+
 /* Return a bit for each kind of lock that the descriptor has: 1 << CTM_LOCK_POSIX, and so on. */
 unsigned int fdinfo_lock_kinds(int proc, pid_t pid, int fd);
 

@@ -13,6 +13,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "common/fdinfo.h"
 #include "server.h"
 
 /* O_DIRECT concerns the host's cache. The others would make no sense for the path in /proc. */
@@ -419,9 +420,12 @@ static size_t convert_entries(fuse_req_t req, const char *entries, size_t size, 
 	return used;
 }
 
-static void seek_directory(int fd, off_t offset)
+/* btrfs leaves out the entries that are newer than the last lseek(2), even one that only asks. */
+static void seek_directory(const struct file *file, int fd, off_t offset)
 {
-	if (lseek(fd, 0, SEEK_CUR) != offset)
+	bool careful = offset && file && !major(file->node->device);
+
+	if ((careful ? fdinfo_position(fd) : lseek(fd, 0, SEEK_CUR)) != offset)
 		lseek(fd, offset, SEEK_SET);
 }
 
@@ -451,7 +455,7 @@ static long list_entries(struct file *file, int fd, off_t offset, size_t room)
 
 	if (got)
 		return got;
-	seek_directory(fd, offset);
+	seek_directory(file, fd, offset);
 	got = checked(getdents64(fd, buffer, room));
 	if (!file)
 		return got;

@@ -452,7 +452,7 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 		.node = node->by_id.key, .handle = handle, .table = server.table_id,
 		.flags = (uint32_t)info->flags, .noexec = !!(state & CTM_HOMEFS_NOEXEC),
 	};
-	bool first = !cached_file(node);
+	bool first = !cached_file(node), was_cached = node->ctime.tv_sec, changed;
 	struct file *file = add_file(server.next_id++, node, &record);
 	struct stat st;
 
@@ -470,8 +470,10 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 	if (first)
 		node->hides_writers = !info->direct_io && writers_may_hide(node);
 	/* While another file uses the pages, they are validated before each read anyway. */
-	info->keep_cache = !first || !(take_staleness(node, &st) || other_users(node) ||
-				       node->hides_writers);
+	changed = first && take_staleness(node, &st);
+	info->keep_cache = !first || !(changed || other_users(node) || node->hides_writers);
+	/* A second opener must not read while the first is still dropping the pages. */
+	node->stale |= changed && was_cached;
 }
 
 int file_enter(struct node *node, int fd, struct fuse_file_info *info)

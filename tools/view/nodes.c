@@ -566,6 +566,13 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	if (!S_ISDIR(st.stx_mode) && (st.stx_nlink > 1 || !node->files ||
 				      (name && node->name && strcmp(name, node->name))))
 		close_node(node);
+	/* Without a time of birth, this may be a new directory with the number of a removed one. */
+	if (S_ISDIR(st.stx_mode) && !node->born_ns && node->parent && !node->files)
+		close_node(node);
+	if (S_ISDIR(st.stx_mode) && parent && node->parent && node->parent != parent)
+		server.hint = (struct frame_head){
+			.flags = FRAME_F_STALE, .node = node->by_id.key, .ino = node->by_ino.key,
+		};
 	if (node->fd < 0)
 		node->fd = fd;
 	else

@@ -26,6 +26,7 @@
 /* Something to do for the pages of a node. Afterwards @reply is delivered, or a check answered. */
 struct chore {
 	struct chore *next;
+	struct chore *followers;	/* replies that wait for its purge */
 	struct frame_head head;
 	unsigned int server;
 	uint64_t due;		/* for a purge that nobody waits for */
@@ -34,7 +35,7 @@ struct chore {
 };
 
 static enum { IDLE, FREEZING, FROZEN } recall;
-static struct chore *held, *flushing, *waiting, **waiting_end = &waiting;
+static struct chore *held, *purging, *flushing, *waiting, **waiting_end = &waiting;
 static unsigned int chores, waiting_count, servers;
 static uint64_t recall_began;
 static _Atomic uint64_t last_conflict;
@@ -236,11 +237,25 @@ static void await_writeback(struct chore *chore)
 	flushing = chore;
 }
 
+static void release_followers(struct chore *chore)
+{
+	struct chore **at = &purging, *follower;
+
+	while (*at != chore)
+		at = &(*at)->next;
+	*at = chore->next;
+	while ((follower = chore->followers)) {
+		chore->followers = follower->next;
+		advance(follower);
+	}
+}
+
 /* The job may have mapped the file meanwhile. */
 static void purged(void *data)
 {
 	struct chore *chore = data;
 
+	release_followers(chore);
 	if (recall == IDLE && is_conflict(&chore->head))
 		advance(chore);
 	else if (chore->head.type == FRAME_CHECK)
@@ -277,6 +292,13 @@ bool recall_holds_replies(void)
 	return recall == FREEZING && now_ms() - recall_began < HOLD_ALL_MS;
 }
 
+static void start_purge(struct chore *chore)
+{
+	chore->next = purging;
+	purging = chore;
+	run_aside(purge, purged, chore);
+}
+
 static void advance(struct chore *chore)
 {
 	bool conflict = is_conflict(&chore->head);
@@ -289,7 +311,7 @@ static void advance(struct chore *chore)
 	    must_hold(chore))
 		hold(chore);
 	else if (chore->head.flags & FRAME_F_STALE && relay.mount >= 0)
-		run_aside(purge, purged, chore);
+		start_purge(chore);
 	else
 		finish(chore);
 }
@@ -297,6 +319,21 @@ static void advance(struct chore *chore)
 void recall_reply(const struct frame_head *head, const struct fuse_out_header *out)
 {
 	advance(new_chore(head, out));
+}
+
+/* The server reports a change once. Another reader would find the pages that are still there. */
+bool recall_follow_purge(const struct frame_head *head, const struct fuse_out_header *out)
+{
+	struct chore *chore = purging, *follower;
+
+	while (chore && chore->head.node != head->node)
+		chore = chore->next;
+	if (!chore || head->flags & FRAME_F_STALE)
+		return false;
+	follower = new_chore(head, out);
+	follower->next = chore->followers;
+	chore->followers = follower;
+	return true;
 }
 
 static void start_checks(void)

@@ -706,8 +706,19 @@ static void inspect_reply(const struct request *request, struct fuse_out_header 
 /* A purge waits for locked pages, and these requests are made with one locked. */
 static bool may_purge(const struct fuse_in_header *in)
 {
-	return in->opcode == FUSE_GETATTR || in->opcode == FUSE_GETXATTR ||
+	return in->opcode == FUSE_GETATTR || in->opcode == FUSE_GETXATTR || in->opcode == FUSE_LOOKUP ||
 	       (in->opcode == FUSE_WRITE && !is_writeback(in));
+}
+
+static void pass_reply(const struct fuse_in_header *in, const struct frame_head *hint,
+		       struct fuse_out_header *out)
+{
+	if (in->opcode == FUSE_GETATTR && recall_follow_purge(hint, out))
+		return;
+	if ((hint->flags || recall_holds_replies()) && !is_writeback(in))
+		recall_reply(hint, out);
+	else
+		requests_deliver(out);
 }
 
 void requests_take_reply(const struct frame_head *head, struct fuse_out_header *out)
@@ -725,11 +736,8 @@ void requests_take_reply(const struct frame_head *head, struct fuse_out_header *
 	inspect_reply(request, out);
 	if (!may_purge(header_of(request)))
 		hint.flags &= ~FRAME_F_STALE;
-	if (!request->answered && (hint.flags || recall_holds_replies()) &&
-	    !is_writeback(header_of(request)))
-		recall_reply(&hint, out);
-	else if (!request->answered)
-		requests_deliver(out);
+	if (!request->answered)
+		pass_reply(header_of(request), &hint, out);
 	remove_request(request);
 }
 

@@ -2464,7 +2464,8 @@ struct ctm_serve {
  * @CTM_HOMEFS_CACHE: Host. Sets CTM_HOMEFS_MAPPED and CTM_HOMEFS_MAPPED_SHARED in state for the
  *	inode of the view fd that has the FUSE node id handle and the inode number ino. With
  *	CTM_HOMEFS_PURGE, also writes its changed pages back and drops all pages, for which the
- *	relay must keep serving requests. ENOENT if the kernel does not have that inode. Unless
+ *	relay must keep serving requests. Of a directory it drops the names that are not in use.
+ *	ENOENT if the kernel does not have that inode. Unless
  *	start is 0, it becomes the inode's number, and end is exchanged with its count of blocks.
  * @CTM_HOMEFS_TASK: Host. Describes the task whose id is pid, and waits for nothing. pid is set to
  *	its process, and start to the pid of that in its capsule, or 0. handle and end are the same

@@ -90,6 +90,37 @@ def test_renamed(job):
     job.is_on(AWAY)
 
 
+def test_queue(job):
+    """The job claims a directory by renaming it, after another worker has moved that."""
+    job.move(AWAY)
+    job("for name in 'in', 'out', 'done', 'in/a', 'in/a/part', 'in/b': os.mkdir(name)")
+    os.rename("in/a", "out/a")
+    os.rename("in/b", "out/b")
+    job("os.rename('out/a', 'done/a'), os.rename('out/b', 'in/c')", (None, None))
+    assert os.listdir("done/a") == ["part"] and os.listdir("in") == ["c"]
+    job.is_on(AWAY)
+
+
+def test_parallel_readers(job):
+    """Several threads read the end of a cached file that was rewritten in place."""
+    size = 24 << 20
+    job("from concurrent.futures import ThreadPoolExecutor; pool = ThreadPoolExecutor(4)")
+    job("def last(_):\n"
+        f"    with open('f', 'rb', 0) as f: return os.pread(f.fileno(), 1, {size - 1})")
+    with open("f", "wb", 0) as f:
+        f.truncate(size)
+    job.move(AWAY)
+    for byte in b"a", b"b", b"c", b"d":
+        time.sleep(1)       # the server trusts no time that is recent
+        job("len(open('f', 'rb').read())", size)
+        before = os.stat("f")
+        with open("f", "r+b", 0) as f:
+            os.pwrite(f.fileno(), byte, size - 1)
+        os.utime("f", ns=(before.st_atime_ns, before.st_mtime_ns))
+        job("list(pool.map(last, range(4)))", [byte] * 4)
+    job.is_on(AWAY)
+
+
 def test_parent(job):
     """The parent of the working directory and of an open one follows a rename at home."""
     for name in "abcd":

@@ -132,6 +132,8 @@ coherence_tests() {
 	add debug      "coherence: privileged programs" test_coherence_privileged
 	add debug      "coherence: members of two users" test_coherence_two_users
 	add debug      "coherence: names after a rename" test_coherence renamed
+	add debug      "coherence: renaming a directory that another has moved" test_coherence queue
+	add -          "coherence: parallel readers of a rewritten file" test_coherence_on_disk parallel_readers
 	add debug      "coherence: the parent after a rename" test_coherence parent
 	add slow       "coherence: a rename during a move" test_coherence swapped
 	add -          "coherence: a directory is replaced just after a move" test_coherence replaced_directory
