@@ -381,6 +381,9 @@ static void leave_stack_room(struct mm_struct *mm)
 
 	if (stack < DEFAULT_MAP_WINDOW / 2 || mmap_write_lock_killable(mm))
 		return;
+	/* For "setarch -R", see mmap_base() in arch/x86/mm/mmap.c. */
+	if (current->personality & ADDR_NO_RANDOMIZE && mm->mmap_base > DEFAULT_MAP_WINDOW / 2)
+		mm->mmap_base = DEFAULT_MAP_WINDOW - SZ_128M;
 	mm->mmap_base = min(mm->mmap_base, (stack - room) & PAGE_MASK);
 	mmap_write_unlock(mm);
 }
@@ -395,6 +398,9 @@ static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, str
 	if (!g->unmapped) {
 		vm_munmap(l->head.hole, l->head.hole_len);
 		leave_stack_room(current->mm);
+		/* The restorer has held the memory of other members too. */
+		reset_mm_hiwater_rss(current->mm);
+		current->mm->hiwater_vm = 0;
 		if (g->dumpable)
 			ctm_make_dumpable();
 		ctm_changes_note_mappings(comes_home(l));
