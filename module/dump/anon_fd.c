@@ -481,7 +481,7 @@ static int put_off_entry(struct ctm_dump *c, const struct ctm_open *o,
 
 	if (adder < ctm_present(c) || !adder->nfds)
 		return ctm_fail(c, -EOPNOTSUPP,
-				"fd %d: epoll watches a signalfd for process %u, which has closed the epoll or shares its descriptors: cannot move",
+				"fd %d: epoll watches a signalfd or pidfd for process %u, which has closed the epoll or shares its descriptors: cannot move",
 				o->fd, adder->e.pid);
 	late = kmalloc(sizeof(*late), GFP_KERNEL_ACCOUNT);
 	if (!late)
@@ -537,6 +537,8 @@ static int parse_entry(struct ctm_dump *c, const struct ctm_open *o, const char 
 				o->fd, e->r.fd);
 	if (to->kind == CTM_FILE_SIGNALFD)
 		e->adder = find_adder(&ctm_state(c)->files, to->file, o->file, e->r.fd);
+	if (to->kind == CTM_FILE_PIDFD && e->r.file)	/* each member opens its own */
+		e->adder = to->holder;
 	if (e->adder == ctm_present(c))
 		e->adder = NULL;
 	if (e->adder)
