@@ -302,6 +302,7 @@ static int fill_saved(struct ctm_dump *c, const struct ctm_open *o, struct ctm_r
 
 #define INCREMENT_MAX	(1u << 20)	/* of a file that others write */
 #define INCREMENT_FILES	4		/* of the largest size; the image has a limit too */
+#define CHECKPOINT_FILES 16		/* no memory limit counts what a job maps and never reads */
 
 /* A file system at home may have holes without showing them. The process is not running. */
 static bool shows_holes(struct file *f)
@@ -330,14 +331,12 @@ static u64 bytes_to_keep(const struct ctm_open *o)
 
 static bool has_room_for(struct ctm_dump *c, const struct ctm_open *o)
 {
-	u64 bytes = bytes_to_keep(o), *sum = &ctm_state(c)->files.mapped_bytes;
+	u64 bytes = bytes_to_keep(o), *sum = &ctm_state(c)->files.mapped_bytes[o->changes_memory];
 
-	if (!c->increment)
-		return bytes <= c->keep_max;
-	if (bytes <= INCREMENT_MAX)
+	if (c->increment && bytes <= INCREMENT_MAX)
 		return true;
-	if (!o->changes_memory || bytes > c->keep_max ||
-	    *sum + bytes > INCREMENT_FILES * c->keep_max)
+	if ((c->increment && !o->changes_memory) || bytes > c->keep_max ||
+	    *sum + bytes > (c->increment ? INCREMENT_FILES : CHECKPOINT_FILES) * c->keep_max)
 		return false;
 	*sum += bytes;
 	return true;

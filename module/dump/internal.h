@@ -454,7 +454,7 @@ struct ctm_files {
 	u32 *inodes;			/* all ids, hashed by inode; allocated with @hash */
 	unsigned int hash_bits;
 	u64 installed_bytes;		/* of open files of packages that the checkpoint has */
-	u64 mapped_bytes;		/* of large mapped files that the increment has */
+	u64 mapped_bytes[2];		/* of the saved files; [1] has those that it changes */
 	struct ctm_fdent *fd;
 	unsigned int nfds, fd_room;
 	struct hlist_head late_entries;	/* of epolls; see ctm_epoll_late_entries() */

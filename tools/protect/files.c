@@ -20,6 +20,7 @@
 
 #define MAPPED_MAX	(256u << 20)	/* a larger file is recorded only by its path */
 #define MAPPED_FILES	65536
+#define MAPPED_ALL	(16ull * MAPPED_MAX)
 
 /* Call become_root() afterwards.  Return: a descriptor of a regular file, or -1 */
 static int open_as_job(const struct job_files *f, int root, const struct ctm_rec_file *file,
@@ -123,7 +124,7 @@ static int keep_mapped(struct job_files *f, struct chain *c, const struct ctm_re
 	int fd, error;
 
 	if (file->u[4] || !file->u[1] || !file->isize || file->isize > MAPPED_MAX ||
-	    f->count == MAPPED_FILES)
+	    f->count == MAPPED_FILES || file->isize > MAPPED_ALL - f->bytes)
 		return 0;
 	for (size_t i = 0; i < f->count; i++)
 		if (is_mapped_file(f->mapped[i], file))
@@ -133,6 +134,7 @@ static int keep_mapped(struct job_files *f, struct chain *c, const struct ctm_re
 			return 0;
 		f->installed_bytes += file->isize;
 	}
+	f->bytes += file->isize;
 	m = must(malloc(sizeof(*m) + file->path_len));
 	*m = (struct mapped_file){ file->isize, file->mtime_ns, file->path_len };
 	memcpy(m->path, file->path, file->path_len);
@@ -230,5 +232,5 @@ void files_free(struct job_files *f)
 		free(f->mapped[--f->count]);
 	free(f->mapped);
 	f->mapped = NULL;
-	f->installed_bytes = 0;
+	f->bytes = f->installed_bytes = 0;
 }

@@ -11,6 +11,7 @@
 struct job_files {
 	struct mapped_file **mapped;	/* those that the chain has, or cannot get */
 	size_t count;
+	uint64_t bytes;
 	uint64_t installed_bytes;	/* of those among them that are only open */
 	int root;			/* the job's root directory, between HEAD and END */
 	struct ctm_rec_creds *creds[CTM_CREDS_MAX];
