@@ -18,6 +18,21 @@
 #define CTM_INODES_LISTED	(4 * CTM_INODES_MAX)
 
 /**
+ * ctm_inodes_vacant() - get a number that no file has
+ * @known: the number of a file that the job has loaded, and that no longer exists
+ *
+ * dlopen(3) would take a new file with @known for the old one. With the result as its "now", an
+ * entry gives such a file the result instead.
+ *
+ * Return: the number. It is outside CTM_VIEW_INO_TAG.
+ */
+static inline struct ctm_file_number ctm_inodes_vacant(struct ctm_file_number known)
+{
+	known.ino += 1ull << 39;
+	return known;
+}
+
+/**
  * ctm_inodes_select() - make a table
  * @out: room for @count entries, or for CTM_INODES_MAX
  * @in: untrusted entries. One that shares either number with an earlier one is left out.

@@ -10,6 +10,7 @@
 #include <linux/fsnotify_backend.h>
 #include <linux/magic.h>
 #include <linux/mm.h>
+#include <linux/mman.h>
 #include <linux/pagemap.h>
 #include <linux/pid.h>
 #include <linux/pipe_fs_i.h>
@@ -753,16 +754,15 @@ int ctm_dump_fds(struct ctm_dump *c)
 }
 
 /* Could a restore find a copy in the place of this file? */
-static bool may_become_copy(struct ctm_dump *c, const struct ctm_open *o)
+static bool may_become_copy(struct ctm_dump *c, struct file *f)
 {
-	const struct super_block *sb = file_inode(o->file)->i_sb;
-	umode_t mode = file_inode(o->file)->i_mode;
+	const struct super_block *sb = file_inode(f)->i_sb;
+	umode_t mode = file_inode(f)->i_mode;
 
-	if (o->kind != CTM_FILE_PATH || !(S_ISREG(mode) || S_ISDIR(mode)) ||
-	    ctm_is_rehomed(c->p->gpid))
+	if (!(S_ISREG(mode) || S_ISDIR(mode)) || ctm_is_rehomed(c->p->gpid))
 		return false;
 	if (!ctm_process_is_home(c->p))
-		return ctm_in_view(o->file);
+		return ctm_in_view(f);
 	return ctm_fs_holds_files(sb) && !ctm_fs_shared(sb) && !ctm_fs_users(sb);
 }
 
@@ -801,6 +801,35 @@ static void list_directories(struct ctm_inode *list, u32 *n, const struct ctm_op
 	dput(at.dentry);
 }
 
+static bool is_listed(const struct ctm_inode *list, u32 n, struct ctm_file_number known)
+{
+	while (n--)
+		if (list[n].known.ino == known.ino && list[n].known.dev == known.dev)
+			return true;
+	return false;
+}
+
+/* dlopen(3) tells libraries apart by their numbers. An entry without a FILE is of a removed one. */
+static void list_libraries(struct ctm_dump *c, struct ctm_inode *list, u32 *n)
+{
+	const struct ctm_area *a;
+	struct ctm_tgroup *m;
+	u32 first = *n;
+	bool removed;
+
+	ctm_each_tgroup(m, &ctm_state(c)->tree) {
+		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++) {
+			if (!a->file || !(a->prot & PROT_EXEC) || !may_become_copy(c, a->file))
+				continue;
+			removed = !file_inode(a->file)->i_nlink;
+			if ((a->id || removed) &&
+			    list_inode(list, n, file_user_path(a->file), removed ? 0 : a->id))
+				*n -= is_listed(list + first, *n - first - 1, list[*n - 1].known);
+		}
+		cond_resched();
+	}
+}
+
 int ctm_dump_inodes(struct ctm_dump *c)
 {
 	struct ctm_inode *list = c->buf + sizeof(struct ctm_rec);
@@ -809,11 +838,15 @@ int ctm_dump_inodes(struct ctm_dump *c)
 	u32 n = 0;
 
 	for (o = t->o; c->checkpoint && o < t->o + t->n; o++)
-		if (may_become_copy(c, o) && S_ISREG(file_inode(o->file)->i_mode))
+		if (o->kind == CTM_FILE_PATH && may_become_copy(c, o->file) &&
+		    S_ISREG(file_inode(o->file)->i_mode))
 			list_inode(list, &n, file_user_path(o->file), o->id);
 	for (o = t->o; c->checkpoint && o < t->o + t->n; o++)
-		if (may_become_copy(c, o) && S_ISDIR(file_inode(o->file)->i_mode))
+		if (o->kind == CTM_FILE_PATH && may_become_copy(c, o->file) &&
+		    S_ISDIR(file_inode(o->file)->i_mode))
 			list_directories(list, &n, o);
+	if (c->checkpoint)
+		list_libraries(c, list, &n);
 	n = ctm_inodes_dump(c->p, list, n);
 	return n ? ctm_put_record(c, CTM_REC_INODES, 0, n * sizeof(*list)) : 0;
 }

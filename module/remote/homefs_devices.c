@@ -344,8 +344,11 @@ u32 ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count)
 	u32 i;
 
 	rcu_read_lock();
-	for (i = 0; i < count; i++)
+	for (i = 0; i < count; i++) {
 		list[i].known = known_number(p, list[i].known, true);
+		if (!list[i].file)
+			list[i].now = ctm_inodes_vacant(list[i].known);
+	}
 	job = rcu_dereference(p->inodes);
 	for (i = 0; job && i < job->count; i++)
 		list[count++] = job->entry[i];

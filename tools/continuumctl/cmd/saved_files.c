@@ -29,6 +29,7 @@
 #include "common/trusted_path.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
+#include "core/inodes.h"
 #include "lib/text.h"
 #include "saved_files.h"
 #include "saved_progress.h"
@@ -526,9 +527,7 @@ static bool is_outdated(const struct saved_files *s, const struct saved_file *f,
 
 static bool predates_boot(const struct stat *st)
 {
-	struct timespec up;
-
-	return !clock_gettime(CLOCK_BOOTTIME, &up) && st->st_ctime < time(NULL) - up.tv_sec;
+	return st->st_ctime < boot_time_ns() / 1000000000;
 }
 
 /* With @dispensable, only the process has changed it. Any user can fill the place for the copy. */
@@ -849,7 +848,9 @@ static void find_copies(const struct saved_files *s, struct ctm_inode *entry, si
 
 		if (fd >= 0 && is_copy(s, f, fd)) {
 			entry->now = (struct ctm_file_number){ st.st_ino, st.st_dev };
-			copies += st.st_ino != entry->known.ino;
+			copies += st.st_ino != entry->known.ino && f->rec->kind == CTM_FILE_PATH;
+		} else if (f && f->memfd && f->rec->kind == CTM_FILE_MAPPED) {
+			entry->now = ctm_inodes_vacant(entry->known);
 		}
 		if (!f)
 			find_directory(s, entry);
