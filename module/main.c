@@ -37,6 +37,7 @@
 #include "process/recall.h"
 #include "process/route.h"
 #include "process/timeouts.h"
+#include "process/sysv.h"
 #include "process/times.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
@@ -134,6 +135,7 @@ static const struct part parts[] = {
 	{ "increment",	ctm_increment_init,	ctm_increment_exit },
 	{ "balance",	ctm_balance_init,	ctm_balance_exit },
 	{ "recall",	ctm_recall_init,	ctm_recall_exit },
+	{ "ipc",	ctm_ipc_init,		ctm_ipc_exit },
 	{ "calls",	ctm_home_calls_init,	ctm_home_calls_exit },
 	{ "kill",	ctm_kill_init,		ctm_kill_exit },
 	{ "exec",	ctm_home_exec_init,	ctm_home_exec_exit },

@@ -65,7 +65,7 @@ static struct kern_ipc_perm *next_locked(const struct ctm_files *t, struct ipc_n
 	*err = 0;
 	for (; (p = idr_get_next(&ns->ids[kind].ipcs_idr, at)); ++*at) {
 		if (ns == ctm_ipc_node() &&
-		    !ctm_ipc_owned(t->p, kind, p->id, t->c && !t->checkpoint))
+		    !ctm_ipc_owned(t->p, kind, p->id, t->c && !t->checkpoint, t->checkpoint))
 			continue;
 		if (!try_lock(&p->lock)) {
 			*err = -EAGAIN;

@@ -8,9 +8,11 @@
  * The lock of the xarray protects all claims. It nests inside the locks of the objects.
  */
 #include <linux/cred.h>
+#include <linux/kprobes.h>
 #include <linux/nsproxy.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/task.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/xarray.h>
 
@@ -18,6 +20,7 @@
 #include "process/sysv.h"
 
 #define CLAIMS_MAX	4096u		/* for each process */
+#define SEMGETS_MAX	256		/* calls at once */
 #define INDEX_MASK	0xffffff	/* of an id, with the boot option ipcmni_extend */
 #define INDEX_MASK_OLD	0x7fff		/* without it */
 
@@ -25,7 +28,7 @@ struct claim {
 	struct ctm_process *p;		/* holds no reference; see ctm_ipc_forget() */
 	kuid_t creator;			/* the id may pass to another user's object */
 	bool shared, lent;
-	bool dormant;			/* @p has only created the object; it stays at home */
+	bool dormant;			/* @p has only created or restored it; it stays at home */
 	u64 lost_with;			/* a process; @p is NULL from then on */
 	bool told;			/* ctm_ipc_next_lost() has returned it */
 };
@@ -211,47 +214,113 @@ void ctm_ipc_attached(struct ctm_process *p, int id)
 	rcu_read_unlock();
 }
 
-static bool is_only_created(struct kern_ipc_perm *o, const struct pid_namespace *ns)
+/* Was the last user of @o, or else the creator of a segment, a task in @ns? */
+static bool is_last_in(struct kern_ipc_perm *o, enum ctm_ipc_kind kind,
+		       const struct pid_namespace *ns)
 {
 	struct ctm_ipc_segment *segment = container_of(o, struct ctm_ipc_segment, perm);
+	struct ctm_ipc_set *set = container_of(o, struct ctm_ipc_set, perm);
 	bool ret;
 
 	spin_lock(&o->lock);
-	ret = !o->deleted && !segment->last && ns_of_pid(segment->creator) == ns;
+	if (o->deleted) {
+		ret = false;
+	} else if (kind == CTM_IPC_SEGMENTS) {
+		ret = ns_of_pid(segment->last ?: segment->creator) == ns;
+	} else {
+		spin_lock(&set->one[0].lock);
+		ret = ns_of_pid(set->one[0].pid) == ns;
+		spin_unlock(&set->one[0].lock);
+	}
 	spin_unlock(&o->lock);
 	return ret;
 }
 
-void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
+static void add_dormant(struct ctm_process *p, enum ctm_ipc_kind kind, struct kern_ipc_perm *o)
+{
+	unsigned long key = key_of(kind, o->id);
+	struct claim *c;
+
+	xa_lock(&claims);
+	c = find_claim(key) ? NULL : add_claim(p, key, o->cuid);
+	if (c)
+		c->dormant = true;
+	xa_unlock(&claims);
+}
+
+static void note_created(struct ctm_process *p, enum ctm_ipc_kind kind,
+			 const struct pid_namespace *ns)
 {
 	struct kern_ipc_perm *o;
-	unsigned long key;
-	struct claim *c;
 	int i;
 
 	rcu_read_lock();
-	idr_for_each_entry(&ctm_ipc_node()->ids[CTM_IPC_SEGMENTS].ipcs_idr, o, i) {
-		if (from_kuid(&init_user_ns, o->cuid) != READ_ONCE(p->uid) ||
-		    !is_only_created(o, ns))
-			continue;
-		key = key_of(CTM_IPC_SEGMENTS, o->id);
-		xa_lock(&claims);
-		c = find_claim(key) ? NULL : add_claim(p, key, o->cuid);
-		if (c)
-			c->dormant = true;
-		xa_unlock(&claims);
-	}
+	idr_for_each_entry(&ctm_ipc_node()->ids[kind].ipcs_idr, o, i)
+		if (from_kuid(&init_user_ns, o->cuid) == READ_ONCE(p->uid) &&
+		    is_last_in(o, kind, ns))
+			add_dormant(p, kind, o);
 	rcu_read_unlock();
 }
 
-bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend)
+void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
+{
+	note_created(p, CTM_IPC_SEGMENTS, ns);
+	note_created(p, CTM_IPC_SEMAPHORES, ns);
+}
+
+/* A semaphore set does not record its creator. One that nobody has used yet counts as new. */
+static int semget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	const struct pt_regs *a = task_pt_regs(current);
+	long id = regs_return_value(regs);
+	struct kern_ipc_perm *o = NULL;
+	struct ctm_process *p;
+
+	if (id < 0 || ((int)a->di != IPC_PRIVATE && !(a->dx & IPC_CREAT)) ||
+	    current->nsproxy->ipc_ns != ctm_ipc_node())
+		return 0;
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	if (p)
+		o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEMAPHORES, id);
+	if (o && is_unused(o, CTM_IPC_SEMAPHORES))
+		add_dormant(p, CTM_IPC_SEMAPHORES, o);
+	rcu_read_unlock();
+	return 0;
+}
+
+static struct kretprobe semget_probe = {
+	.kp.symbol_name	= "__x64_sys_semget",
+	.handler	= semget_ends,
+	.maxactive	= SEMGETS_MAX,
+};
+
+static bool probed;
+
+int ctm_ipc_init(void)
+{
+	probed = !register_kretprobe(&semget_probe);
+	if (!probed)
+		pr_notice("continuum: cannot probe semget(2): a checkpoint lacks semaphores that were never used\n");
+	return 0;
+}
+
+void ctm_ipc_exit(void)
+{
+	if (probed)
+		unregister_kretprobe(&semget_probe);
+}
+
+bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend,
+		   bool checkpoint)
 {
 	struct claim *c;
 	bool ret;
 
 	xa_lock(&claims);
 	c = xa_load(&claims, key_of(kind, id));
-	ret = c && c->p == p && !c->shared && !c->dormant && exists(key_of(kind, id), c);
+	ret = c && c->p == p && !c->shared && (checkpoint || !c->dormant) &&
+	      exists(key_of(kind, id), c);
 	if (ret && lend)
 		c->lent = true;
 	xa_unlock(&claims);

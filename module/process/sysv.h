@@ -53,6 +53,9 @@ struct ctm_ipc_set {
 	struct ctm_ipc_semaphore one[];
 };
 
+int ctm_ipc_init(void);
+void ctm_ipc_exit(void);
+
 /**
  * ctm_ipc_find() - look an object up by its id
  * @ns: the namespace
@@ -91,7 +94,7 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 void ctm_ipc_attached(struct ctm_process *p, int id);
 
 /**
- * ctm_ipc_note_created() - remember the segments that a process has created and nobody has used
+ * ctm_ipc_note_created() - remember the objects that a process has created or restored
  * @p: the process, which is at home
  * @ns: the PID namespace of its capsule
  *
@@ -105,11 +108,13 @@ void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
  * @kind: the kind of object
  * @id: its id
  * @lend: the process is being dumped for a migration, so others must wait from now on
+ * @checkpoint: include an object that @p has created and not used
  *
  * Context: does not sleep.
  * Return: true if @p has claimed the object and it is not shared.
  */
-bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend);
+bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend,
+		   bool checkpoint);
 
 /**
  * ctm_ipc_shared() - find a shared object that a process has used and that still exists

@@ -776,4 +776,66 @@ def test_local_inodes(job):
     job("os.read(fd, 4)", b"\x7fELF")
 
 
+def test_removed_library(job):
+    """The job loads and removes libraries. After a restore, a new one gets a freed number."""
+    job("import shutil; shutil.copy('/lib/x86_64-linux-gnu/libuuid.so.1', 'first.so')")
+    job("first = ctypes.CDLL('./first.so'); os.unlink('first.so')")
+    names = "[open(f'{i}.so', 'w').name for i in range(8)]"
+    restored(job, "[hasattr(ctypes.CDLL(shutil.copy('/lib/x86_64-linux-gnu/libblkid.so.1', "
+             f"'./' + name)), 'blkid_probe_all') for name in {names}]", [True] * 8)
+
+
+def test_unused_objects(job):
+    """A restore takes back the first use of System V objects that existed at the checkpoint."""
+    job("sem, shm = must(libc.semget(0, 1, 0o600)), must(libc.shmget(0, 4096, 0o600))")
+    job("def use():\n"
+        "    word = ctypes.c_int.from_address(libc.shmat(shm, None, 0)); word.value += 1\n"
+        "    add(sem, 1); return word.value, libc.semctl(sem, 0, GETVAL)")
+    sem, shm = job.value("sem, shm")
+    assert "bytes=" in job.ctl("checkpoint", job.gpid, "image")
+    job("use()", (1, 1))
+    job.end()
+    said = subprocess.run([sys.argv[2], "restore", "image"], stdout=subprocess.PIPE, text=True,
+                          input='"use()"\n').stdout
+    assert libc.semctl(sem, 0, 0) == libc.shmctl(shm, 0, 0) == 0 and said == "(1, 1)\n", said
+
+
+def test_peak(job):
+    """A small member does not get the peak memory of two that share much."""
+    job("import resource; r, w = os.pipe(); peak = lambda: resource.getrusage(0).ru_maxrss >> 10")
+    job("if not os.fork(): big = b'x' * (64 << 20); os.fork() or os.write(w, b'.'); "
+        "__import__('signal').pause()")
+    job("os.read(r, 1)", b".")
+    before = job.value("peak()")
+    job.move(AWAY)
+    after = job.value("peak()")
+    job.ctl("kill", "-s", "KILL", job.gpid)
+    job.run.wait()
+    assert after < before + 16, (before, after)
+
+
+def test_watched_pidfd(job):
+    """A child watches a pidfd with an epoll that its parent also has."""
+    job("import select; watch = select.epoll(); go, ready = os.pipe(), os.pipe()")
+    job("def child():\n"
+        "    pid = os.fork() or os.read(go[0], 1) and os._exit(0)\n"
+        "    watch.register(os.pidfd_open(pid), select.EPOLLIN); os.write(ready[1], b'.')\n"
+        "    os._exit(6 + len(watch.poll(60)))")
+    job("pid = os.fork() or child(); os.read(ready[0], 1)")
+    job.move(AWAY, HOME)
+    job("os.write(go[1], b'.') and os.waitpid(pid, 0)[1] >> 8", 7)
+
+
+def test_fixed_addresses(job):
+    """Under setarch -R, a new mapping has the same address after a migration."""
+    code = ("import ctypes, mmap, sys; print(flush=True); input(); "
+            "print(ctypes.addressof(ctypes.c_char.from_buffer(mmap.mmap(-1, 32 << 20))))")
+    job(f"import subprocess; argv = ['setarch', '-R', 'python3', '-c', {code!r}]")
+    job("start = lambda: subprocess.Popen(argv, stdin=-1, stdout=-1)")
+    job("one, two = start(), start(); one.stdout.readline(); two.stdout.readline()")
+    address = job.value("one.communicate(b'\\n')[0]")
+    job.move(AWAY)
+    job("two.communicate(b'\\n')[0]", address)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -31,6 +31,14 @@ test_local_inodes() {
 		on n2 umount -l /media && return $status
 }
 
+test_random_addresses() {
+	local status=0
+
+	addresses random n1 n2 && test_machine "$USER" fixed_addresses || status=1
+	! $fixed || addresses fixed n1 n2
+	return $status
+}
+
 test_sparse_huge() {
 	local status=0
 
@@ -75,6 +83,11 @@ machine_tests() {
 	add debug "machine: statfs and the ioctls of a disk" test_machine "$USER" disk
 	add wide,debug       "machine: locks and settings in /proc" test_machine root proc
 	add debug "machine: state that cannot migrate is made at home" test_machine "$USER" stranding
+	add debug "machine: a removed library in a checkpoint" test_machine "$USER" removed_library
+	add debug "machine: unused System V objects in a checkpoint" test_machine "$USER" unused_objects
+	add -     "machine: the peak memory of a small member" test_machine "$USER" peak
+	add debug "machine: a child's pidfd in a shared epoll" test_machine "$USER" watched_pidfd
+	add -     "machine: addresses under setarch -R" test_random_addresses
 	add -     "machine: a 32-bit program" test_machine "$USER" i386
 	add wide,debug "machine: errors and options of connections" test_machine "$USER" reset
 	add debug "machine: poll follows the job's own calls" test_machine "$USER" ready
