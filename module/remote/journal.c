@@ -18,6 +18,7 @@
 #include <linux/hash.h>
 #include <linux/kprobes.h>
 #include <linux/magic.h>
+#include <linux/module.h>
 #include <linux/random.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
@@ -731,6 +732,51 @@ NOKPROBE_SYMBOL(on_write);
 
 CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("generic_write_checks", on_write));
 
+/* Lustre makes its own checks. Run the generic ones on copies, so that on_write() sees them. */
+static ssize_t check_and_write(struct kiocb *iocb, struct iov_iter *from)
+{
+	ssize_t (*write)(struct kiocb *iocb, struct iov_iter *from, u64 pass);
+	struct iov_iter data = *from;
+	struct kiocb copy = *iocb;
+	struct kstat st;
+	ssize_t ret = 0;
+
+	write = (void *)iocb->ki_filp->f_op->write_iter;
+	if (iocb->ki_flags & IOCB_APPEND)	/* this brings i_size up to date */
+		ret = vfs_getattr(&iocb->ki_filp->f_path, &st, STATX_SIZE, AT_STATX_SYNC_AS_STAT);
+	ret = ret ?: generic_write_checks(&copy, &data);
+	return ctm_redirect_end(ret < 0 ? ret : write(iocb, from, CTM_PASS));
+}
+
+static int on_unchecked_write(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct kiocb *iocb = (const void *)regs->di;
+	struct ctm_writer w;
+
+	return !ctm_passes(regs->dx) &&
+	       (ctm_writer_find(iocb->ki_filp->f_path.dentry, &w) || w.more_rights) &&
+	       ctm_redirect(regs, check_and_write);
+}
+NOKPROBE_SYMBOL(on_unchecked_write);
+
+CTM_DEFINE_REDIRECTS(lustre, CTM_PROBE("ll_file_write_iter", on_unchecked_write));
+
+/* Its module may come later than the first journal, and the search for a symbol is slow. */
+static void watch_lustre(void)
+{
+	struct kobject *module = kset_find_obj(THIS_MODULE->mkobj.kobj.kset, "lustre");
+	static bool tried;
+
+	if (lustre.armed && kprobe_gone(lustre_probes[0])) {
+		ctm_redirects_unregister(&lustre);
+		tried = false;
+	}
+	if (module && !tried)
+		ctm_redirects_try(&lustre, "Lustre", "a restore does not take back writes to it");
+	tried = module;
+	kobject_put(module);
+}
+
 int ctm_journal_watch(void)
 {
 	static DEFINE_MUTEX(arm_lock);
@@ -742,6 +788,8 @@ int ctm_journal_watch(void)
 		ctm_redirects_unregister(&redirects);
 		err = -EOPNOTSUPP;
 	}
+	if (!err)
+		watch_lustre();
 	mutex_unlock(&arm_lock);
 	return err;
 }
@@ -1149,6 +1197,7 @@ int ctm_journal_init(void)
 void ctm_journal_exit(void)
 {
 	ctm_change_calls_exit();
+	ctm_redirects_unregister(&lustre);
 	ctm_redirects_unregister(&redirects);
 	cancel_delayed_work_sync(&sender);
 	destroy_workqueue(wq);
