@@ -608,6 +608,40 @@ test_batch_returns() {
 		on n2 test -d "$top/other" && on n1 test ! -e "$DIR/state"
 }
 
+kill_batch_on() {
+	as "$1" sh -c 'kill -KILL "$(cat "$0/pid")"' "$DIR" && batch_exits 137 && poll 60 fails on "$1" pgrep -u "$USER" -x sh
+}
+
+# The job is saved on n1, and killed on n2 and on n3. n2 still has the journal of its attempt.
+test_batch_attempts() {
+	local steps='d=$0.dir; echo 1; until [ -e $0.1 ]; do sleep 0.2; done
+		ls $d | grep made; touch $d/made.mark; echo 2 >$d/made; touch $0.2
+		until [ -e $0.3 ]; do sleep 0.2; done; exit 7' n
+
+	step_dirs && DIR=$STEP.dir && as n1 mkdir "$DIR" && batch_on n1 "$DIR/out" && has_lines "$DIR/out" 1 &&
+		stop_batch_on n1 && allow_step 1 || return
+	for n in n2 n3; do
+		batch_on $n "$DIR/out" && reached_step 2 && kill_batch_on $n && rm "$(here "$STEP.2")" && sleep 5 || return
+	done
+	allow_step 3 && batch_on n2 "$DIR/out" && batch_exits 7 && has_lines "$DIR/out" 1
+}
+
+# The job has more temporary files than the module records, and changes its node twice.
+test_batch_many_files() {
+	local dir=/dev/shm/many.$count status=0 n
+	local steps="mkdir $dir; cd $dir; seq 17000 | xargs touch; cd /; echo 1
+		until [ -e \$0.1 ]; do sleep 0.2; done; echo 2; until [ -e \$0.2 ]; do sleep 0.2; done
+		ls $dir | wc -l; exit 7"
+
+	step_dirs && DIR=$STEP.dir && as n1 mkdir "$DIR" && LIMIT=$((600 * SLOW)) batch_on n1 "$DIR/out" &&
+		becomes 300 1 lines_of "$DIR/out" && stop_batch_on n1 && allow_step 1 &&
+		LIMIT=$((600 * SLOW)) batch_on n2 "$DIR/out" && becomes 300 '1 2' lines_of "$DIR/out" &&
+		stop_batch_on n2 && allow_step 2 && LIMIT=$((600 * SLOW)) batch_on n3 "$DIR/out" && batch_exits 7 &&
+		has_lines "$DIR/out" '1 2 17000' || status=1
+	for n in "${NODES[@]}"; do on "$n" rm -rf "$dir"; done
+	return $status
+}
+
 # Another program appends to one of the job's files before the job goes on elsewhere.
 test_batch_returns_to_shared() {
 	local file=${1:-/tmp}/scratch.$count copy
@@ -809,6 +843,8 @@ batch_tests() {
 	add -     "batch: under a lock of its caller" test_batch_under_lock
 	add debug "batch: a walk through a tree that is made again" test_batch_tree_walk
 	add -     "batch: an input comes back with a coarser time" test_batch_coarse_time
+	add slow  "batch: killed on two nodes after one checkpoint" test_batch_attempts
+	add slow  "batch: 17,000 temporary files through two changes of node" test_batch_many_files
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling
 	add -     "batch: the same command in another directory" test_batch_elsewhere

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -20,6 +21,7 @@
 #include "saved_journal.h"
 
 #define JOURNAL_ROOM	(6 * CTM_APPENDS_MAX)
+#define WEKAFS_MAGIC	0x18031977
 #define SKEW_NS		2000000000ll	/* of the time of a file */
 #define TAIL_NS		(CTM_APPENDS_TAIL_MS * 1000000ll + SKEW_NS)
 
@@ -221,6 +223,63 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 		memmove(j->entry, j->entry + best, (size_t)j->count * sizeof(*j->entry));
 }
 
+/* Return the node that has written the copy since the checkpoint of @s, or 0. */
+static uint32_t node_of_copy(const struct saved_journal *j, const struct saved_files *s)
+{
+	const struct ctm_append *a;
+	uint32_t node = 0;
+
+	for (size_t at = 0; at < j->length; at += ctm_append_size(a)) {
+		a = (const void *)(j->bytes + at);
+		if (a->mark == s->mark.mark)
+			node = (uint32_t)a->ino ?: s->mark.home;
+	}
+	return node;
+}
+
+static uint32_t own_node(void)
+{
+	static struct netlink nl;
+	struct node node = { 0 };
+
+	if (netlink_open(&nl))
+		return 0;
+	cluster_node(&nl, &node);
+	netlink_close(&nl);
+	return node.id;
+}
+
+/*
+ * A restore rewinds only two journals. Another node keeps that of an earlier attempt, whose changes
+ * have been taken back. Drop what was fetched from @start on, if it is empty or ended before the copy.
+ */
+static void drop_earlier_attempt(struct saved_journal *j, size_t start)
+{
+	const struct ctm_append *a = NULL;
+	bool earlier = true;
+
+	for (size_t at = start; at < j->length; at += ctm_append_size(a)) {
+		if (!has_entry(j, at))
+			return;
+		a = (const void *)(j->bytes + at);
+		if (!a->mark)
+			earlier = a->kind == CTM_CHANGE_END && a->time_ns < j->copied_ns;
+	}
+	if (earlier)
+		j->length = start;
+}
+
+static void fetch_attempt(struct saved_journal *j, struct ctm_appends call, uint32_t node,
+			  bool is_latest)
+{
+	size_t start = j->length;
+
+	call.node = node;
+	fetch(j, call);
+	if (!is_latest)
+		drop_earlier_attempt(j, start);
+}
+
 static uint32_t old_home_of(const struct saved_files *s, uint64_t gpid)
 {
 	return s->mark.home == CTM_GPID_NODE(gpid) ? 0 : s->mark.home;
@@ -230,6 +289,7 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 			const struct image_head *head, uint64_t gpid, const char *copy)
 {
 	struct ctm_appends call = { .uid = head->uid, .gpid = gpid, .mark = s->mark.mark };
+	uint32_t old_home = old_home_of(s, gpid), latest, own;
 	size_t copied;
 
 	*j = (struct saved_journal){ .bytes = malloc(JOURNAL_ROOM), .count = -1, .head = head,
@@ -240,10 +300,13 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	if (copy)		/* first, because only it has entries before the mark */
 		load_copy(j, copy);
 	copied = j->length;
-	fetch(j, call);
-	call.node = old_home_of(s, gpid);
-	if (call.node)
-		fetch(j, call);
+	latest = node_of_copy(j, s);
+	own = latest ? own_node() : 0;
+	fetch_attempt(j, call, 0, !own || latest == own);
+	if (old_home)
+		fetch_attempt(j, call, old_home, !own || latest == old_home);
+	if (own && latest != own && latest != old_home)
+		fetch_attempt(j, call, latest, true);
 	select_entries(j, call.mark);
 	j->node = j->node ?: s->mark.home;
 	j->lags |= j->length == copied && !j->ended_ns;
@@ -380,6 +443,7 @@ struct saved_mount saved_journal_mount(const struct ctm_append *a)
 		path[base - path - 1] = '\0';
 	last.id = fstatfs(fd, &fs) ? 0 : (uint64_t)fs.f_type << 32 | (uint32_t)fs.f_fsid.__val[0];
 	last.is_shared = last.id && mounts_is_network(fd);
+	last.may_be_shared = last.id && (fs.f_type == FUSE_SUPER_MAGIC || fs.f_type == WEKAFS_MAGIC);
 	close(fd);
 	return last;
 }

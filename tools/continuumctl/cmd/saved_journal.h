@@ -81,6 +81,7 @@ bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool a
 struct saved_mount {
 	uint64_t id;
 	bool is_shared;
+	bool may_be_shared;	/* such as ceph-fuse, which the journal takes for a node's own */
 };
 
 /* Find the file system of the deepest directory above @a's path that exists. */

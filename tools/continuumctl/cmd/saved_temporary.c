@@ -612,15 +612,20 @@ void saved_temporary_end(const struct saved_files *s, uint64_t gpid)
 {
 	int table = gpid && annex.count ? homefs_table(&(struct ctm_homefs){ .gpid = gpid }) : -1;
 	bool notes = table >= 0 && !become_user(s->creds[0]);
+	/* Of so many files, the next checkpoint takes those that are newer than the process. */
+	bool many = annex.count > TEMPORARY_FILES_MAX;
 
 	for (size_t i = 0; i < annex.count; i++) {
-		int fd = !notes || !(annex.item[i].mode & KEPT_OWN) ? -1 :
+		int fd = !notes || !(annex.item[i].mode & KEPT_OWN || annex.item[i].made) ? -1 :
 			 open(annex.item[i].path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 
 		if (fd >= 0) {
 			if (!(annex.item[i].mode & KEPT_LASTING))
 				temporary_note_own(table, fd);
 			temporary_note_lasting(table, fd);
+			if (many && annex.item[i].made && !(annex.item[i].mode & (S_ISUID | S_ISGID)) &&
+			    fchownat(fd, "", (uid_t)-1, (gid_t)-1, AT_EMPTY_PATH))
+				say(&annex.item[i], "may be missing in the next checkpoint");
 			close(fd);
 		}
 		free(annex.item[i].path);

@@ -1101,16 +1101,18 @@ static int check_gaps(uint32_t gaps)
 }
 
 /* Each step would find nothing to do, and the journal would be gone for the next attempt. */
-static int check_mounts(const struct saved_journal *j)
+static int check_mounts(const struct saved_journal *j, bool at_home)
 {
 	char path[PATH_MAX];
 
 	for (ssize_t i = 0; i < j->count; i++) {
 		const struct ctm_append *a = j->entry[i];
 
+		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
+		if (a->dev && a->kind && a->path_len && !at_home && saved_journal_mount(a).may_be_shared)
+			return refuse(path, "the job has changed it on another node, and its file system is not known to be shared");
 		if (a->dev || !a->path_len || saved_journal_mount(a).is_shared)
 			continue;
-		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
 		refuse(path, "its shared file system is not mounted, or does not answer");
 		return -EAGAIN;
 	}
@@ -1159,7 +1161,7 @@ static int undo_all(struct undo *u)
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
 {
 	struct undo u = { .saved = s, .journal = j, .end = &u.files };
-	int error = check_gaps(j->gaps) ?: check_mounts(j);
+	int error = check_gaps(j->gaps) ?: check_mounts(j, at_home);
 
 	if (error || !drop_others(j, at_home))
 		return error;
