@@ -28,9 +28,10 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 image := imagefile imageblocks imagezstd
 
 # Linked into both continuumd and continuumctl.
-common := call claim config deputy deputy_signals deputy_threads deputy_waker descriptors estate \
-	  disks fdinfo homefs io journal_copy kept_attributes kept_file kept_writer key message \
-	  reboot rehome stalled_fuse temporary temporary_annex temporary_store tty
+common := call claim config deputy deputy_group deputy_signals deputy_threads deputy_waker \
+	  descriptors estate disks fdinfo homefs io journal_copy kept_attributes kept_file \
+	  kept_writer key message reboot rehome stalled_fuse temporary temporary_annex \
+	  temporary_store tty
 
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view database record \

@@ -22,6 +22,7 @@
 #include "lib/continuum.h"
 #include "lib/text.h"
 #include "deputy.h"
+#include "deputy_group.h"
 #include "deputy_signals.h"
 #include "deputy_threads.h"
 #include "deputy_waker.h"
@@ -355,7 +356,7 @@ static void handle_signals(struct session *s)
 
 	while (read(s->signals, &info, sizeof(info)) == sizeof(info)) {
 		int sig = (int)info.ssi_signo;
-		bool typed = deputy_signal_is_terminal(&info);
+		bool typed = deputy_signal_is_terminal(&info), to_group = group_has_got(sig);
 
 		if (sig == SIGWINCH && s->tty) {
 			s->resized = true;
@@ -368,7 +369,7 @@ static void handle_signals(struct session *s)
 		else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1)
 			leave(s);
 		else if (!deputy_signal_is_own(&info) && !(s->deputy->withheld & SIGNAL_BIT(sig)))
-			signal_relay_send(sig, typed || is_hangup(s, sig));
+			signal_relay_send(sig, typed || to_group || is_hangup(s, sig));
 	}
 }
 
@@ -558,12 +559,15 @@ int deputy_run(struct deputy *deputy)
 		fprintf(stderr, "continuumctl: deputy: %s\n", strerror(errno));
 		return FAILED;
 	}
+	if (deputy->gpid && !deputy->may_destroy)
+		group_watch_start();
 	if (s.tty)
 		tty_take(s.tty);
 	if (s.tty && s.tty->keys_only)
 		send_window_size(&s);
 	while (!s.ended || !is_empty(&s.output))
 		run_once(&s);
+	group_watch_stop();
 	handle_events(&s);
 	write_pending_cr(&s);
 	whole_job = s.tty && s.tty->raw && !s.tty->shared && s.interrupted;

@@ -192,3 +192,20 @@ int64_t boot_time_ns(void)
 	clock_gettime(CLOCK_BOOTTIME, &up);
 	return realtime_ns() - up.tv_sec * 1000000000 - up.tv_nsec;
 }
+
+uint64_t pending_signals(pid_t pid)
+{
+	unsigned long long mask = 0;
+	int proc = open_private_proc();
+	char line[256];
+	FILE *status;
+
+	snprintf(line, sizeof(line), "%d/status", pid);
+	status = fdopen(openat(proc, line, O_RDONLY | O_CLOEXEC), "r");
+	while (status && fgets(line, sizeof(line), status))
+		sscanf(line, "ShdPnd: %llx", &mask);
+	if (status)
+		fclose(status);
+	close(proc);
+	return mask;
+}

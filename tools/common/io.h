@@ -92,4 +92,7 @@ int mount_privately(const char *type);
 /* Open a /proc whose directories no user can lock, or else the mounted one. Return -1 on failure. */
 int open_private_proc(void);
 
+/* Return the signals that are pending for the process @pid as a whole; bit 0 is signal 1. */
+uint64_t pending_signals(pid_t pid);
+
 #endif /* COMMON_IO_H */

@@ -363,23 +363,6 @@ static bool list_files(__u64 gpid)
 	return !error || ((error == -ETIMEDOUT || error == -E2BIG) && shuts_down);
 }
 
-static unsigned long long pending_signals(pid_t pid)
-{
-	unsigned long long mask = 0;
-	int proc = open_private_proc();
-	char line[256];
-	FILE *status;
-
-	snprintf(line, sizeof(line), "%d/status", pid);
-	status = fdopen(openat(proc, line, O_RDONLY | O_CLOEXEC), "r");
-	while (status && fgets(line, sizeof(line), status))
-		sscanf(line, "ShdPnd: %llx", &mask);
-	if (status)
-		fclose(status);
-	close(proc);
-	return mask;
-}
-
 /*
  * Suspend the process, and cancel its migration for that.  On a slow network the cancellation takes
  * longer than a suspension waits, and the drain may then start another migration.
