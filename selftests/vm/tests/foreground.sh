@@ -135,7 +135,37 @@ follows_stops() {
 	done
 }
 
+# timeout signals its process group, and so ends the child for which the trap waits. kill does not.
+test_group_signals() {
+	local to
+
+	for to in home n2; do
+		as n1 bash -c 'job() { exec "$0" run --to $1 sh -c "trap \"echo trapped\" USR1 TERM
+				sh -c \"echo >$2; sleep $3; echo slept\""; }
+			export -f job; ready() { until [ -e "$1" ]; do sleep 0.1; done; rm "$1"; }
+			job $1 $2 3 & ready $2; kill -USR1 $!; wait
+			timeout 1000 bash -c "job $1 $2 1000" "$0" & ready $2; kill -ALRM $!; wait' \
+			"$ctl" $to "/tmp/group.$count" 2>/dev/null | xargs | grep -x 'slept trapped trapped.*' || return
+	done
+}
+
+# The script's next line does not go over the message of run.
+test_message_in_log() {
+	as n1 sh -c '{ "$0" run sh -c "sleep 600 &"; seq 1000; } >"$1" 2>&1
+		grep -c "killed 1 process" "$1" && [ $(wc -l <"$1") = 1001 ]' "$ctl" "/tmp/script.$count"
+}
+
+test_inherited_lock() {
+	! as n1 python3 -Sc 'import fcntl, os, sys
+fd = os.open(sys.argv[2], os.O_RDWR | os.O_CREAT); os.set_inheritable(fd, True)
+fcntl.lockf(fd, fcntl.LOCK_EX); os.execv(sys.argv[1], ["continuumctl", "run", "true"])' \
+		"$ctl" "/tmp/lock.$count" 2>"$work/said" && grep 'has an fcntl lock' "$work/said"
+}
+
 foreground_tests() {
+	add -    "foreground: a signal to the process group" test_group_signals
+	add -    "foreground: a message in a script's log" test_message_in_log
+	add -    "foreground: an inherited fcntl lock is refused" test_inherited_lock
 	add -    "foreground: a job inherits what an exec keeps" like_exec inherits
 	add wide "foreground: every signal reaches the job" like_exec signals
 	add -    "foreground: fg continues a stopped job" follows_stops foreground

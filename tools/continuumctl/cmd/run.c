@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
+#include <linux/kcmp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,10 +13,12 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/config.h"
 #include "common/deputy.h"
+#include "common/fdinfo.h"
 #include "common/tty.h"
 #include "continuumctl/util/baseline.h"
 #include "continuumctl/util/daemon.h"
@@ -234,10 +237,19 @@ static int finish_detached(const struct run_options *opts, uint64_t gpid, struct
 	return status;
 }
 
+/* Its next write would go over a message that we have appended through another open file. */
+static bool parent_shares_stderr(void)
+{
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+		if (!syscall(SYS_kcmp, getpid(), getppid(), KCMP_FILE, STDERR_FILENO, fd))
+			return !(fcntl(STDERR_FILENO, F_GETFL) & O_APPEND);
+	return false;
+}
+
 /*
  * A file that another process also has open cannot migrate, and a pipe that we hold never reaches
- * end of file. Only standard error stays usable for our own messages: a regular file is reopened,
- * and anything else is kept.
+ * end of file. Only standard error stays usable for our own messages: a regular file is reopened
+ * unless our parent has it anyway, and anything else is kept.
  */
 void run_release(const int *fds, unsigned int count)
 {
@@ -252,7 +264,8 @@ void run_release(const int *fds, unsigned int count)
 			close(fd);
 			continue;
 		}
-		if (fd == STDERR_FILENO && !fstat(fd, &st) && !S_ISREG(st.st_mode))
+		if (fd == STDERR_FILENO && !fstat(fd, &st) &&
+		    (!S_ISREG(st.st_mode) || parent_shares_stderr()))
 			continue;
 		own = fd == STDERR_FILENO ?
 		      open("/proc/self/fd/2", O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
@@ -284,6 +297,20 @@ static int finish_deputy(const struct run_options *opts, uint64_t gpid, int devi
 	return device < 0 ? finish_ended(gpid) : deputy_run(&deputy);
 }
 
+/* Such a lock outlasts an exec, but it belongs to this process and cannot be handed to the job. */
+static int check_locks(const int *fds, unsigned int count)
+{
+	struct stat st;
+
+	for (unsigned int i = 0; i < count; i++)
+		if (!fstat(fds[i], &st) && S_ISREG(st.st_mode) &&
+		    fdinfo_lock_kinds(-1, 0, fds[i]) & 1u << CTM_LOCK_POSIX)
+			return failed(-EBUSY,
+				      "descriptor %d has an fcntl lock, which a job cannot inherit: take the lock inside the job, or use flock",
+				      fds[i]);
+	return DONE;
+}
+
 int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 {
 	struct daemon_reply reply;
@@ -300,7 +327,8 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	status = start_request_build(&req, opts, tty, launch.argv);
 	if (status)
 		return failed(status, "%s: %s", req.cause, strerror(-status));
-	status = request_start(&req, opts, &reply, &device);
+	status = check_locks(req.fds + 1, req.count - 1) ?:
+		 request_start(&req, opts, &reply, &device);
 	if (status)
 		return status;
 	close(req.fds[0]);
