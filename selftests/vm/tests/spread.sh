@@ -244,6 +244,11 @@ test_shell() {
 			'"$0"; echo $BASH_VERSION' "$bin/where.static"
 }
 
+test_one_shell() {
+	printf '.ONESHELL:\nx:\n\t@echo one\n\t@echo two \\\n\t-n\n\t-echo three\n' >"$(here "$SHARED/one.$count")" &&
+		[ "$(as n1 make -f "$SHARED/one.$count" SHELL="$ctm_sh" | xargs)" = "one two -n three" ]
+}
+
 # builds DIRECTORY MAKE-OPTION...: compile the library, and print the seconds that it took.
 builds() {
 	local begin=$SECONDS
@@ -313,6 +318,7 @@ spread_tests() {
 	add -      "spread: any counts placed jobs" test_any_counts
 	add -      "spread: the queue" test_queue
 	add -      "spread: continuum-sh is a shell" test_shell
+	add -      "spread: a recipe with .ONESHELL" test_one_shell
 	add -      "spread: xargs in a job" test_xargs
 	add slow   "spread: GNU parallel" test_parallel
 	add -      "spread: recursive make" test_recursive_make

@@ -55,6 +55,40 @@ static bool is_stuck_remotely(void)
 	return stuck;
 }
 
+static bool is_run_by_make(void)
+{
+	char text[32];
+	FILE *name;
+	bool found;
+
+	snprintf(text, sizeof(text), "/proc/%d/comm", getppid());
+	name = getenv("MAKELEVEL") ? fopen(text, "re") : NULL;
+	if (!name)
+		return false;
+	found = fgets(text, sizeof(text), name) && strstr(text, "make");
+	fclose(name);
+	return found;
+}
+
+/*
+ * With .ONESHELL, make removes "@", "-" and "+" from the later lines of a recipe, but only for the
+ * shells whose names it knows. No other recipe has a newline without a backslash.
+ */
+static void strip_prefixes(char *recipe)
+{
+	bool escaped = false;
+	char *to = recipe;
+
+	for (const char *from = recipe; *from; ) {
+		char c = *to++ = *from++;
+
+		if (c == '\n' && !escaped)
+			from += strspn(from, " \t@-+");
+		escaped = c == '\\' && !escaped;
+	}
+	*to = '\0';
+}
+
 int command_shell(int argc, char **argv)
 {
 	struct run_options opts = { .to = "any" };
@@ -65,6 +99,8 @@ int command_shell(int argc, char **argv)
 		fputs(help, first == argc ? stderr : stdout);
 		return first == argc ? USAGE : DONE;
 	}
+	if (strchr(argv[argc - 1], '\n') && is_run_by_make())
+		strip_prefixes(argv[argc - 1]);
 	argv += first - 1;
 	argv[0] = shell && *shell ? shell : (char *)"/bin/sh";
 	/* The node of a calling job that cannot leave it is as good as any. */
