@@ -54,8 +54,9 @@ static unsigned int rival_count;
 static bool await_copier(const struct copier *copier, struct pollfd *end)
 {
 	off_t last = lseek(copier->store, 0, SEEK_CUR), now;
+	unsigned int left = copier->seconds ?: UINT_MAX;
 
-	for (unsigned int waited = 0; waited < STALL_SECONDS; waited++) {
+	for (unsigned int waited = 0; waited < STALL_SECONDS && left; waited++, left--) {
 		if (copier->waiting)
 			copier->waiting();
 		if (poll(end, 1, 1000) > 0)
@@ -332,10 +333,21 @@ static int work_end(struct work *w, int error, char lost[PATH_MAX])
 	return error;
 }
 
+static void note_fit(const char *path, bool savable, void *all_fit)
+{
+	(void)path;
+	*(bool *)all_fit &= savable;
+}
+
+/* A file that the job may never have read must not keep it from restarting by its size. */
 static int write_files(void *data)
 {
 	struct work *w = data;
+	bool all_fit = true;
 
+	w->limits.unsure = true;
+	temporary_each(&w->job, &w->limits, note_fit, &all_fit);
+	w->limits.unsure = all_fit;
 	return temporary_write(&w->job, w->fd, w->table, &w->limits, w->lost);
 }
 

@@ -305,6 +305,18 @@ test_protect_temporary_files() {
 		becomes 20 '' on n1 ls /var/lib/continuum/protected
 }
 
+# The input was read before the job started, so its time does not show the job's read.
+test_protect_input_read_before() {
+	local file=/tmp/input.$count
+
+	needs_disks || return
+	step_dirs && as n1 sh -c 'find /tmp /dev/shm -mindepth 1 -user "$(id -u)" -delete
+		echo one >"$0"; sleep 1; cat "$0"; sleep 4' "$file" &&
+		protected -- sh -c 'echo >$2/used; cat $1; until [ -e $0.2 ]; do sleep 0.5; done; cat $1; exit 7' \
+			"$STEP" "$file" "$DIR" && becomes 60 one logged_lines && is_saved && lab crash n1 && boots n1 &&
+		allow_step 2 && ends_with_7 && becomes 10 'one one' logged_lines
+}
+
 # After its checkpoint, the job rotates its log and renames its working directory.
 test_protect_renames() {
 	needs_disks || return
@@ -473,6 +485,7 @@ protect_tests() {
 	add slow "protect: a job that is given up keeps its temporary files" test_protect_given_up_files
 	add - "protect: protect_dir is not mounted" test_protect_unmounted
 	add slow "protect: the home crashes" test_protect_home_crash
+	add slow "protect: an input in /tmp whose time does not show the job's read" test_protect_input_read_before
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
 	add slow "protect: links and named pipes in a crash" test_protect_links
 	add slow "protect: a rotated log and a renamed directory" test_protect_renames
