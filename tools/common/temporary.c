@@ -164,12 +164,13 @@ static void search_roots(struct search *s)
 
 /* ---- the files to save ---- */
 
-struct temporary_limits temporary_share(unsigned int users)
+struct temporary_limits temporary_share(unsigned int users, uint64_t taken)
 {
 	struct statvfs disk;
 	uint64_t room = statvfs(STATE_DIR, &disk) ? 0 : (uint64_t)disk.f_bavail * disk.f_frsize;
 
-	room = room > RESERVE_BYTES ? (room - RESERVE_BYTES) / 4 * 3 / (users ?: 1) : 0;
+	taken += RESERVE_BYTES;
+	room = room > taken ? (room - taken) / 4 * 3 / (users ?: 1) : 0;
 	return (struct temporary_limits){ TEMPORARY_FILES_MAX, room, UINT64_MAX, true };
 }
 

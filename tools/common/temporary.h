@@ -49,10 +49,11 @@ struct temporary_limits {
 /**
  * temporary_share() - get the limits of one user for a reboot
  * @users: how many users have jobs whose home this node is
+ * @taken: the free bytes that checkpoints will have taken by then
  *
  * Return: limits that leave a part of the free space in STATE_DIR, and divide the rest equally.
  */
-struct temporary_limits temporary_share(unsigned int users);
+struct temporary_limits temporary_share(unsigned int users, uint64_t taken);
 
 /**
  * temporary_each() - find the files to save

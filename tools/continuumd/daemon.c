@@ -244,6 +244,8 @@ static bool park_more(void)
 
 	if (park_is_busy() || park_awaits_migration() || drain_goes_on())
 		return true;
+	if (!daemon_state.closed && !daemon_state.hurried && park_gather_more())
+		return true;
 	if (!daemon_state.closed) {
 		daemon_state.closed = true;
 		daemon_state.arrival_left_ms = ARRIVAL_MS;
@@ -400,6 +402,7 @@ static void request_stop(struct client *client)
 	char error[256];
 	int result;
 
+	disk_release_reserve();
 	rejoin_save();
 	view_stop();
 	temporary_list(&daemon_state.config);
@@ -408,6 +411,7 @@ static void request_stop(struct client *client)
 	if (result) {
 		temporary_restore(&daemon_state.config);	/* the lists would get out of date */
 		view_configure(&daemon_state.config);
+		disk_renew_reserve();
 		client_refuse(client, -result, "%s", error);
 		return;
 	}

@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "common/descriptors.h"
+#include "common/reboot.h"
 #include "detach.h"
 #include "disk.h"
 #include "lib/continuum.h"
@@ -35,7 +36,6 @@
 #include "loop.h"
 #include "node.h"
 
-#define RESERVE_FILE	STATE_DIR "/reserve"
 #define RESERVE_PART	16		/* of the file system */
 #define RESERVE_STEP	(1u << 20)	/* it grows by no less */
 #define SHORT_PART	5		/* a disk is short of room if less than this part is free */
@@ -111,6 +111,14 @@ void disk_release_reserve(void)
 	unlink(RESERVE_FILE);
 	if (disk.reserve >= 0 && (ftruncate(disk.reserve, 0) || fsync(disk.reserve)))
 		log_error(RESERVE_FILE ": %s", strerror(errno));
+}
+
+void disk_renew_reserve(void)
+{
+	close(disk.reserve);
+	disk.reserve = open(RESERVE_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	disk.released = false;
+	disk_configure(disk.config);	/* the watcher has the old file */
 }
 
 /* ---- the logs ---- */

@@ -20,6 +20,9 @@ uint64_t disk_reserve_bytes(void);
 /* Give the reserve up for the processes and files that the stop saves.  Logs stay watched. */
 void disk_release_reserve(void);
 
+/* Keep a reserve again, because the stop was refused. */
+void disk_renew_reserve(void);
+
 /* End the watch, and give the reserve up. */
 void disk_stop(void);
 

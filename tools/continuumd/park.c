@@ -96,6 +96,13 @@ bool park_has_image(const struct config *config, __u64 gpid)
 	return !access(image_path(gpid, "", path), F_OK);
 }
 
+static uint64_t disk_room(void)
+{
+	uint64_t room = disk_free_bytes() + disk_reserve_bytes();
+
+	return room - room / SPARE_PART;
+}
+
 /* A worker outlives a daemon that is killed.  It finishes its process, and leaves the others. */
 static bool is_orphan(void)
 {
@@ -263,13 +270,33 @@ static const struct owner *owner_of(__u64 gpid)
 	return owner->gpid ? owner : NULL;
 }
 
-static void save_file(const struct ctm_info *p, const char *file)
+/* Root may have started or restored a job of a user.  The store then belongs to that user. */
+static int work_on_store(const struct owner *owner, int (*work)(void *data), void *data)
 {
+	static struct owner user;
+	struct stat st;
+
+	if (fstat(store, &st) || !st.st_uid)
+		return temporary_as_owner(owner, store, work, data);
+	user = (struct owner){ .uid = st.st_uid, .gid = st.st_gid };
+	return temporary_as_owner(&user, store, work, data);
+}
+
+static int create_store(const struct ctm_info *p)
+{
+	struct ctm_entry entry;
 	char path[PATH_ROOM];
 
-	if (store < 0)
-		store = open(image_path(p->gpid, FILES, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (temporary_as_owner(owner_of(p->gpid), store, copy_out, (void *)file) || fsync(store))
+	store = open(image_path(p->gpid, FILES, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (owner_of(p->gpid)->uid || !p->uid)
+		return 0;
+	return home_describe(-1, p->gpid, &entry) ?: fchown(store, entry.uid, entry.gid);
+}
+
+static void save_file(const struct ctm_info *p, const char *file)
+{
+	if ((store < 0 && create_store(p)) ||
+	    work_on_store(owner_of(p->gpid), copy_out, (void *)file) || fsync(store))
 		log_error("%s cannot be saved with its process", file);
 }
 
@@ -289,7 +316,7 @@ static void restore_files(const struct owner *owner)
 
 	process_name(configuration, owner->gpid, name);
 	store = open(image_path(owner->gpid, FILES, path), O_RDONLY | O_CLOEXEC);
-	if (store >= 0 && temporary_as_owner(owner, store, copy_in, NULL))
+	if (store >= 0 && work_on_store(owner, copy_in, NULL))
 		log_error("process %s: its temporary files cannot be made again", name);
 	close(store);
 	store = -1;
@@ -673,6 +700,8 @@ static uint64_t leaving_deadline(const struct list *list, uid_t uid)
 }
 
 static bool has_takers;		/* for the worker, which cannot ask */
+static uint64_t gather_room;	/* the same: what the disk can take */
+static bool parked_since_gathering;
 
 /*
  * A lock or a listening socket ends with this node's kernel, and a checkpoint keeps it. Only a lock
@@ -689,7 +718,13 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
 		bool fetch = own && shuts_down && reboot_needs_saving(device, &p[i]) &&
 			     (has_takers || reboot_loses_lock(device, &p[i]));
 
-		if ((own && !fetch && (has_takers || reboot_losses(device, &p[i], NULL))) || fork())
+		if (own && !fetch && (has_takers || reboot_losses(device, &p[i], NULL)))
+			continue;
+		/* One that comes and cannot be saved ends here, while its host might stay up. */
+		if (own && p[i].rss > gather_room)
+			continue;
+		gather_room -= own ? p[i].rss : 0;
+		if (fork())
 			continue;
 		if (fetch)
 			mknod(image_path(p[i].gpid, FETCHED, path), S_IFREG | 0600, 0);
@@ -708,8 +743,24 @@ void park_gather(const struct config *config, bool shutdown)
 	configuration = config;
 	shuts_down = shutdown;
 	has_takers = node_has_takers();
+	gather_room = disk_room();
 	waits_end = loop_now_ms() + WAITS_MAX_MS;
 	work_on(node_id(config), has_takers && !shutdown ? is_guest : is_guest_or_own, send_all_home);
+}
+
+static bool is_own(const struct list *list, const struct ctm_info *p, uint32_t node)
+{
+	return p->home == node && is_guest_or_own(list, p, node);
+}
+
+bool park_gather_more(void)
+{
+	if (has_takers || !parked_since_gathering || loop_now_ms() >= waits_end)
+		return false;
+	parked_since_gathering = false;
+	gather_room = disk_room();
+	work_on(node_id(configuration), is_own, send_all_home);
+	return park_is_busy();
 }
 
 static uint64_t less(uint64_t a, uint64_t b)
@@ -799,12 +850,11 @@ static void park_fairly(int device, const struct list *list, bool *chosen)
 
 const char *park_obstacle(__u64 gpid, uint64_t bytes)
 {
-	uint64_t room = disk_free_bytes() + disk_reserve_bytes();
 	static struct owner owner;
 
 	if (!is_detached(gpid, &owner))
 		return "continuumd has no record of its start, and cannot save it to disk";
-	return bytes > room - room / SPARE_PART ? STATE_DIR " may have no room to save it" : NULL;
+	return bytes > disk_room() ? STATE_DIR " may have no room to save it" : NULL;
 }
 
 /* Return true the first time for each @gpid, so that the stop comes to an end. */
@@ -876,6 +926,7 @@ bool park_all(const struct config *config, bool shutdown)
 		here += p[i].host == node && p[i].pid;
 	}
 	note_count(here);
+	parked_since_gathering |= count;
 	if (count && (device = start_worker()) >= 0) {
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));

@@ -65,4 +65,7 @@ void park_retain(const struct config *config);
  */
 void park_gather(const struct config *config, bool shutdown);
 
+/* Fetch those for which parking has made room since.  Return true if a worker has started. */
+bool park_gather_more(void);
+
 #endif /* CONTINUUMD_PARK_H */

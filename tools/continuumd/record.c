@@ -82,7 +82,7 @@ static bool is_own(const struct ctm_entry *entry)
 /* ---- deputies ---- */
 
 /* Without a record of the start, take the groups that the administrator has given the user. */
-static void guess_owner(const struct ctm_entry *entry, struct owner *owner)
+void record_guess_owner(const struct ctm_entry *entry, struct owner *owner)
 {
 	struct ctm_entry job = *entry;
 	const struct passwd *user;
@@ -131,7 +131,7 @@ void record_give_deputy(const struct ctm_entry *entry)
 	struct owner owner;
 
 	if (!database_find_owner(entry->gpid, &owner)) {
-		guess_owner(entry, &owner);
+		record_guess_owner(entry, &owner);
 		if (rehome_find_owner(&owner))
 			remember_owner(&owner);
 	}

@@ -37,6 +37,9 @@ int record_save(void);
  */
 void record_started(const struct client *client, __u64 gpid, bool detached);
 
+/* Make up the owner of @entry from its ids and the user database. */
+void record_guess_owner(const struct ctm_entry *entry, struct owner *owner);
+
 /* Start a detached deputy for a process of this node, unless it has one. */
 void record_give_deputy(const struct ctm_entry *entry);
 

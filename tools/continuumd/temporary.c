@@ -29,6 +29,7 @@
 #include "node.h"
 #include "notify.h"
 #include "park.h"
+#include "record.h"
 #include "temporary.h"
 
 #define STORE_DIR	STATE_DIR "/temporary"
@@ -38,6 +39,8 @@
 #define RESTORE_TRIES	3
 #define LISTING_S	60		/* for all jobs of one user, */
 #define LISTING_ALL_S	300		/* unless an equal part of this is more */
+#define SAVING_S	120		/* the same for saving the files */
+#define SAVING_ALL_S	900
 
 struct store_head {
 	uint64_t boot;
@@ -95,11 +98,17 @@ static void ask_for_time(void)
 		notify("EXTEND_TIMEOUT_USEC=30000000\nWATCHDOG=1");
 }
 
+static struct copier copier_of(const struct owner *owner, int fd, unsigned int seconds)
+{
+	return (struct copier){
+		owner->uid, owner->gid, owner->group_count, owner->groups, fd, -1, ask_for_time,
+		seconds,
+	};
+}
+
 int temporary_as_owner(const struct owner *owner, int fd, int (*work)(void *data), void *data)
 {
-	const struct copier copier = {
-		owner->uid, owner->gid, owner->group_count, owner->groups, fd, -1, ask_for_time,
-	};
+	const struct copier copier = copier_of(owner, fd, 0);
 
 	return temporary_as_user(&copier, work, data);
 }
@@ -107,7 +116,9 @@ int temporary_as_owner(const struct owner *owner, int fd, int (*work)(void *data
 /* Other users can make a search of /tmp slow, so root has a time limit too. */
 static int work_on_list(int (*work)(void *data), void *data)
 {
-	const struct copier copier = { .store = store_fd, .table = table, .waiting = ask_for_time };
+	const struct copier copier = {
+		.store = store_fd, .table = table, .waiting = ask_for_time, .seconds = LISTING_ALL_S,
+	};
 
 	return temporary_as_user(&copier, work, data);
 }
@@ -266,19 +277,22 @@ static int save_files(void *limits)
 	return error ?: lost[0] ? -EFBIG : 0;
 }
 
-static void save_user(struct temporary_limits *limits)
+static void save_user(struct temporary_limits *limits, unsigned int seconds)
 {
 	static struct store_head store;
+	struct copier copier;
 	char path[64];
 
-	if (!database_find_owner(job->family, &store.owner))
-		store.owner = (struct owner){ .uid = job->uid, .gid = job->gid };
+	/* Root may have started or restored the job, but a copier saves only its own files. */
+	if (!database_find_owner(job->family, &store.owner) || store.owner.uid != job->uid)
+		record_guess_owner(job, &store.owner);
 	store.boot = read_boot_id();
 	mkdir(STORE_DIR, 0700);
 	snprintf(path, sizeof(path), STORE_DIR "/%u", job->uid);
 	store_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	copier = copier_of(&store.owner, store_fd, seconds);
 	if (write_full(store_fd, &store, sizeof(store)) ||
-	    temporary_as_owner(&store.owner, store_fd, save_files, limits) ||
+	    temporary_as_user(&copier, save_files, limits) ||
 	    fsync(store_fd) || sync_directory(STORE_DIR))
 		log_warning("not all temporary files of the processes of user %u can be saved",
 			    job->uid);
@@ -289,11 +303,12 @@ void temporary_save(const struct config *config)
 {
 	size_t count;
 	struct ctm_entry *jobs = find_jobs(config, &count);
-	struct temporary_limits share = temporary_share(count_users(jobs, count));
+	unsigned int users = count_users(jobs, count), part = SAVING_ALL_S / (users ?: 1);
+	struct temporary_limits share = temporary_share(users, 0);
 
 	for (job = jobs; job < jobs + count; job++)
 		if (job == jobs || job->uid != job[-1].uid)
-			save_user(&share);
+			save_user(&share, part > SAVING_S ? part : SAVING_S);
 	free(jobs);
 }
 

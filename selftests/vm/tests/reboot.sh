@@ -732,6 +732,40 @@ test_reboot_guests() {
 	for GPID in "$GPID" "$first"; do home_finds "n1 running" && home_ends || return; done
 }
 
+# The home's memory holds only one of the two jobs at a time.
+test_reboot_guests_in_turn() {
+	local n jobs=() status=0
+
+	needs_disks || return
+	for n in n2 n3; do
+		GPID=$(as n1 "$ctl" run -d --to $n -- perl -e '$| = 1; $SIG{USR1} = sub { exit 7 };
+			$a = "x"; $a x= 220 << 20; print "ready\n"; sleep 1 while 1') &&
+			poll 120 has_logged ready && jobs+=("$GPID") || return
+	done
+	for n in "${NODES[@]}"; do ctl "$n" set accept off || return; done
+	poll 30 sees_no_room n1 && ctl n1 drain --check && LIMIT=$((300 * SLOW)) home_stops &&
+		[ "$(on n1 sh -c 'ls /var/lib/continuum/parked' | grep -cx '[0-9]*')" = 2 ] ||
+		{ on n1 tail /var/log/continuum/continuumd.log; status=1; }
+	ctl n1 up && all_alive || return
+	for n in "${NODES[@]}"; do ctl "$n" set accept on || return; done
+	GPID=${jobs[0]} && poll 120 home_shows "n1 running" && home_ends && GPID=${jobs[1]} &&
+		poll 120 home_shows "n1 running" && home_ends && return $status
+}
+
+# Root has restored the user's job. The user's files in /tmp still survive the next reboot.
+test_reboot_restored_by_root() {
+	local file=/tmp/by_root.$count
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'echo 0; until [ -e $0.1 ]; do sleep 0.5; done
+		echo 1 >$1; exec 3>$1.open; echo 2 >&3; echo 1; until [ -e $0.2 ]; do sleep 0.5; done
+		cat $1 $1.open; exit 7' "$STEP" "$file") && becomes 60 0 logged_lines &&
+		ctl n1 checkpoint --kill "$GPID" "$DIR/image" && home_cycles 'rm /var/lib/continuum/state.db*' &&
+		ctl n1 restore -d "$DIR/image" && ctl n1 set "$GPID" pin on && allow_step 1 &&
+		becomes 60 '0 1' logged_lines && ctl n1 drain --check && reboots n1 && allow_step 2 &&
+		home_status 7 && becomes 10 '0 1 1 2' logged_lines
+}
+
 # A job on n2 puts a block on all nodes and ends. Wait until they have noticed, and only $1 are left.
 families_are_checked() {
 	as n2 "$ctl" run -- "$ctl" put --family --copies 8 /etc/passwd && WATCH=n2 becomes 30 "$1" all_blocks blocks
@@ -818,6 +852,8 @@ reboot_tests() {
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
 	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests
+	add slow "reboot: a home saves more jobs than its memory holds" test_reboot_guests_in_turn
+	add slow "reboot: root has restored a user's job" test_reboot_restored_by_root
 	add slow "reboot: the blocks of a parked job survive" test_reboot_blocks
 	add slow "reboot: a parent waits through an outage" test_reboot_parent_waits
 	add slow "reboot: a fork waits through an outage" test_reboot_fork_waits

@@ -11,6 +11,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -325,16 +326,25 @@ static bool is_out_of_reach(const struct ctm_info *p)
 	return true;
 }
 
-int check_reboot(int device, const struct list *list, uint32_t node)
+/* The stop gives continuumd's reserve to the checkpoints first. */
+static uint64_t beyond_reserve(uint64_t bytes)
+{
+	struct stat st;
+	uint64_t reserve = stat(RESERVE_FILE, &st) ? 0 : (uint64_t)st.st_blocks * 512;
+
+	return bytes > reserve ? bytes - reserve : 0;
+}
+
+int check_reboot(int device, const struct list *list, uint32_t node, uint64_t parked_bytes)
 {
 	unsigned int users = count_users(list, node), count = 0;
-	struct temporary_limits limits = temporary_share(users);
+	struct temporary_limits limits = temporary_share(users, beyond_reserve(parked_bytes));
 	const struct ctm_info *p = list->items;
 	struct list stalled = { 0 };
 	struct daemon_reply stop;
 	int error = users ? ask_about_stop(0, 0, &stop) : 0;
 
-	/* Until the stop, the files may grow, and checkpoints may take some of the free space. */
+	/* Until the stop, the files and the checkpoints may grow. */
 	limits.bytes -= limits.bytes / 4;
 	for (size_t i = 0; i < list->count; i++)
 		if (lives_at(&p[i], node))
@@ -550,7 +560,7 @@ static int drain(struct netlink *nl, bool force, bool retires)
 		status = error ? fail(error, "%s", netlink_text_of(nl, error)) :
 			 report_result(device, &before, &after, &events, node.id);
 		if (!error && (retires ? retire(nl, device, node.id, force ? REHOME_FORCE : 0) :
-					 check_reboot(device, &after, node.id)))
+					 check_reboot(device, &after, node.id, 0)))
 			status = FAILED;
 	}
 out:
@@ -627,6 +637,45 @@ static bool would_be_parked(const struct ctm_info *p, struct parked *parked,
 	return true;
 }
 
+/* A job at home is in its caller's cgroup. Find the system service that has that cgroup. */
+static bool find_service(const struct ctm_info *p, char unit[NAME_MAX + 1])
+{
+	char line[PATH_MAX], *name, *state = NULL;
+	bool found = false;
+	FILE *file;
+
+	snprintf(line, sizeof(line), "/proc/%u/cgroup", p->pid);
+	file = fopen(line, "re");
+	while (file && !found && fgets(line, sizeof(line), file))
+		found = !strncmp(line, "0::/system.slice/", 17);
+	if (file)
+		fclose(file);
+	for (name = found ? strtok_r(line + 3, "/\n", &state) : NULL; name;
+	     name = strtok_r(NULL, "/\n", &state))
+		if (fnmatch("*.slice", name, 0))
+			break;
+	if (!name || fnmatch("*.service", name, 0) || strchr(name, '\''))
+		return false;
+	snprintf(unit, NAME_MAX + 1, "%s", name);
+	return strcmp(unit, "continuumd.service");
+}
+
+/* Would a shutdown end @p with its caller's service, while continuumd is still saving jobs? */
+static bool ends_with_service(const struct ctm_info *p, char *why, size_t room)
+{
+	char unit[NAME_MAX + 1], command[NAME_MAX + 256];
+
+	if (p->home != p->host || access("/run/systemd/system", F_OK) || !find_service(p, unit))
+		return false;
+	snprintf(command, sizeof(command),
+		 "timeout 10 systemctl show -p KillMode -p Before -- '%s' | grep -qE '^KillMode=(process|none)$|[= ]continuumd.service( |$)'",
+		 unit);
+	if (!system(command))
+		return false;
+	snprintf(why, room, "systemd stops it with %.100s (give that unit Before=continuumd.service)", unit);
+	return true;
+}
+
 /* Return true if the process @p, which runs here, would end with this node. @why is from why_stuck(). */
 static bool would_be_left(int device, const struct list *list, const struct ctm_info *p, const char *why,
 			  bool force, bool retires, struct parked *parked)
@@ -655,12 +704,36 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 	if (!retires && report_findings(device, p, "unsaved: ", "left", "would be left: "))
 		return true;
 	if (!retires && !*unsaved && p->state != CTM_STATE_LIMBO &&
-	    !reboot_losses(device, p, NULL) && would_be_parked(p, parked, &reply)) {
+	    !reboot_losses(device, p, NULL) && !ends_with_service(p, reply.text, sizeof(reply.text)) &&
+	    would_be_parked(p, parked, &reply)) {
 		report_process(p, "parked", "would be saved to disk when continuumd stops: ", why);
 		return false;
 	}
 	snprintf(text, sizeof(text), "%s%s%s", why, reply.text[0] ? "; " : unsaved, reply.text);
 	report_process(p, "left", "would be left: ", text);
+	return true;
+}
+
+static bool has_takers(const struct list *peers)
+{
+	const struct peer *peer = peers->items;
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (peer[i].state == CTM_NL_PEER_ALIVE && peer[i].accepting)
+			return true;
+	return false;
+}
+
+/* If no node accepts processes, the whole cluster may stop. Then only this node can save @p. */
+static bool would_stay_away(const struct list *list, const struct ctm_info *p, struct parked *parked)
+{
+	struct daemon_reply reply = { 0 };
+	char text[CTM_NAME_MAX + sizeof(reply.text)];
+
+	if (has_relatives(list, p) || would_be_parked(p, parked, &reply))
+		return false;		/* its host names a family */
+	snprintf(text, sizeof(text), "%s: %s", p->host_name, reply.text);
+	report_process(p, "left", "would be left on ", text);
 	return true;
 }
 
@@ -692,8 +765,12 @@ static int check(struct netlink *nl, bool force, bool retires)
 		left += error || would_be_left(device, &list, p, why_stuck(&peers, p), force,
 					       retires, &parked);
 	}
+	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
+		if (!error && !retires && lives_at(p, node.id) && p->host != node.id &&
+		    !has_takers(&peers))
+			left += would_stay_away(&list, p, &parked);
 	status = retires ? retire(nl, device, node.id, REHOME_CHECK | (force ? REHOME_FORCE : 0)) :
-			   check_reboot(device, &list, node.id);
+			   check_reboot(device, &list, node.id, parked.sum);
 	if (left)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
