@@ -388,7 +388,7 @@ poll() {
 	shift
 
 	until "$@"; do
-		((SECONDS < end)) || return 1
+		((SECONDS < end)) || { echo "in vain: $*" | cut -c -200 >&2; return 1; }
 		sleep 0.5
 	done
 }

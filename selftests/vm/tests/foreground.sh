@@ -82,6 +82,7 @@ os._exit(0)' "/tmp/$1.$count") && poll 60 logged ready
 has_no_leader() { [ -z "$(field pid n2 | tr -d 0nul)" ]; }
 
 # The children outlast an outage that is longer than their time. A signal or home_timeout ends them.
+# The host keeps the last job listed, because home has not confirmed that its log is on disk.
 leftovers_in_outage() {
 	local kept ended
 
@@ -95,7 +96,8 @@ leftovers_in_outage() {
 	GPID=$(as n1 "$ctl" run -d --to n2 sh -c 'trap "exit 0" USR1; sleep 600 & echo ready; wait') &&
 		poll 60 logged ready && ctl n2 set home_timeout 2 && lab net n1 cut &&
 		as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 outage_logged 'killed 1 ' >/dev/null &&
-		poll 60 lines_left && lab net n1 heal && all_alive && lines_exits 137
+		poll 60 fails on n2 pgrep -x sleep && poll 60 lines_waits &&
+		lab net n1 heal && all_alive && lines_exits 137
 }
 
 # An outage does not change the status 0, although the child that is left only sleeps.
