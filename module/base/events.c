@@ -153,29 +153,35 @@ void ctm_events_listen(void (*fn)(const struct ctm_event_row *row))
 	up_write(&listener_sem);
 }
 
-int ctm_events_since(const u64 *since, struct ctm_event_row **rows)
+/* Return the number of events after *@since, and copy the oldest @room of them to @rows. */
+static int copy_events(const u64 *since, struct ctm_event_row *rows, int room)
 {
 	struct kept_event *e;
 	int i, n = 0;
 
-	*rows = NULL;
 	mutex_lock(&events.mutex);
 	list_for_each_entry_reverse(e, &events.all, all) {
 		if (since ? e->row.seq <= *since : n)
 			break;
 		n++;
 	}
-	if (n) {
-		*rows = kvmalloc_array(n, sizeof(**rows), GFP_KERNEL_ACCOUNT);
-		if (!*rows)
-			n = -ENOMEM;
-	}
-	for (i = 0; i < n; i++) {
+	for (i = 0; i < min(n, room); i++) {
 		e = list_next_entry(e, all);
-		(*rows)[i] = e->row;
+		rows[i] = e->row;
 	}
 	mutex_unlock(&events.mutex);
 	return n;
+}
+
+/* A user can make the allocation sleep (memory.high), so it is made without the lock. */
+int ctm_events_since(const u64 *since, struct ctm_event_row **rows)
+{
+	int room = copy_events(since, NULL, 0);
+
+	*rows = room ? kvmalloc_array(room, sizeof(**rows), GFP_KERNEL_ACCOUNT) : NULL;
+	if (!*rows)
+		return room ? -ENOMEM : 0;
+	return min(copy_events(since, *rows, room), room);
 }
 
 int ctm_events_init(void)

@@ -132,9 +132,9 @@ struct ctm_process *ctm_process_of_task(struct task_struct *t)
 
 /* ---- entering and leaving the registry ---- */
 
-static struct ctm_process *alloc_process(u64 gpid, u64 family)
+static struct ctm_process *alloc_process(u64 gpid, u64 family, gfp_t gfp)
 {
-	struct ctm_process *p = kzalloc(sizeof(*p), GFP_KERNEL_ACCOUNT);
+	struct ctm_process *p = kzalloc(sizeof(*p), gfp);
 
 	if (!p)
 		return NULL;
@@ -253,13 +253,14 @@ struct ctm_process *ctm_process_new(u64 gpid, u64 family)
 			return ERR_PTR(err);
 		gpid = CTM_GPID(ctm_node_id(), seq);
 	}
-	p = alloc_process(gpid, family);
+	p = alloc_process(gpid, family, GFP_KERNEL_ACCOUNT);
 	return p ? register_process(p) : ERR_PTR(-ENOMEM);
 }
 
 struct ctm_process *ctm_process_new_child(u64 gpid, struct ctm_process *parent, u32 node, u64 boot)
 {
-	struct ctm_process *p = alloc_process(gpid, parent->family);
+	/* Not accounted: memory.high would make the caller sleep under a lock of all forks. */
+	struct ctm_process *p = alloc_process(gpid, parent->family, GFP_KERNEL);
 
 	if (!p)
 		return ERR_PTR(-ENOMEM);
@@ -279,7 +280,7 @@ struct ctm_process *ctm_process_recall(const struct ctm_entry *e,
 				       void (*fill)(struct ctm_process *p,
 						    const struct ctm_entry *e))
 {
-	struct ctm_process *p = alloc_process(e->gpid, e->family);
+	struct ctm_process *p = alloc_process(e->gpid, e->family, GFP_KERNEL_ACCOUNT);
 
 	if (!p)
 		return ERR_PTR(-ENOMEM);
@@ -313,7 +314,7 @@ static void swap_entry(struct ctm_process *old, struct ctm_process *new)
 
 struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 {
-	struct ctm_process *p = alloc_process(gpid, 0);
+	struct ctm_process *p = alloc_process(gpid, 0, GFP_KERNEL_ACCOUNT);
 	int err = 0;
 	bool was;
 
