@@ -1315,7 +1315,7 @@ int ctm_image_check(struct ctm_image_state *st, const struct ctm_rec *rec, u32 l
 			check_abort(st, rec + 1, payload, why);
 	else if (rec->flags & CTM_REC_F_MUST)
 		err = reject(why, "unknown record marked as mandatory");
-	else if (!st->stage)
+	else if (!st->stage && !(st->rounds && rec->type == CTM_REC_ALIVE))
 		err = reject(why, "record out of order");
 	if (!err && st->stage)		/* END does not count the records of the rounds */
 		st->records++;

@@ -10,8 +10,8 @@
  * page data. Records refer only to earlier records, so a stream can be decoded in one pass. They
  * come in this order ("?" means optional, "*" means any number):
  *
- *   { ROUND, { WINDOW, EARLY }*, SYNC? }* (only in a pre-copy migration),
- *   HEAD, RAW_CLOCK?, MARK?, LAST_CHILD?, TREE?, CREDS, OTHER_CREDS*,
+ *   { ROUND, { WINDOW, EARLY, ALIVE }*, SYNC? }* (only in a pre-copy migration),
+ *   HEAD, RAW_CLOCK?, MARK?, LAST_CHILD?, UNCOLLECTED?, NEXT_PID?, TREE?, CREDS, OTHER_CREDS*,
  *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES }*,
  *   { COMMON, JOIN }*, PAGES*,

@@ -118,14 +118,9 @@ static void put_off_numa_scans(struct ctm_tracker *t)
 static int send_own(struct ctm_tracker *t, struct ctm_chunk *chunk, bool last)
 {
 	DECLARE_BITMAP(mask, CHUNK_PAGES);
-	int err;
 
-	bitmap_complement(mask, chunk->present, CHUNK_PAGES);
-	bitmap_or(mask, mask, chunk->common, CHUNK_PAGES);
-	bitmap_andnot(chunk->copied, chunk->copied, mask, CHUNK_PAGES);
-	err = drop_pages(t, chunk, mask);
-	if (err || bitmap_empty(chunk->todo, CHUNK_PAGES))
-		return err;
+	if (bitmap_empty(chunk->todo, CHUNK_PAGES))
+		return 0;
 	consider_copy(t, chunk, last);
 	bitmap_copy(mask, chunk->todo, CHUNK_PAGES);
 	put_off_numa_scans(t);
@@ -185,30 +180,70 @@ static int send_common_of(struct ctm_tracker *t, struct ctm_chunk *common, struc
 
 static int send_common(struct ctm_tracker *t, struct ctm_chunk *common)
 {
-	DECLARE_BITMAP(unused, CHUNK_PAGES);
 	unsigned int i;
-	int err;
+	int err = 0;
 
-	bitmap_complement(unused, common->present, CHUNK_PAGES);
-	err = drop_pages(t, common, unused);
 	while (!err && (i = find_first_bit(common->todo, CHUNK_PAGES)) < CHUNK_PAGES)
 		err = send_common_of(t, common, common->owners->chunk[i]);
 	return err;
 }
 
-static int send_space(struct ctm_tracker *t, struct ctm_space *space, bool last)
+/* Drop the pages that are gone, and a member's own copies of those that it now shares. */
+static int drop_unused(struct ctm_tracker *t, struct ctm_chunk *chunk, bool last)
+{
+	DECLARE_BITMAP(mask, CHUNK_PAGES);
+
+	bitmap_complement(mask, chunk->present, CHUNK_PAGES);
+	if (chunk->space->track) {
+		bitmap_or(mask, mask, chunk->common, CHUNK_PAGES);
+		bitmap_andnot(chunk->copied, chunk->copied, mask, CHUNK_PAGES);
+	}
+	return drop_pages(t, chunk, mask);
+}
+
+static int send_chunk(struct ctm_tracker *t, struct ctm_chunk *chunk, bool last)
+{
+	return (chunk->space->track ? send_own(t, chunk, last) : send_common(t, chunk)) ?:
+	       ctm_tracker_go_on(t);
+}
+
+typedef int (*chunk_fn)(struct ctm_tracker *t, struct ctm_chunk *chunk, bool last);
+
+static int walk_space(struct ctm_tracker *t, struct ctm_space *space, chunk_fn fn, bool last)
 {
 	struct ctm_chunk *chunk;
 	unsigned long i;
 	int err;
 
 	xa_for_each(&space->chunks, i, chunk) {
-		err = space->track ? send_own(t, chunk, last) : send_common(t, chunk);
+		err = fn(t, chunk, last);
 		if (err)
 			return err;
 		cond_resched();
 	}
 	return 0;
+}
+
+static int walk_chunks(struct ctm_tracker *t, chunk_fn fn, bool last)
+{
+	int i, err = walk_space(t, &t->common[0], fn, last) ?:
+		     walk_space(t, &t->common[1], fn, last);
+	struct ctm_track *track;
+
+	list_for_each_entry(track, &t->tracks, list)
+		for (i = 0; !err && i < CTM_SPACES; i++)
+			err = walk_space(t, &track->space[i], fn, last);
+	return err;
+}
+
+int ctm_tracker_go_on(struct ctm_tracker *t)
+{
+	static const struct ctm_rec alive = { .type = CTM_REC_ALIVE };
+
+	if (!t->c->to || time_before(jiffies, t->alive_due))
+		return 0;
+	t->alive_due = jiffies + HZ;
+	return t->c->sink->record(t->c->sink, &alive, sizeof(alive));
 }
 
 static int put_window(struct ctm_dump *c, const struct ctm_window *w)
@@ -237,20 +272,18 @@ static int update_window(struct ctm_tracker *t, struct ctm_window *w)
 int ctm_tracker_send(struct ctm_tracker *t, bool last)
 {
 	struct ctm_rec_round r = { .pages = t->todo, .number = ++t->rounds, .last = last };
-	struct ctm_track *track;
 	struct ctm_window *w;
 	u64 covered;
-	int i, err;
+	int err;
 
 	r.pages += ctm_objects_todo(t->objects, &covered);
 	err = ctm_put(t->c, CTM_REC_ROUND, &r, sizeof(r));
 	t->missed = false;
+	t->alive_due = jiffies + HZ;
 	list_for_each_entry(w, &t->windows, list)
 		err = err ?: update_window(t, w);
-	err = err ?: send_space(t, &t->common[0], last) ?: send_space(t, &t->common[1], last);
-	list_for_each_entry(track, &t->tracks, list)
-		for (i = 0; !err && i < CTM_SPACES; i++)
-			err = send_space(t, &track->space[i], last);
+	/* After a fork, the destination would otherwise need room for two copies. */
+	err = err ?: walk_chunks(t, drop_unused, last) ?: walk_chunks(t, send_chunk, last);
 	return err ?: ctm_objects_send(t) ?: t->missed;
 }
 

@@ -143,6 +143,7 @@ struct ctm_track {
  * @copies: number of chunks that have a copy
  * @rounds: number of ROUND records sent
  * @numa_put_off: jiffies when the scans of NUMA balancing were last put off
+ * @alive_due: jiffies at which a round sends its next ALIVE
  * @missed: a page of the current round could not be read
  * @started_anew: see ctm_tracker_started_anew()
  * @blind: an injected fault; no page is sent twice
@@ -161,7 +162,7 @@ struct ctm_tracker {
 	u64 size, used;
 	unsigned int copies;
 	u32 rounds;
-	unsigned long numa_put_off;
+	unsigned long numa_put_off, alive_due;
 	bool missed;
 	bool started_anew;
 	bool blind;
@@ -239,6 +240,8 @@ void ctm_window_add(struct ctm_tracker *t, struct ctm_window *w);
 u64 ctm_objects_bytes(const struct ctm_tgroups *tree);	/* that a survey would track */
 /* Return the number of pages to send. *@covered receives the size of all that are tracked. */
 u64 ctm_objects_todo(struct ctm_objects *all, u64 *covered);
+/* Pages of zeros cause no record, but the destination gives up a silent connection. */
+int ctm_tracker_go_on(struct ctm_tracker *t);
 int ctm_objects_send(struct ctm_tracker *t);		/* 0 or a negative errno */
 void ctm_objects_free(struct ctm_objects *all);
 

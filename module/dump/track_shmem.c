@@ -509,7 +509,7 @@ int ctm_objects_send(struct ctm_tracker *t)
 		struct run run = {};
 
 		xa_for_each_marked(&o->prints, i, print, TODO) {
-			err = add_to_run(t, o, &run, i);
+			err = add_to_run(t, o, &run, i) ?: ctm_tracker_go_on(t);
 			if (err)
 				break;
 			cond_resched();

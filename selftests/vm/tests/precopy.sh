@@ -287,6 +287,20 @@ test_precopy_no_room() {
 	poll 20 has_freed n3 "$free_before" && stop && return $status
 }
 
+# The job forks after its heap has been sent. The destination has no room for two copies.
+test_precopy_fork_room() {
+	local before status=0
+
+	view_job "/tmp/fork.$count" perl -e '$| = 1; $SIG{USR1} = sub { fork or sleep 1000 };
+		$heap = "x"; $heap x= 80 << 20; print "ready\n";
+		for (;;) { substr($heap, $_ << 12, 1) ^= "\1" for 1 .. 1000; select undef, undef, undef, .1 }' &&
+		says "$OUT" ^ready && before=$(counter_of n1 precopy_rounds) && leave_only n2 170000 || return
+	as n1 "$ctl" migrate --bandwidth 16M "$GPID" n2 &
+	poll 120 rounds_above n1 "$before" && as n1 "$ctl" kill -s USR1 "$GPID" && wait $! || status=1
+	on n2 umount /run/ballast
+	put_down && return $status
+}
+
 # Like Redis, the job has turned huge pages off for itself: prctl(PR_SET_THP_DISABLE).
 test_precopy_small_pages() {
 	view_job "/tmp/small.$count" perl -e '$| = 1; syscall 157, 41, 1, 0, 0, 0; $heap = "x"; $heap x= 24 << 20;
@@ -387,6 +401,7 @@ precopy_tests() {
 	add debug "pre-copy: Ctrl-C" test_precopy_cancel
 	add -     "pre-copy: SIGTERM" test_precopy_cancel TERM
 	add debug "pre-copy: the process ends" test_precopy_ends
+	add slow "pre-copy: a fork needs no room for two copies" test_precopy_fork_room
 	add - "pre-copy: the destination runs out of memory" test_precopy_no_room
 	add slow "pre-copy: the destination crashes" test_precopy_crash
 	add slow "pre-copy: the source crashes" test_precopy_source_crash
