@@ -850,6 +850,8 @@ static void wait_input(struct ctm_mig_src *j, unsigned int ms)
 		strscpy(j->why, "the migration was cancelled", sizeof(j->why));
 		source_event(j, CTM_HO_EV_CANCEL, ECANCELED);
 	}
+	if (j->m.state == CTM_HO_SRC_WAIT_PREPARED && ctm_source_check_limit(j))
+		source_event(j, CTM_HO_EV_CANCEL, ETIMEDOUT);
 	if (timer_is_due(j)) {
 		if (!j->why[0])
 			snprintf(j->why, sizeof(j->why), "%s did not answer in time",
@@ -932,7 +934,7 @@ static void source_loop(struct ctm_mig_src *j)
 		else if (over)
 			break;
 		else
-			wait_input(j, POLL_MS);
+			wait_input(j, j->pre.pc.strict ? POLL_MS / 10 : POLL_MS);
 	}
 }
 

@@ -237,6 +237,9 @@ static inline int ctm_source_freeze(struct ctm_mig_src *j, unsigned int timeout_
  */
 int ctm_source_check(struct ctm_mig_src *j);
 
+/* The part of ctm_source_check() for --strict. */
+int ctm_source_check_limit(struct ctm_mig_src *j);
+
 /**
  * ctm_source_go_on() - do all that is due between two records
  * @j: the attempt

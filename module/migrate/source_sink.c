@@ -25,6 +25,17 @@ void ctm_source_allow(struct ctm_mig_src *j, unsigned int files_ms)
 			     (list_empty(&j->leader->children) ? IO_MS : COPY_MS));
 }
 
+int ctm_source_check_limit(struct ctm_mig_src *j)
+{
+	if (!j->down || !j->pre.pc.strict ||
+	    ktime_us_delta(ktime_get(), j->t_freeze) <= j->pre.pc.limit_us)
+		return 0;
+	snprintf(j->why, sizeof(j->why),
+		 "the downtime has reached the limit of %llu ms: raise --max-downtime",
+		 div_u64(j->pre.pc.limit_us, USEC_PER_MSEC));
+	return -ETIMEDOUT;
+}
+
 int ctm_source_check(struct ctm_mig_src *j)
 {
 	int err = ctm_precopy_check(j);
@@ -45,14 +56,7 @@ int ctm_source_check(struct ctm_mig_src *j)
 		strscpy(j->why, "the migration was cancelled", sizeof(j->why));
 		return -ECANCELED;
 	}
-	if (j->down && j->pre.pc.strict &&
-	    ktime_us_delta(ktime_get(), j->t_freeze) > j->pre.pc.limit_us) {
-		snprintf(j->why, sizeof(j->why),
-			 "the downtime has reached the limit of %llu ms: raise --max-downtime",
-			 div_u64(j->pre.pc.limit_us, USEC_PER_MSEC));
-		return -ETIMEDOUT;
-	}
-	return 0;
+	return ctm_source_check_limit(j);
 }
 
 int ctm_source_go_on(struct ctm_mig_src *j)
