@@ -809,23 +809,39 @@ static bool is_listed(const struct ctm_inode *list, u32 n, struct ctm_file_numbe
 	return false;
 }
 
-/* dlopen(3) tells libraries apart by their numbers. An entry without a FILE is of a removed one. */
+/* The image has a copy of the removed file @f, so a new file can get its number. */
+static bool list_vacated(struct ctm_dump *c, struct ctm_inode *list, u32 *n, struct file *f)
+{
+	if (!ctm_fs_holds_files(file_inode(f)->i_sb) || ctm_is_rehomed(c->p->gpid) ||
+	    !list_inode(list, n, file_user_path(f), 0))
+		return false;
+	if (!ctm_in_view(f))
+		ctm_homefs_number(c->leader, &list[*n - 1].known);
+	return true;
+}
+
+static bool list_library(struct ctm_dump *c, struct ctm_inode *list, u32 *n,
+			 const struct ctm_area *a)
+{
+	if (!a->file || !(a->prot & PROT_EXEC) || (a->id && !c->checkpoint))
+		return false;
+	if (ctm_is_removed(file_user_path(a->file)) || !file_inode(a->file)->i_nlink)
+		return list_vacated(c, list, n, a->file);
+	return a->id && may_become_copy(c, a->file) &&
+	       list_inode(list, n, file_user_path(a->file), a->id);
+}
+
+/* dlopen(3) tells libraries apart by their numbers. */
 static void list_libraries(struct ctm_dump *c, struct ctm_inode *list, u32 *n)
 {
 	const struct ctm_area *a;
 	struct ctm_tgroup *m;
 	u32 first = *n;
-	bool removed;
 
 	ctm_each_tgroup(m, &ctm_state(c)->tree) {
-		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++) {
-			if (!a->file || !(a->prot & PROT_EXEC) || !may_become_copy(c, a->file))
-				continue;
-			removed = !file_inode(a->file)->i_nlink;
-			if ((a->id || removed) &&
-			    list_inode(list, n, file_user_path(a->file), removed ? 0 : a->id))
+		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++)
+			if (list_library(c, list, n, a))
 				*n -= is_listed(list + first, *n - first - 1, list[*n - 1].known);
-		}
 		cond_resched();
 	}
 }
@@ -845,8 +861,10 @@ int ctm_dump_inodes(struct ctm_dump *c)
 		if (o->kind == CTM_FILE_PATH && may_become_copy(c, o->file) &&
 		    S_ISDIR(file_inode(o->file)->i_mode))
 			list_directories(list, &n, o);
-	if (c->checkpoint)
-		list_libraries(c, list, &n);
+	list_libraries(c, list, &n);
+	for (o = t->o; c->checkpoint && o < t->o + t->n; o++)
+		if (o->kind == CTM_FILE_MEMFD && o->removed && o->fds)
+			list_vacated(c, list, &n, o->file);
 	n = ctm_inodes_dump(c->p, list, n);
 	return n ? ctm_put_record(c, CTM_REC_INODES, 0, n * sizeof(*list)) : 0;
 }

@@ -189,10 +189,18 @@ void ctm_devices_dump(struct ctm_process *p, struct task_struct *t, struct ctm_d
 int ctm_devices_restore(struct ctm_process *p, const struct ctm_devices *known, size_t size);
 
 /**
+ * ctm_homefs_number() - get the number that a view shows for a file that the host provides
+ * @t: a task of the job
+ * @number: the real number of a file that was just removed; changed if @t is in a view
+ */
+void ctm_homefs_number(struct task_struct *t, struct ctm_file_number *number);
+
+/**
  * ctm_inodes_dump() - get the inode numbers that a process knows
  * @p: the process
  * @list: has room for CTM_INODES_MAX more entries, and gets those of the process
  * @count: of the entries at its start. Their known numbers are real ones, and are translated.
+ *         One without a FILE keeps new files from showing that number.
  *
  * Context: any.
  * Return: the new count.

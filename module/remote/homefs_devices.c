@@ -104,9 +104,8 @@ CTM_DEFINE_REDIRECTS(getattr, CTM_PROBE("fuse_getattr", on_getattr));
 
 /* ---- files that the host provides ---- */
 
-static void use_homes_number(struct kstat *st)
+static void use_homes_number(const struct super_block *root, struct kstat *st)
 {
-	const struct super_block *root = READ_ONCE(current->fs->root.dentry)->d_sb;
 	const struct device_pair *pair, *best = NULL;
 
 	hash_for_each_possible_rcu(pairs, pair, link, (unsigned long)root) {
@@ -174,7 +173,7 @@ static int on_copy(struct kprobe *kp, struct pt_regs *regs)
 
 	rcu_read_lock();
 	if (!(st->attributes & FROM_HOME))
-		use_homes_number(st);
+		use_homes_number(READ_ONCE(current->fs->root.dentry)->d_sb, st);
 	st->attributes &= ~FROM_HOME;
 	use_known_number(st);
 	rcu_read_unlock();
@@ -286,19 +285,39 @@ int ctm_homefs_mounts(struct ctm_homefs *arg)
 
 static const struct ctm_devices no_devices;
 
-/* The view of a job that has lost its first home has no table, and shows this node's numbers. */
-static const struct ctm_devices *mounts_of(struct task_struct *t)
+/* The result is only for comparisons. */
+static const struct super_block *root_of(struct task_struct *t)
 {
 	const struct super_block *root = NULL;
-	const struct device_pair *pair;
 
-	lockdep_assert_held(&pairs_lock);
 	task_lock(t);
 	rcu_read_lock();
 	if (t->fs)
 		root = READ_ONCE(t->fs->root.dentry)->d_sb;
 	rcu_read_unlock();
 	task_unlock(t);
+	return root;
+}
+
+void ctm_homefs_number(struct task_struct *t, struct ctm_file_number *number)
+{
+	struct kstat st = { .dev = new_decode_dev(number->dev), .ino = number->ino };
+	const struct super_block *root = root_of(t);
+
+	st.ctime.tv_sec = TIME64_MAX;
+	rcu_read_lock();
+	use_homes_number(root, &st);
+	rcu_read_unlock();
+	*number = (struct ctm_file_number){ st.ino, new_encode_dev(st.dev) };
+}
+
+/* The view of a job that has lost its first home has no table, and shows this node's numbers. */
+static const struct ctm_devices *mounts_of(struct task_struct *t)
+{
+	const struct super_block *root = root_of(t);
+	const struct device_pair *pair;
+
+	lockdep_assert_held(&pairs_lock);
 	hash_for_each_possible(pairs, pair, link, (unsigned long)root)
 		if (pair->sb == root && pair->mounts)
 			return pair->mounts;
