@@ -21,6 +21,7 @@
 #include <sys/sysinfo.h>
 #include <time.h>
 
+#include "common/homefs.h"
 #include "common/reboot.h"
 #include "continuumctl/cmd/checkpoint.h"
 #include "continuumctl/cmd/saved_journal.h"
@@ -63,6 +64,7 @@ static struct {
 
 static _Atomic uint64_t progress_ns;	/* of the checkpoint that is being made; else 0 */
 static unsigned int without_rounds;	/* that many of the next checkpoints */
+static uint64_t saved_settings;		/* see read_settings() */
 static bool saved_suspended;		/* the job was suspended at its last checkpoint */
 static uint64_t stalled_ns;		/* how long it has waited without progress */
 
@@ -530,9 +532,20 @@ static void *watch_progress(void *unused)
 	return unused;
 }
 
+/* A restart takes these from the checkpoint. */
+static uint64_t read_settings(void)
+{
+	struct ctm_entry entry;
+	struct ctm_info info;
+
+	if (continuum_info(job.device, job.gpid, &info) || home_describe(job.device, job.gpid, &entry))
+		return saved_settings;
+	return (uint64_t)info.lease_ms << 32 | (entry.flags & CTM_ADOPT_PIN);
+}
+
 /*
  * A restart must know whether the job is suspended, so a change ends the interval.  So does, after
- * @rest ms, a change to a file that a restart could not take back.
+ * @rest ms, a new setting, or a change to a file that a restart could not take back.
  */
 static void await_change(uint64_t ms, uint64_t rest)
 {
@@ -546,7 +559,8 @@ static void await_change(uint64_t ms, uint64_t rest)
 		step = ms < LOOK_MS ? ms : LOOK_MS;
 		rest_ms(step);
 		waited += step;
-		if (waited >= rest && !(waited % ASK_MS) && job_is_outdated())
+		if (waited >= rest && !(waited % ASK_MS) &&
+		    (job_is_outdated() || read_settings() != saved_settings))
 			return;
 	}
 }
@@ -567,6 +581,7 @@ static int try_checkpoint(void)
 	if (!config_read(job.config_path, &config, unused, sizeof(unused)))
 		job.config = config;
 	stalled_ns = 0;
+	saved_settings = read_settings();
 	note_progress();
 	error = make_checkpoint();
 	note_progress();
