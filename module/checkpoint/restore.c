@@ -321,6 +321,14 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 	case CTM_REC_LAST_CHILD:
 		s->last_child = rec->len == sizeof(u64) ? *(const u64 *)p : 0;
 		return 0;
+	case CTM_REC_UNCOLLECTED:
+		if (s->gpid == s->of || s->as_new)
+			return 0;
+		return reject_image(s, -EEXIST, "it has yet to wait for children of %s",
+				    "a distributed fork, which only its own GPID can do");
+	case CTM_REC_NEXT_PID:
+		s->next_pid = rec->len == sizeof(u64) ? *(const u64 *)p % PID_MAX_LIMIT : 0;
+		return 0;
 	case CTM_REC_WAITS:
 		s->took = ((const struct ctm_rec_waits *)p)->took;
 		return 0;
@@ -556,6 +564,7 @@ static int choose_gpid(struct ctm_image_file *s, const struct ctm_restore *arg, 
 
 	s->of = arg->gpid;
 	s->gpid = arg->gpid;
+	s->as_new = as_new;
 	if (arg->flags & CTM_RESTORE_RESTART)
 		return begin_restart(s, why);
 	if (!as_new && resumes_parked(s, NULL))
@@ -654,11 +663,11 @@ static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_file *s,
 				 const struct ctm_restore *arg)
 {
+	u32 lost = CTM_ADOPT_FOREGROUND | (s->gpid == s->of ? 0 : CTM_ADOPT_FORKED);
 	struct ctm_ho_offer *o = &r->offer;
 
 	o->abi = s->abi;
-	o->flags = cpu_to_le32((s->head.flags & ~(CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED)) |
-			       s->needs);
+	o->flags = cpu_to_le32((s->head.flags & ~lost) | s->needs);
 	o->uid = cpu_to_le32(s->uid);
 	o->gid = cpu_to_le32(s->gid);
 	o->threads = cpu_to_le32(s->head.threads);
@@ -810,7 +819,7 @@ static void unregister_process(struct restore_ctx *r)
 	ctm_process_put(r->p);
 }
 
-/* Existing tasks keep their pids. If possible, the range for new tasks includes the leader's. */
+/* Existing tasks keep their pids. If possible, new tasks get those that would have come next. */
 static int assign_pids(struct restore_ctx *r, const struct ctm_image_file *s, char *why)
 {
 	struct ctm_pids_hold hold = {};
@@ -820,7 +829,7 @@ static int assign_pids(struct restore_ctx *r, const struct ctm_image_file *s, ch
 	if (r->old && !READ_ONCE(r->old->ended) && r->old->pids.count)
 		hold.range = r->old->pids;
 	else
-		err = ctm_pids_hold(&hold, 1, s->head.leader);
+		err = ctm_pids_hold(&hold, 1, max_t(u32, s->next_pid, s->head.leader));
 	if (err == -EUSERS)
 		strscpy(why, "this node has no pids left: raise kernel.pid_max", CTM_REASON_MAX);
 	r->p->pids = hold.range;
@@ -885,8 +894,6 @@ static int restart_process(struct restore_ctx *r, struct ctm_image_file *s,
 		err = ctm_dest_child(&r->order, s->gpid, 0, why);
 	atomic64_sub(le64_to_cpu(r->offer.rss), &promised);
 	r->p = NULL;
-	if (!err)
-		p->cpu_before_ns = p->cpu_brought_ns;
 out:
 	ctm_process_put(p);
 	return err;

@@ -20,6 +20,7 @@
 #include "process/clock.h"
 #include "process/deadline.h"
 #include "process/freeze.h"
+#include "process/pids.h"
 #include "process/raw_clock.h"
 #include "process/usage.h"
 #include "remote/homefs.h"
@@ -317,6 +318,9 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 
 	if (err)
 		return ctm_fail(c, err, "its extended registers cannot be read");
+	/* Only this node could find out later whether the silent home has kept its changes. */
+	if (c->checkpoint && !c->increment && READ_ONCE(c->p->loss_unknown))
+		h.flags |= CTM_ADOPT_LOSS;
 	h.xfeatures = ctm_xstate_features(xstate, len);
 	h.xstate_size = len;
 	kvfree(xstate);
@@ -402,6 +406,37 @@ static int put_last_child(struct ctm_dump *c)
 	return gpid ? ctm_put_spare(c, CTM_REC_LAST_CHILD, &gpid, sizeof(gpid)) : 0;
 }
 
+static bool is_uncollected(struct ctm_process *child, void *data)
+{
+	const struct ctm_process *parent = data;
+
+	return child->parent == parent->gpid && !child->taken && child->gpid != parent->offered;
+}
+
+/* Only the home knows. Under another GPID, a wait would say that all have been collected. */
+static int put_uncollected(struct ctm_dump *c)
+{
+	struct ctm_process **children;
+	u64 count = 1;
+
+	if (!c->checkpoint || !READ_ONCE(c->p->last_child))
+		return 0;
+	if (ctm_process_is_home(c->p)) {
+		count = ctm_process_collect(is_uncollected, c->p, &children);
+		ctm_process_collect_put(children, count);
+		count += !children;		/* no memory */
+	}
+	return count ? ctm_put_spare(c, CTM_REC_UNCOLLECTED, &count, sizeof(count)) : 0;
+}
+
+/* Programs name files after their pids. A migration has this in its COMMIT. */
+static int put_next_pid(struct ctm_dump *c)
+{
+	u64 next = ctm_pids_cursor(c->leader);
+
+	return c->checkpoint ? ctm_put_spare(c, CTM_REC_NEXT_PID, &next, sizeof(next)) : 0;
+}
+
 static int put_cpuset(struct ctm_dump *c)
 {
 	if (!(ctm_process_needs(c->p, c->checkpoint) & CTM_NEEDS_CPUS))
@@ -452,7 +487,8 @@ static int put_fork(struct ctm_dump *c)
 static int put_all(struct ctm_dump *c)
 {
 	static const step_fn first[] = {
-		put_last_child, put_cpuset, ctm_dump_tree, ctm_dump_creds,
+		put_last_child, put_uncollected, put_next_pid, put_cpuset, ctm_dump_tree,
+		ctm_dump_creds,
 	};
 	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {

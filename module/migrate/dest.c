@@ -181,11 +181,14 @@ static void do_release(struct ctm_mig_dst *l)
 		ctm_term_lost_pos(p);
 	ctm_signals_hold(p);		/* a SIGCONT would be lost until stopped tasks stop again */
 	ctm_process_host(p, l->leader, &l->capsule, k);
-	ctm_pids_confine(p, le32_to_cpu(c && c->next_pid ? c->next_pid : l->begin.leader));
+	ctm_pids_confine(p, c && c->next_pid ? le32_to_cpu(c->next_pid) :
+			    l->next_pid ?: le32_to_cpu(l->begin.leader));
 	if (ctm_process_is_home(p))
 		ctm_record_changed(p);
 	ctm_term_moved(p);		/* before the keeper writes any output */
 	ctm_process_brought(p);
+	if (l->order && l->order->restore)
+		p->cpu_before_ns = p->cpu_brought_ns;
 	ctm_expiry_arrived(p);
 	ctm_dest_assign_tables(l);
 	ctm_rfiles_here(p);

@@ -491,6 +491,10 @@ static int handle_record(struct ctm_mig_dst *l)
 		if (rec->len == sizeof(u64))
 			WRITE_ONCE(l->p->last_child, *(const u64 *)p);
 		return 0;
+	case CTM_REC_NEXT_PID:		/* the process is kept within its range */
+		if (rec->len == sizeof(u64))
+			l->next_pid = *(const u64 *)p;
+		return 0;
 	case CTM_REC_DEVICES:
 	case CTM_REC_INODES:
 		return handle_numbers(l, rec);

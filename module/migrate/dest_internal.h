@@ -68,6 +68,7 @@ struct ctm_mig_dst {
 	u64 image_at;			/* read position in the batch's image; restorer only */
 	u32 index;
 	u32 image_pid;			/* a fork's child: the pid that it has in the image */
+	u32 next_pid;			/* from the NEXT_PID record, or 0 */
 	atomic_t restorers;		/* groups in the last wait that still have the restorer */
 	atomic_t reading;
 	wait_queue_head_t read;		/* woken when reading drops to 0 */

@@ -800,6 +800,13 @@ def test_unused_objects(job):
     assert libc.semctl(sem, 0, 0) == libc.shmctl(shm, 0, 0) == 0 and said == "(1, 1)\n", said
 
 
+def test_next_pid(job):
+    """After a restore, new children do not get the pids of earlier ones."""
+    job("def child(): return os.waitpid(os.fork() or os._exit(0), 0)[0]")
+    job("seen = {child() for _ in range(20)}")
+    restored(job, "seen & {child() for _ in range(20)}", set())
+
+
 def test_peak(job):
     """A small member does not get the peak memory of two that share much."""
     job("import resource; r, w = os.pipe(); peak = lambda: resource.getrusage(0).ru_maxrss >> 10")

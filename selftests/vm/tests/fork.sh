@@ -236,6 +236,12 @@ test_fork_restored() {
 	stop && nothing_left
 }
 
+# Under the GPID of another node, the parent's waits would find no children.
+test_fork_restored_elsewhere() {
+	start dfork collect 3 && children_end && keep && put_down &&
+		refused n2 'yet to wait for children.*--as-new' "$IMAGE" && bring_back n1 && stop && nothing_left
+}
+
 # The checkpoint is made between two waits. The restored parent gets each other child once.
 test_fork_restored_between_waits() {
 	start dfork collect 3 && children_end && keep && put_down && bring_back n1 && stop && nothing_left
@@ -295,6 +301,7 @@ fork_tests() {
 	add -                "a parent migrates between two waits" test_fork_moves_between_waits
 	add -                "a restored parent has no later children" test_fork_restored
 	add -                "a parent is restored between two waits" test_fork_restored_between_waits
+	add -                "a parent with children to collect keeps its GPID" test_fork_restored_elsewhere
 	add slow             "a parked parent keeps its children" test_fork_parked
 	add slow             "children's results wait for their parent" with_parameter exit_record_s 1 waits_late
 	add -                "children's results are not pushed out" with_parameter family_records 4 forks hoard 20

@@ -39,6 +39,20 @@ test_random_addresses() {
 	return $status
 }
 
+# The migration copies the library, which frees its inode at home.
+test_removed_library_on_host() {
+	local program='import ctypes, os, shutil, sys, time
+def load(name, i):
+    return ctypes.CDLL(shutil.copy(f"/lib/x86_64-linux-gnu/{name}.so.1", f"{sys.argv[2]}/{i}.so"))
+load("libuuid", "first"); os.unlink(sys.argv[2] + "/first.so"); print(1, flush=True)
+while not os.path.exists(sys.argv[1] + ".2"): time.sleep(0.2)
+sys.exit(6 + all(hasattr(load("libblkid", i), "blkid_probe_all") for i in range(8)))'
+
+	needs_disks && step_dirs || return
+	GPID=$(as n1 "$ctl" run -d --fs host -- python3 -c "$program" "$STEP" "$DIR") &&
+		becomes 90 1 logged_lines && move n2 && move n1 && allow_step 2 && ends_with_7
+}
+
 test_sparse_huge() {
 	local status=0
 
@@ -85,6 +99,8 @@ machine_tests() {
 	add debug "machine: state that cannot migrate is made at home" test_machine "$USER" stranding
 	add debug "machine: a removed library in a checkpoint" test_machine "$USER" removed_library
 	add debug "machine: unused System V objects in a checkpoint" test_machine "$USER" unused_objects
+	add -     "machine: the pids of new children after a restore" test_machine "$USER" next_pid
+	add debug "machine: a removed library with --fs host" test_removed_library_on_host
 	add -     "machine: the peak memory of a small member" test_machine "$USER" peak
 	add debug "machine: a child's pidfd in a shared epoll" test_machine "$USER" watched_pidfd
 	add -     "machine: addresses under setarch -R" test_random_addresses
