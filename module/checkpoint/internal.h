@@ -83,7 +83,6 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @exe: digest of the current member's executable until it is mapped, otherwise NULL
  * @threads: threads seen so far, in all members
  * @last_child: from the LAST_CHILD record, or 0
- * @as_new: the caller has asked for a new GPID
  * @next_pid: from the NEXT_PID record, or 0
  * @took: from the WAITS record, or 0
  * @usage: digest of the USAGE records so far
@@ -123,7 +122,6 @@ struct ctm_image_file {
 	void *exe;
 	u32 threads;
 	u64 last_child, next_pid, took;
-	bool as_new;
 	struct ctm_usage_digest usage;
 	bool sealed;
 	struct ctm_rec_head head;

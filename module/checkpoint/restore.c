@@ -321,11 +321,6 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 	case CTM_REC_LAST_CHILD:
 		s->last_child = rec->len == sizeof(u64) ? *(const u64 *)p : 0;
 		return 0;
-	case CTM_REC_UNCOLLECTED:
-		if (s->gpid == s->of || s->as_new)
-			return 0;
-		return reject_image(s, -EEXIST, "it has yet to wait for children of %s",
-				    "a distributed fork, which only its own GPID can do");
 	case CTM_REC_NEXT_PID:
 		s->next_pid = rec->len == sizeof(u64) ? *(const u64 *)p % PID_MAX_LIMIT : 0;
 		return 0;
@@ -564,7 +559,6 @@ static int choose_gpid(struct ctm_image_file *s, const struct ctm_restore *arg, 
 
 	s->of = arg->gpid;
 	s->gpid = arg->gpid;
-	s->as_new = as_new;
 	if (arg->flags & CTM_RESTORE_RESTART)
 		return begin_restart(s, why);
 	if (!as_new && resumes_parked(s, NULL))

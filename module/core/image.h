@@ -140,7 +140,7 @@ enum ctm_rec_type {
 	CTM_REC_INODES		= 68,	/* optional; read by the module; struct ctm_inode[] */
 	/* optional; read by the module; __u64: the pid that the process would use next */
 	CTM_REC_NEXT_PID	= 69,
-	/* optional; read by the module; __u64: children of distributed forks that it may wait for */
+	/* optional; __u64: children of distributed forks that it may wait for */
 	CTM_REC_UNCOLLECTED	= 70,
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };

@@ -424,7 +424,6 @@ static int put_uncollected(struct ctm_dump *c)
 	if (ctm_process_is_home(c->p)) {
 		count = ctm_process_collect(is_uncollected, c->p, &children);
 		ctm_process_collect_put(children, count);
-		count += !children;		/* no memory */
 	}
 	return count ? ctm_put_spare(c, CTM_REC_UNCOLLECTED, &count, sizeof(count)) : 0;
 }

@@ -493,7 +493,7 @@ static int handle_record(struct ctm_mig_dst *l)
 		return 0;
 	case CTM_REC_NEXT_PID:		/* the process is kept within its range */
 		if (rec->len == sizeof(u64))
-			l->next_pid = *(const u64 *)p;
+			l->next_pid = *(const u64 *)p % PID_MAX_LIMIT;
 		return 0;
 	case CTM_REC_DEVICES:
 	case CTM_REC_INODES:

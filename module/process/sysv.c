@@ -272,11 +272,12 @@ void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
 static int semget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 {
 	const struct pt_regs *a = task_pt_regs(current);
-	long id = regs_return_value(regs);
+	int id = regs_return_value(regs);
 	struct kern_ipc_perm *o = NULL;
 	struct ctm_process *p;
 
-	if (id < 0 || ((int)a->di != IPC_PRIVATE && !(a->dx & IPC_CREAT)) ||
+	if (id < 0 || (u32)a->orig_ax != __NR_semget ||
+	    ((int)a->di != IPC_PRIVATE && !(a->dx & IPC_CREAT)) ||
 	    current->nsproxy->ipc_ns != ctm_ipc_node())
 		return 0;
 	rcu_read_lock();
@@ -289,8 +290,9 @@ static int semget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 	return 0;
 }
 
+/* The system call itself has a redirect, which should have its address to itself. */
 static struct kretprobe semget_probe = {
-	.kp.symbol_name	= "__x64_sys_semget",
+	.kp.symbol_name	= "ipcget",
 	.handler	= semget_ends,
 	.maxactive	= SEMGETS_MAX,
 };

@@ -734,6 +734,20 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
 	}
 }
 
+/* The processes that are here already need the disk first. */
+static uint64_t room_beside_own(uint32_t node)
+{
+	uint64_t room = disk_room();
+	struct list all = { 0 };
+
+	node_processes(&all);
+	for (const struct ctm_info *p = all.items; p < (struct ctm_info *)all.items + all.count; p++)
+		if (p->home == node && p->host == node && p->pid)
+			room -= p->rss < room ? p->rss : room;
+	free(all.items);
+	return room;
+}
+
 /*
  * Guests that are still here have nowhere else to go.  If no node accepts processes, the hosts of
  * this node's processes are about to stop too, and could not send them to a home that is down.
@@ -743,7 +757,7 @@ void park_gather(const struct config *config, bool shutdown)
 	configuration = config;
 	shuts_down = shutdown;
 	has_takers = node_has_takers();
-	gather_room = disk_room();
+	gather_room = room_beside_own(node_id(config));
 	waits_end = loop_now_ms() + WAITS_MAX_MS;
 	work_on(node_id(config), has_takers && !shutdown ? is_guest : is_guest_or_own, send_all_home);
 }

@@ -239,7 +239,7 @@ test_fork_restored() {
 # Under the GPID of another node, the parent's waits would find no children.
 test_fork_restored_elsewhere() {
 	start dfork collect 3 && children_end && keep && put_down &&
-		refused n2 'yet to wait for children.*--as-new' "$IMAGE" && bring_back n1 && stop && nothing_left
+		refused n2 'yet to wait for children.*--force' "$IMAGE" && bring_back n1 && stop && nothing_left
 }
 
 # The checkpoint is made between two waits. The restored parent gets each other child once.

@@ -72,6 +72,7 @@ struct restoring {
 	void *buffer;
 	char log_dir[PATH_MAX];
 	bool terminal;			/* the process has a terminal */
+	bool has_children;		/* of a distributed fork, for which it may still wait */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
 	uint32_t *first_fd;
@@ -94,6 +95,8 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 
 	if (rec->type == CTM_REC_HEAD)
 		r->terminal = head->flags & CTM_ADOPT_TTY;
+	else if (rec->type == CTM_REC_UNCOLLECTED)
+		r->has_children = true;
 	else if (rec->type == CTM_REC_FILE)
 		r->first_fd[r->files++] = NO_FD;
 	else if (rec->type == CTM_REC_FD && r->first_fd[fd->id - 1] > fd->fd)
@@ -407,6 +410,7 @@ static int call_begin(struct restoring *r)
 static int begin_restore(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
+	bool keeps_children = r->has_children && !r->as_new && !r->force;
 	struct ctm_info info;
 	int error;
 
@@ -423,6 +427,10 @@ static int begin_restore(struct restoring *r)
 		error = call_begin(r);
 	}
 	r->error = error;
+	if (!error && keeps_children && r->call.gpid != head->gpid)
+		return failed(r->error = -ESTALE,
+			      "%s.%u has yet to wait for children of a distributed fork, and needs its own GPID for that: restore it on %s when they have ended, or use --force",
+			      head->home, CTM_GPID_SEQ(head->gpid), head->home);
 	if (!error)
 		return DONE;
 	return failed(error, "%s.%u: %s%s", head->home, CTM_GPID_SEQ(head->gpid),
