@@ -608,6 +608,16 @@ test_batch_returns() {
 		on n2 test -d "$top/other" && on n1 test ! -e "$DIR/state"
 }
 
+# The job touches a stamp after its checkpoint, and its user changes the mode after its end.
+test_stamp_and_chmod() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1; touch -d @1000 stamp; touch $0.1
+		until [ -e $0.2 ]; do sleep 0.2; done; stat -c %Y stamp >>$0.out; touch stamp $0.3
+		until [ -e $0.4 ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR") && reached_step 1 && keep &&
+		allow_step 2 && reached_step 3 && put_down && sleep 3 && as n1 chmod 600 "$DIR/stamp" &&
+		allow_step 4 && bring_back n1 && ends_with_7 && has_lines "$STEP.out" 1000 &&
+		[ "$(on n1 stat -c %a "$DIR/stamp")" = 600 ]
+}
+
 kill_batch_on() {
 	as "$1" sh -c 'kill -KILL "$(cat "$0/pid")"' "$DIR" && batch_exits 137 && poll 60 fails on "$1" pgrep -u "$USER" -x sh
 }
@@ -843,6 +853,7 @@ batch_tests() {
 	add -     "batch: under a lock of its caller" test_batch_under_lock
 	add debug "batch: a walk through a tree that is made again" test_batch_tree_walk
 	add -     "batch: an input comes back with a coarser time" test_batch_coarse_time
+	add -     "restore: a stamp gets its time back after a chmod" test_stamp_and_chmod
 	add slow  "batch: killed on two nodes after one checkpoint" test_batch_attempts
 	add slow  "batch: 17,000 temporary files through two changes of node" test_batch_many_files
 	add -     "batch: killed during a checkpoint" test_batch_crash

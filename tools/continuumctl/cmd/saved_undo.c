@@ -655,11 +655,13 @@ static int undo_attributes(struct undo *u, const struct ctm_append *a, struct fi
 {
 	PLACE(p, a->path);
 
-	if (!has_file(&p, f) || f->touched_later || f->stand_in || S_ISLNK(a->mode))
+	if (!has_file(&p, f) || f->stand_in || S_ISLNK(a->mode))
 		return 0;
-	if ((uint64_t)p.st.st_size == a->pos && !f->foreign)
+	/* After a later chmod, make must still not take a stamp for up to date. */
+	if ((uint64_t)p.st.st_size == a->pos && !f->foreign && (!f->touched_later || S_ISREG(a->mode)))
 		place_set_time(&p, a);
-	if (p.st.st_mode == a->mode || (f->remade && S_ISREG(a->mode) && index > f->sized_at))
+	if (f->touched_later || p.st.st_mode == a->mode ||
+	    (f->remade && S_ISREG(a->mode) && index > f->sized_at))
 		return 0;
 	return note_result(u, f, place_set_mode(&p, a, f->lost_acl));
 }
