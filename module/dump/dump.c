@@ -428,12 +428,12 @@ static int put_uncollected(struct ctm_dump *c)
 	return count ? ctm_put_spare(c, CTM_REC_UNCOLLECTED, &count, sizeof(count)) : 0;
 }
 
-/* Programs name files after their pids. A migration has this in its COMMIT. */
+/* Programs name files after their pids. A COMMIT has this too, but "recover" gets none. */
 static int put_next_pid(struct ctm_dump *c)
 {
 	u64 next = ctm_pids_cursor(c->leader);
 
-	return c->checkpoint ? ctm_put_spare(c, CTM_REC_NEXT_PID, &next, sizeof(next)) : 0;
+	return ctm_put_spare(c, CTM_REC_NEXT_PID, &next, sizeof(next));
 }
 
 static int put_cpuset(struct ctm_dump *c)
