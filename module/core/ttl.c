@@ -44,6 +44,11 @@ u64 ctm_life_due(const struct ctm_life *l)
 	return l->cpu + (left < step ? left : step) + 1;
 }
 
+void ctm_life_recalled(struct ctm_life *l)
+{
+	l->ttl = l->ttl_max;
+}
+
 void ctm_life_worked(struct ctm_life *l)
 {
 	l->ttl = l->ttl_max;

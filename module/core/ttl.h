@@ -78,6 +78,14 @@ bool ctm_life_look(struct ctm_life *l, u64 cpu, u64 output);
 u64 ctm_life_due(const struct ctm_life *l);
 
 /**
+ * ctm_life_recalled() - refill the TTL of a process whose call needs its home
+ * @l: the state
+ *
+ * A script that sleeps between such calls would otherwise be moved until it is destroyed.
+ */
+void ctm_life_recalled(struct ctm_life *l);
+
+/**
  * ctm_life_worked() - reset the TTL and the lease after useful work
  * @l: the state
  */

@@ -120,6 +120,7 @@ int ctm_recall(struct ctm_process *p, const char *why)
 	since = jiffies - r->ended;
 	if (!give_up && !r->running && since >= pause) {
 		r->running = true;
+		ctm_life_recalled(&p->life);
 		ctm_process_get(p);
 		INIT_WORK(&r->work, recall_work);
 		queue_work(workers, &r->work);
