@@ -954,9 +954,18 @@ static int choose_method(struct ctm_mig_src *j)
 static void measure_size(struct ctm_mig_src *j)
 {
 	struct ctm_info info;
+	u64 files = 0;
 
 	ctm_process_info(j->p, &info);
 	j->size = ctm_source_size(j->p, j->leader, info.rss);
+	/* Home reads mapped files as it has room. A recall must not wait for room for all. */
+	if (!READ_ONCE(j->p->recall.running) || !(READ_ONCE(j->p->flags) & CTM_ADOPT_HOMEFS))
+		return;
+	task_lock(j->leader);
+	if (j->leader->mm)
+		files = get_mm_counter(j->leader->mm, MM_FILEPAGES);
+	task_unlock(j->leader);
+	j->size -= min(j->size, files * PAGE_SIZE);
 }
 
 /* Take an extra freeze, unknown to the state machine, from before the OFFER to the end. */

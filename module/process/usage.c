@@ -31,7 +31,7 @@ u64 ctm_task_rss(struct task_struct *t)
 
 	task_lock(t);			/* pins t->mm */
 	if (t->mm)
-		rss = (u64)get_mm_rss(t->mm) << PAGE_SHIFT;
+		rss = (u64)(get_mm_rss(t->mm) + get_mm_counter(t->mm, MM_SWAPENTS)) << PAGE_SHIFT;
 	task_unlock(t);
 	return rss;
 }

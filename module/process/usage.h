@@ -19,6 +19,8 @@ u64 ctm_group_cpu(struct task_struct *leader);
  * ctm_task_rss() - get the resident size of a task
  * @t: the task; the caller holds RCU or a reference
  *
+ * It includes swapped pages, because a destination or a checkpoint needs room for them too.
+ *
  * Return: the size in bytes, or 0 if the task has no mm.
  */
 u64 ctm_task_rss(struct task_struct *t);

@@ -125,7 +125,7 @@ enum ctm_end {
  * @hops: out: number of completed migrations
  * @ttl: out: remaining time to live, in hops
  * @cpu_ns: out: total CPU time of all members since the start, in ns
- * @rss: out: resident memory of all members (see CTM_IOC_TREE), in bytes
+ * @rss: out: resident and swapped memory of all members (see CTM_IOC_TREE), in bytes
  * @comm: out: command name, NUL-terminated
  * @home_name: out: name of the home node, NUL-terminated
  * @host_name: out: name of the host, NUL-terminated
