@@ -10,6 +10,8 @@
 
 #define MARGIN		20000u		/* pressure hysteresis */
 #define NEAR_PRESSURE	10000u		/* destinations that differ by less are equally good */
+#define MEM_RESCUE	85000u		/* memory usage above which CPU load no longer counts */
+#define MEM_RELIEF	30000u		/* how much lower it must then be on the destination */
 #define MEM_TIGHT	90000u		/* memory usage above which a node gets no process */
 #define SPARE_MIB	64u		/* memory that must stay free on the destination */
 #define HEARD_MS	5000u		/* skip peers whose load report is older */
@@ -349,9 +351,13 @@ static const char *fit_by_pressure(const struct ctm_policy *po, const struct ctm
 				   const struct ctm_po_load *peer, const struct ctm_po_process *p,
 				   struct fit *out)
 {
+	u64 with = peer->runnable + tasks_in(p) / cpus_of(peer);
 	u32 after = pressure_with(peer, p);
 
 	*out = (struct fit){ .badness = after, .near = NEAR_PRESSURE };
+	/* The pressure counts no more than all CPUs, however few they are. */
+	if (self->mem < MEM_RESCUE && p->cpu > TASK && with > 2 * TASK && with > 2ull * self->runnable)
+		return "the process would run much slower there";
 	if (peer->pressure >= po->cfg.t_low)
 		return "its pressure is not below t_low";
 	if (after > po->cfg.t_high - MARGIN)
@@ -375,10 +381,21 @@ static const char *fit_by_tasks(const struct ctm_policy *po, const struct ctm_po
 	/* The peer's own load balancer would send the process away again. */
 	if (pressure_with(peer, p) > po->cfg.t_high)
 		return "the process would push it above t_high";
+	/* A process that is this node's only load can still find more CPUs. */
+	if (2 * with <= self->runnable)
+		return NULL;
 	/* A quarter of a task is noise. */
 	if (with + tasks_in(p) / cpus_of(self) > self->runnable + TASK / 4 / cpus_of(self))
 		return "the process would run no faster there";
 	return NULL;
+}
+
+/* A guest that outgrows this node would be killed. To share a CPU at home is better. */
+static bool needs_home_memory(const struct ctm_po_load *self, const struct ctm_po_load *home,
+			      const struct ctm_po_process *p)
+{
+	return self->mem >= MEM_RESCUE && mem_share(self, p->rss_mib) >= MEM_RELIEF &&
+	       home->mem + mem_share(home, p->rss_mib) + MEM_RELIEF <= self->mem;
 }
 
 /* Return the reason why @peer is unsuitable for @p, or NULL after storing its rating in @out. */
@@ -403,6 +420,8 @@ static const char *rate_peer(struct ctm_policy *po, u64 now, const struct ctm_po
 		return "it has too little free memory";
 	why = by_pressure ? fit_by_pressure(po, self, &l, p, out) :
 			    fit_by_tasks(po, self, &l, p, cause, out);
+	if (cause == CTM_PO_PRESSURE && peer->id == p->home && needs_home_memory(self, &l, p))
+		why = NULL;
 	if (one_way)
 		out->badness += 1ull << 40;	/* a drain goes there only as a last resort */
 	return why;

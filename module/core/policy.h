@@ -122,6 +122,7 @@ struct ctm_po_cooling {
  * @needs: what the process needs of them; see ctm_abi_check()
  * @dirty_mib: memory that it changes per second, in MiB; 0 if that is not known
  * @shared_mib: the part of @rss_mib that may count the same pages again, for other members
+ * @home: the id of its home node
  */
 struct ctm_po_process {
 	u64 gpid;
@@ -137,6 +138,7 @@ struct ctm_po_process {
 	u32 needs;
 	u32 dirty_mib;
 	u32 shared_mib;
+	u32 home;
 };
 
 enum ctm_po_mode { CTM_PO_NORMAL, CTM_PO_EJECTING, CTM_PO_DRAINING };

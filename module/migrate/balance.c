@@ -223,6 +223,7 @@ static void fill_process(const struct policy_view *v, struct ctm_process *p, boo
 
 	*out = (struct ctm_po_process){
 		.gpid = p->gpid,
+		.home = ctm_home_of(p->gpid),
 		.cpu = p->cpu,
 		/* The node's load is instantaneous, and the average alone would lag behind it. */
 		.tasks = max(p->running, READ_ONCE(p->running_now) * 1000),

@@ -374,6 +374,45 @@ static void landing(void)
 	CHECK(!!ctm_po_admit(&po, now, &calm, 2, 1));
 }
 
+/* The home's CPUs are busy, but only it has memory for a process that has grown. */
+static void outgrown(void)
+{
+	struct ctm_po_load self = load(1, 88);
+	struct ctm_po_peer peers[] = { peer(2, 2, 5) };
+	struct ctm_po_process p[] = { process(0, 1, 800) };
+	struct ctm_po_move m;
+
+	peers[0].load.free_mib = 15200;
+	fresh(&self, 3);
+	CHECK(!CHOOSE(SEC, self, peers, p, &m));
+	p[0].home = 2;
+	fresh(&self, 3);
+	CHECK(CHOOSE(SEC, self, peers, p, &m));
+	self = load(1, 60);
+	fresh(&self, 3);
+	CHECK(!CHOOSE(SEC, self, peers, p, &m));
+}
+
+/* A process with 32 busy threads avoids a node with 4 CPUs, and leaves it for one with 32. */
+static void unequal_nodes(void)
+{
+	struct ctm_po_load self = load(1, 45);
+	struct ctm_po_peer peers[] = { peer(2, 0, 5) };
+	struct ctm_po_process p[] = { many(0, 32, 1, 10) };
+	struct ctm_po_move m;
+
+	self.cpus = 32;
+	peers[0].load.cpus = 4;
+	fresh(&self, 3);
+	CHECK(!CHOOSE(SEC, self, peers, p, &m));
+	self = load(8, 5);
+	self.cpus = 4;
+	peers[0].load.cpus = 32;
+	p[0].cpu = 4000;
+	fresh(&self, 3);
+	CHECK(CHOOSE(SEC, self, peers, p, &m));
+}
+
 static void drain(void)
 {
 	struct ctm_po_load self = load(0, 10);
@@ -593,6 +632,8 @@ static const struct ktap_test tests[] = {
 	{ "policy: landing", landing },
 	{ "policy: drain", drain },
 	{ "policy: a drain tries every process", drain_rest },
+	{ "policy: a process that outgrows its node", outgrown },
+	{ "policy: nodes with few and many CPUs", unequal_nodes },
 	{ "policy: any", any },
 	{ "policy: any, after a refusal", any_after_refusal },
 	{ "policy: children of a fork", spread },
