@@ -356,7 +356,7 @@ static const char *fit_by_pressure(const struct ctm_policy *po, const struct ctm
 
 	*out = (struct fit){ .badness = after, .near = NEAR_PRESSURE };
 	/* The pressure counts no more than all CPUs, however few they are. */
-	if (self->mem < MEM_RESCUE && p->cpu > TASK && with > 2 * TASK && with > 2ull * self->runnable)
+	if (self->mem < MEM_RESCUE && p->cpu > TASK && with > TASK && with >= 2ull * self->runnable)
 		return "the process would run much slower there";
 	if (peer->pressure >= po->cfg.t_low)
 		return "its pressure is not below t_low";
@@ -382,7 +382,7 @@ static const char *fit_by_tasks(const struct ctm_policy *po, const struct ctm_po
 	if (pressure_with(peer, p) > po->cfg.t_high)
 		return "the process would push it above t_high";
 	/* A process that is this node's only load can still find more CPUs. */
-	if (2 * with <= self->runnable)
+	if (2 * with <= self->runnable && pressure_with(peer, p) + MARGIN <= po->cfg.t_high)
 		return NULL;
 	/* A quarter of a task is noise. */
 	if (with + tasks_in(p) / cpus_of(self) > self->runnable + TASK / 4 / cpus_of(self))
@@ -420,7 +420,8 @@ static const char *rate_peer(struct ctm_policy *po, u64 now, const struct ctm_po
 		return "it has too little free memory";
 	why = by_pressure ? fit_by_pressure(po, self, &l, p, out) :
 			    fit_by_tasks(po, self, &l, p, cause, out);
-	if (cause == CTM_PO_PRESSURE && peer->id == p->home && needs_home_memory(self, &l, p))
+	if (cause == CTM_PO_PRESSURE && peer->id == p->home && needs_home_memory(self, &l, p) &&
+	    pressure_with(&l, p) <= po->cfg.t_high)
 		why = NULL;
 	if (one_way)
 		out->badness += 1ull << 40;	/* a drain goes there only as a last resort */

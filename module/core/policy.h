@@ -20,8 +20,9 @@
  *
  * Where: for high pressure, to a node that is below t_low, and that with the process stays well
  * below both t_high and this node's pressure. For the watchdog, to a node that with the process
- * has no more runnable tasks per CPU than this node has without it. Neither rule can send the
- * process back, because that would be no improvement.
+ * has no more runnable tasks per CPU than this node has without it, or half as many as with it.
+ * Neither rule can send the process back, because that would be no improvement. A guest that takes
+ * much of a node that is short of memory may go to its home, even if that is above t_low.
  *
  * Other nodes may be choosing at the same moment, so the destination is picked at random among
  * those that are nearly as good as the best. If two nodes pick the same one, it refuses the second,

@@ -15,6 +15,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/usage.h"
 
 #define ORIGIN_BITS	13
 #define MANY		U16_MAX
@@ -129,6 +130,20 @@ static u64 excess_shmem(const struct ctm_tgroups *tree)
 	return mapped - min(mapped, pages);
 }
 
+/* The search sees no swapped pages. Assume that the members share them. */
+static u64 excess_swap(struct ctm_tgroups *tree)
+{
+	u64 sum = 0, most = 0, pages;
+	struct ctm_tgroup *m;
+
+	ctm_each_tgroup(m, tree) {
+		pages = ctm_task_pages(m->leader, MM_SWAPENTS);
+		sum += pages;
+		most = max(most, pages);
+	}
+	return sum - most;
+}
+
 u64 ctm_shared_bytes(struct ctm_process *p, struct task_struct *leader)
 {
 	struct ctm_tgroups tree;
@@ -141,7 +156,7 @@ u64 ctm_shared_bytes(struct ctm_process *p, struct task_struct *leader)
 	if (!ctm_tgroups_areas(&tree, false)) {
 		if (b)
 			search_members(&s, b);	/* an error leaves the estimate too low */
-		s.repeats += max(s.shmem_repeats, excess_shmem(&tree));
+		s.repeats += max(s.shmem_repeats, excess_shmem(&tree)) + excess_swap(&tree);
 	}
 	kvfree(b);
 	ctm_tgroups_put(&tree);

@@ -950,22 +950,29 @@ static int choose_method(struct ctm_mig_src *j)
 	return j->held_back ? 0 : -ENOMEM;
 }
 
+static u64 most_file_pages(struct ctm_process *p)
+{
+	struct task_struct **tasks;
+	int i, n = ctm_tasks(p, &tasks);
+	u64 most = 0;
+
+	for (i = 0; i < n; i++)
+		most = max(most, ctm_task_pages(tasks[i], MM_FILEPAGES));
+	if (n >= 0)
+		ctm_tasks_put(tasks, n);
+	return most;
+}
+
 /* This takes long for a large tree, so it comes before any timeout or freeze. */
 static void measure_size(struct ctm_mig_src *j)
 {
 	struct ctm_info info;
-	u64 files = 0;
 
 	ctm_process_info(j->p, &info);
 	j->size = ctm_source_size(j->p, j->leader, info.rss);
 	/* Home reads mapped files as it has room. A recall must not wait for room for all. */
-	if (!READ_ONCE(j->p->recall.running) || !(READ_ONCE(j->p->flags) & CTM_ADOPT_HOMEFS))
-		return;
-	task_lock(j->leader);
-	if (j->leader->mm)
-		files = get_mm_counter(j->leader->mm, MM_FILEPAGES);
-	task_unlock(j->leader);
-	j->size -= min(j->size, files * PAGE_SIZE);
+	if (READ_ONCE(j->p->recall.running) && READ_ONCE(j->p->flags) & CTM_ADOPT_HOMEFS)
+		j->size -= min(j->size, most_file_pages(j->p) * PAGE_SIZE);
 }
 
 /* Take an extra freeze, unknown to the state machine, from before the OFFER to the end. */

@@ -36,6 +36,17 @@ u64 ctm_task_rss(struct task_struct *t)
 	return rss;
 }
 
+u64 ctm_task_pages(struct task_struct *t, int counter)
+{
+	u64 pages = 0;
+
+	task_lock(t);
+	if (t->mm)
+		pages = get_mm_counter(t->mm, counter);
+	task_unlock(t);
+	return pages;
+}
+
 /* Add one process, including the children that it has waited for. The caller holds RCU. */
 static void add_usage(struct task_struct *t, u64 *cpu_ns, u64 *rss)
 {

@@ -25,6 +25,9 @@ u64 ctm_group_cpu(struct task_struct *leader);
  */
 u64 ctm_task_rss(struct task_struct *t);
 
+/* The same in pages, for one @counter such as MM_FILEPAGES. */
+u64 ctm_task_pages(struct task_struct *t, int counter);
+
 /**
  * ctm_process_member() - find any member of a process; members can outlive the leader
  * @p: the process

@@ -742,7 +742,7 @@ static uint64_t room_beside_own(uint32_t node)
 
 	node_processes(&all);
 	for (const struct ctm_info *p = all.items; p < (struct ctm_info *)all.items + all.count; p++)
-		if (p->home == node && p->host == node && p->pid)
+		if (may_stay(&all, p, node))
 			room -= p->rss < room ? p->rss : room;
 	free(all.items);
 	return room;
