@@ -586,14 +586,20 @@ test_view_balanced() {
 
 # test_view_suite COMMAND...: a program that verifies its own I/O passes while it is migrated.
 test_view_suite() {
-	local moves
+	local moves run total=0
 
 	command -v "$1" >/dev/null || { echo "$1 is not installed"; return 4; }
 	needs_disks || return
-	view_job "/local/view.$count" "$@" || return
-	moves=$(as n1 "$top/selftests/vm/guest/moves" "$ctl" "$GPID" "${NODES[@]:1}" n1)
-	note "$(grep -c downtime_us <<<"$moves") moves"
-	view_ends && ! grep -E '^(refused|explain):' <<<"$moves" && (($(grep -c downtime_us <<<"$moves") >= 3))
+	# It runs for a fixed time, in which a busy machine makes few moves. Each run must pass.
+	for run in 1 2 3; do
+		view_job "/local/view.$count.$run" "$@" || return
+		moves=$(as n1 "$top/selftests/vm/guest/moves" "$ctl" "$GPID" "${NODES[@]:1}" n1)
+		total=$((total + $(grep -c downtime_us <<<"$moves")))
+		view_ends && ! grep -E '^(refused|explain):' <<<"$moves" || return
+		((total < 3)) || break
+	done
+	note "$total moves"
+	((total >= 3))
 }
 
 view_tests() {
