@@ -27,6 +27,7 @@
 #include "compat/compat.h"
 #include "core/ttl.h"
 #include "lifecycle/exit.h"
+#include "lifecycle/protect.h"
 #include "lifecycle/record.h"
 #include "migrate/dest.h"
 #include "migrate/source.h"
@@ -621,6 +622,7 @@ struct restore_ctx {
 	struct ctm_process *p, *old;	/* the new entry, and the exit record it replaces */
 	struct ctm_deputy_file *deputy;
 	struct ctm_feed *feed;
+	u32 protect_ms;
 	bool foreground;		/* the process ends with its deputy */
 };
 
@@ -636,12 +638,14 @@ static int read_fed_pages(const struct ctm_restore_batch *o, struct iov_iter *to
 
 static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 {
-	struct ctm_process *p = container_of(o, struct restore_ctx, order)->p;
+	const struct restore_ctx *r = container_of(o, struct restore_ctx, order);
+	struct ctm_process *p = r->p;
 
 	if (!restore_is_wanted(o))
 		return -EINTR;
 	if (READ_ONCE(p->restarting) && !ctm_permit_allows(p))
 		return -EAGAIN;		/* another node may have adopted it meanwhile */
+	ctm_protect_begin(p, r->protect_ms);
 	spin_lock(&p->lock);
 	p->forking = false;
 	p->replaced = NULL;
@@ -914,7 +918,8 @@ static int restore_image(struct restore_ctx *r, struct ctm_image_file *s, struct
 	strscpy(arg->reason, s->why, sizeof(arg->reason));
 	if (err)
 		return err;
-	if (!s->written || !s->image)
+	if (!s->written || !s->image || arg->pad ||
+	    (arg->protect_ms && arg->protect_ms < CTM_PROTECT_MIN_MS))
 		return -EINVAL;
 	if (!ctm_image_buf_whole(s->image)) {
 		strscpy(arg->reason, "bad image: it is incomplete", sizeof(arg->reason));
@@ -950,6 +955,7 @@ struct ctm_deputy_file *ctm_restore(struct ctm_image_file *s, struct ctm_restore
 		return ERR_PTR(-ENOMEM);
 	}
 	r->feed = &s->feed;
+	r->protect_ms = arg->protect_ms;
 	r->foreground = arg->flags & CTM_RESTORE_FOREGROUND;
 	err = mutex_lock_killable(&s->lock);
 	if (err)

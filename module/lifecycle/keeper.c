@@ -11,7 +11,6 @@
 #include <linux/file.h>
 #include <linux/magic.h>
 #include <linux/poll.h>
-#include <linux/random.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 #include <linux/sched/task_stack.h>
@@ -25,6 +24,7 @@
 #include "lifecycle/exit.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/keeper.h"
+#include "lifecycle/protect.h"
 #include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "net/transport.h"
@@ -123,10 +123,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	p->pids = *pids;
 	p->uid = arg->uid;
 	p->confinement = arg->confinement;
-	if (arg->protect_ms)
-		p->protection = (struct ctm_protection){
-			.id = get_random_u64(), .interval_ms = arg->protect_ms, .uid = arg->uid,
-		};
+	ctm_protect_begin(p, arg->protect_ms);
 	err = arg->flags & CTM_ADOPT_TTY ? ctm_term_create(p) : 0;
 	if (err)
 		goto err_process;

@@ -9,6 +9,7 @@
  * A restart keeps the registry entry, with its deputy and its waiters. The process then arrives
  * like one that returns home; see checkpoint/restore.c.
  */
+#include <linux/random.h>
 #include <linux/uaccess.h>
 
 #include "lifecycle/internal.h"
@@ -24,6 +25,19 @@
 #define ASK_MS		5000
 #define EPOCH_STEP	4	/* above any epoch that a handoff or "recover" can have given out */
 #define PLACES		(CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)
+
+void ctm_protect_begin(struct ctm_process *p, u32 interval_ms)
+{
+	u64 id = get_random_u64();
+
+	spin_lock(&p->lock);
+	if (interval_ms && !ctm_process_is_protected(p))
+		p->protection = (struct ctm_protection){
+			.id = id, .interval_ms = interval_ms, .uid = p->uid,
+			.flags = p->last_child ? CTM_PROTECTION_FORKED : 0,
+		};
+	spin_unlock(&p->lock);
+}
 
 /* ---- a lost host ---- */
 

@@ -16,6 +16,15 @@
 int ctm_protect_call(struct ctm_protect *arg);
 
 /**
+ * ctm_protect_begin() - protect a process that has just started on this node, its home
+ * @p: the process; nothing happens if it is protected already
+ * @interval_ms: the time between its checkpoints, or 0 for no protection
+ *
+ * The caller records the change.
+ */
+void ctm_protect_begin(struct ctm_process *p, u32 interval_ms);
+
+/**
  * ctm_protect_lost() - act, at home, on the certain loss of a process's host
  * @p: the process
  *

@@ -37,6 +37,7 @@
  * @abi: as returned by CTM_IOC_CHECKPOINT
  * @kernel, @machine: from uname(2) on the node that made the checkpoint
  * @went_on: the process was suspended only for this checkpoint
+ * @protect_ms: the interval of "run --protect", or 0
  * @sum: image_sum() of all preceding fields
  */
 struct image_head {
@@ -59,7 +60,9 @@ struct image_head {
 	uint64_t table_sum;
 	uint64_t annex_bytes, annex_sum;
 	uint8_t went_on;
-	uint8_t zero[39];
+	uint8_t pad[3];
+	uint32_t protect_ms;
+	uint8_t zero[32];
 	uint64_t sum;
 };
 

@@ -1173,6 +1173,8 @@ struct ctm_appends {
  * @abi_len: with CTM_RESTORE_BEGIN: as returned by CTM_IOC_CHECKPOINT
  * @abi: with CTM_RESTORE_BEGIN: as returned by CTM_IOC_CHECKPOINT
  * @reason: out: error text
+ * @protect_ms: as in struct ctm_adopt; a restart and a parked process keep their own interval
+ * @pad: zero
  *
  * A restore takes three steps on a newly opened /dev/continuum:
  *
@@ -1222,6 +1224,8 @@ struct ctm_restore {
 	__u32 abi_len;
 	__u8 abi[CTM_CHECKPOINT_ABI];
 	char reason[CTM_REASON_MAX];
+	__u32 protect_ms;
+	__u32 pad;
 };
 #define CTM_RESTORE_BEGIN	(1u << 0)
 #define CTM_RESTORE_AS_NEW	(1u << 1)

@@ -98,6 +98,19 @@ test_protect_crash() {
 	[ $status = 7 ] && becomes 10 '1 2 3' logged_lines && poll 20 protect_has_nothing
 }
 
+# The restored job is protected without an option, and survives the loss of its next host.
+test_protect_restored() {
+	protect_restores() {
+		as n1 "$ctl" checkpoint --kill "$GPID" "$DIR/saved" && GPID=$(as n1 "$ctl" restore -d "$@" "$DIR/saved")
+	}
+	step_dirs && protected -- sh -c "$steps" "$STEP" && becomes 60 1 logged_lines &&
+		protect_restores --protect off && (($(field protect_ms) == 0)) &&
+		protect_restores --protect 2s && (($(field protect_ms) == 2000)) &&
+		protect_restores && (($(field protect_ms) == 2000)) && move n2 && is_saved &&
+		loses n2 && protect_recovers && regains n2 && allow_step 2 && allow_step 3 &&
+		ends_with_7 && becomes 10 '1 2 3' logged_lines && poll 20 protect_has_nothing
+}
+
 sees_no_blocks() { [[ $("$1" n1 "$ctl" blocks --list -j) != *name* ]]; }
 
 # The job listens on a port, and opens a file for each line that it appends.
@@ -473,6 +486,7 @@ protect_tests() {
 	add - "protect: a job that clears its soft-dirty bits" test_protect_watcher
 	add gate,debug "protect: increments" test_protect_increments
 	add slow "protect: the host crashes" test_protect_crash
+	add slow "protect: a restored job stays protected" test_protect_restored
 	add slow "protect: a listener and appends, and the host crashes" test_protect_socket
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground

@@ -366,8 +366,10 @@ void checkpoint_fill_head(struct image_head *head, const struct ctm_checkpoint *
 		 forward.tenure ? forward.issuer : c->home_name);
 	snprintf(head->kernel, sizeof(head->kernel), "%.63s", host_kernel[0] ? host_kernel : names.release);
 	snprintf(head->machine, sizeof(head->machine), "%.15s", names.machine);
-	if (!continuum_info(device, c->gpid, &info))
+	if (!continuum_info(device, c->gpid, &info)) {
 		snprintf(head->host, sizeof(head->host), "%.63s", info.host_name);
+		head->protect_ms = info.protect_ms;
+	}
 	close(device);
 }
 
@@ -724,6 +726,7 @@ static void print_image_json(const struct image_head *h, const struct digest *d)
 	json_add_bool(object, "terminal", d->terminal);
 	json_add_number(object, "ttl", h->ttl);
 	json_add_number(object, "lease_ms", h->lease_ms);
+	json_add_number(object, "protect_ms", h->protect_ms);
 	json_add_number(object, "records", h->records);
 	json_add_number(object, "pages", h->pages);
 	json_add_number(object, "bytes", h->bytes);

@@ -56,6 +56,8 @@ struct restoring {
 	const char *path;		/* the file, or the name of the index block */
 	bool as_new, detach, json, parked;
 	bool force;
+	bool sets_protection;		/* @protect_ms takes the place of the checkpoint's interval */
+	uint32_t protect_ms;
 	enum later_output output;
 	void (*started)(struct deputy *deputy);	/* only for a batch job */
 	const char *journal;		/* the copy of its journal of appends, or NULL */
@@ -449,6 +451,7 @@ static int commit_restore(struct restoring *r)
 	c->flags = (r->as_new ? CTM_RESTORE_AS_NEW : 0) | (r->detach ? 0 : CTM_RESTORE_FOREGROUND);
 	c->ttl = head->ttl;
 	c->lease_ms = head->lease_ms;
+	c->protect_ms = r->sets_protection ? r->protect_ms : head->protect_ms;
 	for (int fd = 0; fd < CTM_STREAMS; fd++) {
 		c->stream[fd] = r->streams ? r->streams[fd] : r->detach ? fd ? r->log : null : fd;
 		if (r->streams && c->stream[fd] < 0)
@@ -913,6 +916,7 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 	r.output = output;
 	r.force = force;
 	r.started = started;
+	r.sets_protection = true;	/* batch makes the checkpoints of its job */
 	return open_and_restore(&r, false);
 }
 
@@ -936,6 +940,7 @@ int command_restore(int argc, char **argv)
 		{ "blocks", required_argument, NULL, 'b' },
 		{ "as-new", no_argument, NULL, 'n' },
 		{ "keep-output", no_argument, NULL, 'k' },
+		{ "protect", required_argument, NULL, 'P' },
 		{ "detach", no_argument, NULL, 'd' },
 		{ 0 }
 	};
@@ -950,6 +955,9 @@ int command_restore(int argc, char **argv)
 		r.json |= option == 'j';
 		r.output = option == 'k' ? OUTPUT_KEEP : r.output;
 		blocks = option == 'b' ? optarg : blocks;
+		r.sets_protection |= option == 'P';
+		if (option == 'P' && parse_protect(optarg, &r.protect_ms))
+			return USAGE;
 	}
 	status = option < 0 ? USAGE : image_source_argument(argc, argv, blocks, &r.path);
 	if (!status && r.json && !r.detach)

@@ -50,6 +50,14 @@ int parse_time(const char *text, uint32_t *ms)
 	return config_parse_milliseconds(text, ms) ? -EINVAL : 0;
 }
 
+int parse_protect(const char *text, uint32_t *ms)
+{
+	*ms = 0;
+	if (!strcmp(text, "off") || (!parse_time(text, ms) && *ms >= CTM_PROTECT_MIN_MS))
+		return DONE;
+	return usage_error("--protect needs a time of at least 1s, such as 10s or 5m, not \"%s\"", text);
+}
+
 /* Return: DONE or USAGE */
 static int parse_run_options(int argc, char **argv, struct run_options *opts)
 {
@@ -89,10 +97,8 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 			opts->json = true;
 		else if (option == 'l' && (parse_number(optarg, &opts->ttl) || !opts->ttl))
 			return usage_error("--ttl needs a number above 0, not \"%s\"", optarg);
-		else if (option == 'P' && (parse_time(optarg, &opts->protect_ms) ||
-					   opts->protect_ms < CTM_PROTECT_MIN_MS))
-			return usage_error("--protect needs a time of at least 1s, such as 10s or 5m, not \"%s\"",
-					   optarg);
+		else if (option == 'P' && parse_protect(optarg, &opts->protect_ms))
+			return USAGE;
 		else if (option == 'L' && parse_time(optarg, &opts->lease_ms))
 			return usage_error("--lease needs a time such as 500ms, 10s, 5m or 1h, not \"%s\"", optarg);
 	}

@@ -195,6 +195,9 @@ int print_listing(const struct listing *listing, bool json);
  */
 int parse_gpid(const char *text, uint64_t *gpid);
 
+/* Parse one GPID, allow up to @more further operands, and open the device. Return: an exit status. */
+int parse_process(int argc, char **argv, int more, uint64_t *gpid, int *device);
+
 /**
  * parse_time() - parse a duration
  * @text: such as "500ms", "10s", "5m" or "1h"; a bare number is in seconds
@@ -202,9 +205,16 @@ int parse_gpid(const char *text, uint64_t *gpid);
  *
  * Return: 0 or -EINVAL.
  */
-/* Parse one GPID, allow up to @more further operands, and open the device. Return: an exit status. */
-int parse_process(int argc, char **argv, int more, uint64_t *gpid, int *device);
 int parse_time(const char *text, uint32_t *ms);	/* run.c */
+
+/**
+ * parse_protect() - parse the argument of --protect
+ * @text: a duration of at least CTM_PROTECT_MIN_MS, or "off"
+ * @ms: receives the duration in milliseconds, or 0
+ *
+ * Return: DONE, or USAGE after printing an error.
+ */
+int parse_protect(const char *text, uint32_t *ms);
 
 /**
  * parse_amount() - parse a number from 1 to @max

@@ -59,7 +59,7 @@ _continuumctl_options() {
 	metrics) echo -p --processes -o --output ;;
 	run) echo --to --queue --cpu --pin --ttl --lease --protect --linger --fs -d --detach -j --json ;;
 	batch) echo --state --every --cpu --force --keep-output --skip-temporary ;;
-	restore) echo --force --as-new --keep-output -d --detach -j --json --blocks ;;
+	restore) echo --force --as-new --keep-output --protect -d --detach -j --json --blocks ;;
 	migrate) echo -j --json --bandwidth --cluster --force --max-downtime --stop-and-copy --strict --throttle --verify ;;
 	kill) echo -j --json -s -u --user --family --all ;;
 	put) echo -j --json --copies --chunk --family ;;
@@ -82,7 +82,7 @@ _continuumctl_value() {
 	run:--fs) echo home host ;;
 	run:--cpu | batch:--cpu) echo x86-64-v2 x86-64-v3 x86-64-v4 native ;;
 	blocks:--node) _continuumctl_nodes ;;
-	report:-d|report:--duration|events:-s|events:--since|trace:-d|trace:--duration|trace:-n|trace:--moves|migrate:--max-downtime|migrate:--bandwidth|run:--ttl|run:--lease|run:--protect|put:--copies|put:--chunk|pin:--copies|restore:--blocks|image:--blocks) ;;
+	report:-d|report:--duration|events:-s|events:--since|trace:-d|trace:--duration|trace:-n|trace:--moves|migrate:--max-downtime|migrate:--bandwidth|run:--ttl|run:--lease|run:--protect|restore:--protect|put:--copies|put:--chunk|pin:--copies|restore:--blocks|image:--blocks) ;;
 	wordcount:--chunk|wordcount:--workers|wordcount:--timeout) ;;
 	map:--command|map:--chunk|map:--workers|map:--timeout) ;;
 	kill:-s) _continuumctl_signals ;;
