@@ -885,6 +885,13 @@ static bool makes_name(const struct home_call *c, struct ctm_process *p, struct 
 	return false;
 }
 
+static bool __maybe_unused makes_directory(const struct home_call *c, struct ctm_process *p,
+					   struct pt_regs *regs)
+{
+	ctm_home_disk_mkdir(p, (const struct path *)regs->di, (struct dentry *)regs->si);
+	return false;
+}
+
 static bool renames_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	ctm_home_disk_name(p, (const struct dentry *)regs->cx,
@@ -940,6 +947,9 @@ static struct home_call calls[] = {
 	FUNCTION("mnt_want_write", changes_mount, HOST_FILE),
 	FUNCTION("mnt_want_write_file", changes_file, HOST_FILE),
 	FUNCTION("security_d_instantiate", makes_name, NULL),
+#ifdef CONFIG_SECURITY_PATH
+	FUNCTION("security_path_mkdir", makes_directory, NULL),
+#endif
 	FUNCTION("security_inode_rename", renames_file, NULL),
 	FUNCTION("drop_nlink",	drops_name,	NULL),
 	ASK("__x64_sys_flock",	locks_host_file, lock_at_home),

@@ -85,6 +85,16 @@ void ctm_home_disk_name(struct ctm_process *p, const struct dentry *name, const 
 	note_file(p, name, inode, NULL);
 }
 
+/* ctm_home_disk_name() gets no mount, and so no path. */
+void ctm_home_disk_mkdir(struct ctm_process *p, const struct path *parent, struct dentry *name)
+{
+	const struct super_block *sb = name->d_sb;
+
+	if (ctm_process_is_home(p) && is_homes(p, sb) && ctm_fs_disk(sb) &&
+	    !ctm_is_rehomed(p->gpid) && !ctm_temporary_is_subtree(p, name))
+		ctm_temporary_add_place(p, &(struct path){ .mnt = parent->mnt, .dentry = name });
+}
+
 void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 {
 	const struct inode *inode = file_inode(f);

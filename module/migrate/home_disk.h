@@ -8,6 +8,7 @@
 #include "process/registry.h"
 
 struct dentry;
+struct path;
 struct vfsmount;
 
 /**
@@ -29,6 +30,16 @@ void ctm_home_disk_open(struct ctm_process *p, const struct file *f);
  */
 void ctm_home_disk_name(struct ctm_process *p, const struct dentry *name,
 			const struct inode *inode);
+
+/**
+ * ctm_home_disk_mkdir() - note that the current task is about to make a directory
+ * @p: its process
+ * @parent: where
+ * @name: the name that the directory gets
+ *
+ * Context: a kprobe.
+ */
+void ctm_home_disk_mkdir(struct ctm_process *p, const struct path *parent, struct dentry *name);
 
 /**
  * ctm_home_disk_change() - note that the current task is about to change a file system

@@ -10,12 +10,14 @@
 
 #define ENTRIES_MAX	16384	/* of each kind */
 #define PLACES_MAX	255
+#define PARENTS_MAX	64	/* of those, for ctm_temporary_add_place() */
 #define GFP_PROBE	(GFP_NOWAIT | __GFP_ACCOUNT | __GFP_NOWARN)
 
-/* A directory in which @files of the set were opened. */
+/* A directory in which @files of the set were opened. With @is_parent, they count one more. */
 struct ctm_file_place {
 	struct ctm_file_place *next;
 	unsigned int files;
+	bool is_parent;
 	char path[];
 };
 
@@ -59,7 +61,7 @@ static unsigned int *counter_of(struct ctm_temporaries *set, bool lasting)
 	return lasting ? &set->lasting : &set->count;
 }
 
-static void join_place(struct ctm_temporaries *set, struct identity *id, const char *path)
+static struct ctm_file_place *join_place(struct ctm_temporaries *set, const char *path)
 {
 	struct ctm_file_place **at = &set->places;
 	unsigned int count = 0;
@@ -68,9 +70,9 @@ static void join_place(struct ctm_temporaries *set, struct identity *id, const c
 		count++;
 	if (!*at && count < PLACES_MAX)
 		*at = kzalloc(struct_size(*at, path, strlen(path) + 1), GFP_PROBE);
-	id->place = *at;
-	if (id->place && !id->place->files++)
-		memcpy(id->place->path, path, strlen(path));
+	if (*at && !(*at)->files++)
+		memcpy((*at)->path, path, strlen(path));
+	return *at;
 }
 
 /* Cut set->rest down to the directories that it has in common with @path. */
@@ -137,6 +139,8 @@ static void empty_set(struct ctm_temporaries *set)
 {
 	while (set->root.rb_node)
 		erase_identity(set, identity_of(set->root.rb_node));
+	while (set->places)
+		leave_place(set, set->places);
 }
 
 void ctm_temporary_add(struct ctm_process *p, const struct inode *inode)
@@ -167,7 +171,7 @@ static bool enter_lasting(struct ctm_temporaries *set, const struct inode *inode
 	known = id && (id->place || id->unplaced);
 	if (!known && directory) {
 		if (id && directory[0])
-			join_place(set, id, directory);
+			id->place = join_place(set, directory);
 		if (!id || !id->place)
 			join_rest(set, id, directory);
 	}
@@ -211,6 +215,47 @@ void ctm_temporary_add_lasting(struct ctm_process *p, const struct inode *inode,
 	rcu_read_unlock();
 }
 
+static void enter_parent(struct ctm_temporaries *set, const char *directory)
+{
+	struct ctm_file_place *place;
+	unsigned int count = 0;
+
+	spin_lock(&set->lock);
+	for (place = set->places; place; place = place->next)
+		count += place->is_parent;
+	place = set->closed || count == PARENTS_MAX ? NULL : join_place(set, directory);
+	if (place && place->is_parent)
+		leave_place(set, place);
+	else if (place)
+		place->is_parent = true;
+	spin_unlock(&set->lock);
+}
+
+void ctm_temporary_add_place(struct ctm_process *p, const struct path *path)
+{
+	char *buf = kmalloc(PATH_MAX, GFP_NOWAIT | __GFP_NOWARN);
+	const char *directory = directory_of(path, buf);
+
+	rcu_read_lock();
+	if (directory && directory[0])
+		enter_parent(&ctm_process_eldest(p)->temporaries, directory);
+	rcu_read_unlock();
+	kfree(buf);
+}
+
+bool ctm_temporary_is_subtree(struct ctm_process *p, const struct dentry *name)
+{
+	const struct inode *parent;
+	bool ret;
+
+	rcu_read_lock();
+	parent = d_inode_rcu(READ_ONCE(name->d_parent));
+	ret = parent && (d_is_negative(name) || d_is_dir(name)) &&
+	      ctm_temporary_test(p, parent) & CTM_HOMEFS_OWN;
+	rcu_read_unlock();
+	return ret;
+}
+
 u32 ctm_temporary_place(struct ctm_process *p, u64 index, char *to)
 {
 	const struct ctm_file_place *place;
@@ -223,7 +268,9 @@ u32 ctm_temporary_place(struct ctm_process *p, u64 index, char *to)
 	for (place = set->places; place && index; index--)
 		place = place->next;
 	strscpy(to, place ? place->path : "", PATH_MAX);
-	state = (set->lasting ? CTM_HOMEFS_OWN : 0) | (set->overflow ? CTM_HOMEFS_INCOMPLETE : 0);
+	state = set->overflow ? CTM_HOMEFS_INCOMPLETE : 0;
+	if (place ? place->files > place->is_parent : set->lasting)
+		state |= CTM_HOMEFS_OWN;
 	if (!place && !index && set->unplaced) {
 		strscpy(to, set->rest.path, sizeof(set->rest));
 		state |= CTM_HOMEFS_UNLISTED;

@@ -19,6 +19,7 @@
 
 struct ctm_process;
 struct ctm_file_place;
+struct dentry;
 struct inode;
 struct path;
 
@@ -62,12 +63,31 @@ void ctm_temporary_add_lasting(struct ctm_process *p, const struct inode *inode,
 			       const struct path *path);
 
 /**
+ * ctm_temporary_add_place() - note where the family makes a directory on a disk
+ * @p: a process of this home
+ * @path: the directory, which does not exist yet
+ *
+ * Its parent stays in the list until the family ends. Only the first 64 parents are noted.
+ */
+void ctm_temporary_add_place(struct ctm_process *p, const struct path *path);
+
+/**
+ * ctm_temporary_is_subtree() - is this a directory in one that the set has?
+ * @p: a process of this home
+ * @name: its name; a negative one counts as a directory
+ *
+ * Return: true if it needs no place, because user space searches the family's own trees.
+ */
+bool ctm_temporary_is_subtree(struct ctm_process *p, const struct dentry *name);
+
+/**
  * ctm_temporary_place() - get one of the directories that have files of the set
  * @p: a process of this home
  * @index: counts from 0
  * @to: receives the path, or "" after the last one; has PATH_MAX bytes
  *
- * Return: CTM_HOMEFS_OWN if the set has lasting files, and CTM_HOMEFS_INCOMPLETE if it lacks some.
+ * Return: CTM_HOMEFS_OWN if lasting files were opened in @to, or anywhere if there is no such
+ * directory. CTM_HOMEFS_INCOMPLETE means that the set lacks some.
  * CTM_HOMEFS_UNLISTED means that @to is the last directory, and lies above all other files.
  */
 u32 ctm_temporary_place(struct ctm_process *p, u64 index, char *to);

@@ -280,7 +280,9 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 	else if (!arg->type)
 		ctm_temporary_add(t->member, file_inode(f));
 	else if (ctm_fs_disk(file_inode(f)->i_sb))
-		ctm_temporary_add_lasting(t->member, file_inode(f), &f->f_path);
+		ctm_temporary_add_lasting(t->member, file_inode(f),
+					  ctm_temporary_is_subtree(t->member, f->f_path.dentry) ?
+					  NULL : &f->f_path);
 	fput(f);
 	return 0;
 }

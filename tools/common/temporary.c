@@ -6,6 +6,8 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <mntent.h>
+#include <search.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -61,6 +63,8 @@ struct search {
 	uint32_t lasting;		/* the module's state for lasting files */
 	unsigned int visits;		/* those that temporary_sample_lasting() has left */
 	struct { char path[PATH_MAX]; struct stat st; } newest;	/* beyond the sample */
+	void *seen;			/* a tree of the directories that visit_bare() knows */
+	bool (*each_bare)(const char *path, const struct stat *st, void *data);
 	unsigned int found;		/* own files on @device */
 };
 
@@ -530,6 +534,7 @@ void temporary_each_recorded(const struct ctm_entry *job, int table,
 static bool is_dispensable(const char *path)
 {
 	return strstr(path, "/__pycache__") || strstr(path, "/.cache/") ||
+	       !strcmp(basename(path), ".cache") ||
 	       path_is_within(path, LOG_DIR);
 }
 
@@ -549,18 +554,80 @@ static void take_sample(struct search *s, const struct stat *st)
 	}
 }
 
+static bool is_own_entry(const struct search *s, int directory, const char *name)
+{
+	int fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	bool own = temporary_is_surely_own(s->table, fd);
+
+	close(fd);
+	return own;
+}
+
+/* Is @name a directory with nothing but directories below it, all of this user and group? */
+static bool is_bare(int parent, const char *name, unsigned int depth)
+{
+	DIR *list = depth > DEPTH_MAX ? NULL :
+		    fdopendir(openat(parent, name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+	struct dirent *e;
+	struct stat st;
+	bool bare = list && !fstat(dirfd(list), &st) && st.st_uid == geteuid() &&
+		    st.st_gid == getegid();
+
+	while (bare && (e = readdir(list)))
+		bare = !strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") ||
+		       is_bare(dirfd(list), e->d_name, depth + 1);
+	if (list)
+		closedir(list);
+	return bare;
+}
+
+struct seen {
+	dev_t device;
+	ino_t inode;
+	bool bare;
+};
+
+static int compare_seen(const void *a, const void *b)
+{
+	return memcmp(a, b, offsetof(struct seen, bare));
+}
+
+/* Report each bare directory in a tree of the job, once. Return true if this is one. */
+static bool visit_bare(struct search *s, int directory, const char *name, const struct stat *st,
+		       unsigned int depth, bool all)
+{
+	struct seen key = { st->st_dev, st->st_ino, false }, *seen, **known;
+	typeof(s->visit) visit = s->visit;
+
+	if (!S_ISDIR(st->st_mode) || is_dispensable(s->path))
+		return false;
+	known = tfind(&key, &s->seen, compare_seen);
+	if (known)
+		return (*known)->bare;
+	seen = all || is_own_entry(s, directory, name) ? malloc(sizeof(*seen)) : NULL;
+	if (!seen)
+		return false;
+	key.bare = all || is_bare(directory, name, depth);
+	*seen = key;
+	if (!tsearch(seen, &s->seen, compare_seen))
+		free(seen);
+	if (key.bare && !s->each_bare(s->path, st, s->data))
+		s->ended = true;
+	s->visit = visit_bare;
+	search_directory(s, directory, name, depth + 1, key.bare);
+	s->visit = visit;
+	return key.bare;
+}
+
 static bool visit_lasting(struct search *s, int directory, const char *name, const struct stat *st,
 			  unsigned int depth, bool all)
 {
-	int fd;
-
-	if (temporary_is_scratch(s->path) || is_dispensable(s->path))
+	if (temporary_is_scratch(s->path) || is_dispensable(s->path) ||
+	    visit_bare(s, directory, name, st, depth, false))
 		return false;
-	fd = s->found > SAMPLE_MAX && changed_ns(st) <= changed_ns(&s->newest.st) ? -1 :
-	     openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	if (temporary_is_surely_own(s->table, fd))
+	if ((s->found <= SAMPLE_MAX || changed_ns(st) > changed_ns(&s->newest.st)) &&
+	    is_own_entry(s, directory, name))
 		take_sample(s, st);
-	close(fd);
 	s->ended |= s->visits && !--s->visits;
 	return s->visits && S_ISDIR(st->st_mode) &&
 	       search_directory(s, directory, name, depth + 1, all);
@@ -574,7 +641,7 @@ static void sample_place(struct search *s, char *place)
 	s->visits = 0;
 	search_root(s, place);
 	s->visits = VISITS_MAX;
-	while (!s->found && !s->ended && strrchr(place, '/') > place) {
+	while (s->lasting & CTM_HOMEFS_OWN && !s->found && !s->ended && strrchr(place, '/') > place) {
 		*strrchr(place, '/') = '\0';
 		search_root(s, place);
 	}
@@ -584,9 +651,13 @@ static void sample_place(struct search *s, char *place)
 
 void temporary_sample_lasting(int table,
 			      bool (*each)(const char *path, const struct stat *st, void *data),
+			      bool (*each_bare)(const char *path, const struct stat *st, void *data),
 			      void *data)
 {
-	struct search s = { .visit = visit_lasting, .table = table, .each_own = each, .data = data };
+	struct search s = {
+		.visit = visit_lasting, .table = table, .each_own = each, .each_bare = each_bare,
+		.data = data,
+	};
 	char place[PATH_MAX];
 
 	for (unsigned int i = 0; get_place(&s, i); i++) {
@@ -597,6 +668,7 @@ void temporary_sample_lasting(int table,
 		else
 			sample_place(&s, strcpy(place, s.path));
 	}
+	tdestroy(s.seen, free);
 }
 
 static char *back_path(__u64 family, char path[64])

@@ -98,9 +98,11 @@ bool temporary_is_scratch(const char *path);
 /*
  * A job's other files on this node's disks are lasting. Find some in each of their directories. If
  * there are too many, @each also gets a directory above the others, with NULL as its @st.
+ * @each_bare gets all of its directories that have no file below them, parents first.
  */
 void temporary_sample_lasting(int table,
 			      bool (*each)(const char *path, const struct stat *st, void *data),
+			      bool (*each_bare)(const char *path, const struct stat *st, void *data),
 			      void *data);
 bool temporary_has_lasting(int table);
 void temporary_note_lasting(int table, int fd);

@@ -24,7 +24,7 @@ struct writer {
 	struct ctm_entry job;
 	struct kept_writer out;
 	int table;
-	unsigned int lost_count, lasting_count;
+	unsigned int lost_count, lasting_count, bare_count;
 	char lost[PATH_MAX];
 };
 
@@ -83,6 +83,20 @@ static bool write_lasting(const char *path, const struct stat *st, void *data)
 	return !w->out.error;
 }
 
+static bool write_bare(const char *path, const struct stat *st, void *data)
+{
+	struct kept_file name = {
+		.mode = KEPT_LOST | KEPT_OWN | KEPT_LASTING | KEPT_BARE | (st->st_mode & ALLPERMS),
+	};
+	struct writer *w = data;
+
+	if (w->bare_count++ >= LOST_MAX)
+		return w->bare_count > LOST_MAX + 1 || write_lasting(path, NULL, w);
+	strcpy(name.path, path);
+	kept_write_record(&w->out, &name, "", 0);
+	return !w->out.error;
+}
+
 /* If the module has lost count, earlier checkpoints could pass for files of the job. */
 static bool is_beside_annex(const struct writer *w, const char *path)
 {
@@ -127,7 +141,7 @@ static int write_files(void *data)
 	temporary_each_recorded(&w->job, w->table, write_file, w, unlisted);
 	if (!w->out.error && unlisted[0])
 		write_name(w, unlisted);
-	temporary_sample_lasting(w->table, write_lasting, w);
+	temporary_sample_lasting(w->table, write_lasting, write_bare, w);
 	linked_free(w->out.linked);
 	return w->out.error;
 }

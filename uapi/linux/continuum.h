@@ -2500,7 +2500,8 @@ struct ctm_serve {
  *	Only a test of that file finds it, and a count with type 2.
  *	Type 1 with CTM_HOMEFS_TEST and fd -1 lists up to 256
  *	directories of disks that have recorded files: it copies number handle, or "", to the
- *	PATH_MAX bytes at the address start. The state then refers to lasting files.
+ *	PATH_MAX bytes at the address start. The state then refers to lasting files. It lacks
+ *	CTM_HOMEFS_OWN if the family has only made directories there.
  *	The last directory can have CTM_HOMEFS_UNLISTED, and then ends with a slash.
  * @CTM_HOMEFS_BORROW: On a table. Returns in fd a descriptor for an open file, in any table, that
  *	can read the inode of fd. No guard sees that, and it is not another user of the inode. The

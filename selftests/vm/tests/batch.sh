@@ -537,7 +537,7 @@ test_own_disk() {
 
 test_own_disk_renamed() {
 	own_disks && as n1 mkdir "$DISK"/{work,done} &&
-		scratch_job n1 "echo 1 >$DISK/work/a; mv $DISK/work/a $DISK/done; pause; echo 2" &&
+		scratch_job n1 "cd $DISK; mkdir work/empty; echo 1 >work/a; mv work/a done; cd /; pause; echo 2" &&
 		refused n2 "$DISK/done/a .* another node" "$IMAGE" && bring_back n2 --force && ends_with_7
 }
 
@@ -545,8 +545,8 @@ test_own_disk_renamed() {
 test_own_disk_crowded() {
 	own_disks && scratch_job n1 "cd $DISK; seq 300 | xargs mkdir; for d in *; do echo >\$d/a; done
 		tar -cf \$STEP.tar *; mkdir last; echo 1 >last/a; cd /; pause; cat $DISK/last/a" &&
-		as n2 tar -C "$DISK" -xf "$STEP.tar" && refused n2 "$DISK/ has more files" "$IMAGE" &&
-		scratch_prints n1 1
+		as n2 tar -C "$DISK" -xf "$STEP.tar" && refused n2 "$DISK/last .* another node" "$IMAGE" &&
+		as n2 mkdir "$DISK/last" && refused n2 "$DISK/ has more files" "$IMAGE" && scratch_prints n1 1
 }
 
 # The other node has all parts but the newest.
@@ -554,6 +554,19 @@ test_own_disk_outdated() {
 	own_disks && scratch_job n1 "cd $DISK; seq 300 | xargs touch; tar -cf \$STEP.tar *; sleep 1
 		echo 1 >150; cd /; pause; cat $DISK/150" && as n2 tar -C "$DISK" -xf "$STEP.tar" &&
 		refused n2 "$DISK/150 .* another node" "$IMAGE" && scratch_prints n1 1
+}
+
+# test_own_disk_empty NODE: the job makes its directories there, and fills them after the restores.
+test_own_disk_empty() {
+	own_disks && step_dirs && IMAGE=$STEP.image &&
+		GPID=$(as n1 "$ctl" run -d --to "$1" -- sh -c 'exec >"$0.out"; cd "$1"; mkdir -m 710 a
+		mkdir gone; rmdir gone; seq -f a/%g/deep 300 | xargs mkdir -p; chmod 555 a/1; cd /; touch "$0.1"
+		until [ -e "$0.2" ]; do sleep 0.2; done
+		cd "$1"; echo 1 >a/40/deep/file; ls; stat -c %a a; find a | wc -l; exit 7' "$STEP" "$DISK") &&
+		reached_step 1 && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		on n2 mkdir "$DISK/a" && refused n2 "$DISK/a .* something else" "$IMAGE" &&
+		on n2 rmdir "$DISK/a" && bring_back n2 && as n2 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		on n1 rm -r "$DISK/a" && allow_step 2 && scratch_prints n1 'a 710 602'
 }
 
 test_own_disk_cleared() {
@@ -891,6 +904,8 @@ batch_tests() {
 	add debug "restored: closed files on its home's disk, on another node" test_own_disk
 	add debug "restored: the last of many inputs is checked too" test_many_inputs
 	add debug "restored: closed files in very many directories" test_own_disk_crowded
+	add -     "restored: empty directories of its home's disk" test_own_disk_empty n1
+	add -     "restored: empty directories that a guest has made" test_own_disk_empty n3
 	add -     "restored: closed files of which another node has older ones" test_own_disk_outdated
 	add -     "restored: a guest's closed files on its home's disk" test_own_disk --to n2
 	add -     "restored: a renamed file on its home's disk" test_own_disk_renamed

@@ -263,7 +263,7 @@ static bool is_unsaved(const char *path)
 	for (size_t top = 0; !is_volatile(path) && top < annex.count; top = annex.item[top].tree_end) {
 		const struct item *i = &annex.item[top];
 
-		if (i->mode & KEPT_LASTING &&
+		if ((i->mode & (KEPT_LASTING | KEPT_BARE)) == KEPT_LASTING &&
 		    !strncmp(i->path, path, (size_t)(strrchr(i->path, '/') - i->path) + 1))
 			return !saved_temporary_covers(path);
 	}
@@ -521,6 +521,8 @@ static int revive_item(const struct saved_files *s, struct item *i)
 	struct stat st;
 	bool exists = !lstat(i->path, &st);
 
+	if (i->mode & KEPT_BARE)
+		return 0;
 	if (i->mode & KEPT_LASTING)
 		return saved_files_refills(s, i->path) ? 0 : check_lasting(i);
 	if (i->mode & KEPT_LOST) {
@@ -560,6 +562,53 @@ static int revive_tree(const struct saved_files *s, struct item *top)
 	return error;
 }
 
+static void make_parents(const struct item *i)
+{
+	char path[PATH_MAX];
+
+	strcpy(path, i->path);
+	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
+		*slash = '\0';
+		mkdir(path, S_IRWXU);
+	}
+}
+
+static int make_bare(struct item *i)
+{
+	struct stat st;
+	int error;
+
+	if (!lstat(i->path, &st))
+		return (S_ISDIR(st.st_mode) && st.st_uid == geteuid()) ||
+		       (annex.at_home &&
+			kept_file_identify(i->path).born_ns <= annex.reader->head.made_ns) ?
+		       0 : miss(i, "is a directory of the process, but something else has that name");
+	error = check_parents(i);
+	if (error)
+		return error < 0 ? error : 0;
+	make_parents(i);
+	if (mkdir(i->path, S_IRWXU))
+		return miss(i, "is a directory of the process, and cannot be made again");
+	say(i, "is gone: it is made again from the checkpoint");
+	i->made = true;
+	annex.changed = true;
+	return 0;
+}
+
+/* This comes last: check_lasting() takes a directory that exists for one that has stayed. */
+static int revive_bare(void)
+{
+	struct item *i;
+	int error = 0;
+
+	for (i = annex.item; !error && i < annex.item + annex.count; i++)
+		error = i->mode & KEPT_BARE ? make_bare(i) : 0;
+	while (i-- > annex.item)
+		if (i->mode & KEPT_BARE && i->made)
+			fchmodat(AT_FDCWD, i->path, i->mode & ALLPERMS, AT_SYMLINK_NOFOLLOW);
+	return error;
+}
+
 int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mode mode,
 			   bool at_home, bool force)
 {
@@ -572,6 +621,8 @@ int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mod
 		fail(error, "cannot act as the user of the process: %s", strerror(-error));
 	for (size_t top = 0; !error && top < annex.count; top = annex.item[top].tree_end)
 		error = revive_tree(s, &annex.item[top]);
+	if (!error && annex.count)
+		error = revive_bare();
 	saved_files_return_rights();
 	if (!error && annex.said > NAMED_MAX)
 		fprintf(stderr, "continuumctl: %u more temporary files are made again or differ\n",
