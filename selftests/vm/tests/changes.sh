@@ -387,6 +387,21 @@ test_changes_other_directory() {
 		refused n1 "$private cannot be put back" "$IMAGE" && on n1 rmdir "$private"
 }
 
+# test_changes_later_segment NODE: the job runs on there.
+# It would count to 2, because it finds the segment that it has made after the checkpoint.
+test_changes_later_segment() {
+	local key=$((0x5e0000 + count))
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- perl -e '$| = 1; ($step, $key) = @ARGV;
+		sub at { open my $f, ">", "$step.$_[0]"; select undef, undef, undef, 0.2 until -e "$step.$_[1]" }
+		at 1, 2; $id = shmget($key, 8, 01600); shmread($id, $n, 0, 8); $n = unpack("q", $n) + 1;
+		shmwrite($id, pack("q", $n), 0, 8); print "$n\n"; at 3, 4; shmctl($id, 0, 0); exit 7' \
+		"$STEP" $key) && reached_step 1 && keep && { [ "$1" = n1 ] || { put_down && bring_back "$1"; }; } &&
+		allow_step 2 && reached_step 3 && put_down && allow_step 4 &&
+		refused "$1" "shared memory with key $(printf %#x $key).*ipcrm -m" "$IMAGE" &&
+		as "$1" ipcrm -M $key && bring_back "$1" && ends_with_7 && becomes 10 1 logged_lines
+}
+
 # On the other node, another program of the user has semaphores with the same id.
 test_changes_other_semaphores() {
 	local make='$| = 1; $id = semget(0, 1, 0600); semop($id, pack("s!3", 0, $ARGV[0], 0)); print "$id\n"' id
@@ -466,5 +481,7 @@ changes_tests() {
 	add debug "changes: after mprotect" test_changes_gap disk n1 unprotected mprotect
 	add -     "changes: by a set-group-ID member" test_changes_privileged
 	add slow  "changes: the home crashes" test_changes_home_crash
+	add -     "changes: a segment that is newer than the checkpoint" test_changes_later_segment n1
+	add -     "changes: such a segment on another node" test_changes_later_segment n2
 	add -     "changes: the semaphores of another program stay" test_changes_other_semaphores
 }

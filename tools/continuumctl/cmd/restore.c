@@ -17,8 +17,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/sem.h>
-#include <sys/shm.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/sysmacros.h>
@@ -36,6 +34,7 @@
 #include "restore.h"
 #include "saved_appends.h"
 #include "saved_changes.h"
+#include "saved_ipc.h"
 #include "saved_limits.h"
 #include "saved_progress.h"
 #include "saved_sockets.h"
@@ -120,7 +119,7 @@ static int scan_image(struct restoring *r)
 		long pages;
 
 		scan_record(r, r->buffer);
-		more = saved_files_scan(&r->saved, r->buffer);
+		more = saved_files_scan(&r->saved, r->buffer) ?: saved_ipc_scan(r->buffer);
 		if (!more && !r->force && !is_unattended(r))
 			more = saved_limits_check(r->buffer);
 		r->reported = more;
@@ -228,26 +227,19 @@ static bool is_same_boot(const struct restoring *r)
 	return boot_time_ns() <= r->source.reader.head.made_ns && is_at_home(r);
 }
 
-/* The restorer would take an object with the same id for the original, and overwrite it. */
-static int check_private_object(struct restoring *r, const struct ctm_rec *rec)
+/* Nobody could decide for an unattended restore. A lost host takes its objects with it. */
+static int check_ipc(const struct restoring *r)
 {
-	const struct ctm_rec_semaphores *set = (const void *)(rec + 1);
-	const struct ctm_rec_file *f = (const void *)(rec + 1);
-	bool semaphores = rec->type == CTM_REC_SEMAPHORES;
-	union { struct semid_ds set; struct shmid_ds segment; } found;
-	int id;
+	const struct image_head *head = &r->source.reader.head;
+	int error = is_same_boot(r) ? 0 : saved_ipc_check_ids();
 
-	if (semaphores ? set->key != IPC_PRIVATE :
-	    rec->type != CTM_REC_FILE || f->kind != CTM_FILE_SEGMENT || f->u[1] != IPC_PRIVATE ||
-	    f->u[2] & SHM_DEST)
-		return 0;
-	id = (int)(semaphores ? set->id : f->u[0]);
-	if (is_same_boot(r) || (semaphores ? semctl(id, 0, IPC_STAT, &found.set) :
-					     shmctl(id, IPC_STAT, &found.segment)))
-		return 0;
-	fail(-EEXIST, "another program has the id of its System V %s; if that has ended, run ipcrm -%c %d",
-	     semaphores ? "semaphores" : "shared memory", semaphores ? 's' : 'm', id);
-	return -EEXIST;
+	if (error || r->force || r->has_rival || r->output != OUTPUT_CUT || is_unattended(r))
+		return error;
+	if (has_local_journal(r) && r->changes.ended_ns)
+		return saved_ipc_check_later(head, r->changes.ended_ns);
+	return (is_at_home(r) || has_local_journal(r)) &&
+	       (r->started || !saved_files_was_stopped(&r->saved, head)) ?
+	       saved_ipc_check_later(head, 0) : 0;
 }
 
 /* On ext4, a position is the hash of a name, so it fits whatever happens to the directory. */
@@ -349,8 +341,8 @@ static int send_records(struct restoring *r)
 
 	image_rewind(&r->source.reader);
 	while ((more = image_next(&r->source.reader, rec)) > 0) {
-		int sends = check_private_object(r, rec) ?: check_position(r, rec) ?:
-			    saved_temporary_edit(rec) ?: saved_files_edit(&r->saved, rec);
+		int sends = check_position(r, rec) ?: saved_temporary_edit(rec) ?:
+			    saved_files_edit(&r->saved, rec);
 
 		r->reported = sends < 0;
 		if (sends < 0)
@@ -619,7 +611,7 @@ static int put_files_back(struct restoring *r)
 	note_journal(r);
 	returned = change_node(r);
 	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
-	undone = check_mappings(r) ?: check_listings(r) ?: undo_changes(r);
+	undone = check_ipc(r) ?: check_mappings(r) ?: check_listings(r) ?: undo_changes(r);
 	r->error = undone < 0 ? undone : 0;
 	/* A mapped file may only now have its old name again. */
 	if (undone < 0 || (undone && check_mappings(r)))
@@ -901,6 +893,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	image_source_close(&r->source);
 	saved_files_free(&r->saved);
 	saved_journal_free(&r->changes);
+	saved_ipc_free();
 	free(r->first_fd);
 	free(r->buffer);
 	return status;

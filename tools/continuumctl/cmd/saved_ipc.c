@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The System V objects of a checkpoint; see saved_ipc.h.
+ */
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/msg.h>
+#include <sys/sem.h>
+#include <sys/shm.h>
+#include <time.h>
+
+#include "continuumctl/util/ctl.h"
+#include "saved_ipc.h"
+
+#define NS_PER_S	1000000000
+
+/* Each value is also the option of ipcrm(1) for that kind. */
+enum kind { SEGMENT = 'm', SEMAPHORES = 's', QUEUE = 'q' };
+
+struct object {
+	enum kind kind;
+	int id;
+	key_t key;
+	uid_t creator;
+	time_t changed, used;
+	bool has_user;		/* that is alive */
+};
+
+static struct object *saved;
+static size_t saved_count;
+
+static const char *name_of(enum kind kind)
+{
+	return kind == SEGMENT ? "shared memory" : kind == QUEUE ? "message queue" : "semaphores";
+}
+
+int saved_ipc_scan(const struct ctm_rec *rec)
+{
+	const struct ctm_rec_semaphores *set = (const void *)(rec + 1);
+	const struct ctm_rec_file *f = (const void *)(rec + 1);
+	struct object o, *all;
+
+	if (rec->type == CTM_REC_SEMAPHORES)
+		o = (struct object){ SEMAPHORES, .id = (int)set->id, .key = (key_t)set->key };
+	else if (rec->type == CTM_REC_FILE && f->kind == CTM_FILE_SEGMENT && !(f->u[2] & SHM_DEST))
+		o = (struct object){ SEGMENT, .id = (int)f->u[0], .key = (key_t)f->u[1] };
+	else
+		return 0;
+	all = reallocarray(saved, saved_count + 1, sizeof(*all));
+	if (!all) {
+		fail(-ENOMEM, "%s", strerror(ENOMEM));
+		return -ENOMEM;
+	}
+	saved = all;
+	saved[saved_count++] = o;
+	return 0;
+}
+
+int saved_ipc_check_ids(void)
+{
+	union { struct semid_ds set; struct shmid_ds segment; } found;
+
+	for (const struct object *o = saved; o < saved + saved_count; o++) {
+		if (o->key != IPC_PRIVATE ||
+		    (o->kind == SEMAPHORES ? semctl(o->id, 0, IPC_STAT, &found.set) :
+					     shmctl(o->id, IPC_STAT, &found.segment)))
+			continue;
+		fail(-EEXIST, "another program has the id of its System V %s; if that has ended, run ipcrm -%c %d",
+		     name_of(o->kind), o->kind, o->id);
+		return -EEXIST;
+	}
+	return 0;
+}
+
+/* Return the highest index in the kernel's table of @kind, or -1. */
+static int last_index(enum kind kind)
+{
+	union { struct shm_info shm; struct seminfo sem; struct msginfo msg; } info;
+
+	if (kind == SEMAPHORES)
+		return semctl(0, 0, SEM_INFO, &info);
+	return kind == SEGMENT ? shmctl(0, SHM_INFO, (void *)&info) : msgctl(0, MSG_INFO, (void *)&info);
+}
+
+static bool is_alive(pid_t pid)
+{
+	return pid > 0 && (!kill(pid, 0) || errno == EPERM);
+}
+
+/* Return false if @index is not in use. */
+static bool get_object(enum kind kind, int index, struct object *o)
+{
+	struct shmid_ds m = { 0 };
+	struct semid_ds s = { 0 };
+	struct msqid_ds q = { 0 };
+	int id;
+
+	switch (kind) {
+	case SEGMENT:
+		id = shmctl(index, SHM_STAT_ANY, &m);
+		*o = (struct object){ kind, id, m.shm_perm.__key, m.shm_perm.cuid, m.shm_ctime,
+				      m.shm_atime, m.shm_nattch || is_alive(m.shm_cpid) };
+		break;
+	case SEMAPHORES:
+		id = semctl(index, 0, SEM_STAT_ANY, &s);
+		*o = (struct object){ kind, id, s.sem_perm.__key, s.sem_perm.cuid, s.sem_ctime,
+				      s.sem_otime, is_alive(semctl(id, 0, GETPID)) };
+		break;
+	default:
+		id = msgctl(index, MSG_STAT_ANY, &q);
+		*o = (struct object){ kind, id, q.msg_perm.__key, q.msg_perm.cuid, q.msg_ctime,
+				      q.msg_stime > q.msg_rtime ? q.msg_stime : q.msg_rtime,
+				      is_alive(q.msg_lspid) || is_alive(q.msg_lrpid) };
+	}
+	return id >= 0;
+}
+
+static bool is_saved(const struct object *found)
+{
+	for (const struct object *o = saved; o < saved + saved_count; o++)
+		if (o->kind == found->kind && o->key == found->key)
+			return true;
+	return false;
+}
+
+int saved_ipc_check_later(const struct image_head *head, int64_t ended_ns)
+{
+	static const enum kind kinds[] = { SEGMENT, SEMAPHORES, QUEUE };
+	time_t from = head->made_ns / NS_PER_S, to = ended_ns ? ended_ns / NS_PER_S : time(NULL);
+
+	for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++) {
+		for (int index = last_index(kinds[k]); index >= 0; index--) {
+			struct object o;
+
+			if (!get_object(kinds[k], index, &o) || o.key == IPC_PRIVATE ||
+			    o.creator != head->uid || o.has_user || o.changed < from ||
+			    o.changed > to || o.used > to || is_saved(&o))
+				continue;
+			fail(-EEXIST,
+			     "the process may have created the System V %s with key %#x after the checkpoint: run ipcrm -%c %d, or use --force if it is another program's",
+			     name_of(o.kind), (unsigned int)o.key, o.kind, o.id);
+			return -EEXIST;
+		}
+	}
+	return 0;
+}
+
+void saved_ipc_free(void)
+{
+	free(saved);
+	saved = NULL;
+	saved_count = 0;
+}
