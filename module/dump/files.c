@@ -766,21 +766,27 @@ static bool may_become_copy(struct ctm_dump *c, struct file *f)
 	return ctm_fs_holds_files(sb) && !ctm_fs_shared(sb) && !ctm_fs_users(sb);
 }
 
+static bool is_listed(const struct ctm_inode *list, u32 n, struct ctm_file_number known)
+{
+	while (n--)
+		if (list[n].known.ino == known.ino && list[n].known.dev == known.dev)
+			return true;
+	return false;
+}
+
 /* Add the file at @path to the @n entries of @list. Return false if that is not possible. */
 static bool list_inode(struct ctm_inode *list, u32 *n, const struct path *path, u64 file)
 {
+	struct ctm_file_number known;
 	struct kstat st;
-	u32 i;
 
 	if (*n == CTM_INODES_LISTED - CTM_INODES_MAX ||
 	    vfs_getattr(path, &st, STATX_INO, AT_STATX_DONT_SYNC))
 		return false;
-	for (i = 0; S_ISDIR(st.mode) && i < *n; i++)
-		if (list[i].known.ino == st.ino && list[i].known.dev == new_encode_dev(st.dev))
-			return false;
-	list[(*n)++] = (struct ctm_inode){
-		.known = { st.ino, new_encode_dev(st.dev) }, .file = file,
-	};
+	known = (struct ctm_file_number){ st.ino, new_encode_dev(st.dev) };
+	if (S_ISDIR(st.mode) && is_listed(list, *n, known))
+		return false;
+	list[(*n)++] = (struct ctm_inode){ .known = known, .file = file };
 	return true;
 }
 
@@ -799,14 +805,6 @@ static void list_directories(struct ctm_inode *list, u32 *n, const struct ctm_op
 		at.dentry = parent;
 	}
 	dput(at.dentry);
-}
-
-static bool is_listed(const struct ctm_inode *list, u32 n, struct ctm_file_number known)
-{
-	while (n--)
-		if (list[n].known.ino == known.ino && list[n].known.dev == known.dev)
-			return true;
-	return false;
 }
 
 /* The image has a copy of the removed file @f, so a new file can get its number. */

@@ -120,32 +120,36 @@ static struct claim *add_claim(struct ctm_process *p, unsigned long key, kuid_t 
 	return c;
 }
 
-static bool is_near(struct pid *pid)
-{
-	return !pid || ns_of_pid(pid) == task_active_pid_ns(current);
-}
-
-/* Did the current task's user create @o, and was its last user a task of the same capsule? */
-static bool is_unused(struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
+/*
+ * Was the last user of @o, or else the creator of a segment, a task in @ns? A set that nobody has
+ * used gives @if_new.
+ */
+static bool is_last_in(struct kern_ipc_perm *o, enum ctm_ipc_kind kind,
+		       const struct pid_namespace *ns, bool if_new)
 {
 	struct ctm_ipc_segment *segment = container_of(o, struct ctm_ipc_segment, perm);
 	struct ctm_ipc_set *set = container_of(o, struct ctm_ipc_set, perm);
 	bool ret;
 
-	if (!CTM_LAYOUTS_KNOWN || kind == CTM_IPC_MESSAGES || !uid_eq(o->cuid, current_euid()))
-		return false;
 	spin_lock(&o->lock);
 	if (o->deleted) {
 		ret = false;
 	} else if (kind == CTM_IPC_SEGMENTS) {
-		ret = is_near(segment->last ?: segment->creator);
+		ret = ns_of_pid(segment->last ?: segment->creator) == ns;
 	} else {
 		spin_lock(&set->one[0].lock);
-		ret = is_near(set->one[0].pid);
+		ret = set->one[0].pid ? ns_of_pid(set->one[0].pid) == ns : if_new;
 		spin_unlock(&set->one[0].lock);
 	}
 	spin_unlock(&o->lock);
 	return ret;
+}
+
+/* Did the current task's user create @o, and was its last user a task of the same capsule? */
+static bool is_unused(struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
+{
+	return CTM_LAYOUTS_KNOWN && kind != CTM_IPC_MESSAGES && uid_eq(o->cuid, current_euid()) &&
+	       is_last_in(o, kind, task_active_pid_ns(current), true);
 }
 
 /* A call that the kernel is going to deny must not disturb another user's process. */
@@ -214,28 +218,6 @@ void ctm_ipc_attached(struct ctm_process *p, int id)
 	rcu_read_unlock();
 }
 
-/* Was the last user of @o, or else the creator of a segment, a task in @ns? */
-static bool is_last_in(struct kern_ipc_perm *o, enum ctm_ipc_kind kind,
-		       const struct pid_namespace *ns)
-{
-	struct ctm_ipc_segment *segment = container_of(o, struct ctm_ipc_segment, perm);
-	struct ctm_ipc_set *set = container_of(o, struct ctm_ipc_set, perm);
-	bool ret;
-
-	spin_lock(&o->lock);
-	if (o->deleted) {
-		ret = false;
-	} else if (kind == CTM_IPC_SEGMENTS) {
-		ret = ns_of_pid(segment->last ?: segment->creator) == ns;
-	} else {
-		spin_lock(&set->one[0].lock);
-		ret = ns_of_pid(set->one[0].pid) == ns;
-		spin_unlock(&set->one[0].lock);
-	}
-	spin_unlock(&o->lock);
-	return ret;
-}
-
 static void add_dormant(struct ctm_process *p, enum ctm_ipc_kind kind, struct kern_ipc_perm *o)
 {
 	unsigned long key = key_of(kind, o->id);
@@ -257,7 +239,7 @@ static void note_created(struct ctm_process *p, enum ctm_ipc_kind kind,
 	rcu_read_lock();
 	idr_for_each_entry(&ctm_ipc_node()->ids[kind].ipcs_idr, o, i)
 		if (from_kuid(&init_user_ns, o->cuid) == READ_ONCE(p->uid) &&
-		    is_last_in(o, kind, ns))
+		    is_last_in(o, kind, ns, false))
 			add_dormant(p, kind, o);
 	rcu_read_unlock();
 }
