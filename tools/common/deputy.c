@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -49,6 +50,7 @@ struct session {
 	bool unwatched;		/* the keeper has yet to get WATCH_READERS or HANG_UP */
 	bool hung_up;		/* the terminal is gone */
 	bool ended;		/* the device has hung up, all output was read */
+	bool lost;		/* with its host */
 	bool have_status;
 	int status;		/* wait(2) status */
 	unsigned int killed;	/* members that outlived the leader */
@@ -513,9 +515,10 @@ static int exit_status(struct session *s)
 	    (s->have_status && record.status != s->status))
 		return s->have_status ? deputy_status(s->status) : FAILED;
 	text = end_text(record.end);
-	if (text && !(record.end == CTM_END_DESTROYED && s->deputy->may_destroy))
+	if (text && !(record.end == CTM_END_DESTROYED && s->deputy->is_batch))
 		fprintf(stderr, "continuumctl: the process ended: %s\n", text);
-	return record.end == CTM_END_HOST_LOST ? FAILED : deputy_status(record.status);
+	s->lost = record.end == CTM_END_HOST_LOST;
+	return s->lost ? FAILED : deputy_status(record.status);
 }
 
 /*
@@ -528,9 +531,13 @@ static int reraise_exit_signal(const struct session *s, int status, bool whole_j
 	int sig = s->have_status && WIFSIGNALED(s->status) ? WTERMSIG(s->status) : 0;
 	sigset_t set;
 
-	if (!s->deputy->gpid || status != 128 + sig || (sig != SIGINT && sig != SIGTERM && sig != SIGHUP))
+	if (s->deputy->dies_alike && s->lost)
+		sig = SIGKILL;
+	else if (!s->deputy->gpid || !sig || status != 128 + sig ||
+		 (!s->deputy->dies_alike && sig != SIGINT && sig != SIGTERM && sig != SIGHUP))
 		return status;
 	fflush(NULL);
+	prctl(PR_SET_DUMPABLE, 0);	/* its core would replace that of the process */
 	signal(sig, SIG_DFL);
 	sigemptyset(&set);
 	sigaddset(&set, sig);
@@ -559,7 +566,7 @@ int deputy_run(struct deputy *deputy)
 		fprintf(stderr, "continuumctl: deputy: %s\n", strerror(errno));
 		return FAILED;
 	}
-	if (deputy->gpid && !deputy->may_destroy)
+	if (deputy->gpid && !deputy->is_batch)
 		group_watch_start();
 	if (s.tty)
 		tty_take(s.tty);

@@ -22,7 +22,8 @@ struct deputy {
 	int device;		/* /dev/continuum, bound by CTM_IOC_DEPUTY, O_NONBLOCK */
 	uint64_t gpid;		/* 0 if detached; signals are then not forwarded */
 	struct tty *tty;	/* NULL: the process has no terminal */
-	bool may_destroy;	/* the caller destroys the process itself, so that is no news */
+	bool is_batch;		/* the caller destroys the process itself, and takes group signals */
+	bool dies_alike;	/* any signal that kills the process also kills the deputy */
 	uint64_t withheld;	/* the SIGNAL_BIT() of each signal that is not forwarded */
 	const char *log;	/* the log of a detached process, or NULL */
 };

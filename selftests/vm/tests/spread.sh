@@ -249,6 +249,17 @@ test_one_shell() {
 		[ "$(as n1 make -f "$SHARED/one.$count" SHELL="$ctm_sh" | xargs)" = "one two -n three" ]
 }
 
+# A later make would take the half-written targets for finished ones.
+test_killed_recipe() {
+	local dir=$SHARED/killed.$count
+
+	as n1 mkdir "$dir" && printf '%s\n' 'a: SHELL = $(SPREAD)' 'a:; echo >$@; kill -SEGV $$$$' \
+		'b:; $(CTL) run sh script' >"$(here "$dir/Makefile")" &&
+		echo 'echo >b; kill -KILL $$' >"$(here "$dir/script")" &&
+		fails as n1 make -k -C "$dir" SPREAD="$ctm_sh" CTL="$ctl" a b &&
+		[ "$(as n1 ls "$dir" | xargs)" = "Makefile script" ]
+}
+
 # builds DIRECTORY MAKE-OPTION...: compile the library, and print the seconds that it took.
 builds() {
 	local begin=$SECONDS
@@ -318,6 +329,7 @@ spread_tests() {
 	add -      "spread: any counts placed jobs" test_any_counts
 	add -      "spread: the queue" test_queue
 	add -      "spread: continuum-sh is a shell" test_shell
+	add -      "spread: make removes the target of a killed recipe" test_killed_recipe
 	add -      "spread: a recipe with .ONESHELL" test_one_shell
 	add -      "spread: xargs in a job" test_xargs
 	add slow   "spread: GNU parallel" test_parallel

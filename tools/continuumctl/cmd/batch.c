@@ -309,7 +309,7 @@ static int gpid_pipe;	/* in the deputy */
 static void on_started(struct deputy *deputy)
 {
 	deputy->withheld |= SIGNAL_BIT(SIGTERM) | SIGNAL_BIT(SIGUSR1);
-	deputy->may_destroy = true;
+	deputy->is_batch = true;
 	write_full(gpid_pipe, &deputy->gpid, sizeof(deputy->gpid));
 	close(gpid_pipe);
 }

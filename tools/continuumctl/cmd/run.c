@@ -296,7 +296,9 @@ static int finish_ended(uint64_t gpid)
 
 static int finish_deputy(const struct run_options *opts, uint64_t gpid, int device, struct tty *tty)
 {
-	struct deputy deputy = { .device = device, .gpid = gpid, .tty = tty };
+	struct deputy deputy = {
+		.device = device, .gpid = gpid, .tty = tty, .dies_alike = opts->dies_alike,
+	};
 
 	if (opts->started)
 		opts->started(&deputy);
@@ -365,6 +367,8 @@ int command_run(int argc, char **argv)
 		status = baseline_apply(opts.cpu, &opts.cpu_level);
 	if (status)
 		return status;
+	/* make removes a half-written target only if a signal has killed its child. */
+	opts.dies_alike = is_run_by_make();
 	if (opts.protect_ms && opts.detach)
 		home_need_tell(argv + optind, opts.host_fs);
 	else if (opts.protect_ms)

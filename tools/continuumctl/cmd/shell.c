@@ -55,7 +55,7 @@ static bool is_stuck_remotely(void)
 	return stuck;
 }
 
-static bool is_run_by_make(void)
+bool is_run_by_make(void)
 {
 	char text[32];
 	FILE *name;
@@ -91,7 +91,7 @@ static void strip_prefixes(char *recipe)
 
 int command_shell(int argc, char **argv)
 {
-	struct run_options opts = { .to = "any" };
+	struct run_options opts = { .to = "any", .dies_alike = true };
 	int first = parse_own_options(argc, argv, &opts);
 	char *shell = getenv("CONTINUUM_SHELL");
 

@@ -198,6 +198,9 @@ int parse_gpid(const char *text, uint64_t *gpid);
 /* Parse one GPID, allow up to @more further operands, and open the device. Return: an exit status. */
 int parse_process(int argc, char **argv, int more, uint64_t *gpid, int *device);
 
+/* Is the parent of this program make(1)? */
+bool is_run_by_make(void);	/* shell.c */
+
 /**
  * parse_time() - parse a duration
  * @text: such as "500ms", "10s", "5m" or "1h"; a bare number is in seconds
