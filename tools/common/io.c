@@ -193,19 +193,28 @@ int64_t boot_time_ns(void)
 	return realtime_ns() - up.tv_sec * 1000000000 - up.tv_nsec;
 }
 
+bool read_proc(unsigned int pid, const char *file, const char *key, char value[PATH_MAX])
+{
+	int proc = open_private_proc();
+	bool found = false;
+	FILE *in;
+
+	snprintf(value, PATH_MAX, "%u/%s", pid, file);
+	in = fdopen(openat(proc, value, O_RDONLY | O_CLOEXEC), "r");
+	close(proc);
+	while (in && !found && fgets(value, PATH_MAX, in))
+		found = !strncmp(value, key, strlen(key));
+	if (in)
+		fclose(in);
+	if (found)
+		memmove(value, value + strlen(key), strlen(value) - strlen(key) + 1);
+	value[strcspn(value, "\n")] = '\0';
+	return found;
+}
+
 uint64_t pending_signals(pid_t pid)
 {
-	unsigned long long mask = 0;
-	int proc = open_private_proc();
-	char line[256];
-	FILE *status;
+	char value[PATH_MAX];
 
-	snprintf(line, sizeof(line), "%d/status", pid);
-	status = fdopen(openat(proc, line, O_RDONLY | O_CLOEXEC), "r");
-	while (status && fgets(line, sizeof(line), status))
-		sscanf(line, "ShdPnd: %llx", &mask);
-	if (status)
-		fclose(status);
-	close(proc);
-	return mask;
+	return read_proc((unsigned int)pid, "status", "ShdPnd:", value) ? strtoull(value, NULL, 16) : 0;
 }

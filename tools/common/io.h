@@ -5,6 +5,7 @@
 #ifndef COMMON_IO_H
 #define COMMON_IO_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
@@ -91,6 +92,9 @@ int mount_privately(const char *type);
 
 /* Open a /proc whose directories no user can lock, or else the mounted one. Return -1 on failure. */
 int open_private_proc(void);
+
+/* Find the line of /proc/@pid/@file that starts with @key, and return the rest in @value. */
+bool read_proc(unsigned int pid, const char *file, const char *key, char value[PATH_MAX]);
 
 /* Return the signals that are pending for the process @pid as a whole; bit 0 is signal 1. */
 uint64_t pending_signals(pid_t pid);

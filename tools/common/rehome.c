@@ -325,24 +325,6 @@ static int check_member(const struct will *will, int pid, char *why)
 	return error;
 }
 
-/* Find the line of /proc/@pid/@file that starts with @key, and return the rest in @value. */
-static bool read_proc(unsigned int pid, const char *file, const char *key, char value[PATH_MAX])
-{
-	bool found = false;
-	FILE *in;
-
-	snprintf(value, PATH_MAX, "/proc/%u/%s", pid, file);
-	in = fopen(value, "re");
-	while (in && !found && fgets(value, PATH_MAX, in))
-		found = has_prefix(value, key);
-	if (in)
-		fclose(in);
-	if (found)
-		memmove(value, value + strlen(key), strlen(value) - strlen(key) + 1);
-	value[strcspn(value, "\n")] = '\0';
-	return found;
-}
-
 /* The new deputy gets the ids of the first process, and any member can use it. */
 static int check_user(const struct will *will, int pid, char *why)
 {

@@ -404,11 +404,8 @@ bool node_has_takers(void)
 	char error[256];
 	struct netlink *nl = connect_kernel(error, sizeof(error));
 	struct list peers = { 0 };
-	const struct peer *peer;
-	bool any = !nl || cluster_peers(nl, &peers);
+	bool any = !nl || cluster_peers(nl, &peers) || cluster_has_takers(&peers);
 
-	for (peer = peers.items; peer < (const struct peer *)peers.items + peers.count; peer++)
-		any |= peer->state == CTM_NL_PEER_ALIVE && peer->accepting;
 	free(peers.items);
 	if (nl)
 		disconnect_kernel(nl);

@@ -189,6 +189,16 @@ int cluster_peers(struct netlink *nl, struct list *peers)
 	return fetch_list(nl, netlink_begin(nl, CTM_CMD_PEER_GET, true), take_peer, peers);
 }
 
+bool cluster_has_takers(const struct list *peers)
+{
+	const struct peer *peer = peers->items;
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (peer[i].state == CTM_NL_PEER_ALIVE && peer[i].accepting)
+			return true;
+	return false;
+}
+
 int cluster_processes(struct netlink *nl, bool ended, struct list *processes)
 {
 	struct nlmsghdr *request = netlink_begin(nl, CTM_CMD_PROCESS_GET, true);

@@ -131,6 +131,9 @@ int cluster_node(struct netlink *nl, struct node *node);
  */
 int cluster_peers(struct netlink *nl, struct list *peers);
 
+/* Is one of these nodes alive, and does it accept processes? */
+bool cluster_has_takers(const struct list *peers);
+
 /**
  * cluster_processes() - list the processes of the cluster
  * @nl: an open netlink socket

@@ -641,17 +641,10 @@ static bool would_be_parked(const struct ctm_info *p, struct parked *parked,
 static bool find_service(const struct ctm_info *p, char unit[NAME_MAX + 1])
 {
 	char line[PATH_MAX], *name, *state = NULL;
-	bool found = false;
-	FILE *file;
 
-	snprintf(line, sizeof(line), "/proc/%u/cgroup", p->pid);
-	file = fopen(line, "re");
-	while (file && !found && fgets(line, sizeof(line), file))
-		found = !strncmp(line, "0::/system.slice/", 17);
-	if (file)
-		fclose(file);
-	for (name = found ? strtok_r(line + 3, "/\n", &state) : NULL; name;
-	     name = strtok_r(NULL, "/\n", &state))
+	if (!read_proc(p->pid, "cgroup", "0::/system.slice/", line))
+		return false;
+	for (name = strtok_r(line, "/", &state); name; name = strtok_r(NULL, "/", &state))
 		if (fnmatch("*.slice", name, 0))
 			break;
 	if (!name || fnmatch("*.service", name, 0) || strchr(name, '\''))
@@ -714,16 +707,6 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 	return true;
 }
 
-static bool has_takers(const struct list *peers)
-{
-	const struct peer *peer = peers->items;
-
-	for (size_t i = 0; i < peers->count; i++)
-		if (peer[i].state == CTM_NL_PEER_ALIVE && peer[i].accepting)
-			return true;
-	return false;
-}
-
 /* If no node accepts processes, the whole cluster may stop. Then only this node can save @p. */
 static bool would_stay_away(const struct list *list, const struct ctm_info *p, struct parked *parked)
 {
@@ -767,7 +750,7 @@ static int check(struct netlink *nl, bool force, bool retires)
 	}
 	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
 		if (!error && !retires && lives_at(p, node.id) && p->host != node.id &&
-		    !has_takers(&peers))
+		    !cluster_has_takers(&peers))
 			left += would_stay_away(&list, p, &parked);
 	status = retires ? retire(nl, device, node.id, REHOME_CHECK | (force ? REHOME_FORCE : 0)) :
 			   check_reboot(device, &list, node.id, parked.sum);
