@@ -50,6 +50,8 @@
 #define PIPE_MAX	(1u << 20)	/* the default of fs.pipe-max-size */
 #define TTY_GID		5		/* the group of new terminals (tools/keeper/main.c) */
 #define ASK_MS		2000
+#define REMOVAL_MS	15000		/* for CTM_DUTY_REMOVE */
+#define REMOVAL_STEP_MS	50
 #define SIGNAL_MS	12000		/* longer than a signal is retried (signal/deliver.c) */
 #define SECBITS_LOCKS	0xaaau		/* each locks the bit below it */
 #define SECBITS_EXEC	0xf00u		/* SECBIT_EXEC_* of Linux 6.14, with their locks */
@@ -495,6 +497,28 @@ static bool may_reuse_gpid(u64 gpid)
 	return !child && ctm_process_family(gpid) != CTM_FAMILY_LIVES;
 }
 
+/*
+ * The exit record of a protected process tells continuumd to remove its directory in protect_dir.
+ * If that stayed, another node could restart the process from there, beside the restored one.
+ */
+static int await_removal(u64 gpid, char *why)
+{
+	struct ctm_process *p = ctm_process_find(gpid);
+	unsigned int ms = 0;
+	int err = 0;
+
+	while (p && !err && READ_ONCE(p->protection.flags) & CTM_PROTECTION_IN_DIR) {
+		schedule_timeout_killable(msecs_to_jiffies(REMOVAL_STEP_MS));
+		ms += REMOVAL_STEP_MS;
+		err = fatal_signal_pending(current) ? -EINTR : ms < REMOVAL_MS ? 0 : -EEXIST;
+	}
+	ctm_process_put(p);
+	if (err == -EEXIST)
+		strscpy(why, "its home cannot remove its checkpoints from protect_dir yet",
+			CTM_REASON_MAX);
+	return err;
+}
+
 /* ---- CTM_RESTORE_BEGIN ---- */
 
 /* The ABI is compared once the image has told what the process needs. */
@@ -565,8 +589,10 @@ static int choose_gpid(struct ctm_image_file *s, const struct ctm_restore *arg, 
 	if (!as_new && resumes_parked(s, NULL))
 		return 0;
 	err = as_new ? 0 : check_gpid_free(arg->gpid, why);
-	if (err || (!as_new && may_reuse_gpid(arg->gpid)))
+	if (err)
 		return err;
+	if (!as_new && may_reuse_gpid(arg->gpid))
+		return await_removal(arg->gpid, why);
 	err = ctm_sequence_next(&seq);
 	s->gpid = CTM_GPID(ctm_node_id(), seq);
 	return err;

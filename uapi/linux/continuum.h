@@ -1204,7 +1204,8 @@ struct ctm_appends {
  *
  * Errors:
  *
- * - EEXIST: the original process is alive; see @reason.
+ * - EEXIST: the original process is alive, or its directory in protect_dir was not removed within
+ *   15 s; see @reason.
  * - EHOSTUNREACH: a node that would know whether it is alive does not answer.
  * - EBADMSG: the image is invalid or incomplete.
  * - EPERM: the image claims something that this user may not have.
