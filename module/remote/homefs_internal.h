@@ -36,6 +36,9 @@ int ctm_homefs_charge(struct ctm_homefs *arg);
 int ctm_homefs_appended(struct ctm_homefs *arg);
 int ctm_homefs_device(struct ctm_homefs *arg);
 int ctm_homefs_mounts(struct ctm_homefs *arg);
+
+/* Have the reads of @inode that are in progress repeated without the cache. Does not sleep. */
+void ctm_homefs_repeat_reads(const struct inode *inode);
 int ctm_homefs_inodes(struct ctm_homefs *arg);
 int ctm_homefs_task(struct ctm_homefs *arg);
 void ctm_homefs_mount_exit(void);

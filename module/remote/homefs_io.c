@@ -11,6 +11,7 @@
 #include <linux/fs_struct.h>
 #include <linux/pagemap.h>
 #include <linux/sched/signal.h>
+#include <linux/slab.h>
 #include <linux/uio.h>
 #include <linux/xattr.h>
 
@@ -33,6 +34,16 @@ struct append {
 
 static LIST_HEAD(appends);
 static DEFINE_SPINLOCK(appends_lock);
+
+/* A read in progress. @repeat is set if the relay has failed a request for its pages. */
+struct cached_read {
+	struct list_head link;
+	const struct inode *inode;
+	bool repeat;
+};
+
+static LIST_HEAD(reads);
+static DEFINE_SPINLOCK(reads_lock);
 
 /*
  * FUSE ignores the reply if a write has ended meanwhile, or another reply has come. The inode's
@@ -85,11 +96,15 @@ static bool has_changed_pages(const struct inode *inode)
 		mapping_tagged(inode->i_mapping, PAGECACHE_TAG_WRITEBACK));
 }
 
-/* These files have no cache. The client does not look at the changes that a mapping has made. */
+static bool bypasses_cache(const struct file *f)
+{
+	return !(f->f_mode & FMODE_READ) || (f->f_mode & FMODE_WRITE && f->f_flags & O_APPEND);
+}
+
+/* For these files, the client does not look at the changes that a mapping has made. */
 static bool passes_changed_pages(const struct file *f)
 {
-	return has_changed_pages(file_inode(f)) &&
-	       (!(f->f_mode & FMODE_READ) || (f->f_mode & FMODE_WRITE && f->f_flags & O_APPEND));
+	return has_changed_pages(file_inode(f)) && bypasses_cache(f);
 }
 
 /* Call FUSE's own @function for a read or a write, after the changes that it would miss. */
@@ -215,19 +230,94 @@ static bool may_end_early(const struct kiocb *iocb, const struct iov_iter *to)
 	       may_miss_size(iocb->ki_filp);
 }
 
+/* FUSE does not pin a user's pages, so after a fork the data could land in the child's. */
+static ssize_t read_piece(struct kiocb *iocb, struct iov_iter *to, void *buf, size_t len)
+{
+	struct kvec piece = { buf, len };
+	struct iov_iter iter;
+	struct kiocb own;
+	ssize_t ret;
+
+	init_sync_kiocb(&own, iocb->ki_filp);
+	own.ki_pos = iocb->ki_pos;
+	iov_iter_kvec(&iter, ITER_DEST, &piece, 1, len);
+	ret = own.ki_filp->f_mapping->a_ops->direct_IO(&own, &iter);
+	if (ret <= 0)
+		return ret;
+	ret = copy_to_iter(buf, ret, to);
+	iocb->ki_pos += ret;
+	return ret ?: -EFAULT;
+}
+
+static ssize_t read_directly(struct kiocb *iocb, struct iov_iter *to)
+{
+	size_t len = min_t(size_t, iov_iter_count(to), REQUEST_PAGES * PAGE_SIZE);
+	void *buf = kvmalloc(len, GFP_KERNEL_ACCOUNT);
+	ssize_t done = 0, ret = buf ? filemap_write_and_wait(iocb->ki_filp->f_mapping) : -ENOMEM;
+	bool more = !ret;
+
+	while (more) {
+		ret = read_piece(iocb, to, buf, min(len, iov_iter_count(to)));
+		done += max_t(ssize_t, ret, 0);
+		more = ret == len && iov_iter_count(to) && !fatal_signal_pending(current);
+	}
+	kvfree(buf);
+	return done ?: ret;
+}
+
+void ctm_homefs_repeat_reads(const struct inode *inode)
+{
+	struct cached_read *r;
+
+	spin_lock(&reads_lock);
+	list_for_each_entry(r, &reads, link)
+		r->repeat |= r->inode == inode;
+	spin_unlock(&reads_lock);
+}
+
+/*
+ * FUSE fills the last page of a file with zeros, and a reader can hold that page while another
+ * task changes the size. So a read must end below both the earlier size and the present one.
+ */
+static ssize_t read_cached(struct kiocb *iocb, struct iov_iter *to)
+{
+	struct cached_read r = { .inode = file_inode(iocb->ki_filp) };
+	loff_t size = i_size_read(r.inode);
+	ssize_t ret;
+
+	spin_lock(&reads_lock);
+	list_add(&r.link, &reads);
+	spin_unlock(&reads_lock);
+	ret = pass_on(iocb->ki_filp->f_op->read_iter, iocb, to);
+	spin_lock(&reads_lock);
+	list_del(&r.link);
+	spin_unlock(&reads_lock);
+	if (ret <= 0)
+		return ret == -EIO && r.repeat ? read_directly(iocb, to) : ret;
+	if (!r.repeat && iocb->ki_pos <= min(size, i_size_read(r.inode)))
+		return ret;
+	iov_iter_revert(to, ret);
+	iocb->ki_pos -= ret;
+	return read_directly(iocb, to);
+}
+
 static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
 {
-	int err = may_end_early(iocb, to) ? ctm_homefs_refresh(iocb->ki_filp) : 0;
+	struct file *f = iocb->ki_filp;
+	ssize_t ret = may_end_early(iocb, to) ? ctm_homefs_refresh(f) : 0;
 
-	return ctm_redirect_end(err ?: pass_on(iocb->ki_filp->f_op->read_iter, iocb, to));
+	if (!ret && (bypasses_cache(f) || iocb->ki_flags & IOCB_DIRECT))
+		ret = pass_on(f->f_op->read_iter, iocb, to);
+	else if (!ret)
+		ret = read_cached(iocb, to);
+	return ctm_redirect_end(ret);
 }
 
 static int on_read(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct kiocb *iocb = (void *)regs->di;
 
-	return !ctm_passes(regs->dx) &&
-	       (passes_changed_pages(iocb->ki_filp) || may_end_early(iocb, (void *)regs->si)) &&
+	return !ctm_passes(regs->dx) && ctm_fs_view(file_inode(iocb->ki_filp)->i_sb) &&
 	       ctm_redirect(regs, read_instead);
 }
 NOKPROBE_SYMBOL(on_read);

@@ -262,6 +262,8 @@ static int note_mappings(struct inode *inode, ctm_inode_hash_t hash, void *data)
 		inode->i_ino = arg->start;
 		swap(inode->i_blocks, arg->end);
 	}
+	if (arg->type)
+		ctm_homefs_repeat_reads(inode);
 	arg->state = (mapping_mapped(&inode->i_data) ? CTM_HOMEFS_MAPPED : 0) |
 		     (mapping_writably_mapped(&inode->i_data) ? CTM_HOMEFS_MAPPED_SHARED : 0);
 	return 1;

@@ -211,6 +211,8 @@ static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 	}
 	close(fd);
 	files_hint(node_of(id), PAGES_FILL);
+	if (got >= 0 && sizes_are_unsettled(node_of(id), offset, size, (size_t)got))
+		server.hint.flags |= FRAME_F_UNSETTLED;
 	if (got < 0)
 		reply_result(req, got);
 	else
@@ -279,6 +281,8 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 		return;
 	}
 	file_set_dirty(file, true);
+	if (!(info->flags & O_APPEND) && offset + put > file->node->size)
+		sizes_tell(file->node, offset + put);
 	if (!info->writepage && (file_bypasses_cache(file) || info->flags & O_DIRECT))
 		files_hint(file->node, PAGES_BYPASS);
 	else

@@ -461,6 +461,8 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 	if (!S_ISDIR(node->mode))
 		node_report(node);	/* the relay may have dropped that record */
 	info->fh = file->by_id.key;
+	if (info->flags & O_TRUNC)
+		node->size = 0;
 	if (node_stat(node, &st) || !S_ISREG(node->mode))
 		return;
 	if (adopted && (info->flags & O_ACCMODE) != O_RDONLY)

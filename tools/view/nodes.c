@@ -487,6 +487,8 @@ static void convert_stat(struct node *node, const struct statx *from, struct sta
 	if (!server.devices || minor(known) >> CTM_VIEW_MINOR_BITS ||
 	    device >> (64 - CTM_VIEW_DEVICE_SHIFT))
 		device = 0;
+	if (S_ISREG(from->stx_mode))
+		sizes_tell(node, (off_t)from->stx_size);
 	/* One member could clear the mark, by another name, just before root's follows a link. */
 	node->protected = is_protected(node) ||
 			  (node->protected && !server.uid && !S_ISDIR(node->mode));

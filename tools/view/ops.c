@@ -334,6 +334,8 @@ static void do_setattr(fuse_req_t req, fuse_ino_t id, struct stat *to, int valid
 		result = set_size(fd, info, to->st_size);
 	else if (!result && valid & (FUSE_SET_ATTR_ATIME | FUSE_SET_ATTR_MTIME))
 		result = checked(utimensat(AT_FDCWD, fd_path(fd), times, 0));
+	if (!result && valid & FUSE_SET_ATTR_SIZE)
+		node_of(id)->size = 0;
 	reply_attributes(req, result, node_of(id));
 }
 

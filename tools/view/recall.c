@@ -66,6 +66,17 @@ static bool is_conflict(const struct frame_head *head)
 	       relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS;
 }
 
+/* A page fault has no other way to read. The job goes home if others write a mapped file. */
+bool recall_repeat_reads(const struct frame_head *head)
+{
+	struct ctm_homefs cache = {
+		.type = 1, .fd = relay.mount, .handle = head->node, .ino = head->ino
+	};
+
+	return !homefs_call(relay.device, CTM_HOMEFS_CACHE, &cache) &&
+	       !(cache.state & CTM_HOMEFS_MAPPED);
+}
+
 /* ---- bringing the job home ---- */
 
 /* The jobs of this view. @resume says for each whether the relay has suspended it. */

@@ -164,6 +164,8 @@ size_t task_rights(uint32_t tid, uint64_t *capabilities, uint32_t groups[CREDS_G
 void recall_reply(const struct frame_head *head, const struct fuse_out_header *out);
 /* If the node's stale pages are being dropped, deliver the reply after that, and return true. */
 bool recall_follow_purge(const struct frame_head *head, const struct fuse_out_header *out);
+/* Have the node's reads repeated without the cache. Return true if its pages may be refused. */
+bool recall_repeat_reads(const struct frame_head *head);
 /* Answer a FRAME_CHECK once they are. */
 void recall_check(const struct frame_head *head);
 /* Send the jobs home, where @path no longer is the file system that this node gives them. */

@@ -715,6 +715,8 @@ static void pass_reply(const struct fuse_in_header *in, const struct frame_head 
 {
 	if (in->opcode == FUSE_GETATTR && recall_follow_purge(hint, out))
 		return;
+	if (hint->flags & FRAME_F_UNSETTLED && may_be_readahead(in) && recall_repeat_reads(hint))
+		*out = (struct fuse_out_header){ sizeof(*out), -EIO, out->unique };
 	if ((hint->flags || recall_holds_replies()) && !is_writeback(in))
 		recall_reply(hint, out);
 	else

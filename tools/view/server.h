@@ -52,6 +52,8 @@
  * @mtime: as the host's cached pages are known to be good for
  * @ctime: the same
  * @stale: those pages may be out of date although the times are the same
+ * @size: as the host was last told; the job's own truncation sets it to 0
+ * @unsettled_until: until then, the host must not cache its pages; see sizes.c
  * @hides_writers: see writers_may_hide(); valid while the host caches pages
  * @watch: the state of writers_have_passed()
  * @locked: the job may hold locks on it
@@ -87,6 +89,8 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
+	off_t size;
+	uint64_t unsettled_until;
 	struct { struct node *next; uint64_t generation, blind_until; } watch;
 	bool stale, hides_writers, locked, mapped, held, protected, unguarded, alone;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
@@ -350,6 +354,13 @@ void removed_save(uint64_t floor);	/* from removed_floor() */
 /* Open a copy with these open(2) flags, and remove it. Gives an fd or -errno. */
 int removed_open(const struct kept_file *copy, int flags);
 void removed_discard(const struct kept_file *copy);
+
+/* ---- sizes.c ---- */
+
+/* The host gets this @size of the file, or has written up to there. */
+void sizes_tell(struct node *node, off_t size);
+/* Should the host not cache the data of a read that has @got so many bytes? */
+bool sizes_are_unsettled(const struct node *node, off_t offset, size_t wanted, size_t got);
 
 /* ---- sync.c ---- */
 

@@ -65,6 +65,7 @@ enum frame_type {
 #define FRAME_F_STALE		(1u << 2)	/* its cached pages may be out of date */
 #define FRAME_F_OPENED		(1u << 3)	/* others have it open; the job can write it */
 #define FRAME_F_WRITTEN		(1u << 4)	/* others have it open for writing */
+#define FRAME_F_UNSETTLED	(1u << 12)	/* this data should not be cached; see sizes.c */
 
 #define FRAME_F_UNSYNCED	(1u << 5)	/* BEGIN: the last server had unwritten changes */
 #define FRAME_F_FIRST		(1u << 6)	/* OBJECT: clear the segment */

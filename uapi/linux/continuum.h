@@ -2472,6 +2472,7 @@ struct ctm_serve {
  *	relay must keep serving requests. Of a directory it drops the names that are not in use.
  *	ENOENT if the kernel does not have that inode. Unless
  *	start is 0, it becomes the inode's number, and end is exchanged with its count of blocks.
+ *	With type 1, the reads of the inode that are in progress are repeated without the cache.
  * @CTM_HOMEFS_TASK: Host. Describes the task whose id is pid, and waits for nothing. pid is set to
  *	its process, and start to the pid of that in its capsule, or 0. handle and end are the same
  *	for its oldest ancestor with the same descriptor table. Sets CTM_HOMEFS_KILLED and

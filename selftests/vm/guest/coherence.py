@@ -121,6 +121,50 @@ def test_parallel_readers(job):
     job.is_on(AWAY)
 
 
+def test_rewritten(job):
+    """Threads read a file that a program at home keeps emptying and writing. None gets NULs."""
+    texts = [b"long" * 1500, b"short", b"a little longer"]
+    done = threading.Event()
+
+    def rewrite():
+        while not done.is_set():
+            for text in texts:
+                with open("f", "wb", 0) as f:
+                    time.sleep(0.002)
+                    f.write(text)
+                time.sleep(0.004)
+
+    open("f", "w").close()
+    job("from concurrent.futures import ThreadPoolExecutor; pool = ThreadPoolExecutor(6)")
+    job("def look(_):\n"
+        "    with open('f', 'rb', 0) as f: return [os.pread(f.fileno(), 9999, 0) for _ in 'abc']")
+    job.move(AWAY)
+    threading.Thread(target=rewrite, daemon=True).start()
+    job("seen = [text for some in pool.map(look, range(400)) for text in some]")
+    done.set()
+    job("sum(0 in text for text in seen)", 0)
+    job("len(set(seen)) > 2", True)
+    job.is_on(AWAY)
+
+
+def test_shrunk(job):
+    """A file that has just become shorter can be read in all ways, also through a mapping."""
+    job.move(AWAY)
+    job("import mmap; r, w = os.pipe()")
+    job("piece = lambda: (n := os.sendfile(w, fd, None, 9999)) and os.read(r, n)")
+    for read in ("os.read(fd, 9 << 20)", "mmap.mmap(fd, 0, mmap.MAP_PRIVATE, mmap.PROT_READ)[:]",
+                 "b''.join(iter(piece, 0))"):
+        with open("f", "wb") as f:
+            f.truncate(4 << 20)
+        job("fd = os.open('f', os.O_RDONLY)")
+        job("len(os.read(fd, 1 << 16)), os.lseek(fd, 0, 0)", (1 << 16, 0))
+        with open("f", "wb") as f:
+            f.write(b"new" * 500000)
+        job(f"{read} == b'new' * 500000", True)
+        job("os.close(fd)")
+    job.is_on(AWAY)
+
+
 def test_parent(job):
     """The parent of the working directory and of an open one follows a rename at home."""
     for name in "abcd":

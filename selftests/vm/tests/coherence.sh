@@ -134,6 +134,8 @@ coherence_tests() {
 	add debug      "coherence: names after a rename" test_coherence renamed
 	add debug      "coherence: renaming a directory that another has moved" test_coherence queue
 	add -          "coherence: parallel readers of a rewritten file" test_coherence_on_disk parallel_readers
+	add debug      "coherence: parallel readers of a file that is being emptied" test_coherence rewritten
+	add gate,smoke "coherence: a file that has just shrunk" test_coherence shrunk
 	add debug      "coherence: the parent after a rename" test_coherence parent
 	add slow       "coherence: a rename during a move" test_coherence swapped
 	add -          "coherence: a directory is replaced just after a move" test_coherence replaced_directory

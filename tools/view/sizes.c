@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Keeps the host from caching a page that ends before the size that it knows.
+ *
+ * FUSE fills a short read up with zeros. It then lowers the size, but not if other attributes have
+ * come meanwhile. A reader would get those zeros when a program at home empties the file. The
+ * relay therefore fails such a read, and the module repeats it without the cache.
+ *
+ * For a while after a file has shrunk, all cached reads fail. FUSE may have dropped that size,
+ * because another reply has overtaken it. Or it may apply it late, and clear the end of a page that
+ * a reader is using.
+ */
+#include "server.h"
+
+#define UNSETTLED_MS	1000
+
+void sizes_tell(struct node *node, off_t size)
+{
+	if (size < node->size)
+		node->unsettled_until = now_ms() + UNSETTLED_MS;
+	node->size = size;
+}
+
+bool sizes_are_unsettled(const struct node *node, off_t offset, size_t wanted, size_t got)
+{
+	return (got < wanted && offset + (off_t)got < node->size) || now_ms() < node->unsettled_until;
+}
