@@ -450,6 +450,7 @@ start_program() {
 	local name=$1 how='exec "$@"'
 	shift
 	[ -z "${TREE:-}" ] || how='"$@"; exit $?'
+	[ -z "${SOAK:-}" ] || how="export WORK_SECONDS=$((600 + 60 * SOAK)); $how"
 
 	run_nr=$((${run_nr:-0} + 1))
 	OUT=$SHARED/$name.$count.$run_nr.out STOP=$SHARED/$name.$count.$run_nr.stop

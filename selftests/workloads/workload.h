@@ -7,7 +7,7 @@
  * A workload sets up its state, prints "ready" and works while it is migrated. Once the file STOP
  * exists, it verifies its state. It prints "PASS" and exits with 0, or prints "FAIL" with the
  * reason and exits with 1. It behaves the same without Continuum. It gives up if STOP does not
- * appear within ten minutes.
+ * appear within ten minutes, or within $WORK_SECONDS.
  */
 #ifndef CTM_WORKLOAD_H
 #define CTM_WORKLOAD_H
@@ -87,7 +87,7 @@ static void work_begin(int argc, char **argv)
 		exit(2);
 	}
 	work_stop = argv[1];
-	work_until = clock_ns(CLOCK_MONOTONIC) + 600 * SEC;
+	work_until = clock_ns(CLOCK_MONOTONIC) + atoi(getenv("WORK_SECONDS") ?: "600") * SEC;
 }
 
 __attribute__((unused))
