@@ -409,8 +409,9 @@ static int call_restore(struct ctm_file *cf, void *arg)
  * @LOCK: ctm_file.lock is held. LAND and CHECKPOINT hold it for long, which delays only other
  *        changes of this file's role.
  * @NO_ROLE: ctm_file.lock is held, and the file has no role yet
+ * @ANY_UID: skip ctm_caller_is_refused(), as @RESTORER does. The call serves an existing job.
  */
-enum need { ADMIN = 1, RESTORER = 2, LOCK = 4, NO_ROLE = 8 };
+enum need { ADMIN = 1, RESTORER = 2, LOCK = 4, NO_ROLE = 8, ANY_UID = 16 };
 
 /**
  * struct call - an entry in the ioctl table
@@ -488,16 +489,16 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket, .needs = RESTORER,
 	     .flags = CTM_LAND_SOCKET_ROOM),
 	CALL(CTM_IOC_LAND_EPOLL, ctm_land_epoll, pad,		call_land_epoll, .needs = RESTORER),
-	CALL(CTM_IOC_TAKE_LOCK,	ctm_take_lock,	len,		call_take_lock),
-	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),
-	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell),
+	CALL(CTM_IOC_TAKE_LOCK,	ctm_take_lock,	len,		call_take_lock, .needs = ANY_UID),
+	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event, .needs = ANY_UID),
+	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell, .needs = ANY_UID),
 	CALL(CTM_IOC_ARBITER,	ctm_arbiter,	incident,	call_arbiter),
 	CALL(CTM_IOC_HOME,	ctm_home,	pad,		call_home, .needs = ADMIN | LOCK),
 	CALL(CTM_IOC_CALL,	ctm_call,	fd,		call_daemon,
 	     .flags = CTM_CALL_ACCEPT),
 	CALL(CTM_IOC_DEPUTY,	ctm_deputy,	gpid,		call_deputy, .needs = NO_ROLE,
 	     .flags = CTM_DEPUTY_FOREGROUND),
-	CALL(CTM_IOC_HOMEFS,	ctm_homefs,	end,		call_homefs,
+	CALL(CTM_IOC_HOMEFS,	ctm_homefs,	end,		call_homefs, .needs = ANY_UID,
 	     .flags = CTM_HOMEFS_FLAGS),
 };
 
@@ -523,6 +524,9 @@ static int dispatch(struct ctm_file *cf, const struct call *c, union arg *arg)
 
 	if (arg->head.flags & ~c->flags)
 		return -EINVAL;
+	if (!(c->needs & (RESTORER | ANY_UID)) &&
+	    ctm_caller_is_refused(get_role(cf) == ROLE_DEPUTY ? cf->p : NULL))
+		return -EACCES;
 	if (c->needs & ADMIN && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	if (c->needs & RESTORER && get_role(cf) != ROLE_RESTORE)

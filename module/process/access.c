@@ -3,6 +3,7 @@
  * Access checks: whether a caller, on this node or another, may look at a process or act on it.
  */
 #include <linux/cred.h>
+#include <linux/moduleparam.h>
 #include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
@@ -12,6 +13,38 @@
 #include "process/access.h"
 
 #define ARRIVAL_MS	10000
+#define RANGES_MAX	64
+
+static unsigned int refused_uids[2 * RANGES_MAX], refused_count;
+module_param_array(refused_uids, uint, &refused_count, 0644);
+MODULE_PARM_DESC(refused_uids,
+		 "Uids that may not use /dev/continuum, as FIRST,COUNT,...; continuumd sets them from /etc/subuid");
+
+static bool is_user_of(const struct ctm_process *p, u32 uid)
+{
+	return p && READ_ONCE(p->confinement.uid) == uid;
+}
+
+static bool is_refused(kuid_t kuid, const struct ctm_process *served)
+{
+	unsigned int i, uid = from_kuid(&init_user_ns, kuid);
+
+	for (i = 0; i + 1 < READ_ONCE(refused_count); i += 2)
+		if (uid - READ_ONCE(refused_uids[i]) < READ_ONCE(refused_uids[i + 1]))
+			return !is_user_of(served, uid) &&
+			       !is_user_of(ctm_process_under(current), uid);
+	return false;
+}
+
+bool ctm_caller_is_refused(const struct ctm_process *served)
+{
+	bool refused;
+
+	rcu_read_lock();
+	refused = is_refused(current_uid(), served) || is_refused(current_euid(), served);
+	rcu_read_unlock();
+	return refused && !capable(CAP_SYS_ADMIN);
+}
 
 void ctm_caller_current(struct ctm_caller *c)
 {

@@ -10,6 +10,17 @@
 void ctm_caller_current(struct ctm_caller *c);
 
 /**
+ * ctm_caller_is_refused() - check whether the caller acts under a subordinate uid
+ * @served: the job whose deputy file the caller uses, or NULL
+ *
+ * Quotas are for each uid, so a user with subordinate uids could multiply them. A job that was
+ * admitted under such a uid, earlier or by another node, goes on. So does its deputy.
+ *
+ * Return: true if the parameter refused_uids has the caller's real or effective uid.
+ */
+bool ctm_caller_is_refused(const struct ctm_process *served);
+
+/**
  * ctm_owned_by() - check that a caller owns all threads of a process, or is an administrator
  * @leader: the process's leader
  * @by: the caller

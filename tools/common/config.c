@@ -121,6 +121,11 @@ static const char *set_allow_root(struct config *config, const char *value)
 	return parse_bool(value, &config->allow_root);
 }
 
+static const char *set_allow_subordinate_uids(struct config *config, const char *value)
+{
+	return parse_bool(value, &config->allow_subordinate_uids);
+}
+
 static const char *set_accept(struct config *config, const char *value)
 {
 	return parse_bool(value, &config->accept);
@@ -531,6 +536,7 @@ static const struct {
 	{ "job_cpu_max", set_job_cpu_max },
 	{ "user_memory_max", set_user_memory_max },
 	{ "allow_group", set_allow_group },
+	{ "allow_subordinate_uids", set_allow_subordinate_uids },
 	{ "arbiter", set_arbiter },
 	{ "arbiter_ca", set_arbiter_ca },
 	{ "arbiter_cert", set_arbiter_cert },

@@ -55,6 +55,7 @@ struct config {
 	uint64_t job_cpu_max;		/* thousandths of a CPU, or CTM_UNLIMITED */
 	uint32_t allow_group;		/* a gid, or CONFIG_EVERYONE; see config_find_group() */
 	char allow_group_name[256];
+	bool allow_subordinate_uids;
 	unsigned int seed_count;
 	char seeds[CONFIG_SEEDS_MAX][CONFIG_SEED_LENGTH];	/* ADDR[:PORT] */
 	char local_paths[PATH_MAX];	/* absolute paths, separated by spaces */

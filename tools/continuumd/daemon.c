@@ -44,6 +44,7 @@
 #include "standby.h"
 #include "placement.h"
 #include "start.h"
+#include "subordinate.h"
 #include "temporary.h"
 #include "trial.h"
 #include "view.h"
@@ -123,10 +124,13 @@ static int read_config(struct config *config, char *error, size_t room)
 /* Return: 0 or -errno with a line in @error */
 static int apply_restrictions(const struct config *config, char *error, size_t room)
 {
-	int result = confine_device(config->allow_group) ?: placement_configure(config);
+	int result = confine_device(config->allow_group) ?:
+		     subordinate_configure(config->allow_subordinate_uids) ?:
+		     placement_configure(config);
 
 	if (result)
-		snprintf(error, room, "cannot apply allow_group and the job limits: %s", strerror(-result));
+		snprintf(error, room, "cannot apply allow_group, /etc/subuid and the job limits: %s",
+			 strerror(-result));
 	return result;
 }
 
@@ -519,6 +523,8 @@ static void take_request(struct client *client)
 		client_refuse(client, ESHUTDOWN, "continuumd is stopping");
 	else if (client->peer.uid && group != CONFIG_EVERYONE && !client_in_group(client, group))
 		client_refuse(client, EACCES, "only members of group %u may use Continuum here (allow_group)", group);
+	else if (subordinate_is_refused(client->peer.uid))
+		client_refuse(client, EACCES, "a subordinate uid may not use Continuum here (allow_subordinate_uids)");
 	else if (type == DAEMON_START || type == DAEMON_DEPUTY)
 		request_process(client);
 	else if (type == DAEMON_LOG)

@@ -213,6 +213,11 @@ int open_device(void)
 		close(fd);
 		return -EPROTO;
 	}
+	if (fd >= 0 && continuum_info(fd, 0, &(struct ctm_info){ 0 }) == -EACCES) {
+		close(fd);
+		fail(-EACCES, "/etc/subuid lists this uid as a subordinate one; if it is your own account, ask the administrator to correct that file or to set allow_subordinate_uids (continuum.conf)");
+		return -EACCES;
+	}
 	if (fd == -ENOENT || fd == -ENXIO || fd == -ENODEV)
 		fail(fd, "the module is not loaded on this machine (run continuumctl up)");
 	else if (fd == -EACCES)
