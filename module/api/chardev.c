@@ -304,6 +304,8 @@ static int call_tell(struct ctm_file *cf, void *arg)
 		return ctm_keeper_winsize(cf->p, ev->value);
 	if (get_role(cf) == ROLE_DEPUTY && ev->type == CTM_EV_PAUSE)
 		return ctm_deputy_pause(cf->deputy);
+	if (get_role(cf) == ROLE_DEPUTY && ev->type == CTM_EV_TRUSTED)
+		return ctm_deputy_trust(cf->deputy);
 	return -EINVAL;
 }
 

@@ -22,6 +22,7 @@
 struct ctm_deputy_file {
 	struct ctm_process *p;		/* a reference */
 	struct ctm_rfiles *rf;		/* lives as long as @p */
+	struct pid *trusted;		/* a reference: the process that may pause, or NULL */
 	bool foreground;
 	bool relieves;			/* it was bound during a pause, which it ends */
 };
@@ -157,6 +158,7 @@ void ctm_deputy_unbind(struct ctm_deputy_file *d)
 	else if (!ended && p->flags & CTM_ADOPT_TTY)
 		ctm_signals_post(p, SIGHUP);
 out:
+	put_pid(d->trusted);
 	kfree(d);
 	ctm_process_put(p);
 }
@@ -216,10 +218,20 @@ void ctm_deputies_unpause(void)
 	unpause_processes(NULL);
 }
 
+int ctm_deputy_trust(struct ctm_deputy_file *d)
+{
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	put_pid(xchg(&d->trusted, get_pid(task_tgid(current))));
+	return 0;
+}
+
 int ctm_deputy_pause(struct ctm_deputy_file *d)
 {
 	if (d->foreground)
 		return -EINVAL;
+	if (READ_ONCE(d->trusted) != task_tgid(current))
+		return -EPERM;
 	pause_processes(d->p, false);
 	spin_lock(&d->p->lock);
 	d->p->entry |= CTM_ENTRY_PAUSED;

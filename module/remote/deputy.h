@@ -42,7 +42,9 @@ void ctm_deputy_post(struct ctm_process *p, u32 type, u64 value);
  */
 void ctm_deputies_pause(bool dismiss);
 void ctm_deputies_unpause(void);
-/* Pauses one family, until it has a new deputy (CTM_EV_PAUSE). Returns 0 or -EINVAL. */
+/* Lets the calling process use ctm_deputy_pause() (CTM_EV_TRUSTED). Returns 0 or -EPERM. */
+int ctm_deputy_trust(struct ctm_deputy_file *d);
+/* Pauses one family, until it has a new deputy (CTM_EV_PAUSE). Returns 0, -EINVAL or -EPERM. */
 int ctm_deputy_pause(struct ctm_deputy_file *d);
 /**
  * ctm_deputy_is_foreground() - check whether a process ends with its deputy

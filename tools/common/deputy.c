@@ -368,7 +368,8 @@ static void handle_signals(struct session *s)
 		}
 		if (sig == SIGCONT)
 			resume(s, true);
-		else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1)
+		else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1 &&
+			 info.ssi_code == SI_USER)	/* a queued signal can name any sender */
 			leave(s);
 		else if (!deputy_signal_is_own(&info) && !(s->deputy->withheld & SIGNAL_BIT(sig)))
 			signal_relay_send(sig, typed || to_group || is_hangup(s, sig));

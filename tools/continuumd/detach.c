@@ -205,9 +205,11 @@ int deputy_open(__u64 gpid, bool foreground)
 
 static void enter_deputy_session(int device)
 {
+	struct ctm_event trusted = { .size = sizeof(trusted), .type = CTM_EV_TRUSTED };
 	sigset_t none;
 	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
 
+	ioctl(device, CTM_IOC_TELL, &trusted);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	if (setsid() < 0 || chdir("/"))

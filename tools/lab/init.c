@@ -541,17 +541,24 @@ static void shut_down(void)
 	reboot(RB_AUTOBOOT);
 }
 
-/* Keep the agent running and reap orphans, until SIGUSR2 arrives. */
+/*
+ * Keep the agent running and reap orphans, until SIGUSR2 arrives. A SIGUSR1 with a pid as its value
+ * sends that process SIGTERM, as systemd does when it stops a unit.
+ */
 static void supervise(int agent)
 {
 	pid_t pid = start_agent(agent), dead;
+	siginfo_t info = { 0 };
 	sigset_t set;
 
 	sigemptyset(&set);
 	sigaddset(&set, SIGCHLD);
+	sigaddset(&set, SIGUSR1);
 	sigaddset(&set, SIGUSR2);
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	do {
+		if (info.si_signo == SIGUSR1 && info.si_int > 1)
+			kill(info.si_int, SIGTERM);
 		while ((dead = waitpid(-1, NULL, WNOHANG)) > 0) {
 			if (dead != pid)
 				continue;
@@ -559,7 +566,7 @@ static void supervise(int agent)
 			sleep(1);
 			pid = start_agent(agent);
 		}
-	} while (sigwaitinfo(&set, NULL) != SIGUSR2);
+	} while (sigwaitinfo(&set, &info) != SIGUSR2);
 }
 
 int main(void)

@@ -1934,7 +1934,10 @@ struct ctm_last_wait {
  * @CTM_EV_WORKER: module to deputy: start one more thread that calls CTM_IOC_SERVE
  * @CTM_EV_MOVED: module to deputy: the process has migrated; value is the new host's node id
  * @CTM_EV_PAUSE: detached deputy to module: the system is stopping the deputy. The remote files of
- *                the process wait for the next deputy, instead of failing.
+ *                the process wait for the next deputy, instead of failing. The next one is outside
+ *                the caller's cgroup, so this fails with EPERM without CTM_EV_TRUSTED.
+ * @CTM_EV_TRUSTED: deputy to module, while it has CAP_SYS_ADMIN: its user cannot control this
+ *                  process, which may therefore send CTM_EV_PAUSE
  */
 enum ctm_event_type {
 	CTM_EV_EXITED		= 1,
@@ -1948,6 +1951,7 @@ enum ctm_event_type {
 	CTM_EV_WORKER		= 9,
 	CTM_EV_MOVED		= 10,
 	CTM_EV_PAUSE		= 11,
+	CTM_EV_TRUSTED		= 12,
 };
 
 /**

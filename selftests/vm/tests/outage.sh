@@ -243,11 +243,15 @@ outage_at_random() {
 	[ "$1" = crash ] || { GPID=${JOBS[0]} lines_end && file_whole "$path" one; }
 }
 
-# Init stops the unit that has started the job, with rt_sigqueueinfo() in its place.
+newest_deputy() { on n1 pgrep -n -u "$USER" -f '^continuumd --deputy'; }
+
+# Init stops the unit that has started the job.
+unit_stops() {
+	on n1 /bin/kill -s USR1 -q "$(newest_deputy)" 1 && poll 30 home_logged "$GPID: its deputy runs again"
+}
+
 outage_unit_stops() {
-	lines_to_log 50 1 && on n1 perl -e 'syscall 129, 0 + shift, 15, $info = pack "i6x104", 15, 0, -1, 0, 1, 0 and die $!' \
-		"$(on n1 pgrep -n -u "$USER" -f '^continuumd --deputy')" &&
-		poll 30 home_logged "$GPID: its deputy runs again" && lines_advance && move n3 && lines_end && log_whole
+	lines_to_log 50 1 && unit_stops && lines_advance && move n3 && lines_end && log_whole
 }
 
 outage_tests() {
