@@ -266,7 +266,7 @@ int detach_deputy(const struct config *config, const struct client *client, __u6
 	return pid < 0 ? -errno : 0;
 }
 
-/* The owner's cgroup has gone with the last boot. */
+/* The owner's cgroup has gone with the last boot, or init is stopping its unit. */
 static void become_deputy_again(const struct owner *owner, int device, char *log)
 {
 	struct ctm_entry job = { 0 };
@@ -274,7 +274,8 @@ static void become_deputy_again(const struct owner *owner, int device, char *log
 
 	enter_deputy_session(device);
 	if ((error && error != -ESRCH) ||
-	    placement_enter(owner->gpid, owner->uid, 0, &job.confinement))
+	    ((job.confinement.boot != node_boot() || placement_enter_slice(&job.confinement)) &&
+	     placement_enter(owner->gpid, owner->uid, 0, &job.confinement)))
 		log_error("a deputy of uid %u runs without the limits of its job", owner->uid);
 	if (setgroups(owner->group_count, owner->groups) || setresgid(owner->gid, owner->gid, owner->gid))
 		_exit(125);

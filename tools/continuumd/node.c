@@ -374,16 +374,29 @@ int node_down(char *error, size_t room)
 	return result;
 }
 
-bool node_has_peers(void)
+static bool read_node(struct node *node)
 {
 	char error[256];
 	struct netlink *nl = connect_kernel(error, sizeof(error));
-	struct node node;
-	bool some = nl && !cluster_node(nl, &node) && node.up && node.peers > 1;
+	bool up = nl && !cluster_node(nl, node) && node->up;
 
 	if (nl)
 		disconnect_kernel(nl);
-	return some;
+	return up;
+}
+
+uint64_t node_boot(void)
+{
+	struct node node;
+
+	return read_node(&node) ? node.boot : 0;
+}
+
+bool node_has_peers(void)
+{
+	struct node node;
+
+	return read_node(&node) && node.peers > 1;
 }
 
 struct list node_peers(void)

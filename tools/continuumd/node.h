@@ -27,6 +27,9 @@ int node_up(const struct config *config, char *error, size_t room);
 /* This node's id, also before it is up.  Returns 0 if the machine has no id. */
 uint32_t node_id(const struct config *config);
 
+/* The boot id of this node, or 0. */
+uint64_t node_boot(void);
+
 /* Does this node see a live peer? */
 bool node_has_peers(void);
 

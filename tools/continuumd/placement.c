@@ -5,8 +5,8 @@
  * At home, the job's cgroup is a child of the caller's cgroup.  The job counts against the
  * caller's limits like any other child, and a batch scheduler that kills that cgroup kills the job.
  *
- * On another node, and at home if the caller's cgroup is the root or is gone, a job with limits
- * runs in this tree:
+ * If that cgroup is gone, the job stays below the limits above it; see place_above().  If it cannot,
+ * on another node, and if the caller's cgroup is the root, a job with limits runs in this tree:
  *
  *   continuum-limited/
  *     user-UID/              user_memory_max
@@ -23,6 +23,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
@@ -122,11 +123,21 @@ static void measure_one(const char *cgroup, unsigned int *cpus_above, struct ctm
 	}
 }
 
-/* Record the cgroups with limits from the root down to @cgroup. */
+static bool is_delegated(const char *cgroup)
+{
+	struct stat st;
+
+	return !stat(cgroup, &st) && st.st_uid;
+}
+
+/*
+ * Record the cgroups with limits from the root down to @cgroup. The first delegated one counts too,
+ * because it is the deepest that its user cannot remove.
+ */
 static void measure(const char *cgroup, struct ctm_limit_level level[CTM_LIMIT_LEVELS])
 {
 	size_t end = strlen(cgroup_mount());
-	unsigned int count = 0;
+	unsigned int count = 0, delegated = 0;
 	char path[PATH_MAX];
 	cpu_set_t set;
 	unsigned int cpus = read_cpus(cgroup_mount(), &set);
@@ -140,7 +151,8 @@ static void measure(const char *cgroup, struct ctm_limit_level level[CTM_LIMIT_L
 		snprintf(path, sizeof(path), "%.*s", (int)end, cgroup);
 		measure_one(path, &cpus, count == CTM_LIMIT_LEVELS ? &level[count - 1].limits : &limits);
 		/* A cgroup's id is its inode number. */
-		if (controllers_for(&limits) && !stat(path, &st))
+		if (count < CTM_LIMIT_LEVELS && !stat(path, &st) &&
+		    ((st.st_uid && !delegated++) || controllers_for(&limits)))
 			level[count++] = (struct ctm_limit_level){ st.st_ino, limits };
 	}
 }
@@ -194,10 +206,12 @@ static int write_limits(const char *cgroup, const struct ctm_limits *l, __u64 se
 	/* A kernel that does not account for swap has no such file. */
 	if (result == -ENOENT)
 		result = 0;
-	return result ?: write_limit(cgroup, "memory.max", l->memory_max) ?:
-	       write_limit(cgroup, "memory.high", l->memory_high) ?:
-	       write_limit(cgroup, "pids.max", l->pids_max) ?:
-	       write_limit(cgroup, "cpu.max", quota) ?: write_cpus(cgroup, l->cpus, seed);
+	/* One missing controller must not cost the other limits. */
+	result = write_limit(cgroup, "memory.max", l->memory_max) ?: result;
+	result = write_limit(cgroup, "memory.high", l->memory_high) ?: result;
+	result = write_limit(cgroup, "pids.max", l->pids_max) ?: result;
+	result = write_limit(cgroup, "cpu.max", quota) ?: result;
+	return write_cpus(cgroup, l->cpus, seed) ?: result;
 }
 
 static int make_levels(const struct level *level, unsigned int count, char path[PATH_MAX],
@@ -282,6 +296,17 @@ static int make_limited(const struct keeper_place *job, __u64 user_memory_max,
 	return result;
 }
 
+/* Lower @limits to those of the caller's levels from @first on, except for pids and CPUs. */
+static void lower_to_levels(struct ctm_limits *limits, const struct ctm_confinement *caller, int first)
+{
+	for (int i = first; i < CTM_LIMIT_LEVELS && caller->level[i].cgroup; i++) {
+		lower(&limits->memory_max, caller->level[i].limits.memory_max);
+		lower(&limits->memory_high, caller->level[i].limits.memory_high);
+		lower(&limits->swap_max, caller->level[i].limits.swap_max);
+		lower(&limits->cpu_max, caller->level[i].limits.cpu_max);
+	}
+}
+
 static int place_limited(const struct config *config, unsigned int number, const struct keeper_place *job,
 			 char path[PATH_MAX], char *error, size_t room)
 {
@@ -295,12 +320,7 @@ static int place_limited(const struct config *config, unsigned int number, const
 	own.limits.pids_max = config->family_budget;
 	/* Runtimes such as the JVM look only at their own cgroup to size their heap and threads. */
 	lower(&own.limits.memory_max, config->user_memory_max);
-	for (unsigned int i = 0; i < CTM_LIMIT_LEVELS && job->caller.level[i].cgroup; i++) {
-		lower(&own.limits.memory_max, job->caller.level[i].limits.memory_max);
-		lower(&own.limits.memory_high, job->caller.level[i].limits.memory_high);
-		lower(&own.limits.swap_max, job->caller.level[i].limits.swap_max);
-		lower(&own.limits.cpu_max, job->caller.level[i].limits.cpu_max);
-	}
+	lower_to_levels(&own.limits, &job->caller, 0);
 	return check_size(job->rss, config->job_memory_max, "job_memory_max", error, room) ?:
 	       check_size(job->rss, config->user_memory_max, "user_memory_max", error, room) ?:
 	       make_limited(job, config->user_memory_max, &own, path, error, room);
@@ -322,6 +342,58 @@ void placement_prune(const char *path)
 	close(lock);
 }
 
+/* ---- the cgroups above a caller's that is gone ---- */
+
+/* Return the deepest of the caller's levels before @end that exists, with its @path, or -1. */
+static int find_level(const struct ctm_confinement *caller, int end, char path[PATH_MAX])
+{
+	while (end-- && (!caller->level[end].cgroup || cgroup_find(caller->level[end].cgroup, path)))
+		;
+	return end;
+}
+
+/*
+ * Make the cgroup "continuum-KINDNUMBER" in @path, which is the caller's @level, and append it there.
+ * It gets the limits of that level and the deeper ones, as far as their controllers are enabled.
+ */
+static int make_below(const struct ctm_confinement *caller, int level, char path[PATH_MAX],
+		      const char *kind, unsigned int number)
+{
+	struct ctm_limits limits = CTM_LIMITS_NONE;
+
+	sprintf(path + strlen(path), "/continuum-%s%u", kind, number);
+	if (mkdir(path, 0755))
+		return -errno;
+	lower_to_levels(&limits, caller, level);
+	for (int i = level + 1; i < CTM_LIMIT_LEVELS && caller->level[i].cgroup; i++) {
+		lower(&limits.pids_max, caller->level[i].limits.pids_max);
+		lower(&limits.cpus, caller->level[i].limits.cpus);
+	}
+	write_limits(path, &limits, caller->cgroup);
+	return 0;
+}
+
+/*
+ * A user can remove the caller's cgroup, and would have the limits above it twice if the job got
+ * a copy of them. Only limits that root has set and removed need the copy.
+ */
+static int place_above(const struct config *config, unsigned int number, const struct keeper_place *job,
+		       char path[PATH_MAX], char *error, size_t room)
+{
+	const struct ctm_confinement *caller = &job->caller;
+	int result, level = find_level(caller, CTM_LIMIT_LEVELS, path);
+
+	if (level < 0 || (level + 1 < CTM_LIMIT_LEVELS && caller->level[level + 1].cgroup &&
+			  controllers_for(&caller->level[level + 1].limits) && !is_delegated(path))) {
+		path[0] = '\0';
+		return place_limited(config, number, job, path, error, room);
+	}
+	result = make_below(caller, level, path, "", number);
+	if (result)
+		snprintf(error, room, "cannot create the cgroup %.150s", path);
+	return result;
+}
+
 /* ---- processes that write for a job at its home ---- */
 
 /* Enter the new cgroup @path. A child stays outside, and removes it after this process. */
@@ -339,6 +411,11 @@ static int enter_own(const char *path)
 	}
 	close(end.fd);
 	return control_write(path, "cgroup.procs", "0");
+}
+
+static int enter_below(const struct ctm_confinement *caller, int level, char path[PATH_MAX])
+{
+	return make_below(caller, level, path, "files-", (unsigned int)getpid()) ?: enter_own(path);
 }
 
 static int enter_copy(const struct keeper_place *job, struct level *own)
@@ -364,16 +441,25 @@ int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup, const struct ctm_confin
 	struct keeper_place job = { .uid = uid, .caller = *caller };
 	struct ctm_forward forward;
 	char path[PATH_MAX];
+	int level;
 
 	if (cgroup > CGROUP_ROOT_ID && !cgroup_find(cgroup, path) &&
 	    !control_write(path, "cgroup.procs", "0"))
 		return 0;
 	job.home = continuum_where(gpid, &forward);
 	sprintf(own.name, "/continuum-files-%d", getpid());
-	for (int i = CTM_LIMIT_LEVELS; cgroup && i--;)
-		if (job.caller.level[i].cgroup && !cgroup_find(job.caller.level[i].cgroup, path))
-			return mkdir(strcat(path, own.name), 0755) ? -errno : enter_own(path);
-	return enter_copy(&job, &own);
+	level = cgroup ? find_level(caller, CTM_LIMIT_LEVELS, path) : -1;
+	return level < 0 ? enter_copy(&job, &own) : enter_below(caller, level, path);
+}
+
+int placement_enter_slice(const struct ctm_confinement *caller)
+{
+	char path[PATH_MAX];
+
+	for (int level = CTM_LIMIT_LEVELS; (level = find_level(caller, level, path)) >= 0;)
+		if (!fnmatch("*.slice", path, 0) && !is_delegated(path))
+			return enter_below(caller, level, path);
+	return -ENOENT;
 }
 
 /* ---- choosing the place ---- */
@@ -395,7 +481,7 @@ int placement_make(const struct config *config, unsigned int number, struct keep
 
 	result = cgroup_find(caller->cgroup, path);
 	if (result == -ESTALE && caller->flags & CTM_CONFINEMENT_MEASURED)
-		return place_limited(config, number, job, path, error, room);
+		return place_above(config, number, job, path, error, room);
 	if (result) {
 		snprintf(error, room, "cannot find the caller's cgroup");
 		return result;

@@ -67,4 +67,15 @@ void placement_prune(const char *path);
  */
 int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup, const struct ctm_confinement *caller);
 
+/**
+ * placement_enter_slice() - put this process into the systemd slice above a job's caller
+ * @caller: the confinement in the job's entry, which must be from this boot
+ *
+ * This is for a process that must outlive the caller's unit. Stopping a slice kills only its units.
+ * It leaves a child, like placement_enter().
+ *
+ * Return: 0, -ENOENT if no slice with limits is above the caller, or another -errno.
+ */
+int placement_enter_slice(const struct ctm_confinement *caller);
+
 #endif /* CONTINUUMD_PLACEMENT_H */

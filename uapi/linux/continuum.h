@@ -1260,7 +1260,7 @@ struct ctm_limits {
 #define CTM_LIMIT_LEVELS	4
 
 /**
- * struct ctm_limit_level - a cgroup with limits on the way from the root to the caller
+ * struct ctm_limit_level - a cgroup above the caller that has limits, or is delegated to a user
  * @cgroup: its id; 0 marks the end of the list
  * @limits: its own limits. The last level also has those of all cgroups below it.
  */
