@@ -567,6 +567,7 @@ static void end_saving(const struct saving *s)
 
 static int save(struct saving *s)
 {
+	bool begun;
 	int err;
 
 	if (!ctm_changes_check_paths(s->w))
@@ -574,7 +575,8 @@ static int save(struct saving *s)
 	s->a = ctm_changes_describe(s->w, s->path, CTM_CHANGE_SIZE);
 	if (IS_ERR_OR_NULL(s->a))
 		return PTR_ERR_OR_ZERO(s->a) ?: ctm_journal_wait(s->w);
-	if (begin_saving(s)) {
+	begun = begin_saving(s);
+	if (begun) {
 		s->a->flags = s->read ? CTM_APPEND_READ : 0;
 		if (!s->sized)
 			ctm_journal_add(s->w, s->a);
@@ -590,7 +592,7 @@ static int save(struct saving *s)
 		save_range(s);
 	}
 	err = ctm_journal_wait(s->w);
-	if (!err)
+	if (!err && begun)	/* otherwise the range has no bound, and nothing of it is saved */
 		end_saving(s);
 	kvfree(s->a);
 	return err;
