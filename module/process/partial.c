@@ -309,7 +309,8 @@ static long data_rest(struct file *f, struct ctm_partial *c, const struct pt_reg
 		else
 			n = file_rest(f, c, a, &data);
 	}
-	kfree(iov);
+	if (iov != &one)	/* some kernels since 6.4 leave that after an error */
+		kfree(iov);
 	*whole = n >= 0 && c->done + n >= goal;
 	return n;
 }

@@ -107,6 +107,8 @@ static struct claim *add_claim(struct ctm_process *p, unsigned long key, kuid_t 
 {
 	struct claim *c;
 
+	if (!kref_read(&p->ref))	/* ctm_ipc_forget() may have run */
+		return NULL;
 	if (p->ipc_claims == CLAIMS_MAX)
 		drop_claims(p, false);
 	c = p->ipc_claims < CLAIMS_MAX ? kzalloc(sizeof(*c), GFP_NOWAIT | __GFP_NOWARN) : NULL;

@@ -149,7 +149,9 @@ static char *follow_dangling(char *text, char *room)
 		if (!IS_ERR_OR_NULL(target)) {
 			kept = target[0] == '/' ? 0 : strrchr(text, '/') + 1 - text;
 			text = memmove(room, text, kept);
-			if (kept >= PATH_MAX || strscpy(room + kept, target, PATH_MAX - kept) < 0)
+			/* A FUSE server may change the target between the two reads. */
+			if (kept >= PATH_MAX || strscpy(room + kept, target, PATH_MAX - kept) < 0 ||
+			    !strchr(room, '/'))
 				text = NULL;
 		}
 		do_delayed_call(&done);
