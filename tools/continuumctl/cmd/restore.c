@@ -784,7 +784,7 @@ static int become_owner(const struct restoring *r)
 {
 	const struct passwd *user;
 	const struct image_head *head = &r->source.reader.head;
-	struct stat st = { .st_uid = head->uid, .st_gid = (gid_t)-1 };
+	struct stat st = { .st_uid = head->uid };
 	gid_t gid;
 
 	if (geteuid() || (r->source.in_blocks && are_own_blocks(r)))
@@ -796,11 +796,11 @@ static int become_owner(const struct restoring *r)
 	if (!st.st_uid)
 		return failed(-EPERM, "%s: it claims to be root's, but a user has stored it", r->path);
 	user = getpwuid(st.st_uid);
-	gid = user ? user->pw_gid : st.st_gid;
-	if (gid == (gid_t)-1)
-		return failed(-EPERM, "%s: its user %u is unknown here", r->path, st.st_uid);
-	if ((user ? initgroups(user->pw_name, gid) : setgroups(0, NULL)) ||
-	    setresgid(gid, gid, gid) || drop_to_uid(st.st_uid))
+	if (!user)	/* the file's group proves nothing: it may be root's or the directory's */
+		return failed(-EPERM, "%s: its user %u is unknown here: restore it as that user", r->path,
+			      st.st_uid);
+	gid = user->pw_gid;
+	if (initgroups(user->pw_name, gid) || setresgid(gid, gid, gid) || drop_to_uid(st.st_uid))
 		return failed(-errno, "%s: cannot restore it as its owner: %s", r->path, strerror(errno));
 	if (r->source.in_blocks && !are_own_blocks(r))
 		return failed(-EPERM, "%s: the user whom it names has not stored it", r->path);

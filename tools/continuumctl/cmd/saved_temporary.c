@@ -562,15 +562,20 @@ static int revive_tree(const struct saved_files *s, struct item *top)
 	return error;
 }
 
-static void make_parents(const struct item *i)
+/* Another user may have taken a name since check_parents(). */
+static bool make_parents(const struct item *i)
 {
 	char path[PATH_MAX];
+	struct stat st;
 
 	strcpy(path, i->path);
 	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
 		*slash = '\0';
 		mkdir(path, S_IRWXU);
+		if (lstat(path, &st) || (st.st_uid && st.st_uid != geteuid()))
+			return false;
 	}
+	return true;
 }
 
 static int make_bare(struct item *i)
@@ -586,8 +591,7 @@ static int make_bare(struct item *i)
 	error = check_parents(i);
 	if (error)
 		return error < 0 ? error : 0;
-	make_parents(i);
-	if (mkdir(i->path, S_IRWXU))
+	if (!make_parents(i) || mkdir(i->path, S_IRWXU))
 		return miss(i, "is a directory of the process, and cannot be made again");
 	say(i, "is gone: it is made again from the checkpoint");
 	i->made = true;
