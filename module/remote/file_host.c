@@ -1002,6 +1002,7 @@ static struct inode *new_remote_inode(struct ctm_rhost *host, u64 handle,
 		iput(inode);
 		return NULL;
 	}
+	__module_get(THIS_MODULE);	/* a descriptor with O_PATH pins only the inode */
 	inode->i_private = n;
 	inode->i_ino = get_next_ino();
 	inode->i_op = &rfile_iops;
@@ -1087,8 +1088,10 @@ static void rfile_evict(struct inode *inode)
 	struct ctm_rnode *n = inode->i_private;
 
 	clear_inode(inode);
-	if (n)
-		ctm_rnode_free(n);
+	if (!n)
+		return;
+	module_put(THIS_MODULE);
+	ctm_rnode_free(n);
 }
 
 static const struct super_operations rfile_sops = {
@@ -1120,10 +1123,7 @@ int ctm_remote_init(void)
 	return PTR_ERR_OR_ZERO(rfile_mnt);
 }
 
-/*
- * Open files pin the module, but an inode is evicted shortly after its file has dropped that
- * reference.
- */
+/* A node is freed shortly after it has dropped its reference to the module. */
 void ctm_remote_exit(void)
 {
 	wait_event(nodes_wait, !atomic_read(&nodes_alive));

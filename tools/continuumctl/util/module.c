@@ -19,6 +19,7 @@
 
 #define UNLOAD_TRIES	50
 #define UNLOAD_PAUSE_MS	100
+#define REMOTE_FILE	"/[home]"
 #define HOLDERS_NAMED	5
 #define DEVICE		"/dev/continuum"
 
@@ -102,11 +103,13 @@ static bool is_in_use(void *unused)
 	return syscall(SYS_delete_module, "continuum", O_NONBLOCK) && errno != ENOENT;
 }
 
-static bool is_device(const char *link)
+/* The device, or a remote file of a job that has run here. */
+static bool is_of_module(const char *link)
 {
 	char target[sizeof(DEVICE) + 1] = "";
 
-	return readlink(link, target, sizeof(target) - 1) > 0 && !strcmp(target, DEVICE);
+	return readlink(link, target, sizeof(target) - 1) > 0 &&
+	       (!strcmp(target, DEVICE) || !strncmp(target, REMOTE_FILE, strlen(REMOTE_FILE)));
 }
 
 /* Print the first processes that have the device open. */
@@ -122,7 +125,7 @@ static void name_holders(void)
 		int fd;
 
 		pid = atoi(links.gl_pathv[i] + strlen("/proc/"));
-		if (pid == last || !is_device(links.gl_pathv[i]))
+		if (pid == last || !is_of_module(links.gl_pathv[i]))
 			continue;
 		snprintf(path, sizeof(path), "/proc/%d/comm", pid);
 		fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -130,7 +133,7 @@ static void name_holders(void)
 			command[strlen(command) - 1] = '\0';
 		close(fd);
 		text_clean(command);
-		fprintf(stderr, "continuumctl: process %d (%s) has " DEVICE " open\n", pid,
+		fprintf(stderr, "continuumctl: process %d (%s) has " DEVICE " open, or a job's file\n", pid,
 			command);
 		last = pid;
 		named++;
