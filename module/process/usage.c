@@ -4,6 +4,7 @@
  */
 #include <linux/cgroup.h>
 #include <linux/idr.h>
+#include <linux/memcontrol.h>
 #include <linux/mm.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/mm.h>
@@ -125,6 +126,18 @@ struct task_struct *ctm_process_member(struct ctm_process *p)
 	rcu_read_unlock();
 	put_pid(leader);
 	return found;
+}
+
+struct mem_cgroup *ctm_process_memcg(struct ctm_process *p)
+{
+	struct task_struct *member = ctm_process_member(p);
+	struct cgroup_subsys_state *css;
+
+	if (!member)
+		return NULL;
+	css = task_get_css(member, memory_cgrp_id);
+	put_task_struct(member);
+	return mem_cgroup_from_css(css);
 }
 
 void ctm_process_brought(struct ctm_process *p)

@@ -37,6 +37,14 @@ u64 ctm_task_pages(struct task_struct *t, int counter);
 struct task_struct *ctm_process_member(struct ctm_process *p);
 
 /**
+ * ctm_process_memcg() - find the memory cgroup of a process
+ * @p: the process
+ *
+ * Return: a reference for mem_cgroup_put(), or NULL if the process has no task here.
+ */
+struct mem_cgroup *ctm_process_memcg(struct ctm_process *p);
+
+/**
  * ctm_process_info() - describe a process from what this node knows
  * @p: the process
  * @out: receives the description

@@ -9,11 +9,13 @@
 #include <linux/file.h>
 #include <linux/memcontrol.h>
 #include <linux/random.h>
+#include <linux/sched/mm.h>
 #include <linux/slab.h>
 #include <linux/sockios.h>
 #include <linux/termios.h>
 
 #include "compat/compat.h"
+#include "process/usage.h"
 #include "remote/file_internal.h"
 #include "remote/file_log.h"
 
@@ -147,8 +149,15 @@ void ctm_rfiles_free(struct ctm_process *p)
 	ctm_process_put(rf->root);
 	ctm_hlock_forget(rf);
 	mem_cgroup_put(rf->memcg);
+	mem_cgroup_put(rf->job_memcg);
 	kfree(rf);
 	p->rfiles = NULL;
+}
+
+struct mem_cgroup *ctm_home_charge(struct ctm_rfiles *rf)
+{
+	rf = ctm_home_server(rf);
+	return set_active_memcg(READ_ONCE(rf->memcg) ?: READ_ONCE(rf->job_memcg));
 }
 
 int ctm_rfile_export(struct ctm_process *p, struct file *f, bool inherited, u64 *handle)
@@ -157,6 +166,12 @@ int ctm_rfile_export(struct ctm_process *p, struct file *f, bool inherited, u64 
 	int err = rf ? ctm_home_export(rf, f, handle) : -ENOMEM;
 	struct ctm_hfile *hf = err || !inherited ? NULL : ctm_hfile_find(rf, *handle);
 
+	if (!err && !READ_ONCE(ctm_home_server(rf)->job_memcg)) {
+		struct mem_cgroup *memcg = ctm_process_memcg(p);
+
+		if (cmpxchg(&ctm_home_server(rf)->job_memcg, NULL, memcg))
+			mem_cgroup_put(memcg);
+	}
 	if (hf) {
 		WRITE_ONCE(hf->inherited, true);
 		ctm_hfile_put(hf);

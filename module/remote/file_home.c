@@ -617,7 +617,7 @@ static bool is_query(const struct ctm_hop *op)
 /* This runs in a kernel thread, so the memory is charged to the deputy explicitly. */
 static struct ctm_hop *alloc_op(struct ctm_rfiles *rf, const struct ctm_rw_op *w, u64 id)
 {
-	struct mem_cgroup *old = set_active_memcg(READ_ONCE(ctm_home_server(rf)->memcg));
+	struct mem_cgroup *old = ctm_home_charge(rf);
 	struct ctm_hop *op = kzalloc(sizeof(*op), GFP_KERNEL_ACCOUNT);
 	size_t bytes = 0;
 

@@ -95,6 +95,7 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @lockers: migrating processes that hold POSIX locks; protected by @send
  * @nlockers: length of @lockers; protected by @send
  * @memcg: memory cgroup of the deputy, which pays for queued operations; a reference, set once
+ * @job_memcg: likewise that of the job, which pays until the deputy has served a call
  * @locks_left: the module has taken over the locks of @lockers; protected by @send
  * @ready_due: one of @files may have its own ready_due set; no lock
  * @passes_creds: one of @files is a unix socket that asks for the credentials of senders
@@ -144,7 +145,7 @@ struct ctm_rfiles {
 	pid_t deputy_tgid;
 	struct ctm_locker *lockers;
 	unsigned int nlockers;
-	struct mem_cgroup *memcg;
+	struct mem_cgroup *memcg, *job_memcg;
 	bool locks_left;
 	bool ready_due;
 	bool passes_creds;
@@ -493,6 +494,14 @@ void ctm_home_drop(struct ctm_rfiles *rf);
 void ctm_home_pause(struct ctm_process **v, unsigned int n);
 void ctm_home_unpause(struct ctm_rfiles *rf);
 struct ctm_hfile *ctm_hfile_new(struct ctm_rfiles *rf, struct file *f);
+
+/**
+ * ctm_home_charge() - charge what the current task allocates from now on to a table's user
+ * @rf: the table
+ *
+ * Return: the argument for the set_active_memcg() that ends this.
+ */
+struct mem_cgroup *ctm_home_charge(struct ctm_rfiles *rf);
 /**
  * ctm_home_insert() - add a file to the table under the handle that it had before a reboot
  * @op: the running CTM_RW_REOPEN; @hf becomes its file

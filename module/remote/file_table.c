@@ -5,6 +5,7 @@
 #include <linux/magic.h>
 #include <linux/mm.h>
 #include <linux/poll.h>
+#include <linux/sched/mm.h>
 #include <linux/slab.h>
 
 #include "compat/compat.h"
@@ -475,14 +476,17 @@ int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from)
 {
 	unsigned int i, n = READ_ONCE(from->nfiles);
 	struct file_copy *v = kvmalloc_array(n, sizeof(*v), GFP_KERNEL);
+	struct mem_cgroup *own;
 	int err = 0;
 
 	if (!v)
 		return -ENOMEM;
 	n = copy_files(from, v, n);
 	mutex_lock(&rf->send);		/* two lookups of the child can run concurrently */
+	own = ctm_home_charge(rf);	/* this may be a kernel thread */
 	for (i = 0; i < n && !err; i++)
 		err = inherit_one(rf, &v[i]);
+	set_active_memcg(own);
 	mutex_unlock(&rf->send);
 	for (i = 0; i < n; i++)
 		ctm_fput_pipe(v[i].file);

@@ -458,23 +458,19 @@ int ctm_homefs_state(struct ctm_homefs *arg)
 int ctm_homefs_charge(struct ctm_homefs *arg)
 {
 	struct ctm_process *p = ctm_process_find(arg->gpid);
-	struct task_struct *member = p ? ctm_process_member(p) : NULL;
-	struct cgroup_subsys_state *css;
-	struct mem_cgroup *own;
+	struct mem_cgroup *own, *memcg = p ? ctm_process_memcg(p) : NULL;
 	struct file *f;
 	int err;
 
 	ctm_process_put(p);
-	if (!member)
+	if (!memcg)
 		return -ESRCH;
-	css = task_get_css(member, memory_cgrp_id);
-	put_task_struct(member);
 	f = fget(arg->fd);
-	own = set_active_memcg(mem_cgroup_from_css(css));
+	own = set_active_memcg(memcg);
 	err = f ? vfs_fallocate(f, 0, 0, arg->end) : -EBADF;
 	set_active_memcg(own);
 	if (f)
 		fput(f);
-	css_put(css);
+	mem_cgroup_put(memcg);
 	return err;
 }
