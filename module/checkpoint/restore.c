@@ -648,6 +648,7 @@ struct restore_ctx {
 	struct ctm_process *p, *old;	/* the new entry, and the exit record it replaces */
 	struct ctm_deputy_file *deputy;
 	struct ctm_feed *feed;
+	const struct ctm_image_file *disowns;	/* for disown_children(), or NULL */
 	u32 protect_ms;
 	bool foreground;		/* the process ends with its deputy */
 };
@@ -662,6 +663,40 @@ static int read_fed_pages(const struct ctm_restore_batch *o, struct iov_iter *to
 	return ctm_feed_read(container_of(o, struct restore_ctx, order)->feed, to);
 }
 
+struct former_parent {
+	u64 gpid;
+	u64 last_child;		/* at the checkpoint */
+	u64 collected;		/* a child that it had collected but not confirmed, or 0 */
+	u32 uid;		/* the user who restores it, or 0 for an administrator */
+};
+
+static bool is_unknown_child(struct ctm_process *p, void *arg)
+{
+	const struct former_parent *f = arg;
+
+	return p->parent == f->gpid && !p->taken &&
+	       (p->gpid > f->last_child || p->gpid == f->collected ||
+		(f->uid && p->uid != f->uid));
+}
+
+/*
+ * The children of a distributed fork name their parent by its GPID. The new process must not
+ * collect those that its former holder @old has forked after the checkpoint, nor another user's.
+ */
+static void disown_children(const struct ctm_image_file *s, const struct ctm_process *old)
+{
+	struct former_parent f = {
+		.gpid = s->gpid, .last_child = s->last_child, .uid = s->admin ? 0 : s->uid,
+		.collected = old && old->take_nr == s->took ? old->offered : 0,
+	};
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(is_unknown_child, &f, &v);
+
+	for (i = 0; i < n; i++)
+		ctm_exit_mark_taken(v[i]);
+	ctm_process_collect_put(v, n);
+}
+
 static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 {
 	const struct restore_ctx *r = container_of(o, struct restore_ctx, order);
@@ -671,6 +706,8 @@ static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 		return -EINTR;
 	if (READ_ONCE(p->restarting) && !ctm_permit_allows(p))
 		return -EAGAIN;		/* another node may have adopted it meanwhile */
+	if (r->disowns)			/* not earlier: a restore that fails must change nothing */
+		disown_children(r->disowns, r->old);
 	ctm_protect_begin(p, r->protect_ms);
 	spin_lock(&p->lock);
 	p->forking = false;
@@ -743,38 +780,6 @@ static int inherit_applied_signals(struct restore_ctx *r)
 	return err;
 }
 
-struct former_parent {
-	u64 gpid;
-	u64 last_child;		/* at the checkpoint */
-	u64 collected;		/* a child that it had collected but not confirmed, or 0 */
-};
-
-static bool is_unknown_child(struct ctm_process *p, void *arg)
-{
-	const struct former_parent *f = arg;
-
-	return p->parent == f->gpid && !p->taken &&
-	       (p->gpid > f->last_child || p->gpid == f->collected);
-}
-
-/*
- * The children of a distributed fork name their parent by its GPID. The new process must not
- * collect those that its former holder @old has forked after the checkpoint.
- */
-static void disown_children(const struct ctm_image_file *s, const struct ctm_process *old)
-{
-	struct former_parent f = {
-		.gpid = s->gpid, .last_child = s->last_child,
-		.collected = old && old->take_nr == s->took ? old->offered : 0,
-	};
-	struct ctm_process **v;
-	unsigned int i, n = ctm_process_collect(is_unknown_child, &f, &v);
-
-	for (i = 0; i < n; i++)
-		ctm_exit_mark_taken(v[i]);
-	ctm_process_collect_put(v, n);
-}
-
 /* Create the registry entry. Only its owner or an administrator may replace an exit record. */
 static int register_process(struct restore_ctx *r, const struct ctm_image_file *s, char *why)
 {
@@ -796,6 +801,11 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	}
 	if (parked && !s->admin)
 		return -EEXIST;
+	/* Any time may have passed since CTM_RESTORE_BEGIN. */
+	if (s->gpid == s->of && !parked && !may_reuse_gpid(s->gpid)) {
+		strscpy(why, "it is still alive on this node, or its children are", CTM_REASON_MAX);
+		return -EEXIST;
+	}
 	r->p = ctm_process_replace(s->gpid, old);
 	if (IS_ERR(r->p)) {
 		int err = PTR_ERR(r->p);
@@ -817,8 +827,7 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	}
 	memcpy(r->p->comm, s->comm, sizeof(r->p->comm));
 	spin_unlock(&r->p->lock);
-	if (!parked)
-		disown_children(s, old);
+	r->disowns = parked ? NULL : s;
 	r->deputy = ctm_deputy_bind(r->p, r->foreground);
 	if (!IS_ERR(r->deputy))
 		return old && old->ended ? inherit_applied_signals(r) : 0;

@@ -174,6 +174,11 @@ static int may_fork(struct ctm_process *p, const struct ctm_fork_reserve_call *c
 	return err;
 }
 
+static bool is_forked_by(struct ctm_process *p, void *arg)
+{
+	return p->forking && p->parent == *(u64 *)arg;
+}
+
 static int reserve_children(struct ctm_process *parent, const struct ctm_fork_reserve_call *c,
 			    u32 from, struct ctm_fork_reserved *out)
 {
@@ -217,16 +222,12 @@ static int reserve_children(struct ctm_process *parent, const struct ctm_fork_re
 		charge_waste(t.uid, c->count);
 	while (err && i--) {
 		p = ctm_process_find(out->first + i);
-		if (p)
+		/* A restore may have taken the GPID. */
+		if (p && is_forked_by(p, &parent->gpid))
 			ctm_process_forget(p);
 		ctm_process_put(p);
 	}
 	return err;
-}
-
-static bool is_forked_by(struct ctm_process *p, void *arg)
-{
-	return p->forking && p->parent == *(u64 *)arg;
 }
 
 /*
