@@ -357,12 +357,8 @@ static int put_local(struct store_op *op, struct block_item *it, bool *new, stru
 	int err;
 
 	b = ctm_block_begin(it->u.name, it->u.len, op->copies, &op->owner, 1, false, what, new);
-	if (IS_ERR(b))
-		return PTR_ERR(b);
-	if (b->indexed) {
-		ctm_block_put(b);
-		return 0;
-	}
+	if (IS_ERR_OR_NULL(b))
+		return PTR_ERR_OR_ZERO(b);
 	err = ctm_span_copy(&b->data, &it->span, name);
 	if (!err && memcmp(name, b->name, sizeof(name)))
 		err = -EBADMSG;

@@ -614,18 +614,21 @@ struct ctm_block_here *ctm_block_begin(const u8 *name, u32 len, u32 copies,
 				       struct ctm_short *what, bool *new)
 {
 	struct ctm_block_here *b;
+	bool present = false;
 	int err = 0;
 
 	mutex_lock(&store_lock);
 	b = begin_locked(name, len, copies);
-	if (!IS_ERR(b))
+	if (!IS_ERR(b)) {
+		present = b->indexed;
 		err = add_owners(b, owners, n, copy, what, new);
+	}
 	mutex_unlock(&store_lock);
 	if (b == ERR_PTR(-ENOSPC))
 		quota_exceeded(what, CTM_BW_OF_NODE, node_limit());
-	if (err) {
+	if (err || present) {
 		ctm_block_put(b);
-		return ERR_PTR(err);
+		return err ? ERR_PTR(err) : NULL;
 	}
 	return b;
 }

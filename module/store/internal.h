@@ -232,11 +232,11 @@ int ctm_block_may_read(struct ctm_block_here *b, const struct ctm_bw_by *by);
  * @what: receives the details of -ENOSPC
  * @new: set if the first of @owners did not own the block before
  *
- * If the result has ->indexed set, the block was already here and now also belongs to @owners.
+ * If the result is NULL, the block was already here and now also belongs to @owners.
  * Otherwise the caller fills it and calls ctm_block_commit(), or ctm_block_put() on failure.
  *
- * Return: The block with a reference held, or an ERR_PTR(): -ENOSPC, -ENOMEM, or -ESTALE if all
- * owners have recently dropped it.
+ * Return: The block with a reference held, NULL, or an ERR_PTR(): -ENOSPC, -ENOMEM, or -ESTALE if
+ * all owners have recently dropped it.
  */
 struct ctm_block_here *ctm_block_begin(const u8 *name, u32 len, u32 copies,
 				       const struct ctm_owner *owners, unsigned int n, bool copy,

@@ -94,12 +94,9 @@ static int serve_put(struct ctm_conn *c, const struct ctm_bw_request *r, struct 
 	if (err)
 		return err;
 	b = ctm_block_begin(r->name, len, le32_to_cpu(r->copies), owners, n, copy, &what, &new);
-	if (IS_ERR(b)) {
-		status = PTR_ERR(b);
+	if (IS_ERR_OR_NULL(b)) {
+		status = PTR_ERR_OR_ZERO(b);
 		err = ctm_span_drain(c, len);
-	} else if (b->indexed) {
-		err = ctm_span_drain(c, len);
-		ctm_block_put(b);
 	} else {
 		err = recv_block(c, b, copy, &what, &status);
 	}
