@@ -166,6 +166,18 @@ int ctm_info(struct ctm_info *arg)
 
 /* ---- wait: asks the home node in time slices, so that no connection is held forever ---- */
 
+/* The status is public, like the list of processes. The result is the job's own data. */
+static void copy_exit(struct ctm_process *p, const struct ctm_caller *by, struct ctm_wait *out)
+{
+	spin_lock(&p->lock);
+	*out = p->exit;
+	if (by->uid != p->uid && !(by->flags & CTM_CALLER_ADMIN)) {
+		out->result_len = 0;
+		memset(out->result, 0, sizeof(out->result));
+	}
+	spin_unlock(&p->lock);
+}
+
 static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_wait_call *c = req;
@@ -186,9 +198,7 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 								       WAIT_SLICE_MS)));
 	/* The entry of a restore that has failed is marked as ended, but has no exit record. */
 	if (READ_ONCE(p->ended) && READ_ONCE(p->exit.end)) {
-		spin_lock(&p->lock);
-		memcpy(resp, &p->exit, sizeof(p->exit));
-		spin_unlock(&p->lock);
+		copy_exit(p, &c->route.by, resp);
 		*resp_len = sizeof(p->exit);
 		left = 0;
 	} else {
@@ -208,6 +218,7 @@ int ctm_wait(struct ctm_wait *arg)
 
 	if (!ctm_node_is_up())
 		return -ENETDOWN;
+	ctm_caller_current(&c.route.by);
 	c.slice_ms = arg->flags & CTM_WAIT_NOHANG ? 0 : WAIT_SLICE_MS;
 	do {
 		len = sizeof(out);

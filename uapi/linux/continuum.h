@@ -331,7 +331,7 @@ struct ctm_place {
  * @cpu_ns: out: CPU time used
  * @host: out: id of the node where it ended
  * @result_len: out: number of valid bytes in @result
- * @result: out: the value that it set with CTM_IOC_RESULT
+ * @result: out: the value that it set with CTM_IOC_RESULT; only for its owner and CAP_SYS_ADMIN
  * @host_name: out: name of the node where it ended
  *
  * Any user may call this, on any node. The call is interruptible. The home node keeps the exit
