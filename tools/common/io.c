@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/fsuid.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -143,6 +144,13 @@ int64_t monotonic_ms(void)
 
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+void return_to_fsuid(uid_t uid)
+{
+	setfsuid(uid);
+	if ((uid_t)setfsuid((uid_t)-1) != uid)
+		_exit(125);
 }
 
 /* The capabilities keep the user from attaching until the process is undumpable again. */

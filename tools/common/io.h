@@ -66,6 +66,9 @@ bool is_open_as(int fd, const struct stat *st);
  */
 int reopen_as_owner(int path_fd, int flags);
 
+/* setfsuid(2) fails silently without memory. This exits instead of going on with root's rights. */
+void return_to_fsuid(uid_t uid);
+
 /* Take @uid for good, without capabilities, and untraceable even with fs.suid_dumpable=1. */
 int drop_to_uid(uid_t uid);
 

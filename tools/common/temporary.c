@@ -247,7 +247,7 @@ static void find_places(struct search *s)
 	struct dirent *e;
 	struct stat st;
 
-	setfsuid((uid_t)user);
+	return_to_fsuid((uid_t)user);
 	while (marks && (e = readdir(marks))) {
 		char text[64] = "";
 		void *grown;

@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "common/config.h"
+#include "common/io.h"
 #include "common/kept_file.h"
 #include "server.h"
 #include "service.h"
@@ -239,7 +240,7 @@ void removed_discard(const struct kept_file *copy)
 	int fsuid = setfsuid(geteuid());
 
 	unlinkat(directory, name_of(copy), 0);
-	setfsuid((uid_t)fsuid);
+	return_to_fsuid((uid_t)fsuid);
 }
 
 /* The job may yet give a name to a file of O_TMPFILE, so it is made again in its directory. */
@@ -285,6 +286,6 @@ int removed_open(const struct kept_file *copy, int flags)
 		fd = finish_copy(copy, remake_unnamed(unnamed, fd), flags);
 	else
 		close(unnamed);
-	setfsuid((uid_t)fsuid);
+	return_to_fsuid((uid_t)fsuid);
 	return fd;
 }

@@ -116,6 +116,9 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 			 syscall(SYS_setgroups, count, creds->groups);
 		setfsgid(creds->gid);
 		setfsuid(creds->uid);
+		/* Both fail silently without memory. */
+		failed |= (gid_t)setfsgid((gid_t)-1) != creds->gid ||
+			  (uid_t)setfsuid((uid_t)-1) != creds->uid;
 		/* Another user may have its capabilities in a user namespace only. */
 		failed |= raise_capabilities(creds->uid ? 0 : creds->capabilities);
 	}
