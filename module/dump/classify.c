@@ -620,6 +620,17 @@ static bool may_map_again(struct ctm_files *t, const struct file *f)
 	return false;
 }
 
+/* An error stays with the open file, for write_back() and for the process to see. */
+static void sync_mapped(struct file *f)
+{
+	errseq_t seen = READ_ONCE(f->f_wb_err);
+
+	if (ctm_in_view(f))
+		ctm_homefs_handle(f, true);
+	else if (ctm_may_wait_for(file_inode(f)->i_sb) && vfs_fsync(f, 0))
+		WRITE_ONCE(f->f_wb_err, seen);
+}
+
 /* @fd_entry is the entry of a descriptor for the same open file, or NULL. */
 static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *fd_entry)
 {
@@ -652,10 +663,8 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 		o->ident = id;
 		o->changes_memory |= t->checkpoint && writable && a->vm_flags & VM_WRITE;
 		a->id = o->id;
-		if (writable && ctm_in_view(a->file))
-			ctm_homefs_handle(a->file, true);
-		else if (writable && ctm_may_wait_for(file_inode(a->file)->i_sb))
-			vfs_fsync(a->file, 0);
+		if (writable)
+			sync_mapped(a->file);
 	} else if (may_copy(a)) {
 		copy_area(a);
 	} else {

@@ -46,7 +46,7 @@ void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
 		return;
 	left = ctm_dir_unread(o->file);
 	o->at_end = !left;
-	if (left > 0 && !t->checkpoint && !t->fork)
+	if (left == -ENOMEM || left == -EINTR || (left > 0 && !t->checkpoint && !t->fork))
 		strscpy(o->refused, "a directory that it has read in part (try again)",
 			sizeof(o->refused));
 }

@@ -152,8 +152,9 @@ int ctm_segments_get(struct ctm_files *t)
 		return 0;
 	if (t->at_home)
 		claim_attached(t);
-	if (t->at_home && t->c && t->frozen && t->c->priv)
-		ctm_ipc_note_created(t->p, ctm_state(t->c)->ns);
+	if (t->at_home && t->c && t->frozen && t->c->priv &&
+	    ctm_ipc_note_created(t->p, ctm_state(t->c)->ns))
+		return -ENOMEM;
 	for (;;) {
 		ctm_segments_put(t);
 		t->segment = kvcalloc(room, sizeof(*t->segment), GFP_KERNEL_ACCOUNT);

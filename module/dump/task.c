@@ -196,15 +196,15 @@ static bool is_mapped(const struct ctm_areas *as, const struct file *f)
 
 /*
  * Store the executable's path if the destination has that file, or sees it in the view. A second
- * slash in front means that the host's own copy is the same. Returns the length, or 0.
+ * slash in front means that the host's own copy is the same. Returns the length, 0 or -ENOMEM.
  */
-static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
+static int put_exe(struct ctm_dump *c, char *buf, char *scratch)
 {
 	struct file *exe = ctm_mm_exe_file(ctm_present(c)->areas.mm);
 	bool view = ctm_homefs(c->p, c->fork, c->checkpoint);
 	const struct ctm_file_ident *id = NULL;
-	char *path;
-	u32 len = 0;
+	char *path = NULL;
+	int len = 0;
 
 	if (!exe)
 		return 0;
@@ -230,7 +230,7 @@ static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 					path);
 	}
 	fput(exe);
-	return len;
+	return path == ERR_PTR(-ENOMEM) ? -ENOMEM : len;
 }
 
 static int put_cwd(struct ctm_dump *c, struct ctm_rec_task *r, char *scratch)
@@ -293,8 +293,11 @@ int ctm_dump_task(struct ctm_dump *c)
 		return len;
 	}
 	r->cwd_len = len;
-	r->exe_len = put_exe(c, r->paths + len, scratch);
+	len = put_exe(c, r->paths + len, scratch);
 	kvfree(scratch);
+	if (len < 0)
+		return len;
+	r->exe_len = len;
 	rcu_read_lock();
 	/* A forked child is alone in its PID namespace, so it leads its own process group. */
 	r->pgid = pid_nr_ns(c->fork ? task_pid(c->leader) : task_pgrp(c->leader), ctm_state(c)->ns);

@@ -461,11 +461,11 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	install_pointers(w);
 	update_cached_tid(l);
 	queue_thread_signals(l);
-	/* A bad address harms only the child itself. */
+	/* Without its index, the child would repeat the work of another. */
 	if (l->order && l->order->index_at &&
 	    copy_to_user(u64_to_user_ptr(l->order->index_at), &l->index,
 			 sizeof(l->index)))
-		l->index = 0;
+		send_sig(SIGKILL, current, 1);
 	set_regs_and_timeout(t, g->stops);
 	if (t->restart == CTM_RESTART_PARTIAL)
 		t->regs.ax = resume_partial(t);

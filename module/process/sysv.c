@@ -220,36 +220,42 @@ void ctm_ipc_attached(struct ctm_process *p, int id)
 	rcu_read_unlock();
 }
 
-static void add_dormant(struct ctm_process *p, enum ctm_ipc_kind kind, struct kern_ipc_perm *o)
+/* Return false if there is no memory for the claim. */
+static bool add_dormant(struct ctm_process *p, enum ctm_ipc_kind kind, struct kern_ipc_perm *o)
 {
 	unsigned long key = key_of(kind, o->id);
-	struct claim *c;
+	bool done = true;
 
 	xa_lock(&claims);
-	c = find_claim(key) ? NULL : add_claim(p, key, o->cuid);
-	if (c)
-		c->dormant = true;
+	if (!find_claim(key)) {
+		struct claim *c = add_claim(p, key, o->cuid);
+
+		if (c)
+			c->dormant = true;
+		done = c || p->ipc_claims == CLAIMS_MAX;
+	}
 	xa_unlock(&claims);
+	return done;
 }
 
-static void note_created(struct ctm_process *p, enum ctm_ipc_kind kind,
-			 const struct pid_namespace *ns)
+static int note_created(struct ctm_process *p, enum ctm_ipc_kind kind,
+			const struct pid_namespace *ns)
 {
 	struct kern_ipc_perm *o;
-	int i;
+	int i, err = 0;
 
 	rcu_read_lock();
 	idr_for_each_entry(&ctm_ipc_node()->ids[kind].ipcs_idr, o, i)
 		if (from_kuid(&init_user_ns, o->cuid) == READ_ONCE(p->uid) &&
-		    is_last_in(o, kind, ns, false))
-			add_dormant(p, kind, o);
+		    is_last_in(o, kind, ns, false) && !add_dormant(p, kind, o))
+			err = -ENOMEM;
 	rcu_read_unlock();
+	return err;
 }
 
-void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
+int ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
 {
-	note_created(p, CTM_IPC_SEGMENTS, ns);
-	note_created(p, CTM_IPC_SEMAPHORES, ns);
+	return note_created(p, CTM_IPC_SEGMENTS, ns) ?: note_created(p, CTM_IPC_SEMAPHORES, ns);
 }
 
 /* A semaphore set does not record its creator. One that nobody has used yet counts as new. */

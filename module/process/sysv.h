@@ -99,8 +99,10 @@ void ctm_ipc_attached(struct ctm_process *p, int id);
  * @ns: the PID namespace of its capsule
  *
  * The process returns in another capsule, so the creator's pid will no longer show this.
+ *
+ * Return: 0 or -ENOMEM.
  */
-void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns);
+int ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns);
 
 /**
  * ctm_ipc_owned() - check whether one of the node's objects migrates with a process

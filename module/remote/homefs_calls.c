@@ -278,6 +278,8 @@ int ctm_homefs_find_parent(struct dentry *dir)
 
 bool ctm_homefs_may_map(struct file *f)
 {
-	return __vfs_getxattr(f->f_path.dentry, file_inode(f), CTM_VIEW_XATTR_MAP, NULL, 0) !=
-	       -EBUSY;
+	ssize_t err = __vfs_getxattr(f->f_path.dentry, file_inode(f), CTM_VIEW_XATTR_MAP, NULL, 0);
+
+	/* After the last two, the home may not have heard of the mapping. */
+	return err != -EBUSY && err != -ENOMEM && err != -EINTR;
 }

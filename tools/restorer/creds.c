@@ -134,7 +134,8 @@ static __u64 limits_set(struct restore *r, const struct ctm_rec_creds *c)
 		.inheritable = c->cap_inheritable,
 	};
 
-	sys_prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+	restore_try(r, sys_prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0),
+		    "credentials: ambient capabilities");
 	caps.inheritable &= bounds_drop(r, c) | r->cap_inheritable;
 	if (caps.inheritable != r->cap_inheritable)
 		restore_must(r, caps_set(&caps), "credentials: capset");

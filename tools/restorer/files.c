@@ -685,7 +685,7 @@ static long unlinked_make(struct restore *r, const struct ctm_rec_file *rec)
 	if (fd < 0)
 		fd = create_and_unlink(r);
 	/* Only root may change the owner.  Otherwise the program owns the file. */
-	SYS(fchown, fd, rec->u[2], rec->u[3]);
+	restore_try(r, SYS(fchown, fd, rec->u[2], rec->u[3]), "unlinked file: owner");
 	restore_must(r, SYS(ftruncate, fd, rec->size), "unlinked file: %llu bytes", rec->size);
 	if (rec->handle)
 		early_fill(r, rec, rec->size, fd, NULL);
@@ -1124,7 +1124,7 @@ bool files_guard(struct restore *r, __u32 id, bool shared)
 	if (r->host < 0 || f->guarded || (f->kind == CTM_FILE_MAPPED && !shared && !r->land.fork))
 		return true;
 	f->guarded = 1;
-	return SYS(fgetxattr, f->fd, CTM_VIEW_XATTR_MAP, 0, 0) != -EBUSY;
+	return restore_try(r, SYS(fgetxattr, f->fd, CTM_VIEW_XATTR_MAP, 0, 0), "mapped file") != -EBUSY;
 }
 
 int files_map_read_only(struct restore *r, __u32 id)

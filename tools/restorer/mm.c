@@ -106,7 +106,7 @@ void mm_exe(struct restore *r)
 		fd = files_open_host(r, path, O_RDONLY | O_CLOEXEC);
 	else if (path[0])
 		fd = path_open(r, path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 && path[0] && r->land.flags & CTM_ADOPT_HOMEFS)
+	if (restore_try(r, fd, "program %s", path) < 0 && path[0] && r->land.flags & CTM_ADOPT_HOMEFS)
 		fd = -1;		/* deleted at home; its mappings were sent as contents */
 	else if (path[0])
 		restore_must(r, fd, "program %s", path);
@@ -306,7 +306,7 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 			     rec->start);
 	/* If the kernel refuses the file, the process can do without its /proc/PID/exe. */
 	if (r->exe_unnamed && fd >= 0 && r->mm->start_code - rec->start < rec->end - rec->start)
-		layout_set(r, fd);
+		restore_try(r, layout_set(r, fd), "program: memory map");
 	if (rec->flags & CTM_VMA_COMMON)
 		common_claim(r, rec);
 	else if (rec->flags & CTM_VMA_STAGED)

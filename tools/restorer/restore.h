@@ -194,6 +194,14 @@ void restore_fail(struct restore *r, int err, const char *fmt, ...);
 		restore_fail(r, -(int)ret_, __VA_ARGS__);	\
 	ret_; })
 
+/* Like restore_must(), for a call that may be refused.  A lack of memory is no refusal. */
+#define restore_try(r, ret, ...) ({				\
+	long ret_ = (ret);					\
+	if (ret_ == -ENOMEM || ret_ == -EFAULT)			\
+		restore_fail(r, -(int)ret_, __VA_ARGS__);	\
+	ret_;							\
+})
+
 /* Allocate zeroed memory in the hole.  It is never freed. */
 void *restore_alloc(struct restore *r, size_t len);
 /* Reserve whole pages in the hole for a mapping of @len bytes, and return their address. */

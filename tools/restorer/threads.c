@@ -227,7 +227,7 @@ static void *frame_make(struct slot *s)
  * Restore the affinity only if all its CPUs exist and are allowed here.  The kernel would also
  * accept a subset, so check the result.
  */
-static void cpus_set(const struct ctm_rec_thread *t)
+static void cpus_set(struct restore *r, const struct ctm_rec_thread *t)
 {
 	__u64 old[CTM_CPUS_MAX / 64] = { 0 }, now[CTM_CPUS_MAX / 64] = { 0 }, any = 0;
 	unsigned int i, n = CTM_CPUS_MAX / 64;
@@ -235,15 +235,15 @@ static void cpus_set(const struct ctm_rec_thread *t)
 
 	for (i = 0; i < n; i++)
 		any |= t->cpus[i];
-	if (!any || SYS(sched_getaffinity, 0, sizeof(old), old) < 0)
+	if (!any || restore_try(r, SYS(sched_getaffinity, 0, sizeof(old), old), "CPU affinity") < 0)
 		return;
-	if (SYS(sched_setaffinity, 0, sizeof(t->cpus), t->cpus) < 0)
+	if (restore_try(r, SYS(sched_setaffinity, 0, sizeof(t->cpus), t->cpus), "CPU affinity") < 0)
 		return;
-	SYS(sched_getaffinity, 0, sizeof(now), now);
+	restore_try(r, SYS(sched_getaffinity, 0, sizeof(now), now), "CPU affinity");
 	for (i = 0; i < n; i++)
 		same &= now[i] == t->cpus[i];
 	if (!same)
-		SYS(sched_setaffinity, 0, sizeof(old), old);
+		restore_try(r, SYS(sched_setaffinity, 0, sizeof(old), old), "CPU affinity");
 }
 
 static void sched_set(struct restore *r, const struct ctm_rec_thread *t)
@@ -254,7 +254,7 @@ static void sched_set(struct restore *r, const struct ctm_rec_thread *t)
 		     "thread %u: nice %d", t->tid, t->nice);
 	restore_must(r, retry_with_cap(r, CAP_SYS_NICE, SYS(sched_setscheduler, 0, t->policy, &prio)),
 		     "thread %u: scheduling policy %u", t->tid, t->policy);
-	cpus_set(t);
+	cpus_set(r, t);
 	if (t->ioprio)
 		restore_must(r, retry_with_cap(r, CAP_SYS_NICE,
 					       SYS(ioprio_set, IOPRIO_WHO_PROCESS, 0, t->ioprio)),
