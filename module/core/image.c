@@ -532,7 +532,7 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 		return !f->path_len && f->u[0] <= CTM_TID_MAX;
 	case CTM_FILE_PTM:
 	case CTM_FILE_PTS:
-		return !f->path_len && f->peer && f->peer <= st->ptys;
+		return !f->path_len && (f->peer || f->kind == CTM_FILE_PTS) && f->peer <= st->ptys;
 	default:
 		return false;
 	}

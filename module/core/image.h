@@ -471,7 +471,8 @@ enum ctm_seek {
  *      the key, u[2] the mode, u[3] the uid, u[4] the gid. SHM_DEST (01000) in the mode means
  *      that the last detach removes the segment.
  * @CTM_FILE_PTM: The master end of PTY record number peer. Each PTY has only one.
- * @CTM_FILE_PTS: An open file for the slave end of PTY record number peer.
+ * @CTM_FILE_PTS: An open file for the slave end of PTY record number peer. With peer 0, the
+ *      terminal is hung up.
  * @CTM_FILE_PIDFD: u[0] is the pid of a member, or 1 (the keeper), or 0 for a process that no
  *      longer exists. Each member gets its own open file.
  * @CTM_FILE_INOTIFY: u[0] is the next watch descriptor, or 0. WATCH records hold the watches.

@@ -96,6 +96,11 @@ bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o)
 		o->kind = master ? CTM_FILE_PTM : CTM_FILE_PTS;
 		return true;
 	}
+	/* Its master is closed, so it has no state. At home it may be a stream of the job. */
+	if (!master && !t->at_home && tty_hung_up_p(o->file)) {
+		o->kind = CTM_FILE_PTS;
+		return true;
+	}
 	if (master)
 		strscpy(o->refused, "a terminal (ptmx) that an outside process also uses",
 			sizeof(o->refused));

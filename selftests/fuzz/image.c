@@ -357,7 +357,8 @@ static const char *file(struct seen *s, const void *data, u32 len)
 		PROMISED(strnlen(f->path, f->path_len) == f->path_len);
 	PROMISED((f->kind != CTM_FILE_PATH && f->kind != CTM_FILE_MAPPED) || is_path(f->path, f->path_len));
 	PROMISED(!(f->oflags & (0100 | 0200 | 01000)));		/* O_CREAT, O_EXCL, O_TRUNC */
-	PROMISED((f->kind != CTM_FILE_PTM && f->kind != CTM_FILE_PTS) || (f->peer >= 1 && f->peer <= s->ptys));
+	PROMISED((f->kind != CTM_FILE_PTM && f->kind != CTM_FILE_PTS) || f->peer <= s->ptys);
+	PROMISED(f->kind != CTM_FILE_PTM || f->peer);
 	s->files++;
 	return NULL;
 }

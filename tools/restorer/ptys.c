@@ -186,10 +186,24 @@ static struct pty_obj *pty_of(struct restore *r, __u32 number)
 	return p;
 }
 
+/* The other terminals have their numbers by now. */
+static int open_hung_up(struct restore *r, unsigned int oflags)
+{
+	int master = master_make(r, 0), unlock = 0, slave;
+
+	restore_must(r, SYS(ioctl, master, TIOCSPTLCK, &unlock), "terminal: lock");
+	slave = restore_must(r, pty_slave(master, oflags), "terminal: slave");
+	SYS(close, master);
+	return slave;
+}
+
 int ptys_open(struct restore *r, const struct ctm_rec_file *rec)
 {
-	struct pty_obj *p = pty_of(r, rec->peer);
+	struct pty_obj *p;
 
+	if (!rec->peer)
+		return open_hung_up(r, rec->oflags);
+	p = pty_of(r, rec->peer);
 	if (rec->kind == CTM_FILE_PTS)		/* the capability overrides TIOCEXCL */
 		return restore_must(r, retry_with_cap(r, CAP_SYS_ADMIN, pty_slave(p->master, rec->oflags)),
 				    "terminal: slave");

@@ -140,6 +140,28 @@ test_main_thread() {
 	done
 }
 
+# As for a daemon that script(1) has started on another node: only the slave is still open.
+test_hung_up_terminal() {
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d --to n2 python3 -c 'import errno, os, select, sys, time
+master, slave = os.openpty()
+other = os.openpty()
+os.close(master)
+def observe():
+    poll = select.poll()
+    poll.register(slave)
+    try:
+        os.write(slave, b"x")
+    except OSError as error:
+        return error.errno, os.read(slave, 1), poll.poll(0), os.isatty(slave), os.ttyname(other[1])
+before = observe()
+print("ready", flush=True)
+while not os.path.exists(sys.argv[1] + ".1"):
+    time.sleep(0.2)
+sys.exit(7 if before[0] == errno.EIO and observe() == before else f"{before} {observe()}")' "$STEP") &&
+		becomes 60 ready logged_lines && move n3 && move n1 && move n2 && allow_step 1 && ends_with_7
+}
+
 # The job's own terminal has lines that no newline ends, and one with a NUL.
 test_unread_lines() {
 	as n1 python3 "$top/selftests/vm/guest/unread_lines.py" "$ctl" n2 n1 n2
@@ -165,6 +187,7 @@ state_tests() {
 		test_exact_restored mapping,removed,closed,timer,netlink,$unread
 	add debug            "state: unread input, children" exact_abroad $unread
 	add -                "state: unread lines of the job's terminal" test_unread_lines
+	add -                "state: a terminal that is hung up" test_hung_up_terminal
 	add debug            "state: channels" test_channels
 	add -                "state: channels in a checkpoint" test_channels_restored
 	add -                "state: channels that cannot be copied" test_channels_refused
