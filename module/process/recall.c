@@ -11,6 +11,7 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
+#include "base/strerror.h"
 #include "net/peers.h"
 #include "process/format.h"
 #include "process/recall.h"
@@ -75,7 +76,7 @@ static int request_migration(struct ctm_process *p)
 	    READ_ONCE(p->recall.failures) < REFUSALS_MAX)
 		pr_notice_ratelimited("continuum: process %s: cannot be brought home: %.*s\n",
 				      ctm_gpid_string(p->gpid), (int)sizeof(out->reason),
-				      out->reason);
+				      out->reason[0] ? out->reason : ctm_error_string(err));
 	kfree(out);
 	return err;
 }
