@@ -180,6 +180,46 @@ test_limit_of_parent_is_shared() {
 	return $status
 }
 
+# in_scope COMMAND...: run COMMAND with CGROUP set to a scope in the limited slice $SLICE.
+in_scope() {
+	local status=0
+
+	count=$count.slice limited_cgroup memory.max=100M && SLICE=$CGROUP CGROUP+=/session.scope &&
+		on n1 mkdir "$CGROUP" && "$@" && put_down && leaves_no_cgroup || status=1
+	((status)) || CGROUP=$SLICE leaves_no_cgroup && return $status
+}
+
+deputy_is_in() { on n1 grep "^0::${1#/sys/fs/cgroup}" "/proc/$(newest_deputy)/cgroup"; }
+
+# The scope can be removed because a job with --fs host has no file server in it.
+scope_ends() {
+	GPID=$(in_cgroup "$ctl" run -d --fs host sleep 600) && move n2 && unit_stops &&
+		poll 20 deputy_is_in "$SLICE/continuum-" && poll 20 on n1 rmdir "$CGROUP" && move n1 &&
+		job_has cgroup "^0::${SLICE#/sys/fs/cgroup}/"
+}
+
+user_removes_cgroup() {
+	local own=$CGROUP/own
+
+	on n1 sh -ec 'for cgroup in "$1/.." "$1"; do echo +pids >"$cgroup/cgroup.subtree_control"; done
+		mkdir "$1/own" "$1/other" && echo 99 >"$1/own/pids.max" && chown -R "$0" "$1"' "$USER" "$CGROUP" &&
+		GPID=$(CGROUP=$own in_cgroup "$ctl" run -d --fs host sleep 600) && move n2 &&
+		as n1 sh -c 'echo "$1" >"$0/other/cgroup.procs"' "$CGROUP" "$(newest_deputy)" &&
+		poll 20 as n1 rmdir "$own" && move n1 && job_has cgroup "^0::${CGROUP#/sys/fs/cgroup}/" &&
+		job_limit pids.max 99 &&
+		on n1 sh -c 'echo "$1" >/sys/fs/cgroup/cgroup.procs && rmdir "$0/other"' "$CGROUP" "$(newest_deputy)"
+}
+
+# With rt_sigqueueinfo(), the user names init as the sender.
+test_forged_stop() {
+	local deputy
+
+	start counter && move n2 && deputy=$(newest_deputy) &&
+		as n1 perl -e 'syscall 129, 0 + shift, 15, $info = pack "i6x104", 15, 0, -1, 0, 1, 0 and die $!' "$deputy" &&
+		poll 20 on n1 grep -q '^ShdPnd:.0*$' "/proc/$deputy/status" && move n1 &&
+		[ "$(newest_deputy)" = "$deputy" ] && stop
+}
+
 test_limits_hold_for_forks() {
 	local said
 
@@ -254,7 +294,86 @@ only_members_may() {
 
 test_allow_group() { configured n1 'allow_group = daemon' only_members_may && as n1 "$ctl" run true; }
 
+device_calls=$top/selftests/vm/guest/device.py
+
+# under_uid UID COMMAND...
+under_uid() { on n1 setpriv --reuid "$1" --regid 65534 --clear-groups "${@:2}"; }
+
+# uid_is_refused UID ARGUMENT...
+uid_is_refused() { under_uid "$1" "$ctl" "${@:2}" 2>&1 | grep -q allow_subordinate_uids; }
+
+refuses_subordinate_uids() {
+	local uid
+
+	poll 20 uid_is_refused 3000000 run true && uid_is_refused 3131071 put /etc/hosts &&
+		uid_is_refused 6099000 run true || return
+	# A descriptor that the user has opened before is of no use.
+	on n1 "$device_calls" ask_as 3000001 2>&1 | grep 'Permission denied' || return
+	for uid in 1000 2999999 3131072 4000000 5000000; do under_uid $uid "$ctl" run true || return; done
+	configured n1 'allow_subordinate_uids = yes' under_uid 3000000 "$ctl" run true &&
+		uid_is_refused 3000000 run true
+}
+
+# Each uid has its own quotas. The file has more ranges than the module takes.
+test_subordinate_uids() {
+	local status=0
+
+	on n1 sh -c 'printf "%s\n" "$@" >/etc/subuid' sh b:3065536:65536 a:3000000:65536 a:1000:10 \
+		root:4000000:65536 a:5000000:1 c:6{000..099}000:500 || return
+	refuses_subordinate_uids || status=1
+	on n1 rm /etc/subuid && poll 20 under_uid 3000000 "$ctl" run true && return $status
+}
+
+test_result_is_private() {
+	local gpid
+
+	gpid=$(as n1 "$ctl" run "$device_calls" set_result secret) &&
+		as n2 "$device_calls" get_result "$gpid" | grep -x secret &&
+		on n1 "$device_calls" get_result "$gpid" | grep -x secret &&
+		as_other n2 "$device_calls" get_result "$gpid" | grep -x none
+}
+
+# Root must not take the file's group for the user's.
+test_restore_of_unknown_user() {
+	GPID=$(on n1 setpriv --reuid 4321 --regid 0 --clear-groups "$ctl" run -d sleep 600) &&
+		ctl n1 checkpoint --kill "$GPID" /tmp/unknown && on n1 chown 4321:0 /tmp/unknown &&
+		ctl n1 restore -d /tmp/unknown 2>&1 | grep 'user 4321 is unknown'
+}
+
+slab_kib() { on n1 awk '$1 == "slab_unreclaimable" { print int($2 / 1024) }' "$CGROUP/memory.stat"; }
+
+# Each of 8 children gets an entry at home, with a path of 4 KiB, for each of 100 files.
+test_tables_of_children() {
+	local before grown caller status=0
+
+	OUT=$SHARED/tables.$count STOP=$SHARED/tables.$count.step
+	limited_cgroup memory.max=200M || return
+	in_cgroup bash -c 'long=/tmp/tables$(printf "/%0250d" {1..12}) && mkdir -p "$long" || exit
+		for n in {1..100}; do exec {fd}>"$long/$n"; done
+		"$@"; rm -r /tmp/tables' bash "$ctl" run "$device_calls" fork_with_files "$STOP" >"$(here "$OUT")" &
+	caller=$!
+	says "$OUT" ready && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }') && move n2 &&
+		before=$(slab_kib) && step fork && says "$OUT" forked && grown=$(($(slab_kib) - before)) &&
+		echo "the user was charged $grown KiB" && ((grown > 2800)) || status=1
+	sweep
+	wait $caller
+	leaves_no_cgroup && return $status
+}
+
 # ---- nothing of root's waits for a user ----
+
+# A descriptor with O_PATH has no file operations, so it does not pin the module by itself.
+test_path_of_remote_file() {
+	local holder status=0
+
+	OUT=$SHARED/path.$count STOP=$SHARED/path.$count.stop
+	GPID=$(as n1 "$ctl" run -d sleep 600) && move n2 || return
+	as n2 "$device_calls" hold_path "/proc/$(field pid n2)/fd/1" "$STOP" >"$(here "$OUT")" &
+	holder=$!
+	says "$OUT" ready && put_down && LIMIT=$((60 * SLOW)) fails ctl n2 down || status=1
+	touch "$(here "$STOP")"
+	wait $holder && ctl n2 down && goes_up n2 && all_alive && return $status
+}
 
 test_lingering_descriptors() {
 	local attacker status=0 signal='kill -$0 "$(cat /run/continuum/continuumd.pid)"'
@@ -393,7 +512,15 @@ security_tests() {
 	add wide             "security: confined callers are refused" test_confined_callers
 	add gate             "security: a foreground job ends with its deputy" \
 		test_foreground_ends_with_deputy
+	add -                "security: a job and its deputy stay in the slice of a scope that ends" in_scope scope_ends
+	add -                "security: a job stays above a cgroup that its user removes" in_scope user_removes_cgroup
+	add -                "security: a user cannot have a deputy replaced" test_forged_stop
 	add -                "security: allow_group" test_allow_group
+	add -                "security: subordinate uids get no quotas of their own" test_subordinate_uids
+	add -                "security: only its owner gets a job's result" test_result_is_private
+	add -                "security: root does not restore for an unknown user" test_restore_of_unknown_user
+	add debug            "security: a user pays for the file tables of children" test_tables_of_children
+	add debug            "security: a descriptor with O_PATH does not hang the unload" test_path_of_remote_file
 	add wide             "security: lingering descriptors do not block continuumd" \
 		test_lingering_descriptors
 	add -                "security: a stopped deputy does not delay the end of a killed job" \
