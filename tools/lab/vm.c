@@ -97,6 +97,22 @@ static void kernel_args(struct args *a, const struct node *n)
 	arg(a, "%s/initrd", dir);
 }
 
+static unsigned long clock_divisor(const struct lab *lab)
+{
+	return strcmp(lab->accel, "tcg") ? 1 : strtoul(getenv("LAB_SLOW_CLOCK") ?: "", NULL, 10) ?: 1;
+}
+
+/* This slows QEMU's timers. The TSC is the computer's, so the kernel is told a higher frequency. */
+static void slow_clock(unsigned long divisor)
+{
+	char rate[32];
+
+	snprintf(rate, sizeof(rate), "+0 x%.9f", 1.0 / divisor);
+	setenv("FAKETIME", rate, 1);
+	setenv("NO_FAKE_STAT", "1", 1);
+	setenv("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1", 1);
+}
+
 static void machine_args(struct args *a, const struct node *n)
 {
 	const struct lab *lab = n->lab;
@@ -142,7 +158,7 @@ static void machine_args(struct args *a, const struct node *n)
 	 */
 	snprintf(timing, sizeof(timing), "no_timer_check tsc=reliable tsc_early_khz=%lu "
 		 "watchdog_thresh=30 rcupdate.rcu_cpu_stall_timeout=60 cryptomgr.notests",
-		 icount ? 1000000ul : tsc_khz());
+		 icount ? 1000000ul : tsc_khz() * clock_divisor(lab));
 	arg(a, "console=ttyS0 loglevel=6 panic=-1 random.trust_cpu=on lab.node=%d %s %s",
 	    n->number, kvm ? "" : timing, lab->append);
 	arg(a, "-chardev");
@@ -201,6 +217,8 @@ static void become_qemu(const struct node *n, int agent_fd, int net_fd, pid_t pa
 	keep_open(net_fd);
 	machine_args(&a, n);
 	device_args(&a, n, agent_fd, net_fd);
+	if (clock_divisor(n->lab) > 1)
+		slow_clock(clock_divisor(n->lab));
 	execvp(a.v[0], a.v);
 	fprintf(stderr, "%s: %s (is qemu-system-x86 installed?)\n", a.v[0], strerror(errno));
 	_exit(127);
