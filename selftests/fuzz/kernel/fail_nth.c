@@ -9,8 +9,8 @@
  * kind, and N grows from FIRST by STEP until none gets that far. The operation may fail or succeed,
  * but the job must still answer afterwards, and at the end the operation must work.
  *
- * A new task does not inherit fail-nth, so this does not reach the restorer or kernel threads that
- * start during the operation. selftests/vm/faults fails the module's own allocations in those.
+ * A new task does not inherit fail-nth. A tracer of the keepers sets it in the restorer. For kernel
+ * threads that start during the operation, selftests/vm/faults fails the module's own allocations.
  */
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ptrace.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -222,11 +223,58 @@ static bool set_fail_nth(unsigned int nth)
 	return fired;
 }
 
+/* A keeper is pid 1 in its namespace. */
+static bool is_keeper(pid_t pid)
+{
+	char path[64], text[4096];
+
+	snprintf(path, sizeof(path), "/proc/%d/status", pid);
+	return !read_text(path, text, sizeof(text)) || strstr(text, "\t1\nNSpgid");
+}
+
+/* Continues @caller. Sets fail-nth of the next child of a keeper, and writes its pid to @out. */
+static void trace_keepers(pid_t caller, unsigned int nth, int out)
+{
+	int status;
+	pid_t pid;
+
+	for (unsigned int i = 0; i < task_count; i++)
+		if (is_keeper(tasks[i]))
+			ptrace(PTRACE_SEIZE, tasks[i], 0, PTRACE_O_TRACEFORK);
+	kill(caller, SIGCONT);
+	while ((pid = waitpid(-1, &status, __WALL)) > 0 && is_keeper(pid))
+		ptrace(PTRACE_CONT, pid, 0, status >> 16 ? 0 : WSTOPSIG(status));
+	tasks[0] = pid;
+	task_count = 1;
+	set_fail_nth(nth);
+	write(out, &pid, sizeof(pid));
+}
+
+/* Lets @caller run its operation. Afterwards the restorer is the only one of the tasks. */
+static void fail_in_restorer(pid_t caller, unsigned int nth, int *status)
+{
+	int ends[2];
+	pid_t tracer = pipe(ends) ? -1 : fork();
+
+	if (tracer < 0)
+		die("tracer");
+	if (!tracer) {
+		trace_keepers(caller, nth, ends[1]);
+		_exit(0);
+	}
+	close(ends[1]);
+	waitpid(caller, status, WUNTRACED);
+	kill(tracer, SIGKILL);
+	waitpid(tracer, NULL, 0);
+	task_count = read(ends[0], tasks, sizeof(*tasks)) > 0;
+	close(ends[0]);
+}
+
 /* A task that has exited cannot tell whether its fault fired, so a failed operation counts too. */
 static bool run_round(const struct operation *op, const char *kind, unsigned int nth, bool *worked)
 {
 	pid_t caller = fork();
-	bool fired;
+	bool fired, restorer = !strcmp(kind, "restorer");
 	int status;
 
 	if (caller < 0)
@@ -240,12 +288,16 @@ static bool run_round(const struct operation *op, const char *kind, unsigned int
 		_exit(!*worked);
 	}
 	waitpid(caller, &status, WUNTRACED);
-	find_tasks(kind, caller);
+	find_tasks(restorer ? "keeper*" : kind, caller);
 	if (!task_count)
 		fail("there is no such task", nth);
-	set_fail_nth(nth);
-	kill(caller, SIGCONT);
-	waitpid(caller, &status, WUNTRACED);
+	if (restorer) {
+		fail_in_restorer(caller, nth, &status);
+	} else {
+		set_fail_nth(nth);
+		kill(caller, SIGCONT);
+		waitpid(caller, &status, WUNTRACED);
+	}
 	fired = set_fail_nth(0);
 	if (WIFSTOPPED(status)) {
 		kill(caller, SIGCONT);
@@ -278,7 +330,7 @@ static void settle_job(const char *node, unsigned int nth)
 int fail_nth_main(char **argv)
 {
 	const struct operation *op = operations;
-	unsigned int nth = 1, step = 1, failures = 0, misses = 0;
+	unsigned int nth = 1, step = 1, failures = 0, misses = 0, rounds = 0;
 	bool worked;
 
 	sscanf(argv[3], "%u,%u", &step, &nth);
@@ -303,12 +355,13 @@ int fail_nth_main(char **argv)
 		failures += !worked;
 		settle_job(op->node, nth);
 		nth += step;
+		rounds++;
 		if (nth > 20000)
 			fail("the operation does not work any more", nth);
 	}
-	if (nth == 1 + MISSES_MAX * step)
+	if (rounds == MISSES_MAX)
 		fail("no fault has been injected", nth);
-	printf("%u rounds, up to allocation %u; the operation failed in %u\n", nth / step, nth,
+	printf("%u rounds, up to allocation %u; the operation failed in %u\n", rounds, nth,
 	       failures);
 	close(to_job);
 	wait(NULL);
