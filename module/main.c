@@ -11,6 +11,7 @@
 #include "api/control.h"
 #include "api/netlink.h"
 #include "asm/asm.h"
+#include "base/coverage.h"
 #include "base/node.h"
 #include "base/redirect.h"
 #include "base/strerror.h"
@@ -99,6 +100,9 @@ static void no_exit(void)
 }
 
 static const struct part parts[] = {
+#ifdef CTM_KCOV
+	{ "coverage",	ctm_coverage_init,	ctm_coverage_exit },
+#endif
 	{ "asm",	ctm_asm_selftest,	no_exit },
 	{ "redirect",	ctm_redirect_init,	no_exit },
 	{ "node",	ctm_node_init,		ctm_node_exit },

@@ -59,7 +59,7 @@ module-debug: kernel-debug
 faults-debug: kernel-debug
 
 kcov-debug: kernel-debug
-	$(top)/tools/kernels/module -d kcov debug CTM_KCOV=y
+	$(top)/tools/kernels/module -d kcov debug CTM_KCOV=y CTM_PCH=y
 
 kernel-debug:
 	$(top)/tools/kernels/kernel image debug

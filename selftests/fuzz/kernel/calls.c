@@ -3,6 +3,8 @@
  * The requests that both the executor and the jobs make. Each function makes one valid request of
  * its kind, which call() or mutate() then damages if the thread is mutating.
  */
+#include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/continuum_netlink.h>
 #include <linux/genetlink.h>
@@ -19,6 +21,7 @@
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <sys/un.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/call_proto.h"
@@ -96,7 +99,7 @@ void call_query(int fd, uint64_t gpid)
 void call_control(int fd, uint64_t gpid)
 {
 	static const int signals[] = {
-		0, SIGUSR1, SIGUSR1, SIGCONT, SIGCONT, SIGSTOP, SIGTSTP, 40,
+		0, SIGUSR1, JOB_SIGNAL, SIGCONT, SIGCONT, SIGSTOP, SIGTSTP,
 	};
 	static const unsigned int targets[] = {
 		CTM_IOC_SUSPEND, CTM_IOC_RESUME, CTM_IOC_RESUME, CTM_IOC_RECOVER, CTM_IOC_DESTROY,
@@ -106,17 +109,21 @@ void call_control(int fd, uint64_t gpid)
 	struct ctm_target target = { .gpid = gpid };
 	struct ctm_result result = { .len = below(CTM_RESULT_MAX + 1) };
 	struct ctm_worked worked = { 0 };
+	bool harms = reckless || one_in(16);
 
 	switch (below(8)) {
 	case 0 ... 2:
-		signal.sig = one_in(8) ? below(65) : (unsigned int)PICK(signals);
+		signal.sig = !harms ? signals[below(5)] : one_in(4) ? (int)below(65) : PICK(signals);
 		CALL(fd, CTM_IOC_SIGNAL, &signal);
 		break;
 	case 3 ... 4:
-		CALL(fd, PICK(targets), &target);
+		if (gpid && !harms)
+			CALL(fd, CTM_IOC_SUSPEND, &(struct ctm_target){ .gpid = gpid });
+		mutating &= harms;
+		CALL(fd, harms ? PICK(targets) : CTM_IOC_RESUME, &target);
 		break;
 	case 5:
-		set.value = below(one_in(2) ? 2 : 5000);
+		set.value = harms ? below(one_in(2) ? 2 : 5000) : 60000 * below(2);
 		CALL(fd, CTM_IOC_SET, &set);
 		break;
 	case 6:
@@ -127,14 +134,61 @@ void call_control(int fd, uint64_t gpid)
 	}
 }
 
+/* Reasons that differ only in their numbers count as one. A race can list one twice. */
+static void count_refusal(const char *reason)
+{
+	char text[sizeof(shared->refusals[0].text)] = "";
+
+	for (size_t n = 0; *reason && n < sizeof(text) - 1; reason++)
+		if (!isdigit((unsigned char)*reason))
+			text[n++] = *reason;
+	for (unsigned int i = 0; i < REFUSALS_MAX; i++) {
+		if (!shared->refusals[i].count)
+			strcpy(shared->refusals[i].text, text);
+		if (!strcmp(shared->refusals[i].text, text)) {
+			COUNT(refusals[i].count);
+			return;
+		}
+	}
+}
+
+static void migrate_to(int fd, uint64_t gpid, const char node[CTM_NAME_MAX], unsigned int flags)
+{
+	struct ctm_migrate migrate = { .gpid = gpid, .flags = flags };
+
+	migrate.max_downtime_ms = !one_in(3);	/* 1 ms asks for pre-copy */
+	migrate.bandwidth = one_in(8) ? 2 << 20 : 0;
+	memcpy(migrate.node, node, CTM_NAME_MAX);
+	if (!CALL(fd, CTM_IOC_MIGRATE, &migrate)) {
+		if (migrate.bytes)
+			COUNT(migrated);
+	} else if (gpid && !mutating) {
+		count_refusal(migrate.reason[0] ? migrate.reason : strerror(errno));
+		if (errno == EILSEQ)
+			snprintf(shared->violation, sizeof(shared->violation), "a wrong page");
+	}
+}
+
 void call_migrate(int fd, uint64_t gpid)
 {
-	struct ctm_migrate migrate = { .gpid = gpid };
+	char node[CTM_NAME_MAX] = "";
 
-	migrate.flags = one_in(6) ? random64() & CTM_MIGRATE_FLAGS : 0;
-	pick_node(migrate.node);
-	if (!CALL(fd, CTM_IOC_MIGRATE, &migrate) && migrate.bytes)
-		COUNT(migrated);
+	pick_node(node);
+	migrate_to(fd, gpid, node, 1u << below(16) & CTM_MIGRATE_FLAGS);
+}
+
+/* A valid request to go to the other node. A job that is away mostly stays there. */
+void call_leave(int fd, uint64_t gpid)
+{
+	struct ctm_info info = { .gpid = gpid };
+	char node[CTM_NAME_MAX] = "n1";
+
+	mutating = false;
+	if (CALL(fd, CTM_IOC_INFO, &info) || (info.host != CTM_GPID_NODE(info.gpid) && !one_in(4)))
+		return;
+	node[1] += !strcmp(info.host_name, "n1");
+	migrate_to(fd, gpid, node,
+		   CTM_MIGRATE_RESUME | (random64() & (CTM_MIGRATE_VERIFY | CTM_MIGRATE_THROTTLE)));
 }
 
 /* What the launcher of "run --to" does. */
@@ -367,7 +421,10 @@ static void lock_file(int fd)
 	};
 	static const int kinds[] = { LOCK_SH, LOCK_EX, LOCK_UN };
 	struct flock lock = { .l_type = below(3), .l_start = below(16), .l_len = below(16) };
+	struct stat st;
 
+	if (!reckless && (fd < 3 || fstat(fd, &st) || !S_ISREG(st.st_mode) || !st.st_nlink))
+		return;
 	if (mutating)
 		mutate(&lock, sizeof(lock));
 	if (one_in(3))
@@ -387,7 +444,7 @@ static void map_file(int fd)
 	getcwd(map, 4096);
 	pread(fd, map, 8192, 0);
 	msync(map, 8192, MS_SYNC);
-	if (!one_in(4))
+	if (!one_in(reckless ? 4 : 32))
 		munmap(map, 8192);
 }
 
@@ -399,16 +456,25 @@ static void poll_file(int fd)
 	poll(&(struct pollfd){ fd, POLLIN | POLLPRI }, 1, below(20));
 	epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event);
 	epoll_wait(epoll, &event, 1, 0);
-	if (!one_in(4))
+	if (!one_in(16))
 		close(epoll);
+}
+
+static void open_again(int fd)
+{
+	char path[32];
+
+	sprintf(path, "/proc/self/%s/%d", one_in(4) ? "fdinfo" : "fd", fd);
+	readlink(path, pick_buffer(100), 100);
+	close(open(path, below(3) | O_NONBLOCK | O_NOCTTY));
 }
 
 void call_file(int fd)
 {
 	static const unsigned long ioctls[] = {
-		FIONREAD, FIONBIO, FIOASYNC, TCGETS, TCSETS, TIOCGWINSZ, TIOCSWINSZ, TIOCOUTQ,
+		FIONREAD, FIONBIO, TCGETS, TCSETS, TIOCGWINSZ, TIOCSWINSZ, TIOCOUTQ, FIOASYNC,
 	};
-	static const int flags[] = { 0, O_NONBLOCK, O_NONBLOCK, O_APPEND, O_ASYNC, O_DIRECT };
+	static const int flags[] = { 0, O_NONBLOCK, O_NONBLOCK, O_APPEND, O_DIRECT, O_ASYNC };
 	size_t size = below(one_in(4) ? 140000 : 300);
 	char *buffer = pick_buffer(size);
 	struct iovec vector[] = { { buffer, size / 2 }, { buffer + size / 2, size / 2 } };
@@ -419,7 +485,7 @@ void call_file(int fd)
 	if (mutating && one_in(2))
 		mutate(&offset, sizeof(offset));
 	COUNT(calls);
-	switch (below(18)) {
+	switch (below(22)) {
 	case 0:
 		read(fd, buffer, size);
 		break;
@@ -439,16 +505,17 @@ void call_file(int fd)
 		lock_file(fd);
 		break;
 	case 9:
-		map_file(fd);
+		if (reckless || fd >= 3)	/* a stream would bring the job home */
+			map_file(fd);
 		break;
 	case 10:
 		poll_file(fd);
 		break;
 	case 11:
-		ioctl(fd, PICK(ioctls), buffer);
+		ioctl(fd, ioctls[below(ARRAY_SIZE(ioctls) - !reckless)], buffer);
 		break;
 	case 12:
-		fcntl(fd, F_SETFL, PICK(flags));
+		fcntl(fd, F_SETFL, flags[below(ARRAY_SIZE(flags) - !reckless)]);
 		break;
 	case 13:
 		ftruncate(fd, offset);
@@ -465,6 +532,21 @@ void call_file(int fd)
 	case 16:
 		getsockname(fd, (void *)buffer, &length);
 		getsockopt(fd, SOL_SOCKET, below(80), buffer, &length);
+		break;
+	case 17:
+		fallocate(fd, below(4), offset, size);
+		break;
+	case 18:
+		splice(fd, NULL, below(JOB_FDS), NULL, size, SPLICE_F_NONBLOCK);
+		copy_file_range(fd, &offset, below(JOB_FDS), &(off_t){ 0 }, size, 0);
+		break;
+	case 19:
+		fchmod(fd, 0600 | below(0100));
+		futimens(fd, NULL);
+		fstatfs(fd, (void *)buffer);
+		break;
+	case 20:
+		open_again(fd);
 		break;
 	default:
 		setsockopt(fd, SOL_SOCKET, below(80), buffer, length);

@@ -18,6 +18,7 @@
 
 #define ARENA_SIZE	(256u << 10)
 
+bool reckless;
 __thread bool mutating;
 static __thread uint64_t state;
 
@@ -124,6 +125,17 @@ int call(int fd, unsigned int nr, void *arg, size_t size)
 		COUNT(accepted);
 	memcpy(arg, copy, size);
 	return result;
+}
+
+/* Makes one of this thread's next allocations or user copies fail, if the kernel can. */
+void inject_fault(bool on)
+{
+	unsigned int nth = on ? 2 + below(one_in(2) ? 8 : one_in(2) ? 40 : 300) : 0;
+	int fd = open("/proc/thread-self/fail-nth", O_WRONLY | O_CLOEXEC);
+	char text[16];
+
+	write(fd, text, sprintf(text, "%u", nth));
+	close(fd);
 }
 
 int open_device(void)

@@ -26,7 +26,7 @@
 #include "common/keeper_proto.h"
 #include "fuzzer.h"
 
-#define STEP_SECONDS	4	/* after this time the next step starts anyway */
+#define STEP_SECONDS	10	/* after this time the next step starts anyway */
 
 static struct slot {
 	int device;		/* /dev/continuum; the job's deputy file, if it has one */
@@ -100,7 +100,7 @@ static void adopt_job(struct slot *slot, uint64_t gpid, int deputy)
 	if (deputy < 0)
 		return;
 	slot->device = deputy;
-	if (!one_in(6))
+	if (!reckless || one_in(2))
 		pthread_create(&thread, NULL, deputy_thread, (void *)(intptr_t)deputy);
 }
 
@@ -125,7 +125,7 @@ static void op_deputy(void)
 {
 	struct slot *slot = pick_slot();
 	struct ctm_deputy deputy = { .gpid = pick_slot()->gpid, .flags = below(2) };
-	struct ctm_event event = { .type = one_in(2) ? CTM_EV_WINSIZE : below(12) };
+	struct ctm_event event = { .type = one_in(2) ? CTM_EV_WINSIZE : below(14) };
 	struct ctm_homefs homefs = { .flags = below(8), .op = below(CTM_HOMEFS_INODES + 1) };
 
 	switch (below(6)) {
@@ -137,7 +137,9 @@ static void op_deputy(void)
 		break;
 	case 2:
 		event.value = (uint32_t)random64();
-		CALL(slot->device, CTM_IOC_TELL, &event);
+		if (!CALL(slot->device, CTM_IOC_TELL, &event) && event.type != CTM_EV_WINSIZE)
+			snprintf(shared->violation, sizeof(shared->violation), "event %u",
+				 event.type);
 		break;
 	case 3:
 		homefs.gpid = homefs.flags ? slot->gpid : 0;
@@ -234,11 +236,12 @@ static int describe_job(unsigned int flags, unsigned int count)
 	start->flags = flags;
 	start->umask = 022;
 	start->ttl = one_in(4) ? below(4) : 0;
-	start->lease_ms = one_in(8) ? below(500) : 0;
+	start->lease_ms = reckless && one_in(3) ? below(500) : 0;
+	start->protect_ms = one_in(10) ? 5000 : 0;
 	start->tty_fds = flags & CTM_ADOPT_TTY ? 7 : 0;
 	start->nfds = count;
 	for (unsigned int i = 0; i < count; i++)
-		start->fds[i] = start->tty_fds ? JOB_KCOV_FD : i;
+		start->fds[i] = i;
 	for (unsigned int i = 0; i < ARRAY_SIZE(start->rlimits); i++)
 		getrlimit(i, (struct rlimit *)&start->rlimits[i]);
 	start->argc = 3;
@@ -275,19 +278,21 @@ static void op_start(void)
 {
 	struct slot *slot = pick_free_slot();
 	struct daemon_request request = { .type = DAEMON_START };
-	unsigned int flags = one_in(2) ? (one_in(3) ? 0 : CTM_ADOPT_HOMEFS) :
-			     random64() & CTM_ADOPT_FLAGS & ~CTM_ADOPT_LINGER;
-	int fds[5], kcov = coverage_fd(THREADS + (slot - slots)), deputy;
+	unsigned int flags = mutating ? random64() & CTM_ADOPT_FLAGS & ~CTM_ADOPT_LINGER :
+			     (one_in(4) ? 0 : CTM_ADOPT_HOMEFS) | (one_in(4) ? CTM_ADOPT_TTY : 0);
+	int fds[4], deputy;
 	unsigned int count = 1;
 	uint64_t gpid;
 
 	if (!(flags & CTM_ADOPT_TTY)) {
 		create_streams(slot, fds + 1);
 		count += 3;
-		request.flags |= one_in(4) ? DAEMON_DETACH : 0;
+		request.flags |= one_in(3) ? DAEMON_DETACH : 0;
 	}
-	if (kcov >= 0)
-		fds[count++] = dup(kcov);
+	if (request.flags && one_in(2)) {	/* standard error is the log */
+		request.log_fds = 1 << 2;
+		close(fds[--count]);
+	}
 	fds[0] = describe_job(flags, count - 1);
 	gpid = ask_daemon(&request, fds, count, &deputy);
 	while (count)
@@ -331,6 +336,13 @@ static void op_migrate(void)
 	struct slot *slot = pick_slot();
 
 	call_migrate(slot->device, slot->gpid);
+}
+
+static void op_leave(void)
+{
+	struct slot *slot = pick_slot();
+
+	call_leave(slot->device, slot->gpid);
 }
 
 static void op_blocks(void)
@@ -397,7 +409,7 @@ static void op_close(void)
 	struct slot *slot = pick_slot();
 	int fd = open_device();
 
-	dup3(fd, one_in(2) ? slot->device : PICK(slot->ends), O_CLOEXEC);
+	dup3(fd, one_in(reckless ? 2 : 8) ? slot->device : PICK(slot->ends), O_CLOEXEC);
 	close(fd);
 }
 
@@ -450,11 +462,12 @@ static void op_sleep(void)
 
 /* The first entry begins most programs. */
 const struct op ops[] = {
-	{ "start", op_start, 3 },
+	{ "start", op_start, 1 },
 	{ "daemon", op_daemon, 4 },
 	{ "query", op_query, 10 },
 	{ "control", op_control, 8 },
-	{ "migrate", op_migrate, 10 },
+	{ "migrate", op_migrate, 4 },
+	{ "leave", op_leave, 5 },
 	{ "blocks", op_blocks, 10 },
 	{ "any", op_any, 8 },
 	{ "netlink", call_netlink, 8 },
@@ -462,7 +475,7 @@ const struct op ops[] = {
 	{ "device-file", op_device_file, 5 },
 	{ "stream", op_stream, 6 },
 	{ "checkpoint", op_checkpoint, 2 },
-	{ "restore", op_restore, 5 },
+	{ "restore", op_restore, 2 },
 	{ "close", op_close, 2 },
 	{ "fork", op_fork, 3 },
 	{ "interrupt", op_interrupt, 3 },
@@ -478,14 +491,16 @@ static void *worker_thread(void *arg)
 {
 	struct worker *worker = arg;
 
-	coverage_enable(coverage_fd(worker - workers));
 	for (;;) {
 		while (sem_wait(&worker->start))
 			;
 		seed_random(worker->step->seed);
 		mutating = worker->step->flags & STEP_MUTATE;
+		if (worker->step->flags & STEP_FAULT)
+			inject_fault(true);
 		ops[worker->step->op].run();
-		coverage_collect(worker - workers);
+		if (worker->step->flags & STEP_FAULT)
+			inject_fault(false);
 		__atomic_store_n(&worker->step, NULL, __ATOMIC_RELEASE);
 		sem_post(&worker->done);
 	}
@@ -495,12 +510,13 @@ static void *worker_thread(void *arg)
 /* If all threads are blocked, interrupts their calls until one is idle. */
 static struct worker *find_idle_worker(void)
 {
+	static unsigned int victim;
+
 	for (;;) {
 		for (unsigned int i = 0; i < THREADS; i++)
 			if (!__atomic_load_n(&workers[i].step, __ATOMIC_ACQUIRE))
 				return &workers[i];
-		for (unsigned int i = 0; i < THREADS; i++)
-			pthread_kill(workers[i].thread, SIGUSR1);
+		pthread_kill(workers[victim++ % THREADS].thread, SIGUSR1);
 		sleep_ms(50);
 	}
 }
@@ -508,8 +524,8 @@ static struct worker *find_idle_worker(void)
 static void run_step(const struct step *step)
 {
 	struct worker *worker = find_idle_worker();
-	bool slow = ops[step->op].run == op_start || ops[step->op].run == op_migrate ||
-		    ops[step->op].run == op_restore;
+	bool slow = ops[step->op].run == op_start || ops[step->op].run == op_leave ||
+		    ops[step->op].run == op_restore || ops[step->op].run == op_checkpoint;
 	double end = now() + (slow ? STEP_SECONDS : 0.3);
 	struct timespec deadline = { (time_t)end, (end - (time_t)end) * 1e9 };
 
@@ -533,6 +549,7 @@ void run_program(const struct program *program)
 	setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });
 	setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 32 << 20, 32 << 20 });
 	become_user();
+	reckless = program->steps[0].seed % 5 == 0;
 	catch_signal(SIGUSR1);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN);

@@ -10,13 +10,16 @@
 #include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/sem.h>
 #include <sys/shm.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -35,7 +38,7 @@ union address {
 
 static char *pick_path(char *path)
 {
-	sprintf(path, "/tmp/kernel-fuzz.%u", below(NAMES));
+	sprintf(path, "/tmp/kernel-fuzz.%u", below(NAMES) + (reckless ? 0 : NAMES * (getpid() % 8)));
 	return path;
 }
 
@@ -72,7 +75,7 @@ static void create_named_pair(int type)
 
 void create_socket(void)
 {
-	int fd, type = (one_in(2) ? SOCK_STREAM : SOCK_DGRAM) | (one_in(4) ? 0 : SOCK_NONBLOCK);
+	int fd, peer, type = (one_in(2) ? SOCK_STREAM : SOCK_DGRAM) | (one_in(4) ? 0 : SOCK_NONBLOCK);
 	union address own;
 	socklen_t length;
 
@@ -90,9 +93,16 @@ void create_socket(void)
 		listen(fd, 1);
 	else
 		connect(fd, &own.any, length);
+	if (one_in(2))
+		return;
+	peer = socket(own.any.sa_family, type | SOCK_NONBLOCK, 0);
+	connect(peer, &own.any, length);
+	send(peer, "queued", below(7), 0);
+	if (type & SOCK_NONBLOCK)
+		accept4(fd, NULL, NULL, SOCK_NONBLOCK);
 }
 
-static void send_descriptor(int fd)
+void send_descriptor(int fd)
 {
 	union {
 		struct cmsghdr header;
@@ -104,6 +114,7 @@ static void send_descriptor(int fd)
 		.msg_control = &control, .msg_controllen = sizeof(control),
 	};
 
+	*(int *)CMSG_DATA(&control.header) = below(JOB_FDS);
 	if (mutating)
 		mutate(&control, sizeof(control));
 	sendmsg(fd, &message, MSG_DONTWAIT);
@@ -201,32 +212,82 @@ void call_path(void)
 	}
 }
 
+/* Calls with paths, which the journal of changes records after a checkpoint. */
+void call_names(void)
+{
+	char path[64], other[32];
+	struct statx st;
+
+	pick_path(path);
+	pick_path(other);
+	if (one_in(8))
+		strcat(path, one_in(2) ? "/../kernel-fuzz.0" : "/file");
+	switch (below(10)) {
+	case 0:
+		link(other, path);
+		break;
+	case 1:
+		symlink(one_in(2) ? other : strrchr(other, '/') + 1, path);
+		break;
+	case 2:
+		renameat2(AT_FDCWD, path, AT_FDCWD, other, below(3));
+		break;
+	case 3:
+		truncate(path, below(20000));
+		break;
+	case 4:
+		chmod(path, 0700 | below(0100));
+		utimensat(AT_FDCWD, path, NULL, 0);
+		break;
+	case 5:
+		statx(AT_FDCWD, path, 0, STATX_ALL, &st);
+		statfs(path, pick_buffer(sizeof(struct statfs)));
+		getcwd(pick_buffer(100), 100);
+		break;
+	case 6:
+		close(open(path, O_WRONLY | O_CREAT | O_NONBLOCK | (one_in(2) ? O_EXCL : O_TRUNC), 0600));
+		break;
+	default:
+		remove(path);
+	}
+}
+
 void call_at_home(void)
 {
-	struct sembuf post = { .sem_op = 1, .sem_flg = IPC_NOWAIT | (one_in(4) ? SEM_UNDO : 0) };
+	struct sembuf post = { .sem_op = 1, .sem_flg = IPC_NOWAIT | (reckless && one_in(2) ? SEM_UNDO : 0) };
 	struct ctm_origin ticket = { 0 };
 	char path[32];
-	int id;
+	int id, key = KEY + (reckless ? (int)below(NAMES) : NAMES + getpid());
 
-	switch (below(5)) {
+	switch (below(7)) {
 	case 0:
 		mkfifo(pick_path(path), 0600);
 		close(open(path, O_RDWR | O_NONBLOCK));
 		break;
 	case 1:
-		id = shmget(KEY + below(NAMES), 4096, IPC_CREAT | 0600);
+		id = shmget(key, 4096, IPC_CREAT | 0600);
 		shmat(id, NULL, 0);
 		if (one_in(2))
 			shmctl(id, IPC_RMID, NULL);
 		break;
 	case 2:
-		id = semget(KEY + below(NAMES), 1, IPC_CREAT | 0600);
+		id = semget(key, 1, IPC_CREAT | 0600);
 		semop(id, &post, 1);
 		if (one_in(2))
 			semctl(id, 0, IPC_RMID);
 		break;
 	case 3:
 		close(open("/proc/net/dev", O_RDONLY));
+		break;
+	case 4:
+		kill(2 + below(32768), 0);
+		break;
+	case 5:
+		if (!vfork()) {
+			close(open(pick_path(path), O_RDONLY | O_NONBLOCK));
+			execl("/usr/bin/mount", "mount", "--version", NULL);	/* set-user-ID */
+			_exit(0);
+		}
 		break;
 	default:
 		id = open_device();

@@ -3,41 +3,47 @@
  * A job: a Continuum process that makes random calls, on whichever node it finds itself.
  *
  * Its standard streams are a pipe, a regular file and a socket of the home node, or a terminal.
- * They become remote files when it migrates. Its calls are not counted, because it cannot share
- * memory with the supervisor.
+ * They become remote files when it migrates.
+ *
+ * A job that does everything is soon unable to migrate, or is brought home all the time. So each job
+ * leaves out some kinds of steps (Groce et al., "Swarm Testing", ISSTA 2012), and few are reckless.
  */
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
-#include <sys/eventfd.h>
-#include <sys/inotify.h>
-#include <sys/mman.h>
-#include <sys/socket.h>
 #include <sys/time.h>
-#include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "fuzzer.h"
 
-#define FDS	14
-
 static int device;
-static unsigned int offspring = 2;	/* threads and children that it may yet create */
+static double end;			/* the supervisor does not know all jobs */
+static unsigned int offspring = 4;	/* threads and children that it may yet create */
 
 static void run_steps(unsigned int count);
+
+/* The timer ends calls that would block for ever. */
+static void start_ticks(void)
+{
+	setitimer(ITIMER_REAL, &(struct itimerval){ { 1, 0 }, { 1, 0 } }, NULL);
+}
 
 static void *run_thread(void *seed)
 {
 	seed_random((uintptr_t)seed);
-	run_steps(40);
+	run_steps(400);
 	return NULL;
 }
 
 static void run_child(void)
 {
 	offspring = one_in(4);
-	run_steps(below(12));
+	seed_random(random64());
+	start_ticks();
+	if (one_in(8))
+		setsid();
+	run_steps(below(one_in(2) ? 12 : 400));
 	_exit(0);
 }
 
@@ -56,6 +62,8 @@ static void fork_across_nodes(void)
 		pick_node(nodes[0]);
 	if (!CALL(device, CTM_IOC_DIST_FORK, &arg))
 		run_child();
+	start_ticks();
+	CALL(device, CTM_IOC_WAIT, &(struct ctm_wait){ .flags = CTM_WAIT_CHILD });
 }
 
 static void create_offspring(void)
@@ -65,7 +73,7 @@ static void create_offspring(void)
 	if (!offspring)
 		return;
 	offspring--;
-	if (one_in(2))
+	if (one_in(3))
 		fork_across_nodes();
 	else if (one_in(2))
 		pthread_create(&thread, NULL, run_thread, (void *)random64());
@@ -73,106 +81,113 @@ static void create_offspring(void)
 		run_child();
 }
 
-/* Acquires one more kind of state for the dump to handle. */
-static void create_file(void)
+static void step_device(void)
 {
-	int pair[2];
+	if (one_in(2))
+		call_query(device, 0);
+	else if (one_in(2))
+		call_blocks(device);
+	else if (!one_in(4))
+		call_control(device, 0);
+	else if (one_in(2))
+		call_place(device);
+	else
+		call_migrate(device, 0);
+}
 
-	switch (below(11)) {
-	case 0:
-		pipe2(pair, O_NONBLOCK);
-		break;
-	case 1:
-		socketpair(AF_UNIX, (one_in(2) ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK, 0,
-			   pair);
-		break;
-	case 2:
-		eventfd(1, EFD_NONBLOCK);
-		break;
-	case 3:
-		timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK);
-		break;
-	case 4:
-		memfd_create("job", 0);
-		break;
-	case 5:
-		open("/tmp", O_TMPFILE | O_RDWR, 0600);
-		break;
-	case 6:
-		inotify_add_watch(inotify_init1(IN_NONBLOCK), "/usr", IN_CREATE);
-		break;
-	case 7 ... 9:
+static void step_leave(void)
+{
+	call_leave(device, 0);
+}
+
+static void step_close(void)
+{
+	close(reckless ? below(JOB_FDS) : device + 1 + below(JOB_FDS));
+	close_range(2 * JOB_FDS, ~0u, 0);
+	if (one_in(4))
+		waitpid(-1, NULL, WNOHANG);
+}
+
+static void step_socket(void)
+{
+	if (one_in(5))
 		create_socket();
-		break;
-	default:
-		dup(below(3));
-	}
+	else
+		call_socket(below(JOB_FDS));
+}
+
+static void step_stream(void)
+{
+	call_file(below(3));
+}
+
+static void step_file(void)
+{
+	call_file(3 + below(JOB_FDS - 3));
+}
+
+/* One job in @rarity makes steps of a kind. */
+static struct {
+	void (*run)(void);
+	unsigned int weight, rarity;
+} kinds[] = {
+	{ step_close, 12, 1 }, { step_file, 30, 1 }, { step_leave, 1, 2 }, { step_stream, 30, 2 },
+	{ step_device, 6, 3 }, { step_socket, 30, 3 }, { create_offspring, 5, 2 },
+	{ create_file, 10, 2 }, { call_path, 20, 2 }, { call_names, 15, 2 }, { call_at_home, 2, 4 },
+	{ change_memory, 10, 3 }, { change_task, 10, 2 }, { block_in_call, 4, 3 },
+};
+static unsigned int total_weight;
+
+static void tally(void)
+{
+	int fd = open(JOB_TALLY, O_WRONLY | O_CREAT | O_APPEND, 0600);
+
+	write(fd, "", 1);
+	close(fd);
 }
 
 static void run_steps(unsigned int count)
 {
-	while (count--) {
+	for (unsigned int n = 1; n <= count && now() < end; n++) {
+		bool faulty = one_in(16);
+		unsigned int kind = 0;
+
+		for (unsigned int left = below(total_weight); left >= kinds[kind].weight; kind++)
+			left -= kinds[kind].weight;
 		mutating = one_in(5);
-		switch (below(30)) {
-		case 0:
-			call_query(device, 0);
-			break;
-		case 1:
-			call_blocks(device);
-			break;
-		case 2:
-			if (one_in(3))
-				call_place(device);
-			else
-				call_migrate(device, 0);
-			break;
-		case 3:
-			create_offspring();
-			break;
-		case 4:
-			create_file();
-			break;
-		case 5:
-			if (one_in(4))
-				call_control(device, 0);
-			else if (one_in(4))
-				close(below(FDS));
-			else
-				waitpid(-1, NULL, WNOHANG);
-			break;
-		case 6 ... 7:
-			call_socket(below(FDS));
-			break;
-		case 8 ... 10:
-			call_path();
-			break;
-		case 11:
-			if (one_in(4))
-				call_at_home();
-			break;
-		default:
-			call_file(below(one_in(3) ? FDS : 3));
-		}
-		sleep_ms(below(60));
+		if (faulty)
+			inject_fault(true);
+		kinds[kind].run();
+		if (faulty)		/* a fault in the delivery of a signal ends the job */
+			inject_fault(false);
+		if (n % TALLY_STEPS == 0)
+			tally();
+		sleep_ms(below(30));
 	}
 }
 
 int job_main(unsigned int seed)
 {
-	/* The timer ends calls that would block for ever. */
-	struct itimerval tick = { { 1, 0 }, { 1, 0 } };
-	static const int caught[] = { SIGALRM, SIGUSR1, SIGPIPE, SIGIO, SIGXFSZ, 40 };
+	static const int caught[] = { SIGALRM, SIGUSR1, SIGPIPE, SIGIO, SIGXFSZ, JOB_SIGNAL };
 
-	coverage_enable(JOB_KCOV_FD);
-	close(JOB_KCOV_FD);
 	seed_random(seed);
+	end = now() + PROGRAM_SECONDS;
 	for (unsigned int i = 0; i < ARRAY_SIZE(caught); i++)
 		catch_signal(caught[i]);
-	setitimer(ITIMER_REAL, &tick, NULL);
+	reckless = one_in(5);
+	for (unsigned int i = 0; i < ARRAY_SIZE(kinds); i++) {
+		kinds[i].weight *= one_in(kinds[i].rarity);
+		total_weight += kinds[i].weight;
+	}
 	device = open_device();
-	/* Some jobs stay idle at first, so that a checkpoint or a migration is sure to succeed. */
-	for (unsigned int n = one_in(3) ? 5 : 0; n; n--)
-		pause();
-	run_steps(600);
+	if (one_in(4))
+		fill_memory();
+	/* Both are sure to succeed only before the first step and the first tick. */
+	if (one_in(3))
+		step_leave();
+	if (one_in(5))
+		fork_across_nodes();
+	start_ticks();
+	run_steps(2000);
 	return 0;
 }

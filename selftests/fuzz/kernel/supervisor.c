@@ -2,8 +2,8 @@
 /*
  * The supervisor: generates programs, and keeps those that reach new code as parents of others.
  *
- *   kernel-fuzz run SEED SECONDS PREFIX    fuzz; write PREFIX.programs and PREFIX.sites
- *   kernel-fuzz replay FILE PREFIX         run the programs of FILE again
+ *   kernel-fuzz run SEED SECONDS FILE      fuzz, and write the programs to FILE
+ *   kernel-fuzz replay FILE                run the programs of FILE again
  *   kernel-fuzz fail-nth ...               see fail_nth.c
  *
  * The seed fixes all random choices, but coverage also depends on timing, so two guided runs drift
@@ -17,13 +17,13 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "fuzzer.h"
 
 #define CORPUS_MAX	1024
-#define PROGRAM_SECONDS	40
 #define KILL_SECONDS	240	/* as long as the hung task detector waits */
 
 struct shared *shared;
@@ -31,6 +31,7 @@ char self_path[PATH_MAX];
 
 static struct program corpus[CORPUS_MAX];
 static unsigned int corpus_count, programs;
+static unsigned long sites;
 
 /* ---- programs ---- */
 
@@ -45,6 +46,7 @@ static struct step generate_step(void)
 		total -= ops[step.op].weight;
 	step.flags |= one_in(3) ? STEP_ASYNC : 0;
 	step.flags |= one_in(3) ? STEP_MUTATE : 0;
+	step.flags |= one_in(6) ? STEP_FAULT : 0;
 	return step;
 }
 
@@ -59,6 +61,8 @@ static void generate_program(struct program *program)
 
 static void mutate_program(struct program *program)
 {
+	if (!one_in(4))		/* another first job */
+		program->steps[0].seed = random64();
 	for (unsigned int n = 2 + below(12); n; n--) {
 		const struct program *other = &corpus[below(corpus_count)];
 		struct step *step = &program->steps[below(program->count)];
@@ -68,7 +72,7 @@ static void mutate_program(struct program *program)
 			step->seed = random64();
 			break;
 		case 1:
-			step->flags ^= one_in(2) ? STEP_ASYNC : STEP_MUTATE;
+			step->flags ^= 1u << below(3);
 			break;
 		case 2:
 			*step = other->steps[below(other->count)];
@@ -151,7 +155,7 @@ static void destroy_jobs(void)
 /* Returns true if the program has reached new code. Exits if it has shown a fault. */
 static bool execute(const struct program *program)
 {
-	unsigned long before = shared->sites;
+	unsigned long before = sites;
 	pid_t executor = fork();
 
 	if (executor < 0)
@@ -172,9 +176,8 @@ static bool execute(const struct program *program)
 		       shared->violation);
 		exit(1);
 	}
-	for (unsigned int i = 0; i < THREADS + SLOTS; i++)
-		coverage_collect(i);
-	return shared->sites > before;
+	sites = count_sites();
+	return sites > before;
 }
 
 static void fuzz(unsigned int seconds, const char *log)
@@ -215,22 +218,24 @@ static void replay(const char *path)
 
 static int supervise(char **argv, bool replaying)
 {
-	const char *prefix = argv[replaying ? 1 : 2];
-	char path[PATH_MAX];
+	struct stat tally = { 0 };
 
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
-	if (!coverage_open())
-		puts("this kernel has no KCOV: the run is not guided");
+	sites = count_sites();
+	if (!sites)
+		puts("this module has no KCOV: the run is not guided");
 	fflush(stdout);
-	snprintf(path, sizeof(path), "%s.programs", prefix);
 	if (replaying) {
 		replay(argv[0]);
 	} else {
 		seed_random(strtoull(argv[0], NULL, 0));
-		fuzz(atoi(argv[1]), path);
+		fuzz(atoi(argv[1]), argv[2]);
 	}
-	snprintf(path, sizeof(path), "%s.sites", prefix);
-	coverage_save(path);
+	for (unsigned int i = 0; i < REFUSALS_MAX && shared->refusals[i].count; i++)
+		printf("not migrated: %u %.99s\n", shared->refusals[i].count,
+		       shared->refusals[i].text);
+	stat(JOB_TALLY, &tally);
+	printf("job-steps=%ld ", tally.st_size * TALLY_STEPS);
 	printf("programs=%u kept=%u calls=%lu accepted=%lu started=%lu migrated=%lu restored=%lu\n",
 	       programs, corpus_count, shared->calls, shared->accepted, shared->started,
 	       shared->migrated, shared->restored);
@@ -253,7 +258,7 @@ int main(int argc, char **argv)
 		die(argv[0]);
 	if (argc == 5 && !strcmp(mode, "run"))
 		return supervise(argv + 2, false);
-	if (argc == 4 && !strcmp(mode, "replay"))
+	if (argc == 3 && !strcmp(mode, "replay"))
 		return supervise(argv + 2, true);
 	if (argc == 6 && !strcmp(mode, "fail-nth"))
 		return fail_nth_main(argv + 2);
