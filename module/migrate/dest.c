@@ -187,7 +187,7 @@ static void do_release(struct ctm_mig_dst *l)
 		ctm_record_changed(p);
 	ctm_term_moved(p);		/* before the keeper writes any output */
 	ctm_process_brought(p);
-	if (l->order && l->order->restore)
+	if (l->from_checkpoint)
 		p->cpu_before_ns = p->cpu_brought_ns;
 	ctm_expiry_arrived(p);
 	ctm_dest_assign_tables(l);
@@ -206,7 +206,7 @@ static void do_release(struct ctm_mig_dst *l)
 	else
 		ctm_keeper_post(p, CTM_EV_LANDED, 0);
 	ctm_dest_await_resumed(l);
-	if (!l->order || !l->order->restore)
+	if (!l->from_checkpoint)
 		ctm_count(l->order ? CTM_CNT_FORKED_IN : CTM_CNT_HANDOFF_IN);
 	ctm_dest_leave_gate(l, true);
 }
@@ -532,7 +532,7 @@ static void choose_child_pid(struct ctm_mig_dst *l)
 	struct ctm_ho_pids *pids = &l->offer.pids;
 	u32 before = CTM_GPID_SEQ(l->m.id.gpid) - le32_to_cpu(pids->child);
 
-	if (l->order->restore || !pids->count)
+	if (l->from_checkpoint || !pids->count)
 		return;
 	le32_add_cpu(&pids->first, before * le32_to_cpu(pids->count));
 	l->image_pid = le32_to_cpu(l->begin.leader);
@@ -546,6 +546,10 @@ static int child_begin(struct ctm_mig_dst *l, const struct ctm_restore_batch *o,
 	int err;
 
 	l->order = o;
+	l->batch_id = o->id;
+	l->index_at = o->index_at;
+	l->from_checkpoint = o->restore;
+	l->no_usage = o->no_usage;
 	l->index = index;
 	l->source = o->source;
 	l->offer = *o->offer;

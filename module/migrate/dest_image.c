@@ -178,7 +178,7 @@ static int read_buffered_record(struct ctm_mig_dst *l)
 	if (!err && rec->len)
 		err = ctm_image_buf_read(l->order->image, &l->image_at, rec + 1, rec->len);
 	/* The buffer and the process count against the same memory limit. */
-	if (!err && l->order->restore)
+	if (!err && l->from_checkpoint)
 		ctm_image_buf_discard(l->order->image, l->image_at);
 	if (!err && rec->type == CTM_REC_RESULT)
 		handle_result(l, rec);
@@ -532,7 +532,7 @@ static int handle_record(struct ctm_mig_dst *l)
 			current_group(l)->stops = SIGSTOP;
 		return 0;
 	case CTM_REC_END:		/* loading may have taken minutes */
-		if (l->order && l->order->restore &&
+		if (l->from_checkpoint &&
 		    task_active_pid_ns(current) == ns_of_pid(l->keeper_pid))
 			ctm_clocks_set_back(ktime_get_ns() - l->order->began_ns);
 		return 0;
@@ -785,7 +785,7 @@ int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg)
 	if (arg->pad)
 		return -EINVAL;
 	if (reader_enter(l)) {
-		if (l->order && l->order->restore)
+		if (l->from_checkpoint)
 			fd = install_stream(l->order, arg->handle);
 		else
 			fd = ctm_rfile_install(l->p, arg->handle, arg->oflags, arg->mode & S_IFMT,
@@ -856,7 +856,7 @@ int ctm_mig_dst_usage(struct ctm_mig_dst *l, const struct ctm_land_usage *arg)
 	if (!arg->count || arg->count > CTM_THREADS_MAX || arg->step < sizeof(u) || arg->step % 8 ||
 	    !thread_group_leader(current) || READ_ONCE(l->verdict) != UNDECIDED)
 		return -EINVAL;
-	if (l->order && l->order->no_usage)
+	if (l->no_usage)
 		return 0;
 	for (i = 0; !err && i < arg->count; i++) {
 		if (copy_from_user(&u, u64_to_user_ptr(arg->first + (u64)i * arg->step), sizeof(u)))

@@ -64,7 +64,13 @@ struct ctm_mig_dst {
 	bool taken;			/* an OFFER took this keeper, and BEGIN has arrived */
 	bool dismissed;			/* dismissed on standby; written under pool_lock */
 	struct ctm_conn *conn;		/* the serve thread's connection */
-	const struct ctm_restore_batch *order;	/* the fork batch, used instead of conn */
+	/*
+	 * The fork batch, used instead of conn. It is freed after finish_restore(), so other tasks
+	 * may follow this pointer only after reader_enter(). Elsewhere they use the copies below.
+	 */
+	const struct ctm_restore_batch *order;
+	u64 batch_id, index_at;
+	bool from_checkpoint, no_usage;
 	u64 image_at;			/* read position in the batch's image; restorer only */
 	u32 index;
 	u32 image_pid;			/* a fork's child: the pid that it has in the image */

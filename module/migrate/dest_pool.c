@@ -227,7 +227,7 @@ struct ctm_mig_dst *ctm_dest_wait(struct ctm_land *arg)
 	arg->flags = l->p->flags | (ctm_is_rehomed(l->p->gpid) ? CTM_ADOPT_REHOMED : 0);
 	if (le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_PRIVILEGED)
 		arg->flags |= CTM_LAND_PRIVILEGED;
-	if (l->order && l->order->restore)
+	if (l->from_checkpoint)
 		arg->flags |= CTM_LAND_CHECKPOINT;
 	arg->pid = le32_to_cpu(l->begin.leader);
 	arg->uid = le32_to_cpu(l->offer.uid);
@@ -237,7 +237,7 @@ struct ctm_mig_dst *ctm_dest_wait(struct ctm_land *arg)
 	arg->hole = le64_to_cpu(l->begin.hole);
 	arg->hole_len = le64_to_cpu(l->begin.hole_len);
 	arg->threads = (arg->hole_len - CTM_HOLE_BYTES) / CTM_HOLE_PER_THREAD;
-	arg->fork = l->order ? l->order->id : 0;
+	arg->fork = l->batch_id;
 	arg->confinement = l->offer.confinement;
 	arg->rss = le64_to_cpu(l->offer.rss);
 	arg->at_home = ctm_process_is_home(l->p) && arg->confinement.boot == ctm_node_boot();

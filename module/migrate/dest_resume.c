@@ -462,9 +462,7 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	update_cached_tid(l);
 	queue_thread_signals(l);
 	/* Without its index, the child would repeat the work of another. */
-	if (l->order && l->order->index_at &&
-	    copy_to_user(u64_to_user_ptr(l->order->index_at), &l->index,
-			 sizeof(l->index)))
+	if (l->index_at && copy_to_user(u64_to_user_ptr(l->index_at), &l->index, sizeof(l->index)))
 		send_sig(SIGKILL, current, 1);
 	set_regs_and_timeout(t, g->stops);
 	if (t->restart == CTM_RESTART_PARTIAL)
