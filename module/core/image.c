@@ -239,10 +239,7 @@ static const char *check_tree_entry(const struct ctm_rec_tree *t, u32 i, u32 lea
 	return NULL;
 }
 
-/*
- * A group's leader must be an entry in the same session, and must still be in that group. A
- * session leader must also lead its group.
- */
+/* A group has the id of an entry in the same session. A session leader must also lead its group. */
 static bool group_ok(const struct ctm_rec_tree *t, const struct ctm_tgroup_entry *e)
 {
 	const struct ctm_tgroup_entry *g;
@@ -252,7 +249,7 @@ static bool group_ok(const struct ctm_rec_tree *t, const struct ctm_tgroup_entry
 	if (e->pgid == 1)
 		return e->sid == 1;
 	g = find_entry_before(t, t->members, e->pgid);
-	return g && g->sid == e->sid && g->pgid == g->pid;
+	return g && g->sid == e->sid;
 }
 
 static int check_tree(struct ctm_image_state *st, const void *data, u32 len, const char **why)

@@ -235,8 +235,8 @@ enum ctm_tgroup_kind {
  * @member: the entries. The leader comes first, and parents precede their children.
  * @member.pid: pid; all ids are in the capsule's PID namespace
  * @member.ppid: pid of an earlier live entry, or 1 (the keeper) for the leader and its orphans
- * @member.pgid: 1, or the pid of an entry that is in this group. A helper task or a session
- *               leader has its own pid here.
+ * @member.pgid: 1, or the pid of an entry in the same session, which may have left this group. A
+ *               helper task or a session leader has its own pid here.
  * @member.sid: with via, the session of that entry. Otherwise the entry's own pid, or its parent's
  *              session (1 for the keeper), or, if the parent leads a session, its grandparent's.
  * @member.kind: enum ctm_tgroup_kind

@@ -293,17 +293,44 @@ static void plan_adoptions(struct ctm_tgroups *tree)
 	}
 }
 
+/* Has @m joined another process group, while the one with its own id still has members? */
+static bool has_left_group(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
+{
+	unsigned int i;
+
+	for (i = 0; m->e.pgid != m->e.pid && i < tree->n; i++)
+		if (tree->m[i].e.pgid == m->e.pid)
+			return true;
+	return false;
+}
+
+/*
+ * At restore, such former leaders leave their groups last, in any order. So each of these groups
+ * needs a member that is not one of them.
+ */
+static bool group_has_anchor(const struct ctm_tgroups *tree, u32 pgid)
+{
+	unsigned int i;
+
+	for (i = 0; i < tree->n; i++)
+		if (tree->m[i].e.pgid == pgid && !has_left_group(tree, &tree->m[i]))
+			return true;
+	return false;
+}
+
 /* If the leader of the process group is gone, add a helper task to recreate the group. */
 static int plan_group(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 {
 	const struct ctm_tgroup *group, *parent;
 
+	if (has_left_group(tree, m) && !group_has_anchor(tree, m->e.pid))
+		m->refused = "has left its process group to former leaders of other groups";
 	if (m->refused || m->e.pgid == KEEPER)
 		return 0;
 	group = find_entry(tree, m->e.pgid);
 	if (group) {
-		if (group->e.pgid != m->e.pgid || group->e.sid != m->e.sid)
-			m->refused = "is in a process group that its leader has left";
+		/* setsid(2) fails while the group exists, so the scan has raced with it. */
+		tree->unsettled |= group->e.sid != m->e.sid;
 		return 0;
 	}
 	parent = find_in_session(tree, m->e.sid, CTM_TGROUP_LIVE);

@@ -119,7 +119,7 @@ static const char *entry(const struct ctm_rec_tree *t, u32 i)
 		PROMISED(e->sid == e->pid || e->sid == (parent ? parent->sid : 1) ||
 			 (parent && parent->sid == parent->pid && e->sid == (above ? above->sid : 1)));
 	}
-	PROMISED(group ? group->pgid == group->pid && group->sid == e->sid : e->pgid == 1 && e->sid == 1);
+	PROMISED(group ? group->sid == e->sid : e->pgid == 1 && e->sid == 1);
 	PROMISED(e->sid != e->pid || e->pgid == e->pid);
 	PROMISED(e->kind != CTM_TGROUP_HELPER || e->pgid == e->pid);
 	PROMISED(lives ? e->nthreads && e->nthreads <= CTM_THREADS_MAX : !e->nthreads);

@@ -800,11 +800,11 @@ static void tree_entries(void)
 	ENTRIES(passes, "nor a group", AT(GRANDCHILD, sid, 1), AT(GRANDCHILD, pgid, 2));
 	WRONG(CHILD, pgid, 0);
 	WRONG(CHILD, pgid, 7);			/* there is no such entry */
-	WRONG(CHILD, pgid, 42);			/* not a group leader */
+	RIGHT(CHILD, pgid, 42);			/* its leader has left it */
 	WRONG(CHILD, pgid, 43);			/* a group of another session */
 	WRONG(GRANDCHILD, pgid, 1);
 	WRONG(GRANDCHILD, pgid, 2);
-	WRONG(LEADER, pgid, 46);		/* but its group has other members */
+	RIGHT(LEADER, pgid, 46);		/* its own group has other members */
 	WRONG(HELPER, pgid, 2);
 	RIGHT(CHILD, pgid, 1);
 	RIGHT(CHILD, pgid, 41);

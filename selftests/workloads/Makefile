@@ -12,7 +12,7 @@ CFLAGS := -std=gnu11 -O2 -g -Wall -Wextra -Wno-unused-result
 CPPFLAGS := -D_GNU_SOURCE -I$(top)/uapi
 
 moved := counter fp threads signals timers calls files pipes sparse memory state steady crew temps tokens dirs bound
-modes := channels tree:zombies tree:groups tree:daemons tree:stopped,orphan,later,reaper tree:heirs tree:churn tree:threads tree:many=40 tree:ballast=1 \
+modes := channels tree:zombies tree:groups,deserted tree:daemons tree:stopped,orphan,later,reaper tree:heirs tree:churn tree:threads tree:many=40 tree:ballast=1 \
 	shares:pipes shares:sockets shares:events shares:offset,memory,proc \
 	rights:queued,nested,relay tables:family,stopped,lock exact:mapping,removed,closed,timer,netlink,filter,pool=8
 RUNS := 20

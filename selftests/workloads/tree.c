@@ -6,6 +6,7 @@
  *
  *   zombies   children that have exited but are not reaped, and their SIGCHLD signals
  *   groups    process groups and sessions whose leaders are alive, zombies or gone
+ *   deserted  process groups whose leaders have joined other groups
  *   stopped   stopped children
  *   later     children that exec or are forked after the migrations
  *   orphan    children of members that have exited; NUMBER is their expected new parent
@@ -164,6 +165,14 @@ static void zombies(int number)
 
 static sigset_t group_signals;
 
+static void block_group_signals(void)
+{
+	sigemptyset(&group_signals);
+	for (int i = 0; i <= END; i++)
+		sigaddset(&group_signals, SIGRTMIN + i);
+	SURE(!sigprocmask(SIG_BLOCK, &group_signals, NULL));
+}
+
 /* Until END arrives, the process must keep its IDs and get its group's signal exactly once. */
 static void belongs(pid_t group, pid_t session, int index)
 {
@@ -204,7 +213,6 @@ static pid_t group_founder(void)
 	pid_t pid = member();
 
 	if (!pid) {
-		setpgid(0, 0);
 		close(gathering[0]);
 		close(gathering[1]);
 		for (;;)
@@ -261,10 +269,7 @@ static void groups(int number)
 	setpgid(0, 0);
 	ours = getpgrp();
 	sid = getsid(0);
-	sigemptyset(&group_signals);
-	for (i = 0; i <= END; i++)
-		sigaddset(&group_signals, SIGRTMIN + i);
-	SURE(!sigprocmask(SIG_BLOCK, &group_signals, NULL));
+	block_group_signals();
 	gather_begin();
 	plain = group_joins(ours, 0);
 	pair = group_pair();
@@ -295,6 +300,36 @@ static void groups(int number)
 	SURE(kill(-gone, 0) && errno == ESRCH);
 	for (i = 1; i < GROUPS; i++)
 		SURE(!came(SIGRTMIN + i, &info, 0));
+}
+
+/* Leaders move to other groups: a live one to a group without a leader, and one that then dies. */
+static void deserted(int number)
+{
+	pid_t live, dead, gone, first_heir, second_heir;
+	siginfo_t info;
+
+	(void)number;
+	setpgid(0, 0);
+	block_group_signals();
+	gather_begin();
+	live = group_founder();
+	dead = group_founder();
+	gone = group_founder();
+	first_heir = group_joins(live, 1);
+	second_heir = group_joins(dead, 2);
+	gather(2);
+	SURE(!setpgid(live, gone) && !setpgid(dead, live));
+	SURE(!kill(gone, SIGKILL) && WTERMSIG(status_of(gone)) == SIGKILL);
+	SURE(!kill(dead, SIGKILL) && !waitid(P_PID, dead, &info, WEXITED | WNOWAIT));
+	mode_ready();
+	while (working()) {
+		SURE(getpgid(live) == gone && getpgid(dead) == live);
+		pause_ms(20);
+	}
+	SURE(!kill(-live, SIGRTMIN + 1) && !kill(-live, SIGRTMIN + END) && !status_of(first_heir));
+	SURE(!kill(-dead, SIGRTMIN + 2) && !kill(-dead, SIGRTMIN + END) && !status_of(second_heir));
+	SURE(!kill(-gone, SIGKILL) && WTERMSIG(status_of(live)) == SIGKILL);
+	SURE(WTERMSIG(status_of(dead)) == SIGKILL);
 }
 
 /* ---- stopped ---- */
@@ -1126,6 +1161,7 @@ static void heirs(int number)
 static const struct mode modes[] = {
 	{ "zombies", zombies },
 	{ "groups", groups },
+	{ "deserted", deserted },
 	{ "stopped", stopped },
 	{ "later", later },
 	{ "orphan", orphan },

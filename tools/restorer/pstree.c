@@ -5,7 +5,8 @@
  * The leader opens all files first, so that every member inherits them.  Before it restores any
  * memory it clones its children, which clone theirs.  Each gets a copy of the restorer's state.
  * Two barriers let the members join their process groups.  Each member then waits for its turn
- * to read its records, in the order of the TREE record.
+ * to read its records, in the order of the TREE record.  A leader that has left its group creates
+ * it all the same, and leaves it when the others have entered theirs.
  *
  * An orphan whose session differs from its parent's is cloned by a helper task in that session.
  * The helper exits, and the parent, a temporary subreaper, adopts the orphan.  This needs a third
@@ -23,7 +24,7 @@
 #include <linux/prctl.h>
 
 struct tree_sync {
-	__u32 made, joined, adopted, whole;	/* arrivals at each barrier */
+	__u32 made, entered, joined, adopted, whole;	/* arrivals at each barrier */
 	__u32 turn[CTM_TGROUPS_MAX]; /* 1: the entry may read; one futex each, to wake only one */
 	__u32 dev[CTM_TGROUPS_MAX];	/* r->dev + 1 of the entry that filled a descriptor table */
 };
@@ -64,6 +65,14 @@ static bool any_adopted(const struct restore *r, __u32 parent)
 {
 	for (unsigned int i = 1; i < r->tree->members; i++)
 		if (entry(r, i)->via && (!parent || entry(r, i)->ppid == parent))
+			return true;
+	return false;
+}
+
+static bool group_exists(const struct restore *r, __u32 pgid)
+{
+	for (unsigned int i = 0; i < r->tree->members; i++)
+		if (entry(r, i)->pgid == pgid)
 			return true;
 	return false;
 }
@@ -211,10 +220,25 @@ static void adoptions_await(struct restore *r)
 	children_await(r, true);
 }
 
+/* A group ends with its last member, so a process that has created one moves last. */
+static void group_join(struct restore *r, const struct ctm_tgroup_entry *e, bool created)
+{
+	if (created)
+		barrier_arrive(r, &r->sync->entered);
+	if (e->pgid == e->pid)
+		return;
+	if (created)
+		await(&r->sync->entered, r->tree->members);
+	restore_must(r, SYS(setpgid, 0, e->pgid), "process group %u", e->pgid);
+	if (!created)
+		barrier_arrive(r, &r->sync->entered);
+}
+
 /* Create this entry's children, session and group.  Return false if it must exit. */
 static bool member_setup(struct restore *r)
 {
 	const struct ctm_tgroup_entry *e = entry(r, r->me);
+	bool creates_group = group_exists(r, e->pid);
 
 	r->pid = e->pid;
 	r->threads = e->nthreads;
@@ -225,13 +249,12 @@ static bool member_setup(struct restore *r)
 	if (e->sid == e->pid) {
 		restore_must(r, SYS(setsid), "session %u", e->sid);
 		ptys_control(r);
-	} else if (e->pgid == e->pid) {
-		restore_must(r, SYS(setpgid, 0, 0), "process group %u", e->pgid);
+	} else if (creates_group) {
+		restore_must(r, SYS(setpgid, 0, 0), "process group %u", e->pid);
 	}
 	children_clone(r, false);
 	barrier_wait(r, &r->sync->made);
-	if (e->pgid != e->pid)
-		restore_must(r, SYS(setpgid, 0, e->pgid), "process group %u", e->pgid);
+	group_join(r, e, creates_group);
 	barrier_wait(r, &r->sync->joined);
 	ptys_foreground(r);
 	if (e->kind != CTM_TGROUP_LIVE)

@@ -377,6 +377,7 @@ tree_tests() {
 		test_tree_crowd threads files memory counter
 	add wide,debug       "tree: zombies" test_tree zombies
 	add wide,debug       "tree: groups and sessions" test_tree groups
+	add debug            "tree: groups that their leaders have left" test_tree deserted
 	add debug            "tree: daemons" test_tree daemons
 	add debug            "tree: stopped, orphans, exec and fork later" \
 		test_tree stopped,orphan=1,later,reaper
