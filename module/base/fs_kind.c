@@ -37,6 +37,12 @@ bool ctm_fs_holds_files(const struct super_block *sb)
 	       strcmp(sb->s_type->name, "devtmpfs");
 }
 
+bool ctm_fs_channels(const struct super_block *sb)
+{
+	return sb->s_magic == PIPEFS_MAGIC || sb->s_magic == SOCKFS_MAGIC ||
+	       sb->s_magic == DEVPTS_SUPER_MAGIC;
+}
+
 bool ctm_fs_local(const struct super_block *sb)
 {
 	return !ctm_fs_shared(sb) &&

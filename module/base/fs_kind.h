@@ -14,6 +14,8 @@ struct tty_struct;
 bool ctm_fs_shared(const struct super_block *sb);
 /* Does the file system hold files, and not the state of this node's kernel? */
 bool ctm_fs_holds_files(const struct super_block *sb);
+/* Is it that of pipes, sockets or pseudo terminals, whose inodes no other node knows by name? */
+bool ctm_fs_channels(const struct super_block *sb);
 bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by the kernel */
 bool ctm_fs_disk(const struct super_block *sb);	/* local, and outlasts a boot */
 /**

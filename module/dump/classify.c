@@ -431,13 +431,32 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 }
 
 /*
- * Retaking a lock leaves a gap in which another process could take it. That is acceptable only for
- * a memfd, which others cannot open, and for a checkpoint.
+ * Retaking a lock leaves a gap in which another process could take it. That is acceptable for a
+ * checkpoint, and where no other process of the home can reach the inode: it is the capsule's own,
+ * or is a remote host's in local_paths, /proc or /sys.
  */
+static bool may_relock(const struct ctm_files *t, const struct ctm_open *o)
+{
+	const struct super_block *sb = file_inode(o->file)->i_sb;
+
+	switch (o->kind) {
+	case CTM_FILE_MEMFD:
+		return true;
+	case CTM_FILE_PIPE_R: case CTM_FILE_PIPE_W: case CTM_FILE_SOCKPAIR:
+		return ctm_fs_channels(sb);
+	case CTM_FILE_TTY: case CTM_FILE_PTS:	/* a lock guard would open another one by its name */
+		return ctm_fs_channels(sb) && !t->checkpoint;
+	case CTM_FILE_PATH:
+		return t->checkpoint ||
+		       (t->homefs && !t->at_home && !ctm_in_view(o->file) && !ctm_fs_shared(sb));
+	default:
+		return false;
+	}
+}
+
 static void validate_locks(struct ctm_files *t, struct ctm_open *o)
 {
-	if (o->relock &&
-	    !(o->fds && (o->kind == CTM_FILE_MEMFD || (t->checkpoint && o->kind == CTM_FILE_PATH))))
+	if (o->relock && !(o->fds && may_relock(t, o)))
 		refuse_file(o, o->relock);
 }
 

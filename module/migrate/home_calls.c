@@ -39,7 +39,7 @@
 #include "remote/sock.h"
 
 #define NR_FCHMODAT2	452		/* since Linux 6.6 */
-#define LOCKS		"locks a directory, or a file that each node opens directly"
+#define LOCKS		"locks a directory, a device, or a file that each node opens directly"
 #define GUARD_WAIT	(10 * HZ)
 #define SEMOPS_MAX	64		/* a longer semop(2) is not examined, but runs at home */
 
@@ -675,15 +675,17 @@ static bool would_strand(const struct home_call *c, struct ctm_process *p, struc
 /* Who would know of a lock that is taken on a remote host? */
 enum lock_scope { LOCK_AT_HOME, LOCK_ON_SERVER, LOCK_ON_HOST };
 
-static enum lock_scope scope_of(const struct file *f, bool is_flock)
+static enum lock_scope scope_of(struct file *f, bool is_flock)
 {
 	const struct inode *inode = file_inode(f);
 	bool is_dir = S_ISDIR(inode->i_mode);
 
 	if (ctm_fs_view(inode->i_sb))	/* FUSE keeps the locks of directories to itself */
 		return is_dir && is_flock ? LOCK_ON_HOST : LOCK_AT_HOME;
+	/* Each node has its own /dev/null, and one inode for all of its eventfds. */
 	if (!is_dir && !S_ISREG(inode->i_mode))
-		return LOCK_AT_HOME;
+		return ctm_rfile_handle(f) || ctm_fs_channels(inode->i_sb) ? LOCK_AT_HOME :
+									     LOCK_ON_HOST;
 	/* In local_paths, only flock(2) can take a lock that excludes another. */
 	if (!ctm_fs_shared(inode->i_sb))
 		return is_flock && READ_ONCE(f->f_path.mnt->mnt_flags) & MNT_READONLY ?

@@ -888,4 +888,43 @@ def test_holder(job):
     assert job.run.wait() != 0
 
 
+def test_device_lock(job):
+    """A lock on /dev/null excludes the programs of the home, not those of the host."""
+    ours = open("/dev/null", "w")
+    job("import fcntl; null = open('/dev/null', 'w')")
+    for name in "flock", "lockf":
+        attempt = f"error_of(fcntl.{name}, null, fcntl.LOCK_EX | fcntl.LOCK_NB)"
+        getattr(fcntl, name)(ours, fcntl.LOCK_EX)
+        job.move(AWAY)
+        job(attempt, "EAGAIN")
+        getattr(fcntl, name)(ours, fcntl.LOCK_UN)
+        job.move(AWAY)
+        job(attempt, None)
+        assert error_of(getattr(fcntl, name), ours, fcntl.LOCK_EX | fcntl.LOCK_NB) == "EAGAIN"
+        job(f"fcntl.{name}(null, fcntl.LOCK_UN)")
+
+
+def test_own_locks(job):
+    """Locks that were taken abroad on a pipe, a socket, a terminal and a local copy move on."""
+    job("import fcntl; r, w = os.pipe(); a, b = socket.socketpair(); master, slave = os.openpty()")
+    job("def excludes(fd):\n"
+        " child = os.fork() or os._exit(error_of(fcntl.lockf, fd, fcntl.LOCK_EX | fcntl.LOCK_NB)"
+        " == 'EAGAIN')\n"
+        " return os.waitpid(child, 0)[1] == 256")
+    job.move(AWAY)
+    job("own = w, a.fileno(), slave; copy = open('/usr/bin/true'); fcntl.flock(r, fcntl.LOCK_EX)")
+    job("for fd in own: fcntl.lockf(fd, fcntl.LOCK_EX)")
+    job("fcntl.lockf(copy, fcntl.LOCK_SH)")
+    job.is_on(AWAY)
+    for node in OTHER, HOME, AWAY, HOME:
+        job.move(node)
+        job("[excludes(fd) for fd in own]", [True] * 3)
+        job("error_of(fcntl.flock, w, fcntl.LOCK_EX | fcntl.LOCK_NB)", "EAGAIN")
+    with open("/usr/bin/true") as f:
+        question = struct.pack("hhqqi", fcntl.F_WRLCK, 0, 0, 0, 0)
+        assert struct.unpack("hhqqi", fcntl.fcntl(f, fcntl.F_GETLK, question))[0] == fcntl.F_RDLCK
+    job("for fd in own: fcntl.lockf(fd, fcntl.LOCK_UN)")
+    job("[excludes(fd) for fd in own]", [False] * 3)
+
+
 run_test(globals()["test_" + sys.argv[1]])

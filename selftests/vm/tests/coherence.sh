@@ -179,6 +179,8 @@ coherence_tests() {
 	add debug      "coherence: private files of /proc" test_coherence private
 	add debug      "coherence: deadlocks" test_coherence deadlock
 	add -          "coherence: the holder of a lock" test_coherence holder
+	add debug      "coherence: a lock on a standard device" test_coherence device_lock
+	add debug      "coherence: locks on pipes, sockets and terminals" test_coherence own_locks
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
 	add slow       "coherence: home crashes after a rename" test_coherence_crash
 	add slow       "coherence: home crashes after a move" test_coherence_earlier_node
