@@ -49,6 +49,7 @@
 #define STORE_MS	60000	/* for the destination to store the image once it is sent */
 #define FREEZE_MS	10000
 #define ARRIVAL_MS	10000	/* as in migrate/source.c */
+#define EXPORTS_MS	60000	/* a longer migration drops the exports itself */
 #define QUIET_MS	180000	/* after this long without a report, the home node decides */
 #define POLL_MS		20
 #define CLOSE_RETRY_MS	500
@@ -97,6 +98,7 @@ struct dist_fork {
 	s64 mono_ns, boot_ns;
 	struct ctm_dump cap;
 	bool cancel;			/* the caller was killed */
+	int one_has_left;		/* of worker and killed caller; the other drops the exports */
 	struct mutex lock;		/* protects child[], why_of and why during reports */
 	u32 why_of;			/* index of the failed child that why describes */
 	char why[CTM_REASON_MAX];
@@ -861,10 +863,18 @@ static void close_fork(struct dist_fork *f)
 			}
 		}
 	}
-	if (ctm_process_is_home(f->p) && READ_ONCE(f->p->here))
-		ctm_rfiles_here(f->p);	/* the children hold the shared files now */
 out:
 	kvfree(made);
+}
+
+/* The children hold the shared files now. Without op_lock, this could take those of a migration. */
+static void drop_exports(struct dist_fork *f)
+{
+	struct ctm_process *p = f->p;
+
+	lockdep_assert_held(&p->op_lock);
+	if (f->reserved && ctm_process_is_home(p) && p->here && !p->committed)
+		ctm_rfiles_here(p);
 }
 
 /* Give @err to every child that has no error yet. */
@@ -893,6 +903,10 @@ static void fork_work(struct work_struct *work)
 		/* Fallback reason. */
 		fail_all_children(f, set_fork_reason(f, err, "the fork was cancelled"));
 	close_fork(f);
+	if (xchg(&f->one_has_left, 1) && ctm_mutex_lock(&f->p->op_lock, EXPORTS_MS)) {
+		drop_exports(f);
+		mutex_unlock(&f->p->op_lock);
+	}
 	complete_all(&f->done);
 	fork_put(f);
 }
@@ -982,8 +996,11 @@ static int run_fork(struct dist_fork *f)
 	}
 	if (wait_for_completion_killable(&f->done)) {
 		WRITE_ONCE(f->cancel, true);
-		return -EINTR;
+		if (!xchg(&f->one_has_left, 1))
+			return -EINTR;
+		err = -EINTR;
 	}
+	drop_exports(f);
 	return err;
 }
 
