@@ -572,14 +572,31 @@ static void do_thaw(struct ctm_mig_src *j)
 	ctm_signals_open(j->p);
 }
 
-static void do_query(struct ctm_mig_src *j)
+struct query {
+	struct work_struct work;
+	struct ctm_mig_src *j;
+};
+
+static void ask_destination(struct work_struct *work)
 {
+	struct ctm_mig_src *j = container_of(work, struct query, work)->j;
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_ANSWER, .id = j->m.id };
 	size_t none = 0;
 
 	if (!ctm_ho_ask(j->target.id, &j->m.id, true, CTM_HO_COMMITTED, &ev.outcome, &ev.boot,
 			NULL, &none))
 		source_step(j, &ev);
+}
+
+/* A task that migrates itself cannot wait for an RPC once it has been killed. A worker can. */
+static void do_query(struct ctm_mig_src *j)
+{
+	struct query q = { .j = j };
+
+	INIT_WORK_ONSTACK(&q.work, ask_destination);
+	schedule_work(&q.work);
+	flush_work(&q.work);
+	destroy_work_on_stack(&q.work);
 }
 
 /* Notify the callback and all waiters that the attempt has ended or is in limbo. */
