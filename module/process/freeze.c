@@ -520,7 +520,9 @@ static unsigned int list_tasks(struct ctm_process *p, struct task_struct **out, 
 	unsigned int n = 0;
 
 	rcu_read_lock();
+	spin_lock(&p->lock);		/* the caller may lack op_lock */
 	leader = pid_task(p->leader, PIDTYPE_TGID);
+	spin_unlock(&p->lock);
 	if (leader && is_live(leader) && n++ < room)
 		out[0] = leader;
 	for_each_process_thread(g, t) {
