@@ -767,8 +767,10 @@ static int inherit_applied_signals(struct restore_ctx *r)
 	int err;
 
 	if (r->old->exit.host != ctm_node_id()) {
-		while (time_before(jiffies, quiet) && !fatal_signal_pending(current))
-			schedule_timeout_killable(quiet - jiffies);
+		long left = quiet - jiffies;
+
+		while (left > 0 && !fatal_signal_pending(current))
+			left = schedule_timeout_killable(left);
 		return fatal_signal_pending(current) ? -EINTR : 0;
 	}
 	v = kvmalloc_array(CTM_APPLIED_MAX, sizeof(*v), GFP_KERNEL);
