@@ -173,7 +173,7 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 	ctm_hfile_state(hf, &d.state);
 	if (clean)
 		d.state.flags |= cpu_to_le32(CTM_RW_CLEAN);
-	now = copy_path(hf->file);
+	now = current->fs ? copy_path(hf->file) : NULL;		/* a deputy may be exiting */
 	path = now ? choose_path(hf->path, now) : hf->path;
 	if (path)
 		ctm_rw_send(conn, CTM_RW_FILE, 0, &d, sizeof(d), path, strlen(path) + 1, false);
