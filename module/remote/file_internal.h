@@ -658,6 +658,7 @@ struct ctm_rlog {
  * @asked: attribute requests that ctm_remote_settle() has yet to check
  * @nasked: length of @asked
  * @thread: the link thread is running
+ * @start: held while that thread is started, so that no task relies on a start that fails
  * @has_closed: a file was closed since the last poll, which may have made another one ready
  * @watching: a task has polled a file, so the connection must stay up
  * @expected: the process is being restored, so connect before the first operation
@@ -699,6 +700,7 @@ struct ctm_rhost {
 	struct list_head asked;
 	unsigned int nasked;
 	bool thread;
+	struct mutex start;
 	bool has_closed;
 	bool watching;
 	bool expected;

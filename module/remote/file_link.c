@@ -392,22 +392,24 @@ void ctm_rop_push(struct ctm_rhost *host, struct ctm_rop *op)
 static int start_link(struct ctm_rhost *host)
 {
 	bool start;
-	int err;
+	int err = 0;
 
+	mutex_lock(&host->start);
 	spin_lock(&host->lock);
 	start = !host->thread && !host->stop && !host->dead;
 	host->thread |= start;
 	spin_unlock(&host->lock);
-	if (!start)
-		return 0;
-	kref_get(&host->ref);
-	err = ctm_link_thread_start(&host->link, "ctm-rfile", CTM_GPID_SEQ(host->gpid));
-	if (!err)
-		return 0;
-	spin_lock(&host->lock);
-	host->thread = false;
-	spin_unlock(&host->lock);
-	ctm_rhost_put(host);
+	if (start) {
+		kref_get(&host->ref);
+		err = ctm_link_thread_start(&host->link, "ctm-rfile", CTM_GPID_SEQ(host->gpid));
+	}
+	if (err) {
+		spin_lock(&host->lock);
+		host->thread = false;
+		spin_unlock(&host->lock);
+		ctm_rhost_put(host);
+	}
+	mutex_unlock(&host->start);
 	return err;
 }
 
@@ -992,6 +994,7 @@ struct ctm_rhost *ctm_rhost_new(struct ctm_process *p)
 	host->gpid = p->gpid;
 	host->link.ops = &link_ops;
 	spin_lock_init(&host->lock);
+	mutex_init(&host->start);
 	mutex_init(&host->send);
 	INIT_LIST_HEAD(&host->ops);
 	INIT_LIST_HEAD(&host->nodes);
