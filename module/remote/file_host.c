@@ -20,6 +20,7 @@
 #include <linux/compat.h>
 #include <linux/file.h>
 #include <linux/magic.h>
+#include <linux/memcontrol.h>
 #include <linux/module.h>
 #include <linux/mount.h>
 #include <linux/poll.h>
@@ -1048,6 +1049,15 @@ static struct inode *create_inode(struct ctm_rhost *host, u64 handle, umode_t fm
 	return inode;
 }
 
+/* The link thread receives the descriptions, and most of them before the job has a task here. */
+static void note_memcg(struct ctm_rhost *host)
+{
+	struct mem_cgroup *memcg = get_mem_cgroup_from_mm(current->mm);
+
+	if (cmpxchg(&host->memcg, NULL, memcg))
+		mem_cgroup_put(memcg);
+}
+
 struct file *ctm_remote_open(struct ctm_rhost *host, u64 handle, unsigned int oflags, umode_t fmt,
 			     const struct ctm_rw_attr *known)
 {
@@ -1057,6 +1067,7 @@ struct file *ctm_remote_open(struct ctm_rhost *host, u64 handle, unsigned int of
 
 	if (S_ISSOCK(fmt))
 		return ctm_rsock_open(host, handle, oflags);
+	note_memcg(host);
 	inode = create_inode(host, handle, fmt, known);
 	if (IS_ERR(inode))
 		return ERR_CAST(inode);

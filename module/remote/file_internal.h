@@ -640,6 +640,7 @@ struct ctm_rlog {
  * @stale: the handles up to this one date from before a reboot of home
  * @kept: descriptions of the regular files (file_outage.c)
  * @nkept: length of @kept
+ * @memcg: is charged for @kept; set once, by the first task that opens a file
  * @away: home is needed, and does not serve the files
  * @away_since: when that began, in seconds
  * @expired: that has lasted longer than home_timeout
@@ -684,6 +685,7 @@ struct ctm_rhost {
 	u64 top_handle, stale;
 	struct list_head kept;
 	unsigned int nkept;
+	struct mem_cgroup *memcg;
 	bool away;
 	u64 away_since;
 	bool expired;

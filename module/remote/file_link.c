@@ -12,6 +12,7 @@
  * The link thread starts with the first operation, or with ctm_rhost_expect(), and runs until
  * ctm_rhost_stop(). It holds a reference to the module.
  */
+#include <linux/memcontrol.h>
 #include <linux/mm.h>
 #include <linux/sched/jobctl.h>
 #include <linux/sched/signal.h>
@@ -1013,6 +1014,7 @@ static void release_rhost(struct kref *ref)
 	struct ctm_rhost *host = container_of(ref, struct ctm_rhost, ref);
 
 	ctm_rkept_free(host);
+	mem_cgroup_put(host->memcg);
 	kvfree(host->log.buf);
 	kfree(host);
 }

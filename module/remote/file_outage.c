@@ -8,6 +8,7 @@
  *
  * Only the link thread changes host->kept, so it reads the list without the lock.
  */
+#include <linux/sched/mm.h>
 #include <linux/slab.h>
 
 #include "base/strerror.h"
@@ -247,9 +248,12 @@ void ctm_rkept_free(struct ctm_rhost *host)
 
 int ctm_rkept_receive(struct ctm_rhost *host, struct ctm_conn *conn, u32 len)
 {
-	struct ctm_rkept *old, *k = kzalloc(offsetof(struct ctm_rkept, file) + len, GFP_KERNEL);
+	struct mem_cgroup *own = set_active_memcg(READ_ONCE(host->memcg));
+	struct ctm_rkept *old, *k;
 	int err;
 
+	k = kzalloc(offsetof(struct ctm_rkept, file) + len, GFP_KERNEL_ACCOUNT);
+	set_active_memcg(own);
 	if (!k)
 		return -ENOMEM;
 	err = ctm_conn_recv(conn, (u8 *)k + offsetof(struct ctm_rkept, file), len) ?:
