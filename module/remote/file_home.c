@@ -791,8 +791,8 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 {
 	struct ctm_rfiles *rf = l->rf, *server;
 	struct ctm_hop *op;
+	bool found, gone, direct;
 	int err = 0;
-	bool found, gone;
 
 	if (!rf)
 		return -EBADMSG;
@@ -810,6 +810,7 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 		free_op(op);
 		return 0;
 	}
+	direct = op->op == CTM_RW_SOCK_ERROR;	/* needs no deputy, but must not be repeated */
 	mutex_lock(&rf->send);		/* keeps rf->conn from being replaced */
 	spin_lock(&rf->lock);
 	found = op->hf || op->op == CTM_RW_SOCK_CREATE || op->op == CTM_RW_REOPEN ||
@@ -825,19 +826,23 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 		list_add_tail(&op->all, &rf->ops);
 		rf->nops++;
 		rf->nfull += ctm_rw_weight(op->len);
-		if (gone)
+		if (gone || direct)
 			op->state = CTM_HOP_RUNNING;
 		else
 			queue_op(rf, op, false);
 	}
 	spin_unlock(&rf->lock);
 	mutex_unlock(&rf->send);
-	if (err)
+	if (err) {
 		free_op(op);
-	else if (gone)
+	} else if (gone) {
 		finish_cancelled(rf, op, -EIO);
-	else
+	} else if (direct) {
+		op->ret = ctm_hsock_error(op);
+		finish_op(rf, op);
+	} else {
 		ctm_deputy_need(rf);
+	}
 	return err;
 }
 

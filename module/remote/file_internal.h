@@ -1182,6 +1182,8 @@ u32 ctm_hsock_member(struct ctm_process *p, struct file *f);
  */
 void ctm_hsock_arrived(struct ctm_rfiles *rf, u32 pid, struct pid *tgid);
 void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info);
+/* Perform CTM_RW_SOCK_ERROR and return its result. This never sleeps, and needs no deputy. */
+int ctm_hsock_error(const struct ctm_hop *op);
 /* The parts of ctm_hop_exec() and ctm_hop_want() that handle the CTM_RW_SOCK_* codes. */
 enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc);
 __poll_t ctm_hsock_want(const struct ctm_hop *op);

@@ -338,7 +338,8 @@ long ctm_rhost_patience(struct ctm_rhost *host)
 /* Home answers these itself, so a stopped deputy does not delay them. */
 static bool is_answered_inline(const struct ctm_rop *op)
 {
-	return op->w.op == cpu_to_le32(CTM_RW_INFO) || op->w.op == cpu_to_le32(CTM_RW_POLL);
+	return op->w.op == cpu_to_le32(CTM_RW_INFO) || op->w.op == cpu_to_le32(CTM_RW_POLL) ||
+	       op->w.op == cpu_to_le32(CTM_RW_SOCK_ERROR);
 }
 
 static long op_patience(struct ctm_rhost *host, const struct ctm_rop *op)
@@ -423,8 +424,10 @@ static bool gives_up(struct ctm_rhost *host)
 /* Other calls on the log come after the buffered writes. */
 static bool has_room(struct ctm_rhost *host, const struct ctm_rop *op)
 {
+	if (is_answered_inline(op))	/* a stopped deputy may have filled host->ops */
+		return !host->expired;
 	if (le64_to_cpu(op->w.handle) == READ_ONCE(host->log.handle) && op->w.handle &&
-	    !is_answered_inline(op) && ctm_rlog_owes(host))
+	    ctm_rlog_owes(host))
 		return false;
 	return !host->expired && host->nops < CTM_RW_OPS_MAX &&
 	       (!ctm_rw_weight(op->len) || host->nfull < CTM_RW_FULL_MAX);

@@ -712,6 +712,19 @@ static bool skips_security_hook(const struct ctm_hop *op)
 	}
 }
 
+int ctm_hsock_error(const struct ctm_hop *op)
+{
+	struct sock *sk = ctm_sock_of(op->hf->file);
+
+	if (!sk)
+		return -ENOTSOCK;
+	if (op->a)
+		cmpxchg(&sk->sk_err, (int)op->a, 0);
+	else if (op->b && op->b <= EHWPOISON)
+		cmpxchg(&sk->sk_err, 0, (int)op->b);
+	return READ_ONCE(sk->sk_err);
+}
+
 enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	struct socket *sock = op->hf ? sock_from_file(op->hf->file) : NULL;
@@ -748,12 +761,6 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 		return set_result(op, do_get(op, sock, sc));
 	case CTM_RW_SOCK_SAVE:
 		return set_result(op, do_save(op, sc));
-	case CTM_RW_SOCK_ERROR:
-		if (op->a)
-			cmpxchg(&sock->sk->sk_err, (int)op->a, 0);
-		else if (op->b && op->b <= EHWPOISON)
-			cmpxchg(&sock->sk->sk_err, 0, (int)op->b);
-		return set_result(op, READ_ONCE(sock->sk->sk_err));
 	default:
 		return set_result(op, -ENOSYS);
 	}

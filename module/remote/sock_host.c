@@ -932,6 +932,7 @@ static void fetch_error(struct socket *sock)
 	}
 }
 
+/* This must not wait for the deputy: epoll_ctl(2) can hold a lock of the whole node meanwhile. */
 static __poll_t rsock_poll(struct file *f, struct socket *sock, struct poll_table_struct *pt)
 {
 	struct rsock *r = container_of(sock->sk, struct rsock, sk);
@@ -939,7 +940,7 @@ static __poll_t rsock_poll(struct file *f, struct socket *sock, struct poll_tabl
 	__poll_t mask;
 
 	if (READ_ONCE(n->host->live))
-		sync_options(sock);
+		send_changes(sock, false);
 	mask = ctm_rnode_poll(n, f, pt);
 	if (!READ_ONCE(n->host->live))
 		return mask;

@@ -927,4 +927,30 @@ def test_own_locks(job):
     job("[excludes(fd) for fd in own]", [False] * 3)
 
 
+def test_nested_poll(job):
+    """Adding a socket to a nested epoll locks all others out, so it waits for no deputy."""
+    def appears(name):
+        end = time.monotonic() + 60
+        while not os.path.exists(name) and time.monotonic() < end:
+            time.sleep(.1)
+        return os.path.exists(name)
+
+    job("import time; s = socket.socket(type=socket.SOCK_DGRAM); s.connect(('127.0.0.1', 9))")
+    job.move(AWAY)
+    job("inner, outer = select.epoll(), select.epoll(); outer.register(inner)")
+    job.begin("s.send(b'refused'); os.mkdir('sent')\n"
+              "while not os.path.exists('stopped'): time.sleep(.1)\n"
+              "inner.register(s, select.EPOLLIN); events = inner.poll(0); os.mkdir('added')")
+    assert appears("sent")
+    job.run.send_signal(signal.SIGSTOP)
+    os.waitpid(job.run.pid, os.WUNTRACED)
+    os.mkdir("stopped")
+    added = appears("added")
+    job.run.send_signal(signal.SIGCONT)
+    assert job.result() == "None" and added
+    job("events == [(s.fileno(), select.EPOLLERR)]", True)
+    job("error_of(s.recv, 1), inner.poll(0)", ("ECONNREFUSED", []))
+    job.is_on(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -119,6 +119,8 @@ deputy_tests() {
 		test_neighbouring_bytes
 	add wide             "security: a late writable mapping does not crash the host" \
 		test_late_write
+	add debug            "security: a stopped deputy does not hold the lock of all epolls" \
+		test_coherence nested_poll
 	add wide,debug,slow  "security: stopped deputies hold up neither root nor other users" \
 		test_stalled_user 2
 	add slow             "security: 64 stopped deputies do not use up the migration slots" \
