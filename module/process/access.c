@@ -29,8 +29,8 @@ static bool is_refused(kuid_t kuid, const struct ctm_process *served)
 {
 	unsigned int i, uid = from_kuid(&init_user_ns, kuid);
 
-	for (i = 0; i + 1 < READ_ONCE(refused_count); i += 2)
-		if (uid - READ_ONCE(refused_uids[i]) < READ_ONCE(refused_uids[i + 1]))
+	for (i = 0; i + 1 < refused_count; i += 2)
+		if (uid - refused_uids[i] < refused_uids[i + 1])
 			return !is_user_of(served, uid) &&
 			       !is_user_of(ctm_process_under(current), uid);
 	return false;
@@ -40,9 +40,11 @@ bool ctm_caller_is_refused(const struct ctm_process *served)
 {
 	bool refused;
 
+	kernel_param_lock(THIS_MODULE);		/* a write empties the list first */
 	rcu_read_lock();
 	refused = is_refused(current_uid(), served) || is_refused(current_euid(), served);
 	rcu_read_unlock();
+	kernel_param_unlock(THIS_MODULE);
 	return refused && !capable(CAP_SYS_ADMIN);
 }
 

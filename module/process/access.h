@@ -16,6 +16,7 @@ void ctm_caller_current(struct ctm_caller *c);
  * Quotas are for each uid, so a user with subordinate uids could multiply them. A job that was
  * admitted under such a uid, earlier or by another node, goes on. So does its deputy.
  *
+ * Context: may sleep.
  * Return: true if the parameter refused_uids has the caller's real or effective uid.
  */
 bool ctm_caller_is_refused(const struct ctm_process *served);
