@@ -12,6 +12,7 @@
  *                           STARTED RELEASED ABORT) or an RPC (CONSENT MOVED EXITED QUERY ...)
  *   answer NAME             the reply to an RPC that has been served
  *   restore record          the restorer reads a record
+ *   resume thread           a restored thread leaves the last wait
  *   send ROUND              early pages of a pre-copy
  *   track writes            a dirty page tracker starts; "drop" makes it miss changes
  *   alloc any               an allocation in the handoff code

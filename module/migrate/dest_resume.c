@@ -16,6 +16,7 @@
 #include <linux/sched/task_stack.h>
 #include <linux/uaccess.h>
 
+#include "base/fault.h"
 #include "base/strerror.h"
 #include "base/trace.h"
 #include "compat/compat.h"
@@ -454,6 +455,7 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	struct ctm_land_thread *t = &w->arg.thread;
 	bool all;
 
+	ctm_fault("resume", "thread");
 	if (current->seccomp.mode)
 		set_syscall_work(SECCOMP);
 	remove_restorer(l, g, file);
