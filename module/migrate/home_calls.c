@@ -920,6 +920,7 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define PIPE		"uses the buffer of a pipe that stays at home"
 #define HOST_FILE	"changes a file of /sys or a standard device"
 #define KEYS		"uses the kernel's keys"
+#define QUOTAS		"asks about disk quotas"
 #define NETWORK		"reads /proc/net or /sys/class/net"
 
 #define FUNCTION(name, check, reason) \
@@ -986,7 +987,9 @@ static struct home_call calls[] = {
 	CALL("add_key",		has_view,	KEYS),
 	CALL("request_key",	has_view,	KEYS),
 	CALL("keyctl",		has_view,	KEYS),
-	CALL("quotactl",	has_view,	"asks about disk quotas"),
+	CALL("quotactl",	has_view,	QUOTAS),
+	CALL("quotactl_fd",	has_view,	QUOTAS),
+	CALL("ustat",		has_view,	"asks about a file system by its device number"),
 	CALL("syslog",		has_view,	"reads the kernel's log"),
 	FUNCTION("security_file_open", opens_setting, "opens a setting or a namespace"),
 	FUNCTION("proc_reg_open", lists_objects, "lists locks, keys or System V objects"),

@@ -953,4 +953,15 @@ def test_nested_poll(job):
     job.is_on(AWAY)
 
 
+def test_superblock(job):
+    """ustat and quotactl_fd ask home's file system, and do not lock the view's."""
+    job("here = os.open('.', os.O_RDONLY); out = ctypes.create_string_buffer(128)")
+    for call in "136, os.stat('.').st_dev, out", "443, here, 0x80000700, os.getuid(), out":
+        call = f"error_of(must, libc.syscall({call}))"
+        at_home = job.value(call)
+        job.move(AWAY)
+        job(call, at_home)
+        job.is_on(HOME)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -181,6 +181,7 @@ coherence_tests() {
 	add -          "coherence: the holder of a lock" test_coherence holder
 	add debug      "coherence: a lock on a standard device" test_coherence device_lock
 	add debug      "coherence: locks on pipes, sockets and terminals" test_coherence own_locks
+	add debug      "coherence: ustat and quotactl_fd" test_coherence superblock
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
 	add slow       "coherence: home crashes after a rename" test_coherence_crash
 	add slow       "coherence: home crashes after a move" test_coherence_earlier_node
