@@ -345,7 +345,8 @@ static unsigned int find_family(int fd)
 	};
 
 	add_attribute(&m, CTRL_ATTR_FAMILY_NAME, CTM_GENL_NAME, sizeof(CTM_GENL_NAME));
-	if (send(fd, &m, m.header.nlmsg_len, 0) < 0 || recv(fd, &m, sizeof(m), 0) < 0)
+	if (send(fd, &m, m.header.nlmsg_len, 0) < 0 || recv(fd, &m, sizeof(m), 0) < 0 ||
+	    m.header.nlmsg_type != GENL_ID_CTRL)
 		return 0;
 	for (size_t at = 0; at < 64;) {
 		struct nlattr *attribute = (void *)(m.attributes + at);
@@ -381,6 +382,11 @@ void call_netlink(void)
 	uint64_t data[8] = { below(100) };
 	struct { struct nlmsghdr header; int error; char rest[8192]; } reply;
 
+	/* An allocation has failed. The kernel would acknowledge a message of type 0 unread. */
+	if (!m.header.nlmsg_type) {
+		close(fd);
+		return;
+	}
 	if (cmd >= CTM_CMD_PEER_GET)
 		m.header.nlmsg_flags |= NLM_F_DUMP;
 	for (unsigned int i = 0; i < ARRAY_SIZE(valid); i++)
