@@ -6,6 +6,8 @@
  *   kernel-fuzz replay FILE                run the programs of FILE again
  *   kernel-fuzz fail-nth ...               see fail_nth.c
  *
+ * SIGUSR2 ends a run after the current program.
+ *
  * The seed fixes all random choices, but coverage also depends on timing, so two guided runs drift
  * apart. Each program is therefore logged before it runs, as a line of NAME:FLAGS:SEED words.
  */
@@ -32,6 +34,7 @@ char self_path[PATH_MAX];
 static struct program corpus[CORPUS_MAX];
 static unsigned int corpus_count, programs;
 static unsigned long sites;
+static volatile sig_atomic_t stopping;
 
 /* ---- programs ---- */
 
@@ -184,7 +187,7 @@ static void fuzz(unsigned int seconds, const char *log)
 {
 	struct program program;
 
-	for (double end = now() + seconds; now() < end;) {
+	for (double end = now() + seconds; now() < end && !stopping;) {
 		if (!corpus_count || one_in(3)) {
 			generate_program(&program);
 		} else {
@@ -209,11 +212,16 @@ static void replay(const char *path)
 	if (!file || getdelim(&text, &room, 0, file) < 0)
 		die(path);
 	fclose(file);
-	while ((line = strsep(&text, "\n"))) {
+	while (!stopping && (line = strsep(&text, "\n"))) {
 		parse_program(line, &program);
 		if (program.count)
 			execute(&program);
 	}
+}
+
+static void stop_soon(int sig)
+{
+	stopping = true;
 }
 
 static int supervise(char **argv, bool replaying)
@@ -221,6 +229,7 @@ static int supervise(char **argv, bool replaying)
 	struct stat tally = { 0 };
 
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
+	signal(SIGUSR2, stop_soon);
 	sites = count_sites();
 	if (!sites)
 		puts("this module has no KCOV: the run is not guided");
