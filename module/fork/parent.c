@@ -98,7 +98,7 @@ struct dist_fork {
 	s64 mono_ns, boot_ns;
 	struct ctm_dump cap;
 	bool cancel;			/* the caller was killed */
-	int one_has_left;		/* of worker and killed caller; the other drops the exports */
+	int one_has_left;		/* worker or killed caller; the other drops the exports */
 	struct mutex lock;		/* protects child[], why_of and why during reports */
 	u32 why_of;			/* index of the failed child that why describes */
 	char why[CTM_REASON_MAX];
