@@ -444,7 +444,7 @@ static bool may_relock(const struct ctm_files *t, const struct ctm_open *o)
 		return true;
 	case CTM_FILE_PIPE_R: case CTM_FILE_PIPE_W: case CTM_FILE_SOCKPAIR:
 		return ctm_fs_channels(sb);
-	case CTM_FILE_TTY: case CTM_FILE_PTS:	/* a lock guard would open another one by its name */
+	case CTM_FILE_TTY: case CTM_FILE_PTS:	/* a lock guard would open another by its name */
 		return ctm_fs_channels(sb) && !t->checkpoint;
 	case CTM_FILE_PATH:
 		return t->checkpoint ||
