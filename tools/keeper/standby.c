@@ -105,9 +105,11 @@ void keeper_standby(struct keeper *k)
 	if (ret)
 		keeper_fail(k, -ret, "waiting for a process to restore");
 	/*
-	 * The process is frozen, so the restorer runs at top priority until it sets the real nice.
+	 * A migrating process is frozen, so its restorer runs at top priority until it sets the real
+	 * nice. Nothing is frozen for a fork or a checkpoint, and a user can ask for many of those.
 	 */
-	SYS(setpriority, 0, 0, NICE_RESTORE);
+	if (!land.fork)
+		SYS(setpriority, 0, 0, NICE_RESTORE);
 	k->restoring = true;
 	k->gpid = land.gpid;
 	k->flags = land.flags & ~(CTM_LAND_PRIVILEGED | CTM_LAND_CHECKPOINT);
