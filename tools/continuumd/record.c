@@ -183,7 +183,7 @@ static void follow_up(struct ctm_entry *entry)
 	if (!entry->end)
 		return;
 	unlink(unsure_path(entry->gpid, path));
-	temporary_note_end(entry->gpid);
+	temporary_note_end(entry);
 }
 
 /* Take all changes, also after an error, so that the module does not accumulate them. */

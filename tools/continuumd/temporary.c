@@ -82,13 +82,16 @@ void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller)
 		log_warning("%s: %s", path, strerror(errno));
 }
 
-void temporary_note_end(__u64 gpid)
+void temporary_note_end(const struct ctm_entry *entry)
 {
 	char path[80];
 
-	unlink(mark_path(gpid, path));
-	unlink(list_path(gpid, LOST, path));
-	temporary_forget(gpid);
+	unlink(mark_path(entry->gpid, path));
+	/* The children of a fork end by the thousand, and have no lists or stores of their own. */
+	if (entry->family != entry->gpid && !entry->protection.interval_ms)
+		return;
+	unlink(list_path(entry->gpid, LOST, path));
+	temporary_forget(entry->gpid);
 }
 
 /* systemd listens only to the daemon itself. */
