@@ -16,8 +16,11 @@
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -288,6 +291,52 @@ static void jam_pipe(char **args)
 	work_idle();
 }
 
+/* Returns an untouched page of @path, once SIGUSR1 says that its server is stopped. */
+static char *await_stalled_page(const char *path)
+{
+	sigset_t usr1;
+	char *page;
+
+	sigemptyset(&usr1);
+	sigaddset(&usr1, SIGUSR1);
+	sigprocmask(SIG_BLOCK, &usr1, NULL);
+	work_ready();
+	await_step("go");
+	MUST(!mlockall(MCL_CURRENT));		/* the program's own pages must not stall */
+	page = map_existing(path, PROT_READ | PROT_WRITE, MAP_PRIVATE);
+	report("mapped");
+	sigwaitinfo(&usr1, NULL);
+	return page;
+}
+
+/* Holds the lock of the host's /sys/fs/cgroup. A waiting writer then keeps out all readers. */
+static void jam_directory(char **args)
+{
+	char *page = await_stalled_page(args[0]);
+	int directory = open("/sys/fs/cgroup", O_RDONLY);
+
+	if (fork())
+		syscall(SYS_getdents64, directory, page, 4096);
+	for (;; pause_ms(50))
+		mkdirat(directory, "writer", 0);
+}
+
+/* Holds the mutex of an epoll. A child that nests it then waits with the mutex of all epolls. */
+static void jam_epolls(char **args)
+{
+	char *page = await_stalled_page(args[0]);
+	int inner = epoll_create(1), outer = epoll_create(1);
+	struct epoll_event event = { .events = EPOLLIN };
+
+	MUST(!epoll_ctl(inner, EPOLL_CTL_ADD, eventfd(1, 0), &event));
+	if (fork())
+		epoll_wait(inner, (void *)page, 1, 0);
+	for (;; pause_ms(50)) {
+		epoll_ctl(outer, EPOLL_CTL_ADD, inner, &event);
+		epoll_ctl(outer, EPOLL_CTL_DEL, inner, NULL);
+	}
+}
+
 /* Looks as if it ran a signal handler, on a stack that is the untouched page of args[0]. */
 static void stack_in_file(char **args)
 {
@@ -386,6 +435,8 @@ static const struct {
 	{ "hold", hold },
 	{ "jam-memory-map", jam_memory_map },
 	{ "jam-pipe", jam_pipe },
+	{ "jam-directory", jam_directory },
+	{ "jam-epolls", jam_epolls },
 	{ "stack-in-file", stack_in_file },
 	{ "poll-input", poll_input },
 	{ "map-shared", map_shared },

@@ -26,17 +26,24 @@ static int open_file(int control, const struct dirent *connection, const char *n
 	return openat(control, path, flags | O_CLOEXEC);
 }
 
-/* Return the user of a connection on which a request waits, or 0. */
-static uid_t waits_for(int control, const struct dirent *connection)
+/* Does a request wait on the connection?  If so, @st has its owner. */
+static bool has_requests(int control, const struct dirent *connection, struct stat *st)
 {
 	int fd = open_file(control, connection, "waiting", O_RDONLY);
-	struct stat st;
 	char digit;
-	bool waits = fd >= 0 && !fstat(fd, &st) && read(fd, &digit, 1) == 1 && digit != '0';
+	bool waits = fd >= 0 && !fstat(fd, st) && read(fd, &digit, 1) == 1 && digit != '0';
 
 	if (fd >= 0)
 		close(fd);
-	return waits ? st.st_uid : 0;
+	return waits;
+}
+
+/* Return the user of a connection on which a request waits, or 0. */
+static uid_t waits_for(int control, const struct dirent *connection)
+{
+	struct stat st;
+
+	return has_requests(control, connection, &st) ? st.st_uid : 0;
 }
 
 /* Drop the connections on which nothing waits now.  Return how many are left. */
@@ -107,6 +114,19 @@ unsigned int stalled_fuse_users(int control, uid_t *users, unsigned int room)
 		if (user && known == found)
 			users[found++] = user;
 	}
+	free(list);
+	return found;
+}
+
+bool stalled_fuse_of_root(int control)
+{
+	struct dirent **list = NULL;
+	int count = scandirat(control, ".", &list, NULL, NULL);
+	bool found = false;
+	struct stat st;
+
+	for (int i = 0; i < count; free(list[i++]))
+		found = found || (has_requests(control, list[i], &st) && !st.st_uid);
 	free(list);
 	return found;
 }

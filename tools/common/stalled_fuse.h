@@ -34,7 +34,10 @@ void stalled_fuse_end_for(__u64 gpid, char report[CTM_REASON_MAX]);
  */
 unsigned int stalled_fuse_users(int control, uid_t *users, unsigned int room);
 
-/* End those connections of @uid at once.  @report is as for stalled_fuse_end(). */
+/* Does a request wait on one of root's connections, such as the view of a job's home? */
+bool stalled_fuse_of_root(int control);
+
+/* End those of @uid that have requests, at once.  @report is as for stalled_fuse_end(). */
 void stalled_fuse_cut(int control, uid_t uid, char report[CTM_REASON_MAX]);
 
 #endif /* COMMON_STALLED_FUSE_H */

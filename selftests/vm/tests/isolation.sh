@@ -344,10 +344,29 @@ parks_beside_locked_root_of_proc() {
 		kill -CONT "$p"; kill "$(cat /run/continuum/continuumd.pid)") >/dev/null 2>&1 &' "$SHARED/term.$count" &&
 		jams n1 directory /proc && says "$server" '^holds' && touch "$(here "$SHARED/term.$count")" || return
 	poll 120 home_logged "process $GPID is saved to disk" &&
-		home_logged 'keeps a directory locked: .* is cut off' || status=1
+		home_logged 'keeps a directory or an epoll locked: .* is cut off' || status=1
 	end_fuse n1
 	poll 30 fails on n1 pgrep -x continuumd && ctl n1 up && all_alive && poll 60 state_is running &&
 		USER=daemon stop && return $status
+}
+
+guest_waits_in() {
+	on n2 sh -c 'for p in $(pgrep -u "$0" -r D); do cat /proc/$p/syscall; done' "$USER" | grep -q "^$1 0x"
+}
+
+# test_guest_holds_lock MODE NUMBER COMMAND...: a job on n2 holds a lock there during a page fault
+# in the view, whose server its user has stopped. Its child waits in the system call NUMBER. The job
+# lives on until root's COMMAND needs the lock.
+test_guest_holds_lock() {
+	local file=/tmp/mapped.$count status=0
+
+	as n1 truncate -s 4096 "$file" && start borrower "$1" "$file" && move n2 && step go &&
+		says "$OUT" ^mapped && as n1 pkill -STOP -x continuum-files || return
+	as n1 "$ctl" kill -s USR1 "$GPID" && poll 30 guest_waits_in "$2" && sleep 40 && guest_waits_in "$2" &&
+		LIMIT=$((60 * SLOW)) on n2 "${@:3}" >/dev/null &&
+		on n2 grep -q 'keeps others waiting .* it is killed' /var/log/continuum/continuumd.log || status=1
+	on n1 pkill -CONT -x continuum-files	# the exit status waits for the job's last closes
+	((status == 0)) && is_killed
 }
 
 # The job is root's, but has become $USER, who can therefore reach its root directory in /proc.
@@ -622,6 +641,10 @@ isolation_tests() {
 		with_stalled_fuse n1 read parks_beside_locked_proc
 	add slow       "security: a user cannot keep /proc locked" \
 		with_stalled_fuse n1 read parks_beside_locked_root_of_proc
+	add slow       "security: a stalled view does not keep a directory of the host locked" \
+		test_guest_holds_lock jam-directory 258 ls /sys/fs/cgroup
+	add slow       "security: a stalled view does not keep the host's epolls locked" \
+		test_guest_holds_lock jam-epolls 233 python3 -c 'import select as s; s.epoll().register(e := s.epoll())'
 	add -          "security: root's job has only its own capabilities in the view" \
 		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \
