@@ -237,15 +237,35 @@ static bool is_in_own_view(const struct ctm_files *t, const struct file *f)
 	return ret;
 }
 
+/*
+ * The children of a fork share a view, which has no handles. Getting one costs a round trip, so
+ * programs and libraries go by their path.
+ */
+static long assign_handle(struct ctm_files *t, const struct ctm_open *o, long locked)
+{
+	long handle;
+
+	if (t->fork || (t->checkpoint && !locked))
+		return locked;
+	if (!locked && !ctm_is_removed(&o->file->f_path) &&
+	    !(o->fds && S_ISREG(file_inode(o->file)->i_mode)))
+		return 0;
+	handle = t->c ? ctm_homefs_assign(o->file, t->p->gpid) : CTM_VIEW_HANDLE_FIRST;
+	return handle < 0 ? handle : handle | locked;
+}
+
 /* Returns false if a checkpoint is to record the file like any other. */
 static bool classify_on_host(struct ctm_files *t, struct ctm_open *o)
 {
 	/* The dump follows a check of the frozen process at once, so ask only then. */
 	long handle = t->frozen && !t->c ? CTM_VIEW_HANDLE_FIRST :
 		      ctm_homefs_handle(o->file, !!t->c);
-	bool by_path = t->fork || t->checkpoint || !(handle & ~CTM_VIEW_HANDLE_LOCKED);
+	bool own = is_in_own_view(t, o->file), by_path = t->fork || t->checkpoint;
 
-	if (!is_in_own_view(t, o->file))
+	if (own && !(handle & ~CTM_VIEW_HANDLE_LOCKED))
+		handle = assign_handle(t, o, handle);
+	by_path |= !(handle & ~CTM_VIEW_HANDLE_LOCKED);
+	if (!own)
 		refuse(o, "a remote file of another job");
 	else if (handle == -EAGAIN)
 		refuse(o, "a file of its home, which does not answer");

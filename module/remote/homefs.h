@@ -68,6 +68,16 @@ int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twi
 long ctm_homefs_handle(struct file *f, bool flush);
 
 /**
+ * ctm_homefs_assign() - get a handle for a file of the view that the children of a fork share
+ * @f: open regular file or directory, for which ctm_homefs_handle() has returned no handle
+ * @gpid: the child that has it open
+ *
+ * Context: Sleeps. The relay gives up on a home that is silent for ten seconds.
+ * Return: the handle, or -errno.
+ */
+long ctm_homefs_assign(struct file *f, u64 gpid);
+
+/**
  * ctm_homefs_path() - ask home for the present path of a file of the view
  * @dentry: the file; its own path is out of date if a program at home has renamed it
  * @buf: room for CTM_PATH_MAX bytes

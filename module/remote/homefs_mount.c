@@ -320,6 +320,13 @@ long ctm_homefs_handle(struct file *f, bool flush)
 	       f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_HANDLE, 1);
 }
 
+long ctm_homefs_assign(struct file *f, u64 gpid)
+{
+	long ret = f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_ASSIGN, gpid);
+
+	return ret >= 0 && (ret < CTM_VIEW_HANDLE_FIRST || ret > CTM_VIEW_HANDLE_LAST) ? -EIO : ret;
+}
+
 char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed, u64 *ino)
 {
 	ssize_t n = __vfs_getxattr(dentry, d_inode(dentry), CTM_VIEW_XATTR_PATH, buf,
@@ -386,6 +393,7 @@ static bool is_killed(struct task_struct *t)
 int ctm_homefs_task(struct ctm_homefs *arg)
 {
 	struct task_struct *t, *owner, *parent;
+	const struct ctm_process *p;
 
 	rcu_read_lock();
 	t = pid_task(find_vpid(arg->pid), PIDTYPE_PID);
@@ -397,6 +405,8 @@ int ctm_homefs_task(struct ctm_homefs *arg)
 			break;
 	}
 	if (t) {
+		p = ctm_process_under(t);
+		arg->gpid = p ? p->gpid : 0;
 		arg->pid = task_tgid_vnr(t);
 		arg->start = member_pid(t);
 		arg->handle = task_tgid_vnr(owner);

@@ -28,6 +28,7 @@
  * @p: the process; NULL if this structure owns @rf
  * @member: @p, or one of the children of a fork that share the table; referenced; may be NULL
  * @rf: holds the files
+ * @uid: for a shared table, the user of the children
  * @user: number of this descriptor; later ones have higher numbers
  * @appender: the server, which appends for @p
  * @limited: the owner of @p has opened it, and may only ask about temporary files
@@ -36,6 +37,7 @@
 struct table {
 	struct ctm_process *p, *member;
 	struct ctm_rfiles *rf;
+	u32 uid;
 	u64 user;
 	struct ctm_appender appender;
 	bool limited;
@@ -150,7 +152,8 @@ static int get_descriptor(struct table *t, struct ctm_hfile *hf, struct ctm_home
 	fd_install(arg->fd, arg->flags & CTM_HOMEFS_PATH ? ctm_home_remount(hf->file, O_PATH) :
 							   get_file(hf->file));
 	spin_lock(&t->rf->lock);
-	hf->view_user = max(hf->view_user, t->user);
+	if (hf->rf == t->rf)
+		hf->view_user = max(hf->view_user, t->user);
 	spin_unlock(&t->rf->lock);
 	arg->state = mount_state(hf->file);
 	if (ctx && !(list_empty_careful(&ctx->flc_posix) && list_empty_careful(&ctx->flc_flock)))
@@ -211,7 +214,7 @@ static int call_on_file(struct table *t, struct ctm_hfile *hf, struct ctm_homefs
 	case CTM_HOMEFS_GET:
 		return get_descriptor(t, hf, arg);
 	case CTM_HOMEFS_DROP:
-		ctm_hfile_close(t->rf, hf->handle);
+		ctm_hfile_close(hf->rf, hf->handle);
 		return 0;
 	case CTM_HOMEFS_USERS:
 		arg->state = find_other_users(t->rf, hf->file);
@@ -220,6 +223,41 @@ static int call_on_file(struct table *t, struct ctm_hfile *hf, struct ctm_homefs
 		return ctm_hlock_range(hf, arg);
 	}
 	return -EINVAL;
+}
+
+/* CTM_HOMEFS_ASSIGN takes its handle from @t, and the other operations from @rf. */
+static int call_on_handle(struct table *t, struct ctm_rfiles *rf, struct ctm_homefs *arg)
+{
+	bool assign = arg->op == CTM_HOMEFS_ASSIGN;
+	struct ctm_hfile *hf = ctm_hfile_find(assign ? t->rf : rf, arg->handle);
+	int err = -EBADF;
+
+	if (!hf)
+		return err;
+	if (hf->view_inode)
+		err = assign ? add_file(rf, hf->file, 0, false, false, &arg->handle) :
+			       call_on_file(t, hf, arg);
+	ctm_hfile_put(hf);
+	return err;
+}
+
+/*
+ * A shared table ends with its view. A file that is to leave the host with a child must be in the
+ * child's own table too. POSIX locks are set there from the start, so they need no new owner.
+ */
+static int call_for_child(struct table *t, struct ctm_homefs *arg)
+{
+	struct ctm_process *p = t->p ? NULL : ctm_process_find(arg->gpid);
+	struct ctm_rfiles *rf;
+	int err = -ESRCH;
+
+	if (p && p->parent && (!t->uid || READ_ONCE(p->uid) == t->uid) && ctm_process_is_home(p) &&
+	    !READ_ONCE(p->here) && !READ_ONCE(p->ended)) {
+		rf = ctm_rfiles_of(p);
+		err = rf ? call_on_handle(t, rf, arg) : -ENOMEM;
+	}
+	ctm_process_put(p);
+	return err;
 }
 
 static int mark_unsynced(struct table *t, struct ctm_homefs *arg)
@@ -338,8 +376,6 @@ static int borrow_file(const struct table *t, struct ctm_homefs *arg)
 static int call_table(void *data, struct ctm_homefs *arg)
 {
 	struct table *t = data;
-	struct ctm_hfile *hf;
-	int err;
 
 	arg->state = 0;
 	if (arg->op == CTM_HOMEFS_TEMPORARY)
@@ -362,12 +398,7 @@ static int call_table(void *data, struct ctm_homefs *arg)
 		sweep_files(t);
 		return 0;
 	}
-	hf = ctm_hfile_find(t->rf, arg->handle);
-	if (!hf)
-		return -EBADF;
-	err = hf->view_inode ? call_on_file(t, hf, arg) : -EBADF;
-	ctm_hfile_put(hf);
-	return err;
+	return arg->gpid ? call_for_child(t, arg) : call_on_handle(t, t->rf, arg);
 }
 
 static long table_ioctl(struct file *f, unsigned int nr, unsigned long uarg)
@@ -431,6 +462,7 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 		return -EPERM;
 	}
 	if (arg->flags & CTM_HOMEFS_SHARED) {
+		t->uid = arg->uid;
 		t->rf = ctm_rfiles_alloc(NULL);
 	} else {
 		t->p = t->member;

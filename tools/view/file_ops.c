@@ -179,6 +179,8 @@ static void do_release(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *inf
 	struct file *file = file_of(info->fh);
 
 	(void)id;
+	if (file && !(info->flags & RELEASE_MOVED))
+		file_unassign(file);
 	if (file)
 		file_release(file);
 	reply_result(req, 0);
@@ -374,6 +376,16 @@ static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_fil
 		close(from);
 }
 
+static void assign_to_child(fuse_req_t req, struct file *file, uint64_t gpid)
+{
+	long handle = file ? file_assign(file, gpid) : -EIO;
+
+	if (handle < 0)
+		reply_result(req, handle);
+	else
+		fuse_reply_ioctl(req, (int)handle, NULL, 0);
+}
+
 /* Only the attributes of chattr(1) are passed on; other requests have pointers or descriptors. */
 static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *arg,
 		     struct fuse_file_info *info, unsigned int flags, const void *in,
@@ -381,9 +393,14 @@ static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *
 {
 	union { long flags; struct fsxattr more; } data = { 0 };
 	long result = -ENOTTY;
-	int fd = fd_or_reply(req, info);
+	int fd;
 
-	(void)id, (void)arg, (void)flags;
+	(void)id, (void)flags;
+	if (command == CTM_VIEW_IOC_ASSIGN) {
+		assign_to_child(req, file_of(info->fh), (uintptr_t)arg);
+		return;
+	}
+	fd = fd_or_reply(req, info);
 	if (fd < 0)
 		return;
 	if ((command == FS_IOC_GETFLAGS || command == FS_IOC_SETFLAGS ||

@@ -490,6 +490,30 @@ int file_enter(struct node *node, int fd, struct fuse_file_info *info)
 	return result == -ESRCH ? -EIO : result;
 }
 
+long file_assign(struct file *file, uint64_t child)
+{
+	struct ctm_homefs assign = { .gpid = child, .handle = file->record.handle };
+	int result;
+
+	if (file->record.child)
+		return file->record.child == child ? (long)file->record.childs_handle : -EIO;
+	result = child ? homefs_call(server.table, CTM_HOMEFS_ASSIGN, &assign) : -EINVAL;
+	if (result)
+		return result == -ENOMEM ? result : -EIO;
+	file->record.child = child;
+	file->record.childs_handle = assign.handle;
+	report_file(file);
+	return (long)assign.handle;
+}
+
+void file_unassign(struct file *file)
+{
+	struct ctm_homefs drop = { .gpid = file->record.child, .handle = file->record.childs_handle };
+
+	if (drop.gpid)
+		homefs_call(server.table, CTM_HOMEFS_DROP, &drop);
+}
+
 void file_release(struct file *file)
 {
 	struct ctm_homefs drop = { .handle = file->record.handle };
@@ -711,12 +735,29 @@ static bool has_outlasted_boot(int fd)
 	       statx_ns(st.stx_btime) < boot_time_ns();
 }
 
+/* A child's own table outlives the shared one, unless home has rebooted. Return a descriptor or -1. */
+static int find_assigned(struct file *file)
+{
+	struct ctm_homefs get = { .gpid = file->record.child, .handle = file->record.childs_handle };
+	struct stat st;
+
+	if (!get.gpid || homefs_call(server.table, CTM_HOMEFS_GET, &get))
+		get.fd = -1;
+	if (!fstat(get.fd, &st) && st.st_ino == file->node->by_ino.key)
+		return get.fd;
+	close(get.fd);
+	file->record.child = 0;
+	return -1;
+}
+
 /* Return NULL, or why the job cannot go on with the file. */
 static const char *reopen_file(struct file *file)
 {
 	int flags = (int)file->record.flags & (O_ACCMODE | O_APPEND | O_SYNC | O_DSYNC | O_NOATIME);
-	int fd;
+	int fd = find_assigned(file);
 
+	if (fd >= 0)
+		return put_again(file, fd) ?: keep_file(file);
 	if (file->node->kept)
 		return put_again(file, kept_open(file->node, flags));
 	fd = node_fd(file->node);

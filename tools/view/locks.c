@@ -4,8 +4,10 @@
  * at home and stay held while the job moves.
  *
  * The relay has replaced each lock owner by the pid of the member, or by 0 for a lock of the open
- * file description. The main thread must not block. A request therefore waits in a thread of its
- * own, so that it gets its turn among the programs at home, and the kernel detects deadlocks.
+ * file description. In a shared view, the upper half has the sequence number of the child's GPID.
+ *
+ * The main thread must not block. A request therefore waits in a thread of its own, so that it gets
+ * its turn among the programs at home, and the kernel detects deadlocks.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -35,7 +37,7 @@
  * @operation: that of flock(2), or 0 for a byte range
  * @has_thread: @thread waits for it
  * @thread: that thread
- * @handle: for the thread: the file in the table
+ * @handle: the file in the table, as try_lock() has found it
  * @fd: the same, for a lock of the open file
  * @interrupted: the thread is to give up
  * @result: from the thread: PENDING, 0 or -errno
@@ -58,10 +60,22 @@ static struct wanted *waiting;
 static uint64_t next_retry;
 static unsigned int interval_ms;
 
+static uint64_t child_of(uint64_t owner)
+{
+	return owner >> 32 ? CTM_GPID(CTM_GPID_NODE(server.gpid), owner >> 32) : 0;
+}
+
+/* Return the handle under which @owner locks the file, or -errno. */
+static long handle_for(struct file *file, uint64_t owner)
+{
+	return child_of(owner) ? file_assign(file, child_of(owner)) : (long)file->record.handle;
+}
+
 static long lock_range(uint64_t handle, uint64_t owner, struct flock *range, uint32_t flags)
 {
 	struct ctm_homefs lock = {
 		.flags = flags,
+		.gpid = child_of(owner),
 		.handle = handle,
 		.pid = (int32_t)owner,
 		.type = (uint32_t)range->l_type,
@@ -93,9 +107,12 @@ static long try_lock(struct wanted *w, bool test)
 
 	if (!file || !file->record.handle)
 		return -EIO;
+	result = handle_for(file, w->owner);
+	if (result < 0)
+		return result;
+	w->handle = (uint64_t)result;
 	if (w->owner || test)
-		return lock_range(file->record.handle, w->owner, &w->range,
-				  test ? CTM_HOMEFS_TEST : 0);
+		return lock_range(w->handle, w->owner, &w->range, test ? CTM_HOMEFS_TEST : 0);
 	fd = file_fd(file);
 	if (fd < 0)
 		return fd;
@@ -129,7 +146,6 @@ static void start_thread(struct wanted *w)
 	pthread_attr_t attributes;
 
 	sigaction(SIGUSR1, &interrupt, NULL);
-	w->handle = file_of(w->file)->record.handle;
 	w->fd = w->owner ? -1 : file_fd(file_of(w->file));
 	if (!w->owner && w->fd < 0)
 		return;
@@ -250,11 +266,12 @@ static void do_flock(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info,
 static void do_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct file *file = file_of(info->fh);
+	long handle = file && info->lock_owner ? handle_for(file, info->lock_owner) : 0;
 	struct flock all = { .l_type = F_UNLCK };
 
 	(void)id;
-	if (file && info->lock_owner)
-		lock_range(file->record.handle, info->lock_owner, &all, 0);
+	if (handle > 0)
+		lock_range((uint64_t)handle, info->lock_owner, &all, 0);
 	next_retry = 0;
 	reply_result(req, 0);
 }

@@ -312,6 +312,12 @@ static void connect_done(void *unused)
 
 static void prepare_connect(void)
 {
+	uint64_t *gpids;
+
+	/* Home may have forgotten the first child of a fork by now. */
+	relay_jobs(&gpids, NULL);
+	relay.gpid = gpids[0] ?: relay.gpid;
+	free(gpids);
 	while (!connection.session)
 		if (getrandom(&connection.session, sizeof(connection.session), GRND_INSECURE) < 0)
 			_exit(1);

@@ -31,7 +31,7 @@
  * @device: /dev/continuum
  * @fuse: /dev/fuse
  * @mount: a mount of the view, or -1 once the last keeper has gone
- * @gpid: the job, or the first child of a fork
+ * @gpid: the job, or one of the children of a fork
  * @job: its name in messages
  * @uid: its user
  * @privileged: each request has the credentials of its task
@@ -143,7 +143,7 @@ uint32_t task_member(uint32_t tid);
  *
  * Return: the number, or 0 for a task outside the job.
  */
-uint32_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locking);
+uint64_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locking);
 void task_closed(uint64_t table, uint64_t file);
 /* Has the file locks under a number that no member would find on another node? */
 bool task_locks_orphaned(uint64_t file);

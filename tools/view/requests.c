@@ -67,7 +67,13 @@ struct barrier {
 	uint64_t unique, file, since;
 };
 
-static struct map pending;
+/* An open file of a shared view that has had a CTM_VIEW_IOC_ASSIGN. */
+struct assigned {
+	struct map_entry by_file;
+	uint64_t gpid;
+};
+
+static struct map pending, assigned_files;
 static size_t unsettled, reads, held, early_bytes, direct_bytes;
 static TAILQ_HEAD(, request) queued_reads = TAILQ_HEAD_INITIALIZER(queued_reads);
 static uint64_t settled_since;
@@ -276,7 +282,7 @@ static void answer_handle(uint64_t unique, uint64_t id)
 		answer(unique, EIO, NULL, 0);
 		return;
 	}
-	if (!relay.shared && records_locked(file->node) && task_locks_orphaned(id)) {
+	if (records_locked(file->node) && task_locks_orphaned(id)) {
 		answer(unique, ENOLCK, NULL, 0);
 		return;
 	}
@@ -359,6 +365,50 @@ static bool may_close(void)
 	return relay.shared || relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS;
 }
 
+static struct assigned *find_assigned(uint64_t file)
+{
+	struct map_entry *entry = map_find(&assigned_files, file, NULL);
+
+	return entry ? container_of(entry, struct assigned, by_file) : NULL;
+}
+
+static void note_assigned(const struct fuse_ioctl_in *arg)
+{
+	struct assigned *file;
+
+	if (arg->cmd != CTM_VIEW_IOC_ASSIGN || !records_file(arg->fh) || find_assigned(arg->fh))
+		return;
+	file = must_alloc(sizeof(*file));
+	file->gpid = arg->arg;
+	map_add(&assigned_files, &file->by_file, arg->fh);
+}
+
+/* The same for a shared view: has a child taken this file along? */
+static bool has_moved(const struct assigned *file)
+{
+	uint64_t *gpids, *gpid;
+	bool moved;
+
+	if (!file)
+		return false;
+	relay_jobs(&gpids, NULL);
+	for (gpid = gpids; *gpid && *gpid != file->gpid; gpid++)
+		;
+	moved = !*gpid;
+	free(gpids);
+	return moved;
+}
+
+static void mark_release(struct fuse_release_in *arg)
+{
+	struct assigned *file = find_assigned(arg->fh);
+
+	arg->flags = (arg->flags & ~RELEASE_MOVED) | (has_moved(file) ? RELEASE_MOVED : 0);
+	if (file)
+		map_remove(&assigned_files, &file->by_file);
+	free(file);
+}
+
 static bool answer_flush(struct fuse_in_header *in)
 {
 	struct fuse_flush_in *arg = (void *)(in + 1);
@@ -367,7 +417,7 @@ static bool answer_flush(struct fuse_in_header *in)
 	arg->lock_owner =
 		records_locked(in->nodeid) ? task_lock_owner(in->pid, table, arg->fh, false) : 0;
 	task_closed(table, arg->fh);
-	if (arg->lock_owner && may_close())
+	if (arg->lock_owner && may_close() && !has_moved(find_assigned(arg->fh)))
 		return false;
 	answer(in->unique, 0, NULL, 0);
 	return true;
@@ -395,11 +445,13 @@ static bool answer_here(struct fuse_in_header *in)
 	case FUSE_GETXATTR:
 		return answer_birth(in) || answer_closed(in);
 	case FUSE_IOCTL:
+		note_assigned((const void *)(in + 1));
 		return take_barrier(in) || answer_noexec(in) || answer_ioctl(in);
 	case FUSE_FLUSH:
 		return answer_flush(in);
 	case FUSE_RELEASE:
 	case FUSE_RELEASEDIR:
+		mark_release((void *)(in + 1));
 		if (may_close())
 			return false;
 		answer(in->unique, 0, NULL, 0);

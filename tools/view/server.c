@@ -565,7 +565,7 @@ static int describe_job(void)
 
 static int open_table(const struct ctm_homefs *stream)
 {
-	struct ctm_homefs table = { .gpid = stream->gpid,
+	struct ctm_homefs table = { .gpid = stream->gpid, .uid = stream->uid,
 				    .flags = is_shared ? CTM_HOMEFS_SHARED : 0 };
 
 	server.table = homefs_table(&table);

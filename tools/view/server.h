@@ -246,6 +246,10 @@ int file_fd(const struct file *file);
  */
 int file_enter(struct node *node, int fd, struct fuse_file_info *info);
 void file_release(struct file *file);
+/* In a shared view: add the file to the own table of @child. Return its handle there, or -errno. */
+long file_assign(struct file *file, uint64_t child);
+/* Take it out of that table again, if it is in one. */
+void file_unassign(struct file *file);
 /* Does the host read and write it without its page cache? */
 bool file_bypasses_cache(const struct file *file);
 /* Return 0 if a directory can be read at @offset, 1 if that was its end before a reboot, or -EIO. */

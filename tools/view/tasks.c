@@ -70,28 +70,29 @@ static struct claim *find_claim(uint64_t table, uint64_t file)
  * A table without claims has the pid of the first member that uses it, under which its locks from
  * earlier nodes are held too. Return that number, or 0, and set *@tgid to that process.
  */
-static uint32_t find_number(uint32_t tid, uint64_t table, uint32_t *tgid)
+static uint64_t find_number(uint32_t tid, uint64_t table, uint32_t *tgid)
 {
 	const struct claim *claim = next_claim(table, NULL);
 	struct ctm_homefs task;
-	uint32_t number, spare = NUMBER_MAX;
+	uint64_t child, number, spare = NUMBER_MAX;
 
 	if (claim) {
 		*tgid = claim->tgid;
-		return (uint32_t)claim->by_number.key;
+		return claim->by_number.key;
 	}
 	task = find_task(tid);
 	*tgid = (uint32_t)task.handle;
-	/* The children of a fork all have the same pid in their capsules. */
-	number = (uint32_t)(task.end && relay.shared ? task.handle : task.end);
+	child = task.end && relay.shared ? (uint64_t)CTM_GPID_SEQ(task.gpid) << 32 : 0;
+	number = child | task.end;
 	while (map_find(&by_number, number, NULL))
-		number = spare--;
+		number = child | spare--;
 	return number;
 }
 
-uint32_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locking)
+uint64_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locking)
 {
-	uint32_t tgid, number = find_number(tid, table, &tgid);
+	uint32_t tgid;
+	uint64_t number = find_number(tid, table, &tgid);
 	struct claim *claim;
 
 	if (!number || !locking || by_table.count >= CLAIMS_MAX || find_claim(table, file))
@@ -124,7 +125,7 @@ bool task_locks_orphaned(uint64_t file)
 		if (claim->file != file)
 			continue;
 		task = find_task(claim->tgid);
-		if (!(task.state & CTM_HOMEFS_RUNS) || task.end != claim->by_number.key)
+		if (!(task.state & CTM_HOMEFS_RUNS) || task.end != (uint32_t)claim->by_number.key)
 			return true;
 	}
 	return false;
@@ -140,8 +141,7 @@ uint32_t task_of_lock_owner(uint32_t tid, uint32_t owner)
 		return CTM_VIEW_PID_OFD;
 	if (entry)
 		return container_of(entry, struct claim, by_number)->tgid;
-	return !owner || relay.shared || homefs_call(relay.device, CTM_HOMEFS_TASK, &task) ?
-	       0 : (uint32_t)task.pid;
+	return !owner || homefs_call(relay.device, CTM_HOMEFS_TASK, &task) ? 0 : (uint32_t)task.pid;
 }
 
 /* ---- other facts ---- */

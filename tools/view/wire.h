@@ -20,6 +20,9 @@
 #define BACKGROUND_MAX		16	/* the relay holds these writes of 1 MiB at its own expense */
 #define COPIES_MAX		1024	/* FRAME_KEPT records; CTM_KEPT_FILES may have contents */
 
+/* In the flags of a FUSE_RELEASE: a child of a fork has taken the file along to another node. */
+#define RELEASE_MOVED		(1u << 30)
+
 enum frame_type {
 	FRAME_HELLO	= 1,	/* the first on each stream, from either end */
 	FRAME_ACK	= 2,
@@ -143,6 +146,8 @@ struct node_record {
  * @node: its node id
  * @handle: in the module's table, or 0 if the file has been lost
  * @table: identifies that table
+ * @child: in a shared view, the GPID of the child whose own table has it too, or 0
+ * @childs_handle: its handle in that table
  * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
  * @flags: of open(2)
  * @noexec: 1 if it was opened on a noexec mount
@@ -152,6 +157,7 @@ struct file_record {
 	uint64_t node;
 	uint64_t handle;
 	uint64_t table;
+	uint64_t child, childs_handle;
 	uint64_t dirty_boot;
 	uint32_t flags;
 	uint16_t noexec;

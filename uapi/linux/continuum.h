@@ -2482,7 +2482,8 @@ struct ctm_serve {
  *	for its oldest ancestor with the same descriptor table. Sets CTM_HOMEFS_KILLED and
  *	CTM_HOMEFS_OFD in state, and CTM_HOMEFS_RUNS unless the process has exited. ESRCH if
  *	there is no such task. If start is not 0, it describes instead the member with that pid in
- *	the capsule of the task. type is set to a hash of the registers of its system call.
+ *	the capsule of the task. type is set to a hash of the registers of its system call, and
+ *	gpid to its Continuum process, or 0.
  * @CTM_HOMEFS_UNSYNCED: On a table. Records whether the process has made changes that are not on
  *	disk yet (type 1) or not (0). Only the descriptor that has last set the mark can clear it.
  *	Running at home sets it too. With CTM_HOMEFS_TEST, the mark is returned in type.
@@ -2522,6 +2523,10 @@ struct ctm_serve {
  * @CTM_HOMEFS_INODES: Host. start is the address of end struct ctm_inode, at most CTM_INODES_MAX,
  *	for files of a view that were made again. Both of their numbers are as the view reports
  *	them. stat(2) in the process gpid goes on reporting what it did for the old files.
+ * @CTM_HOMEFS_ASSIGN: On a shared table. Adds the open file handle to the own table of the child
+ *	gpid, where its next host finds it, and returns its handle there. GET, DROP and LOCK take
+ *	such a handle together with that gpid. ESRCH unless gpid is the child of a fork, runs on
+ *	another node, and has the uid of the TABLE call, if that is not 0.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2548,6 +2553,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_DEVICE	= 22,
 	CTM_HOMEFS_MOUNTS	= 23,
 	CTM_HOMEFS_INODES	= 24,
+	CTM_HOMEFS_ASSIGN	= 25,
 };
 
 #define CTM_DEVICES_MAX		512
@@ -2685,6 +2691,12 @@ struct ctm_homefs {
 #define CTM_VIEW_HANDLE_FIRST	(1u << 29)
 #define CTM_VIEW_HANDLE_LAST	((1u << 30) - 1)
 #define CTM_VIEW_HANDLE_LOCKED	(1u << 30)
+
+/*
+ * The same in a shared view, which has no handles. The argument is the GPID of a child that is
+ * about to migrate. The result is the handle from CTM_HOMEFS_ASSIGN.
+ */
+#define CTM_VIEW_IOC_ASSIGN	_IO(CTM_IOC_MAGIC, 0x7d)
 
 /* The same, before it maps the file. The result is 1 if home has it on a noexec mount, or 0. */
 #define CTM_VIEW_IOC_NOEXEC	_IO(CTM_IOC_MAGIC, 0x7e)

@@ -275,7 +275,7 @@ static void must_fail(int fd, unsigned int nr, void *arg, size_t size)
 void call_forbidden(int fd)
 {
 	struct ctm_land_socket end = { .peer_pid = getpid(), .name_len = 1, .name = "x" };
-	struct ctm_homefs homefs = { .op = 1 + below(CTM_HOMEFS_INODES), .fd = fd, .pid = getpid() };
+	struct ctm_homefs homefs = { .op = 1 + below(CTM_HOMEFS_ASSIGN), .fd = fd, .pid = getpid() };
 	struct ctm_origin ticket = { 0 };
 	struct ctm_call accept = { .flags = CTM_CALL_ACCEPT };
 	struct ctm_arbiter arbiter = { .op = 1 + below(CTM_ARBITER_FENCES), .timeout_ms = 1 };

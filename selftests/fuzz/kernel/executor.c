@@ -126,7 +126,7 @@ static void op_deputy(void)
 	struct slot *slot = pick_slot();
 	struct ctm_deputy deputy = { .gpid = pick_slot()->gpid, .flags = below(2) };
 	struct ctm_event event = { .type = one_in(2) ? CTM_EV_WINSIZE : below(14) };
-	struct ctm_homefs homefs = { .flags = below(8), .op = below(CTM_HOMEFS_INODES + 1) };
+	struct ctm_homefs homefs = { .flags = below(8), .op = below(CTM_HOMEFS_ASSIGN + 1) };
 
 	switch (below(6)) {
 	case 0:

@@ -5,6 +5,7 @@
 import ctypes
 import errno
 import fcntl
+import json
 import mmap
 import os
 import select
@@ -962,6 +963,55 @@ def test_superblock(job):
         job.move(AWAY)
         job(call, at_home)
         job.is_on(HOME)
+
+
+def fork_to(job, node):
+    """A child of a distributed fork takes the job's place. The parent ends with their input."""
+    job(f"""import array, fcntl
+node, child = array.array('B', b'{node}'.ljust(64, bytes(1))), array.array('Q', (0, 0))
+call = struct.pack('4I2Q', 296, 0, 1, 1, node.buffer_info()[0], child.buffer_info()[0])
+device = os.open('/dev/continuum', os.O_RDWR)
+if fcntl.ioctl(device, 0x4312, bytearray(call.ljust(296, bytes(1)))):     # DIST_FORK
+    hangup = select.poll(); hangup.register(0, 0); hangup.poll(); os._exit(0)""")
+    (job.gpid,) = {p["gpid"] for p in json.loads(job.ctl("ps", "-j"))} - {job.gpid}
+    job.is_on(node)
+
+
+def is_free(name, lock):
+    with open(name, "r+") as f:
+        return not error_of(lock, f, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
+def test_child_moves(job):
+    """The child of a fork leaves its first host with its locks, and with files without a name."""
+    fork_to(job, AWAY)
+    job("a, b, c, d = (open(name, 'w+') for name in 'abcd'); os.unlink('c')")
+    job("fcntl.flock(a, fcntl.LOCK_EX); fcntl.lockf(b, fcntl.LOCK_EX)")
+    job("os.write(c.fileno(), b'removed'), os.write(d.fileno(), b'renamed')", (7, 7))
+    job.is_on(AWAY)
+    os.rename("d", "e")
+    for node in {"on": (OTHER, HOME), "home": (HOME,)}[ARGUMENTS[0]]:
+        job.move(node)
+        time.sleep(1)                   # the old copy closes its files meanwhile
+        assert not is_free("a", fcntl.flock) and not is_free("b", fcntl.lockf), node
+        job("fcntl.lockf(b, fcntl.LOCK_EX | fcntl.LOCK_NB)")
+        job("os.pread(c.fileno(), 9, 0), os.pread(d.fileno(), 9, 0)", (b"removed", b"renamed"))
+    job("a.close(); fcntl.lockf(b, fcntl.LOCK_UN)")
+    assert is_free("a", fcntl.flock) and is_free("b", fcntl.lockf)
+
+
+def test_child_stays(job):
+    """After a trial of its migration, the child's locks still end when it closes the files."""
+    fork_to(job, AWAY)
+    job("a, b = open('a', 'w'), open('b', 'w')")
+    job("fcntl.flock(a, fcntl.LOCK_EX); fcntl.lockf(b, fcntl.LOCK_EX)")
+    assert "stop:" not in job.ctl("explain", job.gpid, OTHER)
+    result = job.ctl("migrate", "--strict", "--max-downtime=1ms", job.gpid, OTHER)
+    assert "downtime_us" not in result
+    assert not is_free("a", fcntl.flock) and not is_free("b", fcntl.lockf)
+    job("a.close(); b.close()")
+    assert is_free("a", fcntl.flock) and is_free("b", fcntl.lockf)
+    job.is_on(AWAY)
 
 
 run_test(globals()["test_" + sys.argv[1]])

@@ -182,6 +182,12 @@ coherence_tests() {
 	add debug      "coherence: a lock on a standard device" test_coherence device_lock
 	add debug      "coherence: locks on pipes, sockets and terminals" test_coherence own_locks
 	add debug      "coherence: ustat and quotactl_fd" test_coherence superblock
+	add wide,debug "coherence: a child of a fork moves on with locks and removed files" \
+		test_coherence child_moves on
+	add debug      "coherence: a child of a fork goes home with locks and removed files" \
+		test_coherence child_moves home
+	add debug      "coherence: a child of a fork that has not moved releases its locks" \
+		test_coherence child_stays
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
 	add slow       "coherence: home crashes after a rename" test_coherence_crash
 	add slow       "coherence: home crashes after a move" test_coherence_earlier_node
