@@ -18,7 +18,7 @@
  *   FD*, { EPOLL, LOCK }*, TTY?,
  *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
  *   USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
- *   FILTER*, CONFINED*, { PAGES, DROP, COPY, FILEDATA, DIGEST }*, PENDING*,
+ *   FILTER*, CONFINED*, { PAGES, DROP, COPY, FILEDATA, DIGEST }*, TEXTS?, PENDING*,
  *   for each further live member of the TREE:
  *     { NEXT, TASK, RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* },
  *   APPLIED*, RESULT?, WAITS?, DEVICES?, INODES?, END
@@ -142,6 +142,7 @@ enum ctm_rec_type {
 	CTM_REC_NEXT_PID	= 69,
 	/* optional; __u64: children of distributed forks that it may wait for */
 	CTM_REC_UNCOLLECTED	= 70,
+	CTM_REC_TEXTS		= 71,	/* optional; read by the module; struct ctm_rec_text[] */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -416,6 +417,17 @@ enum ctm_seek {
 	CTM_SEEK_EXACT,
 	CTM_SEEK_END,
 	CTM_SEEK_LINE,
+};
+
+/**
+ * struct ctm_rec_text - what the kernel has generated of a text, and the process has not read yet
+ * @pos: the position of the open file
+ * @fd: its descriptor in the present member
+ * @len: number of bytes that follow. Zeros pad them to a multiple of 8.
+ */
+struct ctm_rec_text {
+	__u64 pos;
+	__u32 fd, len;
 };
 
 /**

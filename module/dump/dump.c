@@ -476,8 +476,8 @@ static int put_fork(struct ctm_dump *c)
 	static const step_fn steps[] = {
 		ctm_dump_creds, ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm, ctm_dump_platform,
 		ctm_dump_files, allow_examination, ctm_dump_fds, ctm_dump_vmas, ctm_dump_sighand,
-		ctm_dump_timers, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages, put_devices,
-		ctm_dump_inodes, put_end,
+		ctm_dump_timers, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages, ctm_dump_texts,
+		put_devices, ctm_dump_inodes, put_end,
 	};
 
 	return put_steps(c, steps, ARRAY_SIZE(steps));
@@ -498,7 +498,7 @@ static int put_all(struct ctm_dump *c)
 	static const step_fn memory[] = {
 		ctm_dump_vmas, ctm_dump_sighand, ctm_timers_take, ctm_dump_timers,
 		ctm_dump_usage, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages,
-		ctm_dump_pending,
+		ctm_dump_texts, ctm_dump_pending,
 	};
 	static const step_fn last[] = {
 		put_applied, put_result, put_waits, ctm_dump_seal, put_devices, ctm_dump_inodes,

@@ -126,6 +126,16 @@ int ctm_put_buf(struct ctm_dump *c, enum ctm_rec_type type, u32 len);
 int ctm_put_spare(struct ctm_dump *c, enum ctm_rec_type type, const void *data, u32 len);
 
 /**
+ * ctm_texts_restore() - give the current process the unread parts of its texts in /proc and /sys
+ * @texts: the payload of a TEXTS record, which is untrusted
+ * @size: its size, or 0
+ *
+ * Context: A restorer's main thread, after it has opened and positioned all files. May sleep.
+ * Return: 0, -EBADMSG or -ENOMEM.
+ */
+int ctm_texts_restore(const void *texts, size_t size);
+
+/**
  * ctm_dump_hole() - choose the address range for the restorer, with room for some more threads
  * @c: the dump; receives the range in c->hole and c->hole_len
  *

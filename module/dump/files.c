@@ -15,7 +15,6 @@
 #include <linux/pid.h>
 #include <linux/pipe_fs_i.h>
 #include <linux/sched/signal.h>
-#include <linux/seq_file.h>
 #include <linux/slab.h>
 #include <linux/tty.h>
 
@@ -106,42 +105,6 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	}
 }
 
-/* Was @m opened by single_open()? Its functions are not exported, so compare with a sample. */
-static bool is_single_record(const struct seq_file *m)
-{
-	struct file *sample = kzalloc(sizeof(*sample), GFP_KERNEL);
-	void *start;
-	bool ret = false;
-
-	if (sample && !single_open(sample, NULL, NULL)) {
-		ret = !copy_from_kernel_nofault(&start, &m->op->start, sizeof(start)) &&
-		      start == ((struct seq_file *)sample->private_data)->op->start;
-		single_release(NULL, sample);
-	}
-	kfree(sample);
-	return ret;
-}
-
-/*
- * The text of a file in /proc or /sys is made anew on the destination, with another length. At the
- * old offset, the process would get the tail of a line instead of the end of the file.
- */
-static enum ctm_seek text_position(const struct file *f)
-{
-	unsigned long magic = file_inode(f)->i_sb->s_magic;
-	struct seq_file m;
-
-	if ((magic != PROC_SUPER_MAGIC && magic != SYSFS_MAGIC && magic != CGROUP2_SUPER_MAGIC) ||
-	    !f->f_pos || !f->private_data ||
-	    copy_from_kernel_nofault(&m, f->private_data, sizeof(m)) || m.file != f ||
-	    m.read_pos != f->f_pos || m.count)
-		return CTM_SEEK_EXACT;
-	/* The file "maps" ends with a negative index. */
-	if (m.index < 0 || magic == SYSFS_MAGIC || is_single_record(&m))
-		return CTM_SEEK_END;
-	return CTM_SEEK_LINE;
-}
-
 static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file *r,
 		     const char **name)
 {
@@ -151,7 +114,7 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 	}
 	switch (o->kind) {
 	case CTM_FILE_PATH:
-		r->u[0] = o->at_end ? CTM_SEEK_END : text_position(o->file);
+		r->u[0] = o->at_end ? CTM_SEEK_END : ctm_text_position(o->file);
 		r->u[2] = o->copy_will_do;
 		return 0;
 	case CTM_FILE_MAPPED:

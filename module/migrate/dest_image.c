@@ -468,6 +468,23 @@ static int handle_numbers(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 	return err;
 }
 
+/* Some files of /proc are opened only when all members exist, so the last wait applies these. */
+static int keep_texts(struct ctm_mig_dst *l, const struct ctm_rec *rec)
+{
+	struct restored_group *g = list_empty(&l->groups) ? NULL : current_group(l);
+
+	if (!g || g->pid != task_pid_vnr(current) || g->texts || !rec->len)
+		return 0;
+	g->texts = kvmalloc(rec->len, GFP_KERNEL_ACCOUNT);
+	if (!g->texts) {
+		ctm_dest_fail(l, ENOMEM, "out of memory");
+		return -ENOMEM;
+	}
+	memcpy(g->texts, rec + 1, rec->len);
+	g->texts_size = rec->len;
+	return 0;
+}
+
 /* Process the parts of a record that the module needs itself. Return 0 or a negative errno. */
 static int handle_record(struct ctm_mig_dst *l)
 {
@@ -498,6 +515,8 @@ static int handle_record(struct ctm_mig_dst *l)
 	case CTM_REC_DEVICES:
 	case CTM_REC_INODES:
 		return handle_numbers(l, rec);
+	case CTM_REC_TEXTS:
+		return keep_texts(l, rec);
 	case CTM_REC_WINDOW:
 		return handle_window(l, p);
 	case CTM_REC_EARLY:

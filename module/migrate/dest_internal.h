@@ -30,6 +30,8 @@ struct restored_group {
 	bool main_left;			/* its main thread has the program's signal mask */
 	bool queueing;			/* its main thread queues the COMMIT's signals; todo.lock */
 	unsigned int queued;		/* position in those signals; main thread only */
+	void *texts;			/* its TEXTS record, or NULL; main thread only */
+	size_t texts_size;
 	const void *files;		/* its descriptor table; never dereferenced */
 	struct restored_group *table;	/* after COMMIT: the first group with that table */
 	struct mutex remove_lock;	/* table->remove_lock protects the two flags below */

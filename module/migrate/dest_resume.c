@@ -537,7 +537,17 @@ static bool is_leader_thread(struct ctm_mig_dst *l)
 	return task_pid_vnr(current) == le32_to_cpu(l->begin.leader);
 }
 
-/* Validate the thread and confirm the leader's remote files before the thread is counted. */
+static int restore_texts(struct ctm_mig_dst *l)
+{
+	struct restored_group *g;
+
+	mutex_lock(&l->todo.lock);
+	g = group_of(l);
+	mutex_unlock(&l->todo.lock);
+	return g && thread_group_leader(current) ? ctm_texts_restore(g->texts, g->texts_size) : 0;
+}
+
+/* Validate the thread and complete its files before the thread is counted. */
 static bool admit_thread(struct ctm_mig_dst *l)
 {
 	const char *violation = validate_thread(l);
@@ -546,6 +556,11 @@ static bool admit_thread(struct ctm_mig_dst *l)
 
 	if (violation) {
 		ctm_dest_fail(l, EPERM, violation);
+		return false;
+	}
+	err = restore_texts(l);
+	if (err) {
+		ctm_dest_fail(l, -err, err == -ENOMEM ? "out of memory" : "bad image: texts");
 		return false;
 	}
 	/* A forked child's files stay where its parent's are, so they need no confirmation. */

@@ -26,6 +26,7 @@ static void free_restore(struct kref *ref)
 		mmdrop(l->lane_mm);
 	list_for_each_entry_safe(g, next, &l->groups, list) {
 		put_pid(g->tgid);
+		kvfree(g->texts);
 		kfree(g);
 	}
 	ctm_bound_names_settle(&l->names, false);

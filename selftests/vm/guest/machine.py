@@ -291,6 +291,22 @@ def test_proc(job):
         job("'only-at-home' in table.read()", True)
 
 
+def test_half_read(job):
+    """A job that has read a part of a text in /proc gets the rest of the same lines."""
+    job("texts = [os.open('/proc/self/' + name, 0) for name in ('status', 'mountinfo', '../stat')]")
+    job("def read_all(fd): return b''.join(iter(lambda: os.read(fd, 1000), b''))")
+    for node in AWAY, HOME:
+        job("libc.prctl(15, b'x'); old = [os.pread(fd, 999, 0) for fd in texts]")
+        job("for fd in texts: os.lseek(fd, 30, os.SEEK_SET)")
+        job("libc.prctl(15, b'a longer name')", 0)
+        job.move(node)
+        job("status, mounts, stat = (text[:30] + read_all(fd) for text, fd in zip(old, texts))")
+        job("status.splitlines()[:3]", job.value("old[0].splitlines()[:3]"))
+        job("mounts.splitlines()[0]", job.value("old[1].splitlines()[0]"))
+        job("stat.splitlines()[0]", job.value("old[2].splitlines()[0]"))
+        job("b'longer' in os.pread(texts[0], 30, 0)", True)
+
+
 def test_stranding(job):
     """A job goes home before it gets what would keep it on a remote host, if it still can."""
     ring = "libc.syscall(425, 1, ctypes.create_string_buffer(120))"

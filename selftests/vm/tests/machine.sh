@@ -96,6 +96,7 @@ machine_tests() {
 	add debug "machine: O_PATH descriptors of renamed and removed files" test_machine root place
 	add debug "machine: statfs and the ioctls of a disk" test_machine "$USER" disk
 	add wide,debug       "machine: locks and settings in /proc" test_machine root proc
+	add debug "machine: a text in /proc that is read in part" test_machine "$USER" half_read
 	add debug "machine: state that cannot migrate is made at home" test_machine "$USER" stranding
 	add debug "machine: a removed library in a checkpoint" test_machine "$USER" removed_library
 	add debug "machine: unused System V objects in a checkpoint" test_machine "$USER" unused_objects
