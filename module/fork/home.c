@@ -149,11 +149,24 @@ static bool close_entry(struct ctm_process *p)
 	return exists;
 }
 
+/* With --linger, the others end only if the first process is killed. */
+static bool ends_family(struct ctm_process *root)
+{
+	bool ends;
+
+	spin_lock(&root->lock);
+	ends = root->ended && (!(root->flags & CTM_ADOPT_LINGER) ||
+			       (root->exit.end != CTM_END_EXIT &&
+				root->exit.end != CTM_END_HOST_LOST));
+	spin_unlock(&root->lock);
+	return ends;
+}
+
 /* Has the family's first process ended? This is known only for the hour its record is kept. */
 static bool family_has_ended(struct ctm_process *p)
 {
 	struct ctm_process *root = ctm_process_find(p->family);
-	bool over = root && READ_ONCE(root->ended) && !(root->flags & CTM_ADOPT_LINGER);
+	bool over = root && ends_family(root);
 
 	ctm_process_put(root);
 	return over;
@@ -480,7 +493,7 @@ static void on_end(struct ctm_process *p)
 		close_leftovers(p->gpid);
 		mutex_unlock(&reserve_lock);
 	}
-	if (!p->parent && !(p->flags & CTM_ADOPT_LINGER))
+	if (!p->parent && ends_family(p))
 		mod_delayed_work(clean_wq, &clean_work, 0);
 }
 

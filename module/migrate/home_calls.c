@@ -15,6 +15,7 @@
 #include <linux/mount.h>
 #include <linux/namei.h>
 #include <linux/nsproxy.h>
+#include <linux/pid_namespace.h>
 #include <linux/ptrace.h>
 #include <linux/sched/task_stack.h>
 #include <linux/sem.h>
@@ -829,6 +830,25 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 	return ns->ids[CTM_IPC_SEMAPHORES].in_use;
 }
 
+/* At home, lingering children stay in the caller's cgroup. On a host nobody would know of them. */
+static bool leaves_children(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	struct task_struct *t;
+	struct pid *pid;
+	int nr;
+
+	if (!(READ_ONCE(p->flags) & CTM_ADOPT_LINGER) || ctm_process_is_home(p) ||
+	    task_tgid(current) != p->leader || READ_ONCE(p->recall.stranded))
+		return false;
+	idr_for_each_entry(&task_active_pid_ns(current)->idr, pid, nr) {
+		t = pid_task(pid, PIDTYPE_TGID);
+		if (t && t != current->group_leader && atomic_read(&t->signal->live) &&
+		    ctm_process_under(ctm_thread_of(t)) == p)
+			return true;
+	}
+	return false;
+}
+
 /*
  * A job that maps the cache of nscd could neither leave nor be restored. Without the descriptor,
  * the C library sends each query to nscd. remote/sock_home.c does the same for a job on a host.
@@ -1040,6 +1060,7 @@ static struct home_call calls[] = {
 	QUEUE("mq_open",	opens_queue),
 	QUEUE("mq_unlink",	is_on_host),
 	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),
+	CALL("exit_group",	leaves_children, "ends and leaves children running"),
 	IPC("msgget",		is_on_host,		MESSAGES,	false),
 	IPC("msgsnd",		is_on_host,		MESSAGES,	true),
 	IPC("msgrcv",		is_on_host,		MESSAGES,	true),
@@ -1069,7 +1090,8 @@ static long recall_instead(struct ctm_process *p, const struct home_call *c)
 		ret = ctm_recall(p, NULL);
 	else
 		ret = ctm_open_or_recall(p, c->why);
-	if (ret == -EREMOTE && c->needs_home == leaves_objects) {	/* an exit cannot fail */
+	/* An exit cannot fail. */
+	if (ret == -EREMOTE && (u32)task_pt_regs(current)->orig_ax == __NR_exit_group) {
 		WRITE_ONCE(p->recall.stranded, true);
 		ret = restart_syscall();
 	}

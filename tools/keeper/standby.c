@@ -113,6 +113,9 @@ void keeper_standby(struct keeper *k)
 	k->restoring = true;
 	k->gpid = land.gpid;
 	k->flags = land.flags & ~(CTM_LAND_PRIVILEGED | CTM_LAND_CHECKPOINT);
+	/* A job comes home to leave children behind. If it cannot, they end with it. */
+	if (land.remote)
+		k->flags &= ~CTM_ADOPT_LINGER;
 	k->fork = land.fork;
 	/* The children of one fork have the same limits, clocks and names. */
 	if (!k->again) {

@@ -283,6 +283,8 @@ static void leader_ended(struct keeper *k, int status)
 	if (k->restoring)
 		keeper_fail(k, 0, "process %d exited during its restore (status %x)", k->leader,
 			    status);
+	if (status & 0x7f)		/* whoever kills the job means all of it */
+		k->flags &= ~CTM_ADOPT_LINGER;
 	if (!(k->flags & CTM_ADOPT_LINGER)) {
 		/* Kill all remaining writers, so that the output ends. */
 		SYS(kill, -1, SIGKILL);

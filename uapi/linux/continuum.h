@@ -430,12 +430,14 @@ struct ctm_fork_child {
  * threads, makes the call fail, and @reason names it.
  *
  * When the first process of a family ends, the others are destroyed, unless it was started with
- * "continuumctl run --linger". When any other parent ends, its children keep running.
+ * "continuumctl run --linger" and was not killed. When any other parent ends, its children keep
+ * running.
  *
  * Errors:
  *
  * - EAGAIN: the family has reached its process limit; see "continuumctl set family_budget". Or
- *   too many of its children have ended and were not waited for.
+ *   too many of its children have ended and were not waited for, or the user's processes on the
+ *   child's node would exceed RLIMIT_NPROC.
  * - ETIME: the caller's time to live is too low to have children.
  * - EOPNOTSUPP: the caller holds a resource that children on other nodes cannot inherit.
  * - ESRCH: the caller is not a Continuum process.
