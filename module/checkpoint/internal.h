@@ -74,6 +74,7 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @pages_last: the page data comes through @feed
  * @feed: see CTM_RESTORE_PAGES_LAST
  * @due: bytes of page data expected before the next record
+ * @signals: number of queued real-time signals and POSIX timers of all members
  * @locked: bytes of locked memory that the current member claims
  * @mapped: bytes of all its areas
  * @data: bytes of those that count against RLIMIT_DATA
@@ -115,7 +116,7 @@ struct ctm_image_file {
 	bool pages_last;
 	struct ctm_feed feed;
 	u64 due;
-	u64 locked, mapped, data;
+	u64 signals, locked, mapped, data;
 	bool makes_files;
 	u32 loginuid;
 	struct xarray paths;

@@ -210,6 +210,13 @@ static const char *check_seccomp(const struct ctm_rec_confined *c)
 	return c->filter && !c->no_new_privs ? "a seccomp filter without no_new_privs" : NULL;
 }
 
+/* The restorer creates timers and queues signals under the keeper's limit. */
+static const char *count_signal(struct ctm_image_file *s)
+{
+	return ++s->signals > s->rlim[RLIMIT_SIGPENDING].rlim_max ?
+		"more queued signals and timers than the user may have (ulimit -i)" : NULL;
+}
+
 /* Returns a description of what @rec claims beyond the caller's privileges, or NULL. */
 static const char *check_privileges(struct ctm_image_file *s, const struct ctm_rec *rec)
 {
@@ -247,7 +254,10 @@ static const char *check_privileges(struct ctm_image_file *s, const struct ctm_r
 		return check_vma(s, p);
 	case CTM_REC_POSIX_TIMER:
 		return is_alarm(((const struct ctm_rec_posix_timer *)p)->clock) ?
-			"a timer that wakes the machine" : NULL;
+			"a timer that wakes the machine" : count_signal(s);
+	case CTM_REC_PENDING:		/* the kernel exempts the other signals too */
+		return ((const struct ctm_rec_pending *)p)->signo < SIGRTMIN ? NULL :
+									       count_signal(s);
 	case CTM_REC_THREAD:
 		return s->exe ? "an executable that it has not mapped" : check_thread(s, p);
 	case CTM_REC_CONFINED:

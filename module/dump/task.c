@@ -371,6 +371,17 @@ static u32 speculation_of(struct task_struct *t)
 	return store | branch << CTM_SPECULATION_BITS;
 }
 
+/* As the kernel's sched_fork() does for SCHED_RESET_ON_FORK. */
+static void reset_scheduling(struct ctm_rec_thread *r)
+{
+	r->policy &= ~CTM_SCHED_RESET_ON_FORK;
+	if (r->rt_priority || r->nice < 0)
+		r->nice = 0;
+	if (r->rt_priority)
+		r->policy = SCHED_NORMAL;
+	r->rt_priority = 0;
+}
+
 /* Fill in a THREAD record, except for the registers and the signal mask. */
 void ctm_thread_fill(struct ctm_dump *c, struct task_struct *t, struct ctm_rec_thread *r)
 {
@@ -391,7 +402,9 @@ void ctm_thread_fill(struct ctm_dump *c, struct task_struct *t, struct ctm_rec_t
 	r->nice = task_nice(t);
 	r->rt_priority = t->rt_priority;
 	r->ioprio = ioprio_of(t);
-	r->pdeath_signal = t->pdeath_signal;
+	if (c->fork && t->sched_reset_on_fork)
+		reset_scheduling(r);
+	r->pdeath_signal = c->fork ? 0 : t->pdeath_signal;
 	r->speculation = speculation_of(t);
 	get_task_comm(r->comm, t);
 	if (ctm_thread_is_bound(c->p, t))

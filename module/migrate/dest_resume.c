@@ -547,6 +547,17 @@ static int restore_texts(struct ctm_mig_dst *l)
 	return g && thread_group_leader(current) ? ctm_texts_restore(g->texts, g->texts_size) : 0;
 }
 
+/* The keeper has cloned the child of a fork as root, so apply the rule of fork(2) now. */
+static bool exceeds_process_limit(const struct ctm_mig_dst *l)
+{
+	const struct cred *cred = current_cred();
+
+	return l->order && !l->from_checkpoint && !uid_eq(cred->uid, GLOBAL_ROOT_UID) &&
+	       !cap_raised(cred->cap_effective, CAP_SYS_RESOURCE) &&
+	       !cap_raised(cred->cap_effective, CAP_SYS_ADMIN) &&
+	       get_rlimit_value(cred->ucounts, UCOUNT_RLIMIT_NPROC) > rlimit(RLIMIT_NPROC);
+}
+
 /* Validate the thread and complete its files before the thread is counted. */
 static bool admit_thread(struct ctm_mig_dst *l)
 {
@@ -556,6 +567,10 @@ static bool admit_thread(struct ctm_mig_dst *l)
 
 	if (violation) {
 		ctm_dest_fail(l, EPERM, violation);
+		return false;
+	}
+	if (exceeds_process_limit(l)) {
+		ctm_dest_fail(l, EAGAIN, "the user would have too many processes (ulimit -u)");
 		return false;
 	}
 	err = restore_texts(l);
