@@ -38,6 +38,7 @@
 #include "process/clock.h"
 #include "process/deadline.h"
 #include "process/freeze.h"
+#include "process/recall.h"
 #include "process/route.h"
 #include "process/usage.h"
 #include "remote/file.h"
@@ -1102,6 +1103,10 @@ int ctm_dist_fork(struct ctm_dist_fork *arg, u64 index_at)
 	while (ctm_await_home(p, &home_err));
 	if (home_err == -ERESTARTSYS)
 		err = home_err;
+	/* Only the home can keep a pipe or a lock for the children. */
+	if (err == -EOPNOTSUPP && !ctm_process_is_home(p) && !ctm_is_rehomed(p->gpid) &&
+	    !ctm_recall_excused(p))
+		err = ctm_recall_if_movable(p, "forks with something that its host cannot share");
 	ctm_process_put(p);
 	return err;
 }
