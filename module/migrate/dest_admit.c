@@ -236,6 +236,7 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 {
 	const struct ctm_ho_offer *o = (const void *)(f + 1);
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_OFFER, .ok = true };
+	bool was_accepting = ctm_node_accepting();
 	struct ctm_mig_dst *l = NULL;
 	struct ctm_peer_info from;
 	char why[CTM_REASON_MAX] = "";
@@ -265,6 +266,7 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	}
 	l->conn = c;
 	l->source = from.id;
+	l->was_accepting = was_accepting;
 	l->offer = *o;
 	l->check.precopy = !!(le32_to_cpu(o->flags) & CTM_HO_OFFER_PRECOPY);
 	if (!err)

@@ -585,6 +585,15 @@ static void note_record(struct ctm_mig_dst *l)
 	note_progress(l);
 }
 
+/* A drain does not wait for a process that is still on its way, so that must not arrive later. */
+static int check_accepting(struct ctm_mig_dst *l)
+{
+	if (!l->was_accepting || ctm_node_accepting())
+		return 0;
+	ctm_dest_fail(l, EXDEV, "it has stopped accepting processes");
+	return -ECONNABORTED;
+}
+
 /* Append the next record to the arg->len bytes in the user buffer. */
 static int put_record(struct ctm_mig_dst *l, struct ctm_record *arg)
 {
@@ -595,7 +604,7 @@ static int put_record(struct ctm_mig_dst *l, struct ctm_record *arg)
 	ctm_fault("restore", "record");
 	n = next_record(l);
 	if (n > 0)
-		n = await_lanes(l, l->buf) ?: handle_record(l) ?: n;
+		n = await_lanes(l, l->buf) ?: check_accepting(l) ?: handle_record(l) ?: n;
 	if (n < 0)
 		return n;
 	rec = l->buf;

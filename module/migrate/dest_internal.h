@@ -84,6 +84,7 @@ struct ctm_mig_dst {
 	struct ctm_process *p;
 	bool p_is_new;
 	u32 source;
+	bool was_accepting;		/* this node accepted processes when the OFFER came */
 	bool admitted;			/* the gate admitted it and must be told the outcome */
 	struct ctm_ho_offer offer;
 	struct ctm_ho_begin begin;

@@ -161,6 +161,21 @@ test_precopy_hot() {
 	precopy n2 --bandwidth 4M && ((bytes < 20 << 20)) && stop
 }
 
+received_by() { on "$1" sh -c 'cat /sys/class/net/e*/statistics/rx_bytes' | awk '{ n += $1 } END { print n }'; }
+has_received() { (($(received_by "$1") > $2)); }
+
+# The node is empty, so its drain ends at once.
+test_precopy_drained() {
+	local before mover status=0
+
+	start heap 12 hot && before=$(received_by n2) || return
+	as n1 "$ctl" migrate --bandwidth 512K "$GPID" n2 >"$work/said" 2>&1 &
+	mover=$!
+	poll 60 has_received n2 $((before + (1 << 20))) && ctl n2 drain || status=1
+	! wait $mover && grep -q 'stopped accepting' "$work/said" || { cat "$work/said"; status=1; }
+	ctl n2 drain off && [ "$(host)" = n1 ] && stop && return $status
+}
+
 test_precopy_throttle() {
 	local before
 
@@ -387,6 +402,7 @@ precopy_tests() {
 	add slow "pre-copy: lanes, the network is cut" with_lanes test_precopy_cut
 	add - "pre-copy: LZ4 where it pays" test_precopy_compresses
 	add - "pre-copy: everything changes" test_precopy_hot
+	add debug "pre-copy: a drain of the destination ends it" test_precopy_drained
 	add debug "pre-copy: --throttle" test_precopy_throttle
 	add - "pre-copy: --stop-and-copy" test_without_rounds warm --stop-and-copy
 	add - "pre-copy: not within a generous limit" test_without_rounds warm --max-downtime 1m
