@@ -36,6 +36,7 @@
 #define LAST_TRY_MS	5000
 #define EXIT_RETRIES	60	/* retries that let a keeper report the exit and output */
 #define LEFTOVER_MS	2000	/* enough for an earlier daemon's keeper to finish exiting */
+#define SWEEP_MS	20000
 #define PATH_ROOM	(PATH_MAX + 64)
 
 static struct {
@@ -299,8 +300,15 @@ static void enable_budgets(void)
 			    strerror(-result));
 }
 
+static void sweep(struct timer *timer)
+{
+	placement_sweep();
+	timer_set(timer, SWEEP_MS);
+}
+
 int capsules_init(char *error, size_t room)
 {
+	static struct timer sweeper = { .expired = sweep };
 	int result;
 
 	if (!cgroup_mount()) {
@@ -316,6 +324,7 @@ int capsules_init(char *error, size_t room)
 	cgroup_keep_name("/continuum");
 	enable_budgets();
 	find_leftovers();
+	timer_set(&sweeper, SWEEP_MS);
 	return 0;
 }
 

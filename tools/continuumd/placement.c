@@ -24,6 +24,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <ftw.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
@@ -326,6 +327,17 @@ static int place_limited(const struct config *config, unsigned int number, const
 	       make_limited(job, config->user_memory_max, &own, path, error, room);
 }
 
+/* Files in a tmpfs outlive their job. In a new cgroup, its user would have the limits again. */
+static int remove_unused(const char *cgroup)
+{
+	char text[4096];
+
+	if (!control_read(cgroup, "memory.stat", text, sizeof(text)) && strstr(text, "\nshmem ") &&
+	    !strstr(text, "\nshmem 0\n"))
+		return -1;
+	return rmdir(cgroup);
+}
+
 void placement_prune(const char *path)
 {
 	size_t mount = strlen(cgroup_mount());
@@ -338,7 +350,27 @@ void placement_prune(const char *path)
 	lock = lock_tree();
 	do
 		*strrchr(above, '/') = '\0';
-	while (strlen(above) > mount + strlen(LIMITED_TREE) && !rmdir(above));
+	while (strlen(above) > mount + strlen(LIMITED_TREE) && !remove_unused(above));
+	close(lock);
+}
+
+static int sweep_level(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+	const char *name = path + at->base;
+
+	(void)st;
+	if (type == FTW_DP && (!fnmatch("user-*", name, 0) || !fnmatch("from-*", name, 0)))
+		remove_unused(path);
+	return 0;
+}
+
+void placement_sweep(void)
+{
+	char path[PATH_MAX];
+	int lock = lock_tree();
+
+	snprintf(path, sizeof(path), "%s" LIMITED_TREE, cgroup_mount());
+	nftw(path, sweep_level, CTM_LIMIT_LEVELS + 3, FTW_DEPTH | FTW_PHYS);
 	close(lock);
 }
 

@@ -53,6 +53,9 @@ int placement_make(const struct config *config, unsigned int number, struct keep
  */
 void placement_prune(const char *path);
 
+/* Remove the cgroups that placement_prune() has kept for files in a tmpfs, once those are gone. */
+void placement_sweep(void);
+
 /**
  * placement_enter() - put this process under the limits of a job that has its home here
  * @gpid: the job
