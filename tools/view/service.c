@@ -36,6 +36,7 @@
 
 #include "common/descriptors.h"
 #include "common/devices.h"
+#include "common/io.h"
 #include "common/reboot.h"
 #include "continuumd/cgroup.h"
 #include "lib/continuum.h"
@@ -48,6 +49,9 @@
 #define NEWS_ROOM	(GUARDS_MAX * 2048)	/* doubled, it holds three more notices for each guard */
 #define STOP_MS		14000	/* the servers write their files to disk */
 #define SYNCED_MS	5000	/* and get this much more once the disks have been written */
+#define STARTS_KEPT	256
+#define SHORT_LIFE_MS	30000
+#define OOM_KILLS_MAX	3
 
 struct watch {
 	int fd;
@@ -89,7 +93,7 @@ struct opener {
 };
 
 static struct {
-	int epoll, device;
+	int epoll, vmstat;
 	struct watch socket, listener, fanotify, signals, mounts, publisher;
 	bool mounts_changed;		/* since the publisher has started */
 	struct child *children;
@@ -410,6 +414,61 @@ static void remove_lost_objects(int listener)
 	}
 }
 
+static uint64_t count_oom_kills(void)
+{
+	static char text[16384];
+	ssize_t got = lseek(service.vmstat, 0, SEEK_SET) ?: read_full(service.vmstat, text, sizeof(text) - 1);
+	const char *at;
+
+	text[got > 0 ? got : 0] = '\0';
+	at = strstr(text, "\noom_kill ");
+	return at ? strtoull(at + strlen("\noom_kill "), NULL, 10) : 0;
+}
+
+/* The children of a fork have one server, so their whole family ends. */
+static void kill_job(const struct ctm_homefs *stream)
+{
+	char job[CONTINUUM_GPID_MAX], reason[CTM_REASON_MAX];
+	struct ctm_info info;
+	int device;
+
+	if (fork())
+		return;
+	close_range(STDERR_FILENO + 1, ~0U, 0);
+	device = continuum_open();
+	if (!(stream->flags & CTM_HOMEFS_SHARED) || continuum_info(device, stream->gpid, &info))
+		info.family = stream->gpid;
+	log_warning("process %s is killed: its file server keeps running out of memory, as when a tmpfs fills the caller's memory.max",
+		    continuum_gpid_print(info.family, job));
+	_exit(!!continuum_signal(device, info.family, SIGKILL, 0, 0, reason));
+}
+
+/*
+ * At home, the OOM killer would end a job that fills a tmpfs. Now it ends the job's server, and the
+ * relay repeats the write. A relay keeps its session only if the server has died.
+ */
+static void note_start(const struct ctm_homefs *stream)
+{
+	static struct start { uint64_t session, when, kills, in_a_row; } starts[STARTS_KEPT];
+	static unsigned int next;
+	struct start *start = starts;
+	uint64_t now = now_ms(), kills;
+
+	while (start < starts + STARTS_KEPT && start->session != stream->session)
+		start++;
+	if (start == starts + STARTS_KEPT) {
+		starts[next++ % STARTS_KEPT] = (struct start){ .session = stream->session };
+		return;
+	}
+	kills = count_oom_kills();
+	start->in_a_row = start->when && kills != start->kills && now - start->when < SHORT_LIFE_MS ?
+			  start->in_a_row + 1 : 0;
+	start->kills = kills;
+	start->when = now;
+	if (start->in_a_row && !(start->in_a_row % OOM_KILLS_MAX))
+		kill_job(stream);
+}
+
 static void accept_stream(struct watch *watch)
 {
 	const struct service_msg message = { .type = SERVICE_STREAM };
@@ -422,6 +481,8 @@ static void accept_stream(struct watch *watch)
 		return;
 	}
 	server = find_child(true, stream.session, stream.uid);
+	if (!server)
+		note_start(&stream);
 	if (server) {
 		send_with_fd(server->news.fd, &message, sizeof(message), stream.fd);
 	} else if (!fork_child(true, stream.session, stream.uid, ends)) {
@@ -587,6 +648,7 @@ static int start(void)
 	if (result)
 		return result;
 	close(device);
+	service.vmstat = open("/proc/vmstat", O_RDONLY | O_CLOEXEC);	/* users can lock /proc */
 	service.epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (service.epoll < 0)
 		return -errno;
