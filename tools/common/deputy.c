@@ -564,7 +564,8 @@ int deputy_run(struct deputy *deputy)
 	s.signals = open_signals();
 	if (s.signals < 0 || signal_relay_start(deputy->device, deputy->gpid) ||
 	    servers_start(deputy->device)) {
-		fprintf(stderr, "continuumctl: deputy: %s\n", strerror(errno));
+		fprintf(stderr, "continuumctl: deputy: %s\n", errno != EAGAIN ? strerror(errno) :
+			"cannot start its threads: too many processes (raise ulimit -u or pids.max)");
 		return FAILED;
 	}
 	if (deputy->gpid && !deputy->is_batch)

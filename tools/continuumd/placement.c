@@ -523,8 +523,10 @@ int placement_make(const struct config *config, unsigned int number, struct keep
 	sprintf(path + strlen(path), "/continuum-%u", number);
 	if (!mkdir(path, 0755))
 		return 0;
-	result = -errno;
-	snprintf(error, room, "cannot create the cgroup %.150s below the caller's", path);
+	/* EAGAIN would make a migration try again. */
+	result = errno == EAGAIN ? -EDQUOT : -errno;
+	snprintf(error, room, "cannot create the cgroup %.130s below the caller's%s", path,
+		 result == -EDQUOT ? " (raise cgroup.max.descendants or cgroup.max.depth)" : "");
 	return result;
 }
 

@@ -75,6 +75,13 @@ void keeper_fail(struct keeper *k, int err, const char *fmt, ...)
 	sys_exit(1);
 }
 
+const char *keeper_clone_error(int err)
+{
+	return err == EAGAIN ? "the job's cgroup may have no more processes (raise pids.max)" :
+	       err == EOPNOTSUPP ? "a job cannot run in a threaded cgroup (start it from another)" :
+	       "clone";
+}
+
 static void *map_buffer(struct keeper *k, size_t len)
 {
 	long at = sys_mmap(0, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

@@ -62,6 +62,8 @@ struct keeper {
 /* Report a failure to continuumd, and to the module during a restore; exit.  @err may be 0. */
 __attribute__((noreturn, format(printf, 3, 4)))
 void keeper_fail(struct keeper *k, int err, const char *fmt, ...);
+/* Name the restriction behind a failed clone into the job's cgroup. */
+const char *keeper_clone_error(int err);
 bool keeper_tell(struct keeper *k, __u32 type);	/* message continuumd; false if it is gone */
 /* If the node's mounts have changed since this standby keeper was made, take a new copy of them. */
 void keeper_renew_mounts(struct keeper *k);

@@ -274,7 +274,7 @@ static void leader_clone(struct keeper *k, struct start_request *req)
 	if (!ret)
 		child_run(k, req);
 	if (ret < 0)
-		keeper_fail(k, -ret, "clone");
+		keeper_fail(k, -ret, "%s", keeper_clone_error(-ret));
 	k->leader = ret;
 	SYS(setpgid, ret, ret);
 	SYS(close, req->go[0]);

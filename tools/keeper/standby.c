@@ -69,7 +69,7 @@ static void leader_clone(struct keeper *k, const struct ctm_land *land)
 	if (!ret)
 		restore_enter(KEEPER_DEVICE_FD, k->master, k->slave, k->code, k->host, land);
 	if (ret < 0)
-		keeper_fail(k, -ret, "clone of process %d", pid);
+		keeper_fail(k, -ret, "process %d: %s", pid, keeper_clone_error(-ret));
 	k->leader = ret;
 }
 
