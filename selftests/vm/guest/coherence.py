@@ -965,13 +965,18 @@ def test_superblock(job):
         job.is_on(HOME)
 
 
+DIST_FORK = """import array, fcntl
+device = os.open('/dev/continuum', os.O_RDWR)
+def dist_fork(name):
+    node, child = array.array('B', name.encode().ljust(64, bytes(1))), array.array('Q', (0, 0))
+    call = struct.pack('4I2Q', 296, 0, 1, 1, node.buffer_info()[0], child.buffer_info()[0])
+    return fcntl.ioctl(device, 0x4312, bytearray(call.ljust(296, bytes(1))))
+"""
+
+
 def fork_to(job, node):
     """A child of a distributed fork takes the job's place. The parent ends with their input."""
-    job(f"""import array, fcntl
-node, child = array.array('B', b'{node}'.ljust(64, bytes(1))), array.array('Q', (0, 0))
-call = struct.pack('4I2Q', 296, 0, 1, 1, node.buffer_info()[0], child.buffer_info()[0])
-device = os.open('/dev/continuum', os.O_RDWR)
-if fcntl.ioctl(device, 0x4312, bytearray(call.ljust(296, bytes(1)))):     # DIST_FORK
+    job(DIST_FORK + f"""if dist_fork('{node}'):
     hangup = select.poll(); hangup.register(0, 0); hangup.poll(); os._exit(0)""")
     (job.gpid,) = {p["gpid"] for p in json.loads(job.ctl("ps", "-j"))} - {job.gpid}
     job.is_on(node)
@@ -1012,6 +1017,32 @@ def test_child_stays(job):
     job("a.close(); b.close()")
     assert is_free("a", fcntl.flock) and is_free("b", fcntl.lockf)
     job.is_on(AWAY)
+
+
+def test_child_priority(job):
+    """The child of a fork loses what SCHED_RESET_ON_FORK takes from that of fork(2)."""
+    job("os.setpriority(0, 0, -10); libc.prctl(1, 15)")       # PR_SET_PDEATHSIG
+    job("os.sched_setscheduler(0, os.SCHED_RR | os.SCHED_RESET_ON_FORK, os.sched_param(1))")
+    fork_to(job, AWAY)
+    job("os.sched_getscheduler(0), os.getpriority(0, 0)", (os.SCHED_OTHER, 0))
+    job("death = ctypes.c_int(9); libc.prctl(2, ctypes.byref(death))")
+    job("death.value", 0)
+
+
+def test_child_count(job):
+    """RLIMIT_NPROC holds for the children of a fork on each node."""
+    job(DIST_FORK + "import resource, signal; resource.setrlimit(resource.RLIMIT_NPROC, (2, 2))")
+    job(f"[error_of(lambda: dist_fork('{AWAY}') or signal.pause()) for _ in range(3)]",
+        [None, None, "EAGAIN"])
+
+
+def test_fork_needs_home(job):
+    """A fork that would succeed at home does not fail because the job has been moved."""
+    job(DIST_FORK + "removed = open('f', 'w'); os.unlink('f')")
+    fork = f"error_of(lambda: dist_fork('{AWAY}') or os._exit(0))"
+    job(fork)
+    job.move(AWAY)
+    job(fork)
 
 
 run_test(globals()["test_" + sys.argv[1]])

@@ -188,6 +188,7 @@ coherence_tests() {
 		test_coherence child_moves home
 	add debug      "coherence: a child of a fork that has not moved releases its locks" \
 		test_coherence child_stays
+	add debug      "coherence: a fork that only the home can make" test_coherence fork_needs_home
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
 	add slow       "coherence: home crashes after a rename" test_coherence_crash
 	add slow       "coherence: home crashes after a move" test_coherence_earlier_node

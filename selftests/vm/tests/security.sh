@@ -91,13 +91,14 @@ is_killed() {
 # runs_out_of_memory: the job eats, and the kernel kills it.  The kernel's report of that has a call
 # trace, so it is kept off the console.
 runs_out_of_memory() {
-	local node level status=0
+	local node
 
 	node=$(host)
-	level=$(on "$node" sh -c 'cut -f 1 /proc/sys/kernel/printk && dmesg -n err') || return
-	step eat && is_killed && on "$node" dmesg | grep -q 'Memory cgroup out of memory' || status=1
-	on "$node" sh -c 'echo "$0" >/proc/sys/kernel/printk' "$level" && rm "$(here "$STOP.eat")" && return $status
+	quietly "$node" eats_until_killed && on "$node" dmesg | grep -q 'Memory cgroup out of memory' &&
+		rm "$(here "$STOP.eat")"
 }
+
+eats_until_killed() { step eat && is_killed; }
 
 # leaves_no_cgroup: $CGROUP can be removed, and no node keeps a cgroup of a limited job.
 leaves_no_cgroup() {
@@ -279,6 +280,69 @@ test_foreground_ends_with_deputy() {
 	on n1 pkill -9 -f "^$ctl run"
 	wait $deputy
 	LIMIT=$((60 * SLOW)) is_killed
+}
+
+nothing_runs_on() { ! on "$1" pgrep -u "$USER" -x sleep; }
+
+test_lingerer_ends_with_deputy() {
+	local deputy run_options=(--linger)
+
+	OUT=$SHARED/lingerer.$count
+	as n1 "$ctl" run --linger --to n2 -- sh -c 'sleep 1000 & echo ready >"$0"; wait' "$OUT" &
+	deputy=$!
+	says "$OUT" '^ready' && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }') || return
+	on n1 pkill -9 -f "^$ctl run"
+	wait $deputy
+	LIMIT=$((60 * SLOW)) is_killed && poll 30 nothing_runs_on n2 || return
+	start dfork sleep 2 && says "$OUT" ^forked 60 && put_down && nothing_left
+}
+
+# No listing has such children, so they must be below the caller's cgroup.
+test_lingerer_comes_home() {
+	limited_cgroup pids.max=50 &&
+		in_cgroup "$ctl" run --linger --to n2 -- sh -c 'sleep 1000 >/dev/null 2>&1 & exit 3'
+	[ $? = 3 ] && poll 30 nothing_runs_on n2 && poll 30 on n1 pgrep -u "$USER" -x sleep &&
+		on n1 sh -c 'echo 1 >"$0/cgroup.kill"' "$CGROUP" && poll 30 nothing_runs_on n1 &&
+		leaves_no_cgroup
+}
+
+test_child_priority() { USER=root test_coherence child_priority; }
+
+test_restore_of_many_signals() {
+	OUT=$SHARED/signals.$count
+	GPID=$(as n1 "$ctl" run -d -- perl -MPOSIX -e 'sigprocmask SIG_BLOCK, POSIX::SigSet->new(40);
+		kill 40, $$ for 1 .. 30; system "echo ready >$ARGV[0]"; sleep 1000' "$OUT") &&
+		says "$OUT" ^ready && keep && put_down || return
+	as n1 prlimit --sigpending=20 "$ctl" restore -d "$IMAGE" >"$work/said" 2>&1
+	[ $? = 125 ] && grep -q 'claims .*ulimit -i' "$work/said" || { cat "$work/said"; return 1; }
+	bring_back n1 && put_down
+}
+
+# quietly NODE COMMAND...: keep the reports of the OOM killer off the node's console meanwhile.
+quietly() {
+	local level status=0
+
+	level=$(on "$1" sh -c 'cut -f 1 /proc/sys/kernel/printk && dmesg -n err') || return
+	"${@:2}" || status=1
+	on "$1" sh -c 'echo "$0" >/proc/sys/kernel/printk' "$level" && return $status
+}
+
+# fills FILE OPTION...: a job from $CGROUP writes 25 MiB to that file on a tmpfs.
+fills() {
+	LIMIT=$((90 * SLOW)) in_cgroup "$ctl" run --to n2 "${@:2}" -- dd if=/dev/zero of="$1" bs=1M count=25
+}
+
+no_job_cgroups() { ! on n2 find /sys/fs/cgroup/continuum-limited -name 'cap-*' | grep -q .; }
+
+# second_file_is_too_much NODE OPTION...: the files are on that node, and the limit is 40 MiB.
+second_file_is_too_much() {
+	local file=/dev/shm/filled.$count status
+
+	limited_cgroup memory.max=40M && fills "$file.1" "${@:2}" && poll 30 no_job_cgroups || return
+	fills "$file.2" "${@:2}"
+	status=$?
+	on "$1" rm "$file.1" "$file.2" && leaves_no_cgroup || return
+	[ $status = 137 ] || { echo "the second job has exit status $status"; return 1; }
 }
 
 only_members_may() {
@@ -512,6 +576,15 @@ security_tests() {
 	add wide             "security: confined callers are refused" test_confined_callers
 	add gate             "security: a foreground job ends with its deputy" \
 		test_foreground_ends_with_deputy
+	add wide,debug       "security: a job with --linger ends with its deputy" test_lingerer_ends_with_deputy
+	add debug            "security: a job with --linger leaves its children at home" test_lingerer_comes_home
+	add -                "security: the child of a fork obeys SCHED_RESET_ON_FORK" test_child_priority
+	add debug            "security: the children of a fork obey RLIMIT_NPROC" test_coherence child_count
+	add -                "security: a restore obeys RLIMIT_SIGPENDING" test_restore_of_many_signals
+	add -                "security: files in a host's tmpfs count after their job" \
+		quietly n2 second_file_is_too_much n2 --fs host
+	add -                "security: a job that fills its home's tmpfs is killed" \
+		quietly n1 second_file_is_too_much n1
 	add -                "security: a job and its deputy stay in the slice of a scope that ends" in_scope scope_ends
 	add -                "security: a job stays above a cgroup that its user removes" in_scope user_removes_cgroup
 	add -                "security: a user cannot have a deputy replaced" test_forged_stop
