@@ -261,6 +261,10 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		refuse_file(o, "a file of /proc by which it changes a process");
 		return;
 	}
+	if (t->fork && sb->s_magic == PROC_SUPER_MAGIC && ctm_is_proc_pid_file(o->file)) {
+		ctm_stay_home(t, o, "a file of /proc");	/* a child's /proc lacks its parent */
+		return;
+	}
 	if (alone && sb->s_magic == PROC_SUPER_MAGIC && read_only(o->file)) {
 		classify_proc(t, o);
 		return;

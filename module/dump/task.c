@@ -307,7 +307,7 @@ int ctm_dump_task(struct ctm_dump *c)
 	r->oom_score_adj = sig->oom_score_adj;
 	r->oom_score_adj_min = sig->oom_score_adj_min;
 	r->dumpable = ctm_task_dumpable(c->leader, ctm_present(c)->areas.mm);
-	r->child_subreaper = sig->is_child_subreaper;
+	r->child_subreaper = !c->fork && sig->is_child_subreaper;
 	r->stopped = c->fork ? 0 : stop_signal(sig);
 	ctm_present(c)->stopped = r->stopped;
 	if (r->stopped)

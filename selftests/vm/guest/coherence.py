@@ -1019,6 +1019,26 @@ def test_child_stays(job):
     job.is_on(AWAY)
 
 
+def test_child_server(job):
+    """The POSIX lock of a fork's child outlasts its file server, and still ends with the file."""
+    fork_to(job, AWAY)
+    job("a = open('a', 'w'); fcntl.lockf(a, fcntl.LOCK_EX)")
+    subprocess.run(["pkill", "-KILL", "-x", "continuum-files"], check=True)
+    job("os.write(a.fileno(), b'x')", 1)
+    assert not is_free("a", fcntl.lockf)
+    job("a.close()")
+    assert is_free("a", fcntl.lockf)
+
+
+def test_child_inherits(job):
+    """As after fork(2), the child is no subreaper, and an open file of /proc is the parent's."""
+    job("libc.prctl(36, 1); stat = os.open('/proc/self/stat', 0)")     # PR_SET_CHILD_SUBREAPER
+    parent = job.value("os.getpid()")
+    fork_to(job, AWAY)
+    job("flag = ctypes.c_int(9); libc.prctl(37, ctypes.byref(flag))")
+    job("flag.value, int(os.pread(stat, 99, 0).split()[0])", (0, parent))
+
+
 def test_child_priority(job):
     """The child of a fork loses what SCHED_RESET_ON_FORK takes from that of fork(2)."""
     job("os.setpriority(0, 0, -10); libc.prctl(1, 15)")       # PR_SET_PDEATHSIG

@@ -188,6 +188,10 @@ coherence_tests() {
 		test_coherence child_moves home
 	add debug      "coherence: a child of a fork that has not moved releases its locks" \
 		test_coherence child_stays
+	add -          "coherence: a child of a fork keeps a lock when its server is killed" \
+		test_coherence child_server
+	add -          "coherence: a child of a fork is no subreaper, and reads its parent's /proc" \
+		test_coherence child_inherits
 	add debug      "coherence: a fork that only the home can make" test_coherence fork_needs_home
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
 	add slow       "coherence: home crashes after a rename" test_coherence_crash
