@@ -223,7 +223,8 @@ bool cluster_drain_is_over(struct netlink *nl, const struct node *node, int64_t 
 		*until = now.tv_sec + ending_seconds;
 	if (now.tv_sec < *until && !cluster_processes(nl, false, &list))
 		for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
-			ending |= p->host == node->id && p->state == CTM_STATE_RUNNING && !p->pid;
+			ending |= p->host == node->id && (p->state == CTM_STATE_MOVING ||
+							  (p->state == CTM_STATE_RUNNING && !p->pid));
 	free(list.items);
 	return !ending;
 }

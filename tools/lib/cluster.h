@@ -150,7 +150,8 @@ int cluster_processes(struct netlink *nl, bool ended, struct list *processes);
  * @node: this node, as just read
  * @until: a deadline that this function keeps; 0 before the first call
  *
- * A process whose leader has exited cannot migrate, but it ends within seconds.
+ * A process whose leader has exited cannot migrate, but it ends within seconds. One that its user
+ * is migrating gets as long.
  *
  * Return: true if the node is empty, or if its processes will neither leave nor end soon.
  */
