@@ -842,7 +842,7 @@ int ctm_files_classify(struct ctm_files *t)
 {
 	struct ctm_tgroup *m;
 	unsigned int i;
-	int err = ctm_segments_get(t);
+	int err = ctm_segments_get(t) ?: ctm_view_find_removed(t);
 
 	t->homefs = ctm_homefs(t->p, t->fork, t->checkpoint);
 	if (!err)

@@ -122,7 +122,7 @@ struct ident_list {
 	char *path;			/* scratch buffer of CTM_PATH_MAX bytes */
 	bool homefs;			/* directories come from the home node and may be absent */
 	unsigned long hash_until;	/* 0 for a checkpoint, which has no destination yet */
-	bool no_memory;
+	bool no_memory, home_is_silent;
 };
 
 static size_t ident_size(u32 path_len)
@@ -249,6 +249,17 @@ static void list_areas(struct ident_list *l, struct task_struct *t)
 	ctm_areas_put(&as);
 }
 
+/* A checkpoint records the size and time of an open file, which others may have changed at home. */
+static void list_open(struct ident_list *l, struct file *f)
+{
+	struct kstat st;
+
+	if (!l->hash_until && ctm_in_view(f) && !l->home_is_silent)
+		l->home_is_silent = vfs_getattr(&f->f_path, &st, STATX_BASIC_STATS,
+						AT_STATX_FORCE_SYNC) == -EIO;
+	list_file(l, f, 0);
+}
+
 /* List working directories first, because they must not be left out when the list is full. */
 static void list_all(struct ident_list *l, struct ctm_tgroups *tree, bool frozen)
 {
@@ -263,7 +274,7 @@ static void list_all(struct ident_list *l, struct ctm_tgroups *tree, bool frozen
 	if (!has_failed(l, ctm_files_get(&files, tree)))
 		for (i = 0; i < files.n; i++)
 			if (ctm_by_path(files.o[i].file))
-				list_file(l, files.o[i].file, 0);
+				list_open(l, files.o[i].file);
 	ctm_files_put(&files);
 }
 

@@ -21,6 +21,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "core/inodes.h"
+#include "core/reopen.h"
 #include "core/rwire.h"
 #include "dump/internal.h"
 #include "remote/file.h"
@@ -322,31 +323,36 @@ static bool keeps_contents(struct ctm_dump *c, const struct ctm_open *o)
 	return inode->i_mode & (uid_eq(inode->i_uid, task_uid(c->leader)) ? 0400 : 0004);
 }
 
-/* As in fill_common(), a file that has no writer must be unchanged at the restore. */
-static int fill_unchanged(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
+/* Others may have written or renamed a remote file. With its attributes, home describes it anew. */
+static int refresh_remote(struct ctm_dump *c, const struct ctm_open *o, struct kstat *st)
 {
 	struct ctm_rw_state state;
-	struct kstat st;
-	int err = vfs_getattr(&o->file->f_path, &st, STATX_BASIC_STATS, AT_STATX_SYNC_AS_STAT);
+	int err;
 
-	if (err)
-		return ctm_fail(c, err, "fd %d: its home cannot identify it: %s", o->fd,
-				ctm_error_string(err));
-	/* That call has brought the state up to date. */
-	if (!ctm_rfile_describe(o->file, &state, NULL) ||
-	    !(le32_to_cpu(state.flags) & CTM_RW_STILL))
+	if (!ctm_rfile_describe(o->file, &state, NULL) || ctm_rw_has(&state, CTM_RW_INHERITED))
 		return 0;
-	r->isize = st.size;
-	r->u[1] = (u64)__kuid_val(st.uid) + 1;
-	r->mtime_ns = timespec64_to_ns(&st.mtime);
-	return 0;
+	/* Only a family shares its log. A job that has no other file is saved without its home. */
+	if (ctm_rw_has(&state, CTM_RW_LOG)) {
+		if (c->p->family != c->p->gpid || READ_ONCE(c->p->flags) & CTM_ADOPT_FORKED)
+			vfs_getattr(&o->file->f_path, st, STATX_SIZE, AT_STATX_SYNC_AS_STAT);
+		st->result_mask = 0;
+		return 0;
+	}
+	err = vfs_getattr(&o->file->f_path, st, STATX_BASIC_STATS, AT_STATX_SYNC_AS_STAT);
+	return err ? ctm_fail(c, err, "fd %d: its home cannot identify it: %s", o->fd,
+			      ctm_error_string(err)) : 0;
 }
 
 /* Record a file that stays at home by its path there. Otherwise it remains a standard stream. */
 static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	struct ctm_rw_state state;
+	struct kstat st = {};
+	bool held = c->increment && o->fd >= 0 && o->fd < CTM_STREAMS && !(r->oflags & O_APPEND);
+	int err = refresh_remote(c, o, &st);
 
+	if (err)
+		return err;
 	if (!ctm_rfile_describe(o->file, &state, r->path) ||
 	    le32_to_cpu(state.flags) & CTM_RW_INHERITED) {
 		if (c->increment) {
@@ -355,23 +361,31 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 		}
 		return o->handle ? 0 : ctm_fail(c, -ESTALE, "fd %d: its home has lost it", o->fd);
 	}
+	if (!held && st.result_mask && !st.nlink && ctm_says_deleted(r->path) &&
+	    !str_has_prefix(r->path, CTM_CGROUP_MOUNT "/"))
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a removed file that stays at its home: %s",
+				o->fd, ctm_refusal_text(true));
 	r->kind = CTM_FILE_PATH;
 	r->handle = 0;
 	if (str_has_prefix(r->path, CTM_CGROUP_MOUNT "/") && strstr(r->path, "/continuum"))
 		name_in_own_cgroup(r->path, r->path);
 	r->path_len = strlen(r->path);
 	r->pos = le64_to_cpu(state.pos);
-	if (c->increment && o->fd >= 0 && o->fd < CTM_STREAMS && !(r->oflags & O_APPEND))
+	if (held)
 		r->peer = CTM_HELD_STREAM(ctm_rfile_handle(o->file), o->fd);
 	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
 		r->size = le64_to_cpu(state.size);
 		r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
 		r->u[4] = CTM_SAVED_WRITTEN;
 	}
-	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE ||
-	    str_has_prefix(r->path, CTM_PATH_OWN_CGROUP))
-		return 0;
-	return fill_unchanged(c, o, r);
+	/* As in fill_common(), a file that has no writer must be unchanged at the restore. */
+	if ((le32_to_cpu(state.flags) & (CTM_RW_WRITABLE | CTM_RW_STILL)) == CTM_RW_STILL &&
+	    !str_has_prefix(r->path, CTM_PATH_OWN_CGROUP)) {
+		r->isize = st.size;
+		r->u[1] = (u64)__kuid_val(st.uid) + 1;
+		r->mtime_ns = timespec64_to_ns(&st.mtime);
+	}
+	return 0;
 }
 
 static int fill_checkpoint(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
@@ -487,9 +501,11 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 	if (err)
 		return err;
 	if (o->kind == CTM_FILE_PATH || o->kind == CTM_FILE_MAPPED || o->removed || o->named) {
-		name = ctm_mem_device_path(o->file) ?: ctm_path(file_user_path(o->file), scratch);
+		name = ctm_mem_device_path(o->file) ?:
+		       ctm_view_path(&ctm_state(c)->files, o, scratch);
 		if (IS_ERR(name))
-			return ctm_fail(c, PTR_ERR(name), "fd %d: its path is too long", o->fd);
+			return ctm_fail(c, PTR_ERR(name), "fd %d: cannot get the path of %pD: %s",
+					o->fd, o->file, ctm_error_string(PTR_ERR(name)));
 	}
 	if (o->kind == CTM_FILE_PATH && o->file->f_mode & FMODE_PATH && ctm_in_view(o->file)) {
 		u32 removed = 0;

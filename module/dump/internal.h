@@ -829,6 +829,17 @@ struct ctm_open *ctm_view_opener(struct ctm_files *t, const struct file *f);
  * mapped. The view then serves the mappings through another open file.
  */
 void ctm_view_separate(struct ctm_files *t, struct ctm_open *o);
+/**
+ * ctm_view_find_removed() - learn which files of the view a program at home has removed or replaced
+ * @t: file table, not yet classified
+ *
+ * A checkpoint or a fork would otherwise take the file that has the old name now.
+ *
+ * Return: 0, or a negative errno, which fails the dump.
+ */
+int ctm_view_find_removed(struct ctm_files *t);
+/* Like ctm_path(), but ask home if the image needs the present name of a file of the view. */
+const char *ctm_view_path(const struct ctm_files *t, const struct ctm_open *o, char *buf);
 /* Returns false if the view does not serve the file. */
 bool ctm_view_classify(struct ctm_files *t, struct ctm_open *o);
 /* Refuses a shared mapping of a file that others use. All files must have been classified. */

@@ -11,6 +11,7 @@
  */
 #include <linux/fs.h>
 #include <linux/magic.h>
+#include <linux/slab.h>
 
 #include "base/strerror.h"
 #include "compat/compat.h"
@@ -237,19 +238,13 @@ static bool is_in_own_view(const struct ctm_files *t, const struct file *f)
 	return ret;
 }
 
-/*
- * The children of a fork share a view, which has no handles. Getting one costs a round trip, so
- * programs and libraries go by their path.
- */
+/* The children of a fork share a view, whose files get a handle only when a child needs one. */
 static long assign_handle(struct ctm_files *t, const struct ctm_open *o, long locked)
 {
 	long handle;
 
 	if (t->fork || (t->checkpoint && !locked))
 		return locked;
-	if (!locked && !ctm_is_removed(&o->file->f_path) &&
-	    !(o->fds && S_ISREG(file_inode(o->file)->i_mode)))
-		return 0;
 	handle = t->c ? ctm_homefs_assign(o->file, t->p->gpid) : CTM_VIEW_HANDLE_FIRST;
 	return handle < 0 ? handle : handle | locked;
 }
@@ -300,6 +295,95 @@ bool ctm_view_classify(struct ctm_files *t, struct ctm_open *o)
 	o->kind = CTM_FILE_PATH;
 	o->home_path = true;
 	return true;
+}
+
+/* ---- files that an image names by their path ---- */
+
+/* Is @path from home the name of @dentry, marked as deleted? The file may have other links. */
+static bool names_lost_link(const char *path, const struct dentry *dentry)
+{
+	char lost[NAME_MAX + sizeof(CTM_DELETED)];
+
+	snprintf(lost, sizeof(lost), "%pd" CTM_DELETED, dentry);
+	return !strcmp(kbasename(path), lost);
+}
+
+/* Drop the name of @f if it no longer leads there. A lookup would need the directory's lock. */
+static int revalidate_name(struct ctm_dump *c, struct file *f, char *buf)
+{
+	struct dentry *dentry = f->f_path.dentry;
+	struct kstat st;
+	u32 removed;
+	char *path;
+	int err;
+
+	if (!ctm_in_view(f) || !d_is_reg(dentry) || d_unlinked(dentry) || f->f_mode & FMODE_PATH)
+		return 0;
+	path = ctm_homefs_path(dentry, buf, &removed, NULL);
+	err = PTR_ERR_OR_ZERO(path);
+	if (!err && (removed || names_lost_link(path, dentry))) {
+		/* The dump also needs the present count of links. */
+		err = vfs_getattr(&f->f_path, &st, STATX_NLINK, AT_STATX_FORCE_SYNC);
+		if (!err)
+			d_invalidate(dentry);
+	}
+	return err ? ctm_fail(c, err, "its home cannot identify %pD: %s", f,
+			      ctm_error_string(err)) : 0;
+}
+
+/* A checkpoint has the contents of the files that the job only reads through a mapping. */
+static bool needs_name(const struct ctm_files *t, const struct file *mapped)
+{
+	return t->fork || inode_is_open_for_write(file_inode(mapped));
+}
+
+static int revalidate_areas(struct ctm_files *t, const struct ctm_areas *as, char *buf)
+{
+	const struct file *last = NULL;
+	const struct ctm_area *a;
+	int err = 0;
+
+	for (a = as->a; !err && a < as->a + as->n; last = a++->file)
+		if (a->file && a->file != last && needs_name(t, a->file))
+			err = revalidate_name(t->c, a->file, buf);
+	return err;
+}
+
+int ctm_view_find_removed(struct ctm_files *t)
+{
+	struct ctm_tgroup *m;
+	unsigned int i;
+	int err = 0;
+	char *buf;
+
+	if (t->at_home || !t->c || !(t->checkpoint || t->fork))
+		return 0;
+	buf = kmalloc(CTM_PATH_MAX, GFP_KERNEL);
+	if (!buf)
+		return -ENOMEM;
+	for (i = 0; !err && i < t->n; i++)
+		err = revalidate_name(t->c, t->o[i].file, buf);
+	ctm_each_tgroup(m, t->tree)
+		err = err ?: revalidate_areas(t, &m->areas, buf);
+	kfree(buf);
+	return err;
+}
+
+const char *ctm_view_path(const struct ctm_files *t, const struct ctm_open *o, char *buf)
+{
+	struct dentry *dentry = o->file->f_path.dentry;
+	u32 removed;
+	char *path;
+
+	if (o->handle || !ctm_in_view(o->file) || dentry == o->file->f_path.mnt->mnt_root ||
+	    !(o->fds || needs_name(t, o->file)) || d_unlinked(dentry) ||
+	    o->file->f_mode & FMODE_PATH)
+		return ctm_path(file_user_path(o->file), buf);
+	path = ctm_homefs_path(dentry, buf, &removed, NULL);
+	if (!IS_ERR(path) && removed)
+		return ERR_PTR(-ENOENT);
+	/* If a file has several links, home may know it by another one, which is gone. */
+	return IS_ERR(path) || !ctm_says_deleted(path) ? path : ctm_path(&o->file->f_path, buf);
 }
 
 int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)

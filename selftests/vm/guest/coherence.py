@@ -1019,6 +1019,33 @@ def test_child_stays(job):
     job.is_on(AWAY)
 
 
+def test_child_mapping(job):
+    """The child of a fork takes along a file that it has only mapped."""
+    fork_to(job, AWAY)
+    job("libc.mmap.restype = ctypes.c_void_p; fd = os.open('f', os.O_RDWR | os.O_CREAT, 0o600)")
+    job("os.ftruncate(fd, 9); at = libc.mmap(None, 9, 3, 1, fd, 0); os.close(fd)")
+    os.rename("f", "g")
+    job.move(HOME)
+    job("ctypes.memmove(at, b'mapped', 6) and None")
+    assert open("g").read(6) == "mapped"
+
+
+def test_fork_after_rename(job):
+    """The child of a fork maps what its parent has, whatever has taken the files' names."""
+    job.move(AWAY)
+    job("libc.mmap.restype = ctypes.c_void_p; pages = []")
+    for name in "renamed", "replaced":
+        with open(name, "w") as f:
+            f.write(name)
+        job(f"fd = os.open('{name}', 0); pages.append(libc.mmap(None, 9, 1, 2, fd, 0))")
+        job("os.close(fd)")
+    os.rename("renamed", "elsewhere")
+    open("new", "w").close()
+    os.rename("new", "replaced")
+    fork_to(job, OTHER)
+    job("[ctypes.string_at(page) for page in pages]", [b"renamed", b"replaced"])
+
+
 def test_child_server(job):
     """The POSIX lock of a fork's child outlasts its file server, and still ends with the file."""
     fork_to(job, AWAY)

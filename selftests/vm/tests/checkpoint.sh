@@ -11,6 +11,46 @@ keep() {
 	[[ $said =~ ^"$GPID $IMAGE "bytes=[0-9]+\ pages=[0-9]+$ ]] || { echo "checkpoint said: $said"; return 1; }
 }
 
+# abroad_with BEFORE AFTER: in $dir, a job on n2 runs BEFORE, and AFTER at view_goes.
+abroad_with() {
+	OUT=$SHARED/abroad.$count
+	GPID=$(as n1 sh -c 'mkdir "$1" && cd "$1" && exec "$0" run -d --to n2 -- sh -c "$2"' \
+		"$ctl" "$dir" "$1; echo ready >$OUT; until [ -e $OUT.go ]; do sleep 0.2; done; $2") &&
+		says "$OUT" ^ready
+}
+
+ends_after_restore() { keep && put_down && bring_back n1 && view_goes && view_ends; }
+
+# has_text FILE TEXT: that file in $dir has these lines.
+has_text() { [ "$(on n1 cat "$dir/$1" | xargs)" = "$2" ] || { echo "$1: $(on n1 cat "$dir/$1")"; return 1; }; }
+
+# The host still knows the open files by their old names.
+test_checkpoint_rotated() {
+	local dir=/tmp/rotated.$count
+
+	abroad_with 'echo old >input; echo short >growing; exec 3>log 4<input 5<growing; echo one >&3' \
+		'echo two >&3; cat <&4 >copy; cat <&5 >>copy' &&
+		as n1 sh -c 'cd "$0" && mv log log.1 && echo a new log >log && echo new >new && mv new input &&
+			echo longer >>growing' "$dir" &&
+		ends_after_restore && has_text log 'a new log' && has_text log.1 'one two' &&
+		has_text copy 'old short longer'
+}
+
+# The job's output is a remote file, because a program at home has the same open file.
+test_checkpoint_shared_output() {
+	local dir=/tmp/rotated.$count status=0
+
+	OUT=$SHARED/abroad.$count
+	as n1 sh -c 'mkdir "$1" && cd "$1" && exec >log && { "$0" run --to n2 -- sh -c "$3" &
+		until [ -e "$2" ]; do sleep 0.2; done
+		echo home; mv log log.1; echo a new log >log; echo rotated >"$2.home"; wait; }' "$ctl" "$dir" "$OUT" \
+		"echo one; echo ready >$OUT; until [ -e $OUT.go ]; do sleep 0.2; done; echo two" </dev/null >/dev/null 2>&1 &
+	says "$OUT.home" ^rotated && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }') && ends_after_restore &&
+		has_text log 'a new log' && has_text log.1 'one home two' || status=1
+	wait $!
+	return $status
+}
+
 # Kill $GPID and wait until it has ended.
 put_down() {
 	as n1 "$ctl" kill -s KILL "$GPID" || return
@@ -497,5 +537,8 @@ checkpoint_tests() {
 	add wide,debug       "restore refuses a hostile image" test_image_hostile
 	add -                "restore refuses another user's" test_restored_user
 	add -                "restored with its old program" test_restored_other_program
+	add wide,debug       "restored with files that its home has renamed or replaced" test_checkpoint_rotated
+	add debug            "restored with output that its home has written and renamed" \
+		test_checkpoint_shared_output
 	add -                "image shows it" test_image_shown
 }

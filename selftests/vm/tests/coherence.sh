@@ -188,6 +188,8 @@ coherence_tests() {
 		test_coherence child_moves home
 	add debug      "coherence: a child of a fork that has not moved releases its locks" \
 		test_coherence child_stays
+	add -          "coherence: a child of a fork goes home with a mapped file" test_coherence child_mapping
+	add debug      "coherence: a child of a fork maps files that were renamed" test_coherence fork_after_rename
 	add -          "coherence: a child of a fork keeps a lock when its server is killed" \
 		test_coherence child_server
 	add -          "coherence: a child of a fork is no subreaper, and reads its parent's /proc" \
