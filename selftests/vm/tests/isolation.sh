@@ -30,9 +30,10 @@ with_stalled_fuse() {
 	return $status
 }
 
+# The server goes first, because pkill waits for a memory map that the server keeps locked.
 end_fuse() {
-	on "$1" pkill -CONT -x continuum-dirs
 	on "$1" kill -9 "$(awk '/^ready/ { print $2 }' "$(here "$server")")" 2>/dev/null
+	on "$1" pkill -CONT -x continuum-dirs || :
 }
 
 # The job's file has the name of one in the mount, directly and through a link on the destination.
