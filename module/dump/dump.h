@@ -77,6 +77,13 @@ ssize_t ctm_idents_collect(const struct ctm_dump *c, void *buf, size_t room, uns
  */
 int ctm_idents_check(const void *buf, size_t len, unsigned int count, const struct cred *user,
 		     unsigned long *bits, char *why);
+/**
+ * ctm_idents_cwd() - find the leader's working directory, which is the first of the listed files
+ * @buf: the list from ctm_idents_collect(), which may be malformed
+ * @len: its length
+ * @cwd: receives the path, or an empty string if there is none that fits
+ */
+void ctm_idents_cwd(const void *buf, size_t len, char cwd[CTM_LAND_CWD_MAX]);
 
 struct ctm_dump {
 	struct ctm_process *p;

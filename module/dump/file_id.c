@@ -395,6 +395,16 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, const stru
 	return err ? err : at == len ? 0 : -EBADMSG;
 }
 
+void ctm_idents_cwd(const void *buf, size_t len, char cwd[CTM_LAND_CWD_MAX])
+{
+	size_t at = 0;
+	const struct ctm_file_ident *id = ident_next(buf, len, &at);
+
+	memset(cwd, 0, CTM_LAND_CWD_MAX);
+	if (id && S_ISDIR(id->mode) && id->path_len < CTM_LAND_CWD_MAX)
+		memcpy(cwd, id->path, id->path_len);
+}
+
 /* ---- using the answer, on the source ---- */
 
 static const struct ctm_file_ident *find_ident(struct ctm_dump *c, const struct path *path,

@@ -11,6 +11,7 @@
 #include <linux/workqueue.h>
 
 #include "base/quota.h"
+#include "dump/dump.h"
 #include "fork/internal.h"
 #include "migrate/dest.h"
 #include "migrate/frame.h"
@@ -151,6 +152,7 @@ struct ctm_fork_batch *ctm_fork_batch_begin(struct ctm_image_buf *image,
 		.source = source, .source_boot = source_boot, .index_at = index_at,
 		.may_start = may_start, .wanted = fork_is_wanted,
 	};
+	ctm_idents_cwd(o->idents, le32_to_cpu(o->ident_bytes), f->order.cwd);
 	f->home_boot = ctm_fork_home_boot(parent);
 	f->files = ctm_rfiles_ask(parent);
 	f->order.files = f->files;

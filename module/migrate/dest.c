@@ -553,6 +553,7 @@ static int child_begin(struct ctm_mig_dst *l, const struct ctm_restore_batch *o,
 	l->index = index;
 	l->source = o->source;
 	l->offer = *o->offer;
+	memcpy(l->cwd, o->cwd, sizeof(l->cwd));
 	l->begin = *o->begin;
 	choose_child_pid(l);
 	l->noted = jiffies;

@@ -117,6 +117,7 @@ void ctm_mig_dst_close(struct ctm_mig_dst *l);
  * @image: the complete image; each restore reads it independently
  * @offer: the OFFER, as for a handoff of the parent
  * @begin: the BEGIN, likewise
+ * @cwd: see struct ctm_land
  * @parent: the process that was dumped
  * @source: the node on which it was dumped
  * @source_boot: that node's boot id
@@ -138,6 +139,7 @@ struct ctm_restore_batch {
 	struct ctm_image_buf *image;
 	const struct ctm_ho_offer *offer;
 	const struct ctm_ho_begin *begin;
+	char cwd[CTM_LAND_CWD_MAX];
 	u64 parent;
 	u32 source;
 	u64 source_boot;

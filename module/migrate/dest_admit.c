@@ -268,6 +268,7 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	l->source = from.id;
 	l->was_accepting = was_accepting;
 	l->offer = *o;
+	ctm_idents_cwd(o->idents, le32_to_cpu(o->ident_bytes), l->cwd);
 	l->check.precopy = !!(le32_to_cpu(o->flags) & CTM_HO_OFFER_PRECOPY);
 	if (!err)
 		err = ctm_dest_check_memory(le64_to_cpu(o->rss) + ctm_pool_promised_bytes(l),

@@ -87,6 +87,7 @@ struct ctm_mig_dst {
 	bool was_accepting;		/* this node accepted processes when the OFFER came */
 	bool admitted;			/* the gate admitted it and must be told the outcome */
 	struct ctm_ho_offer offer;
+	char cwd[CTM_LAND_CWD_MAX];	/* see struct ctm_land */
 	struct ctm_ho_begin begin;
 	struct ctm_rec_head head;
 	u32 threads;			/* total of all processes; 0 until HEAD arrives */

@@ -243,6 +243,7 @@ struct ctm_mig_dst *ctm_dest_wait(struct ctm_land *arg)
 	arg->at_home = ctm_process_is_home(l->p) && arg->confinement.boot == ctm_node_boot();
 	arg->remote = !ctm_process_is_home(l->p);
 	arg->names = l->offer.names;
+	memcpy(arg->cwd, l->cwd, sizeof(arg->cwd));
 	return l;
 
 out_put:

@@ -124,6 +124,11 @@ void keeper_standby_again(struct keeper *k);
  * @land: the process, whose home is another node
  */
 void view_enter(struct keeper *k, const struct ctm_land *land);
+/*
+ * Enter @land->cwd, so that the leader inherits it: each step of the path is a round trip, which
+ * would otherwise add to the downtime. @land->cwd then names where the keeper is, or is empty.
+ */
+void view_enter_cwd(struct ctm_land *land);
 /* At a new home, make the estate the root instead.  Fills in missing names of @land. */
 void view_enter_estate(struct keeper *k, struct ctm_land *land);
 /* Wait until home has the changes to files.  Return false if some may be lost. */

@@ -134,6 +134,10 @@ void keeper_standby(struct keeper *k)
 	}
 	if (k->flags & CTM_ADOPT_HOMEFS && land.remote && k->view < 0)
 		view_enter(k, &land);
+	if (k->view >= 0)
+		view_enter_cwd(&land);
+	else
+		land.cwd[0] = '\0';
 	/* TIOCGPTPEER needs the mount of the master, so this must follow the change of root. */
 	if (k->flags & CTM_ADOPT_TTY)
 		keeper_pty(k, land.uid);

@@ -157,6 +157,21 @@ void view_enter(struct keeper *k, const struct ctm_land *land)
 	must(k, SYS(sendto, k->view, &m, sizeof(m), MSG_NOSIGNAL, 0, 0), "their relay has ended");
 }
 
+void view_enter_cwd(struct ctm_land *land)
+{
+	struct open_how how = { .flags = O_PATH | O_DIRECTORY, .resolve = RESOLVE_NO_SYMLINKS };
+	static char entered[sizeof(land->cwd)];
+
+	if (land->cwd[0] == '/' && !entered[0]) {
+		long fd = SYS(openat2, AT_FDCWD, land->cwd, &how, sizeof(how));
+
+		if (fd >= 0 && !SYS(fchdir, fd))
+			memcpy(entered, land->cwd, sizeof(entered));
+		SYS(close, fd);
+	}
+	memcpy(land->cwd, entered, sizeof(entered));
+}
+
 void view_enter_estate(struct keeper *k, struct ctm_land *land)
 {
 	struct view_msg m;

@@ -125,15 +125,30 @@ void task_take(struct restore *r, const struct ctm_rec_task *rec)
 		restore_must(r, SYS(setpgid, 0, rec->pgid), "process group %u", rec->pgid);
 }
 
-/* It may have been renamed since the dump. A remote host has its own /dev and local_paths. */
-static void cwd_verify(struct restore *r, const char *path)
+static __u64 cwd_inode(struct restore *r, const char *path)
 {
-	struct statfs fs;
 	struct statx st;
 
 	restore_must(r, SYS(statx, AT_FDCWD, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_INO, &st),
 		     "working directory %s", path);
-	if (st.stx_ino == r->task->cwd_ino)
+	return st.stx_ino;
+}
+
+/* The keeper has entered a directory before the freeze. Another one may have that path by now. */
+static bool cwd_is_inherited(struct restore *r, const char *path)
+{
+	if (r->me)
+		return text_equal(r->cwd, path);
+	return text_equal(r->land.cwd, path) &&
+	       (!path[1] || (r->task->cwd_ino && cwd_inode(r, path) == r->task->cwd_ino));
+}
+
+/* It may have been renamed since the dump. A remote host has its own /dev and local_paths. */
+static void cwd_verify(struct restore *r, const char *path)
+{
+	struct statfs fs;
+
+	if (cwd_inode(r, path) == r->task->cwd_ino)
 		return;
 	if (r->host < 0 || SYS(statfs, ".", &fs) || fs.f_type == FUSE_SUPER_MAGIC ||
 	    !(fs.f_flags & READ_ONLY || fs.f_type == TMPFS_MAGIC))
@@ -151,7 +166,7 @@ void task_settle(struct restore *r)
 		restore_must(r, SYS(fchdir, fd), "working directory %s", path);
 		SYS(close, fd);
 		path = NULL;
-	} else if (!text_equal(r->cwd, path)) {
+	} else if (!cwd_is_inherited(r, path)) {
 		/* A member that has inherited its directory may have no permission to enter it. */
 		const unsigned int flags = O_PATH | O_DIRECTORY | O_CLOEXEC;
 		long fd = r->task->cwd_owner ? path_open_saved(r, path, flags, r->task->cwd_owner - 1) :

@@ -1434,6 +1434,8 @@ struct ctm_uts_names {
 	char domain[68];
 };
 
+#define CTM_LAND_CWD_MAX	256
+
 /**
  * struct ctm_land - CTM_IOC_LAND: wait for an incoming process (standby keeper)
  * @size: sizeof(struct ctm_land)
@@ -1456,6 +1458,8 @@ struct ctm_uts_names {
  * @at_home: out: 1 if this node is the process's home and has not rebooted since, else 0
  * @remote: out: 1 if this node is not the process's home, else 0
  * @names: out: with @remote, the names for a UTS namespace that the keeper must create
+ * @cwd: out: the likely working directory of the leader, NUL-terminated. It is empty if the path is
+ *       unknown or too long. The keeper may enter it before the process is frozen.
  *
  * The call blocks, interruptibly, until this node has accepted a handoff and received its BEGIN.
  * The process is usually still running on the source at that time.
@@ -1485,6 +1489,7 @@ struct ctm_land {
 	__u32 at_home;
 	__u32 remote;
 	struct ctm_uts_names names;
+	char cwd[CTM_LAND_CWD_MAX];
 };
 
 #define CTM_LAND_PRIVILEGED	(1u << 20)
