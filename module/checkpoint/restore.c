@@ -327,7 +327,7 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 		return 0;
 	case CTM_REC_FILE:
 		if (file->kind == CTM_FILE_HOME &&
-		    (file->handle < CTM_STREAM(0) || file->handle >= CTM_STREAM(CTM_STREAMS)))
+		    (file->handle < CTM_STREAM(0) || file->handle >= CTM_STREAM(CTM_STREAMS_MAX)))
 			return reject_image(s, -EBADMSG, "bad image: it refers to a file at %s",
 					    "its home node");
 		return 0;
@@ -654,7 +654,7 @@ struct restore_ctx {
 	struct ctm_restore_batch order;
 	struct ctm_ho_offer offer;
 	struct ctm_ho_begin begin;
-	struct file *stream[CTM_STREAMS];
+	struct file *stream[CTM_STREAMS_MAX];
 	struct ctm_process *p, *old;	/* the new entry, and the exit record it replaces */
 	struct ctm_deputy_file *deputy;
 	struct ctm_feed *feed;
@@ -948,10 +948,12 @@ static int get_streams(struct restore_ctx *r, const struct ctm_restore *arg)
 {
 	unsigned int i;
 
-	for (i = 0; i < CTM_STREAMS; i++) {
-		if (arg->stream[i] < 0)
+	for (i = 0; i < CTM_STREAMS + arg->nshared; i++) {
+		int fd = i < CTM_STREAMS ? arg->stream[i] : arg->shared[i - CTM_STREAMS];
+
+		if (fd < 0)
 			continue;
-		r->stream[i] = fget(arg->stream[i]);
+		r->stream[i] = fget(fd);
 		if (!r->stream[i])
 			return -EBADF;
 	}
@@ -965,7 +967,7 @@ static int restore_image(struct restore_ctx *r, struct ctm_image_file *s, struct
 	strscpy(arg->reason, s->why, sizeof(arg->reason));
 	if (err)
 		return err;
-	if (!s->written || !s->image || arg->pad ||
+	if (!s->written || !s->image || arg->nshared > CTM_RESTORE_SHARED_MAX ||
 	    (arg->protect_ms && arg->protect_ms < CTM_PROTECT_MIN_MS))
 		return -EINVAL;
 	if (!ctm_image_buf_whole(s->image)) {
@@ -1018,7 +1020,7 @@ struct ctm_deputy_file *ctm_restore(struct ctm_image_file *s, struct ctm_restore
 	mutex_unlock(&s->lock);
 out:
 	ctm_feed_close(&s->feed);
-	for (i = 0; i < CTM_STREAMS; i++)
+	for (i = 0; i < CTM_STREAMS_MAX; i++)
 		if (r->stream[i])
 			fput(r->stream[i]);
 	*p = r->p;

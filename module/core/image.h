@@ -406,6 +406,8 @@ struct ctm_rec_mark {
 /* In a checkpoint: the handle for standard stream @fd, which the restoring process supplies. */
 #define CTM_STREAMS		3
 #define CTM_STREAM(fd)		((fd) + 1)
+/* The restoring process may supply more; see ctm_restore.shared. */
+#define CTM_STREAMS_MAX		(CTM_STREAMS + CTM_RESTORE_SHARED_MAX)
 
 /**
  * enum ctm_seek - how to find the position in a file whose contents the kernel generates
@@ -1169,5 +1171,7 @@ int ctm_image_check(struct ctm_image_state *st, const struct ctm_rec *rec,
 #define CTM_HELD_STREAM(handle, fd)	((handle) << 2 | (fd))
 #define CTM_HELD_HANDLE(u)		((u) >> 2)
 #define CTM_HELD_FD(u)			((u) & 3)
+/* peer of any other PATH in a checkpoint whose offset a process outside the job shares */
+#define CTM_SHARES_OFFSET		CTM_HELD_STREAM(0, CTM_STREAMS)
 
 #endif /* CTM_CORE_IMAGE_H */

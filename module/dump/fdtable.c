@@ -256,9 +256,14 @@ struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *
 	return __inline_bsearch(&fd, t->fd + of->fds_at, of->nfds, sizeof(*t->fd), compare_fd);
 }
 
+bool ctm_open_has_others(const struct ctm_open *o)
+{
+	return file_count(o->file) > (long)o->fds + o->flying + o->maps + o->own;
+}
+
 bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o)
 {
-	bool ret = file_count(o->file) > (long)o->fds + o->flying + o->maps + o->own;
+	bool ret = ctm_open_has_others(o);
 
 	t->unsure |= ret;
 	return ret;

@@ -573,6 +573,8 @@ struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *
  * Return: true if there are references that the members do not account for.
  */
 bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o);
+/* The same, where a false positive does no harm. */
+bool ctm_open_has_others(const struct ctm_open *o);
 void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
 /**
  * ctm_explain_offered() - report what follows from the destination's answer to an OFFER

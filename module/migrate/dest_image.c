@@ -798,7 +798,7 @@ static int install_stream(const struct ctm_restore_batch *o, u64 handle)
 	u64 i = handle - CTM_STREAM(0);
 	int fd;
 
-	if (i >= CTM_STREAMS || !o->stream[i])
+	if (i >= CTM_STREAMS_MAX || !o->stream[i])
 		return -EBADF;
 	fd = get_unused_fd_flags(0);
 	if (fd >= 0)

@@ -1163,6 +1163,8 @@ struct ctm_appends {
 	__u32 len;
 };
 
+#define CTM_RESTORE_SHARED_MAX	32
+
 /**
  * struct ctm_restore - CTM_IOC_RESTORE: restore a process from an image
  * @size: sizeof(struct ctm_restore)
@@ -1176,7 +1178,8 @@ struct ctm_appends {
  * @abi: with CTM_RESTORE_BEGIN: as returned by CTM_IOC_CHECKPOINT
  * @reason: out: error text
  * @protect_ms: as in struct ctm_adopt; a restart and a parked process keep their own interval
- * @pad: zero
+ * @nshared: number of entries in @shared
+ * @shared: further descriptors of the caller. The image refers to them as streams 3 and up.
  *
  * A restore takes three steps on a newly opened /dev/continuum:
  *
@@ -1228,7 +1231,8 @@ struct ctm_restore {
 	__u8 abi[CTM_CHECKPOINT_ABI];
 	char reason[CTM_REASON_MAX];
 	__u32 protect_ms;
-	__u32 pad;
+	__u32 nshared;
+	__s32 shared[CTM_RESTORE_SHARED_MAX];
 };
 #define CTM_RESTORE_BEGIN	(1u << 0)
 #define CTM_RESTORE_AS_NEW	(1u << 1)

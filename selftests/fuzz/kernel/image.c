@@ -103,6 +103,7 @@ uint64_t image_restore(int fd, const struct image *image, unsigned int flags)
 		return 0;
 	write_records(fd, image, damage);
 	restore.flags = flags;
+	restore.nshared = one_in(4);
 	if (CALL(fd, CTM_IOC_RESTORE, &restore))
 		return 0;
 	COUNT(restored);

@@ -785,6 +785,28 @@ test_batch_shared_input() {
 		allow_step 3 && batch_exits 7 && has_lines "$DIR/said" ''
 }
 
+# The shell that has opened the job's input and output goes on where the job ends.
+test_batch_shared_offsets() {
+	step_dirs && batch_in_shell 'seq 3 >in; { batch; batch; echo "status $?"; cat <&3; } >out 3<in' \
+		'read -u 3 a; echo $a; until [ -e "$0.2" ]; do sleep 0.2; done; read -u 3 a; echo $a; exit 7' &&
+		has_lines "$DIR/out" 1 && signal_batch USR1 && poll 60 on n1 test -e "$DIR/state/checkpoint" &&
+		allow_step 2 && batch_exits 0 && has_lines "$DIR/out" '1 2 status 7 3'
+}
+
+# The same for a job that was saved on another node, and has run on.
+test_restore_shared_offset() {
+	local shell
+
+	step_dirs || return
+	as n1 sh -c 'exec >"$0/out"; "$1" run --to n2 -- sh -c "$2" "$3"; "$1" restore "$4"; echo "status $?"' \
+		"$DIR" "$ctl" "$steps" "$STEP" "$SHARED/image.$count" 2>"$work/restore" &
+	shell=$!
+	has_lines "$DIR/out" 1 && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }') &&
+		as n1 "$ctl" checkpoint "$GPID" "$SHARED/image.$count" && allow_step 2 &&
+		has_lines "$DIR/out" '1 2' && as n1 "$ctl" kill -s KILL "$GPID" &&
+		poll 60 grep -q 'is cut back' "$work/restore" && allow_step 3 && wait $shell && has_lines "$DIR/out" '1 2 3 status 7'
+}
+
 # The job enlarges its pipe, and relies on whole records. Checkpoints come while it reads.
 test_batch_input_records() {
 	local writer='syswrite STDOUT, sprintf("%099d\n", $_) for 1 .. 6000'
@@ -860,6 +882,8 @@ batch_tests() {
 	add slow  "batch: resumed with the same named pipe" test_batch_named_pipe
 	add -     "batch: input that the job has not read, or all read" test_batch_rest_of_input
 	add -     "batch: its caller reads the same pipe" test_batch_shared_input
+	add wide  "batch: its caller shares the offsets of its files" test_batch_shared_offsets
+	add debug "restored: its caller shares the offset of its output" test_restore_shared_offset
 	add -     "batch: its input keeps its records" test_batch_input_records
 	add -     "batch: an input that had ended" test_batch_ended_input
 	add -     "batch: output that a pipe gets twice is reported" test_batch_piped_output

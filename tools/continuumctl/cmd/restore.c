@@ -77,6 +77,7 @@ struct restoring {
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
 	uint32_t *first_fd;
+	off_t shared_offset[CTM_RESTORE_SHARED_MAX];	/* for each of @call.shared */
 	int device;
 	struct ctm_restore call;
 	int log;
@@ -162,10 +163,47 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 	    st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec != f->mtime_ns)
 		return;
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", r->streams[fd]);
-	if (readlink(link, path, sizeof(path)) == f->path_len &&
-	    !memcmp(path, f->path, f->path_len) &&
-	    lseek(r->streams[fd], (off_t)f->pos, SEEK_SET) >= 0)
-		turn_into_stream(rec, fd);
+	if (readlink(link, path, sizeof(path) - 1) != f->path_len ||
+	    memcmp(path, f->path, f->path_len) ||
+	    lseek(r->streams[fd], (off_t)f->pos, SEEK_SET) < 0)
+		return;
+	/* Another job has joined it since the checkpoint; see share_output() in run.c. */
+	if (fcntl(r->streams[fd], F_GETFL) & O_APPEND) {
+		saved_files_forget(&r->saved, f->id);
+		path[f->path_len] = '\0';
+		fprintf(stderr, "continuumctl: other jobs write to %s too, so its output may be repeated\n",
+			printable_path(path));
+	}
+	turn_into_stream(rec, fd);
+}
+
+/* In "{ continuumctl batch ...; echo done; } >out", the shell must go on where the job ends. */
+static void share_inherited(struct restoring *r, struct ctm_rec *rec)
+{
+	const struct ctm_rec_file *f = (void *)(rec + 1);
+	uint32_t slot = r->call.nshared;
+	int fd;
+
+	if (r->detach || r->streams || r->has_rival || slot == CTM_RESTORE_SHARED_MAX)
+		return;
+	fd = saved_files_find_inherited(&r->saved, f, r->first_fd[f->id - 1]);
+	for (uint32_t i = 0; i < slot; i++)
+		if (r->call.shared[i] == fd)
+			return;
+	if (fd < 0)
+		return;
+	r->call.shared[r->call.nshared++] = fd;
+	r->shared_offset[slot] = (off_t)f->pos;
+	turn_into_stream(rec, CTM_STREAMS + slot);
+}
+
+/* This moves the caller's offsets too, so it waits until the output has been cut back. */
+static int seek_inherited(const struct restoring *r)
+{
+	for (uint32_t i = 0; i < r->call.nshared; i++)
+		if (lseek(r->call.shared[i], r->shared_offset[i], SEEK_SET) < 0)
+			return failed(-errno, "fd %d: %s", r->call.shared[i], strerror(errno));
+	return DONE;
 }
 
 /* The log belongs to the original process. Turn a standard descriptor for it into a stream. */
@@ -357,6 +395,7 @@ static int send_records(struct restoring *r)
 				saved_files_own(&r->saved, f->id);
 			(r->streams ? share_offset : redirect_log)(r, rec);
 			hand_over_log(r, rec);
+			share_inherited(r, rec);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
 		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;
@@ -851,7 +890,7 @@ static int restore(struct restoring *r)
 		return commit_restore(r) ?: RUN_FAILED;
 	status = cut_output(r);
 	saved_journal_free(&r->changes);
-	status = check_guard(r) ?: status ?: get_log(r);
+	status = check_guard(r) ?: status ?: seek_inherited(r) ?: get_log(r);
 	hold_messages(false);
 	sigprocmask(SIG_SETMASK, &r->mask, NULL);
 	if (status)

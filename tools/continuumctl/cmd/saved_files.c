@@ -881,6 +881,39 @@ static bool is_inherited(const struct saved_files *s, const struct ctm_rec_lock 
 	       is_open_as((int)lock->fd, &st);
 }
 
+static bool is_inherited_as(int fd, const struct saved_file *f, const struct stat *st)
+{
+	return !fcntl(fd, F_GETFD) && is_open_as(fd, st) &&
+	       !((fcntl(fd, F_GETFL) ^ f->rec->oflags) & (O_ACCMODE | O_APPEND | O_PATH));
+}
+
+int saved_files_find_inherited(const struct saved_files *s, const struct ctm_rec_file *rec,
+			       uint32_t likely)
+{
+	const struct saved_file *f = s->file[rec->id - 1];
+	struct stat st;
+	int fd;
+
+	if (!f || rec->kind != CTM_FILE_PATH || !rec->peer || rec->oflags & O_APPEND)
+		return -1;
+	/* Root's descriptors must not give the process a file that it could not open. */
+	fd = saved_files_take_rights(f->creds) ? -1 : open_file(f, (int)rec->oflags & O_ACCMODE, &st);
+	saved_files_return_rights();
+	if (fd < 0)
+		return -1;
+	close(fd);
+	/* An input that has changed keeps its path, by which it is refused. */
+	if (rec->mtime_ns && (st.st_mtime * NS + st.st_mtim.tv_nsec != rec->mtime_ns ||
+			      (uint64_t)st.st_size != rec->isize))
+		return -1;
+	if (likely < SAVED_INHERITED_MAX && is_inherited_as((int)likely, f, &st))
+		return (int)likely;
+	for (fd = 0; fd < SAVED_INHERITED_MAX; fd++)
+		if (is_inherited_as(fd, f, &st))
+			return fd;
+	return -1;
+}
+
 int saved_files_edit(struct saved_files *s, struct ctm_rec *rec)
 {
 	void *body = rec + 1;

@@ -91,6 +91,13 @@ int saved_files_decide(struct saved_files *s, enum later_output how);
 /* Second pass: change @rec as decided. Return 1 to send it, 0 to leave it out, or -errno. */
 int saved_files_edit(struct saved_files *s, struct ctm_rec *rec);
 
+/*
+ * Return the descriptor that this command has inherited for a file whose offset the process shared
+ * with its caller, or -1. @likely is the process's own number for it. It prints nothing.
+ */
+int saved_files_find_inherited(const struct saved_files *s, const struct ctm_rec_file *rec,
+			       uint32_t likely);
+
 /* The process gets another file instead of FILE @id, so leave that one alone. */
 void saved_files_forget(struct saved_files *s, uint32_t id);
 
