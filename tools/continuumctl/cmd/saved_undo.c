@@ -358,7 +358,7 @@ static int decide(struct undo *u, struct file *f)
 		return 0;
 	if (f->lost && f->read)
 		return refuse(f->first,
-			      "the process has read and changed it, and the old contents did not fit into the journal or are not its user's");
+			      "the process has read and changed it, and the old contents did not fit into the journal, were unreadable, or are not its user's");
 	if (f->foreign && f->read)
 		return refuse(f->first, "another program has written to it too");
 	f->left = f->foreign || f->lost_whole;
