@@ -232,6 +232,19 @@ test_home_parks_files() {
 		home_whole "$work/all"
 }
 
+# Two jobs that a loop has started share the offset of its output, and are parked.
+test_home_parks_shared_output() {
+	local out=/local/both.$count jobs
+
+	as n1 sh -c 'for name in a b; do "$1" run -d --pin -- bash -c "$2" $name; done >"$0"' "$out" "$ctl" \
+		'trap "kill \$!; echo $0 ends; exit 7" USR1; sleep 1000 & echo $0 begins; wait' &&
+		says "$out" '^a begins' && says "$out" '^b begins' && jobs=$(on n1 grep '^n1' "$out") &&
+		home_restarts || return
+	for GPID in $jobs; do home_finds "n1 running" || return; done
+	for GPID in $jobs; do home_ends || return; done
+	[ "$(on n1 tail -n 2 "$out" | xargs)" = 'a ends b ends' ] || { on n1 cat "$out"; return 1; }
+}
+
 # home_owed: start a job on n2 that writes a last line to its log on SIGUSR1, and exits with 0.
 home_owed() {
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'trap "kill \$!; wait; echo end; exit 0" USR1
@@ -534,6 +547,7 @@ home_tests() {
 	add -                "home: a second signal does not skip the saving" home_parks home_restarts STOP TERM INT CONT
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
+	add slow             "home: parked jobs share their output" test_home_parks_shared_output
 	add slow             "home: the file of a parked job comes late" test_home_parks_late_file
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit

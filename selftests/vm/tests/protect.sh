@@ -202,6 +202,18 @@ test_protect_others() {
 		has_lines "$DIR/out" '1 2 3 done'
 }
 
+# Two jobs that a loop has started share the offset of its output. One ends before the other restarts.
+test_protect_shared_output() {
+	local jobs status=0
+
+	step_dirs && as n1 sh -c 'for i in 2 3; do "$1" run -d --protect 1s --to n2 -- sh -c "$2" "$3.$i" $i; done >"$0"' \
+		"$DIR/out" "$ctl" 'until [ -e "$0" ]; do sleep 0.2; done; echo "job $1"; exit 7' "$STEP" &&
+		mapfile -t jobs < <(on n1 cat "$DIR/out") && GPID=${jobs[0]} && is_saved "${jobs[@]}" &&
+		loses n2 && allow_step 2 && allow_step 3 || return
+	for GPID in "${jobs[@]}"; do as n1 "$ctl" recover "$GPID" && ends_with_7 || status=1; done
+	regains n2 && [ $status = 0 ] && has_lines "$DIR/out" "${jobs[*]} job 2 job 3"
+}
+
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
 test_protect_member_killed() {
 	protected -- sh -c 'sleep 300 & echo 1; wait; echo 2; exec sleep 300' &&
@@ -490,6 +502,7 @@ protect_tests() {
 	add slow "protect: a listener and appends, and the host crashes" test_protect_socket
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
+	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed
 	add slow "protect: a kill outlasts a crash of the home" test_protect_kill_is_saved

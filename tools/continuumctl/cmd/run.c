@@ -357,6 +357,31 @@ static void tell_piped_output(void)
 		      stderr);
 }
 
+#define OUTPUT_MARK	SIGIO	/* for F_SETSIG, which has no other effect on a regular file */
+
+/*
+ * In "for ...; do continuumctl run -d ...; done >out", all jobs share one offset. A reboot or a
+ * restart gives each its own, and they would overwrite each other. So they append, as the jobs of
+ * make do. The first job only marks the open file, because a restore cuts its output back by size.
+ */
+static void share_output(void)
+{
+	bool is_marked[] = {
+		[STDOUT_FILENO] = fcntl(STDOUT_FILENO, F_GETSIG) == OUTPUT_MARK,
+		[STDERR_FILENO] = fcntl(STDERR_FILENO, F_GETSIG) == OUTPUT_MARK,
+	};
+	struct stat st;
+
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+		if (fstat(fd, &st) || !S_ISREG(st.st_mode) || lseek(fd, 0, SEEK_CUR) < st.st_size)
+			continue;
+		if (is_marked[fd])
+			fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_APPEND);
+		else
+			fcntl(fd, F_SETSIG, OUTPUT_MARK);
+	}
+}
+
 int command_run(int argc, char **argv)
 {
 	struct run_options opts = { 0 };
@@ -369,6 +394,8 @@ int command_run(int argc, char **argv)
 		return status;
 	/* make removes a half-written target only if a signal has killed its child. */
 	opts.dies_alike = is_run_by_make();
+	if (opts.detach)
+		share_output();
 	if (opts.protect_ms && opts.detach)
 		home_need_tell(argv + optind, opts.host_fs);
 	else if (opts.protect_ms)
