@@ -37,6 +37,7 @@ enum ctm_rpc_type {
 	CTM_RPC_NFS_LEASE	= 36,	/* host -> home: remote/nfs.c */
 	CTM_RPC_NFS_RECALL	= 37,	/* home -> host */
 	CTM_RPC_LOCKS		= 38,	/* host -> home: which locks does an open file have? */
+	CTM_RPC_PID		= 39,	/* host -> home: who has this pid? */
 	CTM_RPC_RECOVER		= 40,	/* operator's request: resume a copy that is in limbo */
 	CTM_RPC_HELD		= 41,	/* home -> destination: do you hold a copy? */
 	CTM_RPC_VOID		= 42,	/* home -> host: your copy is no longer valid */
@@ -264,6 +265,21 @@ struct ctm_set_call {
 	__u64 value;
 };
 static_assert(sizeof(struct ctm_set_call) == 40, "wire");
+
+/**
+ * struct ctm_pid_answer - the reply to CTM_RPC_PID, whose request is a __u32
+ * @gpid: 0 if a task of the home has the pid; otherwise the process whose host has to be asked
+ * @uid: the real uid of that task, or the owner of that process
+ * @suid: the saved uid of that task
+ *
+ * The call fails with ESRCH if nobody has the pid, and with EAGAIN if several processes may.
+ */
+struct ctm_pid_answer {
+	__u64 gpid;
+	__u32 uid;
+	__u32 suid;
+};
+static_assert(sizeof(struct ctm_pid_answer) == 16, "wire");
 
 /* The reply to CTM_RPC_TREE, whose request is a struct ctm_route. */
 struct ctm_tree_answer {

@@ -9,6 +9,7 @@
 #include "lifecycle/init.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/keeper.h"
+#include "lifecycle/kill.h"
 #include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "net/peers.h"
@@ -80,6 +81,7 @@ const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
 	{ CTM_RPC_SET,		sizeof(struct ctm_set_call),		ctm_serve_set },
 	{ CTM_RPC_PROTECT,	sizeof(struct ctm_protect_call),	ctm_serve_protect },
 	{ CTM_RPC_TREE,		sizeof(struct ctm_route),		ctm_serve_tree },
+	{ CTM_RPC_PID,		sizeof(__u32),				ctm_serve_pid },
 	{ }
 };
 

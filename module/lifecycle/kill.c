@@ -15,6 +15,7 @@
 #include "lifecycle/kill.h"
 #include "lifecycle/members.h"
 #include "process/recall.h"
+#include "process/route.h"
 #include "remote/deputy.h"
 #include "signal/deliver.h"
 
@@ -48,14 +49,18 @@ static long signal_here(struct pid *pid, int sig)
 	return pid && err == -ESRCH ? restart_syscall() : err;
 }
 
+static bool caller_has_uid(u32 uid)
+{
+	return uid_eq(current_uid(), KUIDT_INIT(uid)) || uid_eq(current_euid(), KUIDT_INIT(uid));
+}
+
 /*
  * For its owner, a job that is saved to disk or whose host is silent is alive with all of its pids.
  * The deputy stands in for the job in the checks of security modules; the host checks the ids.
  */
 static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 {
-	kuid_t owner = make_kuid(&init_user_ns, READ_ONCE(p->uid));
-	bool own = uid_eq(current_uid(), owner) || uid_eq(current_euid(), owner);
+	bool own = caller_has_uid(READ_ONCE(p->uid));
 	int exists = ctm_member_exists(p->gpid, nr);
 
 	if (!exists || (exists < 0 && !own) || READ_ONCE(p->ended))
@@ -67,31 +72,44 @@ static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 	return ctm_deputy_may_signal(p) ? ctm_signal_member(p->gpid, nr, sig) : -EPERM;
 }
 
-static long signal_job(struct ctm_process *p, pid_t nr, int sig)
+/* Return false if @p does not run here. Otherwise *@pid is its member @nr, or NULL. */
+static bool get_member_here(struct ctm_process *p, pid_t nr, struct pid **pid)
 {
-	struct pid *pid = NULL;
 	bool here;
 
 	rcu_read_lock();
 	spin_lock(&p->lock);
 	here = p->here && p->leader && !(p->committed && p->under_way);
-	if (here)
-		pid = get_task_pid_in(ns_of_pid(p->leader), nr);
+	*pid = here ? get_task_pid_in(ns_of_pid(p->leader), nr) : NULL;
 	spin_unlock(&p->lock);
 	rcu_read_unlock();
-	return here ? signal_here(pid, sig) : signal_remote(p, nr, sig);
+	return here;
 }
 
-static long signal_from_home(pid_t nr, int sig)
+static long signal_job(struct ctm_process *p, pid_t nr, int sig)
 {
-	struct ctm_process **v;
-	long err = -ESRCH;
-	unsigned int i, n;
+	struct pid *pid;
+
+	return get_member_here(p, nr, &pid) ? signal_here(pid, sig) : signal_remote(p, nr, sig);
+}
+
+static struct pid *get_ordinary_pid(pid_t nr)
+{
 	struct pid *pid;
 
 	rcu_read_lock();
 	pid = get_task_pid_in(&init_pid_ns, nr);
 	rcu_read_unlock();
+	return pid;
+}
+
+static long signal_from_home(pid_t nr, int sig)
+{
+	struct pid *pid = get_ordinary_pid(nr);
+	struct ctm_process **v;
+	long err = -ESRCH;
+	unsigned int i, n;
+
 	if (pid)
 		return signal_here(pid, sig);
 	n = ctm_process_collect(may_have, &nr, &v);
@@ -99,6 +117,74 @@ static long signal_from_home(pid_t nr, int sig)
 		err = signal_job(v[i], nr, sig);
 	ctm_process_collect_put(v, n);
 	return err;
+}
+
+/* This consumes @pid. A task that has just gone may have migrated. */
+static int describe_task(struct pid *pid, struct ctm_pid_answer *answer)
+{
+	struct task_struct *task;
+
+	if (!pid)
+		return -ESRCH;
+	rcu_read_lock();
+	task = pid_task(pid, PIDTYPE_PID);
+	if (task) {
+		answer->uid = __kuid_val(__task_cred(task)->uid);
+		answer->suid = __kuid_val(__task_cred(task)->suid);
+	}
+	rcu_read_unlock();
+	put_pid(pid);
+	return task ? 0 : -EAGAIN;
+}
+
+int ctm_serve_pid(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	struct ctm_pid_answer *answer = memset(resp, 0, sizeof(*answer));
+	pid_t nr = *(const u32 *)req;
+	struct pid *pid = nr > 0 ? get_ordinary_pid(nr) : NULL;
+	struct ctm_process **v;
+	unsigned int n;
+	int err = 0;
+
+	*resp_len = sizeof(*answer);
+	if (pid)
+		return describe_task(pid, answer);
+	n = ctm_process_collect(may_have, &nr, &v);
+	if (n != 1) {
+		err = n ? -EAGAIN : -ESRCH;
+	} else if (get_member_here(v[0], nr, &pid)) {
+		err = describe_task(pid, answer);
+	} else {
+		answer->gpid = v[0]->gpid;
+		answer->uid = READ_ONCE(v[0]->uid);
+		answer->suid = answer->uid;
+	}
+	ctm_process_collect_put(v, n);
+	return err;
+}
+
+/*
+ * Answer kill(@nr, 0) on a remote host. A job that polls a pid file would otherwise keep returning
+ * home. If it could not, it would take the error for the death of the other process.
+ */
+static long probe_from_host(struct ctm_process *p, u32 nr)
+{
+	struct ctm_pid_answer answer;
+	size_t len = sizeof(answer);
+	int err = ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_PID, &nr, sizeof(nr), &answer, &len,
+			  CTM_ROUTE_MS);
+	int exists;
+	bool own;
+
+	if (err == -ESRCH)
+		return err;
+	if (err || len != sizeof(answer))
+		return ctm_recall(p, SENDS);
+	own = caller_has_uid(answer.uid) || caller_has_uid(answer.suid);
+	exists = answer.gpid ? ctm_member_exists(answer.gpid, nr) : 1;
+	if (!exists || (exists < 0 && !own))
+		return -ESRCH;
+	return own || capable(CAP_KILL) ? 0 : -EPERM;
 }
 
 /* A copy that was restored beside its original must not take the original's tasks for its own. */
@@ -121,9 +207,9 @@ static long kill_instead(const struct pt_regs *args)
 	if (p && has_foreign_pids(p)) {
 		ret = -ESRCH;
 	} else if (p && !ctm_process_is_home(p)) {
-		ret = ctm_recall(p, SENDS);
+		ret = (int)args->si ? ctm_recall(p, SENDS) : probe_from_host(p, args->di);
 	} else {
-		if (p)
+		if (p && (int)args->si)
 			ctm_recall_note(p, SENDS);
 		ret = signal_from_home(args->di, args->si);
 	}

@@ -347,12 +347,32 @@ test_pid_file_of_program() {
 		[ "$(lines_of "$DIR/got")" = 'child leader' ]
 }
 
+# The job polls pid files on n2 while its home takes no processes. Their writers end one by one.
+test_pid_files_from_host() {
+	local status=0 idle='echo $$ >$0; until [ -e $0.end ]; do sleep 0.2; done'
+
+	step_dirs && as n1 sh -c 'setsid "$@" >/dev/null 2>&1 &' - sh -c "$idle" "$DIR/program" &&
+		as n1 "$ctl" run -d -- sh -c "$idle" "$DIR/here" &&
+		as n1 "$ctl" run -d --to n3 -- sh -c "$idle" "$DIR/away" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'cd $0; until [ -e go ]; do sleep 0.2; done
+			/bin/kill -0 $1 2>&1 | grep -o permitted >>out
+			for name in program here away; do
+				kill -0 $(cat $name) && echo $name >>out && : >$name.end &&
+					tail --pid $(cat $name) -s 0.2 -f /dev/null
+			done; exit 7' "$DIR" "$(on n1 cat /run/continuum/continuumd.pid)") &&
+		poll 60 on n1 test -s "$DIR/program" -a -s "$DIR/here" -a -s "$DIR/away" &&
+		ctl n1 set accept off || return
+	as n1 touch "$DIR/go" && has_lines "$DIR/out" 'permitted program here away' && ends_with_7 || status=1
+	ctl n1 set accept on && return $status
+}
+
 signals_tests() {
 	add gate,debug       "signals while it moves" test_signals_while_moving
 	add -                "signals with its home cut off" test_signals_home_cut_off
 	add -                "signals for nobody" test_signals_nobody
 	add wide,debug       "signals: a job is found by its pid file" test_pid_file_of_job
 	add -                "signals: a job finds a program by its pid file" test_pid_file_of_program
+	add debug            "signals: a job polls pid files without going home" test_pid_files_from_host
 	add -                "signals: a restored copy does not reach its original" test_pids_of_copy
 	add -                "signals for many" test_signals_groups
 	add gate             "lease of one that spins" test_lease_spinning
