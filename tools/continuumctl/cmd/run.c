@@ -319,6 +319,32 @@ static int check_locks(const int *fds, unsigned int count)
 	return DONE;
 }
 
+#define OUTPUT_MARK	SIGIO	/* for F_SETSIG, which has no other effect on a regular file */
+
+static bool writes_at_end(int fd)
+{
+	struct stat st;
+
+	return (fcntl(fd, F_GETFL) & O_ACCMODE) == O_WRONLY && !fstat(fd, &st) &&
+	       S_ISREG(st.st_mode) && lseek(fd, 0, SEEK_CUR) >= st.st_size;
+}
+
+/*
+ * In "for ...; do continuumctl run -d ...; done >out", all jobs share one offset. A restart gives
+ * each its own, and so does a reboot that saves only some. They would overwrite each other, so
+ * they append, as the jobs of make do. The first job only marks the open file, because a restore
+ * can then cut its output back by size.
+ */
+static void share_output(const int *fds, unsigned int count)
+{
+	for (unsigned int i = 0; i < count; i++)
+		if (fcntl(fds[i], F_GETSIG) == OUTPUT_MARK && writes_at_end(fds[i]))
+			fcntl(fds[i], F_SETFL, fcntl(fds[i], F_GETFL) | O_APPEND);
+	for (unsigned int i = 0; i < count; i++)
+		if (!fcntl(fds[i], F_GETSIG) && writes_at_end(fds[i]))
+			fcntl(fds[i], F_SETSIG, OUTPUT_MARK);
+}
+
 int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 {
 	struct daemon_reply reply;
@@ -335,6 +361,8 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	status = start_request_build(&req, opts, tty, launch.argv);
 	if (status)
 		return failed(status, "%s: %s", req.cause, strerror(-status));
+	if (opts->detach)
+		share_output(req.fds + 1, req.count - 1);
 	status = check_locks(req.fds + 1, req.count - 1) ?:
 		 request_start(&req, opts, &reply, &device);
 	if (status)
@@ -357,31 +385,6 @@ static void tell_piped_output(void)
 		      stderr);
 }
 
-#define OUTPUT_MARK	SIGIO	/* for F_SETSIG, which has no other effect on a regular file */
-
-/*
- * In "for ...; do continuumctl run -d ...; done >out", all jobs share one offset. A reboot or a
- * restart gives each its own, and they would overwrite each other. So they append, as the jobs of
- * make do. The first job only marks the open file, because a restore cuts its output back by size.
- */
-static void share_output(void)
-{
-	bool is_marked[] = {
-		[STDOUT_FILENO] = fcntl(STDOUT_FILENO, F_GETSIG) == OUTPUT_MARK,
-		[STDERR_FILENO] = fcntl(STDERR_FILENO, F_GETSIG) == OUTPUT_MARK,
-	};
-	struct stat st;
-
-	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
-		if (fstat(fd, &st) || !S_ISREG(st.st_mode) || lseek(fd, 0, SEEK_CUR) < st.st_size)
-			continue;
-		if (is_marked[fd])
-			fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_APPEND);
-		else
-			fcntl(fd, F_SETSIG, OUTPUT_MARK);
-	}
-}
-
 int command_run(int argc, char **argv)
 {
 	struct run_options opts = { 0 };
@@ -394,8 +397,6 @@ int command_run(int argc, char **argv)
 		return status;
 	/* make removes a half-written target only if a signal has killed its child. */
 	opts.dies_alike = is_run_by_make();
-	if (opts.detach)
-		share_output();
 	if (opts.protect_ms && opts.detach)
 		home_need_tell(argv + optind, opts.host_fs);
 	else if (opts.protect_ms)
