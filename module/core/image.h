@@ -1171,7 +1171,13 @@ int ctm_image_check(struct ctm_image_state *st, const struct ctm_rec *rec,
 #define CTM_HELD_STREAM(handle, fd)	((handle) << 2 | (fd))
 #define CTM_HELD_HANDLE(u)		((u) >> 2)
 #define CTM_HELD_FD(u)			((u) & 3)
-/* peer of any other PATH in a checkpoint whose offset a process outside the job shares */
-#define CTM_SHARES_OFFSET		CTM_HELD_STREAM(0, CTM_STREAMS)
+/*
+ * peer of any other regular PATH in a checkpoint. Images that one node has made since its boot have
+ * the same @tag for the same open file. It is 0 for a file that stays at another node.
+ */
+#define CTM_OPEN_FILE(tag, has_others)	CTM_HELD_STREAM((tag) << 1 | (has_others), CTM_STREAMS)
+#define CTM_OPEN_FILE_TAG(u)		(CTM_HELD_FD(u) == CTM_STREAMS ? (u) >> 3 : 0)
+/* Did a process outside the job have that open file too? */
+#define CTM_OPEN_FILE_IS_SHARED(u)	((u) && (CTM_HELD_FD(u) < CTM_STREAMS || (u) & 4))
 
 #endif /* CTM_CORE_IMAGE_H */

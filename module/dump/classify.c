@@ -135,7 +135,7 @@ static bool writes_to_host(const struct ctm_files *t, const struct file *f)
 	       !(sb->s_iflags & SB_I_NOEXEC);	/* as in /proc */
 }
 
-/* A checkpoint reopens whatever is at the path later; but see CTM_SHARES_OFFSET. */
+/* A checkpoint reopens whatever is at the path later; but see CTM_OPEN_FILE(). */
 static void classify_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
 {
 	if (!ctm_may_reopen(t, o)) {

@@ -371,7 +371,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 		name_in_own_cgroup(r->path, r->path);
 	r->path_len = strlen(r->path);
 	r->pos = le64_to_cpu(state.pos);
-	r->peer = held ? CTM_HELD_STREAM(ctm_rfile_handle(o->file), o->fd) : CTM_SHARES_OFFSET;
+	r->peer = held ? CTM_HELD_STREAM(ctm_rfile_handle(o->file), o->fd) : CTM_OPEN_FILE(0, true);
 	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
 		r->size = le64_to_cpu(state.size);
 		r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
@@ -395,8 +395,8 @@ static int fill_checkpoint(struct ctm_dump *c, const struct ctm_open *o, struct 
 		return fill_remote(c, o, r);
 	if (!S_ISREG(inode->i_mode) || inode->i_sb->s_iflags & SB_I_NOEXEC)	/* as in /proc */
 		return 0;
-	if (o->kind == CTM_FILE_PATH && ctm_open_has_others(o))
-		r->peer = CTM_SHARES_OFFSET;
+	if (o->kind == CTM_FILE_PATH)
+		r->peer = CTM_OPEN_FILE((u32)ctm_open_file_tag(o->file), ctm_open_has_others(o));
 	if (o->kind == CTM_FILE_PATH && o->file->f_mode & FMODE_WRITE)
 		return fill_saved(c, o, r, CTM_SAVED_WRITTEN);
 	if (o->kind == CTM_FILE_MAPPED && keeps_contents(c, o))

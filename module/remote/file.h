@@ -246,6 +246,8 @@ void ctm_rfiles_ended(struct ctm_process *p);
  */
 struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool input,
 			       u64 before_ns);
+/* Returns a number that tells the open files of this node apart, and reveals no address. */
+u64 ctm_open_file_tag(const struct file *f);
 /* Gives @f, which is consumed or an ERR_PTR, a close-on-exec descriptor. Returns 0 or -errno. */
 int ctm_give_descriptor(struct file *f, s32 *fd);
 /* At home: drops the locks, operations and all other files of the lost copy. May sleep. */

@@ -8,6 +8,7 @@
 #include <linux/file.h>
 #include <linux/pagemap.h>
 #include <linux/random.h>
+#include <linux/siphash.h>
 #include <linux/slab.h>
 
 #include "base/fs_kind.h"
@@ -21,11 +22,16 @@
 /* Files that were opened again (ctm_hfile.reopened). Processes that shared one share it again. */
 static LIST_HEAD(reopened);
 static DEFINE_MUTEX(reopened_lock);
-static u64 share_salt;
+static siphash_key_t tag_key;
 
 void ctm_reopen_init(void)
 {
-	share_salt = get_random_u64();
+	get_random_bytes(&tag_key, sizeof(tag_key));
+}
+
+u64 ctm_open_file_tag(const struct file *f)
+{
+	return siphash_2u64((unsigned long)f, 0, &tag_key);
 }
 
 static char *copy_path(struct file *f)
@@ -161,7 +167,7 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 {
 	struct ctm_rw_file d = {
 		.handle = cpu_to_le64(hf->handle),
-		.share = cpu_to_le64((unsigned long)hf->file ^ share_salt),
+		.share = cpu_to_le64(ctm_open_file_tag(hf->file)),
 		.oflags = cpu_to_le32(hf->file->f_flags & REOPEN_FLAGS),
 	};
 	const char *path;

@@ -17,6 +17,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -40,7 +41,6 @@
 #include "record.h"
 #include "temporary.h"
 
-#define PARK_DIR	STATE_DIR "/parked"
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PINNED		".pinned"	/* suffix of a mark: park_retain() has pinned it */
@@ -1130,11 +1130,24 @@ static bool restore_each(int device, struct dirent **images, int count, bool las
 	return left;
 }
 
+/* The restores inherit both ends. The files in the queue are closed when the worker exits. */
+static void offer_share_queue(void)
+{
+	char text[32];
+	int ends[2];
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends))
+		return;
+	snprintf(text, sizeof(text), "%d %d", ends[0], ends[1]);
+	setenv(PARK_SHARES_VARIABLE, text, 1);
+}
+
 /* During a boot, a disk can stall, and a mount or an address can come late. */
 static void restore_patiently(int device, struct dirent **images, int count)
 {
 	int tries = RESTORE_TRIES;
 
+	offer_share_queue();
 	while (restore_each(device, images, count, tries == 1) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
 }

@@ -245,6 +245,24 @@ test_home_parks_shared_output() {
 	[ "$(on n1 tail -n 2 "$out" | xargs)" = 'a ends b ends' ] || { on n1 cat "$out"; return 1; }
 }
 
+# Two parked jobs have inherited an input and a lock. The lock lasts until both have ended.
+test_home_parks_shared_input() {
+	local jobs
+
+	needs_disks || return
+	step_dirs && as n1 env -C "$DIR" sh -c 'seq 5 >in; exec 3<in 9>lock; flock 9
+		for name in a b; do "$0" run -d --pin -- bash -c "$1" $name; done >jobs' "$ctl" \
+		'take() { read -u 3 line; echo $0$line >>out; }
+		trap "take; kill \$!; exit 7" USR1; trap take USR2
+		sleep 1000 & echo $0 >>out; while :; do wait; done' &&
+		says "$DIR/out" ^a && says "$DIR/out" ^b && mapfile -t jobs < <(on n1 cat "$DIR/jobs") &&
+		as n1 "$ctl" kill -s USR2 "${jobs[1]}" && says "$DIR/out" ^b1 && reboots n1 || return
+	for GPID in "${jobs[@]}"; do home_finds "n1 running" || return; done
+	GPID=${jobs[0]} home_ends && fails as n1 flock -n "$DIR/lock" true && home_ends &&
+		as n1 flock -w 30 "$DIR/lock" true && [ "$(on n1 tail -n 3 "$DIR/out" | xargs)" = 'b1 a2 b3' ] ||
+		{ on n1 cat "$DIR/out"; return 1; }
+}
+
 # home_owed: start a job on n2 that writes a last line to its log on SIGUSR1, and exits with 0.
 home_owed() {
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'trap "kill \$!; wait; echo end; exit 0" USR1
@@ -548,6 +566,7 @@ home_tests() {
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
 	add slow             "home: parked jobs share their output" test_home_parks_shared_output
+	add slow             "home: parked jobs share an input and a lock" test_home_parks_shared_input
 	add slow             "home: the file of a parked job comes late" test_home_parks_late_file
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit

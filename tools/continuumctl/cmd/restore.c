@@ -37,6 +37,7 @@
 #include "saved_ipc.h"
 #include "saved_limits.h"
 #include "saved_progress.h"
+#include "saved_shares.h"
 #include "saved_sockets.h"
 #include "saved_temporary.h"
 #include "saved_undo.h"
@@ -178,18 +179,26 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 }
 
 /* In "{ continuumctl batch ...; echo done; } >out", the shell must go on where the job ends. */
-static void share_inherited(struct restoring *r, struct ctm_rec *rec)
+static int find_inherited(const struct restoring *r, const struct ctm_rec_file *f)
+{
+	int fd = r->has_rival ? -1 : saved_files_find_inherited(&r->saved, f, r->first_fd[f->id - 1]);
+
+	for (uint32_t i = 0; i < r->call.nshared; i++)
+		if (r->call.shared[i] == fd)
+			return -1;
+	return fd;
+}
+
+/* Give the process an open file that it has shared with its caller, or with other saved jobs. */
+static void share_again(struct restoring *r, struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *f = (void *)(rec + 1);
 	uint32_t slot = r->call.nshared;
 	int fd;
 
-	if (r->detach || r->streams || r->has_rival || slot == CTM_RESTORE_SHARED_MAX)
+	if (r->streams || slot == CTM_RESTORE_SHARED_MAX)
 		return;
-	fd = saved_files_find_inherited(&r->saved, f, r->first_fd[f->id - 1]);
-	for (uint32_t i = 0; i < slot; i++)
-		if (r->call.shared[i] == fd)
-			return;
+	fd = r->detach ? saved_shares_join(&r->saved, f) : find_inherited(r, f);
 	if (fd < 0)
 		return;
 	r->call.shared[r->call.nshared++] = fd;
@@ -200,7 +209,7 @@ static void share_inherited(struct restoring *r, struct ctm_rec *rec)
 /* This moves the caller's offsets too, so it waits until the output has been cut back. */
 static int seek_inherited(const struct restoring *r)
 {
-	for (uint32_t i = 0; i < r->call.nshared; i++)
+	for (uint32_t i = 0; !r->detach && i < r->call.nshared; i++)
 		if (lseek(r->call.shared[i], r->shared_offset[i], SEEK_SET) < 0)
 			return failed(-errno, "fd %d: %s", r->call.shared[i], strerror(errno));
 	return DONE;
@@ -395,7 +404,7 @@ static int send_records(struct restoring *r)
 				saved_files_own(&r->saved, f->id);
 			(r->streams ? share_offset : redirect_log)(r, rec);
 			hand_over_log(r, rec);
-			share_inherited(r, rec);
+			share_again(r, rec);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
 		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;

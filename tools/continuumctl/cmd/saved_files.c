@@ -887,6 +887,35 @@ static bool is_inherited_as(int fd, const struct saved_file *f, const struct sta
 	       !((fcntl(fd, F_GETFL) ^ f->rec->oflags) & (O_ACCMODE | O_APPEND | O_PATH));
 }
 
+/* The restorer makes the same checks. It names a file that fails them. */
+static bool is_as_saved(const struct saved_file *f, const struct ctm_rec_file *rec,
+			const struct stat *st)
+{
+	uid_t owner = rec->u[1] ? (uid_t)rec->u[1] - 1 : (uid_t)rec->isize;
+
+	if (rec->mtime_ns && (st->st_mtime * NS + st->st_mtim.tv_nsec != rec->mtime_ns ||
+			      (uint64_t)st->st_size != rec->isize))
+		return false;
+	return !st->st_uid || st->st_uid == owner || st->st_uid == f->creds->fsuid;
+}
+
+int saved_files_open(const struct saved_files *s, const struct ctm_rec_file *rec, struct stat *st)
+{
+	const int flags = (int)rec->oflags & ~(O_NOFOLLOW | O_ASYNC);
+	const struct saved_file *f = s->file[rec->id - 1];
+	int fd;
+
+	if (!f || rec->kind != CTM_FILE_PATH)
+		return -1;
+	fd = saved_files_take_rights(f->creds) ? -1 : open_file(f, flags, st);
+	saved_files_return_rights();
+	if (fd >= 0 && is_as_saved(f, rec, st) && !fcntl(fd, F_SETFL, flags))
+		return fd;
+	if (fd >= 0)
+		close(fd);
+	return -1;
+}
+
 int saved_files_find_inherited(const struct saved_files *s, const struct ctm_rec_file *rec,
 			       uint32_t likely)
 {
@@ -894,18 +923,13 @@ int saved_files_find_inherited(const struct saved_files *s, const struct ctm_rec
 	struct stat st;
 	int fd;
 
-	if (!f || rec->kind != CTM_FILE_PATH || !rec->peer || rec->oflags & O_APPEND)
+	if (!CTM_OPEN_FILE_IS_SHARED(rec->peer) || rec->oflags & O_APPEND)
 		return -1;
 	/* Root's descriptors must not give the process a file that it could not open. */
-	fd = saved_files_take_rights(f->creds) ? -1 : open_file(f, (int)rec->oflags & O_ACCMODE, &st);
-	saved_files_return_rights();
+	fd = saved_files_open(s, rec, &st);
 	if (fd < 0)
 		return -1;
 	close(fd);
-	/* An input that has changed keeps its path, by which it is refused. */
-	if (rec->mtime_ns && (st.st_mtime * NS + st.st_mtim.tv_nsec != rec->mtime_ns ||
-			      (uint64_t)st.st_size != rec->isize))
-		return -1;
 	if (likely < SAVED_INHERITED_MAX && is_inherited_as((int)likely, f, &st))
 		return (int)likely;
 	for (fd = 0; fd < SAVED_INHERITED_MAX; fd++)

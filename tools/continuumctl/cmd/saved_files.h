@@ -91,6 +91,9 @@ int saved_files_decide(struct saved_files *s, enum later_output how);
 /* Second pass: change @rec as decided. Return 1 to send it, 0 to leave it out, or -errno. */
 int saved_files_edit(struct saved_files *s, struct ctm_rec *rec);
 
+/* Open a regular file as the restorer would. Return a descriptor, or -1. It prints nothing. */
+int saved_files_open(const struct saved_files *s, const struct ctm_rec_file *rec, struct stat *st);
+
 /*
  * Return the descriptor that this command has inherited for a file whose offset the process shared
  * with its caller, or -1. @likely is the process's own number for it. It prints nothing.

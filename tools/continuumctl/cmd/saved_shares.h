@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Lets jobs that had one open file before a reboot share it again, with its offset and its lock.
+ *
+ * continuumd restores saved jobs one after the other, and gives each restore the same socket pair.
+ * The first of the jobs opens the file, and leaves it in the socket's queue for the others.
+ */
+#ifndef CONTINUUMCTL_SAVED_SHARES_H
+#define CONTINUUMCTL_SAVED_SHARES_H
+
+#include "saved_files.h"
+
+/**
+ * saved_shares_join() - get the open file that a saved job shares with others
+ * @s: the job's files
+ * @rec: one of its FILE records
+ *
+ * Return: a descriptor, or -1 if the restorer is to open the file. It prints nothing.
+ */
+int saved_shares_join(const struct saved_files *s, const struct ctm_rec_file *rec);
+
+#endif /* CONTINUUMCTL_SAVED_SHARES_H */
