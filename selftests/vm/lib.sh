@@ -549,6 +549,7 @@ move() {
 	local said
 
 	said=$(as n1 "$ctl" migrate "$GPID" "$1" 2>&1) || { echo "migrate $GPID $1: $said"; return 1; }
+	said=${said#"continuumctl: waiting until $GPID is restored"$'\n'}
 	[[ $said =~ ^"$GPID $1 "downtime_us=[0-9]+\ total_us=[0-9]+\ bytes=[0-9]+\ rounds=[0-9]+$ ]] ||
 		{ echo "migrate said: $said"; return 1; }
 	[ "$(host)" = "$1" ] || { echo "ps does not show it on $1: $(host)"; return 1; }
