@@ -159,7 +159,10 @@ void view_enter(struct keeper *k, const struct ctm_land *land)
 
 void view_enter_cwd(struct ctm_land *land)
 {
-	struct open_how how = { .flags = O_PATH | O_DIRECTORY, .resolve = RESOLVE_NO_SYMLINKS };
+	/* The view holds the directory open at home. On NFS, a new one could get its inode number. */
+	struct open_how how = {
+		.flags = O_PATH | O_DIRECTORY, .resolve = RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV,
+	};
 	static char entered[sizeof(land->cwd)];
 
 	if (land->cwd[0] == '/' && !entered[0]) {
