@@ -333,16 +333,16 @@ static bool writes_at_end(int fd)
  * In "for ...; do continuumctl run -d ...; done >out", all jobs share one offset. A restart gives
  * each its own, and so does a reboot that saves only some. They would overwrite each other, so
  * they append, as the jobs of make do. The first job only marks the open file, because a restore
- * can then cut its output back by size.
+ * can then cut its output back by size. Programs may seek in their other descriptors.
  */
-static void share_output(const int *fds, unsigned int count)
+static void share_output(void)
 {
-	for (unsigned int i = 0; i < count; i++)
-		if (fcntl(fds[i], F_GETSIG) == OUTPUT_MARK && writes_at_end(fds[i]))
-			fcntl(fds[i], F_SETFL, fcntl(fds[i], F_GETFL) | O_APPEND);
-	for (unsigned int i = 0; i < count; i++)
-		if (!fcntl(fds[i], F_GETSIG) && writes_at_end(fds[i]))
-			fcntl(fds[i], F_SETSIG, OUTPUT_MARK);
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+		if (fcntl(fd, F_GETSIG) == OUTPUT_MARK && writes_at_end(fd))
+			fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_APPEND);
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+		if (!fcntl(fd, F_GETSIG) && writes_at_end(fd))
+			fcntl(fd, F_SETSIG, OUTPUT_MARK);
 }
 
 int run_process(const struct run_options *opts, struct tty *tty, char **argv)
@@ -362,7 +362,7 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	if (status)
 		return failed(status, "%s: %s", req.cause, strerror(-status));
 	if (opts->detach)
-		share_output(req.fds + 1, req.count - 1);
+		share_output();
 	status = check_locks(req.fds + 1, req.count - 1) ?:
 		 request_start(&req, opts, &reply, &device);
 	if (status)
