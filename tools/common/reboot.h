@@ -12,7 +12,7 @@
 
 #define RESERVE_FILE	STATE_DIR "/reserve"	/* keeps room for the jobs that a stop saves */
 #define PARK_DIR	STATE_DIR "/parked"	/* has their images, named by number */
-/* Gives their restores two descriptors, as "RECEIVE SEND"; see saved_shares.h. */
+/* Gives their restores three descriptors, as "MEMFD RECEIVE SEND"; see saved_shares.h. */
 #define PARK_SHARES_VARIABLE	"CONTINUUM_PARK_SHARES"
 
 /**

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -54,6 +55,7 @@
 #define SAVE_TRIES	3
 #define RESTORE_TRIES	3
 #define RESTORE_PAUSE_S	10
+#define SHARE_QUEUE_BYTES (16 << 20)
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
 #define LEAVE_BASE_MS	2000		/* for a process of no size */
@@ -1130,15 +1132,17 @@ static bool restore_each(int device, struct dirent **images, int count, bool las
 	return left;
 }
 
-/* The restores inherit both ends. The files in the queue are closed when the worker exits. */
+/* The restores inherit these. The files in the queue are closed when the worker exits. */
 static void offer_share_queue(void)
 {
-	char text[32];
-	int ends[2];
+	const int room = SHARE_QUEUE_BYTES;
+	int ends[2], list = memfd_create("shares", 0);
+	char text[48];
 
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends))
+	if (list < 0 || socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends))
 		return;
-	snprintf(text, sizeof(text), "%d %d", ends[0], ends[1]);
+	setsockopt(ends[1], SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room));
+	snprintf(text, sizeof(text), "%d %d %d", list, ends[0], ends[1]);
 	setenv(PARK_SHARES_VARIABLE, text, 1);
 }
 

@@ -793,7 +793,17 @@ test_batch_shared_offsets() {
 		allow_step 2 && batch_exits 0 && has_lines "$DIR/out" '1 2 status 7 3'
 }
 
-# The same for a job that was saved on another node, and has run on.
+# A loop reads the names of checkpoints from the file that their jobs had as standard input.
+test_restore_leaves_input() {
+	step_dirs && as n1 env -C "$DIR" bash -c 'seq 2 >list; { cat >/dev/null
+			"$0" run -- sh -c "$1" "$2" >out <&0 & until [ -s out ]; do sleep 0.2; done
+			"$0" checkpoint --kill $("$0" ps | awk "NR == 2 { print \$1 }") image; wait; } <list
+		touch "$2.2" "$2.3"
+		while read -r n; do [ $n = 2 ] || "$0" restore image; echo $n >>seen; done <list' \
+		"$ctl" "$steps" "$STEP" && has_lines "$DIR/out" '1 2 3' && has_lines "$DIR/seen" '1 2'
+}
+
+# The job was saved on another node, and has run on. Its shell goes on where the restored job ends.
 test_restore_shared_offset() {
 	local shell
 
@@ -883,6 +893,7 @@ batch_tests() {
 	add -     "batch: input that the job has not read, or all read" test_batch_rest_of_input
 	add -     "batch: its caller reads the same pipe" test_batch_shared_input
 	add wide  "batch: its caller shares the offsets of its files" test_batch_shared_offsets
+	add -     "restored: its caller reads its former input" test_restore_leaves_input
 	add debug "restored: its caller shares the offset of its output" test_restore_shared_offset
 	add -     "batch: its input keeps its records" test_batch_input_records
 	add -     "batch: an input that had ended" test_batch_ended_input

@@ -245,16 +245,16 @@ test_home_parks_shared_output() {
 	[ "$(on n1 tail -n 2 "$out" | xargs)" = 'a ends b ends' ] || { on n1 cat "$out"; return 1; }
 }
 
-# Two parked jobs have inherited an input and a lock. The lock lasts until both have ended.
+# Two parked jobs have inherited an input, an output and a lock. The lock lasts until both have ended.
 test_home_parks_shared_input() {
 	local jobs
 
 	needs_disks || return
-	step_dirs && as n1 env -C "$DIR" sh -c 'seq 5 >in; exec 3<in 9>lock; flock 9
+	step_dirs && as n1 env -C "$DIR" sh -c 'seq 5 >in; exec 3<in 4>out 9>lock; flock 9
 		for name in a b; do "$0" run -d --pin -- bash -c "$1" $name; done >jobs' "$ctl" \
-		'take() { read -u 3 line; echo $0$line >>out; }
+		'take() { read -u 3 line; echo $0$line >&4; }
 		trap "take; kill \$!; exit 7" USR1; trap take USR2
-		sleep 1000 & echo $0 >>out; while :; do wait; done' &&
+		sleep 1000 & echo $0 >&4; while :; do wait; done' &&
 		says "$DIR/out" ^a && says "$DIR/out" ^b && mapfile -t jobs < <(on n1 cat "$DIR/jobs") &&
 		as n1 "$ctl" kill -s USR2 "${jobs[1]}" && says "$DIR/out" ^b1 && reboots n1 || return
 	for GPID in "${jobs[@]}"; do home_finds "n1 running" || return; done

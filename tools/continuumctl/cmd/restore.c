@@ -56,6 +56,7 @@ struct restoring {
 	const char *path;		/* the file, or the name of the index block */
 	bool as_new, detach, json, parked;
 	bool force;
+	uid_t caller;			/* before become_owner() */
 	bool sets_protection;		/* @protect_ms takes the place of the checkpoint's interval */
 	uint32_t protect_ms;
 	enum later_output output;
@@ -178,15 +179,23 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 	turn_into_stream(rec, fd);
 }
 
-/* In "{ continuumctl batch ...; echo done; } >out", the shell must go on where the job ends. */
+/*
+ * In "{ continuumctl batch ...; echo done; } >out", the shell must go on where the job ends. If
+ * the shell is at another offset, it has a use of its own for that, unless the output is cut back.
+ */
 static int find_inherited(const struct restoring *r, const struct ctm_rec_file *f)
 {
-	int fd = r->has_rival ? -1 : saved_files_find_inherited(&r->saved, f, r->first_fd[f->id - 1]);
+	bool is_cut = f->u[4] == CTM_SAVED_WRITTEN && f->pos >= f->size && r->output != OUTPUT_KEEP;
+	int fd;
 
+	/* Another user's job could move root's offsets, and release its locks. */
+	if (r->has_rival || r->caller != getuid() || r->caller != r->source.reader.head.uid)
+		return -1;
+	fd = saved_files_find_inherited(&r->saved, f, r->first_fd[f->id - 1]);
 	for (uint32_t i = 0; i < r->call.nshared; i++)
 		if (r->call.shared[i] == fd)
 			return -1;
-	return fd;
+	return fd >= 0 && (is_cut || lseek(fd, 0, SEEK_CUR) == (off_t)f->pos) ? fd : -1;
 }
 
 /* Give the process an open file that it has shared with its caller, or with other saved jobs. */
@@ -198,7 +207,7 @@ static void share_again(struct restoring *r, struct ctm_rec *rec)
 
 	if (r->streams || slot == CTM_RESTORE_SHARED_MAX)
 		return;
-	fd = r->detach ? saved_shares_join(&r->saved, f) : find_inherited(r, f);
+	fd = r->detach ? saved_shares_join(&r->source, &r->saved, f) : find_inherited(r, f);
 	if (fd < 0)
 		return;
 	r->call.shared[r->call.nshared++] = fd;
@@ -775,6 +784,9 @@ static int finish_restore(struct restoring *r, struct tty *tty)
 		return finish_detached(r);
 	if (!tty)
 		run_release(streams, 3);
+	for (uint32_t i = 0; i < r->call.nshared; i++)
+		if (r->call.shared[i] > STDERR_FILENO)
+			close(r->call.shared[i]);
 	fcntl(r->device, F_SETFL, fcntl(r->device, F_GETFL) | O_NONBLOCK);
 	return deputy_run(&deputy);
 }
@@ -933,6 +945,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 
 	if (status)
 		return status;
+	r->caller = getuid();
 	error = image_source_open(&r->source, r->path, in_blocks);
 	hold_messages(true);
 	status = error ? bad_file(r, error) : become_owner(r) ?: restore(r);

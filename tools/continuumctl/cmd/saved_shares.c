@@ -2,6 +2,7 @@
 /*
  * The open files that saved jobs share; see saved_shares.h.
  */
+#include <fcntl.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,77 +14,91 @@
 #include "common/io.h"
 #include "common/message.h"
 #include "common/reboot.h"
-#include "continuumctl/util/image_source.h"
+#include "lib/cluster.h"
 #include "saved_shares.h"
 
-/* The state of an open file when the last of its jobs was saved. */
-struct latest {
+#define FILES_MAX	4096	/* that count in each image */
+#define ACCESS_FLAGS	(O_ACCMODE | O_APPEND)
+
+/* An open file, as it was when a job was saved. */
+struct share {
+	uint64_t key;
 	int64_t made_ns;
 	uint64_t pos, size;
-	bool has_partner;
+	uint64_t has_others;
 };
 
-/* Read the message at @offset, and leave it queued. It is a tag, and carries the open file. */
-static bool peek(int queue, int offset, uint32_t *tag, int *fd)
+/* The last state of each open file that is in several images, sorted by key. */
+static struct list shares;
+
+static bool has_tag(const struct ctm_rec_file *rec)
 {
-	union {
-		struct cmsghdr header;
-		char space[CMSG_SPACE(sizeof(int))];
-	} control = { 0 };
-	struct iovec vector = { tag, sizeof(*tag) };
-	struct msghdr packet = {
-		.msg_iov = &vector, .msg_iovlen = 1,
-		.msg_control = fd ? &control : NULL, .msg_controllen = fd ? sizeof(control) : 0,
+	return rec->kind == CTM_FILE_PATH && CTM_OPEN_FILE_TAG(rec->peer);
+}
+
+/* Once a saved job is gone, a file of another job can get the tag of its file. */
+static uint64_t key_of(const struct image_head *head, const struct ctm_rec_file *rec)
+{
+	const uint64_t parts[] = {
+		CTM_OPEN_FILE_TAG(rec->peer), head->uid, rec->oflags & ACCESS_FLAGS,
+		image_sum(rec->path, rec->path_len),
 	};
 
-	if (setsockopt(queue, SOL_SOCKET, SO_PEEK_OFF, &offset, sizeof(offset)) ||
-	    recvmsg(queue, &packet, MSG_PEEK | MSG_DONTWAIT | MSG_CMSG_CLOEXEC) != sizeof(*tag))
-		return false;
-	if (fd && control.header.cmsg_type == SCM_RIGHTS)
-		memcpy(fd, CMSG_DATA(&control.header), sizeof(*fd));
-	return true;
+	return image_sum(parts, sizeof(parts));
 }
 
-/* Receive no other file, because closing one can wait for another user's FUSE server. */
-static int find_queued(int queue, uint32_t wanted)
+static int compare_keys(const void *a, const void *b)
 {
-	uint32_t tag;
-	int fd = -1;
+	const struct share *x = a, *y = b;
 
-	for (int offset = 0; fd < 0 && peek(queue, offset, &tag, NULL); offset += (int)sizeof(tag))
-		if (tag == wanted)
-			peek(queue, offset, &tag, &fd);
-	return fd;
+	return (x->key > y->key) - (x->key < y->key);
 }
 
-static bool is_same_open_file(const struct ctm_rec_file *a, const struct ctm_rec_file *b)
-{
-	return a->kind == b->kind && CTM_OPEN_FILE_TAG(a->peer) == CTM_OPEN_FILE_TAG(b->peer) &&
-	       a->path_len == b->path_len && !memcmp(a->path, b->path, a->path_len);
-}
+/* ---- the list ---- */
 
-static void scan_image(const char *path, const struct ctm_rec_file *own, struct ctm_rec *rec,
-		       struct latest *latest)
+static void scan_image(const char *path, struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *file = (void *)(rec + 1);
+	const size_t limit = shares.count + FILES_MAX;
 	struct image_source source;
-	bool is_open = !image_source_open(&source, path, false);
+	bool goes_on = !image_source_open(&source, path, false);
+	struct share *new;
 
-	while (is_open && image_next(&source.reader, rec) > 0 && rec->type != CTM_REC_FD) {
-		int64_t made_ns = source.reader.head.made_ns;
-
-		if (rec->type == CTM_REC_FILE && is_same_open_file(file, own)) {
-			if (made_ns > latest->made_ns)
-				*latest = (struct latest){ made_ns, file->pos, file->size, true };
-			latest->has_partner = true;
-		}
-		is_open = image_pages(&source.reader, rec) >= 0;
+	while (goes_on && image_next(&source.reader, rec) > 0 && rec->type != CTM_REC_FD) {
+		if (rec->type == CTM_REC_FILE && has_tag(file) && (new = list_grow(&shares, sizeof(*new))))
+			*new = (struct share){
+				key_of(&source.reader.head, file), source.reader.head.made_ns,
+				file->pos, file->size, CTM_OPEN_FILE_IS_SHARED(file->peer),
+			};
+		goes_on = shares.count < limit && image_pages(&source.reader, rec) >= 0;
 	}
 	image_source_close(&source);
 }
 
-/* The other jobs ran on while this one was saved. */
-static void scan_saved_jobs(const struct ctm_rec_file *own, struct latest *latest)
+/* The other jobs ran on while one was saved. The last one had the file to itself. */
+static void keep_last_states(void)
+{
+	struct share *all = shares.items, *end = all + shares.count, *next;
+
+	if (shares.count)
+		qsort(all, shares.count, sizeof(*all), compare_keys);
+	shares.count = 0;
+	for (struct share *first = all; first < end; first = next) {
+		struct share *last = first;
+		bool has_others = false;
+
+		for (next = first; next < end && next->key == first->key; next++) {
+			has_others |= next->has_others;
+			if (next->made_ns > last->made_ns)
+				last = next;
+		}
+		if (has_others && next - first > 1)
+			all[shares.count++] = *last;
+	}
+}
+
+/* The image at @own has left PARK_DIR. */
+static void make_list(const char *own)
 {
 	struct ctm_rec *buffer = aligned_alloc(CTM_PAGE, IMAGE_BUFFER);
 	glob_t images = { 0 };
@@ -91,49 +106,109 @@ static void scan_saved_jobs(const struct ctm_rec_file *own, struct latest *lates
 	glob(PARK_DIR "/[0-9]*", 0, NULL, &images);
 	for (size_t i = 0; buffer && i < images.gl_pathc; i++)
 		if (!strchr(strrchr(images.gl_pathv[i], '/'), '.'))
-			scan_image(images.gl_pathv[i], own, buffer, latest);
+			scan_image(images.gl_pathv[i], buffer);
+	if (shares.count)
+		scan_image(own, buffer);
 	globfree(&images);
 	free(buffer);
+	keep_last_states();
 }
 
-static int open_first(const struct saved_files *s, const struct ctm_rec_file *rec, int queue)
+/* One more byte follows the entries, so that an empty list differs from none. */
+static void load_list(int memfd, const char *own)
 {
-	struct latest latest = { s->made_ns, rec->pos, rec->size, false };
-	uint32_t tag = CTM_OPEN_FILE_TAG(rec->peer);
-	struct stat st;
-	int fd;
+	struct share entry, *new;
+	off_t at = 0;
 
-	if (CTM_OPEN_FILE_IS_SHARED(rec->peer))
-		scan_saved_jobs(rec, &latest);
-	fd = latest.has_partner ? saved_files_open(s, rec, &st) : -1;
-	if (fd < 0)
-		return -1;
-	/* A writer at the end stays there, because the jobs' caller may have written more. */
-	if (rec->u[4] == CTM_SAVED_WRITTEN && latest.pos == latest.size &&
-	    (uint64_t)st.st_size > latest.size)
-		latest.pos = (uint64_t)st.st_size;
-	lseek(fd, (off_t)latest.pos, SEEK_SET);
-	message_send(queue, &tag, sizeof(tag), &fd, 1, MSG_DONTWAIT);
+	if (lseek(memfd, 0, SEEK_END) % (off_t)sizeof(entry) != 1) {
+		make_list(own);
+		at = (off_t)(shares.count * sizeof(entry));
+		if (pwrite(memfd, shares.items, (size_t)at, 0) == at)
+			(void)!ftruncate(memfd, at + 1);
+		return;
+	}
+	for (; pread(memfd, &entry, sizeof(entry), at) == sizeof(entry) &&
+	       (new = list_grow(&shares, sizeof(entry))); at += (off_t)sizeof(entry))
+		*new = entry;
+}
+
+/* ---- the queue ---- */
+
+/* Read the message at @offset, and leave it queued. It is a key, and carries the open file. */
+static bool peek(int queue, int offset, uint64_t *key, int *fd)
+{
+	union {
+		struct cmsghdr header;
+		char space[CMSG_SPACE(sizeof(int))];
+	} control = { 0 };
+	struct iovec vector = { key, sizeof(*key) };
+	struct msghdr packet = {
+		.msg_iov = &vector, .msg_iovlen = 1,
+		.msg_control = fd ? &control : NULL, .msg_controllen = fd ? sizeof(control) : 0,
+	};
+
+	if (setsockopt(queue, SOL_SOCKET, SO_PEEK_OFF, &offset, sizeof(offset)) ||
+	    recvmsg(queue, &packet, MSG_PEEK | MSG_DONTWAIT | MSG_CMSG_CLOEXEC) != sizeof(*key))
+		return false;
+	if (fd && control.header.cmsg_type == SCM_RIGHTS)
+		memcpy(fd, CMSG_DATA(&control.header), sizeof(*fd));
+	return true;
+}
+
+/* Receive no other file, because closing one can wait for another user's FUSE server. */
+static int find_queued(int queue, uint64_t wanted)
+{
+	uint64_t key;
+	int fd = -1;
+
+	for (int offset = 0; fd < 0 && peek(queue, offset, &key, NULL); offset += (int)sizeof(key))
+		if (key == wanted)
+			peek(queue, offset, &key, &fd);
 	return fd;
 }
 
-int saved_shares_join(const struct saved_files *s, const struct ctm_rec_file *rec)
+static void add_to_queue(int queue, int fd, const struct share *share, const struct stat *st)
 {
-	const char *ends = getenv(PARK_SHARES_VARIABLE);
-	int from, to, shared, own;
+	/* A writer at the end stays there, because the jobs' caller may have written more. */
+	bool is_behind = fcntl(fd, F_GETFL) & O_ACCMODE && share->pos == share->size &&
+			 (uint64_t)st->st_size > share->size;
+	int error = message_send(queue, &share->key, sizeof(share->key), &fd, 1, MSG_DONTWAIT);
+
+	lseek(fd, is_behind ? st->st_size : (off_t)share->pos, SEEK_SET);
+	if (error)
+		fprintf(stderr, "continuumctl: saved jobs cannot share an open file again: %s\n",
+			strerror(-error));
+}
+
+int saved_shares_join(const struct image_source *source, const struct saved_files *s,
+		      const struct ctm_rec_file *rec)
+{
+	const char *fds = getenv(PARK_SHARES_VARIABLE);
+	struct share wanted, *share = NULL;
+	int memfd, from, to, own, queued;
+	static bool is_loaded;
 	struct stat st;
 
-	if (rec->kind != CTM_FILE_PATH || !CTM_OPEN_FILE_TAG(rec->peer) || !ends ||
-	    sscanf(ends, "%d %d", &from, &to) != 2)
+	if (!has_tag(rec) || !fds || sscanf(fds, "%d %d %d", &memfd, &from, &to) != 3)
 		return -1;
-	shared = find_queued(from, CTM_OPEN_FILE_TAG(rec->peer));
-	if (shared < 0)
-		return open_first(s, rec, to);
-	/* The job must have the right to open the file. A tag may also be the same by chance. */
-	own = saved_files_open(s, rec, &st);
+	if (!is_loaded)
+		load_list(memfd, source->name);
+	is_loaded = true;
+	wanted.key = key_of(&source->reader.head, rec);
+	if (shares.count)
+		share = bsearch(&wanted, shares.items, shares.count, sizeof(wanted), compare_keys);
+	/* Each job must have the right to open the file itself. */
+	own = share ? saved_files_open(s, rec, &st) : -1;
+	if (own < 0)
+		return -1;
+	queued = find_queued(from, share->key);
+	if (queued < 0) {
+		add_to_queue(to, own, share, &st);
+		return own;
+	}
 	close(own);
-	if (own >= 0 && is_open_as(shared, &st))
-		return shared;
-	close(shared);
+	if (is_open_as(queued, &st) && !((fcntl(queued, F_GETFL) ^ rec->oflags) & ACCESS_FLAGS))
+		return queued;
+	close(queued);
 	return -1;
 }
