@@ -792,8 +792,10 @@ bool files_reopen(void)
 			file->record.listing = 0;
 		kept_release(file->node);
 		if (lost) {
+			const char *name = file->node->name;
+
 			log_warning("process %s: calls on its open file \"%s\" fail with EIO: %s",
-				    server.job, file->node->name ?: "?", lost);
+				    server.job, name && name[0] ? name : "(no name)", lost);
 			file->record.handle = 0;
 			harm |= file->node->locked || file->record.flags & O_ACCMODE;
 		}
