@@ -182,6 +182,10 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_
 	why = why_lost(f, path);
 	if (why)
 		note_loss(x, f, why, path);
+	if (x->reboot && !in_view && S_ISREG(file_inode(f)->i_mode) && !(f->f_flags & O_APPEND)) {
+		x->leader = x->top;
+		ctm_note(x, "offset", "%x", (u32)ctm_open_file_tag(f));
+	}
 }
 
 int ctm_explain_home_reboot(struct ctm_explain_ctx *x)

@@ -85,6 +85,12 @@ void reboot_kept_files(int device, const struct ctm_info *p,
 	read_findings(device, p, "kept: ", each);
 }
 
+void reboot_shared_offsets(int device, const struct ctm_info *p,
+			   void (*each)(const struct ctm_info *p, const char *tag))
+{
+	read_findings(device, p, "offset: ", each);
+}
+
 /* A user who owns an earlier one could keep it locked, and a rename onto it would wait. */
 void reboot_kept_path(const char *name, char *path, size_t room)
 {

@@ -41,6 +41,10 @@ bool reboot_can_save(int device, const struct ctm_info *p);
 void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path));
 
+/* Call @each for the open files that other processes may share. @tag is a hexadecimal number. */
+void reboot_shared_offsets(int device, const struct ctm_info *p,
+			   void (*each)(const struct ctm_info *p, const char *tag));
+
 /* Name the file that keeps the checkpoint of the job @name if that cannot be restored. */
 void reboot_kept_path(const char *name, char *path, size_t room);
 

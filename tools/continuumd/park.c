@@ -56,6 +56,7 @@
 #define RESTORE_TRIES	3
 #define RESTORE_PAUSE_S	10
 #define SHARE_QUEUE_BYTES (16 << 20)
+#define OFFSET_SLOTS	(1 << 20)
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
 #define LEAVE_BASE_MS	2000		/* for a process of no size */
@@ -324,6 +325,57 @@ static void restore_files(const struct owner *owner)
 	store = -1;
 }
 
+/* ---- shared offsets ---- */
+
+/*
+ * After a reboot, saved processes share an open file again, and so do those on other nodes.  The
+ * two groups cannot share one.  So a process is fetched and saved if a saved one has its open file.
+ *
+ * This is a Bloom filter of the open files that were saved since the last fetch.  The workers share
+ * it.  A false match only saves one more process.
+ */
+static uint8_t *saved_offsets;
+static bool has_saved_offset;
+
+static size_t offset_slot(const char *tag)
+{
+	return strtoul(tag, NULL, 16) % OFFSET_SLOTS;
+}
+
+static void add_offset(const struct ctm_info *p, const char *tag)
+{
+	(void)p;
+	if (saved_offsets)
+		saved_offsets[offset_slot(tag)] = 1;
+}
+
+static void match_offset(const struct ctm_info *p, const char *tag)
+{
+	(void)p;
+	has_saved_offset |= saved_offsets[offset_slot(tag)];
+}
+
+static void make_offset_filter(void)
+{
+	void *filter = saved_offsets ?: mmap(NULL, OFFSET_SLOTS, PROT_READ | PROT_WRITE,
+					     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+	saved_offsets = filter != MAP_FAILED ? filter : NULL;
+}
+
+static bool must_join_saved(int device, const struct ctm_info *p)
+{
+	char name[NAME_ROOM];
+
+	has_saved_offset = false;
+	reboot_shared_offsets(device, p, match_offset);
+	if (!has_saved_offset || !reboot_losses(device, p, NULL))
+		return has_saved_offset;
+	log_warning("process %s cannot be saved, and stops sharing an open file with a saved process",
+		    continuum_gpid_print(p->gpid, name));
+	return false;
+}
+
 /* ---- at the stop ---- */
 
 /* The processes that were found migrating away, and the time that they have for it. */
@@ -453,6 +505,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	if (!access(image_path(p->gpid, PINNED, path), F_OK))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
+	reboot_shared_offsets(device, p, add_offset);
 	pending = pending_signals((pid_t)now.pid);
 	if (!list_files(p->gpid))
 		return -EIO;
@@ -709,6 +762,14 @@ static bool parked_since_gathering;
  * A lock or a listening socket ends with this node's kernel, and a checkpoint keeps it. Only a lock
  * is worth the risk that the job can neither be saved nor leave again.
  */
+static bool must_fetch(int device, const struct ctm_info *p)
+{
+	if (has_takers && saved_offsets)
+		return must_join_saved(device, p);
+	return shuts_down && reboot_needs_saving(device, p) &&
+	       (has_takers || reboot_loses_lock(device, p));
+}
+
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
 	const struct ctm_info *p = chosen->items;
@@ -717,8 +778,7 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
 	alarm(GATHER_MAX_MS / 1000);	/* migrations that are under way go on */
 	for (size_t i = 0; i < chosen->count; i++) {
 		bool own = p[i].home == node;
-		bool fetch = own && shuts_down && reboot_needs_saving(device, &p[i]) &&
-			     (has_takers || reboot_loses_lock(device, &p[i]));
+		bool fetch = own && must_fetch(device, &p[i]);
 
 		if (own && !fetch && (has_takers || reboot_losses(device, &p[i], NULL)))
 			continue;
@@ -764,18 +824,33 @@ void park_gather(const struct config *config, bool shutdown)
 	work_on(node_id(config), has_takers && !shutdown ? is_guest : is_guest_or_own, send_all_home);
 }
 
+static struct list tried;	/* the GPIDs that have had a turn to be parked */
+
+static bool is_listed(const struct list *list, __u64 gpid)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (((__u64 *)list->items)[i] == gpid)
+			return true;
+	return false;
+}
+
+/* One that could not be saved and has left again would get no further turn. */
 static bool is_own(const struct list *list, const struct ctm_info *p, uint32_t node)
 {
-	return p->home == node && is_guest_or_own(list, p, node);
+	return p->home == node && is_guest_or_own(list, p, node) &&
+	       !(has_takers && is_listed(&tried, p->gpid));
 }
 
 bool park_gather_more(void)
 {
-	if (has_takers || !parked_since_gathering || loop_now_ms() >= waits_end)
+	if ((has_takers && !saved_offsets) || !parked_since_gathering || loop_now_ms() >= waits_end)
 		return false;
 	parked_since_gathering = false;
 	gather_room = disk_room();
 	work_on(node_id(configuration), is_own, send_all_home);
+	if (saved_offsets)
+		munmap(saved_offsets, OFFSET_SLOTS);
+	saved_offsets = NULL;
 	return park_is_busy();
 }
 
@@ -876,12 +951,8 @@ const char *park_obstacle(__u64 gpid, uint64_t bytes)
 /* Return true the first time for each @gpid, so that the stop comes to an end. */
 static bool is_new(struct list *seen, __u64 gpid)
 {
-	__u64 *item;
+	__u64 *item = is_listed(seen, gpid) ? NULL : list_grow(seen, sizeof(*item));
 
-	for (size_t i = 0; i < seen->count; i++)
-		if (((__u64 *)seen->items)[i] == gpid)
-			return false;
-	item = list_grow(seen, sizeof(*item));
 	if (item)
 		*item = gpid;
 	return item;
@@ -907,12 +978,10 @@ static bool note_leaving(const struct ctm_info *p)
 /* The drain may have taken the process just before its turn, so a migration earns another one. */
 static bool has_turn(__u64 gpid)
 {
-	static struct list tried, tried_again;
+	static struct list tried_again;
+	bool is_first = is_new(&tried, gpid);
 
-	for (size_t i = 0; i < leaving.seen.count; i++)
-		if (((__u64 *)leaving.seen.items)[i] == gpid)
-			return is_new(&tried_again, gpid);
-	return is_new(&tried, gpid);
+	return is_listed(&leaving.seen, gpid) ? is_new(&tried_again, gpid) : is_first;
 }
 
 bool park_all(const struct config *config, bool shutdown)
@@ -943,6 +1012,8 @@ bool park_all(const struct config *config, bool shutdown)
 	}
 	note_count(here);
 	parked_since_gathering |= count;
+	if (count)
+		make_offset_filter();
 	if (count && (device = start_worker()) >= 0) {
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));

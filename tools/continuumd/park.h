@@ -65,7 +65,10 @@ void park_retain(const struct config *config);
  */
 void park_gather(const struct config *config, bool shutdown);
 
-/* Fetch those for which parking has made room since.  Return true if a worker has started. */
+/*
+ * Fetch those for which parking has made room since, and those that share an open file with a parked
+ * process.  Return true if a worker has started.
+ */
 bool park_gather_more(void);
 
 #endif /* CONTINUUMD_PARK_H */

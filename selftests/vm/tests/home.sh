@@ -245,16 +245,36 @@ test_home_parks_shared_output() {
 	[ "$(on n1 tail -n 2 "$out" | xargs)" = 'a ends b ends' ] || { on n1 cat "$out"; return 1; }
 }
 
+# A job that copies a line from descriptor 3 to descriptor 4 on SIGUSR2, and a last one on SIGUSR1.
+home_copier='take() { read -u 3 line; echo $0$line >&4; }
+	trap "take; kill \$!; exit 7" USR1; trap take USR2
+	sleep 1000 & echo $0 >&4; while :; do wait; done'
+
+# Job a is parked. Job b shares its input, and job c shares only the output of b. Both are away.
+test_home_fetches_sharers() {
+	local jobs
+
+	needs_disks || return
+	step_dirs && as n1 env -C "$DIR" sh -c 'seq 5 >in; exec 3<in 4>out
+		"$0" run -d --pin -- bash -c "$1" a 4>>own >jobs
+		"$0" run -d --to n2 -- bash -c "$1" b >>jobs
+		"$0" run -d --to n2 -- bash -c "$1" c 3<in >>jobs' "$ctl" "$home_copier" &&
+		says "$DIR/own" ^a && says "$DIR/out" ^b && says "$DIR/out" ^c &&
+		mapfile -t jobs < <(on n1 cat "$DIR/jobs") &&
+		as n1 "$ctl" kill -s USR2 "${jobs[1]}" && says "$DIR/out" ^b1 && reboots n1 || return
+	for GPID in "${jobs[@]}"; do poll 60 eval '[ "$(state)" = running ]' || return; done
+	for GPID in "${jobs[@]}"; do home_ends || return; done
+	[ "$(on n1 tail -qn 3 "$DIR/own" "$DIR/out" | xargs)" = 'a a2 b1 b3 c1' ] ||
+		{ on n1 cat "$DIR/own" "$DIR/out"; return 1; }
+}
+
 # Two parked jobs have inherited an input, an output and a lock. The lock lasts until both have ended.
 test_home_parks_shared_input() {
 	local jobs
 
 	needs_disks || return
 	step_dirs && as n1 env -C "$DIR" sh -c 'seq 5 >in; exec 3<in 4>out 9>lock; flock 9
-		for name in a b; do "$0" run -d --pin -- bash -c "$1" $name; done >jobs' "$ctl" \
-		'take() { read -u 3 line; echo $0$line >&4; }
-		trap "take; kill \$!; exit 7" USR1; trap take USR2
-		sleep 1000 & echo $0 >&4; while :; do wait; done' &&
+		for name in a b; do "$0" run -d --pin -- bash -c "$1" $name; done >jobs' "$ctl" "$home_copier" &&
 		says "$DIR/out" ^a && says "$DIR/out" ^b && mapfile -t jobs < <(on n1 cat "$DIR/jobs") &&
 		as n1 "$ctl" kill -s USR2 "${jobs[1]}" && says "$DIR/out" ^b1 && reboots n1 || return
 	for GPID in "${jobs[@]}"; do home_finds "n1 running" || return; done
@@ -566,6 +586,7 @@ home_tests() {
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
 	add slow             "home: parked jobs share their output" test_home_parks_shared_output
+	add slow             "home: a parked job shares open files with jobs that are away" test_home_fetches_sharers
 	add slow             "home: parked jobs share an input and a lock" test_home_parks_shared_input
 	add slow             "home: the file of a parked job comes late" test_home_parks_late_file
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
