@@ -142,6 +142,7 @@ help:
 	@echo '     lab             the virtual machines themselves'
 	@echo '     bookworm, trixie, sid   every cluster test on Linux 6.1, 6.12, 7.2'
 	@echo '     platforms       migrations between different kernels and CPUs'
+	@echo '     versions        a cluster in which one node offers the next protocol versions'
 	@echo '     faults          crashes and link failures at every message of a handoff'
 	@echo '     programs        about sixty Debian programs, migrated continuously and restored'
 	@echo '     nfs             jobs whose files are on NFS 3 and 4.2, on each kernel'

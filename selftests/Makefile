@@ -50,6 +50,13 @@ kernel-fuzz:
 module-%:
 	$(top)/tools/kernels/module -d check $* W=1 KCFLAGS=-g0 CTM_PCH=y
 
+# A module that also offers the next versions of the protocols, as the next release would.
+plus_one = -D$(1)=$(shell awk '/^.define $(1)/ { print $$3 + 1 }' $(top)/module/core/$(2))
+
+next-%:
+	$(top)/tools/kernels/module -d next $* CTM_PCH=y \
+		KCFLAGS="-g0 $(call plus_one,CTM_WIRE_VERSION,wire.h) $(call plus_one,CTM_RW_VERSION,rwire.h)"
+
 faults-%:
 	$(top)/tools/kernels/module -d faults $* CTM_FAULTS=y KCFLAGS=-g0 CTM_PCH=y
 

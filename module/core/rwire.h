@@ -47,7 +47,9 @@
 
 #include "env.h"
 
+#ifndef CTM_RW_VERSION		/* a test overrides it */
 #define CTM_RW_VERSION		4u	/* of remote files, the terminal and the view */
+#endif
 #define CTM_RW_OLDEST		4u
 #define CTM_RW_DATA_MAX		(128u * 1024)	/* data bytes in one OP or RESULT */
 #define CTM_RW_WRITE_MAX	(4u << 20)	/* or in a write to a regular file */

@@ -32,7 +32,9 @@
 #include "abi.h"
 
 #define CTM_WIRE_MAGIC		0x314d5443u	/* "CTM1" */
+#ifndef CTM_WIRE_VERSION	/* a test overrides it */
 #define CTM_WIRE_VERSION	4
+#endif
 #define CTM_WIRE_OLDEST		4
 
 #define CTM_WIRE_TAG		32u

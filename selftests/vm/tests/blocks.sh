@@ -326,7 +326,7 @@ test_blocks_changed_buffer() {
 blocks_tests() {
 	local i
 
-	add gate,debug       "blocks put and got" test_blocks
+	add gate,debug,versions "blocks put and got" test_blocks
 	add -                "blocks in batches" test_blocks_batch
 	add -                "blocks and bad input" test_blocks_bad
 	add -                "blocks are not spoilt by a reader" test_blocks_changed_buffer

@@ -139,12 +139,12 @@ cli_tests() {
 	add -                "status fits the screen" test_status
 	add -                "what lingers" test_linger
 	add gate             "exit status" test_exit_status
-	add gate             "kill from a third node" test_kill
+	add gate,versions    "kill from a third node" test_kill
 	add gate             "others are denied" test_denied
 	add -                "listings are JSON" test_json
 	add wide             "command line" test_command_line
 	add slow             "a shell's terminal" test_terminal
-	add gate,debug,slow  "screen of vim" test_screen vim
+	add gate,debug,slow,versions "screen of vim" test_screen vim
 	add slow             "screen of htop" test_screen htop
 	add slow             "screen of less" test_screen less
 	add slow             "screen of vim-" test_screen vim-

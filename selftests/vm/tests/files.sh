@@ -333,7 +333,7 @@ with_delay() {
 files_tests() {
 	add debug            "a shared file is mapped and locked at home" test_shared_file_recalls
 	add -                "mappings and locks keep a job without the view at home" test_host_files_stay
-	add gate,debug       "home pipes and files" test_home home
+	add gate,debug,versions "home pipes and files" test_home home
 	add debug            "a read that sleeps at home is interrupted" test_coherence sleeping
 	add debug            "large writes to a file at home stay whole" test_large_writes
 	add -                "copy_file_range under ulimit -f" test_copy_with_limit

@@ -287,7 +287,7 @@ test_fork_many() {
 }
 
 fork_tests() {
-	add gate,debug       "fork onto nodes" test_fork_each
+	add gate,debug,versions "fork onto nodes" test_fork_each
 	add debug            "fork with threads" test_fork_threads
 	add debug            "children fork" test_fork_nest
 	add -                "fork and bad input" test_fork_errors

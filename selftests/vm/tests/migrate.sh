@@ -142,7 +142,7 @@ test_moved_child() { TREE=1 travels "$@"; }
 migrate_tests() {
 	add gate,debug       "moved counter" test_moved counter
 	add gate,debug       "moved fp" test_moved fp
-	add gate,smoke,debug "moved threads" test_moved threads
+	add gate,smoke,debug,versions "moved threads" test_moved threads
 	add gate,debug       "moved signals" test_moved signals
 	add gate,smoke,debug "moved timers" test_moved timers
 	add wide,debug       "moved calls" test_moved calls

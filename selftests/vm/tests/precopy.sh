@@ -379,7 +379,7 @@ precopy_tests() {
 	local n
 
 	add - "pre-copy: a job that grows before it is frozen" test_precopy_grown
-	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
+	add gate,smoke,debug,versions "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
 	add debug "pre-copy: a parent keeps forking" test_precopy_forks spawner
 	add debug "pre-copy: children save the parent's memory" test_precopy_forks saver

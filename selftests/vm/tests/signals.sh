@@ -367,7 +367,7 @@ test_pid_files_from_host() {
 }
 
 signals_tests() {
-	add gate,debug       "signals while it moves" test_signals_while_moving
+	add gate,debug,versions "signals while it moves" test_signals_while_moving
 	add -                "signals with its home cut off" test_signals_home_cut_off
 	add -                "signals for nobody" test_signals_nobody
 	add wide,debug       "signals: a job is found by its pid file" test_pid_file_of_job

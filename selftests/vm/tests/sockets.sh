@@ -166,7 +166,7 @@ print(n, "closed")') || return
 }
 
 sockets_tests() {
-	add gate,smoke,debug "sockets stay at home" test_sockets socks
+	add gate,smoke,debug,versions "sockets stay at home" test_sockets socks
 	add -                "sockets stay at home static" test_sockets socks.static n1
 	add -                "a web server" test_web_server
 	add -                "sockets made on the way" test_new_sockets

@@ -605,7 +605,7 @@ test_view_suite() {
 view_tests() {
 	local name
 
-	add gate,smoke,debug "view: open files move on" test_view_state /tmp n2 last n1 n2
+	add gate,smoke,debug,versions "view: open files move on" test_view_state /tmp n2 last n1 n2
 	add gate,debug       "view: a database that home uses too" test_view_sqlite
 	add debug,slow       "view: paths" test_view_paths
 	add -                "view: open files on a disk" test_view_disk n1 n2 last n1
