@@ -40,10 +40,35 @@ static void name_holder(struct file_lock_core *l)
 		l->flc_flags &= ~FL_OFDLCK;	/* F_OFD_GETLK has set it for the question */
 }
 
+/* The kernel has resolved SEEK_END with the size that FUSE has cached. Do it again with home's. */
+static int resolve_end(struct file *f, struct file_lock *fl)
+{
+	const struct pt_regs *regs = task_pt_regs(current);
+	loff_t start, end = OFFSET_MAX;
+	struct flock asked;
+	int err;
+
+	if (regs->orig_ax != __NR_fcntl || ctm_lock_core(fl)->flc_flags & FL_CLOSE ||
+	    copy_from_user(&asked, (void __user *)regs->dx, sizeof(asked)) ||
+	    asked.l_whence != SEEK_END)
+		return 0;
+	err = ctm_homefs_refresh(f);
+	if (err)
+		return err;
+	if (check_add_overflow(i_size_read(file_inode(f)), (loff_t)asked.l_start, &start) ||
+	    (asked.l_len > 0 && check_add_overflow(start, (loff_t)asked.l_len - 1, &end)))
+		return -EOVERFLOW;
+	if (start < 0 || (asked.l_len < 0 && start + asked.l_len < 0))
+		return -EINVAL;
+	fl->fl_start = asked.l_len < 0 ? start + asked.l_len : start;
+	fl->fl_end = asked.l_len < 0 ? start - 1 : end;
+	return 0;
+}
+
 static int lock_instead(struct file *f, int cmd, struct file_lock *fl)
 {
 	int (*lock)(struct file *f, u64 cmd, struct file_lock *fl) = (void *)f->f_op->lock;
-	int err = lock(f, CTM_PASS | (u32)cmd, fl);
+	int err = resolve_end(f, fl) ?: lock(f, CTM_PASS | (u32)cmd, fl);
 
 	if (!err && cmd == F_GETLK && ctm_lock_core(fl)->flc_type != F_UNLCK)
 		name_holder(ctm_lock_core(fl));

@@ -166,6 +166,28 @@ def test_shrunk(job):
     job.is_on(AWAY)
 
 
+def test_lock_at_end(job):
+    """A lock whose range counts from the end of a file sees what a program at home has appended."""
+    with open("f", "w+b", buffering=0) as f:
+        f.write(b"12345")
+        job.move(AWAY)
+        job("import fcntl; fd = os.open('f', os.O_RDWR)")
+        job("def lock(start, length):\n"
+            "    try: fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB, length, start, os.SEEK_END)\n"
+            "    except OSError as e: return e.errno")
+        f.write(b"678")
+        fcntl.lockf(f, fcntl.LOCK_EX, 1, 8)
+        job("lock(0, 1)", errno.EAGAIN)
+        f.write(b"9" * 12)
+        job("lock(-1, -2), lock(5, 0)", (None, None))
+        held = [at for at in range(30)
+                if error_of(fcntl.lockf, f, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, at)]
+        assert held == [17, 18, *range(25, 30)], held
+        f.truncate(2)
+        job("lock(-3, 1), lock(0, -3)", (errno.EINVAL, errno.EINVAL))
+    job.is_on(AWAY)
+
+
 def test_parent(job):
     """The parent of the working directory and of an open one follows a rename at home."""
     for name in "abcd":
