@@ -370,6 +370,31 @@ def bound():
         yield
 
 
+def socket_names():
+    """Each round removes the names of an open socket and of a closed one, and binds them again."""
+    for i in range(5):
+        if i:
+            os.unlink("socket_names.open")
+            os.unlink("socket_names.closed")
+        with socket.socket(socket.AF_UNIX) as closed:
+            closed.bind(os.path.abspath("socket_names.closed"))
+        with socket.socket(socket.AF_UNIX) as server, socket.socket(socket.AF_UNIX) as client:
+            server.bind(os.path.abspath("socket_names.open"))
+            server.listen()
+            yield
+            client.connect(server.getsockname())
+
+
+def link_times():
+    os.symlink("nowhere", "link_times")
+    os.utime("link_times", (0, 0), follow_symlinks=False)
+    while True:
+        count = int(os.lstat("link_times").st_mtime) + 1
+        os.utime("link_times", (0, count), follow_symlinks=False)
+        write("link_times.count", b"%d" % count)
+        yield
+
+
 def large_unread():
     write("large_unread.stage", b"1" * LARGE)
     for i in range(5):

@@ -456,6 +456,8 @@ changes_tests() {
 	add slow  "changes: large mappings, and the host crashes" test_changes_crash disk mapped_array mapped_sparse
 	add -     "changes: an outdated copy of a mapped file" test_changes_outdated_mapping
 	add debug "changes: bound sockets of a guest" test_changes disk n2 bound replaced
+	add -     "changes: the names of sockets" test_changes disk n1 socket_names
+	add -     "changes: the time of a symbolic link" test_changes disk n1 link_times
 	add debug "changes: failed checkpoints leave the journal whole" test_changes_failed_checkpoints
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large

@@ -575,15 +575,24 @@ static int make_stand_in(struct undo *u, struct place *p, const struct ctm_appen
 	return result;
 }
 
-/* The restorer binds sockets again by itself. */
+/* Only the name comes back. The restorer replaces it if the process had the socket open. */
+static int undo_socket_removal(struct undo *u, struct place *p, const struct ctm_append *a,
+			       struct file *f)
+{
+	name_of(u, a->path)->taken = p->exists && !place_looks_like(p, a);
+	if (p->exists || f->created || !is_safe_directory(u, p, a) || make_file(p, a))
+		return 0;
+	f->now = p->st.st_ino;
+	f->remade = true;
+	return note_result(u, f, 0);
+}
+
 static int undo_removal(struct undo *u, const struct ctm_append *a, struct file *f)
 {
 	PLACE(p, a->path);
 
-	if (S_ISSOCK(a->mode)) {
-		name_of(u, a->path)->taken = p.exists && !place_looks_like(&p, a);
-		return 0;
-	}
+	if (S_ISSOCK(a->mode))
+		return undo_socket_removal(u, &p, a, f);
 	if (is_still_there(&p, a, f)) {
 		f->now = p.st.st_ino;
 		f->remade |= f->heir && f->heir->remade && f->heir->now == f->now;
@@ -655,12 +664,12 @@ static int undo_attributes(struct undo *u, const struct ctm_append *a, struct fi
 {
 	PLACE(p, a->path);
 
-	if (!has_file(&p, f) || f->stand_in || S_ISLNK(a->mode))
+	if (!has_file(&p, f) || f->stand_in)
 		return 0;
 	/* After a later chmod, make must still not take a stamp for up to date. */
 	if ((uint64_t)p.st.st_size == a->pos && !f->foreign && (!f->touched_later || S_ISREG(a->mode)))
 		place_set_time(&p, a);
-	if (f->touched_later || p.st.st_mode == a->mode ||
+	if (f->touched_later || p.st.st_mode == a->mode || S_ISLNK(a->mode) ||
 	    (f->remade && S_ISREG(a->mode) && index > f->sized_at))
 		return 0;
 	return note_result(u, f, place_set_mode(&p, a, f->lost_acl));
