@@ -580,7 +580,9 @@ static int undo_socket_removal(struct undo *u, struct place *p, const struct ctm
 			       struct file *f)
 {
 	name_of(u, a->path)->taken = p->exists && !place_looks_like(p, a);
-	if (p->exists || f->created || !is_safe_directory(u, p, a) || make_file(p, a))
+	if (p->exists || f->created || a->uid != a->fsuid || a->time_ns > u->journal->head->made_ns)
+		return 0;
+	if (!is_safe_directory(u, p, a) || make_file(p, a))
 		return 0;
 	f->now = p->st.st_ino;
 	f->remade = true;
@@ -861,6 +863,7 @@ static void remove_unnoted(const struct undo *u, const struct ctm_append *a)
 
 	if (p.exists && !((p.st.st_mode ^ a->mode) & S_IFMT) &&
 	    (p.st.st_uid == a->uid || p.st.st_uid == u->fsuid) &&
+	    (!S_ISSOCK(a->mode) || !(p.st.st_mode & ALLPERMS) || place_looks_like(&p, a)) &&
 	    (!S_ISREG(a->mode) || !p.st.st_size || (p.st.st_mode & ALLPERMS) == S_IWUSR))
 		unlinkat(p.directory, p.base, S_ISDIR(a->mode) ? AT_REMOVEDIR : 0);
 }
