@@ -158,6 +158,15 @@ static void note_loss(struct ctm_explain_ctx *x, struct file *f, const char *why
 		ctm_note(x, "save", "%s", why);
 }
 
+/* The tag alone would soon be that of another file, once this one is closed. */
+static void note_offset(struct ctm_explain_ctx *x, const struct file *f)
+{
+	if (!x->reboot || !S_ISREG(file_inode(f)->i_mode) || f->f_flags & O_APPEND)
+		return;
+	x->leader = x->top;
+	ctm_note(x, "offset", "%x", (u32)(ctm_open_file_tag(f) + file_inode(f)->i_ino));
+}
+
 void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_view, char *buf)
 {
 	const char *path = ctm_path(file_user_path(f), buf), *why;
@@ -182,10 +191,8 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_
 	why = why_lost(f, path);
 	if (why)
 		note_loss(x, f, why, path);
-	if (x->reboot && !in_view && S_ISREG(file_inode(f)->i_mode) && !(f->f_flags & O_APPEND)) {
-		x->leader = x->top;
-		ctm_note(x, "offset", "%x", (u32)ctm_open_file_tag(f));
-	}
+	if (x->at_home && !in_view)
+		note_offset(x, f);
 }
 
 int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
@@ -204,6 +211,11 @@ int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
 	while ((f = ctm_deputy_next_file(x->p, &handle))) {
 		ctm_explain_file_reboot(x, f, handle >= CTM_VIEW_HANDLE_FIRST, buf);
 		fput(f);
+		cond_resched();
+	}
+	/* These must not crowd out a loss. The view has a file whose other user was saved first. */
+	for (handle = 0; x->reboot && (f = ctm_deputy_next_file(x->p, &handle)); fput(f)) {
+		note_offset(x, f);
 		cond_resched();
 	}
 	kvfree(buf);

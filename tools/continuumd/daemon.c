@@ -37,6 +37,7 @@
 #include "node.h"
 #include "notify.h"
 #include "park.h"
+#include "parked_offsets.h"
 #include "protect.h"
 #include "record.h"
 #include "rehome.h"
@@ -215,6 +216,7 @@ static void finish_terminating(void)
 	unsigned int away = machine_stops() ? 0 : node_count_dependent(node_id(&daemon_state.config));
 	char error[256];
 
+	parked_offsets_report(node_id(&daemon_state.config));
 	disk_release_reserve();
 	rejoin_save();
 	view_stop();

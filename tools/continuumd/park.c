@@ -39,12 +39,13 @@
 #include "loop.h"
 #include "node.h"
 #include "park.h"
+#include "parked_offsets.h"
 #include "record.h"
 #include "temporary.h"
 
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
-#define PINNED		".pinned"	/* suffix of a mark: park_retain() has pinned it */
+#define PINNED		".pinned"	/* suffix of a mark: pin() has pinned it */
 #define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
 #define LOCKS		".locks"	/* suffix: its file locks; see lock_guard.h */
 #define RETAIN_S	30		/* a user can stall the examination */
@@ -56,7 +57,6 @@
 #define RESTORE_TRIES	3
 #define RESTORE_PAUSE_S	10
 #define SHARE_QUEUE_BYTES (16 << 20)
-#define OFFSET_SLOTS	(1 << 20)
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
 #define LEAVE_BASE_MS	2000		/* for a process of no size */
@@ -97,6 +97,11 @@ bool park_has_image(const struct config *config, __u64 gpid)
 
 	configuration = config;
 	return !access(image_path(gpid, "", path), F_OK);
+}
+
+static uint64_t less(uint64_t a, uint64_t b)
+{
+	return a > b ? a - b : 0;
 }
 
 static uint64_t disk_room(void)
@@ -325,57 +330,6 @@ static void restore_files(const struct owner *owner)
 	store = -1;
 }
 
-/* ---- shared offsets ---- */
-
-/*
- * After a reboot, saved processes share an open file again, and so do those on other nodes.  The
- * two groups cannot share one.  So a process is fetched and saved if a saved one has its open file.
- *
- * This is a Bloom filter of the open files that were saved since the last fetch.  The workers share
- * it.  A false match only saves one more process.
- */
-static uint8_t *saved_offsets;
-static bool has_saved_offset;
-
-static size_t offset_slot(const char *tag)
-{
-	return strtoul(tag, NULL, 16) % OFFSET_SLOTS;
-}
-
-static void add_offset(const struct ctm_info *p, const char *tag)
-{
-	(void)p;
-	if (saved_offsets)
-		saved_offsets[offset_slot(tag)] = 1;
-}
-
-static void match_offset(const struct ctm_info *p, const char *tag)
-{
-	(void)p;
-	has_saved_offset |= saved_offsets[offset_slot(tag)];
-}
-
-static void make_offset_filter(void)
-{
-	void *filter = saved_offsets ?: mmap(NULL, OFFSET_SLOTS, PROT_READ | PROT_WRITE,
-					     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-
-	saved_offsets = filter != MAP_FAILED ? filter : NULL;
-}
-
-static bool must_join_saved(int device, const struct ctm_info *p)
-{
-	char name[NAME_ROOM];
-
-	has_saved_offset = false;
-	reboot_shared_offsets(device, p, match_offset);
-	if (!has_saved_offset || !reboot_losses(device, p, NULL))
-		return has_saved_offset;
-	log_warning("process %s cannot be saved, and stops sharing an open file with a saved process",
-		    continuum_gpid_print(p->gpid, name));
-	return false;
-}
-
 /* ---- at the stop ---- */
 
 /* The processes that were found migrating away, and the time that they have for it. */
@@ -505,7 +459,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	if (!access(image_path(p->gpid, PINNED, path), F_OK))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
-	reboot_shared_offsets(device, p, add_offset);
+	parked_offsets_note(device, p);
 	pending = pending_signals((pid_t)now.pid);
 	if (!list_files(p->gpid))
 		return -EIO;
@@ -520,6 +474,20 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	return -EAGAIN;
 }
 
+static void migrate_patiently(__u64 gpid)
+{
+	int device = continuum_open();
+	struct ctm_migrate result = { 0 };
+	char name[NAME_ROOM];
+	struct ctm_info now;
+
+	for (int i = 0; i < HOME_TRIES; i++, sleep(1))
+		if (continuum_info(device, gpid, &now) || now.host != now.home || !now.pid ||
+		    !continuum_migrate_as(device, gpid, "any", CTM_MIGRATE_STOP_AND_COPY, &result))
+			return;
+	log_error("process %s cannot leave: %s", continuum_gpid_print(gpid, name), result.reason);
+}
+
 /* The drain is over.  park_all() waits for a migration that it finds under way. */
 static void send_away(int device, __u64 gpid)
 {
@@ -527,9 +495,10 @@ static void send_away(int device, __u64 gpid)
 	struct ctm_info now;
 	pid_t pid = fork();
 
-	if (!pid)
-		_exit(!!continuum_migrate_as(continuum_open(), gpid, "any", CTM_MIGRATE_STOP_AND_COPY,
-					     NULL));
+	if (!pid) {
+		migrate_patiently(gpid);
+		_exit(0);
+	}
 	while (pid > 0 && !waitpid(pid, NULL, WNOHANG) && loop_now_ms() < until &&
 	       !continuum_info(device, gpid, &now) && now.state != CTM_STATE_MOVING)
 		usleep(LOOK_MS * 1000);
@@ -582,6 +551,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	saved = !error || error == -EAGAIN;
 	if (saved && fits(p->gpid, room, reason) && reserve(device, p->gpid, true) &&
 	    !end_saved(device, p->gpid)) {
+		parked_offsets_commit();
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return 0;
 	}
@@ -616,15 +586,21 @@ static bool can_be_parked(const struct list *list, const struct ctm_info *p, uin
 	return is_detached(p->gpid, owner);
 }
 
-static void retain_one(int device, const struct ctm_info *p)
+/* Keep the drain from taking the process, until release_retained(). */
+static void pin(int device, const struct ctm_info *p)
 {
 	char path[PATH_ROOM];
 	struct ctm_entry entry;
 
 	if (!home_describe(device, p->gpid, &entry) && !(entry.flags & CTM_ADOPT_PIN) &&
-	    reboot_losses(device, p, NULL) && reboot_can_save(device, p) &&
 	    !mknod(image_path(p->gpid, PINNED, path), S_IFREG | 0600, 0))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 1, NULL);
+}
+
+static void retain_one(int device, const struct ctm_info *p)
+{
+	if (reboot_losses(device, p, NULL) && reboot_can_save(device, p))
+		pin(device, p);
 }
 
 typedef bool choose_fn(const struct list *list, const struct ctm_info *p, uint32_t node);
@@ -757,6 +733,7 @@ static uint64_t leaving_deadline(const struct list *list, uid_t uid)
 static bool has_takers;		/* for the worker, which cannot ask */
 static uint64_t gather_room;	/* the same: what the disk can take */
 static bool parked_since_gathering;
+static bool fetches_sharers;	/* see parked_offsets.h */
 
 /*
  * A lock or a listening socket ends with this node's kernel, and a checkpoint keeps it. Only a lock
@@ -764,18 +741,20 @@ static bool parked_since_gathering;
  */
 static bool must_fetch(int device, const struct ctm_info *p)
 {
-	if (has_takers && saved_offsets)
-		return must_join_saved(device, p);
+	if (fetches_sharers)
+		return parked_offsets_match(device, p) && !reboot_losses(device, p, NULL);
 	return shuts_down && reboot_needs_saving(device, p) &&
 	       (has_takers || reboot_loses_lock(device, p));
 }
 
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
+	const uint64_t left = less(waits_end, loop_now_ms());
 	const struct ctm_info *p = chosen->items;
 	char path[PATH_ROOM];
 
-	alarm(GATHER_MAX_MS / 1000);	/* migrations that are under way go on */
+	/* Migrations that are under way go on. */
+	alarm((unsigned int)(left < GATHER_MAX_MS ? left : GATHER_MAX_MS) / 1000 + 1);
 	for (size_t i = 0; i < chosen->count; i++) {
 		bool own = p[i].home == node;
 		bool fetch = own && must_fetch(device, &p[i]);
@@ -843,20 +822,16 @@ static bool is_own(const struct list *list, const struct ctm_info *p, uint32_t n
 
 bool park_gather_more(void)
 {
-	if ((has_takers && !saved_offsets) || !parked_since_gathering || loop_now_ms() >= waits_end)
+	if (!parked_since_gathering || loop_now_ms() >= waits_end)
+		return false;
+	/* A process that cannot be saved must be able to leave again. */
+	fetches_sharers = has_takers;
+	if (fetches_sharers && !(parked_offsets_any() && node_has_takers()))
 		return false;
 	parked_since_gathering = false;
 	gather_room = disk_room();
 	work_on(node_id(configuration), is_own, send_all_home);
-	if (saved_offsets)
-		munmap(saved_offsets, OFFSET_SLOTS);
-	saved_offsets = NULL;
 	return park_is_busy();
-}
-
-static uint64_t less(uint64_t a, uint64_t b)
-{
-	return a > b ? a - b : 0;
 }
 
 /* One for each process.  That of a user's first process has the user's sums. */
@@ -1013,10 +988,13 @@ bool park_all(const struct config *config, bool shutdown)
 	note_count(here);
 	parked_since_gathering |= count;
 	if (count)
-		make_offset_filter();
+		parked_offsets_init();
 	if (count && (device = start_worker()) >= 0) {
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));
+		for (size_t i = 0; count > 1 && i < list.count; i++)
+			if (chosen[i] && parked_offsets_may_share(device, &p[i]))
+				pin(device, &p[i]);
 		lock = open(PARKING_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 		flock(lock, LOCK_EX);
 		park_fairly(device, &list, chosen);

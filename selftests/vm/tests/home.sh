@@ -261,11 +261,25 @@ test_home_fetches_sharers() {
 		"$0" run -d --to n2 -- bash -c "$1" c 3<in >>jobs' "$ctl" "$home_copier" &&
 		says "$DIR/own" ^a && says "$DIR/out" ^b && says "$DIR/out" ^c &&
 		mapfile -t jobs < <(on n1 cat "$DIR/jobs") &&
-		as n1 "$ctl" kill -s USR2 "${jobs[1]}" && says "$DIR/out" ^b1 && reboots n1 || return
+		as n1 "$ctl" kill -s USR2 "${jobs[1]}" && says "$DIR/out" ^b1 && "$@" || return
 	for GPID in "${jobs[@]}"; do poll 60 eval '[ "$(state)" = running ]' || return; done
 	for GPID in "${jobs[@]}"; do home_ends || return; done
 	[ "$(on n1 tail -qn 3 "$DIR/own" "$DIR/out" | xargs)" = 'a a2 b1 b3 c1' ] ||
 		{ on n1 cat "$DIR/own" "$DIR/out"; return 1; }
+}
+
+# The job that is away also has a pipe to a program at home, so it is not fetched.
+test_home_names_sharer() {
+	local jobs
+
+	needs_disks || return
+	step_dirs && as n1 env -C "$DIR" sh -c 'seq 5 >in; exec 3<in 4>>out
+		"$0" run -d --pin -- bash -c "$1" a >jobs
+		{ "$0" run -d --to n2 -- bash -c "$1" b 5>&1 >>jobs | cat & } >/dev/null 2>&1' \
+		"$ctl" "$home_copier" && says "$DIR/out" ^a && says "$DIR/out" ^b &&
+		poll 30 eval 'mapfile -t jobs < <(on n1 cat "$DIR/jobs"); [ ${#jobs[@]} = 2 ]' &&
+		reboots n1 && home_logged "process ${jobs[1]} is not saved, and stops sharing" || return
+	for GPID in "${jobs[@]}"; do poll 60 eval '[ "$(state)" = running ]' && home_ends || return; done
 }
 
 # Two parked jobs have inherited an input, an output and a lock. The lock lasts until both have ended.
@@ -586,7 +600,9 @@ home_tests() {
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: jobs with files wait on disk" test_home_parks_files
 	add slow             "home: parked jobs share their output" test_home_parks_shared_output
-	add slow             "home: a parked job shares open files with jobs that are away" test_home_fetches_sharers
+	add slow             "home: a parked job shares open files with jobs that are away" test_home_fetches_sharers reboots n1
+	add slow             "home: the same when only its service stops" test_home_fetches_sharers home_restarts
+	add slow             "home: a job that shares a file with a parked one stays away" test_home_names_sharer
 	add slow             "home: parked jobs share an input and a lock" test_home_parks_shared_input
 	add slow             "home: the file of a parked job comes late" test_home_parks_late_file
 	add slow             "home: output that its host has lost changes the status 0" test_home_lost_output
