@@ -460,6 +460,7 @@ static int put_part(const struct part *part, struct state *state)
 	struct numbers numbers = numbers_of(part, record_kept(rec));
 
 	state->privileged |= is_privileged(rec);
+	state->has_locks |= rec->type == CTM_REC_LOCK;
 	switch (rec->type) {
 	case CTM_REC_JOIN:
 		break;

@@ -22,6 +22,7 @@ struct state {
 	/* set by state_write() */
 	struct held_stream stream[CTM_STREAMS];
 	bool privileged;		/* its user may not read all of its memory */
+	bool has_locks;
 };
 
 /* Verify and load the newest whole checkpoint that home knows of.  -ENODATA: there is none. */

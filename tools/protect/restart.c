@@ -26,7 +26,9 @@
 
 #define PATIENCE_NS	(300 * NS_PER_S)	/* for blocks, and for room on this node */
 #define QUICK_NS	(120 * NS_PER_S)	/* then the attempts become rare */
+#define ORDER_NS	(120 * NS_PER_S)	/* for the restarts of jobs with locks */
 #define RETRY_MS	2000
+#define LOOK_MS		100
 #define NOTES_MAX	8
 #define PREFIX		"continuumctl: "
 
@@ -37,6 +39,7 @@ static int streams[CTM_STREAMS] = { -1, -1, -1 };
 static char journal[80];			/* the copy of the journal, or "" */
 static struct revived revived;
 static int lock_fd;
+static int order_fd = -1;			/* see announce_restart() */
 static char notes[8192];			/* what the restore has printed */
 
 static int write_file(void)
@@ -239,6 +242,10 @@ static void suspend_again(void)
 	if (pthread_create(&watcher, NULL, will_watcher, NULL) ||
 	    continuum_suspend(job.device, job.gpid, reason))
 		job_tell(CTM_PROTECT_NOTE, "it was suspended, but runs now: %s", reason);
+	else
+		job_tell(CTM_PROTECT_NOTE,
+			 "it is suspended, as at its last checkpoint; continuumctl resume %s continues it",
+			 job.name);
 }
 
 static int finish(void)
@@ -326,6 +333,31 @@ static int give_up(void)
 	return !!job_tell(CTM_PROTECT_GIVE_UP, "not restarted: %s", job.why);
 }
 
+/*
+ * A crash of the home releases all file locks. A job that waits for one must not restart before the
+ * job that holds it. So each restart of a user has a shared lock while its job may hold locks.
+ */
+static void announce_restart(void)
+{
+	char name[64];
+
+	snprintf(name, sizeof(name), "/run/continuum/restarts.%u", job.known.entry.protection.uid);
+	order_fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	flock(order_fd, LOCK_SH);
+}
+
+static void await_lock_holders(void)
+{
+	static uint64_t end;
+
+	end = end ?: clock_ns(CLOCK_MONOTONIC) + ORDER_NS;
+	flock(order_fd, LOCK_UN);
+	while (flock(order_fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK && !stopping &&
+	       clock_ns(CLOCK_MONOTONIC) < end)
+		rest_ms(LOOK_MS);
+	flock(order_fd, LOCK_UN);
+}
+
 static int try_restart(void)
 {
 	const struct ctm_protection *known = &job.known.entry.protection;
@@ -350,6 +382,8 @@ static int try_restart(void)
 		return job_fail(-EINVAL,
 				"given up after %u restarts, each of which lost its node again (protect_restarts)",
 				job.config.protect_restarts);
+	if (!state.has_locks)
+		await_lock_holders();
 	error = job_claim();
 	if (error)
 		return error == -ESTALE ? -EALREADY : -EINPROGRESS;
@@ -370,6 +404,7 @@ int restart(void)
 		return 1;
 	snprintf(progress, sizeof(progress), "/run/continuum/%s.undo", job.name);
 	saved_progress_set_path(progress);
+	announce_restart();
 	while ((error = try_restart()) == -EINPROGRESS || error == -EAGAIN) {
 		uint64_t now = clock_ns(CLOCK_MONOTONIC);
 
@@ -382,6 +417,7 @@ int restart(void)
 		if (stopping || (++tries > 1 && !end && !path[0] && now > start + PATIENCE_NS))
 			return 1;
 	}
+	flock(order_fd, LOCK_UN);
 	unlink(lock);
 	if (error == -EALREADY)
 		unlink(path);

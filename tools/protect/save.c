@@ -486,19 +486,21 @@ static void tell_long_pause(void)
 static int make_checkpoint(void)
 {
 	struct piece_end end = { 0 };
-	struct ctm_info info;
+	struct ctm_info info, later = { .state = CTM_STATE_SUSPENDED };
 	int64_t made;
 	int error = ask_home(&info) ?: begin_piece(info.rss);
 
 	if (error)
 		return error;
 	end.home_ns = job.known.home_ns;
-	end.suspended = info.state == CTM_STATE_SUSPENDED;
 	series.pause_ns = 0;
 	will_begin();
 	error = converge(info.rss, &end) ?: leave_room_for_base(info.rss) ?: sync_home(&info);
 	if (error)
 		return error;
+	/* The job may have been resumed meanwhile, and the next checkpoint is a while away. */
+	continuum_info(job.device, job.gpid, &later);
+	end.suspended = info.state == CTM_STATE_SUSPENDED && later.state != CTM_STATE_RUNNING;
 	made = end.head.made_ns;
 	checkpoint_fill_head(&end.head, &series.call.result);
 	end.head.made_ns = made;
