@@ -396,6 +396,34 @@ test_protect_others_temporary_files() {
 		becomes 10 '1 2 new' logged_lines
 }
 
+# The home crashes. The holder of a lock is large, so the job that waits for it is ready first.
+test_protect_lock_order() {
+	local holder
+
+	needs_disks || return
+	step_dirs && protected -- perl -e '$| = 1; $large = join "", map { pack "d", rand } 1 .. 1e5; $large x= 40;
+		open L, ">", "$ARGV[1]/lock"; flock L, 2; print "locked\n"; sleep 1 until -e "$ARGV[0].1";
+		open O, ">>", "$ARGV[1]/order"; print O "first\n"; close O; exit 7' "$STEP" "$DIR" &&
+		poll 90 has_logged locked && holder=$GPID &&
+		protected -- sh -c 'echo ready; flock $0/lock sh -c "echo second >>$0/order"; exit 7' "$DIR" &&
+		poll 90 has_logged ready && is_saved "$holder" "$GPID" && lab crash n1 && boots n1 &&
+		told_event restarted 'n1 was lost' && GPID=$holder told_event restarted 'n1 was lost' &&
+		allow_step 1 && ends_with_7 && GPID=$holder ends_with_7 && has_lines "$DIR/order" 'first second'
+}
+
+# The restart says why the job does not run, and that its offset is its own now.
+test_protect_restart_notes() {
+	local begin
+
+	needs_disks || return
+	step_dirs && as n1 sh -c 'seq 5 >$0' "$DIR/in" && GPID=$(as n1 sh -c 'exec 3<$0; "$@"
+		setsid sleep 1000 >/dev/null 2>&1 &' "$DIR/in" "$ctl" run -d --protect 1s -- sh -c "$steps" "$STEP") &&
+		becomes 60 1 logged_lines && ctl n1 suspend "$GPID" && begin=${EPOCHREALTIME/./} &&
+		poll 90 saved_since "$begin" && is_saved && lab crash n1 && boots n1 &&
+		told_event '[a-z]+' "no longer shares its offset in $DIR/in" &&
+		told_event '[a-z]+' "continuumctl resume $GPID" && as n1 "$ctl" kill -s KILL "$GPID"
+}
+
 # A temporary file is too large to be saved. The job must not go on without it.
 test_protect_large_temporary_file() {
 	needs_disks || return
@@ -506,6 +534,8 @@ protect_tests() {
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed
 	add slow "protect: a kill outlasts a crash of the home" test_protect_kill_is_saved
+	add slow "protect: the holder of a lock restarts before a waiter" test_protect_lock_order
+	add slow "protect: a restart names a suspension and a shared offset" test_protect_restart_notes
 	add slow "protect: the node with its blocks is cut off for a while" test_protect_blocks_away
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up

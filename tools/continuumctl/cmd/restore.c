@@ -76,6 +76,7 @@ struct restoring {
 	char log_dir[PATH_MAX];
 	bool terminal;			/* the process has a terminal */
 	bool has_children;		/* of a distributed fork, for which it may still wait */
+	bool has_piped_output;		/* its standard output was a pipe or a socket */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
 	uint32_t *first_fd;
@@ -95,8 +96,12 @@ static int bad_file(struct restoring *r, int error)
 static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_head *head = (const void *)(rec + 1);
+	const struct ctm_rec_file *file = (const void *)(rec + 1);
 	const struct ctm_rec_fd *fd = (const void *)(rec + 1);
 
+	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_HOME &&
+	    file->handle == CTM_STREAM(STDOUT_FILENO))
+		r->has_piped_output |= S_ISFIFO(file->mode) || S_ISSOCK(file->mode);
 	if (rec->type == CTM_REC_HEAD)
 		r->terminal = head->flags & CTM_ADOPT_TTY;
 	else if (rec->type == CTM_REC_UNCOLLECTED)
@@ -389,6 +394,30 @@ static int check_listings(const struct restoring *r)
 	return 0;
 }
 
+static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
+{
+	if (r->started)
+		head->flags |= CTM_ADOPT_PIN;
+	/* The reader has seen the end of its input, so the job must not report success. */
+	if (r->parked && r->detach && r->has_piped_output) {
+		head->flags |= CTM_ADOPT_FILE_LOSS;
+		fprintf(stderr,
+			"continuumctl: the pipe or socket on its standard output was cut; the rest goes to its log, and its exit status cannot be 0\n");
+	}
+}
+
+/* Each protected job has checkpoints of its own, so a restart cannot join them again. */
+static void tell_own_offset(const struct ctm_rec_file *f)
+{
+	char path[CTM_PATH_MAX + 1];
+
+	if (f->kind != CTM_FILE_PATH || !CTM_OPEN_FILE_IS_SHARED(f->peer) || f->oflags & O_APPEND)
+		return;
+	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
+	fprintf(stderr, "continuumctl: it no longer shares its offset in %s with other processes\n",
+		printable_path(path));
+}
+
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
 static int send_records(struct restoring *r)
 {
@@ -404,8 +433,8 @@ static int send_records(struct restoring *r)
 		if (sends < 0)
 			return sends;
 		saved_limits_edit(rec, r->force);
-		if (rec->type == CTM_REC_HEAD && r->started)
-			((struct ctm_rec_head *)(rec + 1))->flags |= CTM_ADOPT_PIN;
+		if (rec->type == CTM_REC_HEAD)
+			edit_head(r, (void *)(rec + 1));
 		if (rec->type == CTM_REC_FILE) {
 			struct ctm_rec_file *f = (void *)(rec + 1);
 
@@ -414,6 +443,8 @@ static int send_records(struct restoring *r)
 			(r->streams ? share_offset : redirect_log)(r, rec);
 			hand_over_log(r, rec);
 			share_again(r, rec);
+			if (r->streams)
+				tell_own_offset(f);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
 		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;
