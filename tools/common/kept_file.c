@@ -78,6 +78,11 @@ static bool note_parents(struct kept_file *copy, bool anywhere)
 	return anywhere && !ancestor(copy->path, copy->depth + 1, directory);
 }
 
+bool kept_file_is_placeholder(mode_t mode, uint64_t size)
+{
+	return mode == S_IFREG && !size;
+}
+
 bool kept_file_path(int fd, char path[PATH_MAX])
 {
 	struct statfs fs;

@@ -14,6 +14,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 #include <time.h>
 
 /**
@@ -68,6 +69,13 @@ struct kept_identity {
 
 /* Return the identity of the file at @path. What cannot be found out is 0. */
 struct kept_identity kept_file_identify(const char *path);
+
+/*
+ * tar(1) makes such a file for a symbolic link, and makes the link at the end if the file still has
+ * its inode number. A copy has another number, so tar would silently leave the empty file.
+ */
+bool kept_file_is_placeholder(mode_t mode, uint64_t size);
+#define KEPT_PLACEHOLDER "has a new inode number: if tar has made it for a symbolic link, tar leaves it empty"
 
 /* Is @fd /tmp, in it, or on a tmpfs? @path must be zeroed, and receives its path. */
 bool kept_file_path(int fd, char path[PATH_MAX]);

@@ -211,6 +211,7 @@ static bool can_be_copied(struct search *s, const struct stat *st)
 	if (S_ISDIR(st->st_mode))
 		return can_search(s, st);
 	return !S_ISCHR(st->st_mode) && !S_ISBLK(st->st_mode) &&
+	       !kept_file_is_placeholder(st->st_mode, (uint64_t)st->st_size) &&
 	       (st->st_nlink == 1 || has_all_names(s, st));
 }
 

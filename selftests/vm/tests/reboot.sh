@@ -337,6 +337,29 @@ test_reboot_cut_input() {
 		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 7
 }
 
+# The reader of the job's output ends with the reboot. The rest is in the log, but that is no success.
+test_reboot_cut_output() {
+	needs_disks && step_dirs && as n1 mkfifo "$DIR/fifo" || return
+	as n1 sh -c 'setsid sleep 1000 3<>"$0" >/dev/null 2>&1 &' "$DIR/fifo"
+	GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec >"$1"; echo ready >&2
+		until [ -e "$0.1" ]; do sleep 0.5; done; echo rest' "$STEP" "$DIR/fifo") &&
+		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 135 && has_logged rest
+}
+
+# tar has made a placeholder for a symbolic link. It would not accept a copy, and say nothing.
+test_reboot_placeholder() {
+	local into=/tmp/untar.$count status=0
+
+	needs_disks && step_dirs &&
+		as n1 env -C "$DIR" sh -c 'ln -s ../x link && seq 40000 >big && tar -cf x.tar link big' &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'mkdir $2 && cd $2 && { head -c 102400 $1
+			until [ -e $0.1 ]; do sleep 0.5; done; tail -c +102401 $1; } | tar -xf -' \
+			"$STEP" "$DIR/x.tar" "$into") && poll 90 on n1 test -e "$into/big" &&
+		says_and_fails "$into/link" ctl n1 drain --check && reboots n1 && allow_step 1 || return
+	as n1 "$ctl" wait "$GPID" 2>/dev/null || status=$?
+	[ $status != 0 ] || on n1 test -L "$into/link"
+}
+
 # increments HOW FILE STEP OPTION...: a job adds 1 to $DIR/FILE under a lock. It waits for STEP
 # between its read and its write.
 increments() {
@@ -831,6 +854,8 @@ reboot_tests() {
 	add slow "reboot: a drained job keeps its named pipe" test_reboot_drained \
 		'os.mkfifo("p"); p = os.open("p", os.O_RDWR); os.write(p, b"x")' 'assert os.read(p, 9) == b"x"'
 	add slow "reboot: a drained job's input is cut, not ended" test_reboot_cut_input
+	add slow "reboot: a saved job's output is cut" test_reboot_cut_output
+	add slow "reboot: tar is about to make a symbolic link in /tmp" test_reboot_placeholder
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
 	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
 	add slow "reboot: a node without seeds finds the cluster again" test_rejoin

@@ -481,6 +481,8 @@ static int make_item(struct item *i)
 	if (fd < 0)
 		return refuse(i, fd, strerror(-fd));
 	close(fd);
+	if (!(i->mode & (S_IFMT | KEPT_LINK)) && kept_file_is_placeholder(i->mode | S_IFREG, i->length))
+		fprintf(stderr, "continuumctl: %s " KEPT_PLACEHOLDER "\n", printable_path(i->path));
 	i->made = true;
 	annex.changed = true;
 	return 0;

@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "common/io.h"
+#include "common/kept_file.h"
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
 #include "saved_place.h"
@@ -87,13 +88,14 @@ struct step {
 	uint8_t remarks;		/* a bit for each enum remark */
 };
 
-enum remark { NOT_EMPTY, STAND_IN, COPY, NO_ACL, REMARKS };
+enum remark { NOT_EMPTY, STAND_IN, COPY, NO_ACL, PLACEHOLDER, REMARKS };
 
 static const char *const remarks[] = {
 	[NOT_EMPTY] = "is new since the checkpoint, but stays: it has other files",
 	[STAND_IN] = "has lost its contents, and has an unreadable stand-in, which the process will remove again",
 	[COPY] = "comes back as a copy: its other hard links were not found",
 	[NO_ACL] = "has lost its access control list, so only its owner has access",
+	[PLACEHOLDER] = KEPT_PLACEHOLDER,
 };
 
 /* What is known about a path. */
@@ -624,6 +626,8 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	note_name(f, a->path);
 	if (has_more_names(a) && !f->created)
 		u->remarks |= 1 << COPY;
+	if (!f->created && f->now != f->ino && kept_file_is_placeholder(a->mode, a->pos))
+		u->remarks |= 1 << PLACEHOLDER;
 	f->lost_acl = a->flags & CTM_APPEND_ACL;
 	if (f->lost_acl && !f->created)
 		u->remarks |= 1 << NO_ACL;
