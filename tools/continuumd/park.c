@@ -51,6 +51,7 @@
 #define RETAIN_S	30		/* a user can stall the examination */
 #define PATIENCE_MS	20000
 #define GUARDS_MS	10000		/* for all guards to take their locks */
+#define SHARERS_MS	10000		/* to find the processes that share an open file */
 #define LOOK_MS		200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
@@ -474,17 +475,20 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	return -EAGAIN;
 }
 
-static void migrate_patiently(__u64 gpid)
+static void migrate_patiently(__u64 gpid, uint64_t retries_end)
 {
 	int device = continuum_open();
 	struct ctm_migrate result = { 0 };
 	char name[NAME_ROOM];
 	struct ctm_info now;
 
-	for (int i = 0; i < HOME_TRIES; i++, sleep(1))
+	for (int i = 1; ; i++, sleep(1)) {
 		if (continuum_info(device, gpid, &now) || now.host != now.home || !now.pid ||
 		    !continuum_migrate_as(device, gpid, "any", CTM_MIGRATE_STOP_AND_COPY, &result))
 			return;
+		if (i == HOME_TRIES || loop_now_ms() >= retries_end)
+			break;
+	}
 	log_error("process %s cannot leave: %s", continuum_gpid_print(gpid, name), result.reason);
 }
 
@@ -492,11 +496,14 @@ static void migrate_patiently(__u64 gpid)
 static void send_away(int device, __u64 gpid)
 {
 	uint64_t until = loop_now_ms() + PATIENCE_MS;
+	static uint64_t retries_end;	/* of all processes together */
 	struct ctm_info now;
-	pid_t pid = fork();
+	pid_t pid;
 
+	retries_end = retries_end ?: until;
+	pid = fork();
 	if (!pid) {
-		migrate_patiently(gpid);
+		migrate_patiently(gpid, retries_end);
 		_exit(0);
 	}
 	while (pid > 0 && !waitpid(pid, NULL, WNOHANG) && loop_now_ms() < until &&
@@ -959,6 +966,27 @@ static bool has_turn(__u64 gpid)
 	return is_listed(&leaving.seen, gpid) ? is_new(&tried_again, gpid) : is_first;
 }
 
+/* The drain must not part them.  A user can stall the examination, so a child does it. */
+static void pin_sharers(int device, const struct list *list, const bool *chosen)
+{
+	const uint64_t until = loop_now_ms() + SHARERS_MS;
+	const struct ctm_info *p = list->items;
+	pid_t pid = fork();
+
+	for (size_t i = 0; !pid && i < list->count; i++)
+		if (chosen[i] && parked_offsets_may_share(device, &p[i]))
+			pin(device, &p[i]);
+	if (!pid)
+		_exit(0);
+	while (pid > 0 && !waitpid(pid, NULL, WNOHANG)) {
+		if (loop_now_ms() >= until) {
+			kill(pid, SIGKILL);
+			return;
+		}
+		usleep(LOOK_MS * 1000);
+	}
+}
+
 bool park_all(const struct config *config, bool shutdown)
 {
 	uint32_t node = node_id(config);
@@ -992,9 +1020,8 @@ bool park_all(const struct config *config, bool shutdown)
 	if (count && (device = start_worker()) >= 0) {
 		for (size_t i = 0; i < list.count; i++)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));
-		for (size_t i = 0; count > 1 && i < list.count; i++)
-			if (chosen[i] && parked_offsets_may_share(device, &p[i]))
-				pin(device, &p[i]);
+		if (count > 1)
+			pin_sharers(device, &list, chosen);
 		lock = open(PARKING_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 		flock(lock, LOCK_EX);
 		park_fairly(device, &list, chosen);
