@@ -27,6 +27,7 @@
 #define PATIENCE_NS	(300 * NS_PER_S)	/* for blocks, and for room on this node */
 #define QUICK_NS	(120 * NS_PER_S)	/* then the attempts become rare */
 #define ORDER_NS	(120 * NS_PER_S)	/* for the restarts of jobs with locks */
+#define PRECEDENCE_NS	(10 * NS_PER_S)		/* then one that fails lets the others go first */
 #define RETRY_MS	2000
 #define LOOK_MS		100
 #define NOTES_MAX	8
@@ -346,16 +347,21 @@ static void announce_restart(void)
 	flock(order_fd, LOCK_SH);
 }
 
-static void await_lock_holders(void)
+/* Return true if it has waited. */
+static bool await_lock_holders(void)
 {
 	static uint64_t end;
+	bool waited = false;
 
 	end = end ?: clock_ns(CLOCK_MONOTONIC) + ORDER_NS;
 	flock(order_fd, LOCK_UN);
 	while (flock(order_fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK && !stopping &&
-	       clock_ns(CLOCK_MONOTONIC) < end)
+	       clock_ns(CLOCK_MONOTONIC) < end) {
+		waited = true;
 		rest_ms(LOOK_MS);
+	}
 	flock(order_fd, LOCK_UN);
+	return waited;
 }
 
 static int try_restart(void)
@@ -382,8 +388,8 @@ static int try_restart(void)
 		return job_fail(-EINVAL,
 				"given up after %u restarts, each of which lost its node again (protect_restarts)",
 				job.config.protect_restarts);
-	if (!state.has_locks)
-		await_lock_holders();
+	if (!state.has_locks && await_lock_holders())
+		return try_restart();	/* the job may have been killed meanwhile */
 	error = job_claim();
 	if (error)
 		return error == -ESTALE ? -EALREADY : -EINPROGRESS;
@@ -412,7 +418,11 @@ int restart(void)
 		if (end && now >= end)
 			break;
 		job_tell(CTM_PROTECT_PROBLEM, "its restart waits: %s", job.why);
+		if (now > start + PRECEDENCE_NS)
+			flock(order_fd, LOCK_UN);
 		rest_ms(now < start + QUICK_NS ? RETRY_MS : 10 * RETRY_MS);
+		if (!path[0] || state.has_locks)
+			flock(order_fd, LOCK_SH);
 		/* A user has few restarts at once. continuumd starts this one again. */
 		if (stopping || (++tries > 1 && !end && !path[0] && now > start + PATIENCE_NS))
 			return 1;
