@@ -211,7 +211,6 @@ static bool can_be_copied(struct search *s, const struct stat *st)
 	if (S_ISDIR(st->st_mode))
 		return can_search(s, st);
 	return !S_ISCHR(st->st_mode) && !S_ISBLK(st->st_mode) &&
-	       !kept_file_is_placeholder(st->st_mode, (uint64_t)st->st_size) &&
 	       (st->st_nlink == 1 || has_all_names(s, st));
 }
 
@@ -385,6 +384,14 @@ bool temporary_is_own(int table, int fd)
 bool temporary_is_surely_own(int table, int fd)
 {
 	return fd >= 0 && test_file(table, fd) & CTM_HOMEFS_OWN;
+}
+
+bool temporary_is_placeholder(const char *path)
+{
+	struct stat st;
+
+	return !lstat(path, &st) && kept_file_is_placeholder(st.st_mode, (uint64_t)st.st_size) &&
+	       st.st_ctime == st.st_mtime && st.st_ctim.tv_nsec == st.st_mtim.tv_nsec;
 }
 
 void temporary_note_own(int table, int fd)

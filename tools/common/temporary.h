@@ -128,4 +128,7 @@ bool temporary_are_back(__u64 family);
 /* Record that they did. */
 void temporary_note_back(__u64 family);
 
+/* Was @path made as kept_file_is_placeholder() says, and not changed? A job's own is not saved. */
+bool temporary_is_placeholder(const char *path);
+
 #endif /* COMMON_TEMPORARY_H */

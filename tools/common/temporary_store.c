@@ -171,6 +171,18 @@ static void write_name(struct writer *w, const char *path)
 	kept_write_record(&w->out, &name, "", 0);
 }
 
+/* An empty file need not be readable. Without @table, only a job's own file counts as its loss. */
+static int open_to_save(const char *path, int table)
+{
+	bool is_placeholder = temporary_is_placeholder(path);
+	int fd = is_placeholder ? open(path, O_PATH | O_NOFOLLOW) : temporary_open(path, table);
+
+	if (!is_placeholder || (table >= 0 && !temporary_is_own(table, fd)))
+		return fd;
+	close(fd);
+	return -1;
+}
+
 static void write_file(const char *path, bool savable, void *data)
 {
 	struct writer *w = data;
@@ -179,7 +191,7 @@ static void write_file(const char *path, bool savable, void *data)
 
 	if (is_of_rival(path, w->table))
 		return;
-	fd = savable ? temporary_open(path, w->table) : -1;
+	fd = savable ? open_to_save(path, w->table) : -1;
 	if (save_copy(w, fd)) {
 		if (w->table >= 0)
 			write_inode(w, path, fd);

@@ -397,6 +397,7 @@ test_protect_others_temporary_files() {
 }
 
 # The home crashes. The holder of a lock is large, so the job that waits for it is ready first.
+# Another program's placeholder of tar in /tmp must not keep either from restarting.
 test_protect_lock_order() {
 	local holder
 
@@ -406,7 +407,8 @@ test_protect_lock_order() {
 		open O, ">>", "$ARGV[1]/order"; print O "first\n"; close O; exit 7' "$STEP" "$DIR" &&
 		poll 90 has_logged locked && holder=$GPID &&
 		protected -- sh -c 'echo ready; flock $0/lock sh -c "echo second >>$0/order"; exit 7' "$DIR" &&
-		poll 90 has_logged ready && is_saved "$holder" "$GPID" && lab crash n1 && boots n1 &&
+		poll 90 has_logged ready && as n1 sh -c 'umask 777; : >$0' "/tmp/placeholder.$count" &&
+		is_saved "$holder" "$GPID" && lab crash n1 && boots n1 &&
 		told_event restarted 'n1 was lost' && GPID=$holder told_event restarted 'n1 was lost' &&
 		allow_step 1 && ends_with_7 && GPID=$holder ends_with_7 && has_lines "$DIR/order" 'first second'
 }
