@@ -89,7 +89,7 @@ static void consider_copy(struct ctm_tracker *t, struct ctm_chunk *chunk, bool l
 {
 	if (last || chunk->copy || !chunk->huge || t->rounds < 2 || t->copies == COPIES_MAX ||
 	    t->todo > COPIES_MAX * CHUNK_PAGES ||
-	    t->used + PMD_SIZE > ctm_tracker_allowance(t) - SZ_2M)
+	    t->used + PMD_SIZE > t->allowance - SZ_2M)
 		return;
 	chunk->copy = vmalloc(CHUNK_PAGES * PAGE_SIZE);
 	t->copies++;

@@ -105,8 +105,8 @@ static int add_chunk(struct ctm_tracker *t, struct ctm_space *space, u64 addr)
 {
 	struct ctm_chunk *chunk;
 
-	t->used += sizeof(*chunk) + (space->track ? 0 : sizeof(*chunk->owners));
-	if (t->used > ctm_tracker_allowance(t))
+	t->used += roundup_pow_of_two(sizeof(*chunk)) + (space->track ? 0 : sizeof(*chunk->owners));
+	if (t->used > t->allowance)
 		return -EAGAIN;
 	chunk = kzalloc(sizeof(*chunk), GFP_KERNEL);
 	if (!chunk)
@@ -986,6 +986,24 @@ static u64 untracked_bytes(struct mm_struct *mm)
 	return pages << PAGE_SHIFT;
 }
 
+/*
+ * No cgroup pays for the tracker's memory, so it is bounded by what the process has itself. Members
+ * may share their pages, but each has its own page tables, and a chunk stands for one of those.
+ */
+static u64 allowance_of(const struct ctm_tgroups *tree)
+{
+	u64 largest = 0, tables = 0;
+	struct ctm_tgroup *m;
+
+	ctm_each_tgroup(m, tree) {
+		if (!m->areas.mm)
+			continue;
+		largest = max(largest, anon_bytes(m->areas.mm));
+		tables += mm_pgtables_bytes(m->areas.mm);
+	}
+	return SZ_8M + largest / 4 + 2 * tables;
+}
+
 int ctm_tracker_scan(struct ctm_tracker *t, bool last, u64 *rest, u64 *untracked)
 {
 	struct ctm_track *track;
@@ -998,7 +1016,7 @@ int ctm_tracker_scan(struct ctm_tracker *t, bool last, u64 *rest, u64 *untracked
 	if (err)
 		goto out;
 	*untracked = 0;
-	t->size = tree_bytes(&tree);
+	t->allowance = allowance_of(&tree);
 	t->started_anew = false;
 	if (!last)
 		retire_outgrown(t, &tree);

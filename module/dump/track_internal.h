@@ -138,7 +138,7 @@ struct ctm_track {
  * @todo: number of private pages to send after the last scan
  * @regrouped: how many of those are unchanged, but have become common or have ceased to be
  * @regroupings: number of scans in which those were the majority
- * @size: the anonymous memory of the members at the last scan, in bytes
+ * @allowance: the limit of @used, as of the last scan
  * @used: bytes allocated for chunks and their copies
  * @copies: number of chunks that have a copy
  * @rounds: number of ROUND records sent
@@ -159,7 +159,7 @@ struct ctm_tracker {
 	struct ctm_objects *objects;
 	u64 todo, regrouped;
 	unsigned int regroupings;
-	u64 size, used;
+	u64 allowance, used;
 	unsigned int copies;
 	u32 rounds;
 	unsigned long numa_put_off, alive_due;
@@ -169,12 +169,6 @@ struct ctm_tracker {
 	struct ctm_batch batch;
 	unsigned long pfn[PTRS_PER_PTE];
 };
-
-/* No cgroup pays for the tracker's memory, so it is bounded by what the process has itself. */
-static inline u64 ctm_tracker_allowance(const struct ctm_tracker *t)
-{
-	return SZ_8M + t->size / 4;
-}
 
 /* Return the common space for an area or a space that has these CTM_VMA_* flags. */
 static inline struct ctm_space *ctm_common_space(struct ctm_tracker *t, u32 flags)
