@@ -70,7 +70,8 @@ static int search_batch(struct ctm_batch *b, const struct ctm_area *a, void *arg
 	unsigned int i;
 	int err;
 
-	if (may_be_common(a))
+	/* Pages of zeros are not sent, but each member's resident size includes them. */
+	if (s->common)
 		ctm_batch_drop_zeros(b);
 	for (i = 0; i < b->n; i++) {
 		if (!ctm_batch_seen(b, i, s->tree, &s->seen))
