@@ -68,7 +68,8 @@ enum ctm_pc_step ctm_pc_decide(struct ctm_pc *pc, u64 rest, u64 untracked, u64 f
 			return CTM_PC_ROUND;
 		}
 	}
-	return pc->strict ? CTM_PC_GIVE_UP : CTM_PC_FINISH;
+	return pc->strict && pc->expected_us - pc->fixed_us > pc->limit_us ? CTM_PC_GIVE_UP :
+									     CTM_PC_FINISH;
 }
 
 void ctm_pc_round_done(struct ctm_pc *pc, u64 bytes, u64 us)

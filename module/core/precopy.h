@@ -83,6 +83,9 @@ bool ctm_pc_wanted(const struct ctm_pc *pc, u64 bytes);
  * or after CTM_PC_ROUNDS_MAX. With @pc->throttle, a small gain first lowers the speed instead, and
  * a few more rounds are tried at the lowest.
  *
+ * @pc->fixed_us comes from other processes, so it is no reason to give up. With @pc->strict, the
+ * caller has to end a freeze that reaches the limit.
+ *
  * Return: the step.
  */
 enum ctm_pc_step ctm_pc_decide(struct ctm_pc *pc, u64 rest, u64 untracked, u64 frozen_us);

@@ -30,6 +30,19 @@ static void add_sample(atomic_t *average, u64 us)
 	atomic_set(average, before ? (before * (WEIGHT - 1) + now) / WEIGHT : max(now, 1u));
 }
 
+/*
+ * The fixed cost is a lower bound. A process can be slow for reasons of its own, such as its page
+ * tables, and must not spoil the estimate for all others.
+ */
+static void learn_downtime(u64 us)
+{
+	u64 before = atomic_read(&downtime_us);
+
+	if (us < before / 2)
+		atomic_set(&downtime_us, 0);
+	add_sample(&downtime_us, before ? min(us, 2 * before) : us);
+}
+
 void ctm_pace_learn(const struct ctm_migrate *r, u64 frozen_bytes)
 {
 	u64 us = div_u64(r->total_ns, NSEC_PER_USEC);
@@ -43,8 +56,7 @@ void ctm_pace_learn(const struct ctm_migrate *r, u64 frozen_bytes)
 	}
 	if (frozen_bytes < SMALL_BYTES) {
 		us = div_u64(r->downtime_ns, NSEC_PER_USEC);
-		us -= min(us / 2, frozen_bytes * atomic_read(&mib_us) >> 20);
-		add_sample(&downtime_us, us);
+		learn_downtime(us - min(us / 2, frozen_bytes * atomic_read(&mib_us) >> 20));
 	}
 }
 

@@ -53,6 +53,8 @@ static void gains_too_little(void)
 	strict = pc;
 	strict.strict = true;
 	CHECK(step(&pc, 570) == CTM_PC_FINISH && step(&strict, 570) == CTM_PC_GIVE_UP);
+	strict.fixed_us = 10 * SECOND;		/* after a process that was slow to move */
+	CHECK(step(&strict, 0) == CTM_PC_FINISH);
 }
 
 static void throttles(void)
