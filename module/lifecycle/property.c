@@ -98,6 +98,7 @@ static int set_here(struct ctm_process *p, u32 property, u64 value, char *why)
 int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_set_call *c = req;
+	bool is_for_relay = c->property == CTM_SET_WAITING || c->property == CTM_SET_LOSS;
 	struct ctm_process *p;
 	char *why = resp;
 	int err;
@@ -109,11 +110,12 @@ int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *res
 	err = ctm_may_act(p, &c->route.by);
 	if (err == -EPERM)
 		strscpy(why, "only its owner or root may do that", CTM_REASON_MAX);
-	else if (!err && (c->property == CTM_SET_WAITING || c->property == CTM_SET_LOSS) &&
-		 !(c->route.by.flags & CTM_CALLER_ADMIN))
+	else if (!err && is_for_relay && !(c->route.by.flags & CTM_CALLER_ADMIN))
 		err = -EPERM;
 	else if (!err)
 		err = set_here(p, c->property, c->value, why);
+	if (!err && !is_for_relay)
+		atomic_inc(&p->settings);	/* a migration has offered the old values */
 	*resp_len = CTM_REASON_MAX;
 	ctm_process_put(p);
 	return err;

@@ -45,7 +45,6 @@ bool ctm_precopy_choose(struct ctm_mig_src *j)
 	j->cap.tracker = ctm_tracker_new(&j->cap);
 	ctm_lanes_begin(j);
 	WRITE_ONCE(j->p->op_wanted, false);
-	pre->job_flags = READ_ONCE(j->p->flags);
 	return j->cap.tracker;
 }
 
@@ -78,8 +77,6 @@ int ctm_precopy_check(struct ctm_mig_src *j)
 		return stop_rounds(j, -ENETDOWN, "the node is going down");
 	if (READ_ONCE(j->p->op_wanted))
 		return stop_rounds(j, -EAGAIN, "another operation on it came first: try again");
-	if ((READ_ONCE(j->p->flags) ^ j->pre.job_flags) & ~CTM_FLAGS_USED)
-		return stop_rounds(j, -EAGAIN, "its settings have changed: try again");
 	return 0;
 }
 
@@ -299,8 +296,8 @@ static int renew_files(struct ctm_mig_src *j)
 {
 	if (j->pre.ask_frozen)
 		return ctm_source_open_side(j);
-	return ktime_ms_delta(ktime_get(), j->t_files) < FILES_FRESH_MS ? 0 :
-	       ctm_source_ask_files(j);
+	return ktime_ms_delta(ktime_get(), j->t_files) < FILES_FRESH_MS &&
+	       atomic_read(&j->p->settings) == j->settings ? 0 : ctm_source_ask_files(j);
 }
 
 /*

@@ -474,13 +474,23 @@ static int gather_signals(void *arg)
 	return n;
 }
 
+/* Only this node could find out later whether the silent home has kept the process's changes. */
+static int check_confirmed(struct ctm_mig_src *j)
+{
+	if (!READ_ONCE(j->p->loss_unknown))
+		return 0;
+	strscpy(j->why, "its home has not confirmed its changes to files; wait for home",
+		sizeof(j->why));
+	return -EHOSTUNREACH;
+}
+
 /* Handle PREPARED: check that the handoff can be committed, and build the COMMIT payload. */
 static void handle_prepared(struct ctm_mig_src *j, struct ctm_ho_event *ev)
 {
 	struct ctm_ho_commit *c = j->commit;
 	struct ctm_term_pos pos = {};
 	struct ctm_info info;
-	int n = ctm_source_check(j);
+	int n = check_confirmed(j) ?: ctm_source_check(j);
 
 	if (n) {
 		ev->dying = true;
@@ -907,12 +917,8 @@ static int preflight(struct ctm_mig_src *j)
 				     .frozen = j->self, .by = j->cap.by, .caller = j->cap.caller };
 	int err;
 
-	if (READ_ONCE(j->p->loss_unknown)) {
-		strscpy(j->why,
-			"its home has not confirmed its changes to files; wait for home",
-			sizeof(j->why));
+	if (check_confirmed(j))
 		return -EHOSTUNREACH;
-	}
 	x.room = CTM_RPC_MAX;
 	x.buf = kvmalloc(x.room, GFP_KERNEL_ACCOUNT);
 	if (!x.buf)
@@ -1038,6 +1044,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 		err = preflight(j);
 	if (!err) {
 		measure_size(j);
+		j->job_flags = READ_ONCE(p->flags);
 		err = choose_method(j) ?: freeze_early(j);
 	}
 	if (!err)

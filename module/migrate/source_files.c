@@ -158,6 +158,7 @@ int ctm_source_offer(struct ctm_mig_src *j, struct ctm_conn **c, enum ctm_ho_fra
 	if (err)
 		return err;
 	ctm_clock_offsets(j->leader, &j->mono_ns, &j->boot_ns);
+	j->settings = atomic_read(&j->p->settings);
 	fill_offer(j, &o, type == CTM_HO_FRAME_OFFER);
 	if (type == CTM_HO_FRAME_OFFER)
 		ctm_trace_phase(&j->m.id, CTM_PHASE_OFFER);

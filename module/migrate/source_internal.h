@@ -25,7 +25,6 @@
 /**
  * struct ctm_precopy - the rounds of one attempt; see precopy.c
  * @pc: the convergence rule
- * @job_flags: the process's flags in the OFFER
  * @running: the process runs, or is throttled; false from each scan until the next round
  * @finished: a last round has been sent; more may follow if the dump had to be given up
  * @ask_frozen: ask the destination about files only once the process is frozen
@@ -42,7 +41,6 @@
  */
 struct ctm_precopy {
 	struct ctm_pc pc;
-	u32 job_flags;
 	bool running;
 	bool finished;
 	bool ask_frozen;
@@ -93,6 +91,8 @@ struct ctm_mig_src {
 	bool resume;			/* a suspended process may migrate, and then runs */
 	bool cluster;			/* the cluster decided it, so it costs one TTL hop */
 	u64 size;			/* bytes of memory that the OFFER announces */
+	u32 job_flags;			/* p->flags, as offered */
+	int settings;			/* p->settings, as of the last OFFER or FILES */
 	bool cancelled;			/* by CTM_MIGRATE_CANCEL */
 	u32 flags;			/* CTM_MIGRATE_* */
 	u32 max_downtime_ms;		/* or 0 for the node's setting */

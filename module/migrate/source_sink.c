@@ -52,6 +52,17 @@ int ctm_source_check(struct ctm_mig_src *j)
 		strscpy(j->why, "it is held: its host cannot reach the arbiter", sizeof(j->why));
 		return -EBUSY;
 	}
+	if (READ_ONCE(j->p->end_wanted) == CTM_END_HOST_LOST) {
+		strscpy(j->why, "it is about to restart from its checkpoint", sizeof(j->why));
+		return -ESRCH;
+	}
+	/* In the rounds, FILES still tells the destination of a new ttl or lease. */
+	if ((READ_ONCE(j->p->flags) ^ j->job_flags) & ~CTM_FLAGS_USED ||
+	    (j->m.state == CTM_HO_SRC_WAIT_PREPARED &&
+	     atomic_read(&j->p->settings) != j->settings)) {
+		strscpy(j->why, "its settings have changed: try again", sizeof(j->why));
+		return -EAGAIN;
+	}
 	if (READ_ONCE(j->cancelled)) {
 		strscpy(j->why, "the migration was cancelled", sizeof(j->why));
 		return -ECANCELED;

@@ -249,6 +249,8 @@ struct ctm_process {
 	/* changes to home's files that a crash would lose; see CTM_HOMEFS_UNSYNCED */
 	bool checkpoint_outdated;	/* at home: CTM_PROTECT_OUTDATED */
 	bool loss_unknown;		/* on the host: CTM_LOSS_UNKNOWN */
+	bool host_stops;		/* on the host: CTM_LOSS_HOST */
+	atomic_t settings;		/* on the host: counts changes of pin, ttl and lease */
 	bool synced;			/* at home: there are none; no lock */
 	u64 unsynced_by;		/* at home: the table descriptor that has reported them */
 	struct ctm_temporaries temporaries;	/* at home */
