@@ -149,6 +149,11 @@ bool ctm_node_accepting(void)
 	return READ_ONCE(config.accepting) && !READ_ONCE(draining);
 }
 
+bool ctm_node_draining(void)
+{
+	return READ_ONCE(draining);
+}
+
 void ctm_node_set_draining(bool on)
 {
 	WRITE_ONCE(draining, on);

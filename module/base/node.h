@@ -29,6 +29,7 @@ u64 ctm_node_boot(void);
 const char *ctm_node_name(void);	/* "" while down; stable while up */
 bool ctm_node_allow_root(void);
 bool ctm_node_accepting(void);	/* false while it is draining */
+bool ctm_node_draining(void);
 
 #define CTM_HOME_TIMEOUT	3600u	/* seconds, unless configured */
 u32 ctm_home_timeout(void);		/* how long a process waits for its home, in seconds */

@@ -554,14 +554,13 @@ static_assert(sizeof(struct ctm_ho_frame) == 40, "wire");
 #define CTM_HO_OFFER_TRIAL	(1u << 21)	/* for explain: the copy must never be prepared */
 #define CTM_HO_OFFER_PRECOPY	(1u << 22)	/* early pages precede the image */
 #define CTM_HO_OFFER_FETCH	(1u << 23)	/* see CTM_MIGRATE_FETCH */
-#define CTM_HO_OFFER_FLAGS	(CTM_ADOPT_FLAGS | CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF | \
-				 CTM_HO_OFFER_PRIVILEGED | \
-				 CTM_HO_OFFER_TRIAL | CTM_HO_OFFER_PRECOPY | CTM_HO_OFFER_FETCH | \
-				 CTM_NEEDS_FLAGS)
-static_assert(!(CTM_ADOPT_FLAGS & (CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF |
-				   CTM_HO_OFFER_PRIVILEGED |
-				   CTM_HO_OFFER_TRIAL | CTM_HO_OFFER_PRECOPY | CTM_HO_OFFER_FETCH |
-				   CTM_NEEDS_FLAGS)),
+#define CTM_HO_OFFER_RECALL	(1u << 28)	/* a call of the process works only at home */
+#define CTM_HO_OFFER_OWN_FLAGS	(CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF | \
+				 CTM_HO_OFFER_PRIVILEGED | CTM_HO_OFFER_TRIAL | \
+				 CTM_HO_OFFER_PRECOPY | CTM_HO_OFFER_FETCH | CTM_HO_OFFER_RECALL)
+#define CTM_HO_OFFER_FLAGS	(CTM_ADOPT_FLAGS | CTM_HO_OFFER_OWN_FLAGS | CTM_NEEDS_FLAGS)
+static_assert(!(CTM_ADOPT_FLAGS & (CTM_HO_OFFER_OWN_FLAGS | CTM_NEEDS_FLAGS)) &&
+	      !(CTM_HO_OFFER_OWN_FLAGS & CTM_NEEDS_FLAGS),
 	      "the flags of a process share a word with those of its OFFER");
 /* The error with which either side aborts a trial that has found no obstacle. */
 #define CTM_HO_TRIAL_PASSED	EALREADY

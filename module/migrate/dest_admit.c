@@ -81,16 +81,22 @@ int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 	return -EXDEV;
 }
 
-/* If both nodes are about to stop, the home is the better place: it can save the process. */
+/*
+ * A home may take its own process although it accepts no others. If both nodes are about to stop,
+ * it can save the process. And a recall would wait for ever on a node that only submits jobs.
+ */
 static int check_offer(const struct ctm_ho_offer *o, u64 gpid, const struct ctm_peer_info *from,
 		       char *why)
 {
 	u32 flags = le32_to_cpu(o->flags);
 
-	if ((!from->accepting || flags & CTM_HO_OFFER_FETCH) &&
-	    ctm_home_of(gpid) == ctm_node_id() && !(flags & CTM_HO_OFFER_CLUSTER))
+	if (ctm_home_of(gpid) != ctm_node_id() || flags & CTM_HO_OFFER_CLUSTER)
+		return ctm_dest_validate(o, 1, why);
+	if (!from->accepting || flags & CTM_HO_OFFER_FETCH ||
+	    (flags & CTM_HO_OFFER_RECALL && !ctm_node_draining()))
 		return check_fit(o, 1, why);
-	return ctm_dest_validate(o, 1, why);
+	/* "drain --check" on the host must learn of the obstacles that remain when it stops. */
+	return check_fit(o, 1, why) ?: ctm_dest_validate(o, 1, why);
 }
 
 /* This node may not have heard of the new home yet. It may even be the former one. */
@@ -236,7 +242,7 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 {
 	const struct ctm_ho_offer *o = (const void *)(f + 1);
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_OFFER, .ok = true };
-	bool was_accepting = ctm_node_accepting();
+	bool was_accepting = ctm_node_accepting(), was_draining = ctm_node_draining();
 	struct ctm_mig_dst *l = NULL;
 	struct ctm_peer_info from;
 	char why[CTM_REASON_MAX] = "";
@@ -267,6 +273,7 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	l->conn = c;
 	l->source = from.id;
 	l->was_accepting = was_accepting;
+	l->was_draining = was_draining;
 	l->offer = *o;
 	ctm_idents_cwd(o->idents, le32_to_cpu(o->ident_bytes), l->cwd);
 	l->check.precopy = !!(le32_to_cpu(o->flags) & CTM_HO_OFFER_PRECOPY);

@@ -588,7 +588,8 @@ static void note_record(struct ctm_mig_dst *l)
 /* A drain does not wait for a process that is still on its way, so that must not arrive later. */
 static int check_accepting(struct ctm_mig_dst *l)
 {
-	if (!l->was_accepting || ctm_node_accepting())
+	if (le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_RECALL ?
+	    l->was_draining || !ctm_node_draining() : !l->was_accepting || ctm_node_accepting())
 		return 0;
 	ctm_dest_fail(l, EXDEV, "it has stopped accepting processes");
 	return -ECONNABORTED;

@@ -85,6 +85,7 @@ struct ctm_mig_dst {
 	bool p_is_new;
 	u32 source;
 	bool was_accepting;		/* this node accepted processes when the OFFER came */
+	bool was_draining;		/* likewise */
 	bool admitted;			/* the gate admitted it and must be told the outcome */
 	struct ctm_ho_offer offer;
 	char cwd[CTM_LAND_CWD_MAX];	/* see struct ctm_land */

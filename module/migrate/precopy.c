@@ -75,6 +75,8 @@ int ctm_precopy_check(struct ctm_mig_src *j)
 	renew_leader(j);
 	if (!ctm_node_is_up())
 		return stop_rounds(j, -ENETDOWN, "the node is going down");
+	if (READ_ONCE(j->recalled))
+		return stop_rounds(j, -EBUSY, "a call has brought it home first: try again");
 	if (READ_ONCE(j->p->op_wanted))
 		return stop_rounds(j, -EAGAIN, "another operation on it came first: try again");
 	return 0;

@@ -255,12 +255,15 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
-	if (c.flags & ~CTM_MIGRATE_FLAGS || (c.bandwidth && c.bandwidth < CTM_BANDWIDTH_MIN))
+	if (c.flags & ~(CTM_MIGRATE_FLAGS | CTM_MIGRATE_RECALL | CTM_MIGRATE_URGENT) ||
+	    (c.bandwidth && c.bandwidth < CTM_BANDWIDTH_MIN))
 		return -EBADMSG;
 	err = ctm_route_pass(CTM_RPC_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
 	if (err != 1)
 		return err;
 	memset(out, 0, sizeof(*out));
+	if (c.flags & CTM_MIGRATE_URGENT)
+		ctm_source_give_way(p);
 	out->flags = c.flags;
 	out->max_downtime_ms = c.max_downtime_ms;
 	out->bandwidth = c.bandwidth;

@@ -1232,6 +1232,18 @@ int ctm_source_watch(struct ctm_process *p, const struct ctm_caller *by, struct 
 	return err;
 }
 
+void ctm_source_give_way(struct ctm_process *p)
+{
+	struct ctm_mig_src *j = get_attempt(p);
+
+	if (!j)
+		return;
+	WRITE_ONCE(j->recalled, j->target.id != ctm_home_of(p->gpid));
+	if (READ_ONCE(j->cap.tracker))
+		wait_for_completion_killable_timeout(&j->done, msecs_to_jiffies(IO_MS));
+	ctm_source_put(j);
+}
+
 int ctm_source_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		     enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len)
 {

@@ -104,6 +104,7 @@ static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o, bool first
 				(j->cap.tracker ? CTM_HO_OFFER_PRECOPY : 0) |
 				(ctm_privileged(j->p) ? CTM_HO_OFFER_PRIVILEGED : 0) |
 				(j->flags & CTM_MIGRATE_FETCH ? CTM_HO_OFFER_FETCH : 0) |
+				(j->flags & CTM_MIGRATE_RECALL ? CTM_HO_OFFER_RECALL : 0) |
 				(j->cluster ? CTM_HO_OFFER_CLUSTER : 0));
 	if (first)
 		o->rss = cpu_to_le64(j->size);

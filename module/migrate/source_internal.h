@@ -94,6 +94,7 @@ struct ctm_mig_src {
 	u32 job_flags;			/* p->flags, as offered */
 	int settings;			/* p->settings, as of the last OFFER or FILES */
 	bool cancelled;			/* by CTM_MIGRATE_CANCEL */
+	bool recalled;			/* by ctm_source_give_way() */
 	u32 flags;			/* CTM_MIGRATE_* */
 	u32 max_downtime_ms;		/* or 0 for the node's setting */
 	u64 bandwidth;			/* bytes per second, or 0 for no limit */
@@ -269,6 +270,14 @@ bool ctm_source_await_ready(struct ctm_mig_src *j, enum ctm_ho_source_state stat
  * Return: 0, -ENOENT if no migration is in progress, or -EPERM.
  */
 int ctm_source_watch(struct ctm_process *p, const struct ctm_caller *by, struct ctm_migrate *out);
+
+/**
+ * ctm_source_give_way() - end the rounds of a pre-copy, because the process must go home first
+ * @p: the process
+ *
+ * Context: waits up to IO_MS for the end of the attempt. One that leads home goes on.
+ */
+void ctm_source_give_way(struct ctm_process *p);
 
 /**
  * ctm_source_forward_late() - pass on the signals that came too late for the COMMIT

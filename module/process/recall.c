@@ -55,9 +55,22 @@ static bool home_can_fit(struct ctm_process *p)
 	       !ctm_abi_may_send(&home.abi, READ_ONCE(p->flags) | CTM_NEEDS_FORCED, NULL);
 }
 
+/* A request that the home is going to refuse must not keep the process from other nodes. */
+static u32 flags_for(struct ctm_process *p)
+{
+	u32 urgent = READ_ONCE(p->recall.failures) ? 0 : CTM_MIGRATE_URGENT;
+	struct ctm_peer_info home;
+
+	if (!READ_ONCE(p->recall.optional))
+		return CTM_MIGRATE_RECALL | urgent;
+	return !ctm_peer_by_id(ctm_home_of(p->gpid), &home) && home.accepting ? urgent : 0;
+}
+
 static int request_migration(struct ctm_process *p)
 {
-	struct ctm_migrate_call c = { .route.gpid = p->gpid, .node = "home" };
+	struct ctm_migrate_call c = {
+		.route.gpid = p->gpid, .node = "home", .flags = flags_for(p),
+	};
 	struct ctm_migrate *out = kzalloc(sizeof(*out), GFP_KERNEL);
 	size_t len = sizeof(*out);
 	int err;
@@ -67,7 +80,7 @@ static int request_migration(struct ctm_process *p)
 	err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
 	/* The call would wait for ever. A home that is about to be upgraded still refuses. */
 	if (err == -EXDEV && home_can_fit(p)) {
-		c.flags = CTM_MIGRATE_FORCE;
+		c.flags = (c.flags & CTM_MIGRATE_RECALL) | CTM_MIGRATE_FORCE;
 		len = sizeof(*out);
 		err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
 	}
@@ -98,7 +111,7 @@ static void recall_work(struct work_struct *work)
 	ctm_process_put(p);
 }
 
-int ctm_recall(struct ctm_process *p, const char *why)
+static int recall(struct ctm_process *p, const char *why, bool optional)
 {
 	struct ctm_recall *r = &p->recall;
 	unsigned long pause, since;
@@ -121,6 +134,7 @@ int ctm_recall(struct ctm_process *p, const char *why)
 	since = jiffies - r->ended;
 	if (!give_up && !r->running && since >= pause) {
 		r->running = true;
+		r->optional = optional;
 		ctm_life_recalled(&p->life);
 		ctm_process_get(p);
 		INIT_WORK(&r->work, recall_work);
@@ -136,6 +150,11 @@ int ctm_recall(struct ctm_process *p, const char *why)
 	return restart_syscall();
 }
 
+int ctm_recall(struct ctm_process *p, const char *why)
+{
+	return recall(p, why, false);
+}
+
 int ctm_recall_caller(const char *why)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
@@ -148,7 +167,7 @@ int ctm_recall_caller(const char *why)
 int ctm_recall_if_movable(struct ctm_process *p, const char *why)
 {
 	struct ctm_recall *r = &p->recall;
-	int err = ctm_recall(p, why);
+	int err = recall(p, why, true);
 
 	spin_lock(&p->lock);
 	if (err == -EREMOTE || r->failures >= REFUSALS_MAX) {

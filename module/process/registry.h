@@ -59,6 +59,7 @@ struct ctm_job_inodes {
 struct ctm_recall {
 	struct work_struct work;
 	bool running;			/* @work is active; its end wakes p->wait */
+	bool optional;			/* @work is for ctm_recall_if_movable() */
 	bool stranded;			/* it could not be brought home for its exit; no lock */
 	int failures, refusals;		/* of consecutive requests */
 	unsigned long ended, noted;	/* jiffies of the last request and of @why */
