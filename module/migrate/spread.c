@@ -15,6 +15,7 @@
 #include "core/spread.h"
 #include "migrate/spread.h"
 #include "net/peers.h"
+#include "process/recall.h"
 #include "process/registry.h"
 #include "sched/load.h"
 
@@ -28,6 +29,7 @@ struct placement {
 	u32 uid;
 	u32 only;			/* the node that was named, or 0 */
 	bool queue;
+	bool unfit;			/* a node that accepts could never run the process */
 	struct ctm_spread_node *nodes;
 	u32 count;
 };
@@ -58,13 +60,17 @@ static int list_nodes(struct placement *c, u32 needs)
 		return n;
 	c->count = 0;
 	c->nodes = kvmalloc_array(n + 1, sizeof(*c->nodes), GFP_KERNEL);
-	for (i = 0; c->nodes && i < n; i++)
-		if (rows[i].info.state == CTM_PEER_ALIVE && rows[i].info.accepting &&
-		    !ctm_abi_may_send(&rows[i].info.abi, needs, NULL))
+	for (i = 0; c->nodes && i < n; i++) {
+		if (rows[i].info.state != CTM_PEER_ALIVE || !rows[i].info.accepting)
+			continue;
+		if (ctm_abi_may_send(&rows[i].info.abi, needs, NULL))
+			c->unfit |= !c->only || c->only == rows[i].info.id;
+		else
 			add_node(c, (struct ctm_spread_node){
 				.id = rows[i].info.id, .cpus = rows[i].info.cpus,
 				.runnable = rows[i].runnable, .age_ms = rows[i].age_ms,
 			});
+	}
 	kvfree(rows);
 	ctm_load_get(&load);
 	/* The starts themselves keep this node busy, but not for as long as the jobs will run. */
@@ -91,8 +97,8 @@ static bool count_job(struct ctm_process *p, void *arg)
 	if (!p->placed_on)
 		return true;
 	spin_lock(&p->lock);
-	node = p->hops ? p->host : p->placed_on;
-	leaving = !p->hops && !p->ended && node != ctm_node_id();
+	node = p->hops != p->placed_hops ? p->host : p->placed_on;
+	leaving = p->hops == p->placed_hops && !p->ended && node != ctm_node_id();
 	job = (struct ctm_spread_job){
 		.placed_ms = jiffies_to_msecs(min(jiffies - p->placed_at, 3600ul * HZ)),
 		.ended_ms = jiffies_to_msecs(min(jiffies - p->ended_at, 3600ul * HZ)),
@@ -110,6 +116,12 @@ static bool count_job(struct ctm_process *p, void *arg)
 	return true;
 }
 
+/* A queue waits for nodes that are down or do not accept, or all of it would start or fail. */
+static bool awaits_nodes(const struct placement *c)
+{
+	return c->queue && !c->unfit && c->only != ctm_node_id() && !c->arg->refused[0];
+}
+
 /* Return 0 with the choice in p->placed_on, -EAGAIN if no CPU is free, or -ENOMEM. */
 static int choose_node(struct placement *c, struct ctm_process *p)
 {
@@ -120,10 +132,11 @@ static int choose_node(struct placement *c, struct ctm_process *p)
 	p->placed_on = 0;
 	ctm_process_each(count_job, c);
 	i = ctm_spread_choose(c->nodes, c->count, c->queue, get_random_u32());
-	if (i >= 0 || !c->count) {
+	if (i >= 0 || (!c->count && !awaits_nodes(c))) {
 		/* If a named node is unusable, the migration says why. */
 		p->placed_on = i >= 0 ? c->nodes[i].id : c->only ?: ctm_node_id();
 		p->placed_at = jiffies;
+		p->placed_hops = p->hops;
 		p->queued = c->queue;
 	}
 	kvfree(c->nodes);
@@ -188,7 +201,10 @@ int ctm_spread_place(struct ctm_place *arg)
 	if (!p)
 		return -ESRCH;
 	arg->node[CTM_NAME_MAX - 1] = 0;
-	err = ctm_process_is_home(p) ? find_node(arg->node, &c.only) : -EREMOTE;
+	if (ctm_process_is_home(p))
+		err = find_node(arg->node, &c.only);
+	else		/* a drain has moved it */
+		err = c.queue ? ctm_recall(p, "waits in a queue") : -EREMOTE;
 	if (!err) {
 		ctm_process_refresh(p);
 		c.uid = READ_ONCE(p->uid);

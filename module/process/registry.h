@@ -206,6 +206,7 @@ struct ctm_process {
 	unsigned long ended_at;		/* jiffies */
 	u32 placed_on;			/* spread.c, under its lock: the node chosen for it, or 0 */
 	unsigned long placed_at;	/* spread.c: jiffies */
+	u32 placed_hops;		/* @hops at that time */
 	bool queued;			/* spread.c: it has waited for a free CPU */
 	bool starts_jobs;		/* a member has taken a ticket; no lock */
 	bool forking;			/* only reserved: the fork may still fail */

@@ -22,6 +22,7 @@
 #define STDERR		2
 #define BUSY_US		20000
 #define BUSY_TRIES	3000
+#define UNKNOWN_US	500000
 
 enum { ARG_GATE = 1, ARG_REPORT, ARG_WHEN, ARG_NODE, ARG_COMMAND };
 
@@ -89,7 +90,9 @@ static void travel(int device, const char *node, bool queue)
 		long ret;
 
 		text_format(place.node, sizeof(place.node), "%s", node);
-		ret = SYS(ioctl, device, CTM_IOC_PLACE, &place);
+		/* "run" has checked the name. After a reboot, the home may not know the node yet. */
+		while ((ret = SYS(ioctl, device, CTM_IOC_PLACE, &place)) == -EHOSTUNREACH && queue)
+			sys_nap(UNKNOWN_US);
 		if (ret == -EREMOTE && any)
 			return;
 		if (ret && ret != -EREMOTE)
