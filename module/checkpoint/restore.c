@@ -890,7 +890,8 @@ static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 
 	fill_restore_request(r, s, arg);
 	/* The policy for incoming processes does not apply to one that never left. */
-	err = resumes_parked(s, &r->offer.confinement) ? 0 : ctm_dest_validate(&r->offer, 1, why);
+	r->order.resumes = resumes_parked(s, &r->offer.confinement);
+	err = r->order.resumes ? 0 : ctm_dest_validate(&r->offer, 1, why);
 	if (!err && s->gpid != s->of && !(arg->flags & CTM_RESTORE_AS_NEW))
 		err = check_gpid_free(s->of, why);	/* again: the writes took time */
 	if (!err)
@@ -930,6 +931,8 @@ static int restart_process(struct restore_ctx *r, struct ctm_image_file *s,
 	r->offer.hops = cpu_to_le32(p->hops - 1);
 	ctm_offer_pids(&r->offer, &p->pids);
 	r->order.epoch = p->epoch;
+	/* Other nodes can write a user's checkpoint, and must not make it root's. */
+	r->order.resumes = !p->uid && !p->confinement.uid;
 	spin_unlock(&p->lock);
 	disown_children(s, p);
 	r->p = p;

@@ -128,6 +128,7 @@ void ctm_mig_dst_close(struct ctm_mig_dst *l);
  * @read_pages: supplies the page data if @image lacks it; otherwise NULL
  * @restore: this is the restore of a checkpoint, which is handled as a batch of one
  * @began_ns: with @restore, ktime_get_ns() after the clock offsets of @begin were computed
+ * @resumes: with @restore, this node is the home and had the process, so allow_root does not apply
  * @no_usage: with @restore, ignore the USAGE records, which may be forged
  * @epoch: with @restore, the process gets the epoch after this one
  * @stream: with @restore, the files that CTM_STREAM() handles stand for; entries may be NULL
@@ -150,6 +151,7 @@ struct ctm_restore_batch {
 	int (*read_pages)(const struct ctm_restore_batch *o, struct iov_iter *to);
 	u64 began_ns;
 	bool restore;
+	bool resumes;
 	bool no_usage;
 	u32 epoch;
 	struct file **stream;

@@ -79,7 +79,7 @@ static int check_image_creds(struct ctm_mig_dst *l, const struct ctm_rec_creds *
 		ctm_dest_fail(l, EPERM, "the image's user does not match the offer");
 		return -EPERM;
 	}
-	if (root && !ctm_node_allow_root()) {
+	if (root && !ctm_node_allow_root() && !(l->order && l->order->resumes)) {
 		ctm_dest_fail(l, EPERM, "processes of root may not run here (allow_root)");
 		return -EPERM;
 	}
