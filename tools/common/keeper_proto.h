@@ -81,8 +81,8 @@ enum keeper_msg_type {
  * @rss: bytes of memory that it brings
  * @uid: its owner
  * @home: id of its home node
- * @at_home: 1 if that is this node
- * @pad: 0
+ * @at_home: 1 if that is this node, and @caller is of its present boot
+ * @rebooted: 1 if it is this node, and the job has been here in an earlier boot
  */
 struct keeper_place {
 	struct ctm_confinement caller;
@@ -90,7 +90,7 @@ struct keeper_place {
 	__u32 uid;
 	__u32 home;
 	__u32 at_home;
-	__u32 pad;
+	__u32 rebooted;
 };
 
 /* Every datagram on fd 3, in both directions. */

@@ -9,7 +9,7 @@
  * on another node, and if the caller's cgroup is the root, a job with limits runs in this tree:
  *
  *   continuum-limited/
- *     user-UID/              user_memory_max
+ *     user-UID/              user_memory_max; see is_exempt() for user-UID-home
  *       from-NODE-CGROUP/    a copy of each cgroup with limits above the caller, nested as at home,
  *         ...                so that jobs share here what they share there
  *           cap-NUMBER/      job_memory_max, job_cpu_max, family_budget, and the limits above again
@@ -267,6 +267,12 @@ static int lock_tree(void)
 	return fd;
 }
 
+/* The node's limits do not apply in a caller's cgroup, so they must not begin to after a reboot. */
+static bool is_exempt(const struct keeper_place *job)
+{
+	return job->rebooted && job->caller.cgroup != CGROUP_ROOT_ID;
+}
+
 /* Make the cgroup @own below the copies of the job's limits. */
 static int make_limited(const struct keeper_place *job, __u64 user_memory_max,
 			const struct level *own, char path[PATH_MAX], char *error, size_t room)
@@ -277,7 +283,7 @@ static int make_limited(const struct keeper_place *job, __u64 user_memory_max,
 	unsigned int count = 2;
 	int result, lock;
 
-	sprintf(levels[1].name, "/user-%u", job->uid);
+	sprintf(levels[1].name, "/user-%u%s", job->uid, is_exempt(job) ? "-home" : "");
 	levels[1].limits.memory_max = user_memory_max;
 	for (unsigned int i = 0; i < CTM_LIMIT_LEVELS && job->caller.level[i].cgroup; i++, count++) {
 		const struct ctm_limit_level *from = &job->caller.level[i];
@@ -308,11 +314,36 @@ static void lower_to_levels(struct ctm_limits *limits, const struct ctm_confinem
 	}
 }
 
+/* An arrival beyond the user's limit would make the kernel kill a job that is here already. */
+static int check_share(const struct config *config, const struct keeper_place *job, char *error, size_t room)
+{
+	char path[PATH_MAX], text[4096] = "";
+	unsigned long long anon = 0, shmem = 0;
+	const char *line;
+
+	snprintf(path, sizeof(path), "%s" LIMITED_TREE "/user-%u", cgroup_mount(), job->uid);
+	/* A job that resumes at home has nowhere else to go. */
+	if (!job->at_home && !job->rebooted && config->user_memory_max != CTM_UNLIMITED &&
+	    !control_read(path, "memory.stat", text, sizeof(text)) && (line = strstr(text, "\nshmem "))) {
+		sscanf(text, "anon %llu", &anon);
+		sscanf(line, " shmem %llu", &shmem);
+	}
+	return check_size(job->rss, config->user_memory_max > anon + shmem ?
+			  config->user_memory_max - anon - shmem : 0,
+			  anon + shmem >= 1 << 20 ? "the rest of user_memory_max" : "user_memory_max", error, room);
+}
+
 static int place_limited(const struct config *config, unsigned int number, const struct keeper_place *job,
 			 char path[PATH_MAX], char *error, size_t room)
 {
 	struct level own = { "", CTM_LIMITS_NONE, 0 };
+	static struct config unlimited;
 
+	if (is_exempt(job)) {
+		unlimited = *config;
+		unlimited.job_memory_max = unlimited.job_cpu_max = unlimited.user_memory_max = CTM_UNLIMITED;
+		config = &unlimited;
+	}
 	if (!job->caller.level[0].cgroup && !node_has_limits(config))
 		return 0;
 	sprintf(own.name, "/cap-%u", number);
@@ -323,7 +354,7 @@ static int place_limited(const struct config *config, unsigned int number, const
 	lower(&own.limits.memory_max, config->user_memory_max);
 	lower_to_levels(&own.limits, &job->caller, 0);
 	return check_size(job->rss, config->job_memory_max, "job_memory_max", error, room) ?:
-	       check_size(job->rss, config->user_memory_max, "user_memory_max", error, room) ?:
+	       check_share(config, job, error, room) ?:
 	       make_limited(job, config->user_memory_max, &own, path, error, room);
 }
 

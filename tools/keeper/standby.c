@@ -78,6 +78,7 @@ static void confine_job(struct keeper *k, const struct ctm_land *land)
 	struct keeper_place job = {
 		.caller = land->confinement, .rss = land->rss, .uid = land->uid,
 		.home = CTM_GPID_NODE(land->gpid), .at_home = land->at_home,
+		.rebooted = !land->remote && !land->at_home && !(land->flags & CTM_ADOPT_REHOMED),
 	};
 	struct ctm_land_cgroup arg = { .size = sizeof(arg), .cgroup_fd = KEEPER_CGROUP_FD };
 	long ret;
