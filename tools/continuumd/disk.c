@@ -23,7 +23,6 @@
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/sysinfo.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -301,13 +300,9 @@ void disk_configure(const struct config *config)
 /* The watcher may have /dev/continuum open, and the client may be about to unload the module. */
 void disk_stop(void)
 {
-	uint64_t end = loop_now_ms() + STOP_MS;
-
 	timer_cancel(&disk.timer);
-	if (disk.watcher > 0)
-		kill(disk.watcher, SIGKILL);
-	while (disk.watcher > 0 && !waitpid(disk.watcher, NULL, WNOHANG) && loop_now_ms() < end)
-		usleep(1000);
+	if (disk.watcher > 0 && !kill(disk.watcher, SIGKILL))
+		loop_await_child(disk.watcher, loop_now_ms() + STOP_MS);
 	disk.watcher = 0;
 	disk_release_reserve();
 }

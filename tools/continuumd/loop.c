@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <systemd/sd-event.h>
 
@@ -13,6 +15,7 @@
 #include "loop.h"
 
 #define ACCURACY_US	1	/* by default sd-event may delay a timer by 250 ms */
+#define LOOK_US		2000
 
 static sd_event *loop;
 static bool stopped;
@@ -78,6 +81,16 @@ uint64_t loop_now_ms(void)
 
 	clock_gettime(CLOCK_MONOTONIC, &ts);
 	return (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
+}
+
+bool loop_await_child(pid_t pid, uint64_t until)
+{
+	while (!waitpid(pid, NULL, WNOHANG)) {
+		if (loop_now_ms() >= until)
+			return false;
+		usleep(LOOK_US);
+	}
+	return true;
 }
 
 void timer_cancel(struct timer *timer)

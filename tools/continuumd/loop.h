@@ -11,6 +11,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* A watched descriptor.  @ready receives EPOLL* bits. */
 struct source {
@@ -42,6 +43,9 @@ void timer_cancel(struct timer *timer);
 
 /* CLOCK_MONOTONIC, the timers' clock. */
 uint64_t loop_now_ms(void);
+
+/* Block until the child @pid is reaped.  Return false if loop_now_ms() reaches @until first. */
+bool loop_await_child(pid_t pid, uint64_t until);
 
 /* Run until loop_stop() is called. */
 void loop_run(void);

@@ -978,13 +978,8 @@ static void pin_sharers(int device, const struct list *list, const bool *chosen)
 			pin(device, &p[i]);
 	if (!pid)
 		_exit(0);
-	while (pid > 0 && !waitpid(pid, NULL, WNOHANG)) {
-		if (loop_now_ms() >= until) {
-			kill(pid, SIGKILL);
-			return;
-		}
-		usleep(LOOK_MS * 1000);
-	}
+	if (pid > 0 && !loop_await_child(pid, until))
+		kill(pid, SIGKILL);
 }
 
 bool park_all(const struct config *config, bool shutdown)

@@ -288,6 +288,6 @@ void protect_stop(void)
 		if (h->pid)
 			kill(h->pid, SIGKILL);
 	for (struct helper *h = protect.helpers; h; h = h->next)
-		while (h->pid && !waitpid(h->pid, NULL, WNOHANG) && loop_now_ms() < end)
-			usleep(10000);
+		if (h->pid)
+			loop_await_child(h->pid, end);
 }
