@@ -475,6 +475,21 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	return -EAGAIN;
 }
 
+/* A suspended process runs for a moment on arrival, as it does after a restore. */
+static int move(int device, const struct ctm_info *p, const char *node, uint32_t flags,
+		struct ctm_migrate *result)
+{
+	bool suspended = p->state == CTM_STATE_SUSPENDED && !(flags & CTM_MIGRATE_RESUME);
+	int error = continuum_migrate_as(device, p->gpid, node, flags | CTM_MIGRATE_STOP_AND_COPY |
+					 (suspended ? CTM_MIGRATE_RESUME : 0), result);
+	char name[NAME_ROOM];
+
+	/* After some errors it has moved all the same. */
+	if (suspended && continuum_suspend(device, p->gpid, NULL) && !error)
+		log_warning("process %s was suspended, but runs now", continuum_gpid_print(p->gpid, name));
+	return error;
+}
+
 static void migrate_patiently(__u64 gpid, uint64_t retries_end)
 {
 	int device = continuum_open();
@@ -484,7 +499,7 @@ static void migrate_patiently(__u64 gpid, uint64_t retries_end)
 
 	for (int i = 1; ; i++, sleep(1)) {
 		if (continuum_info(device, gpid, &now) || now.host != now.home || !now.pid ||
-		    !continuum_migrate_as(device, gpid, "any", CTM_MIGRATE_STOP_AND_COPY, &result))
+		    !move(device, &now, "any", 0, &result))
 			return;
 		if (i == HOME_TRIES || loop_now_ms() >= retries_end)
 			break;
@@ -673,38 +688,59 @@ void park_retain(const struct config *config)
 		work_on(node_id(config), may_stay, retain_all);
 }
 
+/* Return the flags with which the next attempt may succeed, after one that has failed. */
+static uint32_t insist(int device, const struct ctm_info *p, uint32_t flags, int error,
+		       const char *reason)
+{
+	char name[NAME_ROOM];
+
+	/* An older kernel is a smaller risk than the loss of the job or of its lock. */
+	if (error == -EXDEV && shuts_down &&
+	    (flags & CTM_MIGRATE_FETCH ? reboot_loses_lock(device, p) :
+					 p->host == node_id(configuration)))
+		return flags | CTM_MIGRATE_FORCE;
+	/* A call on a closed descriptor then restarts as after SIGSTOP, but the job lives. */
+	if (error != -EOPNOTSUPP || p->state == CTM_STATE_SUSPENDED || flags & CTM_MIGRATE_RESUME ||
+	    continuum_suspend(device, p->gpid, NULL))
+		return flags;
+	log_warning("process %s is suspended for another try: %s",
+		    continuum_gpid_print(p->gpid, name), reason);
+	return flags | CTM_MIGRATE_RESUME;
+}
+
+/*
+ * A node runs only so many migrations at once. A home must also stay up for a process that its
+ * host is sending already, whereas park_all() waits for a guest that is leaving.
+ */
+static bool is_worth_waiting_for(const struct ctm_info *p, int error)
+{
+	return error == -EBUSY &&
+	       (p->state != CTM_STATE_MOVING || p->home == node_id(configuration));
+}
+
 /* The home refuses until it has heard that the host accepts nothing, and both nodes may ask. */
 static void send_home(int device, __u64 gpid, uint32_t flags, uint64_t busy_until)
 {
-	char name[CONTINUUM_GPID_MAX];
 	struct ctm_migrate result = { 0 };
+	char name[NAME_ROOM];
 	struct ctm_info info;
 	int error;
 
-	flags |= CTM_MIGRATE_STOP_AND_COPY;
 	for (int i = 0; i < HOME_TRIES; i++, sleep(1)) {
 		if (continuum_info(device, gpid, &info) || info.host == info.home ||
 		    info.state == CTM_STATE_ENDED)
 			return;
-		error = continuum_migrate_as(device, gpid, "home", flags, &result);
+		error = move(device, &info, "home", flags, &result);
 		if (!error)
 			return;
-		/* A node runs only so many migrations at once. */
-		if (error == -EBUSY && info.state != CTM_STATE_MOVING && loop_now_ms() < busy_until)
+		if (is_worth_waiting_for(&info, error) && loop_now_ms() < busy_until)
 			i--;
-		/* An older kernel is a smaller risk than the loss of the job or of its lock. */
-		if (error == -EXDEV && shuts_down &&
-		    (flags & CTM_MIGRATE_FETCH ? reboot_loses_lock(device, &info) :
-						 info.host == node_id(configuration)))
-			flags |= CTM_MIGRATE_FORCE;
-		/* A call on a closed descriptor then restarts as after SIGSTOP, but the job lives. */
-		if (error == -EOPNOTSUPP && !(flags & CTM_MIGRATE_RESUME) &&
-		    !continuum_suspend(device, gpid, NULL)) {
-			log_warning("process %s is suspended for another try: %s",
-				    continuum_gpid_print(gpid, name), result.reason);
-			flags |= CTM_MIGRATE_RESUME;
-		}
+		flags = insist(device, &info, flags, error, result.reason);
 	}
+	/* The drain has left out a guest that is pinned or suspended. */
+	if (shuts_down && info.host == node_id(configuration) && error != -EBUSY &&
+	    !move(device, &info, "any", flags & ~CTM_MIGRATE_FORCE, &(struct ctm_migrate){ 0 }))
+		return;
 	if (flags & CTM_MIGRATE_RESUME)
 		continuum_resume(device, gpid, NULL);
 	log_error("process %s cannot go to its home: %s", continuum_gpid_print(gpid, name),
@@ -820,6 +856,16 @@ static bool is_listed(const struct list *list, __u64 gpid)
 	return false;
 }
 
+/* Return true the first time for each @gpid, so that the stop comes to an end. */
+static bool is_new(struct list *seen, __u64 gpid)
+{
+	__u64 *item = is_listed(seen, gpid) ? NULL : list_grow(seen, sizeof(*item));
+
+	if (item)
+		*item = gpid;
+	return item;
+}
+
 /* One that could not be saved and has left again would get no further turn. */
 static bool is_own(const struct list *list, const struct ctm_info *p, uint32_t node)
 {
@@ -827,10 +873,22 @@ static bool is_own(const struct list *list, const struct ctm_info *p, uint32_t n
 	       !(has_takers && is_listed(&tried, p->gpid));
 }
 
+/* park_gather() could not send this guest home, because it was on its way to another node. */
+static bool is_stranded(const struct list *list, const struct ctm_info *p, uint32_t node)
+{
+	static struct list stranded;
+
+	return is_guest(list, p, node) && is_listed(&leaving.seen, p->gpid) &&
+	       is_new(&stranded, p->gpid);
+}
+
 bool park_gather_more(void)
 {
-	if (!parked_since_gathering || loop_now_ms() >= waits_end)
+	if (loop_now_ms() >= waits_end)
 		return false;
+	work_on(node_id(configuration), is_stranded, send_all_home);
+	if (park_is_busy() || !parked_since_gathering)
+		return park_is_busy();
 	/* A process that cannot be saved must be able to leave again. */
 	fetches_sharers = has_takers;
 	if (fetches_sharers && !(parked_offsets_any() && node_has_takers()))
@@ -928,16 +986,6 @@ const char *park_obstacle(__u64 gpid, uint64_t bytes)
 	if (!is_detached(gpid, &owner))
 		return "continuumd has no record of its start, and cannot save it to disk";
 	return bytes > disk_room() ? STATE_DIR " may have no room to save it" : NULL;
-}
-
-/* Return true the first time for each @gpid, so that the stop comes to an end. */
-static bool is_new(struct list *seen, __u64 gpid)
-{
-	__u64 *item = is_listed(seen, gpid) ? NULL : list_grow(seen, sizeof(*item));
-
-	if (item)
-		*item = gpid;
-	return item;
 }
 
 /* Is the process migrating, and in time?  Its user can stall it, so its size sets a deadline. */

@@ -66,8 +66,8 @@ void park_retain(const struct config *config);
 void park_gather(const struct config *config, bool shutdown);
 
 /*
- * Fetch those for which parking has made room since, and those that share an open file with a parked
- * process.  Return true if a worker has started.
+ * Send home the guests whose migration has failed since.  Fetch the processes for which parking has
+ * made room, and those that share an open file with a parked one.  Return true if a worker has started.
  */
 bool park_gather_more(void);
 
