@@ -22,6 +22,7 @@
 #include "remote/tty.h"
 
 #define TAKEN_RECORD_KEPT	(60 * HZ)	/* after it was waited for; for inspection only */
+#define HOST_STOPS		SIGPWR	/* the status with CTM_END_HOST_LOST after CTM_LOSS_HOST */
 #define REPORT_KEPT		(30ul * 24 * 3600 * HZ)	/* longer than a node stays away */
 #define EXIT_REPORT_RETRY	(2 * HZ)
 #define END_LOCK_MS		5000
@@ -136,7 +137,9 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 	spin_unlock(&p->lock);
 	if (!err && !READ_ONCE(p->ended))
 		ctm_nfs_expire();
-	if (!err && r->end == CTM_END_HOST_LOST)
+	if (!err && r->end == CTM_END_HOST_LOST && r->status == HOST_STOPS)
+		ctm_protect_lost(p);
+	else if (!err && r->end == CTM_END_HOST_LOST)
 		ctm_protect_undone(p);
 	else if (!err)
 		ctm_exit_record(p, r, from);
@@ -159,7 +162,7 @@ static void apply_loss(struct ctm_process *p, struct ctm_exit_report *r)
 	u32 losses = CTM_ADOPT_LOSS | (r->status ? 0 : CTM_ADOPT_FILE_LOSS);
 
 	if (READ_ONCE(p->end_wanted) == CTM_END_HOST_LOST) {
-		r->status = SIGKILL;
+		r->status = READ_ONCE(p->host_stops) ? HOST_STOPS : SIGKILL;
 		r->end = CTM_END_HOST_LOST;
 	} else if (r->end == CTM_END_EXIT && READ_ONCE(p->flags) & losses) {
 		r->status = SIGBUS;

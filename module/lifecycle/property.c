@@ -60,18 +60,23 @@ static int set_waiting(struct ctm_process *p, u64 on, char *why)
 
 static int set_loss(struct ctm_process *p, u64 loss, char *why)
 {
-	if (loss > CTM_LOSS_CALL)
-		return out_of_range(why, "loss: 0 to 4");
+	bool restarts = ctm_process_is_protected(p) && !ctm_process_is_home(p) &&
+			!(READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED);
+
+	if (loss > CTM_LOSS_HOST)
+		return out_of_range(why, "loss: 0 to 5");
+	if (loss == CTM_LOSS_HOST && !restarts)
+		return out_of_range(why, "its home would not restart it");
 	spin_lock(&p->lock);
 	if (loss == CTM_LOSS_LIKELY)
 		p->flags |= CTM_ADOPT_LOSS;
 	if (loss == CTM_LOSS_FILE)
 		p->flags |= CTM_ADOPT_FILE_LOSS;
-	if (loss != CTM_LOSS_CALL)
+	p->host_stops |= loss == CTM_LOSS_HOST;
+	if (loss < CTM_LOSS_CALL)
 		p->loss_unknown = loss == CTM_LOSS_UNKNOWN;
 	spin_unlock(&p->lock);
-	if (loss > CTM_LOSS_UNKNOWN && ctm_process_is_protected(p) && !ctm_process_is_home(p) &&
-	    !(READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED))
+	if (loss > CTM_LOSS_UNKNOWN && restarts)
 		ctm_expiry_undo(p);
 	return 0;
 }

@@ -129,7 +129,7 @@ static const char *end_text(enum ctm_end why)
 {
 	return why == CTM_END_TTL ? "its time to live is over" :
 	       why == CTM_END_LEASE ? "its lease is over" :
-	       "its home has lost its changes to files, and restarts it";
+	       "its home restarts it from its checkpoint";
 }
 
 /*

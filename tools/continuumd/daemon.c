@@ -213,10 +213,15 @@ static bool machine_stops(void)
 /* If processes remain, node_down() lists them, and the node stays up for the next daemon. */
 static void finish_terminating(void)
 {
-	unsigned int away = machine_stops() ? 0 : node_count_dependent(node_id(&daemon_state.config));
+	uint32_t node = node_id(&daemon_state.config);
+	unsigned int away = 0;
 	char error[256];
 
-	parked_offsets_report(node_id(&daemon_state.config));
+	if (machine_stops())
+		node_abandon_protected(node);
+	else
+		away = node_count_dependent(node);
+	parked_offsets_report(node);
 	disk_release_reserve();
 	rejoin_save();
 	view_stop();

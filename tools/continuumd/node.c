@@ -20,6 +20,7 @@
 #include "node.h"
 
 #define SEED_RETRY_MS	5000
+#define ABANDON_MS	15000
 
 /*
  * Some kernels accept TLS keys only from user memory.  The module uses this page for them for as
@@ -482,4 +483,33 @@ unsigned int node_count_dependent(uint32_t node)
 	free(list.items);
 	close(device);
 	return count;
+}
+
+static bool runs_on(int device, __u64 gpid, uint32_t node)
+{
+	struct ctm_info info;
+
+	return !continuum_info(device, gpid, &info) && info.host == node && info.pid;
+}
+
+void node_abandon_protected(uint32_t node)
+{
+	const uint64_t until = loop_now_ms() + ABANDON_MS;
+	int device = continuum_open();
+	struct list list = { 0 };
+	char name[CONTINUUM_GPID_MAX];
+	const struct ctm_info *p;
+
+	node_processes(&list);
+	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++) {
+		if (p->host != node || p->home == node || !p->pid || !p->saved_ns ||
+		    continuum_set(device, p->gpid, CTM_SET_LOSS, CTM_LOSS_HOST, NULL))
+			continue;
+		log_warning("process %s cannot leave; its home restarts it from its checkpoint",
+			    continuum_gpid_print(p->gpid, name));
+		while (loop_now_ms() < until && runs_on(device, p->gpid, node))
+			usleep(50000);
+	}
+	free(list.items);
+	close(device);
 }

@@ -68,4 +68,10 @@ bool node_awaits_homes(uint32_t node);
 /* Count the processes of the home @node that run elsewhere and would lose something here. */
 unsigned int node_count_dependent(uint32_t node);
 
+/*
+ * In a shutdown of @node, end the protected guests that have a checkpoint, so that their homes
+ * restart them.  If init killed them, that would count as their own end.
+ */
+void node_abandon_protected(uint32_t node);
+
 #endif /* CONTINUUMD_NODE_H */

@@ -626,7 +626,7 @@ struct ctm_tree {
  * @CTM_SET_LEASE: CPU time allowed without useful work, in ms, counted from now; 0 for no lease
  * @CTM_SET_WAITING: 1 while a relay on the host holds a call of the process for its home node, then
  *                   0. See CTM_STATE_WAITING. Needs CAP_SYS_ADMIN, and does not migrate.
- * @CTM_SET_LOSS: enum ctm_loss, from a relay on the host. Needs CAP_SYS_ADMIN.
+ * @CTM_SET_LOSS: enum ctm_loss, from the host. Needs CAP_SYS_ADMIN.
  */
 enum ctm_property {
 	CTM_SET_PIN	= 1,
@@ -644,8 +644,9 @@ enum ctm_property {
  * @CTM_LOSS_LIKELY: sets CTM_ADOPT_LOSS for good
  * @CTM_LOSS_FILE: sets CTM_ADOPT_FILE_LOSS for good
  * @CTM_LOSS_CALL: a call is about to fail because its outcome is unknown; the state stays as it is
+ * @CTM_LOSS_HOST: the host shuts down. The state stays as it is; only for a protected process.
  *
- * The last three end a protected process, and its home restarts it from its checkpoint.
+ * The last four end a protected process, and its home restarts it from its checkpoint.
  */
 enum ctm_loss {
 	CTM_LOSS_NONE		= 0,
@@ -653,6 +654,7 @@ enum ctm_loss {
 	CTM_LOSS_LIKELY		= 2,
 	CTM_LOSS_FILE		= 3,
 	CTM_LOSS_CALL		= 4,
+	CTM_LOSS_HOST		= 5,
 };
 
 /**
