@@ -20,6 +20,9 @@
 
 #define CLAIM_DIRECTORY_MAX	64
 
+/* While the job runs at home, its directory has the copy of its journal of changes. */
+#define CLAIM_JOURNAL		"appends"
+
 /**
  * struct claim - one claim
  * @number: its place in the sequence; 0 if there is none yet

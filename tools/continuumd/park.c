@@ -1143,6 +1143,7 @@ static int try_restore(int device, __u64 gpid, const char *image, char why[LOCK_
 	error = offer_locks(device, gpid, why);
 	if (error)
 		return error == -EBUSY ? -ESTALE : error;
+	record_load_journal(device, gpid);
 	/* The process has not run since, so what its logs have gained is the output of others. */
 	return run_ctl(info.uid, "restore", "-d", image, "--keep-output");
 }

@@ -18,8 +18,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/homefs.h"
 #include "calls.h"
+#include "common/claim.h"
+#include "common/homefs.h"
 #include "common/journal_copy.h"
 #include "common/temporary_store.h"
 #include "detach.h"
@@ -293,17 +294,30 @@ static void device_ready(struct source *source, uint32_t events)
 /* ---- start and stop ---- */
 
 /* The job goes on with its files as soon as this node is up, and its journal must go on too. */
-static void load_journal(const struct ctm_entry *entry)
+static void load_journal(int device, const struct ctm_entry *entry, const char *path)
 {
-	const struct journal_copy copy = {
-		.device = record.source.fd, .gpid = entry->gpid, .uid = entry->uid,
-	};
-	char path[80];
-	int error = journal_copy_load(&copy, temporary_journal(entry->gpid, path));
+	const struct journal_copy copy = { .device = device, .gpid = entry->gpid, .uid = entry->uid };
+	int error = journal_copy_load(&copy, path);
 
 	if (error)
 		log_error("%s: %s; the process cannot be restarted before its next checkpoint", path,
 			  strerror(-error));
+}
+
+void record_load_journal(int device, __u64 gpid)
+{
+	struct ctm_entry entry;
+	int directory = -1;
+	char path[80];
+
+	if (home_describe(device, gpid, &entry) || !entry.protection.interval_ms)
+		return;
+	if (access(temporary_journal(gpid, path), F_OK) && claim_is_needed(&entry))
+		directory = claim_open(record.config, &entry);
+	if (directory >= 0)
+		snprintf(path, sizeof(path), "/proc/self/fd/%d/" CLAIM_JOURNAL, directory);
+	load_journal(device, &entry, path);
+	close(directory);
 }
 
 static void load_entry(struct ctm_entry *entry, void *data)
@@ -311,7 +325,7 @@ static void load_entry(struct ctm_entry *entry, void *data)
 	struct ctm_home arg = { .op = CTM_HOME_LOAD, .entries = (uintptr_t)entry };
 	bool own = is_own(entry);
 	unsigned int *foreign = data;
-	char path[64];
+	char path[80];
 	int result;
 
 	if (!own && !(entry->state & CTM_ENTRY_HELD)) {
@@ -325,7 +339,7 @@ static void load_entry(struct ctm_entry *entry, void *data)
 		entry->state |= CTM_ENTRY_PARKED;
 	result = call(record.source.fd, &arg);
 	if (!result && own && !entry->end && entry->host_boot && entry->protection.interval_ms)
-		load_journal(entry);
+		load_journal(record.source.fd, entry, temporary_journal(entry->gpid, path));
 	/* EEXIST, EBUSY: the module has stayed loaded, and knows better. */
 	if (result && result != -EEXIST && result != -EBUSY)
 		log_error("process %u in " DATABASE_FILE ": the module refuses it: %s", CTM_GPID_SEQ(entry->gpid),

@@ -20,6 +20,12 @@
  */
 int record_load(const struct config *config, char *error, size_t room);
 
+/*
+ * Give the module the journal of a parked process that is protected.  Until the process has a new
+ * checkpoint, a restart goes back to one that is older than its image.
+ */
+void record_load_journal(int device, __u64 gpid);
+
 /* Once the node is up: start saving, and start the deputies of the loaded processes. */
 void record_start(void);
 

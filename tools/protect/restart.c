@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "assemble.h"
+#include "common/claim.h"
 #include "common/reboot.h"
 #include "common/temporary_store.h"
 #include "continuumctl/cmd/restore.h"
@@ -78,7 +79,7 @@ static int assemble(void)
 	if (error)
 		return error == -ENODATA ? error : -EINPROGRESS;
 	if (access(temporary_journal(job.gpid, journal), F_OK) && errno == ENOENT)
-		snprintf(journal, sizeof(journal), "/proc/self/fd/%d/" WILL_APPENDS, store.dir);
+		snprintf(journal, sizeof(journal), "/proc/self/fd/%d/" CLAIM_JOURNAL, store.dir);
 	if (access(journal, F_OK) && errno == ENOENT)
 		journal[0] = '\0';
 	snprintf(path, sizeof(path), STATE_DIR "/%s.restart", job.name);

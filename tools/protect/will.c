@@ -206,7 +206,7 @@ void will_start_watching(bool at_home)
 	if (claim_is_needed(&job.known.entry))
 		watched.directory = claim_open(&job.config, &job.known.entry);
 	if (!at_home && watched.directory >= 0)
-		unlinkat(watched.directory, WILL_APPENDS, 0);
+		unlinkat(watched.directory, CLAIM_JOURNAL, 0);
 	else if (watched.directory >= 0)
 		unlink(temporary_journal(job.gpid, path));
 	pthread_mutex_unlock(&lock);
@@ -285,7 +285,7 @@ static bool has_lasting_tie(void)
 static char *journal_path(char path[80])
 {
 	if (watched.directory >= 0)
-		snprintf(path, 80, "/proc/self/fd/%d/" WILL_APPENDS, watched.directory);
+		snprintf(path, 80, "/proc/self/fd/%d/" CLAIM_JOURNAL, watched.directory);
 	else
 		temporary_journal(job.gpid, path);
 	return path;

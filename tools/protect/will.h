@@ -29,7 +29,4 @@ int will_keep_journal(void);
 /* Remove the wills of this epoch and earlier ones from a job's directory. */
 void will_revoke(int directory);
 
-/* The copy of the home's journal of changes, in the job's directory. */
-#define WILL_APPENDS	"appends"
-
 #endif /* PROTECT_WILL_H */
