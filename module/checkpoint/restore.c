@@ -716,6 +716,8 @@ static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 		return -EINTR;
 	if (READ_ONCE(p->restarting) && !ctm_permit_allows(p))
 		return -EAGAIN;		/* another node may have adopted it meanwhile */
+	if (READ_ONCE(p->restarting) && READ_ONCE(p->protection.flags) & CTM_PROTECTION_KILLED)
+		return -ECANCELED;
 	if (r->disowns)			/* not earlier: a restore that fails must change nothing */
 		disown_children(r->disowns, r->old);
 	ctm_protect_begin(p, r->protect_ms);

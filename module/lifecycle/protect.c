@@ -134,6 +134,8 @@ static void take_report(struct ctm_process *p, u32 op, const struct ctm_protecti
 	if (op == CTM_PROTECT_SAVED) {
 		own->saved_ns = new->saved_ns;
 		own->serial = new->serial;
+		/* The host knew of the kill when the checkpoint began, so the signal was lost. */
+		own->flags &= ~(new->flags & CTM_PROTECTION_KILLED);
 		own->restarts = min(own->restarts, new->restarts);
 		memcpy(own->block, new->block, sizeof(own->block));
 	}
