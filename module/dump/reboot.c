@@ -95,7 +95,7 @@ static const char *why_lost(struct file *f, const char *path)
 	unsigned long magic = inode->i_sb->s_magic;
 
 	if (S_ISFIFO(inode->i_mode))
-		return "a pipe to a program outside";
+		return magic == PIPEFS_MAGIC ? "a pipe to a program outside" : "a named pipe";
 	if (S_ISSOCK(inode->i_mode))
 		return "a socket or connection";
 	if (S_ISCHR(inode->i_mode))

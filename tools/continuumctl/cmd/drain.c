@@ -35,6 +35,7 @@
 #define EXPLAIN_ROOM	65537
 #define SETTLE_S	30
 #define UNSAVED_SHOWN	10
+#define TRIALS_MAX	16
 #define NO_ROOM		"no other node accepts processes"
 
 static int set_drain_mode(struct netlink *nl, unsigned int what)
@@ -604,19 +605,50 @@ static const char *why_not_saved(const struct list *list, const struct ctm_info 
 	       has_relatives(list, p) ? "; a family of forks cannot be saved to disk" : "";
 }
 
-/* A home takes its process even if it accepts no others, but only from such a host. */
-static bool may_go_home(int device, const struct ctm_info *p)
+/* Make a trial of a migration. Return: NULL if it passes, or else the first obstacle */
+static const char *try_move(int device, const struct ctm_info *p, const char *node)
 {
 	static char text[EXPLAIN_ROOM];
 	struct ctm_explain explain = {
-		.size = sizeof(explain), .gpid = p->gpid, .node = "home", .buf = (uintptr_t)text,
+		.size = sizeof(explain), .gpid = p->gpid, .buf = (uintptr_t)text,
 		.buf_len = sizeof(text) - 1,
 	};
+	char *stop;
 
+	strcpy(explain.node, node);
 	memset(text, 0, sizeof(text));
-	return !ioctl(device, CTM_IOC_EXPLAIN, &explain) &&
-	       (!explain.blockers ||
-		(explain.blockers == 1 && strstr(text, "does not accept processes now")));
+	if (ioctl(device, CTM_IOC_EXPLAIN, &explain))
+		return errno == ESRCH ? NULL : strerror(errno);
+	if (!explain.blockers)
+		return NULL;
+	text_clean_lines(text);
+	stop = strncmp(text, "stop: ", 6) ? strstr(text, "\nstop: ") : text;
+	return stop ? strtok(strchr(stop, ' ') + 1, "\n") : "it cannot migrate now";
+}
+
+/* A home takes its process even if it accepts no others, but only from such a host. */
+static bool may_go_home(int device, const struct ctm_info *p)
+{
+	const char *obstacle = try_move(device, p, "home");
+
+	return !obstacle || strstr(obstacle, "does not accept processes now");
+}
+
+/* report_findings() makes no trial of this node's own process. Return: NULL if a peer takes it */
+static const char *why_unfit(int device, const struct list *peers, const struct ctm_info *p)
+{
+	const struct peer *peer = peers->items;
+	const char *obstacle = NULL;
+
+	for (size_t i = 0, trials = 0; i < peers->count && trials < TRIALS_MAX; i++) {
+		if (peer[i].id == p->host || peer[i].state != CTM_NL_PEER_ALIVE || !peer[i].accepting)
+			continue;
+		trials++;
+		obstacle = try_move(device, p, peer[i].name);
+		if (!obstacle || strstr(obstacle, "already being migrated"))
+			return NULL;
+	}
+	return obstacle;
 }
 
 /* The memory of the processes that the stop would save to disk. */
@@ -670,11 +702,11 @@ static bool ends_with_service(const struct ctm_info *p, char *why, size_t room)
 	return true;
 }
 
-/* Return true if the process @p, which runs here, would end with this node. @why is from why_stuck(). */
-static bool would_be_left(int device, const struct list *list, const struct ctm_info *p, const char *why,
-			  bool force, bool retires, struct parked *parked)
+/* Return true if the process @p, which runs here, would end with this node. */
+static bool would_be_left(int device, const struct list *list, const struct list *peers,
+			  const struct ctm_info *p, bool force, bool retires, struct parked *parked)
 {
-	const char *unsaved = retires ? "" : why_not_saved(list, p);
+	const char *why = why_stuck(peers, p), *unsaved = retires ? "" : why_not_saved(list, p);
 	struct daemon_reply reply = { 0 };
 	char text[CTM_REASON_MAX + sizeof(reply.text)];
 
@@ -693,6 +725,8 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 		      "it cannot migrate now";
 	if (!why && !force && report_findings(device, p, "note: it is pinned", NULL, NULL))
 		why = "it is pinned";
+	if (!why && p->home == p->host && p->state == CTM_STATE_RUNNING)
+		why = why_unfit(device, peers, p);
 	if (!why)
 		return false;
 	if (!retires && report_findings(device, p, "unsaved: ", "left", "would be left: "))
@@ -746,8 +780,7 @@ static int check(struct netlink *nl, bool force, bool retires)
 			continue;
 		if (error)
 			report_process(p, "left", "would be left: ", stop.text);
-		left += error || would_be_left(device, &list, p, why_stuck(&peers, p), force,
-					       retires, &parked);
+		left += error || would_be_left(device, &list, &peers, p, force, retires, &parked);
 	}
 	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
 		if (!error && !retires && lives_at(p, node.id) && p->host != node.id &&
