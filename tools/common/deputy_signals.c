@@ -20,20 +20,37 @@ static struct {
 	int to, from;		/* the pipe */
 } relay = { .to = -1 };
 
-#define JOB	0x80		/* flag in a pipe byte: signal the whole process group */
+#define JOB		0x80	/* flag in a pipe byte: signal the whole process group */
+#define BUSY_US		100000
+#define BUSY_TRIES	600
+
+/* Return 0 or -errno.  A user has only so many signals under way, and Ctrl-C reaches all jobs. */
+static int send_signal(int sig, bool job, char reason[CTM_REASON_MAX])
+{
+	int error;
+
+	for (int tries = BUSY_TRIES; ; usleep(BUSY_US)) {
+		error = continuum_signal(relay.device, relay.gpid, sig, job ? CTM_SIGNAL_GROUP : 0, 0,
+					 reason);
+		if (error != -EAGAIN || !--tries)
+			return error;
+	}
+}
 
 static void deliver(int sig, bool job)
 {
 	char reason[CTM_REASON_MAX];
-	int error = continuum_signal(relay.device, relay.gpid, sig,
-				     job ? CTM_SIGNAL_GROUP : 0, 0, reason);
+	int error = send_signal(sig, job, reason);
 
 	if (error == -EINVAL && job)	/* older module without CTM_SIGNAL_GROUP */
-		error = continuum_signal(relay.device, relay.gpid, sig, 0, 0, reason);
+		error = send_signal(sig, job = false, reason);
 	if (!error || error == -ESRCH)	/* on ESRCH, the exit event is on its way */
 		return;
 	text_clean(reason);
 	fprintf(stderr, "continuumctl: signal %d: %s\n", sig, reason[0] ? reason : strerror(-error));
+	/* The job would stay stopped for good.  A second SIGCONT does no harm. */
+	while (sig == SIGCONT && error == -ETIMEDOUT)
+		error = send_signal(sig, job, reason);
 }
 
 static void *run(void *argument)

@@ -27,6 +27,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 
+#define AGAIN		(-1)	/* in the place of an exit status */
 #define HANG_UP_MS	5000	/* how long continuumd may take to cancel a start */
 
 /* Like fail(), but evaluates to RUN_FAILED. */
@@ -177,6 +178,15 @@ static int die_from_signal(int sig)
 	return 128 + sig;
 }
 
+static bool is_in_job(void)
+{
+	int device = continuum_open();
+	bool found = !continuum_info(device, 0, &(struct ctm_info){ 0 });
+
+	close(device);
+	return found;
+}
+
 /*
  * Signals are blocked, so poll for them. On a terminating signal, shut down the socket to cancel
  * the start, but keep waiting: the reply may already be on its way. A process that did start needs
@@ -199,6 +209,8 @@ static int await_reply(int socket, struct daemon_reply *reply, int *device)
 		return die_from_signal(sig);
 	if (error)
 		return failed(error, "continuumd: %s", strerror(-error));
+	if (reply->error == ESHUTDOWN && is_in_job())
+		return AGAIN;
 	return reply->error ? report_refusal(reply) : DONE;
 }
 
@@ -232,15 +244,40 @@ static int request_start(const struct start_request *req, const struct run_optio
 	return status;
 }
 
+/* A node that stops moves or saves the calling job, which must not skip a step meanwhile. */
+static int start_patiently(const struct start_request *req, const struct run_options *opts,
+			   struct daemon_reply *reply, int *device)
+{
+	sigset_t mask;
+	int status;
+
+	sigprocmask(SIG_BLOCK, NULL, &mask);
+	while ((status = request_start(req, opts, reply, device)) == AGAIN) {
+		sigprocmask(SIG_SETMASK, &mask, NULL);
+		sleep(1);
+	}
+	return status;
+}
+
 /* ---- after the start ---- */
 
+/* No deputy has taken the signal. A shell leaves a loop only if its command dies from Ctrl-C. */
+static int status_or_signal(int status)
+{
+	int sig = pending_fatal_signal();
+
+	fflush(stdout);
+	return sig ? die_from_signal(sig) : status;
+}
+
+/* The job goes on after a signal, so its GPID is printed in any case. */
 static int finish_detached(const struct run_options *opts, uint64_t gpid, struct launch *launch)
 {
-	int status = launch_await(launch);
+	int status = launch_await(launch, pending_fatal_signal);
 
 	if (!status)
 		print_gpid(gpid, opts->json);
-	return status;
+	return status_or_signal(status);
 }
 
 /* Its next write would go over a message that we have appended through another open file. */
@@ -302,7 +339,7 @@ static int finish_deputy(const struct run_options *opts, uint64_t gpid, int devi
 
 	if (opts->started)
 		opts->started(&deputy);
-	return device < 0 ? finish_ended(gpid) : deputy_run(&deputy);
+	return device < 0 ? status_or_signal(finish_ended(gpid)) : deputy_run(&deputy);
 }
 
 /* Such a lock outlasts an exec, but it belongs to this process and cannot be handed to the job. */
@@ -331,9 +368,9 @@ static bool writes_at_end(int fd)
 
 /*
  * In "for ...; do continuumctl run -d ...; done >out", all jobs share one offset. A restart gives
- * each its own, and so does a reboot that saves only some. They would overwrite each other, so
- * they append, as the jobs of make do. The first job only marks the open file, because a restore
- * can then cut its output back by size. Programs may seek in their other descriptors.
+ * each its own, and they would overwrite each other. So they append, as the jobs of make do. The
+ * first job only marks the open file, because a restore can then cut its output back by size.
+ * Programs may seek in their other descriptors.
  */
 static void share_output(void)
 {
@@ -364,7 +401,7 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	if (opts->detach)
 		share_output();
 	status = check_locks(req.fds + 1, req.count - 1) ?:
-		 request_start(&req, opts, &reply, &device);
+		 start_patiently(&req, opts, &reply, &device);
 	if (status)
 		return status;
 	close(req.fds[0]);

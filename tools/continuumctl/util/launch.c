@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "libexec.h"
 
 #define LAUNCHER_ARGS	5
+#define LOOK_MS		200
 
 /* The end @theirs is inherited. Neither takes the place of a standard stream that is closed. */
 static int make_pipe(int ends[2], int theirs)
@@ -66,13 +68,17 @@ void launch_begin(struct launch *launch)
 		close(launch->gate[1]);
 }
 
-int launch_await(struct launch *launch)
+int launch_await(struct launch *launch, int (*interrupted)(void))
 {
+	struct pollfd report = { .fd = launch->report[0], .events = POLLIN };
 	char text[2 * CTM_REASON_MAX + 1] = "";
 
 	if (launch->report[0] < 0)
 		return DONE;
 	close(launch->report[1]);
+	while (poll(&report, 1, LOOK_MS) <= 0)
+		if (interrupted())
+			return DONE;
 	if (read(launch->report[0], text, sizeof(text) - 1) <= 0)	/* the exec has closed it */
 		return DONE;
 	text_clean(text + 1);

@@ -36,9 +36,10 @@ void launch_begin(struct launch *launch);
 /**
  * launch_await() - wait until a detached command runs on its node, unless it is queued
  * @launch: from launch_prepare()
+ * @interrupted: is polled; the wait ends if it does not return 0
  *
  * Return: DONE, or one of RUN_* after printing an error.
  */
-int launch_await(struct launch *launch);
+int launch_await(struct launch *launch, int (*interrupted)(void));
 
 #endif /* CONTINUUMCTL_LAUNCH_H */
