@@ -89,6 +89,17 @@ static void strip_prefixes(char *recipe)
 	*to = '\0';
 }
 
+static bool is_known_to_make(const char *shell)
+{
+	static const char *const names[] = { "sh", "bash", "ksh", "rksh", "zsh", "ash", "dash" };
+	const char *name = strrchr(shell, '/');
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		if (!strcmp(name ? name + 1 : shell, names[i]))
+			return true;
+	return false;
+}
+
 int command_shell(int argc, char **argv)
 {
 	struct run_options opts = { .to = "any", .dies_alike = true };
@@ -99,10 +110,12 @@ int command_shell(int argc, char **argv)
 		fputs(help, first == argc ? stderr : stdout);
 		return first == argc ? USAGE : DONE;
 	}
-	if (strchr(argv[argc - 1], '\n') && is_run_by_make())
+	shell = shell && *shell ? shell : (char *)"/bin/sh";
+	if (strchr(argv[argc - 1], '\n') && argv[argc - 2][0] == '-' && is_known_to_make(shell) &&
+	    is_run_by_make())
 		strip_prefixes(argv[argc - 1]);
 	argv += first - 1;
-	argv[0] = shell && *shell ? shell : (char *)"/bin/sh";
+	argv[0] = shell;
 	/* The node of a calling job that cannot leave it is as good as any. */
 	if (!strcmp(opts.to, "any") && is_stuck_remotely()) {
 		execvp(argv[0], argv);
