@@ -127,6 +127,15 @@ static int hold(uint64_t gpid, const char *name)
 	return error ? fail(error, "%s: %s", name, process_cause(error, reason)) : DONE;
 }
 
+static int check_held(uint64_t gpid, const char *name)
+{
+	struct ctm_info info;
+
+	if (continuum_info(held.device, gpid, &info) || info.state != CTM_STATE_RUNNING)
+		return DONE;
+	return fail(-EAGAIN, "%s: it was resumed during the checkpoint", name);
+}
+
 /* Wait for the exit record, so that the checkpoint can be restored at once. */
 static int kill_held(uint64_t gpid, const char *name)
 {
@@ -265,15 +274,14 @@ static int write_annex(const struct ctm_checkpoint *c, const char *name, const c
 	int fd = path ? file_create(path, annex) : memfd_create("annex", MFD_CLOEXEC);
 	int error = fd >= 0 ? 0 : path ? fd : -errno;
 	char lost[PATH_MAX] = "";
-	struct ctm_info info;
 
 	image_file_init(&temporary.store, fd);
 	error = error ?: fetch_temporary(c->gpid, fd, lost);
 	if (error)
 		return fail(error, "%s: its temporary files cannot be saved (see --skip-temporary): %s",
 			    name, strerror(-error));
-	if (!continuum_info(held.device, c->gpid, &info) && info.state == CTM_STATE_RUNNING)
-		return fail(-EAGAIN, "%s: it was resumed during the checkpoint", name);
+	if (check_held(c->gpid, name))
+		return FAILED;
 	if (lost[0])
 		fprintf(stderr,
 			"continuumctl: the temporary file %s cannot be saved, so a restore needs it to be there\n",
@@ -655,6 +663,9 @@ int command_checkpoint(int argc, char **argv)
 	status = held.kills || find_temporary(gpid) > 0 ? AGAIN : save(gpid, name, path, &c);
 	if (status == AGAIN)
 		status = hold(gpid, name) ?: save(gpid, name, path, &c);
+	/* A restore takes the checkpoint of a killed process for its last state. */
+	if (!status && held.kills)
+		status = check_held(gpid, name);
 	if (status) {
 		release_held();
 		return status;
