@@ -212,7 +212,7 @@ static const char *set_standby_keepers(struct config *config, const char *value)
 
 	if (parse_number(value, 64, &number))
 		return "a number, 0 to 64";
-	config->standby_keepers = (unsigned int)number;
+	config->standby_keepers = (unsigned int)number ?: 1;	/* each restore needs one */
 	return NULL;
 }
 

@@ -380,8 +380,6 @@ static void check_restorers(const struct machine *m, struct verdict *v)
 	if (access(keeper, X_OK))
 		fail_check(v, "reinstall the package continuum, or set \"keeper\" in continuum.conf",
 			   "%s: %s: this node cannot start or receive processes", keeper, strerror(errno));
-	else if (!m->config.standby_keepers)
-		fail_check(v, "set \"standby_keepers\" in continuum.conf", "no standby keepers: each incoming process must wait for one");
 	else if (!m->node.up)
 		pass_check(v, "%u will be kept ready", m->config.standby_keepers);
 	else if (m->node.restorers)
