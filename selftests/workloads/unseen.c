@@ -2,7 +2,7 @@
 /*
  * Changes of memory that a dirty page tracker can miss.
  *
- *   unseen STOP forced|reserved|growing|stack|watcher|twins
+ *   unseen STOP forced|reserved|growing|stack|watcher|twins|zeros|scattered
  *   unseen STOP async FILE     FILE starts with a page of 'N', and is on a slow disk
  */
 #include "workload.h"
@@ -10,8 +10,10 @@
 #include <linux/aio_abi.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -203,6 +205,59 @@ static void twins(void)
 		VERIFY(memcmp(page[i], page[i + 1], PAGE));
 }
 
+static pid_t fork_sleeper(void)
+{
+	pid_t child = fork();
+
+	MUST(child >= 0);
+	if (!child)
+		prctl(PR_SET_PDEATHSIG, SIGKILL);
+	while (!child)
+		pause();
+	return child;
+}
+
+/* Together the workers have more than a node's memory, but they share it. */
+static void zeros(void)
+{
+	explicit_bzero(map(NULL, 24 * MIB, RW, 0), 24 * MIB);
+	for (int i = 0; i < 30; i++)
+		fork_sleeper();
+	work_ready();
+}
+
+/*
+ * Sleepers make the job look large. In each round it shares single pages at new addresses, and
+ * outgrows a window to get another round.
+ */
+static void scattered(void)
+{
+	const size_t span = 2048 * MIB, step = 2 * span;
+	char *grown = (char *)(32ul << 40), *at = (char *)(16ul << 40);
+	pid_t child;
+
+	prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+	memset(map(NULL, 24 * MIB, RW, 0), 1, 24 * MIB);
+	for (int i = 0; i < 40; i++)
+		fork_sleeper();
+	map(grown, 16 * MIB, RW, MAP_NORESERVE)[0] = 1;
+	MUST(!madvise(grown, 16 * MIB, MADV_DONTFORK));
+	await_first_round();
+	MUST(!madvise((void *)probes, PROBES * PAGE, MADV_DONTFORK));
+	for (size_t size = 16 * MIB; working(); size += step, at += 16 * step) {
+		map(at, span, RW, MAP_NORESERVE);
+		for (size_t i = 0; i < span; i += 2 * MIB)
+			((volatile char *)at)[i] = 0;
+		child = fork_sleeper();
+		mremap(grown, size, size + step, 0);
+		while (!round_began() && working())
+			pause_ms(50);
+		kill(child, SIGKILL);
+		waitpid(child, NULL, 0);
+		munmap(at, span);
+	}
+}
+
 /* Where a mode checks nothing itself, the migration's verify mode does. */
 int main(int argc, char **argv)
 {
@@ -220,6 +275,10 @@ int main(int argc, char **argv)
 		watcher();
 	else if (!strcmp(argv[2], "twins"))
 		twins();
+	else if (!strcmp(argv[2], "zeros"))
+		zeros();
+	else if (!strcmp(argv[2], "scattered"))
+		scattered();
 	else
 		async(argv[3]);
 	work_idle();

@@ -323,6 +323,56 @@ test_precopy_small_pages() {
 		precopy n2 && on n2 grep '^AnonHugePages: *0 ' "/proc/$(field pid)/smaps_rollup" && put_down
 }
 
+test_pool_of_zeros() { start unseen zeros && move n2 && stop; }
+
+node_slab_kib() { on n1 awk '/^SUnreclaim/ { print $2 }' /proc/meminfo; }
+
+# No cgroup pays for the tracker. The job has 24 MiB, which its members share.
+test_precopy_allowance() {
+	local before most=0 now
+
+	start unseen scattered && before=$(node_slab_kib) || return
+	as n1 "$ctl" migrate --max-downtime 1ms "$GPID" n2 &
+	while kill -0 $! 2>/dev/null && ((most < 80 << 10)); do
+		now=$(($(node_slab_kib) - before)) most=$((now > most ? now : most))
+		sleep 1
+	done
+	note "the kernel has taken $((most >> 10)) MiB"
+	((most < 80 << 10)) && wait $! && stop
+}
+
+# The job needs its home in the rounds, and cannot leave it again.
+test_precopy_recalled() {
+	local before
+
+	view_job "/tmp/recalled.$count" perl -e '$| = 1; $heap = join "", map { pack "d", rand } 1 .. 1e5; $heap x= 16;
+		$SIG{USR1} = sub { open L, "/proc/locks" and print "opened\n" }; print "ready\n"; sleep 1 while 1' &&
+		says "$OUT" ^ready && move n2 && before=$(counter_of n2 precopy_rounds) || return
+	as n1 "$ctl" migrate --bandwidth 256K "$GPID" n3 &
+	poll 120 rounds_above n2 "$before" && as n1 "$ctl" kill -s USR1 "$GPID" && says "$OUT" ^opened && ! wait $! &&
+		[ "$(host) $(field hops)" = "n1 2" ] && put_down
+}
+
+# The OFFER has the old settings. The rounds are not repeated for that.
+test_precopy_settings() {
+	local aborted
+
+	aborted=$(counter_of n2 handoff_aborted) && in_rounds n1 && as n1 "$ctl" set "$GPID" ttl 77 && wait "$mover" &&
+		[ "$(host) $(field ttl) $(counter_of n2 handoff_aborted)" = "n3 77 $aborted" ] &&
+		stop || { cat "$work/said"; ctl n1 ps; return 1; }
+}
+
+# The same for a process that is frozen, on a slow link.
+test_late_setting() {
+	local pid status=0
+
+	start counter && move n2 && pid=$(field pid) && lab net n2 delay 400ms || return
+	as n2 sh -c 'until grep -qs "frozen 1" /sys/fs/cgroup$(cut -d: -f3 /proc/$2/cgroup)/cgroup.events ||
+		[ ! -e /proc/$2 ]; do sleep 0.05; done; "$0" set "$1" lease 1h' "$ctl" "$GPID" "$pid" &
+	as n2 "$ctl" migrate "$GPID" n3 && wait $! || status=1
+	lab net n2 heal && [ "$(host) $(field lease_ms)" = "n3 3600000" ] && stop && return $status
+}
+
 test_precopy_progress() {
 	start heap 6 warm || return
 	timeout 300 "${lab_exec[@]}" -t -u "$USER" n1 -- "$ctl" migrate --bandwidth 2M "$GPID" n2 \
@@ -381,6 +431,11 @@ precopy_tests() {
 	add - "pre-copy: a job that grows before it is frozen" test_precopy_grown
 	add gate,smoke,debug,versions "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
+	add - "pre-copy: a pool that shares pages of zeros" test_pool_of_zeros
+	add slow "pre-copy: the tracker's memory is bounded" test_precopy_allowance
+	add debug "pre-copy: a call brings the job home first" test_precopy_recalled
+	add debug "pre-copy: a setting changes in the rounds" test_precopy_settings
+	add debug "pre-copy: a setting changes before the commit" test_late_setting
 	add debug "pre-copy: a parent keeps forking" test_precopy_forks spawner
 	add debug "pre-copy: children save the parent's memory" test_precopy_forks saver
 	add - "pre-copy: the last child ends" test_precopy_forks leaver

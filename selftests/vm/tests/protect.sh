@@ -236,6 +236,28 @@ test_protect_kill_is_saved() {
 	lab crash n1 && lab boot n1 && boots n2 && booted n1 && told_problem 'had been killed'
 }
 
+# A kill does not reach the host, and the user lets the job run on.
+test_protect_lost_kill() {
+	step_dirs && protected --to n2 -- sh -c "$steps" "$STEP" && is_saved && loses n2 || return
+	as n1 "$ctl" kill -s KILL "$GPID"
+	sleep 15
+	regains n2 && protect_is "n2 running" && is_saved && is_saved && loses n2 && protect_recovers
+	local status=$?
+	regains n2 && [ $status = 0 ] && allow_step 2 && allow_step 3 && ends_with_7
+}
+
+# The host shuts down without a drain. The job would exit with 0 on init's SIGTERM.
+test_protect_host_shuts_down() {
+	local status=0
+
+	needs_disks && step_dirs && protected --to n2 -- sh -c "trap 'exit 0' TERM; $steps" "$STEP" && is_saved &&
+		on n2 sh -c 'echo "drain_seconds = 0" >>/etc/continuum/continuum.conf' || return
+	ctl n2 reload && reboots n2 || status=1
+	on n2 sed -i '/^drain_seconds = 0$/d' /etc/continuum/continuum.conf
+	ctl n2 reload && [ $status = 0 ] && told_event restarted 'n2 was lost' && allow_step 2 && allow_step 3 &&
+		ends_with_7
+}
+
 # The newest increment is damaged, and the one after it was never finished.
 test_protect_damage() {
 	local last status=0
@@ -413,6 +435,18 @@ test_protect_lock_order() {
 		allow_step 1 && ends_with_7 && GPID=$holder ends_with_7 && has_lines "$DIR/order" 'first second'
 }
 
+# The job appends a line and is saved for a reboot. It then prevents checkpoints, and its home crashes.
+test_protect_crash_after_reboot() {
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --pin --protect 1h -- sh -c 'id=/proc/sys/kernel/random/boot_id
+		read first <$id; echo ready; until [ -e $0.1 ]; do sleep 0.2; done; echo line >>$1/out
+		while read now <$id; [ $now = $first ]; do sleep 0.05; done; exec 9</proc/locks; echo rebooted
+		until [ -e $0.2 ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR") && poll 90 has_logged ready &&
+		poll 90 saved_since 0 && allow_step 1 && has_lines "$DIR/out" line && reboots n1 &&
+		poll 90 has_logged rebooted && sleep 3 && lab crash n1 && boots n1 &&
+		told_event restarted 'n1 was lost' && allow_step 2 && ends_with_7 && has_lines "$DIR/out" line
+}
+
 # The restart says why the job does not run, and that its offset is its own now.
 test_protect_restart_notes() {
 	local begin
@@ -537,6 +571,9 @@ protect_tests() {
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed
 	add slow "protect: a kill outlasts a crash of the home" test_protect_kill_is_saved
 	add slow "protect: the holder of a lock restarts before a waiter" test_protect_lock_order
+	add slow "protect: a kill that was lost does not end the protection" test_protect_lost_kill
+	add slow "protect: its host shuts down without a drain" test_protect_host_shuts_down
+	add slow "protect: a crash follows a reboot" test_protect_crash_after_reboot
 	add slow "protect: a restart names a suspension and a shared offset" test_protect_restart_notes
 	add slow "protect: the node with its blocks is cut off for a while" test_protect_blocks_away
 	add slow "protect: a damaged increment" test_protect_damage

@@ -755,6 +755,91 @@ test_reboot_guests() {
 	for GPID in "$GPID" "$first"; do home_finds "n1 running" && home_ends || return; done
 }
 
+test_reboot_suspended_guest() {
+	needs_disks && home_job n2 && as n1 "$ctl" suspend "$GPID" && reboots n2 && home_finds "n1 suspended" &&
+		as n1 "$ctl" resume "$GPID" && home_ends
+}
+
+restarts_daemon() { stops_as_for_shutdown && goes_up n1 && all_alive; }
+
+# Root's job cannot leave, so the stop saves it.
+roots_job_survives() { USER=root home_job && restarts_daemon && home_finds "n1 running" && USER=root home_ends; }
+
+# The job starts other jobs while its home stops. It is saved after a job that takes long.
+test_reboot_driver() {
+	local large
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'until [ -e $1.1 ]; do sleep 0.2; done
+		"$0" run -d true; echo $?; exit 7' "$ctl" "$STEP") && large=$GPID && start heap 40 warm || return
+	on n1 sh -c 'until ! "$0" run true 2>/dev/null; do sleep 0.2; done; touch $1.1' "$ctl" "$STEP" &
+	restarts_daemon && wait $! && stop && GPID=$large && home_status 7 && [[ $(logged_lines) == *" 0" ]] ||
+		{ logged_lines; return 1; }
+}
+
+# The job is in a cgroup of its caller, where job_memory_max does not apply.
+test_reboot_beyond_limit() {
+	needs_disks && on n1 sh -c 'echo "job_memory_max = 20M" >>/etc/continuum/continuum.conf' &&
+		GPID=$(on n1 sh -c 'mkdir $0 && echo $$ >$0/cgroup.procs && exec "$@"' "/sys/fs/cgroup/caller.$count" \
+			"$ctl" run -d --pin -- perl -e '$| = 1; $SIG{USR1} = sub { exit 7 }; $a = "x"; $a x= 30 << 20;
+				print "ready\n"; sleep 1 while 1') && USER=root poll 60 has_logged ready &&
+		stops_as_for_shutdown && ctl n1 down && goes_up n1 && all_alive && home_finds "n1 running" &&
+		USER=root home_ends
+	local status=$?
+	on n1 sed -i '/^job_memory_max = 20M$/d' /etc/continuum/continuum.conf && ctl n1 reload && return $status
+}
+
+check_says() { ctl n1 drain --check >"$work/said" && grep -E "$1" "$work/said" || { cat "$work/said"; return 1; }; }
+
+# The job fits on n3, and then on no other node.
+fits_on_n3() {
+	check_says 'can reboot' && ! grep "^$GPID " "$work/said" &&
+		configured n3 'job_memory_max = 4M' check_says "^$GPID .* would be saved to disk.*job_memory_max"
+}
+
+test_check_makes_trial() { start heap 8 warm && configured n2 'job_memory_max = 4M' fits_on_n3 && stop; }
+
+# begins_slow_stop: n2 shuts down, and needs more than half a minute to send its guest anywhere.
+begins_slow_stop() {
+	lab net n2 delay 400ms && pid=$(on n2 cat /run/continuum/continuumd.pid) &&
+		on n2 sh -c 'touch /run/nologin && kill "$0"' "$pid" && poll 60 eval '[ "$(state)" = moving ]'
+}
+
+# ends_slow_stop COMMAND...: wait for n2's daemon, run the command, and boot n2 again.
+ends_slow_stop() {
+	lab net n2 heal && poll 120 on n2 test ! -e "/proc/$pid" && lab crash n2 && "$@" && boots n2
+}
+
+# The host has nowhere else to go, and the home begins its own shutdown meanwhile.
+test_reboot_during_return() {
+	local n pid status=0
+
+	needs_disks && start heap 100 warm && move n2 || return
+	for n in "${NODES[@]}"; do ctl "$n" set accept off || return; done
+	poll 30 sees_no_room n1 && poll 30 sees_no_room n2 && begins_slow_stop && stops_as_for_shutdown || status=1
+	ends_slow_stop goes_up n1 || status=1
+	for n in "${NODES[@]}"; do ctl "$n" set accept on || return; done
+	[ $status = 0 ] && home_finds "n1 running" && stop
+}
+
+loses_destination() {
+	local pid status=0
+
+	begins_slow_stop && NODE=n2 says /var/log/continuum/continuumd.log "waiting for the migration of process $GPID" &&
+		sleep 21 && lab net n3 cut || status=1
+	ends_slow_stop lab net n3 heal && return $status
+}
+
+# The drain's time is over when its last migration fails. The home still takes its own job.
+test_reboot_stranded_guest() {
+	local status=0
+
+	needs_disks && start heap 140 warm && move n2 && ctl n1 set accept off || return
+	on n2 sh -c 'echo "drain_seconds = 8" >>/etc/continuum/continuum.conf' && ctl n2 reload &&
+		loses_destination || status=1
+	on n2 sed -i '/^drain_seconds = 8$/d' /etc/continuum/continuum.conf
+	ctl n1 set accept on && ctl n2 reload && [ $status = 0 ] && poll 60 eval '[ "$(state)" = running ]' && stop
+}
+
 # The home's memory holds only one of the two jobs at a time.
 test_reboot_guests_in_turn() {
 	local n jobs=() status=0
@@ -877,6 +962,13 @@ reboot_tests() {
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
 	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests
+	add -    "reboot: root's job is restored without allow_root" configured n1 'allow_root = no' roots_job_survives
+	add slow "reboot: a job starts another while its home stops" test_reboot_driver
+	add slow "reboot: job_memory_max does not begin to apply at home" test_reboot_beyond_limit
+	add -    "reboot: drain --check knows that a job fits nowhere" test_check_makes_trial
+	add slow "reboot: a suspended guest goes home" test_reboot_suspended_guest
+	add slow "reboot: the home stops while its job is on the way there" test_reboot_during_return
+	add slow "reboot: a guest's migration fails after the drain" test_reboot_stranded_guest
 	add slow "reboot: a home saves more jobs than its memory holds" test_reboot_guests_in_turn
 	add slow "reboot: root has restored a user's job" test_reboot_restored_by_root
 	add slow "reboot: the blocks of a parked job survive" test_reboot_blocks

@@ -248,6 +248,15 @@ meets_limits_of_host() {
 	stop && leaves_no_cgroup
 }
 
+# Each job fits into the user's limit, but not both.
+keeps_first_job() {
+	local first
+
+	start heap 40 warm && move n2 && first=("$GPID" "$OUT" "$STOP") && start heap 30 warm &&
+		says_and_fails 'the rest of user_memory_max' as n1 "$ctl" migrate "$GPID" n2 && stop &&
+		GPID=${first[0]} OUT=${first[1]} STOP=${first[2]} stop
+}
+
 test_limits_of_host() {
 	configured n2 $'job_memory_max = 40M\njob_cpu_max = 0.5\nuser_memory_max = 100M' meets_limits_of_host
 }
@@ -573,6 +582,8 @@ security_tests() {
 	add -                "security: jobs share the limit of a parent cgroup" \
 		test_limit_of_parent_is_shared
 	add -                "security: a host has limits of its own" test_limits_of_host
+	add - "security: an arrival does not push a job out of its user's limit" \
+		configured n2 'user_memory_max = 64M' keeps_first_job
 	add wide             "security: confined callers are refused" test_confined_callers
 	add gate             "security: a foreground job ends with its deputy" \
 		test_foreground_ends_with_deputy

@@ -347,9 +347,9 @@ test_pid_file_of_program() {
 		[ "$(lines_of "$DIR/got")" = 'child leader' ]
 }
 
-# The job polls pid files on n2 while its home takes no processes. Their writers end one by one.
+# The job polls pid files, and stays on n2. Their writers end one by one.
 test_pid_files_from_host() {
-	local status=0 idle='echo $$ >$0; until [ -e $0.end ]; do sleep 0.2; done'
+	local idle='echo $$ >$0; until [ -e $0.end ]; do sleep 0.2; done'
 
 	step_dirs && as n1 sh -c 'setsid "$@" >/dev/null 2>&1 &' - sh -c "$idle" "$DIR/program" &&
 		as n1 "$ctl" run -d -- sh -c "$idle" "$DIR/here" &&
@@ -361,9 +361,8 @@ test_pid_files_from_host() {
 					tail --pid $(cat $name) -s 0.2 -f /dev/null
 			done; exit 7' "$DIR" "$(on n1 cat /run/continuum/continuumd.pid)") &&
 		poll 60 on n1 test -s "$DIR/program" -a -s "$DIR/here" -a -s "$DIR/away" &&
-		ctl n1 set accept off || return
-	as n1 touch "$DIR/go" && has_lines "$DIR/out" 'permitted program here away' && ends_with_7 || status=1
-	ctl n1 set accept on && return $status
+		as n1 touch "$DIR/go" && has_lines "$DIR/out" 'permitted program here away' && ends_with_7 &&
+		[ "$(field hops)" = 1 ]
 }
 
 signals_tests() {

@@ -202,6 +202,52 @@ test_queue() {
 		[ ! -e "$(here "$stem.$((n + 1))")" ] && as n1 "$ctl" kill -s KILL --all
 }
 
+# Fill n2 with queued jobs, and queue one more. Sets $first and $GPID.
+queues_behind() {
+	local job=(run -d --queue --to n2 sh -c 'echo started; exec sleep 900') i
+
+	poll 60 is_idle || return
+	for ((i = 0; i < ${LAB_CPUS:-1}; i++)); do
+		GPID=$(as n1 "$ctl" "${job[@]}") && first=$GPID && poll 60 has_logged started || return
+	done
+	GPID=$(as n1 "$ctl" "${job[@]}") && sleep 2
+}
+
+gets_its_turn() {
+	! has_logged started && as n1 "$ctl" kill "$first" && poll 60 has_logged started &&
+		as n1 "$ctl" kill -s KILL --all
+}
+
+test_queue_waits_for_node() {
+	local first
+
+	queues_behind && ctl n2 set accept off && sleep 5 && ctl n2 set accept on && gets_its_turn
+}
+
+# The drain moves the job that waits.
+test_queue_in_drain() {
+	local first status=0
+
+	queues_behind && ctl n1 drain && sleep 5 || status=1
+	ctl n1 drain off && [ $status = 0 ] && home_finds "n1 running" && gets_its_turn
+}
+
+# The inner continuum-sh needs its job at home.
+test_submit_only() {
+	local status=0
+
+	ctl n1 set accept off || return
+	LIMIT=$((60 * SLOW)) prints 'n[23]' "$ctm_sh" -c '"$0" -c "$1"' "$ctm_sh" "$bin/where.static" || status=1
+	ctl n1 set accept on && return $status
+}
+
+# Ctrl-C comes while signals are blocked. The shell would go on with its loop if run exited.
+test_interrupted_submit() {
+	as n1 perl -e 'use POSIX; if (!($pid = fork)) { $SIG{INT} = "DEFAULT"; exec @ARGV }
+		do { open S, "/proc/$pid/status"; $_ = join "", <S> } until /^SigBlk:.*[2367abef]$/m || /^State:.Z/m;
+		kill INT, $pid; wait; exit(($? & 127) != SIGINT)' "$ctl" run -d --to n2 true
+}
+
 # Each command waits until all have started, so all of them count at once.
 meets='"$WHERE" >"$DIR/$0"; until [ "$(ls "$DIR" | wc -l)" = $ALL ]; do sleep 0.5; done'
 
@@ -246,7 +292,9 @@ test_shell() {
 
 test_one_shell() {
 	printf '.ONESHELL:\nx:\n\t@echo one\n\t@echo two \\\n\t-n\n\t-echo three\n' >"$(here "$SHARED/one.$count")" &&
-		[ "$(as n1 make -f "$SHARED/one.$count" SHELL="$ctm_sh" | xargs)" = "one two -n three" ]
+		[ "$(as n1 make -f "$SHARED/one.$count" SHELL="$ctm_sh" | xargs)" = "one two -n three" ] &&
+		printf '.ONESHELL:\nx:\n\t@if 1:\n\t  print("in")\n' >"$(here "$SHARED/one.$count")" &&
+		prints in env CONTINUUM_SHELL=python3 make -f "$SHARED/one.$count" SHELL="$ctm_sh"
 }
 
 # A later make would take the half-written targets for finished ones.
@@ -328,6 +376,10 @@ spread_tests() {
 	add -      "spread: a node refuses the start" test_refused_start
 	add -      "spread: any counts placed jobs" test_any_counts
 	add -      "spread: the queue" test_queue
+	add -      "spread: the queue waits for its node" test_queue_waits_for_node
+	add -      "spread: the queue outlasts a drain of its home" test_queue_in_drain
+	add -      "spread: a home that accepts no processes" test_submit_only
+	add -      "spread: Ctrl-C ends a loop of run -d" test_interrupted_submit
 	add -      "spread: continuum-sh is a shell" test_shell
 	add -      "spread: make removes the target of a killed recipe" test_killed_recipe
 	add -      "spread: a recipe with .ONESHELL" test_one_shell
