@@ -247,7 +247,7 @@ static void scattered(void)
 	for (size_t size = 16 * MIB; working(); size += step, at += 16 * step) {
 		map(at, span, RW, MAP_NORESERVE);
 		for (size_t i = 0; i < span; i += 2 * MIB)
-			((volatile char *)at)[i] = 0;
+			at[i] = 1;
 		child = fork_sleeper();
 		mremap(grown, size, size + step, 0);
 		while (!round_began() && working())

@@ -332,7 +332,7 @@ test_precopy_allowance() {
 	local before most=0 now
 
 	start unseen scattered && before=$(node_slab_kib) || return
-	as n1 "$ctl" migrate --max-downtime 1ms "$GPID" n2 &
+	as n1 "$ctl" migrate --max-downtime 1ms --bandwidth 2M "$GPID" n2 &
 	while kill -0 $! 2>/dev/null && ((most < 80 << 10)); do
 		now=$(($(node_slab_kib) - before)) most=$((now > most ? now : most))
 		sleep 1
