@@ -482,7 +482,7 @@ static int explain_here(struct ctm_process *p, const char *node, const struct ct
 	} else {
 		err = explain_without_waiting(&x);
 	}
-	if (!err && x.reboot && !x.blockers)
+	if (!err && x.reboot)
 		err = explain_unsaved(&x);
 	if (!err && p->flags & CTM_ADOPT_PIN)
 		ctm_note(&x, "note", "it is pinned: the cluster does not move it by itself");

@@ -702,6 +702,13 @@ static bool ends_with_service(const struct ctm_info *p, char *why, size_t room)
 	return true;
 }
 
+/* Root's own job may not leave, but nothing keeps the stop from saving it. */
+static bool is_kept_by_policy(int device, const struct ctm_info *p)
+{
+	return p->home == p->host && !p->uid && report_findings(device, p, "stop: belongs to root", NULL, NULL) &&
+	       report_findings(device, p, "stop: ", NULL, NULL) == 1;
+}
+
 /* Return true if the process @p, which runs here, would end with this node. */
 static bool would_be_left(int device, const struct list *list, const struct list *peers,
 			  const struct ctm_info *p, bool force, bool retires, struct parked *parked)
@@ -716,8 +723,10 @@ static bool would_be_left(int device, const struct list *list, const struct list
 		return false;
 	}
 	/* For a guest, explain also says that no node would take it, but not why. */
-	if (!(why && p->home != p->host) &&
-	    report_findings(device, p, "stop: ", "left", "would be left: "))
+	if (!retires && is_kept_by_policy(device, p))
+		why = "it belongs to root (allow_root)";
+	else if (!(why && p->home != p->host) &&
+		 report_findings(device, p, "stop: ", "left", "would be left: "))
 		return true;
 	if (!why && p->state != CTM_STATE_RUNNING && p->state != CTM_STATE_MOVING)
 		why = p->state == CTM_STATE_SUSPENDED ? "it is suspended" :
