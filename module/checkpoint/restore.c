@@ -888,12 +888,14 @@ static int assign_pids(struct restore_ctx *r, const struct ctm_image_file *s, ch
 static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 			 const struct ctm_restore *arg, char *why)
 {
+	bool parked;
 	int err;
 
 	fill_restore_request(r, s, arg);
 	/* The policy for incoming processes does not apply to one that never left. */
-	r->order.resumes = resumes_parked(s, &r->offer.confinement);
-	err = r->order.resumes ? 0 : ctm_dest_validate(&r->offer, 1, why);
+	parked = resumes_parked(s, &r->offer.confinement);
+	r->order.resumes = parked || (s->admin && CTM_GPID_NODE(s->of) == ctm_node_id());
+	err = parked ? 0 : ctm_dest_validate_restore(&r->order, why);
 	if (!err && s->gpid != s->of && !(arg->flags & CTM_RESTORE_AS_NEW))
 		err = check_gpid_free(s->of, why);	/* again: the writes took time */
 	if (!err)

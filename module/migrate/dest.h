@@ -128,7 +128,7 @@ void ctm_mig_dst_close(struct ctm_mig_dst *l);
  * @read_pages: supplies the page data if @image lacks it; otherwise NULL
  * @restore: this is the restore of a checkpoint, which is handled as a batch of one
  * @began_ns: with @restore, ktime_get_ns() after the clock offsets of @begin were computed
- * @resumes: with @restore, this node is the home and had the process, so allow_root does not apply
+ * @resumes: with @restore, root brings back a process of this node, so allow_root does not apply
  * @no_usage: with @restore, ignore the USAGE records, which may be forged
  * @epoch: with @restore, the process gets the epoch after this one
  * @stream: with @restore, the files that CTM_STREAM() handles stand for; entries may be NULL
@@ -198,6 +198,8 @@ int ctm_dest_child(const struct ctm_restore_batch *o, u64 gpid, u32 index, char 
  * Return: 0 or a negative errno.
  */
 int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why);
+/* The same for a restore. Like a start, it also works on a node that accepts no migrations. */
+int ctm_dest_validate_restore(const struct ctm_restore_batch *o, char *why);
 /**
  * ctm_dest_accept() - check which of an offer's files exist here, and send ACCEPT
  * @c: the connection from the source

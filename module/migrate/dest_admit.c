@@ -55,14 +55,17 @@ static int check_pids(const struct ctm_ho_pids *pids, char *why)
 	return -EXDEV;
 }
 
-static int check_fit(const struct ctm_ho_offer *o, u32 n, char *why)
+static int check_root(const struct ctm_ho_offer *o, char *why)
 {
-	if ((!o->uid || le32_to_cpu(o->flags) & CTM_HO_OFFER_PRIVILEGED) &&
-	    !ctm_node_allow_root()) {
-		snprintf(why, CTM_REASON_MAX,
-			 "%s: processes of root may not run there (allow_root)", ctm_node_name());
-		return -EXDEV;
-	}
+	if ((o->uid && !(le32_to_cpu(o->flags) & CTM_HO_OFFER_PRIVILEGED)) || ctm_node_allow_root())
+		return 0;
+	snprintf(why, CTM_REASON_MAX, "%s: processes of root may not run there (allow_root)",
+		 ctm_node_name());
+	return -EXDEV;
+}
+
+static int check_needs(const struct ctm_ho_offer *o, u32 n, char *why)
+{
 	if (le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER && !o->ttl) {
 		snprintf(why, CTM_REASON_MAX, "%s: its time to live is over", ctm_node_name());
 		return -ETIME;
@@ -73,12 +76,27 @@ static int check_fit(const struct ctm_ho_offer *o, u32 n, char *why)
 	       ctm_dest_check_memory(le64_to_cpu(o->rss) * n, why);
 }
 
-int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
+static int check_fit(const struct ctm_ho_offer *o, u32 n, char *why)
 {
-	if (ctm_node_accepting())
-		return check_fit(o, n, why);
+	return check_root(o, why) ?: check_needs(o, n, why);
+}
+
+static int refuse_all(char *why)
+{
 	snprintf(why, CTM_REASON_MAX, "%s does not accept processes now", ctm_node_name());
 	return -EXDEV;
+}
+
+int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
+{
+	return ctm_node_accepting() ? check_fit(o, n, why) : refuse_all(why);
+}
+
+int ctm_dest_validate_restore(const struct ctm_restore_batch *o, char *why)
+{
+	if (ctm_node_draining())
+		return refuse_all(why);
+	return o->resumes ? check_needs(o->offer, 1, why) : check_fit(o->offer, 1, why);
 }
 
 /*

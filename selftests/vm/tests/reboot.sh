@@ -763,7 +763,20 @@ test_reboot_suspended_guest() {
 restarts_daemon() { stops_as_for_shutdown && goes_up n1 && all_alive; }
 
 # Root's job cannot leave, so the stop saves it.
-roots_job_survives() { USER=root home_job && restarts_daemon && home_finds "n1 running" && USER=root home_ends; }
+roots_job_survives() {
+	local USER=root
+
+	home_job && check_says "^$GPID .* would be saved to disk.*allow_root" && restarts_daemon &&
+		home_finds "n1 running" && home_ends
+}
+
+# A checkpoint that was made on a node can be restored there. Another node keeps its policy.
+restores_at_home() {
+	local USER=root
+
+	home_job && keep && put_down && configured n2 'allow_root = no' fails bring_back n2 &&
+		restore_said allow_root && bring_back n1 && home_ends
+}
 
 # The job starts other jobs while its home stops. It is saved after a job that takes long.
 test_reboot_driver() {
@@ -963,6 +976,8 @@ reboot_tests() {
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
 	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests
 	add -    "reboot: root's job is restored without allow_root" configured n1 'allow_root = no' roots_job_survives
+	add -    "reboot: a checkpoint is restored on a node that accepts nothing" \
+		configured n1 $'allow_root = no\naccept = no' restores_at_home
 	add slow "reboot: a job starts another while its home stops" test_reboot_driver
 	add slow "reboot: job_memory_max does not begin to apply at home" test_reboot_beyond_limit
 	add -    "reboot: drain --check knows that a job fits nowhere" test_check_makes_trial
