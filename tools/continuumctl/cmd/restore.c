@@ -26,6 +26,7 @@
 #include "common/deputy.h"
 #include "common/io.h"
 #include "common/kept_file.h"
+#include "common/trusted_path.h"
 #include "common/tty.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/image_source.h"
@@ -859,6 +860,27 @@ static bool is_served_by_user(int fd, const struct stat *st)
 	return !by_root;
 }
 
+/* Users write the contents of some of root's files, such as logs, and can make links to those. */
+static bool is_linked_by_user(const char *name, const struct stat *st)
+{
+	char path[2 * PATH_MAX] = "", prefix[PATH_MAX];
+	struct stat found;
+	bool same;
+	int fd;
+
+	if (name[0] != '/' && !getcwd(path, PATH_MAX))
+		return true;
+	snprintf(path + strlen(path), PATH_MAX, "%s%s", name[0] == '/' ? "" : "/", name);
+	if (strlen(path) >= PATH_MAX - 1)
+		return true;
+	if (!*trusted_prefix(path, 0, prefix))
+		return false;
+	fd = (int)trusted_open(path, 0, O_PATH | O_CLOEXEC, 0);
+	same = !fstat(fd, &found) && found.st_dev == st->st_dev && found.st_ino == st->st_ino;
+	close(fd);
+	return !same;
+}
+
 /* Check that a file which seems to be root's cannot have come from a user. */
 static int check_roots_file(const struct restoring *r, const struct stat *st)
 {
@@ -866,6 +888,9 @@ static int check_roots_file(const struct restoring *r, const struct stat *st)
 	    (st->st_mode & (st->st_gid ? S_IWGRP | S_IWOTH : S_IWOTH) ||
 	     is_served_by_user(r->source.fd, st)))
 		return failed(-EPERM, "%s: a user can change it: restore it as that user, or a private copy",
+			      r->path);
+	if (!r->streams && is_linked_by_user(r->path, st))
+		return failed(-EPERM, "%s: a user's symbolic link leads to this file of root: name the file itself",
 			      r->path);
 	return DONE;
 }
