@@ -115,6 +115,25 @@ static void remove_matches(const struct batch *b, const char *pattern)
 		closedir(directory);
 }
 
+/* In a shared place such as /tmp, another user may have made the directory first. */
+static int check_state(const struct batch *b)
+{
+	char path[PATH_MAX];
+	struct stat st, named;
+	int end = snprintf(path, sizeof(path), "%.*s", PATH_MAX - 1, b->state);
+
+	/* With a slash at its end, the path would stand for the target of a link. */
+	while (end > 1 && (path[end - 1] == '/' || !strcmp(path + end - 2, "/.")))
+		path[--end] = '\0';
+	if (fstat(b->directory, &st) || lstat(path, &named))
+		return state_error(b, "");
+	if ((st.st_uid && st.st_uid != geteuid()) || (named.st_uid && named.st_uid != geteuid())) {
+		fail(-EPERM, "%s belongs to another user: use another --state", b->state);
+		return RUN_FAILED;
+	}
+	return DONE;
+}
+
 static int lock_state(struct batch *b)
 {
 	struct stat held, named;
@@ -124,6 +143,8 @@ static int lock_state(struct batch *b)
 	b->directory = open(b->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (b->directory < 0)
 		return state_error(b, "");
+	if (check_state(b))
+		return RUN_FAILED;
 	b->lock = openat(b->directory, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (b->lock < 0)
 		return state_error(b, LOCK);

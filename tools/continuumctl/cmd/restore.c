@@ -995,6 +995,16 @@ static int prepare_restore(struct restoring *r)
 	return DONE;
 }
 
+/* batch has found the checkpoint by its path, which may lead to another file by now. */
+static int check_batch_owner(const struct restoring *r)
+{
+	struct stat st;
+
+	if (r->started && (fstat(r->source.fd, &st) || (st.st_uid && st.st_uid != geteuid())))
+		return failed(-EPERM, "%s belongs to another user", r->path);
+	return DONE;
+}
+
 static int open_and_restore(struct restoring *r, bool in_blocks)
 {
 	int error, status = prepare_restore(r);
@@ -1004,7 +1014,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	r->caller = getuid();
 	error = image_source_open(&r->source, r->path, in_blocks);
 	hold_messages(true);
-	status = error ? bad_file(r, error) : become_owner(r) ?: restore(r);
+	status = error ? bad_file(r, error) : check_batch_owner(r) ?: become_owner(r) ?: restore(r);
 	hold_messages(false);
 	saved_progress_end(false);
 	image_source_close(&r->source);
