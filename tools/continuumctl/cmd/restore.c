@@ -22,8 +22,10 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "common/call_proto.h"
 #include "common/config.h"
 #include "common/deputy.h"
+#include "common/homefs.h"
 #include "common/io.h"
 #include "common/kept_file.h"
 #include "common/trusted_path.h"
@@ -230,17 +232,48 @@ static int seek_inherited(const struct restoring *r)
 	return DONE;
 }
 
+/* A job that was started by another inherits that one's log. Both have the same home. */
+static bool is_own_log(const struct restoring *r, const struct ctm_rec_file *f)
+{
+	return saved_files_log_number(r->log_dir, f) == CTM_GPID_SEQ(r->source.reader.head.gpid);
+}
+
+static bool belongs_to_owner(const struct restoring *r, const struct ctm_rec_file *f)
+{
+	char path[CTM_PATH_MAX];
+	struct stat st;
+
+	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
+	return !stat(path, &st) && st.st_uid == r->source.reader.head.uid;
+}
+
 /* The log belongs to the original process. Turn a standard descriptor for it into a stream. */
 static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *f = (void *)(rec + 1);
 	uint32_t fd = r->first_fd[f->id - 1];
 
-	if (!saved_files_is_log(r->log_dir, f) || fd >= CTM_STREAMS)
+	if (!saved_files_log_number(r->log_dir, f) || fd >= CTM_STREAMS)
+		return;
+	if (r->parked && !is_own_log(r, f) && belongs_to_owner(r, f))
 		return;
 	if (!r->detach || r->call.gpid != r->source.reader.head.gpid)
 		saved_files_forget(&r->saved, f->id);
 	turn_into_stream(rec, fd);
+}
+
+/* A user can restore a checkpoint under the past GPID of another user. Return a descriptor or -1. */
+static int open_log_of(uint64_t gpid, const char *path)
+{
+	int fd = open(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC);
+	struct ctm_entry job;
+	struct stat st;
+
+	if (!fstat(fd, &st) && !home_describe(-1, gpid, &job) &&
+	    (!call_log_owner(&job) || call_log_owner(&job) == st.st_uid + 1ull))
+		return fd;
+	close(fd);
+	return -1;
 }
 
 /* A job that has lost its first home cannot reach its log by path, so it gets the open file. */
@@ -252,14 +285,14 @@ static void hand_over_log(struct restoring *r, struct ctm_rec *rec)
 	char path[PATH_MAX + CTM_NAME_MAX + 16];
 	struct ctm_forward forward;
 
-	if (!r->streams || f->kind != CTM_FILE_PATH || fd >= CTM_STREAMS || r->streams[fd] >= 0 ||
+	if (!r->streams || !is_own_log(r, f) || fd >= CTM_STREAMS || r->streams[fd] >= 0 ||
 	    continuum_where(gpid, &forward) == CTM_GPID_NODE(gpid))
 		return;
 	snprintf(path, sizeof(path), "%s/%s.%u", r->log_dir, forward.issuer, CTM_GPID_SEQ(gpid));
 	if (strnlen(f->path, f->path_len) != strlen(path) || memcmp(f->path, path, strlen(path)))
 		return;
 	if (r->log < 0)
-		r->log = open(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC);
+		r->log = open_log_of(gpid, path);
 	if (r->log >= 0)
 		turn_into_stream(rec, fd);
 }
@@ -439,7 +472,7 @@ static int send_records(struct restoring *r)
 		if (rec->type == CTM_REC_FILE) {
 			struct ctm_rec_file *f = (void *)(rec + 1);
 
-			if (saved_files_is_log(r->log_dir, f))
+			if (is_own_log(r, f))
 				saved_files_own(&r->saved, f->id);
 			(r->streams ? share_offset : redirect_log)(r, rec);
 			hand_over_log(r, rec);

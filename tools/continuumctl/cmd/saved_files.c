@@ -1039,12 +1039,21 @@ bool saved_files_has(const struct saved_files *s, const char *path)
 	return false;
 }
 
-bool saved_files_is_log(const char *log_dir, const struct ctm_rec_file *f)
+uint32_t saved_files_log_number(const char *log_dir, const struct ctm_rec_file *f)
 {
-	size_t length = strlen(log_dir);
+	size_t length = strlen(log_dir) + 1;
+	char name[NAME_MAX + 1], *dot, *end;
+	unsigned long number;
 
-	return f->kind == CTM_FILE_PATH && f->path_len > length &&
-	       !memcmp(f->path, log_dir, length) && f->path[length] == '/';
+	if (f->kind != CTM_FILE_PATH || (f->oflags & O_ACCMODE) == O_RDONLY || f->path_len <= length ||
+	    memcmp(f->path, log_dir, length - 1) || f->path[length - 1] != '/')
+		return 0;
+	snprintf(name, sizeof(name), "%.*s", (int)(f->path_len - length), f->path + length);
+	dot = strrchr(name, '.');
+	if (!dot || strchr(name, '/'))
+		return 0;
+	number = strtoul(dot + 1, &end, 10);
+	return *end || number > UINT32_MAX ? 0 : (uint32_t)number;
 }
 
 bool saved_files_reads(const struct saved_files *s, const char *path)
@@ -1234,7 +1243,7 @@ int saved_files_cut(struct saved_files *s, enum later_output how)
 		if (!s->file[i])
 			continue;
 		s->file[i]->made_ns = s->made_ns;
-		s->file[i]->is_log = saved_files_is_log(s->log_dir, s->file[i]->rec);
+		s->file[i]->is_log = saved_files_log_number(s->log_dir, s->file[i]->rec);
 	}
 	return each_written(s, check_size, how) ?: each_written(s, cut_output, how);
 }

@@ -59,7 +59,8 @@ static inline bool saved_files_was_stopped(const struct saved_files *s, const st
 	return s->mark.suspended && !head->went_on;
 }
 
-bool saved_files_is_log(const char *log_dir, const struct ctm_rec_file *f);
+/* If @f writes to the log of a job, return the number in that job's GPID.  Otherwise return 0. */
+uint32_t saved_files_log_number(const char *log_dir, const struct ctm_rec_file *f);
 
 /* Return the position in a directory that may be read in part, or 0. On ext4, the largest is the end. */
 static inline uint64_t saved_files_listed(const struct ctm_rec_file *f)
