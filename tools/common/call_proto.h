@@ -7,7 +7,8 @@
  *
  * CALL_LOG returns the log of @gpid from @offset on, up to CALL_LOG_MAX bytes at a time. A user
  * can restore a checkpoint under a past GPID, so root names the @owner whose log it wants to copy.
- * CALL_SPARSE_LOG does the same, but may answer with CALL_F_HOLE.
+ * CALL_SPARSE_LOG does the same, but may answer with CALL_F_HOLE. It ends at about the size that the
+ * log had when the stream asked for offset 0.
  *
  * CALL_SYNC, for root, writes the node's disks and saves the temporary files of the job @gpid.
  * After a success, the reason is the path of such a file that cannot be saved, or empty.

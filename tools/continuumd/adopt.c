@@ -30,6 +30,7 @@
 
 #define CALL_S		600
 #define FRESH_S		1
+#define LARGE_LOG	(1 << 30)	/* beyond this, a copy leaves half of the free space */
 
 bool rehome_find_owner(struct owner *owner)
 {
@@ -94,6 +95,16 @@ static int may_adopt(const struct config *config, const struct will *will, char 
 
 /* ---- the log ---- */
 
+/* The owner can write ahead of the copy and punch holes behind it. Root's copy obeys no quota. */
+static bool takes_too_much(int fd)
+{
+	struct statfs fs;
+	struct stat st;
+
+	return !fstat(fd, &st) && st.st_blocks > LARGE_LOG / 512 && !fstatfs(fd, &fs) &&
+	       (uint64_t)st.st_blocks * 512 > fs.f_bavail * (uint64_t)fs.f_frsize;
+}
+
 /* No quota counts the holes of a log, and its user can make terabytes of them. */
 static int copy_piece(int fd, int stream, const struct call_reply *reply)
 {
@@ -101,7 +112,7 @@ static int copy_piece(int fd, int stream, const struct call_reply *reply)
 
 	if (reply->flags & CALL_F_HOLE)
 		return ftruncate(fd, lseek(fd, (off_t)reply->length, SEEK_CUR)) ? -errno : 0;
-	error = copy_full(fd, stream, reply->length);
+	error = takes_too_much(fd) ? -ENOSPC : copy_full(fd, stream, reply->length);
 	return error == -EIO ? -ECONNRESET : error;	/* a short read */
 }
 

@@ -75,6 +75,24 @@ static uint64_t hole_at(int fd, uint64_t offset)
 	return data > (off_t)offset ? (uint64_t)data - offset : 0;
 }
 
+/* Return how many of the @length bytes at @offset come before a hole. */
+static ssize_t data_at(int fd, uint64_t offset, ssize_t length)
+{
+	off_t hole = lseek(fd, (off_t)offset, SEEK_HOLE);
+
+	return hole > (off_t)offset && hole - (off_t)offset < length ? hole - (off_t)offset : length;
+}
+
+/* The owner can make a log grow faster than it is copied, so a copy ends at the first size. */
+static bool is_past_first_size(int fd, const struct call_request *request)
+{
+	static off_t size;
+
+	if (!request->offset)
+		size = lseek(fd, 0, SEEK_END);
+	return (off_t)request->offset >= size;
+}
+
 static void serve_log(const struct config *config, const struct call_request *request)
 {
 	char path[PATH_MAX + CTM_NAME_MAX + 32], name[PROCESS_NAME_MAX];
@@ -98,8 +116,12 @@ static void serve_log(const struct config *config, const struct call_request *re
 		errno = ENOENT;
 	else if (fd >= 0)
 		got = pread(fd, buffer, sizeof(buffer), (off_t)request->offset);
-	if (got > 0 && request->type == CALL_SPARSE_LOG)
+	if (got > 0 && request->type == CALL_SPARSE_LOG && is_past_first_size(fd, request)) {
+		got = 0;
+	} else if (got > 0 && request->type == CALL_SPARSE_LOG) {
 		hole = hole_at(fd, request->offset);
+		got = data_at(fd, request->offset, got);
+	}
 	reply.error = got < 0 ? (__u32)errno : 0;
 	reply.length = got < 0 ? 0 : hole ?: (__u64)got;
 	reply.flags = (access(strcat(path, LOG_GAP_SUFFIX), F_OK) ? 0 : CALL_F_GAP) |
