@@ -12,6 +12,7 @@
 #include "lifecycle/ttl.h"
 #include "migrate/source_internal.h"
 #include "process/clock.h"
+#include "process/origin.h"
 #include "process/usage.h"
 #include "remote/deputy.h"
 
@@ -82,7 +83,7 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	o->cpu_ns = cpu_to_le64(info.cpu_ns);
 	memcpy(o->comm, info.comm, sizeof(o->comm));
 	o->family = cpu_to_le64(p->family);
-	o->confinement = p->confinement;
+	ctm_origin_of(p, &o->confinement);
 	o->confinement.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(leader));
 	ctm_offer_pids(o, &p->pids);
 	fill_names(leader, &o->names);

@@ -25,6 +25,8 @@
 #include "process/recall.h"
 #include "process/registry.h"
 
+#define ROOT_CGROUP_ID	1
+
 struct ctm_ticket {
 	struct hlist_node node;		/* tickets_lock */
 	struct ctm_origin origin;	/* constant */
@@ -172,6 +174,13 @@ static int check_caller(struct ctm_process *outer, char *why)
 	return 0;
 }
 
+void ctm_origin_of(const struct ctm_process *p, struct ctm_confinement *confinement)
+{
+	*confinement = p->confinement;
+	if (ctm_is_rehomed(p->gpid))
+		confinement->cgroup = ROOT_CGROUP_ID;
+}
+
 /*
  * The cgroup of a job is frozen and removed with it. A job that it starts therefore becomes its
  * sibling, under the limits of the first job's caller.
@@ -182,7 +191,7 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 	int err = check_caller(outer, why);
 
 	if (!err && outer) {
-		*confinement = outer->confinement;
+		ctm_origin_of(outer, confinement);
 		WRITE_ONCE(outer->starts_jobs, true);
 	} else if (!err) {
 		*confinement = (struct ctm_confinement){ .boot = ctm_node_boot() };

@@ -5,10 +5,21 @@
 
 #include <linux/continuum.h>
 
+struct ctm_process;
 struct ctm_ticket;
 struct nsproxy;
 struct path;
 struct task_struct;
+
+/**
+ * ctm_origin_of() - get the restrictions that a job takes along, and passes on to its children
+ * @p: the job
+ * @confinement: receives them
+ *
+ * A caller's cgroup frees a job from its home's own limits, even after a reboot.  It must not do so
+ * on a new home, so there the job counts as started from the root cgroup.
+ */
+void ctm_origin_of(const struct ctm_process *p, struct ctm_confinement *confinement);
 
 /**
  * ctm_origin_validate() - check that a job would have no more than the current task has

@@ -53,16 +53,11 @@ pid_t confine_fork(const struct ctm_origin *origin)
 	return pid;
 }
 
-static int enter_cgroup(const struct ctm_origin *origin)
+int confine_cgroup(const struct ctm_origin *origin)
 {
 	char path[PATH_MAX];
 
 	return cgroup_find(origin->confinement.cgroup, path) ?: control_write(path, "cgroup.procs", "0");
-}
-
-int confine_limits(const struct ctm_origin *origin)
-{
-	return enter_cgroup(origin) ?: confine_task(origin);
 }
 
 int confine_task(const struct ctm_origin *origin)

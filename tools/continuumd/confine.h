@@ -34,15 +34,15 @@ int confine_read(struct client *client);
  */
 pid_t confine_fork(const struct ctm_origin *origin);
 
+/* Enter the client's cgroup.  Return: 0 or -errno. */
+int confine_cgroup(const struct ctm_origin *origin);
+
 /**
- * confine_limits() - take the client's cgroup, resource limits, priorities and login uid
+ * confine_task() - take the client's resource limits, priorities and login uid
  * @origin: the client's restrictions
  *
  * Return: 0 or -errno.
  */
-int confine_limits(const struct ctm_origin *origin);
-
-/* Like confine_limits(), but stay in this cgroup. */
 int confine_task(const struct ctm_origin *origin);
 
 /**

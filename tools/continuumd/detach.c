@@ -244,12 +244,28 @@ static _Noreturn void exec_deputy(uid_t uid, char *log)
 	_exit(125);
 }
 
-static void become_deputy(const struct client *client, int device, char *log)
+/* A job's caller may be another job, whose own caller's cgroup is gone. */
+static int enter_limits(const struct client *client, __u64 gpid)
+{
+	const struct ctm_confinement *caller = &client->origin.confinement;
+	bool stale = caller->flags & CTM_CONFINEMENT_EARLIER_BOOT;
+	struct ctm_entry job;
+
+	if ((!stale || caller->cgroup == CGROUP_ROOT_ID) && !confine_cgroup(&client->origin))
+		return 0;
+	/* The client of a helper names the GPID, and may not own that job. */
+	if (client->in_helper || home_describe(-1, gpid, &job))
+		return -ESTALE;
+	return placement_enter(gpid, client->peer.uid, stale ? 0 : caller->cgroup, &job.confinement);
+}
+
+static void become_deputy(const struct client *client, __u64 gpid, int device, char *log)
 {
 	const struct ucred *peer = &client->peer;
 
 	enter_deputy_session(device);
-	if (confine_limits(&client->origin) || setgroups(client->group_count, client->groups) ||
+	if (enter_limits(client, gpid) || confine_task(&client->origin) ||
+	    setgroups(client->group_count, client->groups) ||
 	    setresgid(peer->gid, peer->gid, peer->gid) ||
 	    (!peer->uid && confine_capabilities(&client->origin)))
 		_exit(125);
@@ -262,7 +278,7 @@ int detach_deputy(const struct config *config, const struct client *client, __u6
 	pid_t pid = client->in_helper ? confine_fork(&client->origin) : fork();
 
 	if (!pid)
-		become_deputy(client, device, log);
+		become_deputy(client, gpid, device, log);
 	return pid < 0 ? -errno : 0;
 }
 

@@ -347,8 +347,9 @@ void keeper_run(struct keeper *k)
 	start_request_strings(k, &req);
 	req.place = (struct keeper_place){
 		.caller = req.start->origin.confinement, .uid = req.start->uid, .home = req.start->origin.node,
-		.at_home = !(req.start->origin.confinement.flags & CTM_CONFINEMENT_EARLIER_BOOT),
+		.rebooted = !!(req.start->origin.confinement.flags & CTM_CONFINEMENT_EARLIER_BOOT),
 	};
+	req.place.at_home = !req.place.rebooted;
 	keeper_confine(k, &req.place);
 	if (req.start->flags & CTM_ADOPT_TTY)
 		terminal_make(k, req.start);
