@@ -293,6 +293,7 @@ struct ctm_rw_result {
 	struct ctm_rw_state state;
 };
 #define CTM_RW_CANCELLED	(1u << 0)	/* the operation had no effect */
+#define CTM_RW_UNTRIED		(-ETIME)	/* @ret of such a one, if the deputy was too slow */
 static_assert(sizeof(struct ctm_rw_result) == 48, "wire");
 
 /* READY payload. The id in the frame header is 0. */

@@ -595,7 +595,7 @@ static int put_files(struct ctm_dump *c, struct ctm_files *t)
 	int err = scratch ? 0 : -ENOMEM;
 
 	/* A checkpoint needs the sizes of the files at home, so their output has to be there. */
-	if (!err && !ctm_rfiles_delivered(c->p, DELIVER_MS))
+	if (!err && !ctm_rfiles_delivered(c->p, !t->checkpoint && !t->fork, DELIVER_MS))
 		err = ctm_fail(c, -EBUSY,
 			       "its home does not have all of its output yet; try again when home is back");
 	for (i = 0; !err && i < t->n; i++)

@@ -182,7 +182,7 @@ static int send_exit_report(struct ctm_process *p)
 	};
 	size_t none = 0;
 
-	if (!ctm_rfiles_delivered(p, 0))
+	if (!ctm_rfiles_delivered(p, false, 0))
 		return -EAGAIN;
 	apply_loss(p, &r);		/* its output can be lost after the exit */
 	memcpy(r.result, p->exit.result, sizeof(r.result));

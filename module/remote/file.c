@@ -384,11 +384,12 @@ void ctm_rfiles_flush(struct ctm_process *p)
 	ctm_rhost_put(host);
 }
 
-bool ctm_rfiles_delivered(struct ctm_process *p, unsigned int timeout_ms)
+bool ctm_rfiles_delivered(struct ctm_process *p, bool leaves, unsigned int timeout_ms)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
 	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? get_rhost(rf, false) : NULL;
-	bool ret = !host || wait_event_idle_timeout(host->room, ctm_rhost_settled(host),
+	bool ret = !host || wait_event_idle_timeout(host->room, ctm_rhost_settled(host) &&
+						    (!leaves || ctm_rhost_closed_all(host)),
 						    msecs_to_jiffies(timeout_ms));
 
 	ctm_rhost_put(host);

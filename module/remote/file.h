@@ -108,13 +108,14 @@ bool ctm_rfile_describe(struct file *f, struct ctm_rw_state *state, char *path);
 /**
  * ctm_rfiles_delivered() - check that home needs nothing more from this host
  * @p: process that is frozen or has exited
+ * @leaves: it migrates, so home must also have its closes, which no other host would repeat
  * @timeout_ms: how long to wait for that
  *
  * Context: May sleep.
  * Return: False while output to the log is buffered, or while home has rebooted and has not opened
  * the files again.
  */
-bool ctm_rfiles_delivered(struct ctm_process *p, unsigned int timeout_ms);
+bool ctm_rfiles_delivered(struct ctm_process *p, bool leaves, unsigned int timeout_ms);
 /**
  * ctm_rfile_locker() - record that a dumped process holds POSIX locks on exported files
  * @p: capsule that is being dumped

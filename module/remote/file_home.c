@@ -173,8 +173,9 @@ static void finish_op(struct ctm_rfiles *rf, struct ctm_hop *op)
 
 static void finish_cancelled(struct ctm_rfiles *rf, struct ctm_hop *op, int err)
 {
-	op->ret = op->done ? op->done : err;
-	op->flags = !op->done && err == -ECANCELED ? CTM_RW_CANCELLED : 0;
+	op->ret = op->done ? (s64)op->done : err;
+	op->flags = !op->done && (err == -ECANCELED || err == CTM_RW_UNTRIED) ?
+		    CTM_RW_CANCELLED : 0;
 	finish_op(rf, op);
 }
 
@@ -262,7 +263,7 @@ int ctm_home_run(struct ctm_rfiles *rf, struct ctm_hop *op, const struct ctm_hsc
 		return -EINTR;
 	}
 	if (how == CTM_HEXEC_SIGNAL)	/* no signal is pending: the file system returned this */
-		op->ret = op->done ? op->done : -EINTR;
+		op->ret = op->done ? (s64)op->done : -EINTR;
 	if (how == CTM_HEXEC_WAIT)
 		park_op(rf, op);
 	else
@@ -276,7 +277,7 @@ static bool is_overdue(const struct ctm_hop *op)
 }
 
 /*
- * Cancels operation @id. If that is 0, cancels all operations, or with -ECANCELED the overdue ones.
+ * Cancels operation @id. If that is 0, cancels all, or with CTM_RW_UNTRIED the overdue ones.
  * Queued and parked ones finish with @err. Running ones finish as soon as they can.
  */
 static void cancel_ops(struct ctm_rfiles *rf, u64 id, int err)
@@ -288,7 +289,7 @@ static void cancel_ops(struct ctm_rfiles *rf, u64 id, int err)
 		spin_lock(&rf->lock);
 		list_for_each_entry(op, &rf->ops, all) {
 			if ((id && op->id != id) || op->state == CTM_HOP_DONE ||
-			    (!id && err == -ECANCELED && !is_overdue(op)))
+			    (err == CTM_RW_UNTRIED && !is_overdue(op)))
 				continue;
 			mark_cancelled(op);
 			if (op->state == CTM_HOP_RUNNING)
@@ -312,7 +313,7 @@ void ctm_hfile_cancel_overdue(struct ctm_hfile *hf)
 	bool more = false;
 	struct ctm_hop *op;
 
-	cancel_ops(rf, 0, -ECANCELED);
+	cancel_ops(rf, 0, CTM_RW_UNTRIED);
 	spin_lock(&rf->lock);
 	list_for_each_entry(op, &rf->ops, all)
 		more |= op->hf == hf && op->try_until && op->state == CTM_HOP_QUEUED;
@@ -803,6 +804,8 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 		free_op(op);
 		return -EBADMSG;
 	}
+	if (op->op == CTM_RW_CLOSE)	/* a result whose ACK was lost would keep the file open */
+		answer_duplicate(l, id);
 	if (answer_inline(l, op))
 		return 0;
 	server = ctm_home_server(rf);

@@ -40,6 +40,7 @@
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
+#define POLL_LATE_MS	1000ull
 #define POS_HERE	(1ll << 62)
 #define FILE_END	(3ll << 61)
 
@@ -232,6 +233,7 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 		return -ENOMEM;
 	set_pos(op, iocb, done);
 	op->restartable = !done && is_plain_call();
+	op->is_output = true;
 	op->w.a = cpu_to_le64(call_flags(iocb));
 	got = copy_from_iter(op->data, len, from);
 	op->len = got;
@@ -468,6 +470,92 @@ static __poll_t poll_home(struct file *f, struct ctm_rnode *n)
 	return mask;
 }
 
+/* Return the timeout of the current poll(2) or select(2) in milliseconds. 0: none, or no wait. */
+static u64 poll_timeout_ms(void)
+{
+	const struct restart_block *again = &current->restart_block;
+	struct pt_regs *regs = task_pt_regs(current);
+	long nr = syscall_get_nr(current, regs);
+	const void __user *from;
+	u64 time[2];
+
+	if (current->flags & (PF_KTHREAD | PF_IO_WORKER) || in_compat_syscall())
+		return 0;
+	switch (nr) {
+	case __NR_poll:
+		return max((int)regs->dx, 0);
+	case __NR_restart_syscall:	/* no other call that is restarted so polls a file */
+		if (!again->poll.has_timeout)
+			return 0;
+		return max_t(s64, ktime_ms_delta(ctm_poll_deadline(again), ktime_get()), 1);
+	case __NR_ppoll: case __NR_select: case __NR_pselect6:
+		from = (const void __user *)(nr == __NR_ppoll ? regs->dx : regs->r8);
+		if (!from || copy_from_user(time, from, sizeof(time)))
+			return 0;
+		return min_t(u64, time[0], U32_MAX) * MSEC_PER_SEC +
+		       DIV_ROUND_UP_ULL(time[1], nr == __NR_select ? USEC_PER_MSEC : NSEC_PER_MSEC);
+	}
+	return 0;
+}
+
+/* Has the call that owns @pt slept on @n?  Not if it has found another file ready before. */
+static bool is_queued(struct ctm_rnode *n, const struct poll_table_struct *pt)
+{
+	struct wait_queue_entry *entry;
+	bool found = false;
+
+	spin_lock_irq(&n->wait.lock);
+	list_for_each_entry(entry, &n->wait.head, entry)
+		found |= entry->private == pt;		/* the start of its struct poll_wqueues */
+	spin_unlock_irq(&n->wait.lock);
+	return found;
+}
+
+/*
+ * Only the first pass of a call has a function to wait with. The last one looks like any other, so
+ * take each for it that comes shortly before the timeout.
+ */
+static bool may_time_out(struct ctm_rnode *n, struct poll_table_struct *pt)
+{
+	u64 now = div_u64(ktime_get_ns(), NSEC_PER_MSEC), timeout;
+
+	if (!pt)
+		return false;
+	if (!pt->_qproc)
+		return READ_ONCE(n->poller) == current && now >= READ_ONCE(n->poll_late_ms) &&
+		       poll_timeout_ms() && is_queued(n, pt);
+	timeout = poll_timeout_ms();
+	if (timeout) {
+		WRITE_ONCE(n->poll_late_ms, now + timeout - min(timeout, POLL_LATE_MS));
+		WRITE_ONCE(n->poller, current);
+	}
+	return false;
+}
+
+static bool is_paused(struct ctm_rhost *host)
+{
+	return ctm_rhost_cut_off(host) && !READ_ONCE(host->expired) && !ctm_rhost_lost(host);
+}
+
+/*
+ * Home may have data, so an outage must not end the call. After a freeze, select(2) is restarted
+ * with no time left, and has to go on waiting. Returns true if this has waited.
+ */
+static bool await_home(struct ctm_rnode *n, struct poll_table_struct *pt)
+{
+	bool again = READ_ONCE(n->restarter) == current && xchg(&n->restarter, NULL);
+
+	if ((!may_time_out(n, pt) && !again) || !is_paused(n->host) || !ctm_rhost_member(n->host))
+		return false;
+	ctm_rhost_enter(n->host);
+	while (!ctm_must_leave_call() && is_paused(n->host))
+		schedule_timeout_killable(HZ / 4);
+	ctm_rhost_leave(n->host);
+	if (ctm_must_leave_call())
+		WRITE_ONCE(n->restarter, current);
+	return true;
+}
+
 /*
  * A cached "not ready" is reliable, because home reports every wakeup. A cached "ready" is not,
  * because another process may have consumed the data, so home is asked again.
@@ -481,6 +569,8 @@ __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_s
 	/* Home cannot be polled during the restore. ctm_rhost_live() wakes the pollers later. */
 	if (!READ_ONCE(n->host->live))
 		return 0;
+	if (await_home(n, pt))
+		return ctm_must_leave_call() ? 0 : poll_home(f, n);
 	/* Nothing is ready while home is away. The next connection wakes the pollers. */
 	if (READ_ONCE(n->host->away) && !READ_ONCE(n->host->expired))
 		return 0;

@@ -732,6 +732,8 @@ struct ctm_rhost {
  * @nowait: the caller does not wait for the result
  * @log: it writes from host->log
  * @restartable: the system call has done nothing yet, so the freezer may cancel and restart it
+ * @is_output: it writes to a file, a pipe or a connection
+ * @withdrawn: it was cancelled before it was sent
  * @left: the caller has stopped waiting, protected by host->lock
  * @overdue: a wait for it has timed out, protected by host->lock
  * @since: when it was submitted, in jiffies
@@ -754,6 +756,8 @@ struct ctm_rop {
 	bool nowait;
 	bool log;
 	bool restartable;
+	bool is_output;
+	bool withdrawn;
 	bool left;
 	bool overdue;
 	unsigned long since;
@@ -806,6 +810,10 @@ void ctm_rhost_live(struct ctm_rhost *host, u32 epoch, bool keep);
  * Gives up after five seconds.
  */
 void ctm_rhost_drain(struct ctm_rhost *host);
+/* Is the current task to be stopped, frozen or ended, and not just to run a signal handler? */
+bool ctm_must_leave_call(void);
+/* Returns true unless a CLOSE is still on its way to home. */
+bool ctm_rhost_closed_all(struct ctm_rhost *host);
 void ctm_rhost_stop(struct ctm_rhost *host);
 /**
  * ctm_rhost_member() - check whether the current task belongs to the process
@@ -1012,6 +1020,9 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
  * @mask: last poll mask from home, protected by host->lock
  * @told: number of READY frames received, protected by host->lock
  * @armed: value of host->gen for which home sends READY frames, or 0
+ * @poller: the last task that has polled it with a timeout; only compared, and no lock
+ * @poll_late_ms: shortly before that timeout, on CLOCK_MONOTONIC
+ * @restarter: like @poller, a task that had to leave its wait for the end of an outage
  * @oflags: for a regular file, its flags when it was opened here
  * @dev: the first device number that home has reported, which a reboot must not change; or 0
  * @inherited: it has come with the process, so programs at home may share it
@@ -1028,6 +1039,8 @@ struct ctm_rnode {
 	__poll_t mask;
 	u32 told;
 	u32 armed;
+	const struct task_struct *poller, *restarter;
+	u64 poll_late_ms;
 	unsigned int oflags;
 	dev_t dev;
 	bool inherited, nonblocking;

@@ -505,20 +505,25 @@ static bool withdraw_op(struct ctm_rhost *host, struct ctm_rop *op)
 	unsent = !host->conn && !op->gen && op_pending(host, op);
 	if (unsent) {
 		op->flags = CTM_RW_CANCELLED;
+		op->withdrawn = true;
 		finish_op(host, op);
 	}
 	mutex_unlock(&host->send);
 	return unsent;
 }
 
-void ctm_rop_cancel(struct ctm_rhost *host, struct ctm_rop *op)
+static void ask_to_cancel(struct ctm_rhost *host, struct ctm_rop *op)
 {
-	if (withdraw_op(host, op))
-		return;
 	spin_lock(&host->lock);
 	op->cancel = true;
 	spin_unlock(&host->lock);
 	ctm_rop_push(host, op);
+}
+
+void ctm_rop_cancel(struct ctm_rhost *host, struct ctm_rop *op)
+{
+	if (!withdraw_op(host, op))
+		ask_to_cancel(host, op);
 }
 
 /*
@@ -569,6 +574,39 @@ static void yield_to_freezer(struct ctm_rhost *host, struct ctm_rop *op)
 	ctm_rop_cancel(host, op);
 }
 
+bool ctm_must_leave_call(void)
+{
+	const struct k_sigaction *action = current->sighand->action;
+	bool must = READ_ONCE(current->jobctl) & (JOBCTL_PENDING_MASK | JOBCTL_TRAP_FREEZE);
+	sigset_t pending;
+	int sig;
+
+	spin_lock_irq(&current->sighand->siglock);
+	sigorsets(&pending, &current->pending.signal, &current->signal->shared_pending.signal);
+	sigandnsets(&pending, &pending, &current->blocked);
+	for (sig = 1; sig <= _NSIG; sig++)
+		must |= sigismember(&pending, sig) && action[sig - 1].sa.sa_handler == SIG_DFL;
+	spin_unlock_irq(&current->sighand->siglock);
+	return must && signal_pending(current);
+}
+
+/*
+ * A signal handler or a timeout ends only a call that blocks, and only home can tell whether this
+ * one does. So they wait for the end of an outage.
+ */
+static void interrupt_op(struct ctm_rhost *host, struct ctm_rop *op)
+{
+	ask_to_cancel(host, op);
+	while (READ_ONCE(host->away) && !READ_ONCE(op->gen)) {
+		if (ctm_must_leave_call() || op_patience(host, op) != MAX_SCHEDULE_TIMEOUT) {
+			withdraw_op(host, op);
+			return;
+		}
+		if (wait_for_completion_killable_timeout(&op->done, FREEZER_LOOK) > 0)
+			return;
+	}
+}
+
 /*
  * A killed caller leaves the operation behind. Home is told to cancel it, so that it does not keep
  * waiting for data on the caller's behalf. An overdue operation is not cancelled, because its
@@ -583,7 +621,7 @@ static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long t
 		left = wait_for_completion_interruptible_timeout(&op->done, timeout);
 		if (left > 0)
 			return 0;
-		ctm_rop_cancel(host, op);
+		interrupt_op(host, op);
 		/*
 		 * Sending blocks signals, so another thread may have taken the signal by now. The
 		 * system call must still go through signal handling to be restarted.
@@ -619,7 +657,8 @@ static s64 call_home(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long
 	if (ret)
 		return ret;
 	if (op->flags & CTM_RW_CANCELLED) {
-		if (!intr)
+		/* A program may count on room in its pipe, but not on data. */
+		if (!intr || op->withdrawn || (op->ret == CTM_RW_UNTRIED && op->is_output))
 			return restart_syscall();
 		if (timeout == MAX_SCHEDULE_TIMEOUT)
 			return -ERESTARTSYS;
@@ -1076,6 +1115,18 @@ static bool has_posted(struct ctm_rhost *host)
 		any |= (op->nowait && op->w.op != cpu_to_le32(CTM_RW_FSYNC)) || op->left;
 	spin_unlock(&host->lock);
 	return any;
+}
+
+bool ctm_rhost_closed_all(struct ctm_rhost *host)
+{
+	struct ctm_rop *op;
+	bool any = false;
+
+	spin_lock(&host->lock);
+	list_for_each_entry(op, &host->ops, link)
+		any |= op->w.op == cpu_to_le32(CTM_RW_CLOSE);
+	spin_unlock(&host->lock);
+	return !any || ctm_rhost_lost(host);
 }
 
 void ctm_rhost_drain(struct ctm_rhost *host)

@@ -148,8 +148,7 @@ static struct file *ask_deputy(struct ctm_rhost *host, const char *name, u64 aga
 	memcpy(op->data, name, op->len);
 	op->w.a = cpu_to_le64(flags);
 	handle = ctm_rop_call(host, op, true);
-	if (handle == -ERESTARTSYS && (again || str_has_prefix(name, "/proc/")) &&
-	    !READ_ONCE(host->away))
+	if (handle == -ERESTARTSYS && (again || str_has_prefix(name, "/proc/")))
 		handle = restart_syscall();	/* only a named pipe waits */
 	f = handle > 0 ? ctm_remote_open(host, handle, flags | O_LARGEFILE, 0, NULL) :
 			 ERR_PTR(handle ?: -EIO);

@@ -136,7 +136,7 @@ static bool has_caller(const struct ctm_rop *op, void *arg)
 
 static bool is_awaited_write(const struct ctm_rop *op, void *arg)
 {
-	return !op->nowait && op->w.op == cpu_to_le32(CTM_RW_WRITE);
+	return !op->nowait && op->is_output;
 }
 
 /* Few programs check each write, and the next one succeeds when home is back. */

@@ -547,8 +547,7 @@ out:
 	if (ret) {
 		if (sock)
 			sock_release(sock);
-		return ret == -ERESTARTSYS && !READ_ONCE(host->away) ? restart_syscall() :
-		       ctm_or_recall(ret);
+		return ret == -ERESTARTSYS ? restart_syscall() : ctm_or_recall(ret);
 	}
 	__module_get(THIS_MODULE);
 	sock->ops = &rsock_ops;
@@ -772,8 +771,11 @@ static int send_once(struct socket *sock, struct msghdr *msg, u32 len, size_t do
 	if (IS_ERR(op))
 		return PTR_ERR(op);
 	op->w.a = cpu_to_le64(flags);
+	op->is_output = sock->type != SOCK_DGRAM;
 	ret = ctm_rop_call_for(sock_node(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
 	ctm_rop_put(op);
+	/* sendmmsg(2) stops after a message of which something is left. */
+	iov_iter_revert(&msg->msg_iter, len - clamp_t(s64, ret, 0, len));
 	return ret > (s64)len ? -EIO : ret;
 }
 
