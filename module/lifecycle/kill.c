@@ -5,6 +5,8 @@
  * Programs find each other by pid files, and take over a lock whose holder seems to be gone. The
  * jobs of a home have distinct ranges of pids (process/pids.c). So a pid that the caller's own
  * namespace lacks can only mean another job or, for a job, an ordinary process of the home.
+ *
+ * As for kill(2), a negative number stands for a process group in this file.
  */
 #include <linux/cred.h>
 #include <linux/pid_namespace.h>
@@ -23,7 +25,7 @@
 
 static bool owns_pid(const struct ctm_process *p, pid_t nr)
 {
-	return nr - READ_ONCE(p->pids.first) < READ_ONCE(p->pids.count);
+	return abs(nr) - READ_ONCE(p->pids.first) < READ_ONCE(p->pids.count);
 }
 
 static bool may_have(struct ctm_process *p, void *nr)
@@ -32,18 +34,23 @@ static bool may_have(struct ctm_process *p, void *nr)
 	       owns_pid(p, *(pid_t *)nr);
 }
 
+static enum pid_type type_of(pid_t nr)
+{
+	return nr < 0 ? PIDTYPE_PGID : PIDTYPE_PID;
+}
+
 /* The caller holds RCU. */
 static struct pid *get_task_pid_in(struct pid_namespace *ns, pid_t nr)
 {
-	struct pid *pid = find_pid_ns(nr, ns);
+	struct pid *pid = find_pid_ns(abs(nr), ns);
 
-	return pid_task(pid, PIDTYPE_PID) ? get_pid(pid) : NULL;
+	return pid_task(pid, type_of(nr)) ? get_pid(pid) : NULL;
 }
 
 /* The kernel checks the permission. If the task has just gone, it may have migrated. */
-static long signal_here(struct pid *pid, int sig)
+static long signal_here(struct pid *pid, pid_t nr, int sig)
 {
-	long err = pid ? kill_pid(pid, sig, 0) : -ESRCH;
+	long err = !pid ? -ESRCH : nr < 0 ? kill_pgrp(pid, sig, 0) : kill_pid(pid, sig, 0);
 
 	put_pid(pid);
 	return pid && err == -ESRCH ? restart_syscall() : err;
@@ -69,7 +76,10 @@ static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 		return own || capable(CAP_KILL) ? 0 : -EPERM;
 	if (exists < 0)
 		return -EHOSTUNREACH;
-	return ctm_deputy_may_signal(p) ? ctm_signal_member(p->gpid, nr, sig) : -EPERM;
+	if (!ctm_deputy_may_signal(p))
+		return -EPERM;
+	return nr < 0 ? ctm_members_signal_group(p->gpid, -nr, sig) :
+			ctm_signal_member(p->gpid, nr, sig);
 }
 
 /* Return false if @p does not run here. Otherwise *@pid is its member @nr, or NULL. */
@@ -90,7 +100,7 @@ static long signal_job(struct ctm_process *p, pid_t nr, int sig)
 {
 	struct pid *pid;
 
-	return get_member_here(p, nr, &pid) ? signal_here(pid, sig) : signal_remote(p, nr, sig);
+	return get_member_here(p, nr, &pid) ? signal_here(pid, nr, sig) : signal_remote(p, nr, sig);
 }
 
 static struct pid *get_ordinary_pid(pid_t nr)
@@ -111,7 +121,7 @@ static long signal_from_home(pid_t nr, int sig)
 	unsigned int i, n;
 
 	if (pid)
-		return signal_here(pid, sig);
+		return signal_here(pid, nr, sig);
 	n = ctm_process_collect(may_have, &nr, &v);
 	for (i = 0; i < n && err == -ESRCH; i++)
 		err = signal_job(v[i], nr, sig);
@@ -149,6 +159,8 @@ int ctm_serve_pid(u32 from, const void *req, size_t len, void *resp, size_t *res
 	*resp_len = sizeof(*answer);
 	if (pid)
 		return describe_task(pid, answer);
+	if (nr <= 0)
+		return -ESRCH;
 	n = ctm_process_collect(may_have, &nr, &v);
 	if (n != 1) {
 		err = n ? -EAGAIN : -ESRCH;
@@ -198,8 +210,7 @@ static bool has_foreign_pids(struct ctm_process *p)
 	return foreign;
 }
 
-/* Runs in place of __x64_sys_kill(). */
-static long kill_instead(const struct pt_regs *args)
+static long kill_outside(pid_t nr, int sig)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	long ret;
@@ -207,14 +218,28 @@ static long kill_instead(const struct pt_regs *args)
 	if (p && has_foreign_pids(p)) {
 		ret = -ESRCH;
 	} else if (p && !ctm_process_is_home(p)) {
-		ret = (int)args->si ? ctm_recall(p, SENDS) : probe_from_host(p, args->di);
+		ret = sig || nr < 0 ? ctm_recall(p, SENDS) : probe_from_host(p, nr);
 	} else {
-		if (p && (int)args->si)
+		if (p && (sig || nr < 0))
 			ctm_recall_note(p, SENDS);
-		ret = signal_from_home(args->di, args->si);
+		ret = signal_from_home(nr, sig);
 	}
 	ctm_process_put(p);
-	return ctm_redirect_end(ret);
+	return ret;
+}
+
+/* Runs in place of __x64_sys_kill(). */
+static long kill_instead(const struct pt_regs *args)
+{
+	return ctm_redirect_end(kill_outside(args->di, args->si));
+}
+
+/* ESRCH would say that the process has ended. After ENOSYS, Go and others use kill(2). */
+static long pidfd_instead(const struct pt_regs *args)
+{
+	long ret = kill_outside(args->di, 0);
+
+	return ctm_redirect_end(!ret || ret == -EPERM || ret == -EACCES ? -ENOSYS : ret);
 }
 
 /* A container or a sandbox keeps its isolation. The caller holds RCU. */
@@ -228,22 +253,36 @@ static bool shares_home_pids(pid_t nr)
 	       READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !ctm_is_rehomed(p->gpid);
 }
 
+static bool is_outside(pid_t nr)
+{
+	bool outside;
+
+	rcu_read_lock();
+	outside = !pid_task(find_vpid(abs(nr)), type_of(nr)) && shares_home_pids(nr);
+	rcu_read_unlock();
+	return outside;
+}
+
 static int on_kill(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct pt_regs *args = (const struct pt_regs *)regs->di;
 	pid_t nr = args->di;
-	bool outside;
 
-	if (nr <= 0 || !valid_signal((u32)args->si))
-		return 0;
-	rcu_read_lock();
-	outside = !pid_task(find_vpid(nr), PIDTYPE_PID) && shares_home_pids(nr);
-	rcu_read_unlock();
-	return outside && ctm_redirect(regs, kill_instead);
+	return nr && nr != -1 && nr != INT_MIN && valid_signal((u32)args->si) && is_outside(nr) &&
+	       ctm_redirect(regs, kill_instead);
 }
 NOKPROBE_SYMBOL(on_kill);
 
-CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("__x64_sys_kill", on_kill));
+static int on_pidfd(struct kprobe *kp, struct pt_regs *regs)
+{
+	pid_t nr = ((const struct pt_regs *)regs->di)->di;
+
+	return nr > 0 && is_outside(nr) && ctm_redirect(regs, pidfd_instead);
+}
+NOKPROBE_SYMBOL(on_pidfd);
+
+CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("__x64_sys_kill", on_kill),
+		     CTM_PROBE("__x64_sys_pidfd_open", on_pidfd));
 
 int ctm_kill_init(void)
 {

@@ -18,6 +18,9 @@
 #include "lifecycle/members.h"
 #include "process/route.h"
 #include "process/usage.h"
+#include "signal/deliver.h"
+
+#define GROUP_ROUNDS	3
 
 static_assert(sizeof(struct ctm_tree_process) == 56);
 static_assert(sizeof(struct ctm_tree_answer) + CTM_TREE_MAX * sizeof(struct ctm_tree_process) <=
@@ -50,6 +53,7 @@ static void describe_member(struct ctm_tree_process *m, struct task_struct *t,
 	m->rss = rss_of(t);
 	m->pid = nr;
 	m->ppid = ctm_process_under(parent) == p ? task_tgid_nr_ns(parent, ns) : 0;
+	m->pgid = task_pgrp_nr_ns(t, ns);
 	m->host_pid = task_tgid_nr(t);
 	m->threads = get_nr_threads(t);
 	m->state = task_state_to_char(t);
@@ -119,7 +123,6 @@ static bool answer_ok(struct ctm_tree_answer *a, size_t len)
 
 		if (!m->state || m->state > 127 || !strchr(CTM_TREE_STATES, m->state))
 			m->state = '?';
-		m->pad = 0;
 		m->comm[CTM_COMM_MAX - 1] = 0;
 	}
 	return true;
@@ -158,7 +161,7 @@ int ctm_tree(struct ctm_tree *arg)
 	return err;
 }
 
-int ctm_member_exists(u64 gpid, u32 pid)
+int ctm_member_exists(u64 gpid, pid_t nr)
 {
 	struct ctm_tree_answer *a = ask_host(gpid);
 	unsigned int i;
@@ -168,8 +171,43 @@ int ctm_member_exists(u64 gpid, u32 pid)
 		return PTR_ERR(a);
 	ret = a->count > CTM_TREE_MAX ? -E2BIG : 0;
 	for (i = 0; i < min(a->count, CTM_TREE_MAX); i++)
-		if (a->list[i].pid == pid)
+		if (nr < 0 ? a->list[i].pgid == -nr : a->list[i].pid == nr)
 			ret = 1;
 	kvfree(a);
 	return ret;
+}
+
+/* Return how many members of the group are new in @seen, or a negative errno. */
+static int signal_unseen(u64 gpid, u32 pgid, int sig, struct xarray *seen, int *result)
+{
+	struct ctm_tree_answer *a = ask_host(gpid);
+	int err, count = 0;
+	unsigned int i;
+
+	if (IS_ERR(a))
+		return PTR_ERR(a);
+	for (i = 0; i < min(a->count, CTM_TREE_MAX) && !fatal_signal_pending(current); i++) {
+		if (a->list[i].pgid != pgid ||
+		    xa_insert(seen, a->list[i].pid, xa_mk_value(0), GFP_KERNEL_ACCOUNT))
+			continue;
+		count++;
+		err = ctm_signal_member(gpid, a->list[i].pid, sig);
+		*result = *result ? err : 0;	/* as for kill(2), one success is enough */
+	}
+	kvfree(a);
+	return count;
+}
+
+int ctm_members_signal_group(u64 gpid, u32 pgid, int sig)
+{
+	int result = -ESRCH, rounds = GROUP_ROUNDS, count;
+	struct xarray seen;
+
+	xa_init(&seen);
+	/* A member may fork before its signal arrives. */
+	do
+		count = signal_unseen(gpid, pgid, sig, &seen, &result);
+	while (count > 0 && --rounds);
+	xa_destroy(&seen);
+	return count < 0 && result == -ESRCH ? -EHOSTUNREACH : result;
 }

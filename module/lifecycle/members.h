@@ -18,11 +18,22 @@ int ctm_tree(struct ctm_tree *arg);
 /**
  * ctm_member_exists() - ask the host of a process about one pid
  * @gpid: the process
- * @pid: a pid in its namespace
+ * @nr: a pid in its namespace, or a process group negated
  *
  * Context: Sleeps for up to 5 s.
  * Return: 1 if a member has that pid, 0 if none has, or a negative errno if that is unknown.
  */
-int ctm_member_exists(u64 gpid, u32 pid);
+int ctm_member_exists(u64 gpid, pid_t nr);
+
+/**
+ * ctm_members_signal_group() - signal a process group of a process on another node
+ * @gpid: the process
+ * @pgid: the group, in its namespace
+ * @sig: the signal, which the host checks against the caller's ids for each member
+ *
+ * Context: Sleeps.
+ * Return: 0 if any member has got it, or a negative errno.
+ */
+int ctm_members_signal_group(u64 gpid, u32 pgid, int sig);
 
 #endif /* CTM_TREE_H */

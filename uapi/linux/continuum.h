@@ -582,7 +582,7 @@ struct ctm_explain {
  * @host_pid: pid in the host's initial PID namespace
  * @threads: number of threads
  * @state: one character of CTM_TREE_STATES
- * @pad: 0
+ * @pgid: its process group in that namespace; 0 if the host does not tell
  * @comm: command name, NUL-terminated
  */
 struct ctm_tree_process {
@@ -593,7 +593,7 @@ struct ctm_tree_process {
 	__u32 host_pid;
 	__u32 threads;
 	__u32 state;
-	__u32 pad;
+	__u32 pgid;
 	char comm[CTM_COMM_MAX];
 };
 
