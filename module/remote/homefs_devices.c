@@ -84,6 +84,9 @@ static int getattr_instead(void *idmap, const struct path *path, struct kstat *s
 	int err;
 
 	getattr = (void *)d_inode(path->dentry)->i_op->getattr;
+	/* At home, a store changes the time at once. make and rsync depend on that. */
+	if (mask & (STATX_MTIME | STATX_CTIME) && !(flags & AT_STATX_DONT_SYNC))
+		ctm_homefs_send_changes(path->dentry);
 	err = getattr(idmap, path, st, mask & ~STATX_BTIME, CTM_PASS | flags);
 	if (err)
 		return ctm_redirect_end(err);

@@ -37,6 +37,8 @@ int ctm_homefs_appended(struct ctm_homefs *arg);
 int ctm_homefs_device(struct ctm_homefs *arg);
 int ctm_homefs_mounts(struct ctm_homefs *arg);
 
+/* Give home what the current job has stored through mappings of a file. May sleep. */
+void ctm_homefs_send_changes(struct dentry *dentry);
 /* Have the reads of @inode that are in progress repeated without the cache. Does not sleep. */
 void ctm_homefs_repeat_reads(const struct inode *inode);
 int ctm_homefs_inodes(struct ctm_homefs *arg);

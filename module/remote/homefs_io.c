@@ -405,6 +405,19 @@ static bool is_member(void)
 	return ret;
 }
 
+void ctm_homefs_send_changes(struct dentry *dentry)
+{
+	struct inode *inode = d_inode(dentry);
+	char none;
+
+	if (!has_changed_pages(inode) || !is_member())
+		return;
+	filemap_fdatawrite(inode->i_mapping);
+	filemap_fdatawait_keep_errors(inode->i_mapping);	/* for the next fsync or close */
+	/* A GETATTR may overtake the queued writes. This request does not. */
+	__vfs_getxattr(dentry, inode, CTM_VIEW_XATTR_CLOSED, &none, 1);
+}
+
 /*
  * FUSE closes a file in the background. But the job may tell another program at once, which would
  * then find the file locked, or get ETXTBSY for it.
