@@ -170,7 +170,7 @@ bool ctm_privileged(struct ctm_process *p);
  */
 u64 ctm_shared_bytes(struct ctm_process *p, struct task_struct *leader);
 /**
- * ctm_memory_digest() - hash the pages of an anonymous area
+ * ctm_memory_digest() - hash the anonymous pages of an area
  * @mm: the address space, which does not change meanwhile
  * @start: first address
  * @end: address after the last page

@@ -292,7 +292,8 @@ static long get_users_pages(struct ctm_batch *b, u64 addr, unsigned int run)
 static int get_page_run(struct ctm_batch *b, const struct ctm_area *a, u64 *addr, unsigned int run,
 			bool copied_only)
 {
-	bool users = b->running || (copied_only && ctm_fs_users(file_inode(a->file)->i_sb));
+	bool users = b->running ||
+		     (copied_only && (!a->file || ctm_fs_users(file_inode(a->file)->i_sb)));
 	long i, n = users ? get_users_pages(b, *addr, run) :
 		    get_user_pages_remote(b->m->areas.mm, *addr, run, FOLL_FORCE, b->got, NULL);
 
@@ -331,7 +332,7 @@ u64 ctm_area_content_end(const struct ctm_area *a)
 /* Fill the batch from *@addr on, and advance *@addr. */
 static int fill_batch(struct ctm_batch *b, const struct ctm_area *a, u64 *addr, u64 end)
 {
-	bool copied_only = b->c && a->kind == CTM_VMA_FILE_PRIVATE && !is_sent_in_full(a);
+	bool copied_only = !b->running && a->kind == CTM_VMA_FILE_PRIVATE && !is_sent_in_full(a);
 	unsigned int run;
 	int err = ctm_mmap_lock(b->m->areas.mm);
 
@@ -425,7 +426,8 @@ static int digest_batch(struct ctm_batch *b, const struct ctm_area *a, void *dig
 
 int ctm_memory_digest(struct mm_struct *mm, u64 start, u64 end, u64 *digest)
 {
-	const struct ctm_area a = { .start = start, .end = end, .kind = CTM_VMA_ANON };
+	/* This kind leaves out the pages of a file, of which each node has mapped others. */
+	const struct ctm_area a = { .start = start, .end = end, .kind = CTM_VMA_FILE_PRIVATE };
 	const struct ctm_tgroup m = { .areas.mm = mm };
 	struct ctm_batch *b = kvmalloc(sizeof(*b), GFP_KERNEL);
 	int err;
@@ -447,7 +449,7 @@ static int put_digest(struct ctm_dump *c, const struct ctm_area *a)
 {
 	struct ctm_rec_digest r = { .start = a->start, .end = a->end };
 
-	if (a->kind != CTM_VMA_ANON || !a->has_anon)
+	if (!a->has_anon || is_sent_in_full(a))
 		return 0;
 	return ctm_memory_digest(ctm_present(c)->areas.mm, a->start, a->end, &r.digest) ?:
 	       ctm_put_spare(c, CTM_REC_DIGEST, &r, sizeof(r));
