@@ -330,6 +330,7 @@ static void choose_migration(const struct ctm_po_load *self)
 			 */
 			.frozen = m.cause == CTM_PO_DRAIN || leaving->cooling.failed,
 			.at_once = self->mem >= MEMORY_SHORT,
+			.unless_pinned = m.cause != CTM_PO_DRAIN || !policy.force,
 			.ended = on_migration_end,
 		};
 		started = false;

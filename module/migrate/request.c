@@ -215,6 +215,8 @@ int ctm_migrate_async(struct ctm_process *p, const struct ctm_migration_order *d
 	struct ctm_mig_src *j;
 	int err;
 
+	if (d->unless_pinned && READ_ONCE(p->flags) & CTM_ADOPT_PIN)
+		return -EBUSY;
 	err = d->cluster ? ctm_expiry_hop(p) : 0;
 	if (err)
 		return err;
@@ -222,6 +224,7 @@ int ctm_migrate_async(struct ctm_process *p, const struct ctm_migration_order *d
 	if (IS_ERR(j))
 		return PTR_ERR(j);
 	j->cluster = d->cluster;
+	j->unless_pinned = d->unless_pinned;
 	j->flags = d->at_once ? CTM_MIGRATE_STOP_AND_COPY : 0;
 	/* There is only one attempt, and children come and go, so freeze a tree first. */
 	j->late = d->frozen || !list_empty(&j->leader->children);

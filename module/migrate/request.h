@@ -35,6 +35,7 @@ int ctm_explain(struct ctm_explain *arg);
  * @frozen: freeze before the OFFER. The downtime is longer, but the process cannot make the
  * attempt fail, for example by opening a file.
  * @at_once: no pre-copy, because this node is short of memory
+ * @unless_pinned: a pin stops it, even one that was set after the choice
  * @ended: called once, in a worker, when the outcome is known or the process is in limbo (err is
  * -EINPROGRESS). refused says that the destination refused; why explains an error. May sleep.
  */
@@ -43,6 +44,7 @@ struct ctm_migration_order {
 	bool cluster;
 	bool frozen;
 	bool at_once;
+	bool unless_pinned;
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
 };
 

@@ -15,6 +15,7 @@
  * "explain" makes a trial: an attempt that is aborted as soon as a copy without memory has been
  * built. A shallow trial is aborted before the freeze.
  */
+#include <linux/audit.h>
 #include <linux/delay.h>
 #include <linux/fdtable.h>
 #include <linux/mm.h>
@@ -961,6 +962,14 @@ static void source_loop(struct ctm_mig_src *j)
 	}
 }
 
+static int check_pin(struct ctm_mig_src *j)
+{
+	if (!j->unless_pinned || !(j->job_flags & CTM_ADOPT_PIN))
+		return 0;
+	strscpy(j->why, "it has been pinned", sizeof(j->why));
+	return -EBUSY;
+}
+
 /* A process that is too restless for an OFFER in advance gets a second one once it is frozen. */
 static int choose_method(struct ctm_mig_src *j)
 {
@@ -1045,7 +1054,8 @@ void ctm_source_run(struct ctm_mig_src *j)
 	if (!err) {
 		measure_size(j);
 		j->job_flags = READ_ONCE(p->flags);
-		err = choose_method(j) ?: freeze_early(j);
+		j->loginuid = from_kuid(&init_user_ns, audit_get_loginuid(j->leader));
+		err = check_pin(j) ?: choose_method(j) ?: freeze_early(j);
 	}
 	if (!err)
 		err = ctm_outcome_reserve(&j->m.id, true);

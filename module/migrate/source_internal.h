@@ -90,6 +90,8 @@ struct ctm_mig_src {
 	bool more;			/* another attempt may follow */
 	bool resume;			/* a suspended process may migrate, and then runs */
 	bool cluster;			/* the cluster decided it, so it costs one TTL hop */
+	bool unless_pinned;		/* see struct ctm_migration_order */
+	u32 loginuid;			/* of the leader, before the OFFER */
 	u64 size;			/* bytes of memory that the OFFER announces */
 	u32 job_flags;			/* p->flags, as offered */
 	int settings;			/* p->settings, as of the last OFFER or FILES */

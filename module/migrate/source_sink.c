@@ -2,6 +2,7 @@
 /*
  * The source's sink, which writes records and pages to the connection.
  */
+#include <linux/audit.h>
 #include <linux/sched/signal.h>
 
 #include "base/fault.h"
@@ -58,6 +59,7 @@ int ctm_source_check(struct ctm_mig_src *j)
 	}
 	/* In the rounds, FILES still tells the destination of a new ttl or lease. */
 	if ((READ_ONCE(j->p->flags) ^ j->job_flags) & ~CTM_FLAGS_USED ||
+	    from_kuid(&init_user_ns, audit_get_loginuid(j->leader)) != j->loginuid ||
 	    (j->m.state == CTM_HO_SRC_WAIT_PREPARED &&
 	     atomic_read(&j->p->settings) != j->settings)) {
 		strscpy(j->why, "its settings have changed: try again", sizeof(j->why));
