@@ -502,6 +502,7 @@ static int do_chores(void)
 	if (mounts_due && now >= mounts_due && server.runs && server.link.up)
 		mounts_due = send_replaced() ? now + REPLACED_MS : 0;
 	if (now >= next_poll) {
+		sync_follow();
 		watching = !server.link.up || !server.runs || files_poll();
 		next_poll = now_ms() + rest_after_poll(now_ms() - now);
 	} else {

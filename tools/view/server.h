@@ -388,6 +388,8 @@ void sync_note_copies(void);
 void sync_stop(void);
 /* Take over the changes that the job has made on earlier nodes, if it has made any. */
 void sync_inherit(bool certainly);
+/* Until the job runs here, its present host makes changes and syncs them. Look at that again. */
+void sync_follow(void);
 /* Start and finish the writing. Return true if this has to be called again after a while. */
 bool sync_continue(void);
 /* sync(2) has written all changes up to @mark. */

@@ -184,6 +184,14 @@ void sync_inherit(bool certainly)
 	report();
 }
 
+void sync_follow(void)
+{
+	if (!server.begun || server.runs || server.has_run || server.undone)
+		return;
+	unsynced.inherited = 0;
+	sync_inherit(false);
+}
+
 void sync_stop(void)
 {
 	bool any = (unsynced.reported || unsynced.found.count) && temporary_has_own(server.table);
