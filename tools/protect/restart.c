@@ -15,6 +15,7 @@
 
 #include "assemble.h"
 #include "common/claim.h"
+#include "common/journal_copy.h"
 #include "common/reboot.h"
 #include "common/temporary_store.h"
 #include "continuumctl/cmd/restore.h"
@@ -300,6 +301,15 @@ static void leave_files(void)
 	strcpy(job.why, why);
 }
 
+/* The module keeps the journal of a job that has ended, but a reboot has left only the copy. */
+static void leave_journal(void)
+{
+	struct journal_copy copy = { .device = job.device, .gpid = job.gpid, .uid = job.known.entry.uid };
+
+	if (journal[0] && !journal_copy_load(&copy, journal))
+		journal_copy_end(&copy);
+}
+
 /* The store is removed with the job, so leave its work where "restore" can use it. */
 static void keep_work(void)
 {
@@ -307,6 +317,7 @@ static void keep_work(void)
 	struct stat st;
 
 	leave_files();
+	leave_journal();
 	reboot_kept_path(job.name, kept, sizeof(kept));
 	if (rename(path, kept)) {		/* it is in the job's directory, which then stays */
 		snprintf(link, sizeof(link), "/proc/self/fd/%d", store.dir);

@@ -30,6 +30,7 @@
 #include "continuumctl/util/output.h"
 #include "files.h"
 #include "job.h"
+#include "lib/cluster.h"
 #include "will.h"
 
 #define FROZEN_BYTES	(2u << 20)	/* of changed pages that are worth no further round */
@@ -55,6 +56,7 @@ static struct {
 	struct chain chain;
 	struct job_files files;
 	uint64_t base_rss;		/* the job's memory at the chain's base */
+	uint64_t members;		/* see sum_members() */
 	uint32_t windows;
 	bool untracked;			/* tracking has failed for this job */
 	bool scanned;			/* @call has figures */
@@ -91,6 +93,29 @@ static void end_series(void)
 
 /* ---- from the module to the chain ---- */
 
+/* Other nodes can write a user's checkpoint, so the policy for migrations applies to its restart. */
+static bool needs_allow_root(const struct ctm_rec *rec)
+{
+	const struct ctm_rec_creds *c = (const void *)(rec + 1);
+	const struct ctm_entry *entry = &job.known.entry;
+
+	return (rec->type == CTM_REC_CREDS || rec->type == CTM_REC_OTHER_CREDS) &&
+	       (entry->uid || entry->confinement.uid) &&
+	       (!c->ruid || !c->euid || !c->suid || !c->fsuid || c->cap_permitted);
+}
+
+static bool allows_root(void)
+{
+	static struct netlink nl;
+	struct node node = { .allow_root = job.config.allow_root };
+
+	if (!netlink_open(&nl)) {
+		cluster_node(&nl, &node);
+		netlink_close(&nl);
+	}
+	return node.allow_root;
+}
+
 /* Find now what would stop the restart. */
 static int check_record(struct ctm_image_state *check, const struct ctm_rec *rec)
 {
@@ -98,6 +123,8 @@ static int check_record(struct ctm_image_state *check, const struct ctm_rec *rec
 
 	if (ctm_image_check(check, rec, (uint32_t)sizeof(*rec) + rec->len, &why))
 		return job_fail(-EBADMSG, "bad image: record of type %u: %s", rec->type, why);
+	if (needs_allow_root(rec) && !allows_root())
+		return job_fail(-EPERM, "it has a capability or root's id, so its restart needs allow_root");
 	return 0;
 }
 
@@ -331,6 +358,36 @@ static int converge(uint64_t rss, struct piece_end *end)
 
 /* ---- one checkpoint ---- */
 
+/* Return a number that changes when another node joins, stops or restarts. */
+static uint64_t sum_members(void)
+{
+	static struct netlink nl;
+	struct list list = { 0 };
+	const struct peer *peer;
+	uint64_t sum = 0;
+
+	if (netlink_open(&nl))
+		return 0;
+	cluster_peers(&nl, &list);
+	netlink_close(&nl);
+	for (peer = list.items; peer < (const struct peer *)list.items + list.count; peer++)
+		if (peer->state == CTM_NL_PEER_ALIVE || peer->state == CTM_NL_PEER_SUSPECT)
+			sum += peer->boot;
+	free(list.items);
+	return sum;
+}
+
+/* Blocks are in memory. Nodes that have stopped may have had all copies of one. */
+static bool may_lack_blocks(void)
+{
+	uint64_t before = series.members;
+
+	if (!(job.known.entry.protection.flags & CTM_PROTECTION_IN_BLOCKS))
+		return false;
+	series.members = sum_members();
+	return series.members != before;
+}
+
 static bool should_fold(uint64_t rss)
 {
 	const struct chain *c = &series.chain;
@@ -364,7 +421,7 @@ static int begin_piece(uint64_t rss)
 {
 	int error = 0;
 
-	if (series.device >= 0 && should_fold(rss)) {
+	if (may_lack_blocks() || (series.device >= 0 && should_fold(rss))) {
 		end_series();
 		series.untracked = false;
 	}
