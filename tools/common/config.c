@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "config.h"
@@ -684,4 +685,34 @@ int config_read(const char *path, struct config *config, char *error, size_t roo
 		return result;
 	}
 	return no_name;
+}
+
+int config_in_force(const char *path, struct config *config, char *error, size_t room)
+{
+	int result = config_read(path, config, error, room);
+	char unused[256];
+
+	return result && !access(CONFIG_ACCEPTED, R_OK) &&
+	       !config_read(CONFIG_ACCEPTED, config, unused, sizeof(unused)) ? 0 : result;
+}
+
+void config_accept(const char *path)
+{
+	FILE *from = fopen(path, "re"), *to = fopen(CONFIG_ACCEPTED ".new", "we");
+	struct stat st = { .st_mode = 0644 };
+	bool failed;
+
+	if (!to) {
+		if (from)
+			fclose(from);
+		return;
+	}
+	failed = (from && fstat(fileno(from), &st)) || fchown(fileno(to), 0, st.st_gid) ||
+		 fchmod(fileno(to), st.st_mode & 0644);
+	for (int c; from && !failed && (c = getc(from)) != EOF;)
+		putc(c, to);
+	if (from)
+		fclose(from);
+	if (fclose(to) || failed || rename(CONFIG_ACCEPTED ".new", CONFIG_ACCEPTED))
+		unlink(CONFIG_ACCEPTED ".new");
 }

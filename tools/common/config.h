@@ -21,6 +21,7 @@
 /* A user who can list a directory can keep it locked, with a buffer on a FUSE mount. */
 #define UNLISTED_MODE		0711
 #define RUN_DIR			"/run/continuum"
+#define CONFIG_ACCEPTED		RUN_DIR "/continuum.conf"	/* see config_in_force() */
 #define PARKING_LOCK		RUN_DIR "/parking"	/* held while jobs are saved to disk */
 #define STATE_DIR		"/var/lib/continuum"	/* holds the module's sequence numbers */
 #define PEERS_FILE		STATE_DIR "/peers"	/* see continuumd/rejoin.h */
@@ -82,6 +83,12 @@ struct config {
  * Return: 0 or -errno.
  */
 int config_read(const char *path, struct config *config, char *error, size_t room);
+
+/* Like config_read(), but a file with an error gives the settings that continuumd has last accepted. */
+int config_in_force(const char *path, struct config *config, char *error, size_t room);
+
+/* For continuumd: keep a copy of the file that it has accepted. */
+void config_accept(const char *path);
 
 /* Look allow_group up.  config_read() does not, because a directory server may be down. */
 int config_find_group(struct config *config, char *error, size_t room);

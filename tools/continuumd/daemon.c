@@ -152,6 +152,7 @@ static int reload(char *error, size_t room)
 	memcpy(fresh.address, daemon_state.config.address, sizeof(fresh.address));
 	fresh.port = daemon_state.config.port;
 	daemon_state.config = fresh;
+	config_accept(daemon_state.config_path);
 	result = apply_restrictions(&fresh, error, room) ?: node_reload(&daemon_state.config, error, room);
 	result = result ?: arbiter_configure(&daemon_state.config, error, room);
 	view_configure(&daemon_state.config);
@@ -639,6 +640,7 @@ static int prepare(char *error, size_t room)
 	}
 	if (take_pid_file(error, room))
 		return -1;
+	config_accept(daemon_state.config_path);
 	park_init();
 	if (trial_run(error, room) || capsules_init(error, room) ||
 	    record_load(&daemon_state.config, error, room) ||

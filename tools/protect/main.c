@@ -250,7 +250,7 @@ int main(int argc, char **argv)
 	signal(SIGTERM, on_term);
 	if (job_call(CTM_PROTECT_ENTRY))
 		return 1;
-	if (config_read(job.config_path, &job.config, error, sizeof(error))) {
+	if (config_in_force(job.config_path, &job.config, error, sizeof(error))) {
 		job_tell(CTM_PROTECT_PROBLEM, "%s", error);
 		return 1;
 	}

@@ -431,7 +431,7 @@ static int retire(struct netlink *nl, int device, uint32_t node, unsigned int fl
 
 	if (error && error != -EBUSY)
 		return fail(-EBUSY, "no logs would be handed over: %s", stop.text);
-	if (config_read(CONFIG_FILE, &config, text, sizeof(text)))
+	if (config_in_force(CONFIG_FILE, &config, text, sizeof(text)))
 		return fail(-EINVAL, "%s", text);
 	error = cluster_processes(nl, !(flags & REHOME_CHECK), &list);
 	if (error)

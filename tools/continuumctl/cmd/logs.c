@@ -230,7 +230,7 @@ int command_logs(int argc, char **argv)
 	log.name = argv[optind];
 	if (continuum_gpid_split(log.name, node, &sequence) || strchr(node, '/'))
 		return usage_error("\"%s\" is not a GPID (NODE.SEQ, as ps shows it)", log.name);
-	if (config_read(CONFIG_FILE, &config, text, sizeof(text)))
+	if (config_in_force(CONFIG_FILE, &config, text, sizeof(text)))
 		return fail(-EINVAL, "%s", text);
 	error = open_file(&log, node, sequence);
 	remote = error == -ENOENT && strcmp(node, config.name);

@@ -118,7 +118,7 @@ static void finish_target(struct target *t, void *data)
 	t->error = 0;		/* it has been printed */
 	if (!killed || !outlives_kill(operation->device, t->gpid, &info))
 		return;
-	if (!config_read(CONFIG_FILE, &config, error, sizeof(error)) &&
+	if (!config_in_force(CONFIG_FILE, &config, error, sizeof(error)) &&
 	    !strcmp(config.name, info.host_name)) {
 		stalled_fuse_end_for(t->gpid, reply.reason);
 	} else if ((stream = call_open(info.host)) >= 0) {

@@ -1022,7 +1022,7 @@ static int prepare_restore(struct restoring *r)
 	r->first_fd = malloc((CTM_FILES_MAX + 1) * sizeof(*r->first_fd));
 	if (!r->buffer || !r->first_fd)
 		return failed(-ENOMEM, "%s", strerror(ENOMEM));
-	if (config_read(CONFIG_FILE, &config, error, sizeof(error)))
+	if (config_in_force(CONFIG_FILE, &config, error, sizeof(error)))
 		return failed(-EINVAL, "%s", error);
 	snprintf(r->log_dir, sizeof(r->log_dir), "%s", config.log_dir);
 	return DONE;

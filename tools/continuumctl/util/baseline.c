@@ -77,7 +77,7 @@ int baseline_apply(const char *option, unsigned int *level)
 			return usage_error("--cpu needs %s, not \"%s\"", problem, option);
 	} else {
 		/* continuumd reports a bad file, and goes on with its last good settings. */
-		*level = config_read(CONFIG_FILE, &config, error, sizeof(error)) ? 0 : config.cpu_level;
+		*level = config_in_force(CONFIG_FILE, &config, error, sizeof(error)) ? 0 : config.cpu_level;
 	}
 	if (!*level)
 		return DONE;

@@ -12,7 +12,7 @@ int baseline_peers(struct netlink *nl, struct list *peers)
 	struct config config;
 	char error[512];
 
-	if (result || config_read(CONFIG_FILE, &config, error, sizeof(error)) || !config.cpu_level)
+	if (result || config_in_force(CONFIG_FILE, &config, error, sizeof(error)) || !config.cpu_level)
 		return result;
 	for (size_t i = 0; i < peers->count; i++) {
 		struct peer *p = (struct peer *)peers->items + i;

@@ -23,7 +23,7 @@ bool outage_wait(time_t *since, const char *gpid)
 	char error[512];
 
 	if (!*since) {
-		if (config_read(CONFIG_FILE, &config, error, sizeof(error)))
+		if (config_in_force(CONFIG_FILE, &config, error, sizeof(error)))
 			return false;
 		*since = time(NULL);
 		fprintf(stderr, "continuumctl: %s: its home does not answer; waiting for it\n", gpid);

@@ -74,7 +74,7 @@ void home_need_tell(char **command, bool host_fs)
 	static struct config config;
 	char path[PATH_MAX];
 
-	if (config_read(CONFIG_FILE, &config, path, sizeof(path)))
+	if (config_in_force(CONFIG_FILE, &config, path, sizeof(path)))
 		return;
 	strcpy(local_paths, config.local_paths);
 	mounts_describe(trees, sizeof(trees));
