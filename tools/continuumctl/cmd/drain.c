@@ -35,6 +35,7 @@
 #define EXPLAIN_ROOM	65537
 #define SETTLE_S	30
 #define UNSAVED_SHOWN	10
+#define GUESTS_MAX	4096
 #define TRIALS_MAX	16
 #define NO_ROOM		"no other node accepts processes"
 
@@ -363,6 +364,46 @@ int check_reboot(int device, const struct list *list, uint32_t node, uint64_t pa
 		    count == 1 ? " depends" : "es depend", count == 1 ? "it" : "them");
 }
 
+static bool has_live_peer(struct netlink *nl)
+{
+	struct list peers = { 0 };
+	bool found = false;
+
+	cluster_peers(nl, &peers);
+	for (size_t i = 0; i < peers.count; i++)
+		found |= ((const struct peer *)peers.items)[i].state == CTM_NL_PEER_ALIVE;
+	free(peers.items);
+	return found;
+}
+
+/* Blocks are in memory. After another node's reboot, this one has their only copies for a while. */
+static int check_blocks(struct netlink *nl)
+{
+	time_t end = time(NULL) + SETTLE_S;
+	struct store store;
+
+	if (cluster_store(nl, &store) || !store.blocks)
+		return DONE;
+	if (!has_live_peer(nl))
+		return !store.pinned ? DONE :
+		       fail(-EBUSY, "no other node has the pinned blocks of this one: get them into files, and drop them");
+	while (store.under && time(NULL) < end && !cluster_store(nl, &store))
+		usleep(LOOK_MS * 1000);
+	return !store.under ? DONE :
+	       fail(-EBUSY, "this node has blocks with too few copies: wait until continuumctl blocks shows UNDER 0");
+}
+
+/* Check what does not belong to one process. */
+static int check_node(struct netlink *nl, bool retires)
+{
+	static struct config config;
+	char text[512];
+
+	if (!retires && config_read(CONFIG_FILE, &config, text, sizeof(text)))
+		return fail(-EINVAL, "continuumd would not start again: %s", text);
+	return check_blocks(nl);
+}
+
 static void report_need(const struct ctm_info *p, const char *what)
 {
 	report_process(p, "tied", "needs this node: ", what);
@@ -419,6 +460,32 @@ static bool retire_process(const struct config *config, int device, const struct
 	return true;
 }
 
+/* A host keeps the exit of a guest until the home has saved it, which usually takes a moment. */
+static unsigned int count_held_exits(int device)
+{
+	static struct ctm_entry guests[GUESTS_MAX];
+	struct ctm_home arg = { .op = CTM_HOME_DESCRIBE, .count = GUESTS_MAX, .entries = (uintptr_t)guests };
+	time_t end = time(NULL) + SETTLE_S;
+	unsigned int count = 0;
+
+	if (rehome_call(device, &arg))
+		return 0;
+	for (struct ctm_entry *e = guests; e < guests + arg.count; e++) {
+		struct ctm_info p = { .gpid = e->gpid, .home = CTM_GPID_NODE(e->gpid) };
+		bool held = e->state & CTM_ENTRY_HELD;
+
+		while (held && (held = !home_describe(device, p.gpid, e)) && time(NULL) < end)
+			usleep(LOOK_MS * 1000);
+		if (!held)
+			continue;
+		memcpy(p.comm, e->comm, sizeof(p.comm));
+		names_find_name(p.home, p.home_name);
+		report_need(&p, "its home has not taken its exit status");
+		count++;
+	}
+	return count;
+}
+
 static int retire(struct netlink *nl, int device, uint32_t node, unsigned int flags)
 {
 	static struct config config;
@@ -440,9 +507,11 @@ static int retire(struct netlink *nl, int device, uint32_t node, unsigned int fl
 		if (p->home == node && (p->state != CTM_STATE_ENDED || p->family == p->gpid))
 			count += !retire_process(&config, device, p, flags);
 	free(list.items);
+	if (!(flags & REHOME_FORCE) && count_held_exits(device))
+		error = fail(-EBUSY, "this node holds exit records for another home: bring that back, or use --force");
 	fflush(stdout);
 	if (!count)
-		return DONE;
+		return error;
 	return fail(-EBUSY, "%u process%s this node as %s home: let %s end first", count,
 		    count == 1 ? " needs" : "es need", count == 1 ? "its" : "their",
 		    count == 1 ? "it" : "them");
@@ -563,6 +632,8 @@ static int drain(struct netlink *nl, bool force, bool retires)
 			 report_result(device, &before, &after, &events, node.id);
 		if (!error && (retires ? retire(nl, device, node.id, force ? REHOME_FORCE : 0) :
 					 check_reboot(device, &after, node.id, 0)))
+			status = FAILED;
+		if (!error && check_node(nl, retires))
 			status = FAILED;
 	}
 out:
@@ -797,6 +868,7 @@ static int check(struct netlink *nl, bool force, bool retires)
 			left += would_stay_away(&list, p, &parked);
 	status = retires ? retire(nl, device, node.id, REHOME_CHECK | (force ? REHOME_FORCE : 0)) :
 			   check_reboot(device, &list, node.id, parked.sum);
+	status = check_node(nl, retires) ?: status;
 	if (left)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
