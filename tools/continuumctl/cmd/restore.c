@@ -50,7 +50,6 @@
 #define failed(error, ...)	(fail(error, __VA_ARGS__), RUN_FAILED)
 
 #define NO_FD		UINT32_MAX
-#define DAEMON_RESTART_S 60
 #define ENDING_MS	10000
 #define POLL_MS		100
 

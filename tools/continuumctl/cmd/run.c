@@ -27,6 +27,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 
+#define TELL_WAIT_S	10
 #define AGAIN		(-1)	/* in the place of an exit status */
 #define HANG_UP_MS	5000	/* how long continuumd may take to cancel a start */
 
@@ -128,6 +129,23 @@ static int check_target(const char *node)
 	return error ? failed(error, "%s: %s", node, strerror(-error)) : DONE;
 }
 
+static void tell_absent_node(const char *node)
+{
+	static struct netlink nl;
+	struct list list = { 0 };
+	const struct peer *peer;
+	uint32_t id;
+
+	if (names_find_id(node, &id) || netlink_open(&nl))
+		return;
+	cluster_peers(&nl, &list);
+	netlink_close(&nl);
+	for (peer = list.items; peer < (const struct peer *)list.items + list.count; peer++)
+		if (peer->id == id && (peer->state == CTM_NL_PEER_DEAD || peer->state == CTM_NL_PEER_LEFT))
+			fprintf(stderr, "continuumctl: %s is down; the job waits until it is back\n", node);
+	free(list.items);
+}
+
 /* ---- starting the process ---- */
 
 static int connect_daemon(void)
@@ -178,13 +196,31 @@ static int die_from_signal(int sig)
 	return 128 + sig;
 }
 
-static bool is_in_job(void)
+/* A job or a build must not skip a step, or fail, because continuumd restarts. */
+static bool is_patient(const struct run_options *opts)
 {
 	int device = continuum_open();
-	bool found = !continuum_info(device, 0, &(struct ctm_info){ 0 });
+	bool patient = device >= 0 && (opts->dies_alike || !continuum_info(device, 0, &(struct ctm_info){ 0 }));
 
 	close(device);
-	return found;
+	return patient;
+}
+
+static bool lacks_daemon(void)
+{
+	int socket = daemon_connect();
+
+	close(socket);
+	return socket == -ENOENT || socket == -ECONNREFUSED;
+}
+
+static void await_daemon(const struct run_options *opts)
+{
+	for (int waited = 0; waited < DAEMON_RESTART_S && is_patient(opts) && lacks_daemon(); waited++) {
+		if (waited == TELL_WAIT_S)
+			fputs("continuumctl: waiting for continuumd to start (see continuumctl up)\n", stderr);
+		sleep(1);
+	}
 }
 
 /*
@@ -192,7 +228,7 @@ static bool is_in_job(void)
  * the start, but keep waiting: the reply may already be on its way. A process that did start needs
  * its deputy, which then forwards the signal.
  */
-static int await_reply(int socket, struct daemon_reply *reply, int *device)
+static int await_reply(const struct run_options *opts, int socket, struct daemon_reply *reply, int *device)
 {
 	struct pollfd poll_socket = { .fd = socket, .events = POLLIN };
 	int error, sig = 0;
@@ -209,7 +245,7 @@ static int await_reply(int socket, struct daemon_reply *reply, int *device)
 		return die_from_signal(sig);
 	if (error)
 		return failed(error, "continuumd: %s", strerror(-error));
-	if (reply->error == ESHUTDOWN && is_in_job())
+	if (reply->error == ESHUTDOWN && is_patient(opts))
 		return AGAIN;
 	return reply->error ? report_refusal(reply) : DONE;
 }
@@ -238,7 +274,7 @@ static int request_start(const struct start_request *req, const struct run_optio
 	if (status)
 		status = failed(status, "continuumd: %s", strerror(-status));
 	else
-		status = await_reply(socket, reply, device);
+		status = await_reply(opts, socket, reply, device);
 	close(ticket);
 	close(socket);
 	return status;
@@ -255,6 +291,7 @@ static int start_patiently(const struct start_request *req, const struct run_opt
 	while ((status = request_start(req, opts, reply, device)) == AGAIN) {
 		sigprocmask(SIG_SETMASK, &mask, NULL);
 		sleep(1);
+		await_daemon(opts);
 	}
 	return status;
 }
@@ -393,8 +430,11 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	/* A job that maps sssd's cache could not leave, because sssd writes it. See sssd(8). */
 	if (!access("/var/lib/sss/mc/passwd", F_OK))
 		setenv("SSS_NSS_USE_MEMCACHE", "NO", 0);
+	await_daemon(opts);
 	if (check_target(opts->to) || launch_prepare(&launch, opts, argv))
 		return RUN_FAILED;
+	if (opts->queue && opts->to && strcmp(opts->to, "any"))
+		tell_absent_node(opts->to);
 	status = start_request_build(&req, opts, tty, launch.argv);
 	if (status)
 		return failed(status, "%s: %s", req.cause, strerror(-status));

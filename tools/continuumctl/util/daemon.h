@@ -7,6 +7,8 @@
 
 #include "common/daemon_proto.h"
 
+#define DAEMON_RESTART_S	60	/* how long a client waits for continuumd to come back */
+
 /**
  * daemon_connect() - connect to continuumd
  *
