@@ -444,6 +444,58 @@ def test_interrupted(job):
     job.is_on(AWAY)
 
 
+def test_short_message(job):
+    """sendmmsg() on a stream ends with a message that was sent in part."""
+    job("from socket import *; door = create_server(('127.0.0.1', 0)); import struct")
+    job("s = create_connection(door.getsockname()); s.setsockopt(SOL_SOCKET, SO_SNDBUF, 4096)")
+    job("data = ctypes.create_string_buffer(8 << 20); at = ctypes.addressof")
+    job("iov = ctypes.create_string_buffer(struct.pack('QQ', at(data), len(data)))")
+    job("two = ctypes.create_string_buffer(struct.pack('16xQQ32x64x', at(iov), 1))")
+    job.move(AWAY)
+    job("libc.sendmmsg(s.fileno(), two, 2, int(MSG_DONTWAIT))", 1)
+    job.is_on(AWAY)
+
+
+def test_foreign_group(job):
+    """A signal to a process group crosses the job's border, in both directions."""
+    for node in AWAY, HOME:
+        job.move(node)
+        server = subprocess.Popen(["sleep", "600"], start_new_session=True)
+        job(f"os.killpg({server.pid}, 15)")
+        assert server.wait(60) == -15
+        job(f"libc.kill(-{server.pid}, 0), ctypes.get_errno()", (-1, errno.ESRCH))
+    job("import subprocess; child = subprocess.Popen(['sleep', '600'], start_new_session=True)")
+    group = job.value("child.pid")
+    job.move(AWAY)
+    os.killpg(group, 0)
+    os.killpg(group, 15)
+    job("child.wait()", -15)
+    assert subprocess.run(["kill", "-0", "--", f"-{group}"], stderr=subprocess.DEVNULL).returncode
+    job.is_on(AWAY)
+
+
+def test_foreign_pidfd(job):
+    """pidfd_open() does not call a live process dead."""
+    gone = subprocess.Popen(["true"])
+    gone.wait()
+    for node in HOME, AWAY:
+        job.move(node)
+        job(f"libc.syscall(434, {os.getpid()}, 0), ctypes.get_errno()", (-1, errno.ENOSYS))
+        job(f"libc.syscall(434, {gone.pid}, 0), ctypes.get_errno()", (-1, errno.ESRCH))
+        job("os.close(os.pidfd_open(os.getpid()))")
+    job.is_on(AWAY)
+
+
+def test_mapped_time(job):
+    """A store through a mapping changes the file's time at once."""
+    job("import mmap; fd = os.open('file', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 4096)")
+    job("os.utime(fd, (7, 7))")
+    job.move(AWAY)
+    job("m = mmap.mmap(fd, 4096); m[0] = 1")
+    job("os.stat('file').st_mtime > 7", True)
+    job.is_on(AWAY)
+
+
 def test_event_loop(job):
     """A short read means an empty socket, and an error is reported once."""
     job("from socket import *; door = create_server(('127.0.0.1', 0))")

@@ -305,6 +305,12 @@ test_batch_elsewhere() {
 		grep 'checkpoint of a job in /' && begin_batch && batch_exits 7
 }
 
+test_batch_foreign_state() {
+	step_dirs && on n1 install -d -o 4242 -m 777 "$DIR/state" && batch_refused 'another user' true &&
+		on n1 sh -c 'rmdir "$0" && ln -s . "$0" && chown -h 4242 "$0"' "$DIR/state" &&
+		batch_refused 'another user' true
+}
+
 test_batch_unsaved() {
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch KILL && batch_exits 137 &&
 		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && says "$DIR/said" 'never saved'
@@ -907,6 +913,7 @@ batch_tests() {
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling
 	add -     "batch: the same command in another directory" test_batch_elsewhere
+	add -     "batch: another user has made its state directory" test_batch_foreign_state
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add debug "batch: closed temporary files come back" test_batch_temporary
 	add -     "restored: closed temporary files are put back" test_scratch stay n1

@@ -86,6 +86,19 @@ test_image_owner() {
 		grep 'a user can change it' "$work/said"
 }
 
+# A user may have written the contents of a file of root, such as a log.
+test_image_link() {
+	local file=/tmp/roots.$count
+
+	USER=root start_after : && USER=root keep && USER=root put_down &&
+		on n1 install -m 600 "$IMAGE" "$file" &&
+		as n1 sh -c 'mkdir "$0.d" && ln -s "$0" "$0.d/link"' "$file" && on n1 ln -s "$file" "$file.link" || return
+	! on n1 "$ctl" restore -d "$file.d/link" 2>"$work/said" && grep "symbolic link" "$work/said" &&
+		! on n1 env -C "$file.d" "$ctl" restore -d link 2>"$work/said" && grep "symbolic link" "$work/said" ||
+		{ cat "$work/said"; return 1; }
+	GPID=$(ctl n1 restore -d "$file.link") && USER=root stop
+}
+
 # Root treats a checkpoint in the block store like a file of the user who has stored it.
 test_image_block_owner() {
 	local disk=(setpriv --reuid "$USER" --regid nogroup --groups 6)
@@ -178,6 +191,7 @@ images_tests() {
 	add -    "security: an image cannot forge CPU time" test_image_usage
 	add -    "security: an image cannot drop a group" test_image_groups
 	add -    "security: root restores a file as its owner" test_image_owner
+	add -    "security: root follows no link of a user to a checkpoint" test_image_link
 	add -    "security: root restores blocks as their owner" test_image_block_owner
 	add -    "security: an image obeys the limit of address space" test_image_address_space
 	add wide "restored: with the user's lower limits" test_image_lower_limits

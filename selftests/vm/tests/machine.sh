@@ -113,6 +113,10 @@ machine_tests() {
 	add debug "machine: O_NONBLOCK of a shared pipe" test_machine "$USER" blocking
 	add debug "security: a lingering socket in flight" test_machine "$USER" linger
 	add wide,debug "machine: signals during calls that do not wait" test_machine "$USER" interrupted
+	add wide,debug "machine: signals to a process group outside the job" test_machine "$USER" foreign_group
+	add wide  "machine: a pidfd for a process outside the job" test_machine "$USER" foreign_pidfd
+	add wide,debug "machine: the time of a file that is mapped" test_machine "$USER" mapped_time
+	add -     "machine: sendmmsg stops at a short message" test_machine "$USER" short_message
 	add debug "machine: what an event loop relies on" test_machine "$USER" event_loop
 	add -     "machine: home's /proc in a checkpoint after a return" test_machine "$USER" proc_returned
 	add -     "machine: home's /proc in a guest's checkpoint" test_machine "$USER" proc_abroad

@@ -145,6 +145,56 @@ outage_hole() {
 	lab net n1 heal && all_alive && allow_step 3 && home_status 135 && return $status
 }
 
+# The same with a socket to a program at home.
+outage_socket_hole() {
+	local STEP=$SHARED/hole.$count
+
+	GPID=$(as n1 python3 -c 'import os, socket, subprocess, sys
+ours, theirs = socket.socketpair()
+subprocess.Popen(["sleep", "1000"], stdin=theirs, stdout=theirs, stderr=theirs, start_new_session=True)
+os.dup2(ours.fileno(), 9)
+os.execv(sys.argv[1], sys.argv[1:])' "$ctl" run -d -- bash -c 'echo 1 >&9; : >"$0.0"
+			until [ -e "$0.1" ]; do :; done; echo 2 >&9; : >"$0.2"; true' "$STEP") &&
+		poll 60 test -e "$(here "$STEP.0")" && move n2 && ctl n2 set home_timeout 2 && lab net n1 cut &&
+		allow_step 1 && poll 90 test -e "$(here "$STEP.2")" && lab net n1 heal && all_alive &&
+		home_status 135
+}
+
+# writes_with_timer: start a job on n2 that writes to an empty pipe at step 1. Its handler does not
+# restart calls.
+writes_with_timer() {
+	GPID=$(as n1 bash -c 'exec 3> >(exec setsid sleep 1000 &>/dev/null); exec "$@"' - "$ctl" run -d -- \
+		perl -MTime::HiRes=ualarm -e 'open PIPE, ">&=3"; $SIG{ALRM} = sub {}; $| = 1; print "ready\n";
+			select undef, undef, undef, 0.2 until -e "$ARGV[0].0";
+			syswrite PIPE, "a"; open STEP, ">$ARGV[0].written";
+			select undef, undef, undef, 0.2 until -e "$ARGV[0].1";
+			ualarm 200000, 200000; $put = syswrite PIPE, "b"; ualarm 0; $put or die "$!\n"; exit 7' "$STEP") &&
+		poll 60 has_logged ready && move n2 && allow_step 0 && poll 60 test -e "$(here "$STEP.written")"
+}
+
+# Neither a signal nor a timeout ends a call that would succeed at home.
+outage_timers() {
+	local STEP=$SHARED/timers.$count writer
+
+	writes_with_timer && writer=$GPID || return
+	GPID=$(as n1 bash -c 'exec 3< <(exec setsid sh -c "while echo; do sleep 0.5; done" 2>/dev/null)
+		exec "$@"' - "$ctl" run -d -- perl -e 'open PIPE, "<&=3"; $| = 1; print "ready\n";
+			while (select($ready = "\x08", undef, undef, $ARGV[1]) > 0) {
+				sysread PIPE, $_, 4096; exit 7 if -e "$ARGV[0].2" }
+			exit 1' "$STEP" $((20 * SLOW))) &&
+		poll 60 has_logged ready && move n2 && lab net n1 cut && sees n2 n1 dead 90 &&
+		poll 90 lines_waits && allow_step 1 && GPID=$writer poll 30 lines_waits &&
+		sleep $((3 * SLOW)) && lab net n1 heal && all_alive && allow_step 2 && home_status 7 &&
+		GPID=$writer home_status 7
+}
+
+outage_slow_deputy() {
+	local STEP=$SHARED/timers.$count deputy
+
+	writes_with_timer && deputy=$(newest_deputy) && on n1 kill -STOP "$deputy" && allow_step 1 &&
+		sleep $((4 * SLOW)) && on n1 kill -CONT "$deputy" && home_status 7
+}
+
 # The module of n1 is unloaded and loaded again while n1 holds the log of a job.
 test_outage_down() {
 	lines_to_log 50 1 && ctl n1 down || return
@@ -261,6 +311,9 @@ outage_tests() {
 	add slow             "outage: kill and home_timeout end a wait" healed outage_timeout
 	add slow             "outage: a write fails at home_timeout, in the view" healed outage_hole 0
 	add slow             "outage: a write fails at home_timeout, to a remote file" healed outage_hole 1000
+	add slow             "outage: a write fails at home_timeout, to a socket" healed outage_socket_hole
+	add slow,debug       "outage: timers and timeouts wait with their calls" healed outage_timers
+	add debug            "outage: a timer does not fail a write while the deputy is slow" healed outage_slow_deputy
 	add slow             "outage: files go on after a reboot" healed outage_reboot
 	add debug            "outage: a file was replaced meanwhile" healed outage_replaced
 	add slow             "outage: a crash of home is repaired or reported" healed outage_crash

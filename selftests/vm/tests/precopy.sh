@@ -425,6 +425,38 @@ test_precopy_valve() {
 	stop && GPID=${hot[0]} OUT=${hot[1]} STOP=${hot[2]} stop && return $status
 }
 
+test_precopy_loginuid() {
+	local before
+
+	view_job "/tmp/login.$count" perl -e '$| = 1; $heap = "x"; $heap x= 12 << 20;
+		$SIG{USR1} = sub { open F, ">/proc/self/loginuid"; syswrite F, 4711 and close F and print "set\n" };
+		print "ready\n"; sleep 1 while 1' && says "$OUT" ^ready &&
+		before=$(counter_of n1 precopy_rounds) || return
+	as n1 "$ctl" migrate --bandwidth 1M "$GPID" n2 &
+	poll 120 rounds_above n1 "$before" && as n1 "$ctl" kill -s USR1 "$GPID" && says "$OUT" ^set &&
+		wait $! && on n2 grep -x 4711 "/proc/$(field pid)/loginuid" && put_down
+}
+
+# The job has a change that is not on disk when the migration begins, and syncs it in the rounds.
+test_precopy_home_crash() {
+	local before mover dir=/local/synced.$count status=0
+
+	needs_disks && as n1 sh -c 'mkdir "$0"; : >"$0/f"; sync' "$dir" &&
+		view_job "$dir" perl -e '$| = 1; $heap = "x"; $heap x= 32 << 20;
+		$SIG{USR1} = sub { exit if ++$n == 3; open F, "+<f" or die;
+			$n == 1 ? syswrite F, "x" : syscall 74, fileno F; close F; print "step$n\n" };
+		print "ready\n"; sleep 1 while 1' && says "$OUT" ^ready && move n2 &&
+		as n2 "$ctl" kill -s USR1 "$GPID" && says "$OUT" ^step1 &&
+		before=$(counter_of n2 precopy_rounds) || return
+	as n2 "$ctl" migrate --bandwidth 256K "$GPID" n3 &
+	mover=$!
+	poll 120 rounds_above n2 "$before" && as n2 "$ctl" kill -s USR1 "$GPID" &&
+		says "$OUT" ^step2 && sleep 2 && lab crash n1 && boots n1 || status=1
+	ctl n2 set accept off		# lifts the limit on the bandwidth
+	wait $mover || status=1
+	ctl n2 set accept on && as n3 "$ctl" kill -s USR1 "$GPID" && home_status 0 && return $status
+}
+
 precopy_tests() {
 	local n
 
@@ -475,6 +507,8 @@ precopy_tests() {
 	add slow "pre-copy: a fork needs no room for two copies" test_precopy_fork_room
 	add - "pre-copy: the destination runs out of memory" test_precopy_no_room
 	add slow "pre-copy: the destination crashes" test_precopy_crash
+	add slow "pre-copy: the login uid is set in the rounds" test_precopy_loginuid
+	add slow "pre-copy: the home crashes in the rounds, after a sync" test_precopy_home_crash
 	add slow "pre-copy: the source crashes" test_precopy_source_crash
 	add slow "pre-copy: the network is cut" test_precopy_cut
 	for n in 2 3; do

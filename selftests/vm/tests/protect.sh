@@ -547,6 +547,23 @@ test_protect_blocks_away() {
 	regains n2 && poll 30 has_no_copy n2 && poll 30 sees_no_blocks on && return $status
 }
 
+# Some blocks are only on the two nodes that stop. The next checkpoint must not build on them.
+test_protect_blocks_lost() {
+	local run_options=(--protect 1s --pin) status=0
+
+	needs_disks && protect_sets n1 'protect_dir =' start heap 24 warm && is_saved &&
+		on n1 pkill -STOP -x continuum-prote && lab crash n2 && lab crash n3 && lab boot n2 && boots n3 &&
+		booted n2 && on n1 pkill -CONT -x continuum-prote && is_saved && is_saved || return
+	lab crash n1 && boots n1 && protect_is "n1 running" && told_event restarted 'n1 was lost' && stop || status=1
+	poll 30 sees_no_blocks on && return $status
+}
+
+names_capability() {
+	GPID=$(on n1 "$ctl" run -d --protect 1s -- setpriv --reuid "$USER" --regid nogroup --clear-groups \
+		--inh-caps +net_raw --ambient-caps +net_raw sleep 1000) &&
+		told_problem 'its restart needs allow_root' && ctl n1 kill -s KILL "$GPID"
+}
+
 test_protect_hot() {
 	local run_options=(--protect 1s)
 
@@ -576,6 +593,8 @@ protect_tests() {
 	add slow "protect: a crash follows a reboot" test_protect_crash_after_reboot
 	add slow "protect: a restart names a suspension and a shared offset" test_protect_restart_notes
 	add slow "protect: the node with its blocks is cut off for a while" test_protect_blocks_away
+	add slow "protect: two nodes with its blocks crash at once" test_protect_blocks_lost
+	add - "protect: a capability without allow_root is told" configured n1 'allow_root = no' names_capability
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: a job that is given up keeps its temporary files" test_protect_given_up_files

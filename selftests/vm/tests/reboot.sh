@@ -778,15 +778,88 @@ restores_at_home() {
 		restore_said allow_root && bring_back n1 && home_ends
 }
 
-# The job starts other jobs while its home stops. It is saved after a job that takes long.
+# The job starts another while its home stops. Saving the second job makes that stop long.
 test_reboot_driver() {
-	local large
+	local driver
 
 	step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'until [ -e $1.1 ]; do sleep 0.2; done
-		"$0" run -d true; echo $?; exit 7' "$ctl" "$STEP") && large=$GPID && start heap 40 warm || return
+		"$0" run -d true; echo $?; exit 7' "$ctl" "$STEP") && driver=$GPID && start heap 40 warm || return
 	on n1 sh -c 'until ! "$0" run true 2>/dev/null; do sleep 0.2; done; touch $1.1' "$ctl" "$STEP" &
-	restarts_daemon && wait $! && stop && GPID=$large && home_status 7 && [[ $(logged_lines) == *" 0" ]] ||
+	restarts_daemon && wait $! && stop && GPID=$driver && home_status 7 && [[ $(logged_lines) == *" 0" ]] ||
 		{ logged_lines; return 1; }
+}
+
+test_shell_during_restart() {
+	local shell
+
+	stops_as_for_shutdown || return
+	as n1 "${ctl%ctl}-sh" -c 'exit 7' &
+	shell=$!
+	sleep 3
+	goes_up n1 && all_alive && { wait $shell; [ $? = 7 ]; }
+}
+
+test_queue_absent_node() {
+	local status=0
+
+	ctl n2 down && sees n1 n2 left && GPID=$(as n1 "$ctl" run -d --queue --to n2 sh -c 'exit 7' 2>"$work/said") &&
+		grep 'n2 is down' "$work/said" || status=1
+	goes_up n2 && all_alive && home_status 7 && return $status
+}
+
+reloads_module() { stops_as_for_shutdown && ctl n1 down && goes_up n1 && all_alive; }
+
+# One inner job has the log of the outer one. The other starts when the caller's cgroup is gone.
+test_reboot_nested() {
+	local CGROUP
+
+	needs_disks && step_dirs && limited_cgroup pids.max=200 || return
+	GPID=$(in_cgroup "$ctl" run -d --pin -- sh -c 'await="until [ -e $1.1 ]; do sleep 0.2; done"
+		exec 3>&1; first=$("$0" run -d --pin -- sh -c "$await; echo 2 >&2" 3>&-) && echo 1 && eval "$await" &&
+		"$0" wait "$first" >/dev/null && second=$("$0" run -d --to n2 echo 3 3>&-) &&
+		"$0" wait "$second" >/dev/null && "$0" logs "$second" && exit 7' "$ctl" "$STEP") &&
+		becomes 60 1 logged_lines && reloads_module && home_finds "n1 running" && allow_step 1 &&
+		home_status 7 && becomes 10 '1 2 3' logged_lines && poll 30 on n1 rmdir "$CGROUP"
+}
+
+# One job reads the log of another, and writes to a file below log_dir.
+test_reboot_near_logs() {
+	local logs=/var/log/continuum
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d seq 3) && home_status 0 &&
+		on n1 install -d -o "$USER" "$logs/own.$count" || return
+	GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec <"$1" >"$2"; while read -r line; do echo "$line"
+		until [ -e "$0.1" ]; do sleep 0.2; done; done; exit 7' "$STEP" "$logs/$GPID" "$logs/own.$count/out.1") &&
+		has_lines "$logs/own.$count/out.1" 1 && restarts_daemon && home_finds "n1 running" && allow_step 1 &&
+		home_status 7 && has_lines "$logs/own.$count/out.1" '1 2 3' && on n1 rm -r "$logs/own.$count"
+}
+
+check_refuses() { ! ctl n1 drain --check >"$work/said" 2>&1 && grep -E "$1" "$work/said" || { cat "$work/said"; return 1; }; }
+
+# The settings in force stay so, but continuumd would not start with this file.
+test_reboot_bad_configuration() {
+	local conf=/etc/continuum/continuum.conf status=0
+
+	step_dirs && on n1 sh -c 'echo "bogus = 1" >>"$0"' $conf && fails ctl n1 reload &&
+		protected -- sh -c "$steps" "$STEP" && is_saved && becomes 10 1 logged_lines && put_down &&
+		check_refuses 'would not start again.*bogus' || status=1
+	on n1 sed -i '/^bogus = 1$/d' $conf && return $status
+}
+
+# The repair is slow, so n1 keeps the only copies for a while.
+test_reboot_last_copies() {
+	local rate=/sys/module/continuum/parameters/blocks_repair_mib_s status=0
+
+	on n1 sh -c 'head -c 1M /dev/urandom >/tmp/block' && ctl n2 down && ctl n3 down &&
+		sees n1 n2 left && sees n1 n3 left && ctl n1 put /tmp/block >/dev/null &&
+		check_refuses 'no other node has the pinned blocks' &&
+		on n1 sh -c 'head -c 50M /dev/urandom >/tmp/block' && ctl n1 put --chunk 1M /tmp/block >/dev/null &&
+		on n1 sh -c 'echo 1 >"$0"' $rate && goes_up n2 && sees n1 n2 alive && check_refuses 'too few copies' &&
+		on n1 sh -c 'echo 64 >"$0"' $rate && poll 90 ctl n1 drain --check || status=1
+	on n1 sh -c 'echo 64 >"$0"' $rate
+	drop_everything
+	on n2 test -e /sys/module/continuum || goes_up n2
+	goes_up n3 && all_alive && return $status
 }
 
 # The job is in a cgroup of its caller, where job_memory_max does not apply.
@@ -795,8 +868,7 @@ test_reboot_beyond_limit() {
 		GPID=$(on n1 sh -c 'mkdir $0 && echo $$ >$0/cgroup.procs && exec "$@"' "/sys/fs/cgroup/caller.$count" \
 			"$ctl" run -d --pin -- perl -e '$| = 1; $SIG{USR1} = sub { exit 7 }; $a = "x"; $a x= 30 << 20;
 				print "ready\n"; sleep 1 while 1') && USER=root poll 60 has_logged ready &&
-		stops_as_for_shutdown && ctl n1 down && goes_up n1 && all_alive && home_finds "n1 running" &&
-		USER=root home_ends
+		reloads_module && home_finds "n1 running" && USER=root home_ends
 	local status=$?
 	on n1 sed -i '/^job_memory_max = 20M$/d' /etc/continuum/continuum.conf && ctl n1 reload && return $status
 }
@@ -979,6 +1051,12 @@ reboot_tests() {
 	add -    "reboot: a checkpoint is restored on a node that accepts nothing" \
 		configured n1 $'allow_root = no\naccept = no' restores_at_home
 	add slow "reboot: a job starts another while its home stops" test_reboot_driver
+	add slow "reboot: jobs that a job starts before and after it" test_reboot_nested
+	add -    "reboot: a job reads a log, and writes below log_dir" test_reboot_near_logs
+	add -    "reboot: an error in continuum.conf" test_reboot_bad_configuration
+	add slow "reboot: drain --check knows of the last copies of blocks" test_reboot_last_copies
+	add -    "reboot: continuum-sh waits while continuumd restarts" test_shell_during_restart
+	add -    "reboot: a queue says that its node is down" test_queue_absent_node
 	add slow "reboot: job_memory_max does not begin to apply at home" test_reboot_beyond_limit
 	add -    "reboot: drain --check knows that a job fits nowhere" test_check_makes_trial
 	add slow "reboot: a suspended guest goes home" test_reboot_suspended_guest

@@ -204,8 +204,36 @@ retire_sparse_logs() {
 	for n in "${NODES[@]}"; do on "$n" rm -f "/var/log/continuum/${jobs[1]}"; done
 }
 
+# One log has a block in each 256 KiB. The other grows faster than anyone could copy it.
+retire_hostile_logs() {
+	local striped n status=0
+
+	retire_job && retire_ends n1 && striped=$GPID && as n1 perl -e 'open LOG, "+<", shift or die;
+		sysseek LOG, $_ << 18, 0 and syswrite LOG, "x" for 1 .. 200' "/var/log/continuum/$GPID" &&
+		retire_job && retire_ends n1 || return
+	as n1 perl -e 'open LOG, "+<", shift or die; $n = -s LOG; 1 while truncate LOG, ++$n' \
+		"/var/log/continuum/$GPID" &
+	LIMIT=$((90 * SLOW)) ctl n1 drain --retire || status=1
+	on n1 pkill -u "$USER" -x perl
+	wait $!
+	for n in n2 n3; do (($(on $n du -sm /var/log/continuum | cut -f1) < 20)) || return; done
+	[ "$(GPID=$striped retire_logs n2 | tr -dc x | wc -c)" = 200 ] && return $status
+}
+
+retire_held_exit() {
+	local status=0
+
+	home_job n2 && ctl n1 down || return
+	as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 home_lacks n2 &&
+		fails ctl n2 drain --retire --check >"$work/said" 2>&1 &&
+		grep "^$GPID .*has not taken its exit status" "$work/said" || status=1
+	goes_up n1 && all_alive && home_status 7 && poll 60 ctl n2 drain --retire --check && return $status
+}
+
 retire_tests() {
 	add slow  "retire: holes in a log take no room" retired retire_sparse_logs
+	add slow  "retire: a log with stripes, and one that keeps growing" retired retire_hostile_logs
+	add slow  "retire: the node holds an exit for a home that is down" retired retire_held_exit
 	add -     "retire: a host that cannot write its disk changes nothing" retired retire_unwritable
 	add -     "retire: the copy of /etc follows no link of a user" retire_swapped_links
 	add - "retire: a job keeps its log, names and files" retired retire_moves
