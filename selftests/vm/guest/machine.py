@@ -447,8 +447,9 @@ def test_interrupted(job):
 def test_short_message(job):
     """sendmmsg() on a stream ends with a message that was sent in part."""
     job("from socket import *; door = create_server(('127.0.0.1', 0)); import struct")
+    job("door.setsockopt(SOL_SOCKET, SO_RCVBUF, 4096)")
     job("s = create_connection(door.getsockname()); s.setsockopt(SOL_SOCKET, SO_SNDBUF, 4096)")
-    job("data = ctypes.create_string_buffer(8 << 20); at = ctypes.addressof")
+    job("data = ctypes.create_string_buffer(100000); at = ctypes.addressof")
     job("iov = ctypes.create_string_buffer(struct.pack('QQ', at(data), len(data)))")
     job("two = ctypes.create_string_buffer(struct.pack('16xQQ32x64x', at(iov), 1))")
     job.move(AWAY)
