@@ -576,17 +576,17 @@ static void yield_to_freezer(struct ctm_rhost *host, struct ctm_rop *op)
 
 bool ctm_must_leave_call(void)
 {
-	const struct k_sigaction *action = current->sighand->action;
+	struct sighand_struct *hand = rcu_dereference_protected(current->sighand, true);
 	bool must = READ_ONCE(current->jobctl) & (JOBCTL_PENDING_MASK | JOBCTL_TRAP_FREEZE);
 	sigset_t pending;
 	int sig;
 
-	spin_lock_irq(&current->sighand->siglock);
+	spin_lock_irq(&hand->siglock);
 	sigorsets(&pending, &current->pending.signal, &current->signal->shared_pending.signal);
 	sigandnsets(&pending, &pending, &current->blocked);
 	for (sig = 1; sig <= _NSIG; sig++)
-		must |= sigismember(&pending, sig) && action[sig - 1].sa.sa_handler == SIG_DFL;
-	spin_unlock_irq(&current->sighand->siglock);
+		must |= sigismember(&pending, sig) && hand->action[sig - 1].sa.sa_handler == SIG_DFL;
+	spin_unlock_irq(&hand->siglock);
 	return must && signal_pending(current);
 }
 
