@@ -585,7 +585,8 @@ bool ctm_must_leave_call(void)
 	sigorsets(&pending, &current->pending.signal, &current->signal->shared_pending.signal);
 	sigandnsets(&pending, &pending, &current->blocked);
 	for (sig = 1; sig <= _NSIG; sig++)
-		must |= sigismember(&pending, sig) && hand->action[sig - 1].sa.sa_handler == SIG_DFL;
+		if (sigismember(&pending, sig) && hand->action[sig - 1].sa.sa_handler == SIG_DFL)
+			must = true;
 	spin_unlock_irq(&hand->siglock);
 	return must && signal_pending(current);
 }
