@@ -173,30 +173,63 @@ static bool any_common(struct xarray *common, u64 start, u64 end)
 	return start < end && xa_find(common, &at, (end >> PAGE_SHIFT) - 1, XA_PRESENT);
 }
 
-/* Flag the areas that cover common pages. Return their number, and store them unless @v is NULL. */
+static bool is_plain(const struct ctm_area *a)
+{
+	return a->kind == CTM_VMA_ANON && !a->refused && !a->huge &&
+	       !(a->flags & (CTM_VMA_GROWSDOWN | CTM_VMA_DROPPABLE));
+}
+
+/* Are @a and the next area parts of one mapping, which one range can hold? */
+static bool continues(struct ctm_dump *c, const struct ctm_area *a)
+{
+	const struct ctm_area *b = a + 1;
+
+	return a->end == b->start && a->origin && a->origin == b->origin && is_plain(a) &&
+	       is_plain(b) && a->tracked == b->tracked &&
+	       !((a->flags ^ b->flags) & CTM_VMA_NORESERVE) &&
+	       (!a->tracked || ctm_stage_common_window(c, a) == ctm_stage_common_window(c, b));
+}
+
+/*
+ * Flag the areas from @first to @last if one of them covers common pages. A part that came from
+ * other memory would never merge with the rest again, and mremap(2) of the whole would fail.
+ */
+static bool flag_common(struct ctm_dump *c, struct ctm_area *first, struct ctm_area *last)
+{
+	bool common = false;
+	struct ctm_area *a;
+
+	for (a = first; a <= last; a++)
+		common |= a->flags & CTM_VMA_COMMON ||
+			  (may_be_common(a) && any_common(&ctm_state(c)->common, a->start, a->end));
+	for (a = first; common && a <= last; a++)
+		a->flags = (a->flags & ~CTM_VMA_STAGED) | CTM_VMA_COMMON;
+	return common;
+}
+
+/* Flag the areas that are common. Return the number of ranges, and store them unless @v is NULL. */
 static size_t list_ranges(struct ctm_dump *c, struct ctm_rec_range *v)
 {
-	struct ctm_dump_state *s = ctm_state(c);
+	struct ctm_area *a, *last, *end;
+	struct ctm_rec_range r;
 	struct ctm_tgroup *m;
-	struct ctm_area *a;
 	size_t n = 0;
 
-	ctm_each_tgroup(m, &s->tree) {
-		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++) {
-			if (may_be_common(a) && any_common(&s->common, a->start, a->end))
-				a->flags |= CTM_VMA_COMMON;
-			if (!(a->flags & CTM_VMA_COMMON))
+	ctm_each_tgroup(m, &ctm_state(c)->tree) {
+		for (a = m->areas.a, end = a + m->areas.n; a < end; a = last + 1) {
+			for (last = a; last + 1 < end && continues(c, last); last++)
+				;
+			if (!flag_common(c, a, last))
 				continue;
-			if (v && a->tracked)
-				v[n] = (struct ctm_rec_range){
-					a->start, a->end,
-					CTM_VMA_STAGED | (a->flags & CTM_VMA_NORESERVE),
-					ctm_stage_common_window(c, a)
-				};
-			else if (v)
-				v[n] = (struct ctm_rec_range){
-					a->start, a->end, a->flags & CTM_VMA_NORESERVE
-				};
+			r = (struct ctm_rec_range){
+				a->start, last->end, a->flags & CTM_VMA_NORESERVE
+			};
+			if (a->tracked) {
+				r.flags |= CTM_VMA_STAGED;
+				r.window = ctm_stage_common_window(c, a);
+			}
+			if (v)
+				v[n] = r;
 			n++;
 		}
 		cond_resched();

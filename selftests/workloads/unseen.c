@@ -2,7 +2,7 @@
 /*
  * Changes of memory that a dirty page tracker can miss.
  *
- *   unseen STOP forced|reserved|growing|stack|watcher|twins|zeros|scattered
+ *   unseen STOP forced|reserved|halves|growing|stack|watcher|twins|zeros|scattered
  *   unseen STOP async FILE     FILE starts with a page of 'N', and is on a slow disk
  */
 #include "workload.h"
@@ -217,6 +217,23 @@ static pid_t fork_sleeper(void)
 	return child;
 }
 
+/* A child shares one half of a mapping. The halves must still merge after the move. */
+static void halves(void)
+{
+	uint64_t hash;
+
+	fill(map(BASE, 16 * MIB, RW, 0), 16 * MIB);
+	MUST(!mprotect(BASE, 8 * MIB, PROT_READ));
+	fork_sleeper();
+	fill(BASE + 8 * MIB, 8 * MIB);
+	hash = XXH64(BASE, 16 * MIB, 0);
+	work_ready();
+	work_idle();
+	MUST(!mprotect(BASE, 16 * MIB, RW));
+	VERIFY(hash == XXH64(BASE, 16 * MIB, 0));
+	VERIFY(mremap(BASE, 16 * MIB, 32 * MIB, MREMAP_MAYMOVE) != MAP_FAILED);
+}
+
 /* Together the workers have more than a node's memory, but they share it. */
 static void zeros(void)
 {
@@ -267,6 +284,8 @@ int main(int argc, char **argv)
 		forced();
 	else if (!strcmp(argv[2], "reserved"))
 		reserved();
+	else if (!strcmp(argv[2], "halves"))
+		halves();
 	else if (!strcmp(argv[2], "growing"))
 		growing();
 	else if (!strcmp(argv[2], "stack"))
