@@ -45,6 +45,7 @@
 #include "remote/journal.h"
 #include "remote/lock_check.h"
 #include "remote/nfs.h"
+#include "remote/lock_query.h"
 #include "remote/pipe_close.h"
 #include "remote/sock_probe.h"
 #include "remote/sock_save.h"
@@ -131,6 +132,7 @@ static const struct part parts[] = {
 	{ "landlock",	ctm_landlock_init,	ctm_landlock_exit },
 	{ "term",	ctm_term_init,		ctm_term_exit },
 	{ "homefs",	ctm_homefs_init,	ctm_homefs_exit },
+	{ "getlk",	ctm_lock_query_init,	ctm_lock_query_exit },
 	{ "handoff",	ctm_handoff_io_init,	ctm_handoff_io_exit },
 	{ "source",	ctm_source_init,	ctm_source_exit },
 	{ "dest",	ctm_dest_init,		ctm_dest_exit },

@@ -16,6 +16,7 @@
 #include "compat/compat.h"
 #include "lifecycle/kill.h"
 #include "lifecycle/members.h"
+#include "process/pids.h"
 #include "process/recall.h"
 #include "process/route.h"
 #include "remote/deputy.h"
@@ -249,8 +250,7 @@ static bool shares_home_pids(pid_t nr)
 
 	if (!p)
 		return task_active_pid_ns(current) == &init_pid_ns;
-	return task_active_pid_ns(current) == READ_ONCE(p->pid_ns) && !owns_pid(p, nr) &&
-	       READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !ctm_is_rehomed(p->gpid);
+	return ctm_shares_home_pids(p) && !owns_pid(p, nr);
 }
 
 static bool is_outside(pid_t nr)

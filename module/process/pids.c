@@ -19,6 +19,7 @@
 
 #include "base/probe.h"
 #include "compat/compat.h"
+#include "process/home.h"
 #include "process/pids.h"
 #include "process/registry.h"
 
@@ -166,6 +167,12 @@ void ctm_pids_confine(struct ctm_process *p, u32 next)
 	}
 	spin_unlock(&p->lock);
 	rcu_read_unlock();
+}
+
+bool ctm_shares_home_pids(const struct ctm_process *p)
+{
+	return task_active_pid_ns(current) == READ_ONCE(p->pid_ns) &&
+	       READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !ctm_is_rehomed(p->gpid);
 }
 
 u32 ctm_pids_cursor(struct task_struct *task)

@@ -69,6 +69,9 @@ u32 ctm_pids_cursor(struct task_struct *task);
  */
 u32 ctm_pid_max(void);
 
+/* Can the current task, a member of @p, reach its home's other processes by their pids? */
+bool ctm_shares_home_pids(const struct ctm_process *p);
+
 int ctm_pids_init(void);
 void ctm_pids_exit(void);
 

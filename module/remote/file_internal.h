@@ -551,6 +551,8 @@ s64 ctm_hop_open(struct ctm_hop *op);
  * Return: 0, -EAGAIN if another owner holds the lock, or another -errno.
  */
 int ctm_hlock_range(struct ctm_hfile *hf, struct ctm_homefs *arg);
+/* Return the pid by which this home's jobs know the holder of a POSIX lock, or 0. */
+pid_t ctm_hlock_holder(const struct file_lock_core *l);
 /* Handle CTM_RPC_LOCKS. */
 int ctm_hlock_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 /**

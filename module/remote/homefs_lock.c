@@ -50,6 +50,34 @@ static u32 pid_of(const struct ctm_rfiles *rf, const void *owner)
 	return o == (unsigned long)owner_of(rf, pid) ? pid : 0;
 }
 
+/* A guest's pids belong to another home. The caller holds RCU. */
+static pid_t home_pid_of(struct pid *pid)
+{
+	struct task_struct *t = pid_task(pid, PIDTYPE_PID);
+	const struct ctm_process *p = t ? ctm_process_under(t) : NULL;
+	unsigned int i;
+
+	for (i = 0; p && ctm_process_is_home(p) && i <= pid->level; i++)
+		if (pid->numbers[i].ns == READ_ONCE(p->pid_ns))
+			return pid->numbers[i].nr;
+	return p ? 0 : pid_nr(pid);
+}
+
+pid_t ctm_hlock_holder(const struct file_lock_core *l)
+{
+	unsigned long owner = (unsigned long)l->flc_owner;
+	pid_t nr;
+
+	if (l->flc_pid < 0)	/* a process of another client of a file server */
+		return 0;
+	if (owner >> 62 == 1)
+		return owner & (BIT(OWNER_BITS) - 1);
+	rcu_read_lock();
+	nr = home_pid_of(find_pid_ns(l->flc_pid, &init_pid_ns));
+	rcu_read_unlock();
+	return nr;
+}
+
 u64 ctm_hlock_id(void)
 {
 	static atomic64_t last = ATOMIC64_INIT(0);	/* shared by all processes of this node */
@@ -403,7 +431,7 @@ static int test_lock(struct ctm_hfile *hf, struct file_lock *fl, struct ctm_home
 	if (err)
 		return err;
 	arg->type = l->flc_type;
-	arg->pid = l->flc_flags & FL_OFDLCK ? -1 : pid_of(hf->rf, l->flc_owner);
+	arg->pid = l->flc_flags & FL_OFDLCK ? -1 : ctm_hlock_holder(l);
 	arg->start = fl->fl_start;
 	arg->end = fl->fl_end;
 	return 0;

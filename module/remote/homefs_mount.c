@@ -28,6 +28,7 @@
 #include "process/usage.h"
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
+#include "remote/lock_query.h"
 
 /* ---- redirected functions of FUSE ---- */
 
@@ -44,25 +45,13 @@ static void name_holder(struct file_lock_core *l)
 static int resolve_end(struct file *f, struct file_lock *fl)
 {
 	const struct pt_regs *regs = task_pt_regs(current);
-	loff_t start, end = OFFSET_MAX;
 	struct flock asked;
-	int err;
 
 	if (regs->orig_ax != __NR_fcntl || ctm_lock_core(fl)->flc_flags & FL_CLOSE ||
 	    copy_from_user(&asked, (void __user *)regs->dx, sizeof(asked)) ||
 	    asked.l_whence != SEEK_END)
 		return 0;
-	err = ctm_homefs_refresh(f);
-	if (err)
-		return err;
-	if (check_add_overflow(i_size_read(file_inode(f)), (loff_t)asked.l_start, &start) ||
-	    (asked.l_len > 0 && check_add_overflow(start, (loff_t)asked.l_len - 1, &end)))
-		return -EOVERFLOW;
-	if (start < 0 || (asked.l_len < 0 && start + asked.l_len < 0))
-		return -EINVAL;
-	fl->fl_start = asked.l_len < 0 ? start + asked.l_len : start;
-	fl->fl_end = asked.l_len < 0 ? start - 1 : end;
-	return 0;
+	return ctm_homefs_refresh(f) ?: ctm_lock_set_range(fl, &asked, i_size_read(file_inode(f)));
 }
 
 static int lock_instead(struct file *f, int cmd, struct file_lock *fl)
@@ -422,8 +411,10 @@ int ctm_homefs_task(struct ctm_homefs *arg)
 
 	rcu_read_lock();
 	t = pid_task(find_vpid(arg->pid), PIDTYPE_PID);
-	if (t && arg->start)
+	if (t && arg->start) {
+		ctm_lock_query_answer(t, (u32)arg->start);
 		t = member_pid(t) ? find_member(t, arg->start) : NULL;
+	}
 	for (owner = t; t && READ_ONCE(t->files) && member_pid(owner); owner = parent) {
 		parent = rcu_dereference(owner->real_parent);
 		if (READ_ONCE(parent->files) != READ_ONCE(t->files) || !pid_alive(parent))

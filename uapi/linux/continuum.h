@@ -2475,8 +2475,8 @@ struct ctm_serve {
  *	CTM_HOMEFS_WRITERS if the file fd is open for writing, or is being opened so, and handle to
  *	at least the number of these writers.
  * @CTM_HOMEFS_LOCK: On a table. Like F_SETLK on handle, or with CTM_HOMEFS_TEST like F_GETLK, for
- *	the member whose pid in the capsule is pid. A holder outside the job is reported as pid 0,
- *	an open file description as -1. With CTM_HOMEFS_WAIT it is like F_SETLKW. With
+ *	the member whose pid in the capsule is pid. A member of a job is reported by its pid in
+ *	its capsule, an open file description as -1. With CTM_HOMEFS_WAIT it is like F_SETLKW. With
  *	CTM_HOMEFS_TEST and pid 0 it is like F_OFD_GETLK.
  * @CTM_HOMEFS_CONNECT: Host. Returns in fd a stream to the home of gpid, for the user uid. session
  *	is passed on. Waits for home for some seconds. EACCES for uid 0 or CTM_HOMEFS_PRIVILEGED if
@@ -2498,8 +2498,8 @@ struct ctm_serve {
  *	for its oldest ancestor with the same descriptor table. Sets CTM_HOMEFS_KILLED and
  *	CTM_HOMEFS_OFD in state, and CTM_HOMEFS_RUNS unless the process has exited. ESRCH if
  *	there is no such task. If start is not 0, it describes instead the member with that pid in
- *	the capsule of the task. type is set to a hash of the registers of its system call, and
- *	gpid to its Continuum process, or 0.
+ *	the capsule of the task; if there is none, the task's F_GETLK reports that pid. type is set
+ *	to a hash of the registers of its system call, and gpid to its Continuum process, or 0.
  * @CTM_HOMEFS_UNSYNCED: On a table. Records whether the process has made changes that are not on
  *	disk yet (type 1) or not (0). Only the descriptor that has last set the mark can clear it.
  *	Running at home sets it too. With CTM_HOMEFS_TEST, the mark is returned in type.

@@ -21,7 +21,7 @@ import time
 
 sys.dont_write_bytecode = True
 from ipc import ARGUMENTS, AWAY, GETVAL, HOME, IPC_RMID, OTHER, libc, must, run_test  # noqa: E402
-from ipc import bound, error_of  # noqa: E402
+from ipc import CTL, bound, error_of  # noqa: E402
 
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
 
@@ -905,10 +905,30 @@ def test_holder(job):
         job.move(node)
         for command in fcntl.F_GETLK, fcntl.F_OFD_GETLK:
             job(f"[struct.unpack('hhqqi', fcntl.fcntl(f, {command}, q))[4] "
-                f"for q in {[question(i) for i in range(3)]}]", [0, -1, child])
+                f"for q in {[question(i) for i in range(3)]}]", [os.getpid(), -1, child])
     job("fcntl.lockf(f, fcntl.LOCK_EX, 1, 3)")
     os.kill(struct.unpack("hhqqi", fcntl.fcntl(f, fcntl.F_GETLK, question(3)))[4], signal.SIGTERM)
     assert job.run.wait() != 0
+
+
+def test_other_holder(job):
+    """F_GETLK names another job by the pid that it has for itself, wherever the two run."""
+    question = struct.pack("hhqqi", fcntl.F_WRLCK, os.SEEK_END, -2, 0, 0)
+    code = ("import fcntl, os, signal; f = open('file', 'w'); f.write('data'); f.flush()\n"
+            "fcntl.lockf(f, fcntl.LOCK_EX, 2, 1); print(os.getpid(), flush=True); signal.pause()")
+    other = subprocess.Popen([CTL, "run", sys.executable, "-c", code], stdout=subprocess.PIPE)
+    pid = int(other.stdout.readline())
+    (gpid,) = {p["gpid"] for p in json.loads(job.ctl("ps", "-j"))} - {job.gpid}
+    job("import fcntl; f = open('file', 'r+')")
+    ask = f"struct.unpack('hhqqi', fcntl.fcntl(f, fcntl.F_GETLK, {question}))"
+    for holder in HOME, AWAY:
+        assert holder == HOME or "downtime_us" in job.ctl("migrate", gpid, holder)
+        for node in HOME, AWAY:
+            job.move(node)
+            job(ask, (fcntl.F_WRLCK, os.SEEK_SET, 1, 2, pid))
+            job.is_on(node)
+    job(f"os.kill({ask}[4], {int(signal.SIGTERM)})")
+    assert other.wait() != 0
 
 
 def test_device_lock(job):

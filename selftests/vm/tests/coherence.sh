@@ -180,6 +180,7 @@ coherence_tests() {
 	add debug      "coherence: private files of /proc" test_coherence private
 	add debug      "coherence: deadlocks" test_coherence deadlock
 	add -          "coherence: the holder of a lock" test_coherence holder
+	add debug      "coherence: another job holds a lock" test_coherence other_holder
 	add debug      "coherence: a lock on a standard device" test_coherence device_lock
 	add debug      "coherence: locks on pipes, sockets and terminals" test_coherence own_locks
 	add debug      "coherence: ustat and quotactl_fd" test_coherence superblock
