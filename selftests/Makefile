@@ -57,6 +57,10 @@ next-%:
 	$(top)/tools/kernels/module -d next $* CTM_PCH=y \
 		KCFLAGS="-g0 $(call plus_one,CTM_WIRE_VERSION,wire.h) $(call plus_one,CTM_RW_VERSION,rwire.h)"
 
+# A module as it would be for a kernel without CONFIG_MEM_SOFT_DIRTY.
+untracked-%:
+	$(top)/tools/kernels/module -d untracked $* CTM_PCH=y KCFLAGS="-g0 -DCTM_SOFT_DIRTY=0"
+
 faults-%:
 	$(top)/tools/kernels/module -d faults $* CTM_FAULTS=y KCFLAGS=-g0 CTM_PCH=y
 

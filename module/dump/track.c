@@ -959,14 +959,18 @@ static u64 tree_bytes(const struct ctm_tgroups *tree)
 	return bytes;
 }
 
+#ifndef CTM_SOFT_DIRTY	/* a test builds the module as if the kernel lacked it */
+#define CTM_SOFT_DIRTY	IS_ENABLED(CONFIG_MEM_SOFT_DIRTY)
+#endif
+
 u64 ctm_trackable_bytes(struct ctm_dump *c)
 {
 	struct ctm_tgroups tree;
 	const char *why;
 	u64 bytes;
 
-	if (!IS_ENABLED(CONFIG_MEM_SOFT_DIRTY) || !IS_ENABLED(CONFIG_MMU_NOTIFIER) ||
-	    !ctm_ktls_daemon() || get_members(c, &tree, &why))
+	if (!CTM_SOFT_DIRTY || !IS_ENABLED(CONFIG_MMU_NOTIFIER) || !ctm_ktls_daemon() ||
+	    get_members(c, &tree, &why))
 		return 0;
 	bytes = tree_bytes(&tree) + ctm_objects_bytes(&tree);
 	ctm_tgroups_put(&tree);

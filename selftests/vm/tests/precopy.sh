@@ -47,6 +47,8 @@ test_precopy_forks() {
 
 test_precopy_unseen() { start unseen "$@" && precopy n2 --bandwidth 2M && stop; }
 
+test_merging_halves() { start unseen halves && as n1 "$ctl" migrate "$1" "$GPID" n2 && stop; }
+
 test_precopy_top() {
 	OUT=$SHARED/top.$count.out STOP=$SHARED/top.$count.stop
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec setarch -R "$@" >>"$0" 2>&1' "$OUT" \
@@ -210,6 +212,16 @@ test_precopy_compresses() {
 # without_rounds MODE [OPTION...]
 test_without_rounds() {
 	start heap 6 "$1" && as n1 "$ctl" migrate "${@:2}" "$GPID" n2 | grep ' rounds=0$' && stop
+}
+
+# Migrations and checkpoints take all memory in the freeze.
+test_untracked() {
+	local run_options=(--protect 1s)
+
+	start heap 6 warm &&
+		says_and_fails limit as n1 "$ctl" migrate --strict --max-downtime 1ms "$GPID" n2 &&
+		as n1 "$ctl" migrate --max-downtime 1ms "$GPID" n2 | grep ' rounds=0$' && is_saved &&
+		is_saved && loses n2 && protect_recovers && regains n2 && stop
 }
 
 test_precopy_watcher() { test_without_rounds watcher; }
@@ -460,6 +472,7 @@ test_precopy_home_crash() {
 precopy_tests() {
 	local n
 
+	[ "$BUILD" != untracked ] || add untracked "pre-copy: a kernel without soft-dirty" test_untracked
 	add - "pre-copy: a job that grows before it is frozen" test_precopy_grown
 	add gate,smoke,debug,versions "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
@@ -479,6 +492,8 @@ precopy_tests() {
 	add - "pre-copy: a large stack at the highest address" test_precopy_top
 	add - "pre-copy: a forced write between two merges" test_precopy_unseen forced
 	add wide "pre-copy: inherited memory merges with its reserve" test_precopy_unseen reserved
+	add - "pre-copy: shared and own halves merge" test_merging_halves --max-downtime=1ms
+	add - "pre-copy: shared and own halves merge after stop-and-copy" test_merging_halves --stop-and-copy
 	add - "pre-copy: asynchronous reads" test_precopy_async
 	add debug "pre-copy: shared memory" test_precopy_shared
 	add debug,soak,slow "pre-copy: random changes" test_precopy_random
