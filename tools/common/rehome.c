@@ -58,19 +58,6 @@ int rehome_forward(int device, const struct ctm_forward *forward)
 	});
 }
 
-/* Fill in @self, and @peers unless it is NULL. */
-static int look_around(struct list *peers)
-{
-	static struct netlink nl;
-	int error = netlink_open(&nl);
-
-	if (error)
-		return error;
-	error = cluster_node(&nl, &self) ?: peers ? cluster_peers(&nl, peers) : 0;
-	netlink_close(&nl);
-	return error;
-}
-
 /* ---- wills ---- */
 
 char *will_path(const char *directory, uint64_t gpid, char path[ESTATE_PATH_MAX])
@@ -253,7 +240,7 @@ static int refresh_estate(const struct config *config, const struct ctm_forward 
 
 int rehome_estate(const struct config *config, uint64_t gpid, int max_age)
 {
-	int fd, error = look_around(NULL);
+	int fd, error = cluster_survey(&self, NULL);
 	char path[ESTATE_PATH_MAX];
 	struct ctm_forward f;
 	struct stat st;
@@ -602,7 +589,7 @@ int rehome(const struct config *config, uint64_t gpid, unsigned int flags,
 {
 	struct will will = { .version = WILL_VERSION };
 	struct list peers = { 0 };
-	int estate, error = look_around(&peers);
+	int estate, error = cluster_survey(&self, &peers);
 
 	will.former = continuum_where(gpid, &will.forward);
 	if (error || describe(&will)) {
@@ -648,7 +635,7 @@ int rehome_orphan(const struct config *config, struct will *will, const struct c
 		  int estate, char why[CTM_REASON_MAX])
 {
 	struct list peers = { 0 };
-	int error = look_around(&peers);
+	int error = cluster_survey(&self, &peers);
 	struct peer *own = error ? NULL : reallocarray(peers.items, peers.count + 1, sizeof(*own));
 
 	if (own) {

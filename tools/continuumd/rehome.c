@@ -211,13 +211,6 @@ void rehome_prepare(void)
 	timer_set(&arrival, ARRIVAL_MS);
 }
 
-static bool list_peers(struct list *peers)
-{
-	static struct netlink nl;
-
-	return !netlink_open(&nl) && !cluster_peers(&nl, peers);
-}
-
 static bool answers(const struct list *peers, uint32_t node)
 {
 	const struct peer *peer = peers->items;
@@ -280,7 +273,7 @@ static void rescue_guests(uint32_t node, uint64_t age_ms)
 
 	if (rehome_call(-1, &arg) || !arg.count || !start_task("fenced", node, LOCK_NB))
 		return;
-	if (!list_peers(&peers) || !is_lost(&peers, node, age_ms))
+	if (cluster_survey(NULL, &peers) || !is_lost(&peers, node, age_ms))
 		_exit(0);
 	for (__u32 i = 0; i < arg.count; i++)
 		tied |= guests[i].family == guests[i].gpid && !rescue(guests[i].gpid);
@@ -349,7 +342,7 @@ void rehome_fenced(const struct ctm_fence *fence)
 	if (!configuration->protect_dir[0] || !search_is_due(search) ||
 	    !start_task("orphans", fence->node, LOCK_NB))
 		return;
-	if (list_peers(&peers) && is_lost(&peers, fence->node, age_ms) &&
+	if (!cluster_survey(NULL, &peers) && is_lost(&peers, fence->node, age_ms) &&
 	    should_search(&peers, fence, self, age_ms))
 		orphans_adopt(configuration, fence, &peers, self);
 	_exit(0);

@@ -189,6 +189,21 @@ int cluster_peers(struct netlink *nl, struct list *peers)
 	return fetch_list(nl, netlink_begin(nl, CTM_CMD_PEER_GET, true), take_peer, peers);
 }
 
+int cluster_survey(struct node *node, struct list *peers)
+{
+	struct netlink *nl = malloc(sizeof(*nl));
+	int error = nl ? netlink_open(nl) : -ENOMEM;
+
+	if (!error) {
+		error = node ? cluster_node(nl, node) : 0;
+		if (!error && peers)
+			error = cluster_peers(nl, peers);
+		netlink_close(nl);
+	}
+	free(nl);
+	return error;
+}
+
 bool cluster_has_takers(const struct list *peers)
 {
 	const struct peer *peer = peers->items;

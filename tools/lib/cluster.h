@@ -131,6 +131,15 @@ int cluster_node(struct netlink *nl, struct node *node);
  */
 int cluster_peers(struct netlink *nl, struct list *peers);
 
+/**
+ * cluster_survey() - call cluster_node() and cluster_peers() on a socket of their own
+ * @node: receives this node, unless it is NULL
+ * @peers: receives the other nodes, unless it is NULL
+ *
+ * Return: 0 or -errno.
+ */
+int cluster_survey(struct node *node, struct list *peers);
+
 /* Is one of these nodes alive, and does it accept processes? */
 bool cluster_has_takers(const struct list *peers);
 

@@ -106,14 +106,9 @@ static bool needs_allow_root(const struct ctm_rec *rec)
 
 static bool allows_root(void)
 {
-	static struct netlink nl;
-	struct node node = { .allow_root = job.config.allow_root };
+	struct node node;
 
-	if (!netlink_open(&nl)) {
-		cluster_node(&nl, &node);
-		netlink_close(&nl);
-	}
-	return node.allow_root;
+	return cluster_survey(&node, NULL) ? job.config.allow_root : node.allow_root;
 }
 
 /* Find now what would stop the restart. */
@@ -361,15 +356,11 @@ static int converge(uint64_t rss, struct piece_end *end)
 /* Return a number that changes when another node joins, stops or restarts. */
 static uint64_t sum_members(void)
 {
-	static struct netlink nl;
 	struct list list = { 0 };
 	const struct peer *peer;
 	uint64_t sum = 0;
 
-	if (netlink_open(&nl))
-		return 0;
-	cluster_peers(&nl, &list);
-	netlink_close(&nl);
+	cluster_survey(NULL, &list);
 	for (peer = list.items; peer < (const struct peer *)list.items + list.count; peer++)
 		if (peer->state == CTM_NL_PEER_ALIVE || peer->state == CTM_NL_PEER_SUSPECT)
 			sum += peer->boot;

@@ -131,15 +131,13 @@ static int check_target(const char *node)
 
 static void tell_absent_node(const char *node)
 {
-	static struct netlink nl;
 	struct list list = { 0 };
 	const struct peer *peer;
 	uint32_t id;
 
-	if (names_find_id(node, &id) || netlink_open(&nl))
+	if (names_find_id(node, &id))
 		return;
-	cluster_peers(&nl, &list);
-	netlink_close(&nl);
+	cluster_survey(NULL, &list);
 	for (peer = list.items; peer < (const struct peer *)list.items + list.count; peer++)
 		if (peer->id == id && (peer->state == CTM_NL_PEER_DEAD || peer->state == CTM_NL_PEER_LEFT))
 			fprintf(stderr, "continuumctl: %s is down; the job waits until it is back\n", node);

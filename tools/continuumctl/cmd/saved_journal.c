@@ -80,12 +80,10 @@ bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool a
 	};
 	bool found = ask(call) == -EBUSY;
 	struct list peers = { 0 };
-	struct netlink nl;
 
-	if (found || !ask_peers || netlink_open(&nl))
+	if (found || !ask_peers)
 		return found;
-	cluster_peers(&nl, &peers);
-	netlink_close(&nl);
+	cluster_survey(NULL, &peers);
 	call.gpid = 0;
 	for (size_t i = 0; !found && i < peers.count; i++) {
 		const struct peer *p = (struct peer *)peers.items + i;
@@ -239,13 +237,9 @@ static uint32_t node_of_copy(const struct saved_journal *j, const struct saved_f
 
 static uint32_t own_node(void)
 {
-	static struct netlink nl;
 	struct node node = { 0 };
 
-	if (netlink_open(&nl))
-		return 0;
-	cluster_node(&nl, &node);
-	netlink_close(&nl);
+	cluster_survey(&node, NULL);
 	return node.id;
 }
 

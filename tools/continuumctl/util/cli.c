@@ -173,15 +173,10 @@ int only_json(int argc, char **argv, bool *json)
 /* Structures of another ABI version would be misread. If the query fails, assume a match. */
 bool other_version(void)
 {
-	struct netlink *nl = malloc(sizeof(*nl));
-	struct node node = { .abi_version = CTM_ABI_VERSION };
+	struct node node;
 
-	if (nl && !netlink_open(nl)) {
-		if (cluster_node(nl, &node))
-			node.abi_version = CTM_ABI_VERSION;
-		netlink_close(nl);
-	}
-	free(nl);
+	if (cluster_survey(&node, NULL))
+		return false;
 	if (node.abi_version != CTM_ABI_VERSION)
 		fail(0, "the module speaks version %u, these tools %u: install matching versions, then run "
 		     "continuumctl down and up", node.abi_version, CTM_ABI_VERSION);
