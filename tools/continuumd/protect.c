@@ -275,6 +275,7 @@ void protect_finish(void)
 	}
 }
 
+/* A restart ignores SIGTERM once it has begun to restore its job. */
 void protect_stop(void)
 {
 	uint64_t end = loop_now_ms() + STOP_MS;
@@ -286,7 +287,7 @@ void protect_stop(void)
 	protect.device = -1;
 	for (struct helper *h = protect.helpers; h; h = h->next)
 		if (h->pid)
-			kill(h->pid, SIGKILL);
+			kill(h->pid, h->duty.duty == CTM_DUTY_RESTART ? SIGTERM : SIGKILL);
 	for (struct helper *h = protect.helpers; h; h = h->next)
 		if (h->pid)
 			loop_await_child(h->pid, end);

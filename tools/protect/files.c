@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
@@ -48,9 +47,7 @@ static int open_as_job(const struct job_files *f, int root, const struct ctm_rec
 static void become_root(void)
 {
 	saved_files_return_rights();
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != job.daemon)
-		_exit(1);
+	end_with_daemon();
 }
 
 /* A restart needs the file at least as long as it is now, whichever node crashes. */

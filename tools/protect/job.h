@@ -56,6 +56,12 @@ uint64_t clock_ns(int clock);
 /* Sleep, unless the program is stopping. */
 void rest_ms(uint64_t ms);
 
+/* Have this program killed when continuumd ends, and exit if that has happened. */
+void end_with_daemon(void);
+
+/* Wait for a restart that has outlived the last continuumd. */
+void await_restart(void);
+
 /* At home: get the right to run the job; see common/claim.h.  -ESTALE: it has another home. */
 int job_claim(void);
 

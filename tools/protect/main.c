@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
@@ -137,6 +138,13 @@ void rest_ms(uint64_t ms)
 	sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
+void end_with_daemon(void)
+{
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != job.daemon)
+		_exit(1);
+}
+
 static int prepare(void)
 {
 	bool in_dir = job.config.protect_dir[0];
@@ -248,6 +256,8 @@ int main(int argc, char **argv)
 	umask(077);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGTERM, on_term);
+	if (!strcmp(argv[1], "save"))
+		await_restart();
 	if (job_call(CTM_PROTECT_ENTRY))
 		return 1;
 	if (config_in_force(job.config_path, &job.config, error, sizeof(error))) {

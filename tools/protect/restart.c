@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 
@@ -376,6 +377,23 @@ static bool await_lock_holders(void)
 	return waited;
 }
 
+/* No later helper knows what finish() has to do, so this one outlives its daemon from here on. */
+static int restore_to_the_end(void)
+{
+	int error;
+
+	if (stopping)
+		_exit(1);
+	signal(SIGTERM, SIG_IGN);
+	prctl(PR_SET_PDEATHSIG, 0);
+	error = restore();
+	if (!error)
+		return 0;
+	signal(SIGTERM, SIG_DFL);
+	end_with_daemon();
+	return error;
+}
+
 static int try_restart(void)
 {
 	const struct ctm_protection *known = &job.known.entry.protection;
@@ -405,19 +423,38 @@ static int try_restart(void)
 	error = job_claim();
 	if (error)
 		return error == -ESTALE ? -EALREADY : -EINPROGRESS;
-	error = revive_files() ?: take_streams() ?: restore();
+	error = revive_files() ?: take_streams() ?: restore_to_the_end();
 	return error == -EAGAIN && !job_is_claimed() ? -EINPROGRESS : error;
 }
 
-/* The restore of an earlier helper may outlive its daemon.  It has inherited the lock. */
+static char *lock_path(char lock[PATH_MAX])
+{
+	snprintf(lock, PATH_MAX, "/run/continuum/%s.restarting", job.name);
+	return lock;
+}
+
+void await_restart(void)
+{
+	uint64_t end = clock_ns(CLOCK_MONOTONIC) + PATIENCE_NS;
+	char lock[PATH_MAX];
+	int fd = open(lock_path(lock), O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	while (flock(fd, LOCK_SH | LOCK_NB) && !stopping && clock_ns(CLOCK_MONOTONIC) < end)
+		rest_ms(LOOK_MS);
+	close(fd);
+}
+
+/* An earlier helper may outlive its daemon, and has the lock. */
 int restart(void)
 {
 	uint64_t start = clock_ns(CLOCK_MONOTONIC), end = 0;
 	char lock[PATH_MAX], progress[PATH_MAX];
 	int error, tries = 0;
 
-	snprintf(lock, sizeof(lock), "/run/continuum/%s.restarting", job.name);
-	lock_fd = open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	signal(SIGTERM, SIG_DFL);
+	lock_fd = open(lock_path(lock), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (flock(lock_fd, LOCK_EX | LOCK_NB))
 		return 1;
 	snprintf(progress, sizeof(progress), "/run/continuum/%s.undo", job.name);
@@ -440,10 +477,10 @@ int restart(void)
 			return 1;
 	}
 	flock(order_fd, LOCK_UN);
-	unlink(lock);
 	if (error == -EALREADY)
 		unlink(path);
 	error = error == -EALREADY ? 0 : error ? give_up() : finish();
 	unlink(progress);
+	unlink(lock);
 	return error;
 }

@@ -418,6 +418,26 @@ test_protect_others_temporary_files() {
 		becomes 10 '1 2 new' logged_lines
 }
 
+# The home's daemon dies when a suspended job has been restored, but not suspended again.
+test_protect_daemon_dies_in_restart() {
+	local begin catcher helper='continuum-protect restart'
+
+	step_dirs && protected --to n2 -- sh -c "$steps" "$STEP" && becomes 60 1 logged_lines &&
+		ctl n1 suspend "$GPID" && begin=${EPOCHREALTIME/./} && poll 90 saved_since "$begin" &&
+		loses n2 || return
+	LIMIT=120 on n1 chrt -f 1 sh -c ':>$1; until pid=$(pgrep -of "^$0"); do sleep 0.05; done
+		until read -r child <"/proc/$pid/task/$pid/children"; [ "$child" ]; do sleep 0.02; done
+		kill -STOP "$pid"' "$helper" "$STEP.watched" &
+	catcher=$!
+	poll 30 test -e "$(here "$STEP.watched")" && protect_recovers &&
+		wait $catcher && on n1 pkill -KILL -ox continuumd && goes_up n1 &&
+		on n1 pkill -CONT -f "^$helper" && told_event restarted 'n2 was lost' &&
+		protect_is "n1 suspended" && regains n2 && as n1 "$ctl" resume "$GPID" && is_saved &&
+		allow_step 2 && allow_step 3 && ends_with_7
+}
+
+warns_root() { ctl n1 run -d --protect 1h -- true 2>&1 | grep 'a job of root stays on n1'; }
+
 # The home crashes. The holder of a lock is large, so the job that waits for it is ready first.
 # Another program's placeholder of tar in /tmp must not keep either from restarting.
 test_protect_lock_order() {
@@ -575,6 +595,8 @@ test_protect_hot() {
 protect_tests() {
 	add slow "protect: memory that always changes is stored once" test_protect_hot
 	add slow "protect: pages that are made to collide" test_protect_unseen twins
+	add slow "protect: continuumd dies during a restart" test_protect_daemon_dies_in_restart
+	add - "protect: root is told that its job stays" configured n1 'allow_root = no' warns_root
 	add slow "protect: a large stack" test_protect_unseen stack
 	add - "protect: a job that clears its soft-dirty bits" test_protect_watcher
 	add gate,debug "protect: increments" test_protect_increments

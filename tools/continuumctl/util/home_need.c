@@ -76,6 +76,12 @@ void home_need_tell(char **command, bool host_fs)
 
 	if (config_in_force(CONFIG_FILE, &config, path, sizeof(path)))
 		return;
+	if (!geteuid() && !config.allow_root) {
+		fprintf(stderr,
+			"continuumctl: a job of root stays on %s (allow_root), so it waits if that node is down; run it as another user to avoid this\n",
+			config.name);
+		return;
+	}
 	strcpy(local_paths, config.local_paths);
 	mounts_describe(trees, sizeof(trees));
 	if (!find_own(command, host_fs, path))
