@@ -253,8 +253,10 @@ static int enter_limits(const struct client *client, __u64 gpid)
 
 	if ((!stale || caller->cgroup == CGROUP_ROOT_ID) && !confine_cgroup(&client->origin))
 		return 0;
-	/* The client of a helper names the GPID, and may not own that job. */
-	if (client->in_helper || home_describe(-1, gpid, &job))
+	/* The client of a helper names the GPID, and must not get the limits of another caller. */
+	if (home_describe(-1, gpid, &job) ||
+	    (client->in_helper && (job.uid != client->peer.uid || job.confinement.boot != caller->boot ||
+				   job.confinement.cgroup != caller->cgroup)))
 		return -ESTALE;
 	return placement_enter(gpid, client->peer.uid, stale ? 0 : caller->cgroup, &job.confinement);
 }

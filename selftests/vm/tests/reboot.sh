@@ -822,6 +822,20 @@ test_reboot_nested() {
 		home_status 7 && becomes 10 '1 2 3' logged_lines && poll 30 on n1 rmdir "$CGROUP"
 }
 
+# The inner job is restored when the caller's cgroup is gone, and writes its log from another node.
+test_reboot_nested_restore() {
+	local CGROUP
+
+	needs_disks && step_dirs && limited_cgroup pids.max=200 || return
+	GPID=$(in_cgroup "$ctl" run -d --pin -- sh -c 'await() { until [ -e $1 ]; do sleep 0.2; done; }
+		inner=$("$0" run -d -- sh -c "until [ -e $1.2 ]; do sleep 0.2; done; echo 2" 2>&1) &&
+		"$0" checkpoint --kill "$inner" "$2" >/dev/null && echo 1 && await $1.1 &&
+		inner=$("$0" restore -d "$2" 2>/dev/null) && "$0" migrate "$inner" n2 >/dev/null && :>$1.2 &&
+		"$0" wait "$inner" >/dev/null && "$0" logs "$inner" && exit 7' "$ctl" "$STEP" "$DIR/saved") &&
+		becomes 60 1 logged_lines && reloads_module && home_finds "n1 running" && allow_step 1 &&
+		home_status 7 && becomes 10 '1 2' logged_lines && poll 30 on n1 rmdir "$CGROUP"
+}
+
 # One job reads the log of another, and writes to a file below log_dir.
 test_reboot_near_logs() {
 	local logs=/var/log/continuum
@@ -1052,6 +1066,7 @@ reboot_tests() {
 		configured n1 $'allow_root = no\naccept = no' restores_at_home
 	add slow "reboot: a job starts another while its home stops" test_reboot_driver
 	add slow "reboot: jobs that a job starts before and after it" test_reboot_nested
+	add slow "reboot: a job restores another after it" test_reboot_nested_restore
 	add -    "reboot: a job reads a log, and writes below log_dir" test_reboot_near_logs
 	add -    "reboot: an error in continuum.conf" test_reboot_bad_configuration
 	add slow "reboot: drain --check knows of the last copies of blocks" test_reboot_last_copies
