@@ -387,12 +387,12 @@ err_remove:
 	return result;
 }
 
-int capsule_place(const struct config *config, unsigned int number, struct keeper_place *job, int *fd,
-		  char *error, size_t room)
+int capsule_place(const struct config *config, unsigned int number, struct keeper_place *job,
+		  uint64_t awaited, int *fd, char *error, size_t room)
 {
 	char path[PATH_MAX], capsule[PATH_ROOM];
 	struct stat st;
-	int result = placement_make(config, number, job, path, error, room);
+	int result = placement_make(config, number, job, awaited, path, error, room);
 
 	*fd = -1;
 	if (result || !path[0])
@@ -412,6 +412,13 @@ int capsule_place(const struct config *config, unsigned int number, struct keepe
 	rmdir(path);
 	placement_prune(path);
 	return result;
+}
+
+uint64_t capsule_memory(unsigned int number)
+{
+	char path[PATH_ROOM];
+
+	return find_placed(number, path) ? placement_memory(path) : 0;
 }
 
 void capsule_unplace(int fd)

@@ -40,6 +40,7 @@ int capsule_create(struct capsule *capsule, unsigned int budget);
  * @config: for this node's limits
  * @number: of the capsule
  * @job: see placement_make()
+ * @awaited: the same
  * @fd: receives the new cgroup, or -1 if the job keeps cap-N/process
  * @error: receives one line that names the cause of a failure
  * @room: size of @error
@@ -48,8 +49,11 @@ int capsule_create(struct capsule *capsule, unsigned int budget);
  *
  * Return: 0 or -errno.
  */
-int capsule_place(const struct config *config, unsigned int number, struct keeper_place *job, int *fd,
-		  char *error, size_t room);
+int capsule_place(const struct config *config, unsigned int number, struct keeper_place *job,
+		  uint64_t awaited, int *fd, char *error, size_t room);
+
+/* Return the anonymous and shared memory of a job that has been placed, in bytes. */
+uint64_t capsule_memory(unsigned int number);
 
 /* Undo capsule_place() if the keeper has ended meanwhile.  @fd is the new cgroup. */
 void capsule_unplace(int fd);

@@ -220,13 +220,28 @@ static void hang_up(struct keeper *keeper)
 	keeper->source.fd = -1;
 }
 
+/* Return the bytes that the other arrivals of @uid have announced, and not brought yet. */
+static uint64_t awaited_bytes(uid_t uid)
+{
+	uint64_t sum = 0, have;
+
+	for (const struct keeper *k = keepers; k; k = k->next) {
+		have = k->uid == uid && k->arriving ? capsule_memory(k->capsule) : UINT64_MAX;
+		sum += k->arriving > have ? k->arriving - have : 0;
+	}
+	return sum;
+}
+
 static void place_job(struct keeper *keeper, struct keeper_msg *message)
 {
+	bool is_guest = !message->place.at_home && !message->place.rebooted;
 	int fd;
 
 	message->type = KEEPER_PLACED;
-	message->error = (__u32)-capsule_place(keeper->config, keeper->capsule, &message->place, &fd,
+	message->error = (__u32)-capsule_place(keeper->config, keeper->capsule, &message->place,
+					       is_guest ? awaited_bytes(keeper->uid) : 0, &fd,
 					       message->text, sizeof(message->text));
+	keeper->arriving = fd >= 0 ? message->place.rss : 0;
 	if (keeper_send(keeper, message, &fd, fd >= 0) && fd >= 0)
 		capsule_unplace(fd);
 	if (fd >= 0)
@@ -272,6 +287,8 @@ static void receive_message(struct source *source, uint32_t events)
 		return;
 	}
 	message.text[sizeof(message.text) - 1] = '\0';
+	if (message.type == KEEPER_RESTORED)
+		keeper->arriving = 0;
 	if (message.type == KEEPER_PLACE)
 		have_job_placed(keeper, &message);
 	else if (keeper->owner)

@@ -28,6 +28,7 @@ struct keeper {
 	pid_t pid;
 	unsigned int capsule;
 	uid_t uid;			/* of its job, if that has been placed */
+	uint64_t arriving;		/* bytes of that job, until it is restored */
 	const struct config *config;
 	const struct keeper_owner *owner;	/* NULL: no callbacks */
 	void *data;			/* private to the owner */

@@ -314,27 +314,36 @@ static void lower_to_levels(struct ctm_limits *limits, const struct ctm_confinem
 	}
 }
 
-/* An arrival beyond the user's limit would make the kernel kill a job that is here already. */
-static int check_share(const struct config *config, const struct keeper_place *job, char *error, size_t room)
+uint64_t placement_memory(const char *cgroup)
 {
-	char path[PATH_MAX], text[4096] = "";
 	unsigned long long anon = 0, shmem = 0;
+	char text[4096] = "";
 	const char *line;
 
-	snprintf(path, sizeof(path), "%s" LIMITED_TREE "/user-%u", cgroup_mount(), job->uid);
-	/* A job that resumes at home has nowhere else to go. */
-	if (!job->at_home && !job->rebooted && config->user_memory_max != CTM_UNLIMITED &&
-	    !control_read(path, "memory.stat", text, sizeof(text)) && (line = strstr(text, "\nshmem "))) {
+	if (!control_read(cgroup, "memory.stat", text, sizeof(text)) && (line = strstr(text, "\nshmem "))) {
 		sscanf(text, "anon %llu", &anon);
 		sscanf(line, " shmem %llu", &shmem);
 	}
-	return check_size(job->rss, config->user_memory_max > anon + shmem ?
-			  config->user_memory_max - anon - shmem : 0,
-			  anon + shmem >= 1 << 20 ? "the rest of user_memory_max" : "user_memory_max", error, room);
+	return anon + shmem;
+}
+
+/* An arrival beyond the user's limit would make the kernel kill a job that is here already. */
+static int check_share(const struct config *config, const struct keeper_place *job, uint64_t awaited,
+		       char *error, size_t room)
+{
+	char path[PATH_MAX];
+	uint64_t taken = 0;
+
+	snprintf(path, sizeof(path), "%s" LIMITED_TREE "/user-%u", cgroup_mount(), job->uid);
+	/* A job that resumes at home has nowhere else to go. */
+	if (!job->at_home && !job->rebooted && config->user_memory_max != CTM_UNLIMITED)
+		taken = placement_memory(path) + awaited;
+	return check_size(job->rss, config->user_memory_max > taken ? config->user_memory_max - taken : 0,
+			  taken >= 1 << 20 ? "the rest of user_memory_max" : "user_memory_max", error, room);
 }
 
 static int place_limited(const struct config *config, unsigned int number, const struct keeper_place *job,
-			 char path[PATH_MAX], char *error, size_t room)
+			 uint64_t awaited, char path[PATH_MAX], char *error, size_t room)
 {
 	struct level own = { "", CTM_LIMITS_NONE, 0 };
 	static struct config unlimited;
@@ -354,7 +363,7 @@ static int place_limited(const struct config *config, unsigned int number, const
 	lower(&own.limits.memory_max, config->user_memory_max);
 	lower_to_levels(&own.limits, &job->caller, 0);
 	return check_size(job->rss, config->job_memory_max, "job_memory_max", error, room) ?:
-	       check_share(config, job, error, room) ?:
+	       check_share(config, job, awaited, error, room) ?:
 	       make_limited(job, config->user_memory_max, &own, path, error, room);
 }
 
@@ -449,7 +458,7 @@ static int place_above(const struct config *config, unsigned int number, const s
 	if (level < 0 || (level + 1 < CTM_LIMIT_LEVELS && caller->level[level + 1].cgroup &&
 			  controllers_for(&caller->level[level + 1].limits) && !is_delegated(path))) {
 		path[0] = '\0';
-		return place_limited(config, number, job, path, error, room);
+		return place_limited(config, number, job, 0, path, error, room);
 	}
 	result = make_below(caller, level, path, "", number);
 	if (result)
@@ -533,14 +542,14 @@ bool placement_may_wait(const struct keeper_place *job)
 }
 
 int placement_make(const struct config *config, unsigned int number, struct keeper_place *job,
-		   char path[PATH_MAX], char *error, size_t room)
+		   uint64_t awaited, char path[PATH_MAX], char *error, size_t room)
 {
 	struct ctm_confinement *caller = &job->caller;
 	int result;
 
 	path[0] = '\0';
 	if (!placement_may_wait(job))
-		return place_limited(config, number, job, path, error, room);
+		return place_limited(config, number, job, awaited, path, error, room);
 
 	result = cgroup_find(caller->cgroup, path);
 	if (result == -ESTALE && caller->flags & CTM_CONFINEMENT_MEASURED)

@@ -38,6 +38,7 @@ int placement_configure(const struct config *config);
  * @config: for this node's limits
  * @number: of the job's capsule
  * @job: the job.  At home, its limits are measured and updated
+ * @awaited: the bytes that other arrivals of its user are still to bring
  * @path: receives the path of the new cgroup, or "" if the capsule's own cgroup will do
  * @error: receives one line that names the cause of a failure
  * @room: size of @error
@@ -45,7 +46,10 @@ int placement_configure(const struct config *config);
  * Return: 0 or -errno.  After a failure no cgroup is left.
  */
 int placement_make(const struct config *config, unsigned int number, struct keeper_place *job,
-		   char path[PATH_MAX], char *error, size_t room);
+		   uint64_t awaited, char path[PATH_MAX], char *error, size_t room);
+
+/* Return the anonymous and shared memory of a cgroup in bytes, or 0 if it is not counted. */
+uint64_t placement_memory(const char *cgroup);
 
 /**
  * placement_prune() - remove the cgroups above a job's that no other job uses

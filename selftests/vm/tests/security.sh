@@ -257,6 +257,18 @@ keeps_first_job() {
 		GPID=${first[0]} OUT=${first[1]} STOP=${first[2]} stop
 }
 
+# The second job comes while the first has sent only a little.
+counts_arrivals() {
+	local first mover
+
+	start heap 40 warm && first=("$GPID" "$OUT" "$STOP") && start heap 30 warm || return
+	as n1 "$ctl" migrate --bandwidth 2M "${first[0]}" n2 &
+	mover=$!
+	poll 60 on n2 sh -c 'ls -d /sys/fs/cgroup/continuum-limited/user-*/cap-* >/dev/null 2>&1' &&
+		says_and_fails 'the rest of user_memory_max' as n1 "$ctl" migrate "$GPID" n2 &&
+		wait $mover && stop && GPID=${first[0]} OUT=${first[1]} STOP=${first[2]} stop
+}
+
 test_limits_of_host() {
 	configured n2 $'job_memory_max = 40M\njob_cpu_max = 0.5\nuser_memory_max = 100M' meets_limits_of_host
 }
@@ -584,6 +596,8 @@ security_tests() {
 	add -                "security: a host has limits of its own" test_limits_of_host
 	add - "security: an arrival does not push a job out of its user's limit" \
 		configured n2 'user_memory_max = 64M' keeps_first_job
+	add - "security: two arrivals at once stay within their user's limit" \
+		configured n2 'user_memory_max = 64M' counts_arrivals
 	add wide             "security: confined callers are refused" test_confined_callers
 	add gate             "security: a foreground job ends with its deputy" \
 		test_foreground_ends_with_deputy
