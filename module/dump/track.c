@@ -652,12 +652,40 @@ static bool stays_common(struct ctm_tracker *t, struct ctm_space *space, const s
 	       !(a + 1 < as->a + as->n && may_merge(t, space, a, a + 1));
 }
 
+static bool is_much_shared(const struct tally *n)
+{
+	return n->shared && n->shared * SHARED_MIN >= n->present;
+}
+
+/*
+ * The parts of one mapping are all common or all private (dump/common.c). Set *@last to the last
+ * part from @a on, and return false if together they have few shared pages.
+ */
+static bool parts_may_share(struct ctm_tracker *t, struct ctm_track *track,
+			    const struct ctm_areas *as, const struct ctm_area *a,
+			    const struct ctm_area **last)
+{
+	const struct ctm_area *b = a;
+	struct tally n = { };
+
+	while (a->inherited && a->kind == CTM_VMA_ANON && b + 1 < as->a + as->n &&
+	       b->end == b[1].start && b[1].origin == a->origin)
+		b++;
+	*last = b;
+	if (a == b)
+		return true;
+	for (; a <= b; a++)
+		if (tracked_in(track, a) && tally_area(t, space_for(track, a), a, &n))
+			return true;
+	return is_much_shared(&n);
+}
+
 /*
  * The destination copies a member's own pages into an area of common pages while the process is
  * frozen. An area with few shared pages therefore stays private, and those few are duplicated.
  */
 static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_areas *as,
-			 const struct ctm_area *a)
+			 const struct ctm_area *a, bool may_share)
 {
 	struct ctm_chunk *chunk;
 	DECLARE_BITMAP(mask, CHUNK_PAGES);
@@ -665,8 +693,7 @@ static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const s
 	unsigned long i;
 	int err = tally_area(t, space, a, &n);
 
-	if (err || !((n.shared && n.shared * SHARED_MIN >= n.present) ||
-		     stays_common(t, space, as, a, &n)))
+	if (err || !((may_share && is_much_shared(&n)) || stays_common(t, space, as, a, &n)))
 		return err;
 	err = add_window(t, ctm_common_space(t, a->flags), as, a);
 	if (err || !ctm_space_window(ctm_common_space(t, a->flags), a))
@@ -705,7 +732,8 @@ static void begin_scan(struct ctm_track *track, const struct ctm_areas *as)
 /* All windows come first, so that the dump later finds exactly the scanned areas in windows. */
 static int scan_member(struct ctm_tracker *t, struct ctm_track *track, const struct ctm_areas *as)
 {
-	const struct ctm_area *a;
+	const struct ctm_area *a, *last = NULL;
+	bool may_share = true;
 	int err = 0;
 
 	begin_scan(track, as);
@@ -720,9 +748,12 @@ static int scan_member(struct ctm_tracker *t, struct ctm_track *track, const str
 		if (!err && tracked_in(track, a))
 			err = scan_area(t, space_for(track, a), a);
 	mmap_read_unlock(as->mm);
-	each_area(a, as)
+	each_area(a, as) {
+		if (!err && (!last || a > last))
+			may_share = parts_may_share(t, track, as, a, &last);
 		if (!err && !(a->flags & CTM_VMA_GROWSDOWN) && tracked_in(track, a))
-			err = allow_sharing(t, space_for(track, a), as, a);
+			err = allow_sharing(t, space_for(track, a), as, a, may_share);
+	}
 	return err;
 }
 
