@@ -24,15 +24,10 @@
 
 #define SENDS	"signals a process outside the job"
 
-static bool owns_pid(const struct ctm_process *p, pid_t nr)
-{
-	return abs(nr) - READ_ONCE(p->pids.first) < READ_ONCE(p->pids.count);
-}
-
 static bool may_have(struct ctm_process *p, void *nr)
 {
 	return ctm_process_is_home(p) && !ctm_is_rehomed(p->gpid) && !READ_ONCE(p->ended) &&
-	       owns_pid(p, *(pid_t *)nr);
+	       ctm_owns_pid(p, *(pid_t *)nr);
 }
 
 static enum pid_type type_of(pid_t nr)
@@ -206,7 +201,7 @@ static bool has_foreign_pids(struct ctm_process *p)
 	bool foreign;
 
 	spin_lock(&p->lock);
-	foreign = !owns_pid(p, pid_vnr(p->leader));
+	foreign = !ctm_owns_pid(p, pid_vnr(p->leader));
 	spin_unlock(&p->lock);
 	return foreign;
 }
@@ -250,7 +245,7 @@ static bool shares_home_pids(pid_t nr)
 
 	if (!p)
 		return task_active_pid_ns(current) == &init_pid_ns;
-	return ctm_shares_home_pids(p) && !owns_pid(p, nr);
+	return ctm_shares_home_pids(p) && !ctm_owns_pid(p, nr);
 }
 
 static bool is_outside(pid_t nr)

@@ -169,6 +169,11 @@ void ctm_pids_confine(struct ctm_process *p, u32 next)
 	rcu_read_unlock();
 }
 
+bool ctm_owns_pid(const struct ctm_process *p, pid_t nr)
+{
+	return abs(nr) - READ_ONCE(p->pids.first) < READ_ONCE(p->pids.count);
+}
+
 bool ctm_shares_home_pids(const struct ctm_process *p)
 {
 	return task_active_pid_ns(current) == READ_ONCE(p->pid_ns) &&

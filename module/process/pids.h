@@ -69,6 +69,9 @@ u32 ctm_pids_cursor(struct task_struct *task);
  */
 u32 ctm_pid_max(void);
 
+/* Is @nr, or the process group -@nr, in the range of @p? */
+bool ctm_owns_pid(const struct ctm_process *p, pid_t nr);
+
 /* Can the current task, a member of @p, reach its home's other processes by their pids? */
 bool ctm_shares_home_pids(const struct ctm_process *p);
 

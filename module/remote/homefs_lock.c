@@ -23,6 +23,7 @@
 #include <linux/slab.h>
 
 #include "compat/compat.h"
+#include "process/pids.h"
 #include "remote/file_internal.h"
 
 #define ID_BITS		40
@@ -50,7 +51,7 @@ static u32 pid_of(const struct ctm_rfiles *rf, const void *owner)
 	return o == (unsigned long)owner_of(rf, pid) ? pid : 0;
 }
 
-/* A guest's pids belong to another home. The caller holds RCU. */
+/* The pids of a guest, or of a copy beside its original, are not the home's. Needs RCU. */
 static pid_t home_pid_of(struct pid *pid)
 {
 	struct task_struct *t = pid_task(pid, PIDTYPE_PID);
@@ -59,7 +60,7 @@ static pid_t home_pid_of(struct pid *pid)
 
 	for (i = 0; p && ctm_process_is_home(p) && i <= pid->level; i++)
 		if (pid->numbers[i].ns == READ_ONCE(p->pid_ns))
-			return pid->numbers[i].nr;
+			return ctm_owns_pid(p, pid->numbers[i].nr) ? pid->numbers[i].nr : 0;
 	return p ? 0 : pid_nr(pid);
 }
 

@@ -79,8 +79,8 @@ static pid_t pid_of_holder(const struct file_lock_core *l, pid_t reported)
 		return l->flc_pid ?: reported;
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	nr = p && ctm_process_is_home(p) ? ctm_hlock_holder(l) :
-	     pid_vnr(find_pid_ns(l->flc_pid, &init_pid_ns));
+	nr = p && ctm_process_is_home(p) ? ctm_hlock_holder(l) : 0;
+	nr = nr ?: pid_vnr(find_pid_ns(l->flc_pid, &init_pid_ns));
 	rcu_read_unlock();
 	return nr ?: reported;
 }
