@@ -164,6 +164,11 @@ fcntl.lockf(fd, fcntl.LOCK_EX); os.execv(sys.argv[1], ["continuumctl", "run", "t
 		"$ctl" "/tmp/lock.$count" 2>"$work/said" && grep 'has an fcntl lock' "$work/said"
 }
 
+test_small_file_limit() {
+	[ "$(as n1 bash -c 'ulimit -Sf 1; "$0" run bash -c "ulimit -f"' "$ctl")" = 1 ] &&
+		as n1 bash -c 'ulimit -f 1; "$0" run true' "$ctl" 2>&1 | grep 'exceed ulimit -f'
+}
+
 foreground_tests() {
 	add -    "foreground: a signal to the process group" test_group_signals
 	add -    "foreground: a message in a script's log" test_message_in_log
@@ -182,5 +187,6 @@ foreground_tests() {
 	add slow "foreground: /dev/tty in a pipeline" asks_terminal
 	add slow "foreground: /dev/tty in a pipeline, on another node" asks_terminal --to n2
 	add -    "foreground: /dev/tty after a migration" test_password_after_move
+	add -     "run: under a small ulimit -f" test_small_file_limit
 	add debug "run: a job survives a hangup, and moves" test_move_after_hangup
 }

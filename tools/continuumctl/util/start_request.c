@@ -21,6 +21,7 @@
 #include <linux/continuum.h>
 
 #include "common/deputy.h"
+#include "common/io.h"
 #include "common/keeper_proto.h"
 #include "common/tty.h"
 #include "start_request.h"
@@ -203,17 +204,17 @@ static int make_memfd(const struct keeper_start *start)
 {
 	size_t length = sizeof(*start) + start->bytes;
 	int fd = memfd_create("continuum-start", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	struct rlimit limit;
+	int error;
 
-	if (fd < 0)
+	if (fd < 0 || getrlimit(RLIMIT_FSIZE, &limit))
 		return -errno;
-	for (size_t done = 0; done < length;) {
-		ssize_t put = write(fd, (const char *)start + done, length - done);
-
-		if (put < 0)
-			return -errno;
-		done += (size_t)put;
-	}
-	return fcntl(fd, F_ADD_SEALS, SEALS) ? -errno : fd;
+	if (length > limit.rlim_max)
+		return -EFBIG;		/* the write would raise SIGXFSZ */
+	setrlimit(RLIMIT_FSIZE, &(struct rlimit){ limit.rlim_max, limit.rlim_max });
+	error = write_full(fd, start, length);
+	setrlimit(RLIMIT_FSIZE, &limit);
+	return error ?: fcntl(fd, F_ADD_SEALS, SEALS) ? -errno : fd;
 }
 
 int start_request_build(struct start_request *req, const struct run_options *opts,
@@ -241,8 +242,8 @@ int start_request_build(struct start_request *req, const struct run_options *opt
 	result = add_descriptors(req, start, opts, tty);
 	if (result)
 		goto out;
-	req->cause = "memory";
 	result = make_memfd(start);
+	req->cause = result == -EFBIG ? "arguments and environment exceed ulimit -f" : "memory";
 	if (result >= 0) {
 		req->fds[0] = result;
 		result = 0;
