@@ -361,7 +361,7 @@ struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path 
 		return ERR_PTR(-ENOMEM);
 	name = d_path(path, a->path, PATH_MAX);
 	if (IS_ERR(name) || name[0] != '/' ||
-	    vfs_getattr(path, &st, STATX_BASIC_STATS, AT_STATX_DONT_SYNC)) {
+	    vfs_getattr(path, &st, STATX_BASIC_STATS | STATX_BTIME, AT_STATX_DONT_SYNC)) {
 		kvfree(a);
 		ctm_changes_give_up(w, CTM_GAP_PATH);
 		return NULL;
@@ -373,6 +373,8 @@ struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path 
 	a->ino = d_inode(path->dentry)->i_ino;
 	a->dev = ctm_journal_device(d_inode(path->dentry));
 	a->pos = st.size;
+	if (kind == CTM_CHANGE_REMOVE && st.result_mask & STATX_BTIME)
+		a->len = max(timespec64_to_ns(&st.btime), 0ll);
 	a->mode = st.mode;
 	a->time_ns = timespec64_to_ns(&st.mtime);
 	a->uid = from_kuid(&init_user_ns, st.uid);

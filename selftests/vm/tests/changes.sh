@@ -94,12 +94,30 @@ test_changes_large_unread() {
 		restore_said 'large_unread is not put back.*had not read it' && has_plain_result large_unread
 }
 
-# changed_between BEFORE AFTER: a shell is saved between the two, killed after them, and restored.
-changed_between() {
+# killed_after BEFORE AFTER: a shell is saved between the two, and killed after them.
+killed_after() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "cd \$1
 		pause() { touch \$0.\$1; until [ -e \$0.\$2 ]; do sleep 0.2; done; }
 		$1; pause 1 2; $2; pause 3 4; exit 7" "$STEP" "$DIR") && reached_step 1 && keep &&
-		allow_step 2 && reached_step 3 && put_down && allow_step 4 && bring_back n1 && changes_end
+		allow_step 2 && reached_step 3 && put_down && allow_step 4
+}
+
+changed_between() { killed_after "$@" && bring_back n1 && changes_end; }
+
+# The old contents do not fit into the journal, but each file still has them under another name.
+test_changes_linked_backup() {
+	changed_between 'mkdir d; for f in a b d/c; do yes old | head -c 7M >$f; done; ln d/c earlier' \
+		'ln -f a a.bak; head -1 b >seen; ln b b.bak; head -1 d/c >>seen
+		for f in a b d/c; do echo new >t; mv t $f; done' && has_lines "$DIR/seen" 'old old' &&
+		[ "$(on n1 sh -c 'cd "$0"; head -qn1 a.bak b.bak earlier a b d/c' "$DIR" | xargs)" = \
+		  'old old old new new new' ]
+}
+
+# Another program has taken the lock that the job held. A removal that has failed does not matter.
+test_changes_directory_lock() {
+	killed_after 'mkdir lock full; :>full/a' 'rmdir full 2>/dev/null; :>full/b; rmdir lock' &&
+		as n1 mkdir "$DIR/lock" && refused n1 'lock cannot be put back.*another file' "$IMAGE" &&
+		as n1 rmdir "$DIR/lock" && bring_back n1 && changes_end
 }
 
 # The checkpoint falls into the writing of a large snapshot, which the next one has replaced since.
@@ -448,6 +466,8 @@ changes_tests() {
 	add debug "changes: of a guest to shared files" test_changes shared n2 PORTABLE
 	add debug "changes: through a mapping that was made abroad" test_changes_on_return mapped_meanwhile
 	add -     "changes: mapped files that come home" test_changes_on_return mapped mapped_large database_wal
+	add -     "changes: large files that keep a hard link" test_changes_linked_backup
+	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
 	add -     "changes: a sparse mapping" test_changes disk n1 mapped_sparse

@@ -80,14 +80,17 @@ bool place_is_after(int64_t end_ns, const struct place *p, struct timespec t, bo
 	return saved_files_is_later(end_ns, &t, shared);
 }
 
+bool place_has_time(const struct place *p, const struct ctm_append *a)
+{
+	return p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns;
+}
+
 /* A new file may have the inode number of a removed one, but hardly its time too. */
 bool place_looks_like(const struct place *p, const struct ctm_append *a)
 {
 	return p->exists && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
 	       p->st.st_uid == a->uid &&
-	       (S_ISDIR(a->mode) ||
-		((uint64_t)p->st.st_size == a->pos &&
-		 p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns));
+	       (S_ISDIR(a->mode) || ((uint64_t)p->st.st_size == a->pos && place_has_time(p, a)));
 }
 
 void place_set_time(const struct place *p, const struct ctm_append *a)

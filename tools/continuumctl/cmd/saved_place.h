@@ -35,6 +35,7 @@ bool place_is_after(int64_t end_ns, const struct place *p, struct timespec t, bo
 bool place_looks_like(const struct place *p, const struct ctm_append *a);
 
 /* Give it the time or the mode of @a. With @private, only its owner gets access. */
+bool place_has_time(const struct place *p, const struct ctm_append *a);
 void place_set_time(const struct place *p, const struct ctm_append *a);
 int place_set_mode(const struct place *p, const struct ctm_append *a, bool private);
 

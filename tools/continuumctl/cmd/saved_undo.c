@@ -13,12 +13,14 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <linux/stddef.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/io.h"
@@ -60,6 +62,7 @@ struct file {
 	uint64_t append_end;		/* where that write would end */
 	bool created, removed;
 	bool overwritten;
+	bool retimed;			/* an entry after @sized has another time */
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
 	const struct ctm_append *unfilled;	/* has its path while it is @remade but incomplete */
 
@@ -70,6 +73,7 @@ struct file {
 		bool read;
 		bool foreign;		/* another program has written to it */
 		bool touched_later;	/* somebody has changed its attributes since the end */
+		bool intact;		/* it has only lost a name, so its contents are not lost */
 		bool left;		/* its contents are not put back */
 		bool warns;		/* that it is not put back */
 		bool replaced;		/* by its copy among the temporary files */
@@ -104,6 +108,7 @@ struct name {
 	size_t created_at;		/* 1 + the index of a CREATE entry that has no file yet, or 0 */
 	size_t lost_at;			/* 1 + the index at which it lost a file for good, or 0 */
 	bool taken;			/* it has a file of another program */
+	bool stays;			/* it has a directory that the process has made */
 };
 
 struct undo {
@@ -113,7 +118,7 @@ struct undo {
 	struct file *files, **end;
 	void *by_inode, *by_path;
 	size_t moved_at;		/* 1 + the index of the last rename of a directory */
-	bool searched;			/* for other names, and nothing has been renamed since */
+	const char *searched;		/* for other names beside this one, since the last rename */
 	int64_t search_ms;		/* the time that those searches have taken */
 	bool acting;			/* with the rights of @fsuid */
 	uint32_t fsuid;
@@ -215,18 +220,6 @@ static struct file *file_of(struct undo *u, const struct ctm_append *a, const ch
 	return f;
 }
 
-static void note_removal(struct undo *u, struct file *f, size_t index)
-{
-	const struct ctm_append *a = u->journal->entry[index];
-	struct name *name = name_of(u, a->path);
-
-	if (f->lost && !name->lost_at)
-		name->lost_at = index + 1;
-	f->removed = !has_more_names(a);
-	if (!f->removed)
-		f->shed = a;
-}
-
 static void note_contents(struct file *f, const struct ctm_append *a, size_t index)
 {
 	bool matters;
@@ -239,6 +232,8 @@ static void note_contents(struct file *f, const struct ctm_append *a, size_t ind
 	}
 	matters = f->sized && a->pos < f->size;
 	f->read |= !!(a->flags & CTM_APPEND_READ);
+	f->retimed |= f->sized && a->kind != CTM_CHANGE_APPEND && a->path_len &&
+		      a->time_ns != f->sized->time_ns;
 	f->overwritten |= matters && a->kind == CTM_CHANGE_DATA;
 	f->lost |= matters && a->kind == CTM_CHANGE_LOST && a->path_len;
 	f->lost_whole |= matters && a->kind == CTM_CHANGE_LOST && a->flags & CTM_APPEND_WHOLE;
@@ -283,7 +278,8 @@ static void study_entry(struct undo *u, size_t index)
 	} else if (a->kind == CTM_CHANGE_LINK) {
 		f->link = path;
 	} else if (a->kind == CTM_CHANGE_REMOVE) {
-		note_removal(u, f, index);
+		f->removed = !has_more_names(a);
+		f->shed = f->removed ? f->shed : a;
 	} else if (a->kind == CTM_CHANGE_RENAME || a->kind == CTM_CHANGE_EXCHANGE) {
 		f->last = second_part(a);
 		f->renamed_at = f->renamed_at ?: index + 1;
@@ -310,6 +306,72 @@ static bool act_as(struct undo *u, uint32_t fsuid)
 static bool has_file(const struct place *p, const struct file *f)
 {
 	return p->exists && (p->st.st_ino == f->now || (!f->removed && p->st.st_ino == f->ino));
+}
+
+static void note_name(struct file *f, const char *path)
+{
+	free(f->seen);
+	f->seen = must(strdup(path));
+}
+
+static int compare_present(const void *one, const void *other)
+{
+	const struct file *a = one, *b = other;
+
+	return (a->now > b->now) - (a->now < b->now);
+}
+
+/* Another program may have removed the last name, and a new file may have the inode number. */
+static bool is_same_file(const struct undo *u, const struct file *f, const char *path)
+{
+	PLACE(p, path);
+	struct statx st;
+
+	return f->remade || f->created || place_looks_like(&p, f->shed) ||
+	       (!statx(p.directory, p.base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
+		st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) <= u->journal->head->made_ns);
+}
+
+static void search_tree(const struct undo *u, char *top, void *wanted, int64_t end_ms)
+{
+	FTS *tree = fts_open((char *[]){ top, NULL }, FTS_PHYSICAL | FTS_XDEV | FTS_NOCHDIR, NULL);
+	const FTSENT *entry;
+
+	while (tree && monotonic_ms() < end_ms && (entry = fts_read(tree))) {
+		struct file key = { .now = entry->fts_statp->st_ino }, **found;
+
+		if (entry->fts_info != FTS_F && entry->fts_info != FTS_SL &&
+		    entry->fts_info != FTS_DEFAULT)
+			continue;
+		found = tfind(&key, &wanted, compare_present);
+		if (found && is_same_file(u, *found, entry->fts_path))
+			note_name(*found, entry->fts_path);
+	}
+	if (tree)
+		fts_close(tree);
+}
+
+/* An inode does not know its names. Look for them beside @path and in the working directory. */
+static void search_names(struct undo *u, const char *path)
+{
+	int64_t start = monotonic_ms(), end = start + SEARCH_MS - u->search_ms;
+	size_t length = (size_t)(strrchr(path, '/') - path);
+	char top[CTM_PATH_MAX];
+	void *wanted = NULL;
+
+	if ((u->searched && !strncmp(u->searched, path, length + 1) &&
+	     !strchr(u->searched + length + 1, '/')) || end <= start)
+		return;
+	for (struct file *f = u->files; f; f = f->next)
+		if (f->shed && (!f->removed || f->seen))
+			must(tsearch(f, &wanted, compare_present));
+	snprintf(top, sizeof(top), "%.*s", (int)length, path);
+	search_tree(u, top, wanted, end);
+	if (!u->searched)
+		search_tree(u, strcpy(top, u->saved->cwd), wanted, end);
+	tdestroy(wanted, keep_file);
+	u->searched = path;
+	u->search_ms += monotonic_ms() - start;
 }
 
 /* ---- the decision ---- */
@@ -339,12 +401,40 @@ static void look_at_file(struct undo *u, struct file *f)
 			      saved_files_has_writer(p.directory, p.base);
 }
 
+static bool is_unchanged_at(const char *path, const struct file *f)
+{
+	PLACE(p, path ?: "");
+
+	return has_file(&p, f) && place_looks_like(&p, f->sized);
+}
+
+/* A hard link, as in a backup of cp -al, keeps the contents that did not fit into the journal. */
+static bool is_intact(struct undo *u, struct file *f)
+{
+	if (!f->lost || !f->shed || f->removed || f->created || f->retimed)
+		return false;
+	if (is_unchanged_at(f->link, f) || is_unchanged_at(f->other, f) || is_unchanged_at(f->first, f))
+		return true;
+	search_names(u, f->shed->path);
+	return is_unchanged_at(f->seen, f);
+}
+
+static void forget_loss(struct file *f)
+{
+	f->lost &= !f->intact;
+	f->lost_whole &= !f->intact;
+}
+
 static int decide(struct undo *u, struct file *f)
 {
-	if (!f->removed && act_as(u, f->fsuid))
+	if (!f->removed && act_as(u, f->fsuid)) {
 		look_at_file(u, f);
-	else if (!f->removed && !f->sized)
+		f->intact = is_intact(u, f);
+	} else if (!f->removed && !f->sized) {
 		f->foreign = true;	/* so that its appends are reported */
+	}
+	forget_loss(f);
+	f->read |= f->lost && f->link && !f->created;	/* the new name has got the old contents */
 	f->read |= !f->created && saved_files_reads(u->saved, f->first);
 	/* The module does not note the reads of root's files. */
 	f->read |= f->lost && f->fsuid && !f->sized->uid && !(f->sized->mode & (S_IWGRP | S_IWOTH));
@@ -366,6 +456,13 @@ static int decide(struct undo *u, struct file *f)
 	f->left = f->foreign || f->lost_whole;
 	f->warns = f->left || f->lost;
 	return 0;
+}
+
+static void note_lost_names(struct undo *u)
+{
+	for (size_t i = (size_t)u->journal->count; i--; )
+		if (u->journal->entry[i]->kind == CTM_CHANGE_REMOVE && u->file[i] && u->file[i]->lost)
+			name_of(u, u->journal->entry[i]->path)->lost_at = i + 1;
 }
 
 static void tell_decisions(const struct undo *u)
@@ -460,69 +557,6 @@ static bool link_again(const struct place *p, const struct file *f, const char *
 	return has_file(&other, f) && !linkat(other.directory, other.base, p->directory, p->base, 0);
 }
 
-static void note_name(struct file *f, const char *path)
-{
-	free(f->seen);
-	f->seen = must(strdup(path));
-}
-
-static int compare_present(const void *one, const void *other)
-{
-	const struct file *a = one, *b = other;
-
-	return (a->now > b->now) - (a->now < b->now);
-}
-
-/* Another program may have removed the last name, and a new file may have the inode number. */
-static bool is_same_file(const struct undo *u, const struct file *f, const char *path)
-{
-	PLACE(p, path);
-	struct statx st;
-
-	return f->remade || f->created || place_looks_like(&p, f->shed) ||
-	       (!statx(p.directory, p.base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
-		st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) <= u->journal->head->made_ns);
-}
-
-static void search_tree(const struct undo *u, char *top, void *wanted, int64_t end_ms)
-{
-	FTS *tree = fts_open((char *[]){ top, NULL }, FTS_PHYSICAL | FTS_XDEV | FTS_NOCHDIR, NULL);
-	const FTSENT *entry;
-
-	while (tree && monotonic_ms() < end_ms && (entry = fts_read(tree))) {
-		struct file key = { .now = entry->fts_statp->st_ino }, **found;
-
-		if (entry->fts_info != FTS_F && entry->fts_info != FTS_SL &&
-		    entry->fts_info != FTS_DEFAULT)
-			continue;
-		found = tfind(&key, &wanted, compare_present);
-		if (found && is_same_file(u, *found, entry->fts_path))
-			note_name(*found, entry->fts_path);
-	}
-	if (tree)
-		fts_close(tree);
-}
-
-/* An inode does not know its names. Look for them beside @path and in the working directory. */
-static void search_names(struct undo *u, const char *path)
-{
-	int64_t start = monotonic_ms(), end = start + SEARCH_MS - u->search_ms;
-	char top[CTM_PATH_MAX];
-	void *wanted = NULL;
-
-	if (u->searched || end <= start)
-		return;
-	for (struct file *f = u->files; f; f = f->next)
-		if (f->shed && (!f->removed || f->seen))
-			must(tsearch(f, &wanted, compare_present));
-	snprintf(top, sizeof(top), "%.*s", (int)(strrchr(path, '/') - path), path);
-	search_tree(u, top, wanted, end);
-	search_tree(u, strcpy(top, u->saved->cwd), wanted, end);
-	tdestroy(wanted, keep_file);
-	u->searched = true;
-	u->search_ms += monotonic_ms() - start;
-}
-
 /* Give @f the name at @p again, which is @path, by a link to one of its other names. */
 static bool relink(struct undo *u, const struct place *p, const char *path, struct file *f)
 {
@@ -543,12 +577,41 @@ static bool is_safe_directory(const struct undo *u, const struct place *p,
 	       !(st.st_mode & ~a->parent_mode & (S_IRWXG | S_IRWXO));
 }
 
-/* Has the removal @a failed, or has an earlier restore come this far? */
-static bool is_still_there(const struct place *p, const struct ctm_append *a, const struct file *f)
+/* A reboot makes the temporary directories of a protected job again. */
+static bool may_be_revived(const struct undo *u, const struct place *p, const struct ctm_append *a)
 {
-	if (has_file(p, f) && (has_more_names(a) || place_looks_like(p, a)))
-		return true;
+	struct statfs fs;
+
+	return u->journal->has_store && a->time_ns < boot_time_ns() &&
+	       (path_is_within(a->path, "/tmp") ||
+		(!fstatfs(p->directory, &fs) && fs.f_type == TMPFS_MAGIC));
+}
+
+/*
+ * Has another program made the directory at @p since the removal @a, as one does to take a lock?
+ * A file system can give it the same inode number. One that a restore has made has the old time.
+ */
+static bool is_new_directory(struct undo *u, const struct place *p, const struct ctm_append *a)
+{
+	struct statx st;
+
+	if (!S_ISDIR(a->mode) || !p->exists || u->saved->force || name_of(u, a->path)->stays ||
+	    place_has_time(p, a) || may_be_revived(u, p, a))
+		return false;
+	return p->st.st_ino != a->ino ||
+	       (a->len && !statx(p->directory, p->base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
+		st.stx_mask & STATX_BTIME && (uint64_t)statx_ns(st.stx_btime) != a->len);
+}
+
+/* Has the removal @a failed, or has an earlier restore come this far? */
+static bool is_still_there(struct undo *u, const struct place *p, const struct ctm_append *a,
+			   const struct file *f)
+{
 	if (f->heir && !f->heir->created && has_file(p, f->heir) && place_looks_like(p, a))
+		return true;
+	if (is_new_directory(u, p, a))
+		return false;
+	if (has_file(p, f) && (has_more_names(a) || place_looks_like(p, a)))
 		return true;
 	return !f->created && place_looks_like(p, f->sized ?: a);
 }
@@ -597,7 +660,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 
 	if (S_ISSOCK(a->mode))
 		return undo_socket_removal(u, &p, a, f);
-	if (is_still_there(&p, a, f)) {
+	if (is_still_there(u, &p, a, f)) {
 		f->now = p.st.st_ino;
 		f->remade |= f->heir && f->heir->remade && f->heir->now == f->now;
 		note_name(f, a->path);
@@ -612,6 +675,8 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 		return -EXDEV;
 	if (has_more_names(a) && relink(u, &p, a->path, f))
 		return note_result(u, f, 0);
+	if (f->intact)		/* the journal lacks its contents */
+		return -ENODATA;
 	if (a->nlink > 1 && S_ISREG(a->mode) && !f->created && !f->link &&
 	    (f->appended || (f->sized && f->sized->time_ns != a->time_ns)))
 		return -EMLINK;
@@ -661,7 +726,7 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 	if (to.exists && !exchange)
 		return f->created ? note_result(u, NULL, unlinkat(from.directory, from.base, 0)) :
 				    -EEXIST;
-	u->searched = false;
+	u->searched = NULL;
 	return note_result(u, f, renameat2(from.directory, from.base, to.directory, to.base,
 					   exchange ? RENAME_EXCHANGE : 0));
 }
@@ -955,6 +1020,7 @@ static int do_step(struct undo *u, size_t index)
 static void take_state(struct file *f, const struct state *state)
 {
 	f->state = *state;
+	forget_loss(f);
 	f->copy[sizeof(f->copy) - 1] = '\0';
 	text_clean(f->copy);
 }
@@ -1052,6 +1118,7 @@ static int go_backwards(struct undo *u)
 		if (error)
 			return error;
 		note_filling(u->file[i], a, i);
+		name_of(u, a->path)->stays |= !!(u->remarks & 1 << NOT_EMPTY);
 		for (int r = 0; r < REMARKS; r++)
 			if (u->remarks & 1 << r)
 				say(u, a->path, remarks[r], "");
@@ -1066,6 +1133,26 @@ static bool exists(struct undo *u, const struct file *f)
 	PLACE(p, act_as(u, f->fsuid) ? f->last : "");
 
 	return p.exists;
+}
+
+/* Its files have changed its time since it was made again; see is_new_directory(). */
+static void finish_directory(struct undo *u, const struct ctm_append *a, const struct file *f)
+{
+	PLACE(p, act_as(u, a->fsuid) ? a->path : "");
+
+	if (has_file(&p, f))
+		place_set_time(&p, a);
+}
+
+static void finish_directories(struct undo *u)
+{
+	for (size_t i = 0; i < (size_t)u->journal->count; i++) {
+		const struct ctm_append *a = u->journal->entry[i];
+
+		if (a->kind == CTM_CHANGE_REMOVE && S_ISDIR(a->mode) && u->file[i] &&
+		    u->file[i]->remade && !u->file[i]->created)
+			finish_directory(u, a, u->file[i]);
+	}
 }
 
 static void tell_changes(struct undo *u)
@@ -1161,8 +1248,11 @@ static int undo_all(struct undo *u)
 	error = replay_or_decide(u);
 	if (error)
 		return error;
+	note_lost_names(u);
 	tell_decisions(u);
 	error = go_backwards(u);
+	if (u->changed)
+		finish_directories(u);
 	untouched &= !u->changed;
 	if (untouched)		/* the next attempt may find files that this one has not */
 		saved_progress_end(true);
