@@ -508,7 +508,7 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool 
 {
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 	struct file *f = ERR_PTR(-ENOENT);
-	struct ctm_hfile *hf;
+	struct ctm_hfile *hf, *other;
 
 	if (!rf)
 		return ERR_PTR(-ENOMEM);
@@ -517,6 +517,9 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool 
 		if (hf->view_inode || (handle ? hf->handle != handle :
 				       hf->regular || file_inode(hf->file)->i_ino != ino))
 			continue;
+		list_for_each_entry(other, &rf->files, link)
+			if (other != hf && file_inode(other->file) == file_inode(hf->file))
+				ctm_hfile_share_reads(other);
 		hf->for_restart = hf->regular || !may_have_read(hf, input, before_ns);
 		f = hf->for_restart ? get_file(hf->file) : ERR_PTR(-ESPIPE);
 		break;

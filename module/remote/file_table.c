@@ -51,11 +51,26 @@ void ctm_hfile_link(struct ctm_hfile *hf, struct list_head *before)
 	}
 }
 
+/* What was read through /dev/stdin is missing from the standard input too. */
+void ctm_hfile_share_reads(const struct ctm_hfile *hf)
+{
+	u64 read_ns = READ_ONCE(hf->read_ns);
+	struct ctm_hfile *other;
+
+	if (!read_ns || !S_ISFIFO(file_inode(hf->file)->i_mode))
+		return;
+	list_for_each_entry(other, &hf->rf->files, link)
+		if (file_inode(other->file) == file_inode(hf->file) &&
+		    READ_ONCE(other->read_ns) < read_ns)
+			WRITE_ONCE(other->read_ns, read_ns);
+}
+
 static void hfile_unlink(struct ctm_hfile *hf)
 {
 	struct ctm_rfiles *rf = hf->rf;
 
 	list_del(&hf->link);
+	ctm_hfile_share_reads(hf);
 	rb_erase(&hf->by_handle, &rf->by_handle);
 	rf->nfiles--;
 	if (hf->view_inode) {
