@@ -23,6 +23,7 @@
 #include "compat/compat.h"
 #include "dump/bound_names.h"
 #include "dump/internal.h"
+#include "remote/file.h"
 #include "remote/pipe_close.h"
 
 struct fill {
@@ -269,16 +270,58 @@ bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o)
 	return ret;
 }
 
+u32 ctm_open_streams(const struct ctm_files *t, const struct ctm_open *o)
+{
+	u64 handle = ctm_rfile_handle(o->file);
+	u32 i, mask = 0;
+
+	for (i = 0; i < CTM_STREAMS; i++)
+		if (handle ? !!ctm_std_stream_find(&t->p->streams[i], handle) :
+			     o->file->f_mode & (i ? FMODE_WRITE : FMODE_READ) &&
+			     ctm_std_stream_is(&t->p->streams[i], o->file))
+			mask |= BIT(i);
+	return mask;
+}
+
+static bool is_in_place(const struct ctm_files *t, const struct ctm_open *o)
+{
+	return o->fd >= 0 && o->fd < CTM_STREAMS &&
+	       o->holder == ctm_tgroups_table(t->tree, t->tree->m);
+}
+
+/* After 2>&1, the results must go to the next standard output. */
+static int original_stream(const struct ctm_files *t, const struct ctm_open *o)
+{
+	u32 streams = ctm_open_streams(t, o);
+
+	if (streams & BIT(1) && o->fd && (o->fd != 2 || o->fds > 1))
+		return 1;
+	return is_in_place(t, o) && streams & BIT(o->fd) ? o->fd : ffs(streams) - 1;
+}
+
+int ctm_open_stream(const struct ctm_files *t, const struct ctm_open *o)
+{
+	int i, stream = original_stream(t, o);
+
+	if (stream >= 0 || !is_in_place(t, o))
+		return stream;
+	for (i = 0; i < t->n; i++)
+		if (original_stream(t, &t->o[i]) == o->fd)
+			return -1;
+	return o->fd;
+}
+
 /*
- * No file of a checkpoint stays at home. If a standard stream of the leader cannot be reopened, it
- * is replaced by that of the caller that restores the checkpoint (CTM_STREAM()).
+ * No file of a checkpoint stays at home. If a standard stream cannot be reopened, it is replaced by
+ * that of the caller that restores the checkpoint (CTM_STREAM()).
  */
 void ctm_open_as_stream(const struct ctm_files *t, struct ctm_open *o, const char *what)
 {
-	if (o->fd >= 0 && o->fd < CTM_STREAMS &&
-	    o->holder == ctm_tgroups_table(t->tree, t->tree->m)) {
+	int stream = ctm_open_stream(t, o);
+
+	if (stream >= 0) {
 		o->kind = CTM_FILE_HOME;
-		o->handle = CTM_STREAM(o->fd);
+		o->handle = CTM_STREAM(stream);
 	} else {
 		strscpy(o->refused, what, sizeof(o->refused));
 	}

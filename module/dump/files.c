@@ -87,6 +87,7 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 		r->oflags &= O_ACCMODE | O_LARGEFILE;
 	if (o->kind == CTM_FILE_HOME) {
 		r->mode = ctm_home_type(f);
+		r->u[2] = c->checkpoint ? 0 : ctm_open_streams(&ctm_state(c)->files, o);
 	} else if (o->ident && c->checkpoint) {
 		/* A file that has no writer now must be unchanged at restore. */
 		bool same = !(o->ident->flags & CTM_IDENT_DIR) &&
@@ -346,9 +347,10 @@ static int refresh_remote(struct ctm_dump *c, const struct ctm_open *o, struct k
 /* Record a file that stays at home by its path there. Otherwise it remains a standard stream. */
 static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
+	int stream = ctm_open_stream(&ctm_state(c)->files, o);
+	bool held = c->increment && stream >= 0 && !(r->oflags & O_APPEND);
 	struct ctm_rw_state state;
 	struct kstat st = {};
-	bool held = c->increment && o->fd >= 0 && o->fd < CTM_STREAMS && !(r->oflags & O_APPEND);
 	int err = refresh_remote(c, o, &st);
 
 	if (err)
@@ -371,7 +373,8 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 		name_in_own_cgroup(r->path, r->path);
 	r->path_len = strlen(r->path);
 	r->pos = le64_to_cpu(state.pos);
-	r->peer = held ? CTM_HELD_STREAM(ctm_rfile_handle(o->file), o->fd) : CTM_OPEN_FILE(0, true);
+	r->peer = held ? CTM_HELD_STREAM(ctm_rfile_handle(o->file), stream) :
+			 CTM_OPEN_FILE(0, true);
 	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
 		r->size = le64_to_cpu(state.size);
 		r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);

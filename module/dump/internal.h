@@ -546,11 +546,20 @@ struct ctm_open *ctm_files_of_inode(const struct ctm_files *t, const struct inod
  * Return: the new entry, or NULL if the table is full.
  */
 struct ctm_open *ctm_files_add(struct ctm_files *t, struct file *f, bool mapped);
+/* Return a mask with bit N if the process has got this file as its standard stream N. */
+u32 ctm_open_streams(const struct ctm_files *t, const struct ctm_open *o);
+
+/*
+ * Return the standard stream that a file stands for in a checkpoint, or -1. Another file counts as
+ * one if the leader has it under that number, and the original is closed.
+ */
+int ctm_open_stream(const struct ctm_files *t, const struct ctm_open *o);
+
 /**
  * ctm_open_as_stream() - in a checkpoint, treat a file as a standard stream, or refuse it
  * @t: the table of open files
  * @o: a file that cannot be opened again
- * @what: the refusal, if it is not a standard stream of the first process
+ * @what: the refusal, if it is not a standard stream
  */
 void ctm_open_as_stream(const struct ctm_files *t, struct ctm_open *o, const char *what);
 /**

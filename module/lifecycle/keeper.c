@@ -94,6 +94,20 @@ static struct pid *child_of_current(int nr, struct cgroup *cgrp)
 	return NULL;
 }
 
+static void note_streams(struct ctm_process *p, const struct ctm_adopt *arg)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(p->streams); i++) {
+		struct file *f = fget(arg->stream[i]);
+
+		if (!f)
+			continue;
+		p->streams[i] = ctm_std_stream_of(f);
+		fput(f);
+	}
+}
+
 struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *pids)
 {
 	const struct ctm_abi abi = ctm_abi_self();
@@ -103,7 +117,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	struct pid *leader;
 	int err;
 
-	if (arg->flags & ~CTM_ADOPT_FLAGS ||
+	if (arg->flags & ~CTM_ADOPT_FLAGS || arg->pad ||
 	    (arg->protect_ms && arg->protect_ms < CTM_PROTECT_MIN_MS))
 		return ERR_PTR(-EINVAL);
 	if (!capable(CAP_SYS_ADMIN))
@@ -123,6 +137,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	p->pids = *pids;
 	p->uid = arg->uid;
 	p->confinement = arg->confinement;
+	note_streams(p, arg);
 	ctm_protect_begin(p, arg->protect_ms);
 	err = arg->flags & CTM_ADOPT_TTY ? ctm_term_create(p) : 0;
 	if (err)

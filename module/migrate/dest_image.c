@@ -145,6 +145,21 @@ static void handle_waits(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 	mutex_unlock(&l->p->wait_lock);
 }
 
+static void handle_file(struct ctm_mig_dst *l, const struct ctm_rec_file *file)
+{
+	struct ctm_std_stream *s = l->p->streams;
+	unsigned int i;
+	u64 *unused;
+
+	for (i = 0; i < CTM_STREAMS; i++) {
+		if (file->id == 1)
+			memset(s[i].handle, 0, sizeof(s[i].handle));
+		unused = ctm_std_stream_find(&s[i], 0);
+		if (unused && file->kind == CTM_FILE_HOME && file->u[2] & BIT(i))
+			*unused = file->handle;
+	}
+}
+
 /* Grow l->buf, which holds a record header, to fit the payload. NULL: the restore has failed. */
 static struct ctm_rec *make_room(struct ctm_mig_dst *l)
 {
@@ -257,6 +272,8 @@ static int next_record(struct ctm_mig_dst *l)
 		return -ENOMEM;
 	if (rec->type == CTM_REC_RESULT)
 		handle_result(l, rec);
+	if (rec->type == CTM_REC_FILE)
+		handle_file(l, (const void *)(rec + 1));
 	if (rec->type == CTM_REC_WAITS)
 		handle_waits(l, rec);
 	return sizeof(*rec) + rec->len;
@@ -794,13 +811,16 @@ ssize_t ctm_mig_dst_read(struct ctm_mig_dst *l, struct iov_iter *to)
 }
 
 /* A restored checkpoint has no files at home, only the streams of the caller that restores it. */
-static int install_stream(const struct ctm_restore_batch *o, u64 handle)
+static int install_stream(struct ctm_mig_dst *l, u64 handle)
 {
+	const struct ctm_restore_batch *o = l->order;
 	u64 i = handle - CTM_STREAM(0);
 	int fd;
 
 	if (i >= CTM_STREAMS_MAX || !o->stream[i])
 		return -EBADF;
+	if (i < CTM_STREAMS)
+		l->p->streams[i] = ctm_std_stream_of(o->stream[i]);
 	fd = get_unused_fd_flags(0);
 	if (fd >= 0)
 		fd_install(fd, get_file(o->stream[i]));
@@ -815,7 +835,7 @@ int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg)
 		return -EINVAL;
 	if (reader_enter(l)) {
 		if (l->from_checkpoint)
-			fd = install_stream(l->order, arg->handle);
+			fd = install_stream(l, arg->handle);
 		else
 			fd = ctm_rfile_install(l->p, arg->handle, arg->oflags, arg->mode & S_IFMT,
 					       l->order ? l->order->files : NULL);

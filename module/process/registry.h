@@ -27,6 +27,7 @@
 #include "core/rpc.h"
 #include "core/ttl.h"
 #include "process/home.h"
+#include "process/streams.h"
 #include "process/temporary.h"
 
 struct cgroup;
@@ -118,6 +119,7 @@ struct ctm_process {
 	struct ctm_life life;		/* lifecycle/ttl.c */
 	u32 flags;			/* CTM_ADOPT_* */
 	struct ctm_confinement confinement; /* of the task that started it; .uid, .gid: @lock */
+	struct ctm_std_stream streams[CTM_STREAMS];
 	struct ctm_pid_range pids;	/* set before it first runs here */
 	enum ctm_state state;
 	u32 uid;

@@ -279,9 +279,6 @@ static void leader_clone(struct keeper *k, struct start_request *req)
 	SYS(setpgid, ret, ret);
 	SYS(close, req->go[0]);
 	SYS(close, req->status[1]);
-	/* Keep no copies: other holders of a file affect how the module migrates it. */
-	for (unsigned int i = 0; i < req->nfds; i++)
-		SYS(close, req->fds[i]);
 }
 
 static void leader_adopt(struct keeper *k, struct start_request *req)
@@ -290,10 +287,17 @@ static void leader_adopt(struct keeper *k, struct start_request *req)
 		.size = sizeof(q), .flags = req->start->flags, .pid = k->leader,
 		.cgroup_fd = KEEPER_CGROUP_FD, .ttl = req->start->ttl, .lease_ms = req->start->lease_ms,
 		.confinement = req->place.caller, .uid = req->start->uid,
-		.protect_ms = req->start->protect_ms,
+		.protect_ms = req->start->protect_ms, .stream = { -1, -1, -1 },
 	};
-	long ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_ADOPT, &q);
+	long ret;
 
+	for (unsigned int i = 0; i < req->start->nfds; i++)
+		if ((unsigned int)req->start->fds[i] < 3)
+			q.stream[req->start->fds[i]] = req->fds[i + 1];
+	ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_ADOPT, &q);
+	/* Keep no copies: other holders of a file affect how the module migrates it. */
+	for (unsigned int i = 0; i < req->nfds; i++)
+		SYS(close, req->fds[i]);
 	if (ret)
 		keeper_fail(k, -ret, "adopt");
 	k->gpid = q.gpid;

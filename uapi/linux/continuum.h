@@ -1036,7 +1036,7 @@ enum ctm_change {
  * @mark: the number of a checkpoint, or 0. A mark has only @ino, @epoch and @mode besides.
  * @ino: the file's inode number. For a mark: the node whose disks the entries after it concern.
  * @pos: the offset of the bytes
- * @len: their number
+ * @len: their number. For a removal: the time at which the file was created, or 0 if unknown.
  * @time_ns: the file's mtime before the change
  * @last_len: how many of them the last write had. That write may have failed.
  * @epoch: of the process. An entry with a lower one than a mark belongs before that mark.
@@ -1378,6 +1378,9 @@ struct ctm_pids {
  * @confinement: the restrictions of the task that asked for the process
  * @uid: the owner; the child may still be changing its IDs
  * @protect_ms: interval between checkpoints, at least CTM_PROTECT_MIN_MS; 0 for no protection
+ * @stream: the caller's descriptors for the leader's standard input, output and error, or -1. A
+ *          checkpoint knows these files under any descriptor.
+ * @pad: 0
  *
  * Flags:
  *
@@ -1409,6 +1412,8 @@ struct ctm_adopt {
 	struct ctm_confinement confinement;
 	__u32 uid;
 	__u32 protect_ms;
+	__s32 stream[3];
+	__u32 pad;
 };
 #define CTM_PROTECT_MIN_MS	1000u
 #define CTM_ADOPT_TTY		(1u << 0)

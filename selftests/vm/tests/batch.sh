@@ -855,6 +855,21 @@ test_batch_piped_output() {
 		on n1 grep 'repeats what it has written to its pipe' "$DIR/said"
 }
 
+# The shell has its pipes under other descriptors, and the rest of its input in a here-document.
+test_batch_redirected() {
+	local loop="read a; for i in 1; do echo \$a >>loop; until [ -e \$0.1 ]; do sleep 0.2; done; done </dev/null >/dev/null
+		wc -l; exit 7" line
+
+	step_dirs || return
+	for line in 'seq 20000 | batch | cat >out' '(echo $BASHPID >pid
+		exec "$ctl" batch --state state -- bash -c "$job" "$step" <<<"$(seq 20000)") | cat >out'; do
+		rm -f "$(here "$STEP.1")" && as n1 rm -f "$DIR/loop" &&
+			batch_in_shell "$line" "$loop" && has_lines "$DIR/loop" 1 && signal_batch USR1 &&
+			poll 60 on n1 test -e "$DIR/state/checkpoint" && batch_exits 85 && allow_step 1 &&
+			batch_in_shell "$line" "$loop" && batch_exits 7 && has_lines "$DIR/out" 19999 || return
+	done
+}
+
 test_batch_under_lock() {
 	local line='exec 9>lock; flock -n 9 && batch >>out'
 
@@ -927,6 +942,7 @@ batch_tests() {
 	add -     "batch: a changed file in /var/tmp is set aside" on_var_tmp test_batch_returns_to_shared /var/tmp 'a other'
 	add -     "batch: the state of another task of an array" test_batch_other_task
 	add -     "batch: a job that fails for lack of memory keeps its checkpoint" test_batch_short_of_memory
+	add debug "batch: a shell in a redirection" test_batch_redirected
 	add -     "batch: its temporary output comes back" test_batch_temporary_output
 	add -     "restored: closed temporary files, twice on another node" test_scratch_twice
 	add debug "restored: closed temporary files, saved from another node" test_scratch_from_afar

@@ -180,6 +180,32 @@ test_protect_foreground() {
 		becomes 30 '1 2 3' sh -c 'sed 1d "$0" | xargs' "$work/piped" || { cat "$work/typed"; return 1; }
 }
 
+test_protect_reopened_input() {
+	local reads
+
+	step_dirs
+	as n1 sh -c 'seq 100 | { "$@"; exit; }' sh "$ctl" run --protect 1h --to n2 -- sh -c 'echo waits
+		until [ -e "$0" ]; do sleep 0.2; done; wc -l /dev/stdin; sleep 300' "$STEP.1" >"$work/reads" 2>&1 &
+	reads=$!
+	poll 60 grep -q waits "$work/reads" && GPID=$(protect_newest) && poll 60 saved_since 0 &&
+		allow_step 1 && poll 60 grep -q ^100 "$work/reads" && loses n2 && as n1 "$ctl" recover "$GPID" &&
+		regains n2 && told_problem 'standard input .* cannot be read again' && ! wait $reads
+}
+
+# The shell has its pipes under other descriptors when it is saved, on a remote host.
+test_protect_redirected() {
+	local runner
+
+	step_dirs
+	as n1 bash -c '"$@" 2> >(sed s/^/error:/) | cat' - "$ctl" run --protect 1s --to n2 -- sh -c '
+		echo waits; until [ -e "$0" ]; do sleep 0.2; done >/dev/null 2>&1; echo out; echo err >&2' \
+		"$STEP.1" >"$work/piped" &
+	runner=$!
+	poll 60 grep -q waits "$work/piped" && GPID=$(protect_newest) && is_saved && loses n2 &&
+		protect_recovers && regains n2 && is_saved && allow_step 1 && wait $runner &&
+		grep -x out "$work/piped" && poll 10 grep -x error:err "$work/piped"
+}
+
 # Three more jobs lose their host: one has a socket, one shares its output with a shell, and one
 # is killed meanwhile.
 test_protect_others() {
@@ -597,6 +623,8 @@ protect_tests() {
 	add slow "protect: pages that are made to collide" test_protect_unseen twins
 	add slow "protect: continuumd dies during a restart" test_protect_daemon_dies_in_restart
 	add - "protect: root is told that its job stays" configured n1 'allow_root = no' warns_root
+	add slow "protect: input that was read through /dev/stdin" test_protect_reopened_input
+	add slow,debug "protect: a shell in a redirection" test_protect_redirected
 	add slow "protect: a large stack" test_protect_unseen stack
 	add - "protect: a job that clears its soft-dirty bits" test_protect_watcher
 	add gate,debug "protect: increments" test_protect_increments

@@ -383,6 +383,7 @@ static int start_job(struct batch *b, bool resumes)
 				run_process(&options, NULL, b->command));
 	}
 	close(ends[1]);
+	batch_input_release();
 	if (read_full(ends[0], &b->gpid, sizeof(b->gpid)) != sizeof(b->gpid))
 		b->gpid = 0;
 	close(ends[0]);

@@ -432,6 +432,19 @@ int batch_input_begin(int directory, const char *checkpoint, bool resumes, bool 
 	return 0;
 }
 
+void batch_input_release(void)
+{
+	struct stat st;
+	int null;
+
+	if (fstat(STDIN_FILENO, &st) || !S_ISREG(st.st_mode) || st.st_nlink ||
+	    fcntl(STDIN_FILENO, F_GETFD) & FD_CLOEXEC)
+		return;
+	null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+	dup2(null, STDIN_FILENO);
+	close(null);
+}
+
 void batch_input_hand_over(void)
 {
 	struct stat st;

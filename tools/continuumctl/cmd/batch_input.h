@@ -31,6 +31,9 @@
  */
 int batch_input_begin(int directory, const char *checkpoint, bool resumes, bool force);
 
+/* In the parent: close a here-document. A job that shares a removed file cannot be saved. */
+void batch_input_release(void);
+
 /* In the child that starts the job: make the job's pipe the standard input. */
 void batch_input_hand_over(void);
 
