@@ -109,7 +109,7 @@ bool ctm_may_reach(struct task_struct *task, const struct path *path)
 	return ret;
 }
 
-bool ctm_may_reopen(struct ctm_files *t, const struct ctm_open *o)
+bool ctm_may_reopen(const struct ctm_files *t, const struct ctm_open *o)
 {
 	const struct file *f = o->file;
 	int mask = (f->f_mode & FMODE_READ ? MAY_READ : 0) |

@@ -21,6 +21,7 @@
 #include <linux/slab.h>
 
 #include "compat/compat.h"
+#include "core/rwire.h"
 #include "dump/bound_names.h"
 #include "dump/internal.h"
 #include "remote/file.h"
@@ -289,14 +290,48 @@ static bool is_in_place(const struct ctm_files *t, const struct ctm_open *o)
 	       o->holder == ctm_tgroups_table(t->tree, t->tree->m);
 }
 
-/* After 2>&1, the results must go to the next standard output. */
+/* Can a checkpoint have no other way to record the file than as a standard stream? */
+static bool may_need_stream(const struct ctm_files *t, const struct ctm_open *o)
+{
+	struct ctm_rw_state state;
+
+	if (ctm_rfile_handle(o->file))
+		return !ctm_rfile_describe(o->file, &state, NULL) ||
+		       le32_to_cpu(state.flags) & CTM_RW_INHERITED;
+	return S_ISREG(file_inode(o->file)->i_mode) ? !ctm_may_reopen(t, o) :
+						      !ctm_mem_device_path(o->file);
+}
+
+static bool has_other_output(const struct ctm_files *t)
+{
+	unsigned int i;
+
+	for (i = 0; i < t->n; i++)
+		if (t->o[i].fd == 1 && is_in_place(t, &t->o[i]))
+			return may_need_stream(t, &t->o[i]);
+	return false;
+}
+
+static bool is_put_aside(const struct ctm_files *t, const struct ctm_open *o)
+{
+	unsigned int i;
+
+	for (i = 0; i < t->nfds; i++)
+		if (&t->o[t->fd[i].open] == o && t->fd[i].fd >= CTM_STREAMS)
+			return true;
+	return false;
+}
+
+/* After 2>&1, results that follow a redirection must go to the next standard output. */
 static int original_stream(const struct ctm_files *t, const struct ctm_open *o)
 {
 	u32 streams = ctm_open_streams(t, o);
 
-	if (streams & BIT(1) && o->fd && (o->fd != 2 || o->fds > 1))
+	if (!is_in_place(t, o) || !(streams & BIT(o->fd)))
+		return ffs(streams) - 1;
+	if (o->fd == 2 && streams & BIT(1) && is_put_aside(t, o) && !has_other_output(t))
 		return 1;
-	return is_in_place(t, o) && streams & BIT(o->fd) ? o->fd : ffs(streams) - 1;
+	return o->fd;
 }
 
 int ctm_open_stream(const struct ctm_files *t, const struct ctm_open *o)
@@ -306,7 +341,7 @@ int ctm_open_stream(const struct ctm_files *t, const struct ctm_open *o)
 	if (stream >= 0 || !is_in_place(t, o))
 		return stream;
 	for (i = 0; i < t->n; i++)
-		if (original_stream(t, &t->o[i]) == o->fd)
+		if (original_stream(t, &t->o[i]) == o->fd && may_need_stream(t, &t->o[i]))
 			return -1;
 	return o->fd;
 }

@@ -631,7 +631,7 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o);
 /* May @task search all directories above @path? Those that a user serves are not asked. */
 bool ctm_may_reach(struct task_struct *task, const struct path *path);
 /* Could its holder open @o by its path? It may be inherited, or its mode may have changed. */
-bool ctm_may_reopen(struct ctm_files *t, const struct ctm_open *o);
+bool ctm_may_reopen(const struct ctm_files *t, const struct ctm_open *o);
 bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o);
 /* Returns false if the file is not unlinked, or if it stays on the home node. */
