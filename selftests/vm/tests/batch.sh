@@ -59,6 +59,13 @@ test_log_cut() {
 		put_down && allow_step 3 && bring_back n1 && ends_with_7 && becomes 10 '1 2 3' logged_lines
 }
 
+# The shell has its log only under other descriptors. The rest goes to the caller of the restore.
+test_log_aside() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c '{ :>$0.1; until [ -e $0.2 ]; do sleep 0.2; done; } \
+		>/dev/null 2>&1; echo rest' "$STEP") && reached_step 1 && keep && put_down && allow_step 2 &&
+		[ "$(as n1 "$ctl" restore "$IMAGE")" = rest ]
+}
+
 # A database is written in place, so it is not cut.
 test_written_in_place() {
 	step_dirs && start_after "echo old >$DIR/db; exec 3<>$DIR/db" && keep && put_down &&
@@ -942,6 +949,7 @@ batch_tests() {
 	add -     "batch: a changed file in /var/tmp is set aside" on_var_tmp test_batch_returns_to_shared /var/tmp 'a other'
 	add -     "batch: the state of another task of an array" test_batch_other_task
 	add -     "batch: a job that fails for lack of memory keeps its checkpoint" test_batch_short_of_memory
+	add -     "batch: a log that a shell has put aside" test_log_aside
 	add debug "batch: a shell in a redirection" test_batch_redirected
 	add -     "batch: its temporary output comes back" test_batch_temporary_output
 	add -     "restored: closed temporary files, twice on another node" test_scratch_twice

@@ -141,6 +141,16 @@ retire_reboots() {
 	done
 }
 
+# At the checkpoint, the shell has its log only under other descriptors.
+retire_redirected() {
+	local STEP=$SHARED/step.$count
+
+	protected --to n2 -- sh -c 'echo 1; until [ -e "$0.1" ]; do sleep 0.2; done >/dev/null 2>&1
+		echo 2; exit 7' "$STEP" && becomes 60 1 logged_lines && is_saved && ctl n1 drain --retire &&
+		is_saved && lab crash n2 && boots n2 && protect_is "n3 running" && allow_step 1 &&
+		home_status 7 && becomes 10 '1 2' logged_lines
+}
+
 # A protected job is restarted by its new home, with the files of the first.
 retire_protected() {
 	local seen
@@ -242,4 +252,5 @@ retire_tests() {
 	add -     "retire: the log of another user stays" retired retire_foreign_log
 	add slow  "retire: the new home crashes and reboots" retired retire_reboots
 	add slow  "retire: the new home restarts a protected job" retired retire_protected
+	add slow  "retire: the new home restarts a shell in a redirection" retired retire_redirected
 }

@@ -78,7 +78,7 @@ struct restoring {
 	char log_dir[PATH_MAX];
 	bool terminal;			/* the process has a terminal */
 	bool has_children;		/* of a distributed fork, for which it may still wait */
-	bool has_piped_output;		/* its standard output was a pipe or a socket */
+	bool was_piped[2];		/* its standard input or output was a pipe or a socket */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
 	uint32_t *first_fd;
@@ -102,8 +102,8 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 	const struct ctm_rec_fd *fd = (const void *)(rec + 1);
 
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_HOME &&
-	    file->handle == CTM_STREAM(STDOUT_FILENO))
-		r->has_piped_output |= S_ISFIFO(file->mode) || S_ISSOCK(file->mode);
+	    file->handle - CTM_STREAM(0) <= STDOUT_FILENO)
+		r->was_piped[file->handle - CTM_STREAM(0)] |= S_ISFIFO(file->mode) || S_ISSOCK(file->mode);
 	if (rec->type == CTM_REC_HEAD)
 		r->terminal = head->flags & CTM_ADOPT_TTY;
 	else if (rec->type == CTM_REC_UNCOLLECTED)
@@ -246,11 +246,22 @@ static bool belongs_to_owner(const struct restoring *r, const struct ctm_rec_fil
 	return !stat(path, &st) && st.st_uid == r->source.reader.head.uid;
 }
 
+/* During a redirection, a shell has its log only under a higher descriptor. */
+static uint32_t stream_of_log(const struct restoring *r, const struct ctm_rec_file *f)
+{
+	uint32_t fd = r->first_fd[f->id - 1];
+
+	if (fd < CTM_STREAMS || !is_own_log(r, f) || (f->oflags & O_ACCMODE) != O_WRONLY ||
+	    !(f->oflags & O_APPEND))
+		return fd;
+	return r->streams && r->streams[STDOUT_FILENO] >= 0 ? STDERR_FILENO : STDOUT_FILENO;
+}
+
 /* The log belongs to the original process. Turn a standard descriptor for it into a stream. */
 static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *f = (void *)(rec + 1);
-	uint32_t fd = r->first_fd[f->id - 1];
+	uint32_t fd = stream_of_log(r, f);
 
 	if (!saved_files_log_number(r->log_dir, f) || fd >= CTM_STREAMS)
 		return;
@@ -280,7 +291,7 @@ static void hand_over_log(struct restoring *r, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *f = (void *)(rec + 1);
 	uint64_t gpid = r->source.reader.head.gpid;
-	uint32_t fd = r->first_fd[f->id - 1];
+	uint32_t fd = stream_of_log(r, f);
 	char path[PATH_MAX + CTM_NAME_MAX + 16];
 	struct ctm_forward forward;
 
@@ -431,8 +442,14 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
 	if (r->started)
 		head->flags |= CTM_ADOPT_PIN;
+	/* A shell takes the failure of a read for the end of its input. */
+	if (r->parked && r->detach && r->was_piped[STDIN_FILENO]) {
+		head->flags |= CTM_ADOPT_FILE_LOSS;
+		fprintf(stderr,
+			"continuumctl: the pipe or socket on its standard input was cut, so its exit status cannot be 0\n");
+	}
 	/* The reader has seen the end of its input, so the job must not report success. */
-	if (r->parked && r->detach && r->has_piped_output) {
+	if (r->parked && r->detach && r->was_piped[STDOUT_FILENO]) {
 		head->flags |= CTM_ADOPT_FILE_LOSS;
 		fprintf(stderr,
 			"continuumctl: the pipe or socket on its standard output was cut; the rest goes to its log, and its exit status cannot be 0\n");
