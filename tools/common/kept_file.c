@@ -23,6 +23,7 @@
 
 #define PUBLIC	(S_ISVTX | ACCESSPERMS)		/* the mode of /tmp */
 #define PAGE	4096
+#define UNTIMED_NS	999999937		/* in the access time; see awaits_times() */
 
 /* Cut @levels components off a copy of @path. Return NULL if it has too few. */
 static const char *ancestor(const char *path, unsigned int levels, char directory[PATH_MAX])
@@ -260,6 +261,15 @@ static int make_kept_directory(const struct kept_file *copy)
 	return set_mode(copy) ?: -EEXIST;
 }
 
+/* Was this directory made only for its entries, so that its own times are still to come? */
+static bool awaits_times(const char *path)
+{
+	struct stat st;
+
+	return !lstat(path, &st) && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
+	       st.st_atim.tv_nsec == UNTIMED_NS;
+}
+
 /* Make a directory, a link or a named pipe. */
 static int make_special(const struct kept_file *copy, struct kept_source *from)
 {
@@ -271,7 +281,8 @@ static int make_special(const struct kept_file *copy, struct kept_source *from)
 		error = make_kept_directory(copy);
 	else
 		error = mkfifo(copy->path, 0) ? -errno : set_mode(copy);
-	if (!error && utimensat(AT_FDCWD, copy->path, copy->times, AT_SYMLINK_NOFOLLOW))
+	if ((!error || (error == -EEXIST && S_ISDIR(copy->mode) && awaits_times(copy->path))) &&
+	    utimensat(AT_FDCWD, copy->path, copy->times, AT_SYMLINK_NOFOLLOW))
 		error = -errno;
 	return error ?: open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 }
@@ -326,11 +337,13 @@ static int make_file(const struct kept_file *copy, struct kept_source *from)
 
 /*
  * Make the directory @level steps above the file, and all below it. It is writable only meanwhile.
- * Another user may have taken its name since the boot.
+ * It keeps its times. Another user may have taken its name since the boot.
  */
 static int make_from(const struct kept_file *copy, struct kept_source *from, unsigned int level)
 {
+	const struct timespec untimed[2] = { { time(NULL), UNTIMED_NS }, { .tv_nsec = UTIME_OMIT } };
 	char directory[PATH_MAX];
+	bool is_closed;
 	struct stat st;
 	int result;
 
@@ -341,6 +354,7 @@ static int make_from(const struct kept_file *copy, struct kept_source *from, uns
 	if (!mkdir(directory, S_IRWXU)) {
 		kept_attributes_disinherit(directory);
 		chmod(directory, copy->parents[level - 1]);
+		utimensat(AT_FDCWD, directory, untimed, AT_SYMLINK_NOFOLLOW);
 	} else if (errno == ENOSPC || errno == EDQUOT) {
 		return -errno;
 	}
@@ -348,11 +362,15 @@ static int make_from(const struct kept_file *copy, struct kept_source *from, uns
 		return -errno;
 	if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid())
 		return -EACCES;
-	if ((st.st_mode & S_IRWXU) == S_IRWXU)
-		return make_from(copy, from, level - 1);
-	chmod(directory, st.st_mode | S_IRWXU);
+	is_closed = (st.st_mode & S_IRWXU) != S_IRWXU;
+	if (is_closed)
+		chmod(directory, st.st_mode | S_IRWXU);
 	result = make_from(copy, from, level - 1);
-	chmod(directory, st.st_mode);
+	if (is_closed)
+		chmod(directory, st.st_mode);
+	if (result != -EEXIST)
+		utimensat(AT_FDCWD, directory, (struct timespec[]){ st.st_atim, st.st_mtim },
+			  AT_SYMLINK_NOFOLLOW);
 	return result;
 }
 

@@ -8,6 +8,7 @@
 #include <grp.h>
 #include <poll.h>
 #include <pwd.h>
+#include <search.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,6 +106,7 @@ struct writer {
 	int table;
 	unsigned int lost_count;
 	char *lost;
+	void *parents;		/* a tree with the paths of the directories above the copies */
 };
 
 /* The owner may lack the permission to read, but can always take it. */
@@ -127,6 +129,43 @@ int temporary_open(const char *path, int table)
 	return fd;
 }
 
+static int compare_paths(const void *one, const void *other)
+{
+	return strcmp(one, other);
+}
+
+static void note_parents(struct writer *w, const struct kept_file *copy)
+{
+	char path[PATH_MAX], *new;
+
+	strcpy(path, copy->path);
+	for (uint32_t i = 0; i < copy->depth; i++) {
+		*strrchr(path, '/') = '\0';
+		if (tfind(path, &w->parents, compare_paths))
+			return;
+		new = strdup(path);
+		if (!new || !tsearch(new, &w->parents, compare_paths))
+			free(new);
+	}
+}
+
+/* The record of a directory with entries adds only its times, so it gets the room that is left. */
+static void write_parent(const void *node, VISIT order, void *writer)
+{
+	struct writer *w = writer;
+	struct kept_file copy;
+	int fd = order == postorder || order == leaf ?
+		 open(*(char *const *)node, O_PATH | O_DIRECTORY | O_NOFOLLOW) : -1;
+
+	if (fd < 0)
+		return;
+	if (kept_file_describe_any(fd, &copy, false)) {
+		copy.times[0] = copy.times[1];		/* the search has just read it */
+		kept_write(&w->out, &copy, fd);
+	}
+	close(fd);
+}
+
 static bool save_copy(struct writer *w, int fd)
 {
 	struct kept_file copy;
@@ -134,7 +173,10 @@ static bool save_copy(struct writer *w, int fd)
 	if (!kept_file_describe_any(fd, &copy, false))
 		return false;
 	copy.mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
-	return kept_write(&w->out, &copy, fd);
+	if (!kept_write(&w->out, &copy, fd))
+		return false;
+	note_parents(w, &copy);
+	return true;
 }
 
 static void write_inode(struct writer *w, const char *path, int fd)
@@ -210,6 +252,8 @@ int temporary_write(const struct ctm_entry *job, int fd, int table,
 
 	lost[0] = '\0';
 	temporary_each(job, limits, write_file, &w);
+	twalk_r(w.parents, write_parent, &w);
+	tdestroy(w.parents, free);
 	linked_free(w.out.linked);
 	return w.out.error;
 }
