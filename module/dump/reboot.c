@@ -20,6 +20,8 @@
 #include "remote/file.h"
 #include "remote/homefs.h"
 
+#define INOTIFY	"anon_inode:inotify"
+
 /* Debian 12 has /tmp on the disk, and empties it at boot, except for what is mounted in it. */
 static bool is_temporary(const struct file *f, const char *path)
 {
@@ -100,7 +102,7 @@ static const char *why_lost(struct file *f, const char *path)
 		return "a socket or connection";
 	if (S_ISCHR(inode->i_mode))
 		return "a terminal or device";
-	if (!strcmp(path, "anon_inode:inotify"))
+	if (!strcmp(path, INOTIFY))
 		return "its watches of files";
 	if (!(S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) || magic == ANON_INODE_FS_MAGIC)
 		return "an object that is shared with a program outside";
@@ -139,7 +141,7 @@ static bool awaits_peers(struct sock *sk)
 }
 
 /* Would a checkpoint keep what the reboot takes? It does not keep connections and plain pipes. */
-static bool is_worth_saving(struct file *f)
+static bool is_worth_saving(struct file *f, const char *path)
 {
 	const struct socket *sock = sock_from_file(f);
 	const struct inode *inode = file_inode(f);
@@ -148,13 +150,14 @@ static bool is_worth_saving(struct file *f)
 		return sock->sk && awaits_peers(sock->sk);
 	if (S_ISFIFO(inode->i_mode))
 		return inode->i_sb->s_magic != PIPEFS_MAGIC && has_lasting_place(f->f_path.dentry);
-	return ctm_file_has_lock(f);
+	return ctm_file_has_lock(f) || !strcmp(path, INOTIFY) ||
+	       (S_ISREG(inode->i_mode) && inode->i_nlink > 1 && is_temporary(f, path));
 }
 
 static void note_loss(struct ctm_explain_ctx *x, struct file *f, const char *why, const char *path)
 {
 	ctm_note(x, "reboot", "%s: %s", why, path);
-	if (x->reboot && is_worth_saving(f))
+	if (x->reboot && is_worth_saving(f, path))
 		ctm_note(x, "save", "%s", why);
 }
 

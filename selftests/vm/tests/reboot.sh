@@ -293,6 +293,20 @@ test_reboot_with_lock() {
 		GPID=$other && [ "$(host)" != n1 ] && home_ends
 }
 
+# The directories of a remote job and of a saved one keep their times.
+test_reboot_directory_times() {
+	local job='cd "$(mktemp -d)"; mkdir -p a/b; :>a/b/closed; exec 3>a/open; touch -d @1000 . a a/b; echo 1
+		until [ -e "$0.2" ]; do sleep 0.5; done; stat -c %Y . a a/b; exit 7' away
+
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c "$job" "$STEP") &&
+		becomes 60 1 logged_lines && away=$GPID &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c "$job" "$STEP") && becomes 60 1 logged_lines &&
+		reboots n1 && allow_step 2 || return
+	for GPID in "$GPID" "$away"; do
+		home_status 7 && becomes 10 '1 1000 1000 1000' logged_lines || return
+	done
+}
+
 # The drain is clean. Then one job takes a lock, and another makes a call that has to wait for home.
 # A pin does not let its user bring that one back.
 test_reboot_late_lock() {
@@ -335,6 +349,15 @@ test_reboot_cut_input() {
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec <"$1"; echo ready
 		until [ -e "$0.1" ]; do sleep 0.5; done; cat || exit 7' "$STEP" "$DIR/fifo") &&
 		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 7
+}
+
+# A shell takes the error of that input for its end.
+test_reboot_ended_input() {
+	needs_disks && step_dirs && as n1 mkfifo "$DIR/fifo" || return
+	as n1 sh -c 'setsid sleep 1000 3<>"$0" >/dev/null 2>&1 &' "$DIR/fifo"
+	GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec <"$1"; echo ready
+		until [ -e "$0.1" ]; do sleep 0.5; done; while read -r line; do :; done' "$STEP" "$DIR/fifo") &&
+		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 135
 }
 
 # The reader of the job's output ends with the reboot. The rest is in the log, but that is no success.
@@ -1035,9 +1058,17 @@ reboot_tests() {
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
 	add slow "reboot: a drained server goes on listening" test_reboot_drained \
 		's = socket.create_server(("", 0))' 'c = socket.create_connection(s.getsockname()); s.accept()'
+	add slow "reboot: temporary directories keep their times" test_reboot_directory_times
+	add slow "reboot: a drained job keeps its watch" test_reboot_drained \
+		'import ctypes; c = ctypes.CDLL(None); w = c.inotify_init(); c.inotify_add_watch(w, b".", 256)' \
+		'open("new", "w"); assert b"new" in os.read(w, 999)'
+	add slow "reboot: a drained job keeps a temporary file with two names" test_reboot_drained \
+		'import tempfile; os.chdir(tempfile.mkdtemp()); f = open("a", "w+"); os.link("a", "b")' \
+		'print(1, file=f, flush=True); assert open("b").read() == "1\n"'
 	add slow "reboot: a drained job keeps its named pipe" test_reboot_drained \
 		'os.mkfifo("p"); p = os.open("p", os.O_RDWR); os.write(p, b"x")' 'assert os.read(p, 9) == b"x"'
 	add slow "reboot: a drained job's input is cut, not ended" test_reboot_cut_input
+	add slow "reboot: a saved job's input is cut" test_reboot_ended_input
 	add slow "reboot: a saved job's output is cut" test_reboot_cut_output
 	add slow "reboot: tar is about to make a symbolic link in /tmp" test_reboot_placeholder
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
