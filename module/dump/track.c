@@ -643,11 +643,17 @@ static bool may_merge(struct ctm_tracker *t, struct ctm_space *space, const stru
 	       (tally_area(t, space, b, &n) || n.present);
 }
 
-/* An area that is no longer shared keeps its common pages, if it has few others. */
+/*
+ * An area that is no longer shared keeps its common pages, if it has few others. One write changes
+ * a whole huge page, which must not have a small area sent again for each short-lived child.
+ */
 static bool stays_common(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_areas *as,
 			 const struct ctm_area *a, const struct tally *n)
 {
-	return n->common && (n->present - n->common) * SHARED_MIN <= n->present &&
+	u64 own = n->present - n->common;
+
+	return n->common &&
+	       (own * SHARED_MIN <= n->present || own <= min_t(u64, n->common, 2 * CHUNK_PAGES)) &&
 	       !(a > as->a && may_merge(t, space, a, a - 1)) &&
 	       !(a + 1 < as->a + as->n && may_merge(t, space, a, a + 1));
 }
