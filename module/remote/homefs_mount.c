@@ -341,12 +341,39 @@ long ctm_homefs_assign(struct file *f, u64 gpid)
 	return ret >= 0 && (ret < CTM_VIEW_HANDLE_FIRST || ret > CTM_VIEW_HANDLE_LAST) ? -EIO : ret;
 }
 
+static bool has_other_alias(const struct dentry *dentry)
+{
+	struct inode *inode = d_inode(dentry);
+	struct dentry *alias;
+	bool ret = false;
+
+	spin_lock(&inode->i_lock);
+	for_each_alias(alias, inode)
+		ret |= alias != dentry;
+	spin_unlock(&inode->i_lock);
+	return ret;
+}
+
+/* FUSE names only the inode, so tell the server which of its hard links is meant. */
+static ssize_t ask_link(struct dentry *dentry, char *buf, size_t room)
+{
+	char name[sizeof(CTM_VIEW_XATTR_LINK) + 16];
+	const char *known = dentry_path_raw(dentry, buf, room);
+
+	if (IS_ERR(known))
+		return PTR_ERR(known);
+	snprintf(name, sizeof(name), CTM_VIEW_XATTR_LINK "%llx", ctm_view_path_hash(known));
+	return __vfs_getxattr(dentry, d_inode(dentry), name, buf, room);
+}
+
 char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed, u64 *ino)
 {
-	ssize_t n = __vfs_getxattr(dentry, d_inode(dentry), CTM_VIEW_XATTR_PATH, buf,
-				   CTM_PATH_MAX - sizeof(CTM_DELETED));
+	const size_t room = CTM_PATH_MAX - sizeof(CTM_DELETED);
+	ssize_t n = d_is_reg(dentry) && has_other_alias(dentry) ? ask_link(dentry, buf, room) : 0;
 	char *path = buf + CTM_VIEW_PATH_AT;
 
+	if (n <= 0)
+		n = __vfs_getxattr(dentry, d_inode(dentry), CTM_VIEW_XATTR_PATH, buf, room);
 	if (n < 0)
 		return ERR_PTR(n);
 	if (n <= CTM_VIEW_PATH_AT || path[0] != '/' || (u8)path[-1] > CTM_REMOVED_MAX)

@@ -396,6 +396,29 @@ static int find_path(const struct node *node, int path_fd)
 	return result;
 }
 
+static int find_link(const struct node *node, uint64_t hash)
+{
+	char path[PATH_MAX + 1], *suffix;
+
+	for (const struct file *file = node->files; file; file = file->next) {
+		int fd = file_fd(file), result = fd < 0 ? fd : file_path(fd, value);
+
+		close(fd);
+		if (result <= CTM_VIEW_PATH_AT)
+			continue;
+		snprintf(path, sizeof(path), "%.*s", result - CTM_VIEW_PATH_AT, value + CTM_VIEW_PATH_AT);
+		if (ctm_view_path_hash(path) == hash)
+			return result;
+		suffix = strrchr(path, ' ');
+		if (!suffix || strcmp(suffix, DELETED))
+			continue;
+		*suffix = '\0';		/* this link is gone, but the file has another */
+		if (ctm_view_path_hash(path) == hash)
+			return result;
+	}
+	return -ENOENT;
+}
+
 static long find_birth(int fd)
 {
 	struct statx st;
@@ -421,6 +444,7 @@ static long describe_file_system(int fd)
 static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t room)
 {
 	int fd = fd_or_reply(req, id);
+	unsigned long long hash;
 
 	if (fd < 0)
 		return;
@@ -428,6 +452,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 		reply_value(req, adopt_begin(name + strlen(VIEW_ADOPT), value), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_PATH))
 		reply_value(req, find_path(node_of(id), fd), room);
+	else if (sscanf(name, CTM_VIEW_XATTR_LINK "%llx", &hash) == 1)
+		reply_value(req, find_link(node_of(id), hash), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_MAP))
 		reply_value(req, files_map(node_of(id)), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_BIRTH))

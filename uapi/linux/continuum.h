@@ -2746,6 +2746,22 @@ struct ctm_homefs {
 #define CTM_VIEW_PATH_AT	9
 
 /*
+ * The same for a file that is open under several names. The hexadecimal ctm_view_path_hash() of the
+ * path that the host knows follows this prefix. ENOENT means that no open file has that path.
+ */
+#define CTM_VIEW_XATTR_LINK	"user.continuum.link."
+
+/* FNV-1a */
+static inline __u64 ctm_view_path_hash(const char *path)
+{
+	__u64 hash = 0xcbf29ce484222325ull;
+
+	while (*path)
+		hash = (hash ^ (__u8)*path++) * 0x100000001b3ull;
+	return hash;
+}
+
+/*
  * Reading this one announces a shared mapping of an open file. The value is empty. EBUSY means that
  * the mapping could miss changes at home.
  */

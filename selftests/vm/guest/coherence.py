@@ -1125,6 +1125,25 @@ def test_child_count(job):
         [None, None, "EAGAIN"])
 
 
+def test_twin_links(job):
+    """Two hard links of one program run, and two of one file are open. Each keeps its name."""
+    top = os.getcwd()
+    shutil.copy("/bin/cat", "a")
+    os.link("a", "b")
+    job("import subprocess")
+    job.move(AWAY)
+    job("cats = [subprocess.Popen('./' + name, stdin=subprocess.PIPE) for name in 'ab']")
+    job("f = open('f', 'w'); os.link('f', 'g'); g = open('g'); os.unlink('g')")
+    names = ("[os.readlink(f'/proc/{cat.pid}/exe') for cat in cats] + "
+             "[os.readlink(f'/proc/self/fd/{file.fileno()}') for file in (f, g)]")
+    for node in AWAY, HOME:
+        job.is_on(AWAY)
+        if node != AWAY:
+            job.move(node)
+        job(names, [f"{top}/{name}" for name in ("a", "b", "f", "g (deleted)")])
+    job("[cat.communicate() for cat in cats]")
+
+
 def test_fork_needs_home(job):
     """A fork that would succeed at home does not fail because the job has been moved."""
     job(DIST_FORK + "removed = open('f', 'w'); os.unlink('f')")

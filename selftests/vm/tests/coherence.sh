@@ -148,6 +148,7 @@ coherence_tests() {
 	add debug      "coherence: a reader does not hold up the owner" test_coherence_foreign
 	add debug,slow "coherence: private mappings and truncate" test_coherence changed
 	add debug      "coherence: the name of a hard link" test_coherence linked
+	add debug      "coherence: two hard links in use at once" test_coherence twin_links
 	add debug      "coherence: a shared position" test_coherence position
 	add debug      "coherence: large writes to a shared file" test_coherence whole_writes
 	add debug      "coherence: a reset outlasts a move" test_coherence late_reset
