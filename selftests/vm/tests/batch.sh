@@ -312,6 +312,16 @@ test_batch_elsewhere() {
 		grep 'checkpoint of a job in /' && begin_batch && batch_exits 7
 }
 
+test_batch_other_files() {
+	step_dirs && batch_in_shell 'seq 3 >in; seq 4 6 >other; batch <in >out; batch <other >>out
+		echo "status $?" >status; batch <in >elsewhere' \
+		'read a; echo $a; until [ -e "$0.2" ]; do sleep 0.2; done; cat; exit 7' &&
+		has_lines "$DIR/out" 1 && signal_batch USR1 && has_lines "$DIR/status" 'status 125' &&
+		allow_step 2 && batch_exits 7 && has_lines "$DIR/out" '1 2 3' &&
+		on n1 grep "a job that reads $DIR/in:" "$DIR/said" &&
+		on n1 grep "standard output is still $DIR/out" "$DIR/said"
+}
+
 test_batch_foreign_state() {
 	step_dirs && on n1 install -d -o 4242 -m 777 "$DIR/state" && batch_refused 'another user' true &&
 		on n1 sh -c 'rmdir "$0" && ln -s . "$0" && chown -h 4242 "$0"' "$DIR/state" &&
@@ -935,6 +945,7 @@ batch_tests() {
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling
 	add -     "batch: the same command in another directory" test_batch_elsewhere
+	add -     "batch: resumed with other files as its streams" test_batch_other_files
 	add -     "batch: another user has made its state directory" test_batch_foreign_state
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add debug "batch: closed temporary files come back" test_batch_temporary

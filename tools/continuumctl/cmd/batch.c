@@ -42,6 +42,7 @@
 #define COMMAND		"command"	/* the arguments, each with its NUL */
 #define DIRECTORY	"directory"	/* the working directory of that command, likewise */
 #define TASK		"task"		/* its index in a Slurm array, likewise */
+#define STREAMS		"streams"	/* the paths of its standard streams, or "", likewise */
 #define STOPPED		"stopped"	/* the job has not run since the checkpoint */
 #define APPENDS		"appends"	/* a copy of the journal, in case that is lost with the node */
 
@@ -177,7 +178,7 @@ static int sync_results(void)
 static int remove_state(const struct batch *b)
 {
 	static const char *const names[] = {
-		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK,
+		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK, STREAMS,
 		BATCH_INPUT, LOCK,
 	};
 	int error = has_file(b, CHECKPOINT) ? sync_results() : 0;
@@ -213,11 +214,28 @@ static int write_words(const struct batch *b, const char *name, char **words)
 	return error ? state_error(b, name) : DONE;
 }
 
+/* Return the path of the regular file @fd, or "" if it has none. */
+static char *stream_path(int fd, char path[PATH_MAX])
+{
+	char link[32];
+	struct stat st;
+
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	memset(path, 0, PATH_MAX);
+	if (fstat(fd, &st) || !S_ISREG(st.st_mode) || !st.st_nlink || fcntl(fd, F_GETFD) ||
+	    readlink(link, path, PATH_MAX - 1) < 0)
+		path[0] = '\0';
+	return path;
+}
+
 static int write_command(const struct batch *b)
 {
-	char here[PATH_MAX];
+	char here[PATH_MAX], paths[CTM_STREAMS][PATH_MAX], *streams[CTM_STREAMS + 1] = { 0 };
 
+	for (int fd = 0; fd < CTM_STREAMS; fd++)
+		streams[fd] = stream_path(fd, paths[fd]);
 	return write_words(b, DIRECTORY, (char *[]){ getcwd(here, sizeof(here)), NULL }) ?:
+	       write_words(b, STREAMS, streams) ?:
 	       write_words(b, TASK, (char *[]){ getenv("SLURM_ARRAY_TASK_ID"), NULL }) ?:
 	       write_words(b, COMMAND, b->command);
 }
@@ -258,6 +276,42 @@ static int check_directory(const struct batch *b)
 	return RUN_FAILED;
 }
 
+/* The job keeps the file @first that it has had as @fd, whatever the caller has there now. */
+static int check_stream(const struct batch *b, int fd, const char *first)
+{
+	static const char *const names[] = { "input", "output", "error" };
+	struct stat then, now;
+
+	if (stat(first, &then) || is_open_as(fd, &then) || fstat(fd, &now))
+		return DONE;
+	if (fd == STDIN_FILENO && S_ISREG(now.st_mode) && !b->force) {
+		fail(-EEXIST,
+		     "%s has the checkpoint of a job that reads %s: give it that file again, or use another --state; --force goes on with that file",
+		     b->state, printable_path(first));
+		return RUN_FAILED;
+	}
+	if (fd != STDIN_FILENO || !S_ISCHR(now.st_mode))
+		fprintf(stderr, "continuumctl: the job's standard %s is still %s\n", names[fd],
+			printable_path(first));
+	return DONE;
+}
+
+static int check_streams(const struct batch *b)
+{
+	FILE *file = fdopen(openat(b->directory, STREAMS, O_RDONLY | O_CLOEXEC), "r");
+	char *first = NULL;
+	int status = DONE;
+	size_t room = 0;
+
+	if (!file)
+		return DONE;
+	for (int fd = 0; !status && fd < CTM_STREAMS && getdelim(&first, &room, '\0', file) > 0; fd++)
+		status = check_stream(b, fd, first);
+	free(first);
+	fclose(file);
+	return status;
+}
+
 /* A checkpoint runs with the caller's rights, and stands for one command only. */
 static int check_checkpoint(const struct batch *b)
 {
@@ -281,7 +335,7 @@ static int check_checkpoint(const struct batch *b)
 	free(saved);
 	fclose(file);
 	if (same && !*word)
-		return check_directory(b) ?: check_task(b);
+		return check_directory(b) ?: check_task(b) ?: check_streams(b);
 	fail(-EEXIST, "%s has the checkpoint of another command: remove it, or use another --state",
 	     b->state);
 	return RUN_FAILED;
