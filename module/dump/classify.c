@@ -910,6 +910,8 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 			 o->locked ? ", which is locked" : "");
 	if (x->at_home && (o->kind == CTM_FILE_HOME || o->held) && !o->refused[0])
 		ctm_explain_file_reboot(x, o->file, o->held, buf);
+	if (x->stop && o->kind != CTM_FILE_HOME && !o->refused[0] && !o->mapped)
+		ctm_explain_file_saved(x, o->file, path);
 	x->leader = x->top;
 }
 

@@ -322,10 +322,12 @@ struct ctm_explain_ctx {
 	unsigned int blockers;
 	unsigned int kept;		/* temporary files that are saved across a reboot */
 	u64 removed_bytes;		/* of the removed files among them */
+	unsigned int mended;		/* lines for @stop */
 	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */
 	const struct ctm_caller *by;	/* as in struct ctm_dump */
 	struct task_struct *caller;	/* likewise */
 	struct ctm_dump *offer;		/* has the files that the destination has, or NULL */
+	struct ctm_explain_ctx *stop;	/* with @checkpoint: gets the "mended: " lines, or NULL */
 	bool at_home;
 	bool frozen;			/* the process does not run, so the findings are exact */
 	bool unsure;			/* a blocker may be caused by a call in progress; recheck */

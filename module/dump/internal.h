@@ -1150,4 +1150,12 @@ int ctm_put_record(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, u32 le
  */
 void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_view, char *buf);
 
+/**
+ * ctm_explain_file_saved() - tell @x->stop if a checkpoint keeps what a reboot would take
+ * @x: the findings about a checkpoint
+ * @f: a file that the checkpoint can save, and that is not a standard stream of the caller
+ * @path: its path
+ */
+void ctm_explain_file_saved(struct ctm_explain_ctx *x, struct file *f, const char *path);
+
 #endif /* CTM_RESOURCE_H */

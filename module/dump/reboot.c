@@ -20,7 +20,8 @@
 #include "remote/file.h"
 #include "remote/homefs.h"
 
-#define INOTIFY	"anon_inode:inotify"
+#define INOTIFY		"anon_inode:inotify"
+#define MENDED_MAX	256	/* lines; they must not crowd out a loss */
 
 /* Debian 12 has /tmp on the disk, and empties it at boot, except for what is mounted in it. */
 static bool is_temporary(const struct file *f, const char *path)
@@ -196,6 +197,31 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_
 		note_loss(x, f, why, path);
 	if (x->at_home && !in_view)
 		note_offset(x, f);
+}
+
+/* A lock is not among these: another program can take it first. Nor is a socket, for its peers. */
+static bool comes_back(const struct ctm_explain_ctx *x, struct file *f, const char *path)
+{
+	const struct inode *inode = file_inode(f);
+
+	if (ctm_file_has_lock(f) || sock_from_file(f))
+		return false;
+	if (ctm_is_removed(file_user_path(f)))
+		return S_ISREG(inode->i_mode) || S_ISFIFO(inode->i_mode);
+	return is_worth_saving(f, path) &&
+	       (!strcmp(path, INOTIFY) || __kuid_val(inode->i_uid) == READ_ONCE(x->p->uid));
+}
+
+void ctm_explain_file_saved(struct ctm_explain_ctx *x, struct file *f, const char *path)
+{
+	struct task_struct *leader = x->stop->leader;
+	const char *why = comes_back(x, f, path) ? why_lost(f, path) : NULL;
+
+	if (!why || x->mended++ >= MENDED_MAX)
+		return;
+	x->stop->leader = x->leader;
+	ctm_note(x->stop, "mended", "%s: %s", why, path);
+	x->stop->leader = leader;
 }
 
 int ctm_explain_home_reboot(struct ctm_explain_ctx *x)

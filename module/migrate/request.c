@@ -453,7 +453,7 @@ static noinline_for_stack int explain_unsaved(struct ctm_explain_ctx *x)
 	char *buf = kmalloc(CTM_REASON_MAX, GFP_KERNEL);
 	struct ctm_explain_ctx saving = {
 		.p = x->p, .leader = x->leader, .at_home = x->at_home, .checkpoint = true,
-		.buf = buf, .room = CTM_REASON_MAX,
+		.buf = buf, .room = CTM_REASON_MAX, .stop = x,
 	};
 	int err = buf ? explain_without_waiting(&saving) : -ENOMEM;
 

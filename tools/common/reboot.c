@@ -16,11 +16,27 @@
 #include "reboot.h"
 #include "temporary_store.h"
 
+#define MENDED		"mended: "
 #define BUSY_TRIES	5	/* each waits 2 s for a checkpoint or migration to classify the files */
 
-/* Return the number of lines with @prefix, or -1 - that number if some may be missing. */
-static int read_findings(int device, const struct ctm_info *p, const char *prefix,
-			 void (*each)(const struct ctm_info *p, const char *what))
+/* strtok_r() has only touched the lines before @rest. */
+static bool is_mended(const char *what, const char *rest)
+{
+	size_t length = strlen(what);
+
+	for (const char *at = rest; (at = strstr(at, MENDED)); at++)
+		if ((at == rest || at[-1] == '\n') && !strncmp(at + strlen(MENDED), what, length) &&
+		    at[strlen(MENDED) + length] == '\n')
+			return true;
+	return false;
+}
+
+/*
+ * Return the number of lines with @prefix, or -1 - that number if some may be missing. With
+ * @is_saved, those do not count that a checkpoint mends.
+ */
+static int read_some(int device, const struct ctm_info *p, const char *prefix, bool is_saved,
+		     void (*each)(const struct ctm_info *p, const char *what))
 {
 	static char text[60000];
 	struct ctm_explain explain = {
@@ -38,7 +54,8 @@ static int read_findings(int device, const struct ctm_info *p, const char *prefi
 		return 0;
 	text_clean_lines(text);
 	for (line = strtok_r(text, "\n", &state); line; line = strtok_r(NULL, "\n", &state)) {
-		if (strncmp(line, prefix, strlen(prefix)))
+		if (strncmp(line, prefix, strlen(prefix)) ||
+		    (is_saved && is_mended(line + strlen(prefix), state)))
 			continue;
 		count++;
 		if (each)
@@ -47,10 +64,16 @@ static int read_findings(int device, const struct ctm_info *p, const char *prefi
 	return !error && explain.needed <= explain.buf_len ? count : -1 - count;
 }
 
-unsigned int reboot_losses(int device, const struct ctm_info *p,
-			   void (*each)(const struct ctm_info *p, const char *what))
+static int read_findings(int device, const struct ctm_info *p, const char *prefix,
+			 void (*each)(const struct ctm_info *p, const char *what))
 {
-	int count = read_findings(device, p, "reboot: ", each);
+	return read_some(device, p, prefix, false, each);
+}
+
+unsigned int reboot_losses_if(int device, const struct ctm_info *p, bool is_saved,
+			      void (*each)(const struct ctm_info *p, const char *what))
+{
+	int count = read_some(device, p, "reboot: ", is_saved, each);
 
 	if (count < 0 && each)
 		each(p, "perhaps more: not all of its files can be examined");

@@ -16,17 +16,25 @@
 #define PARK_SHARES_VARIABLE	"CONTINUUM_PARK_SHARES"
 
 /**
- * reboot_losses() - find what one process would lose
+ * reboot_losses_if() - find what one process would lose
  * @device: /dev/continuum, opened by root
  * @p: the process; this node is its home
+ * @is_saved: it stays on this node, and the shutdown saves it to disk
  * @each: if not NULL, is called with a description of each loss
  *
  * If the module cannot tell, that counts as a loss.
  *
  * Return: the number of losses.
  */
-unsigned int reboot_losses(int device, const struct ctm_info *p,
-			   void (*each)(const struct ctm_info *p, const char *what));
+unsigned int reboot_losses_if(int device, const struct ctm_info *p, bool is_saved,
+			      void (*each)(const struct ctm_info *p, const char *what));
+
+/* The same for a process that goes on running on another node. */
+static inline unsigned int reboot_losses(int device, const struct ctm_info *p,
+					 void (*each)(const struct ctm_info *p, const char *what))
+{
+	return reboot_losses_if(device, p, false, each);
+}
 
 /* Is a lock among those losses? */
 bool reboot_loses_lock(int device, const struct ctm_info *p);

@@ -543,6 +543,8 @@ struct ctm_target {
  *   CTM_EXPLAIN_REBOOT)
  * - "save: " after a "reboot: " line, if a checkpoint would keep that resource (only with
  *   CTM_EXPLAIN_REBOOT)
+ * - "mended: " and the text of a "reboot: " line, if the process runs here and its checkpoint is
+ *   known to keep that resource (only with CTM_EXPLAIN_REBOOT)
  * - "offset: " for an open file whose offset other processes may share, as a hexadecimal number
  *   that is the same for all of them (only with CTM_EXPLAIN_REBOOT)
  * - "unsaved: " for something that prevents only a checkpoint (only with CTM_EXPLAIN_REBOOT)

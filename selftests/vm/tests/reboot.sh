@@ -342,6 +342,28 @@ sys.exit(7)' "$DIR" "$STEP.1" "$@") && poll 90 has_logged ready &&
 	reboots n1 && [ $status = 0 ] && home_finds "n1 running" && allow_step 1 && home_status 7
 }
 
+# The job has a named pipe, a removed file that is open twice, a watch and a file with two names.
+# A checkpoint keeps them all, unless a program outside has the pipe too.
+test_reboot_saved_whole() {
+	needs_disks && step_dirs || return
+	GPID=$(as n1 "$ctl" run -d --pin -- python3 -c 'import ctypes, os, sys, tempfile, time
+os.chdir(tempfile.mkdtemp())
+os.mkfifo(sys.argv[1] + "/fifo")
+fifo = os.open(sys.argv[1] + "/fifo", os.O_RDWR); os.write(fifo, b"queued")
+writer, reader = open("gone", "w", 1), open("gone"); os.remove("gone"); print("one", file=writer)
+linked = open("a", "w", 1); os.link("a", "b")
+libc = ctypes.CDLL(None); watch = libc.inotify_init(); libc.inotify_add_watch(watch, b".", 0x100)
+print("ready", flush=True)
+while not os.path.exists(sys.argv[2]): time.sleep(.2)
+print("two", file=writer); print("both", file=linked); open("new", "w")
+assert os.read(fifo, 9) == b"queued" and reader.read() == "one\ntwo\n"
+assert open("b").read() == "both\n" and b"new" in os.read(watch, 99)
+sys.exit(7)' "$DIR" "$STEP.1") && poll 90 has_logged ready &&
+		says_and_fails "$DIR/fifo" on n1 sh -c 'exec 3<>"$1"; "$0" drain --check' "$ctl" "$DIR/fifo" &&
+		check_says "^$GPID .* would be saved to disk" &&
+		reboots n1 && home_finds "n1 running" && allow_step 1 && home_status 7
+}
+
 # The writer of the job's named pipe ends with the reboot.
 test_reboot_cut_input() {
 	needs_disks && step_dirs && as n1 mkfifo "$DIR/fifo" || return
@@ -1056,6 +1078,7 @@ reboot_tests() {
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
+	add slow "reboot: drain --check knows what a checkpoint keeps" test_reboot_saved_whole
 	add slow "reboot: a drained server goes on listening" test_reboot_drained \
 		's = socket.create_server(("", 0))' 'c = socket.create_connection(s.getsockname()); s.accept()'
 	add slow "reboot: temporary directories keep their times" test_reboot_directory_times

@@ -338,10 +338,25 @@ static uint64_t beyond_reserve(uint64_t bytes)
 	return bytes > reserve ? bytes - reserve : 0;
 }
 
-int check_reboot(int device, const struct list *list, uint32_t node, uint64_t parked_bytes)
+/* The processes that the stop would save to disk. */
+struct parked {
+	uint64_t sum, largest;		/* of their memory */
+	struct list here;		/* the GPIDs of those that run on this node */
+};
+
+static bool is_parked_here(const struct parked *parked, uint64_t gpid)
+{
+	for (size_t i = 0; i < parked->here.count; i++)
+		if (((uint64_t *)parked->here.items)[i] == gpid)
+			return true;
+	return false;
+}
+
+static int check_losses(int device, const struct list *list, uint32_t node,
+			const struct parked *parked)
 {
 	unsigned int users = count_users(list, node), count = 0;
-	struct temporary_limits limits = temporary_share(users, beyond_reserve(parked_bytes));
+	struct temporary_limits limits = temporary_share(users, beyond_reserve(parked->sum));
 	const struct ctm_info *p = list->items;
 	struct list stalled = { 0 };
 	struct daemon_reply stop;
@@ -351,8 +366,9 @@ int check_reboot(int device, const struct list *list, uint32_t node, uint64_t pa
 	limits.bytes -= limits.bytes / 4;
 	for (size_t i = 0; i < list->count; i++)
 		if (lives_at(&p[i], node))
-			count += reboot_losses(device, &p[i], report_loss) || is_out_of_reach(&p[i]) ||
-				 loses_files(&p[i], &limits, &stalled);
+			count += reboot_losses_if(device, &p[i], is_parked_here(parked, p[i].gpid),
+						  report_loss) ||
+				 is_out_of_reach(&p[i]) || loses_files(&p[i], &limits, &stalled);
 	free(stalled.items);
 	fflush(stdout);
 	/* Even a daemon that does not drain (EBUSY) saves the temporary files. */
@@ -362,6 +378,11 @@ int check_reboot(int device, const struct list *list, uint32_t node, uint64_t pa
 		return DONE;
 	return fail(-EBUSY, "%u process%s on this node staying up: let %s end first", count,
 		    count == 1 ? " depends" : "es depend", count == 1 ? "it" : "them");
+}
+
+int check_reboot(int device, const struct list *list, uint32_t node)
+{
+	return check_losses(device, list, node, &(struct parked){ 0 });
 }
 
 static bool has_live_peer(struct netlink *nl)
@@ -631,7 +652,7 @@ static int drain(struct netlink *nl, bool force, bool retires)
 		status = error ? fail(error, "%s", netlink_text_of(nl, error)) :
 			 report_result(device, &before, &after, &events, node.id);
 		if (!error && (retires ? retire(nl, device, node.id, force ? REHOME_FORCE : 0) :
-					 check_reboot(device, &after, node.id, 0)))
+					 check_reboot(device, &after, node.id)))
 			status = FAILED;
 		if (!error && check_node(nl, retires))
 			status = FAILED;
@@ -722,22 +743,19 @@ static const char *why_unfit(int device, const struct list *peers, const struct 
 	return obstacle;
 }
 
-/* The memory of the processes that the stop would save to disk. */
-struct parked {
-	uint64_t sum, largest;
-};
-
 /* An image may not compress at all, and its dump is on the disk too until it is finished. */
 static bool would_be_parked(const struct ctm_info *p, struct parked *parked,
 			    struct daemon_reply *reply)
 {
-	struct parked with = {
-		parked->sum + p->rss, p->rss > parked->largest ? p->rss : parked->largest,
-	};
+	uint64_t largest = p->rss > parked->largest ? p->rss : parked->largest, *gpid;
 
-	if (ask_about_stop(p->gpid, with.sum + with.largest, reply))
+	if (ask_about_stop(p->gpid, parked->sum + p->rss + largest, reply))
 		return false;
-	*parked = with;
+	parked->sum += p->rss;
+	parked->largest = largest;
+	gpid = p->host == p->home ? list_grow(&parked->here, sizeof(*gpid)) : NULL;
+	if (gpid)
+		*gpid = p->gpid;
 	return true;
 }
 
@@ -812,7 +830,8 @@ static bool would_be_left(int device, const struct list *list, const struct list
 	if (!retires && report_findings(device, p, "unsaved: ", "left", "would be left: "))
 		return true;
 	if (!retires && !*unsaved && p->state != CTM_STATE_LIMBO &&
-	    !reboot_losses(device, p, NULL) && !ends_with_service(p, reply.text, sizeof(reply.text)) &&
+	    !reboot_losses_if(device, p, true, NULL) &&
+	    !ends_with_service(p, reply.text, sizeof(reply.text)) &&
 	    would_be_parked(p, parked, &reply)) {
 		report_process(p, "parked", "would be saved to disk when continuumd stops: ", why);
 		return false;
@@ -867,13 +886,14 @@ static int check(struct netlink *nl, bool force, bool retires)
 		    !cluster_has_takers(&peers))
 			left += would_stay_away(&list, p, &parked);
 	status = retires ? retire(nl, device, node.id, REHOME_CHECK | (force ? REHOME_FORCE : 0)) :
-			   check_reboot(device, &list, node.id, parked.sum);
+			   check_losses(device, &list, node.id, &parked);
 	status = check_node(nl, retires) ?: status;
 	if (left)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
 		puts(retires ? "this node can be retired without losing work" :
 			       "this node can reboot without losing work");
+	free(parked.here.items);
 	free(peers.items);
 	free(list.items);
 	close(device);

@@ -161,7 +161,7 @@ static int refuse_with_list(const struct list *list, uint32_t node)
 static int check_dependents(const struct list *list, uint32_t node)
 {
 	int device = open_device();
-	int status = device < 0 ? FAILED : check_reboot(device, list, node, 0);
+	int status = device < 0 ? FAILED : check_reboot(device, list, node);
 
 	if (device >= 0)
 		close(device);

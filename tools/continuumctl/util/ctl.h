@@ -244,7 +244,7 @@ int command_set(int argc, char **argv);			/* settings.c */
 int command_get(int argc, char **argv);
 int command_drain(int argc, char **argv);		/* drain.c */
 /* Lists what the processes of the home @node would lose in its reboot, and then fails. */
-int check_reboot(int device, const struct list *list, uint32_t node, uint64_t parked_bytes);
+int check_reboot(int device, const struct list *list, uint32_t node);
 int command_status(int argc, char **argv);		/* status.c */
 int command_peers(int argc, char **argv);		/* peers.c */
 int command_ps(int argc, char **argv);			/* ps.c */
