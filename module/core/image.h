@@ -143,8 +143,11 @@ enum ctm_rec_type {
 	/* optional; __u64: children of distributed forks that it may wait for */
 	CTM_REC_UNCOLLECTED	= 70,
 	CTM_REC_TEXTS		= 71,	/* optional; read by the module; struct ctm_rec_text[] */
+	CTM_REC_COPIES		= 72,	/* optional; read by the module; struct ctm_copy[] */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
+
+#define CTM_COPIES_PER_RECORD	4000u
 
 #define CTM_SEAL_BYTES		32
 

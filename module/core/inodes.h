@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Keeps the inode numbers of a job's open files.
+ * Keeps the inode numbers and change times that a job knows.
  *
- * After a reboot, or on another node, a temporary file is a copy with another number. Programs
- * take that for a replaced file: SQLite stops writing, "tail -F" starts again, and xz fails to
- * remove its input. A job therefore carries a table of the numbers that it knows.
+ * After a reboot, or on another node, a temporary file is a copy with another number and ctime.
+ * Programs take that for a replaced file: SQLite stops writing, "tail -F" starts again, git finds
+ * changes, and find(1) cannot leave a directory. A job therefore carries a table of what it knows.
+ *
+ * A restore may lack the old contents of a large file that the job is about to overwrite unread.
+ * The table then has the old size too.
  *
  * The table applies after that of devices.h, and is a permutation too.
  */
@@ -16,6 +19,29 @@
 
 /* The most entries of an INODES record: the open files of a checkpoint, and the job's table. */
 #define CTM_INODES_LISTED	(4 * CTM_INODES_MAX)
+/* The most entries of an image: those, the job's whole table, and the copies of the restore. */
+#define CTM_COPIES_LISTED	(CTM_INODES_LISTED + 2 * CTM_COPIES_MAX)
+
+/**
+ * struct ctm_inodes - a table
+ * @count: of its entries, at most CTM_COPIES_MAX
+ * @entry: no two agree in either number. The first are the most recent.
+ * @by_now: the present numbers in @entry, sorted
+ * @by_known: the known numbers in @entry, sorted
+ * @vacated: for each of @by_known, the number that a file gets which has that one now
+ */
+struct ctm_inodes {
+	u32 count;
+	struct ctm_copy *entry;
+	const struct ctm_file_number **by_now, **by_known, **vacated;
+};
+
+/* Return the bytes that ctm_inodes_merge() needs for @old and a list of @count entries. */
+static inline size_t ctm_inodes_size(const struct ctm_inodes *old, u32 count)
+{
+	return (count + (old ? 2ul * old->count : 0)) *
+	       (sizeof(struct ctm_copy) + 3 * sizeof(void *));
+}
 
 /**
  * ctm_inodes_vacant() - get a number that no file has
@@ -33,32 +59,28 @@ static inline struct ctm_file_number ctm_inodes_vacant(struct ctm_file_number kn
 }
 
 /**
- * ctm_inodes_select() - make a table
- * @out: room for @count entries, or for CTM_INODES_MAX
- * @in: untrusted entries. One that shares either number with an earlier one is left out.
- * @count: of @in, at most CTM_INODES_LISTED
+ * ctm_inodes_merge() - make a table
+ * @t: the result
+ * @memory: ctm_inodes_size() bytes, which then belong to @t
+ * @old: the job's table so far; or NULL to make that from the entries of kind CTM_COPY_EARLIER
+ * @list: untrusted entries. One that shares either number with an earlier one is left out.
+ * @count: of @list, at most CTM_COPIES_LISTED
  *
- * Return: the number of entries in @out. Each changes a number.
+ * With @old, the other entries of @list take precedence over it. This takes O(n log n) steps.
  */
-u32 ctm_inodes_select(struct ctm_inode *out, const struct ctm_inode *in, u32 count);
+void ctm_inodes_merge(struct ctm_inodes *t, void *memory, const struct ctm_inodes *old,
+		      const struct ctm_copy *list, u32 count);
 
 /**
- * ctm_inodes_translate() - get the number that a job sees
- * @table: from ctm_inodes_select()
- * @count: of its entries
- * @now: the number of a regular file
+ * ctm_inodes_translate() - get what a job sees of a file
+ * @t: from ctm_inodes_merge()
+ * @now: the file's number
+ * @changed_ns: its ctime. That is replaced if the file is a copy which has not changed since.
+ * @size: its size, likewise
  *
  * Return: the number.
  */
-struct ctm_file_number ctm_inodes_translate(const struct ctm_inode *table, u32 count,
-					    struct ctm_file_number now);
-
-/**
- * ctm_inodes_displaced() - make entries for the files whose numbers the copies have taken
- * @out: receives @count entries. With them, those files keep their numbers in a later table.
- * @table: from ctm_inodes_select()
- * @count: of its entries
- */
-void ctm_inodes_displaced(struct ctm_inode *out, const struct ctm_inode *table, u32 count);
+struct ctm_file_number ctm_inodes_translate(const struct ctm_inodes *t, struct ctm_file_number now,
+					    s64 *changed_ns, s64 *size);
 
 #endif /* CTM_CORE_INODES_H */

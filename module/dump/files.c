@@ -827,12 +827,30 @@ static void list_libraries(struct ctm_dump *c, struct ctm_inode *list, u32 *n)
 	}
 }
 
+/* A node that does not know COPIES records gets the most recent entries in the INODES record. */
+static int put_inodes(struct ctm_dump *c, struct ctm_inode *list, u32 n, const struct ctm_inodes *t)
+{
+	u32 i;
+	int err;
+
+	for (i = 0; i < t->count && i < CTM_INODES_MAX; i++)
+		list[n++] = (struct ctm_inode){ t->entry[i].now, t->entry[i].known };
+	err = n ? ctm_put_record(c, CTM_REC_INODES, 0, n * sizeof(*list)) : 0;
+	for (i = 0; !err && i < t->count; i += n) {
+		n = min(t->count - i, CTM_COPIES_PER_RECORD);
+		err = ctm_put_spare(c, CTM_REC_COPIES, t->entry + i, n * sizeof(*t->entry));
+	}
+	return err;
+}
+
 int ctm_dump_inodes(struct ctm_dump *c)
 {
 	struct ctm_inode *list = c->buf + sizeof(struct ctm_rec);
 	const struct ctm_files *t = &ctm_state(c)->files;
+	struct ctm_job_inodes *job;
 	const struct ctm_open *o;
 	u32 n = 0;
+	int err;
 
 	for (o = t->o; c->checkpoint && o < t->o + t->n; o++)
 		if (o->kind == CTM_FILE_PATH && may_become_copy(c, o->file) &&
@@ -846,6 +864,8 @@ int ctm_dump_inodes(struct ctm_dump *c)
 	for (o = t->o; c->checkpoint && o < t->o + t->n; o++)
 		if (o->kind == CTM_FILE_MEMFD && o->removed && o->fds)
 			list_vacated(c, list, &n, o->file);
-	n = ctm_inodes_dump(c->p, list, n);
-	return n ? ctm_put_record(c, CTM_REC_INODES, 0, n * sizeof(*list)) : 0;
+	job = ctm_inodes_dump(c->p, list, n);
+	err = put_inodes(c, list, n, job ? &job->table : &(struct ctm_inodes){});
+	ctm_job_inodes_put(job);
+	return err;
 }

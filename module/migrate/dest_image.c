@@ -31,6 +31,8 @@
 #include "remote/nfs.h"
 #include "signal/deliver.h"
 
+#define COPY_RECORDS_MAX	32	/* each makes keep_copies() copy the earlier ones */
+
 /* A read failed: either the restorer was killed, or the connection broke. */
 static void reading_failed(struct ctm_mig_dst *l, int err)
 {
@@ -473,12 +475,44 @@ static int await_lanes(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 	return err ? -ECONNABORTED : 0;
 }
 
+/* Collect the entries of an INODES or COPIES record, to apply them together at the end. */
+static int keep_copies(struct ctm_mig_dst *l, const struct ctm_rec *rec)
+{
+	const struct ctm_inode *inode = (const void *)(rec + 1);
+	size_t size = rec->type == CTM_REC_INODES ? sizeof(*inode) : sizeof(*l->copies);
+	u32 count = rec->len / size, total = l->copy_count + count;
+	struct ctm_copy *all, *e;
+
+	if (rec->len % size || total > CTM_COPIES_LISTED || l->copy_records++ == COPY_RECORDS_MAX)
+		return -EBADMSG;
+	all = kvmalloc_array(total, sizeof(*all), GFP_KERNEL_ACCOUNT);
+	if (!all)
+		return -ENOMEM;
+	memcpy(all, l->copies, l->copy_count * sizeof(*all));
+	e = all + l->copy_count;
+	if (rec->type == CTM_REC_COPIES)
+		memcpy(e, rec + 1, rec->len);
+	for (; rec->type == CTM_REC_INODES && e < all + total; e++, inode++)
+		*e = (struct ctm_copy){
+			.now = inode->now, .known = inode->known,
+			.kind = inode->file ? CTM_COPY_SEEN : CTM_COPY_EARLIER,
+		};
+	kvfree(l->copies);
+	l->copies = all;
+	l->copy_count = total;
+	return 0;
+}
+
 static int handle_numbers(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
-	void *table = l->buf + sizeof(*rec);
-	int err = rec->type == CTM_REC_DEVICES ? ctm_devices_restore(l->p, table, rec->len) :
-						 ctm_inodes_restore(l->p, table, rec->len);
+	int err;
 
+	if (rec->type == CTM_REC_DEVICES)
+		err = ctm_devices_restore(l->p, (const void *)(rec + 1), rec->len);
+	else if (rec->type == CTM_REC_END)
+		err = l->copy_count ? ctm_inodes_restore(l->p, l->copies, l->copy_count) : 0;
+	else
+		err = keep_copies(l, rec);
 	if (err)
 		ctm_dest_fail(l, -err,
 			      err == -ENOMEM ? "out of memory" : "bad image: file numbers");
@@ -531,6 +565,7 @@ static int handle_record(struct ctm_mig_dst *l)
 		return 0;
 	case CTM_REC_DEVICES:
 	case CTM_REC_INODES:
+	case CTM_REC_COPIES:
 		return handle_numbers(l, rec);
 	case CTM_REC_TEXTS:
 		return keep_texts(l, rec);
@@ -571,7 +606,7 @@ static int handle_record(struct ctm_mig_dst *l)
 		if (l->from_checkpoint &&
 		    task_active_pid_ns(current) == ns_of_pid(l->keeper_pid))
 			ctm_clocks_set_back(ktime_get_ns() - l->order->began_ns);
-		return 0;
+		return handle_numbers(l, rec);
 	default:
 		return 0;
 	}

@@ -36,6 +36,7 @@ static void free_restore(struct kref *ref)
 	ctm_process_put(l->p);
 	xa_destroy(&l->thread_sets);
 	kvfree(l->commit);
+	kvfree(l->copies);
 	kvfree(l->buf);
 	kfree(l);
 }

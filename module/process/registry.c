@@ -58,7 +58,7 @@ static void release_process(struct kref *ref)
 	ctm_temporary_close(p);
 	kvfree(p->applied);
 	kfree_rcu(rcu_dereference_protected(p->devices, true), rcu);
-	kfree_rcu(rcu_dereference_protected(p->inodes, true), rcu);
+	ctm_job_inodes_put(rcu_dereference_protected(p->inodes, true));
 	kfree(p->dirty_sample);
 	kfree_rcu(p, rcu);
 }

@@ -22,6 +22,7 @@
 #include <linux/workqueue.h>
 #include "base/node.h"
 #include "core/image.h"
+#include "core/inodes.h"
 #include "core/pids.h"
 #include "core/policy.h"
 #include "core/rpc.h"
@@ -47,12 +48,18 @@ struct ctm_job_devices {
 	bool differ;
 };
 
-/* See core/inodes.h. */
+/* See core/inodes.h. It never changes. The memory of @table follows. */
 struct ctm_job_inodes {
 	struct rcu_head rcu;
-	u32 count;
-	struct ctm_inode entry[];
+	refcount_t users;
+	struct ctm_inodes table;
 };
+
+static inline void ctm_job_inodes_put(struct ctm_job_inodes *job)
+{
+	if (job && refcount_dec_and_test(&job->users))
+		kvfree_rcu(job, rcu);
+}
 
 #define CTM_PROCESSES_MAX	65536u	/* entries in the registry */
 

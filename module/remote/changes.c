@@ -25,6 +25,7 @@
 #include "compat/compat.h"
 #include "process/origin.h"
 #include "remote/changes.h"
+#include "remote/homefs.h"
 
 #define BUDGET		(6u << 20)	/* bytes that are saved after one checkpoint */
 #define ZERO_COST	256		/* of a page of zeros */
@@ -375,6 +376,7 @@ struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path 
 	a->pos = st.size;
 	if (kind == CTM_CHANGE_REMOVE && st.result_mask & STATX_BTIME)
 		a->len = max(timespec64_to_ns(&st.btime), 0ll);
+	ctm_inodes_describe(w->gpid, &st, a);
 	a->mode = st.mode;
 	a->time_ns = timespec64_to_ns(&st.mtime);
 	a->uid = from_kuid(&init_user_ns, st.uid);

@@ -476,8 +476,8 @@ int ctm_homefs_call(struct ctm_homefs *arg)
 		return ctm_homefs_device(arg);
 	case CTM_HOMEFS_MOUNTS:
 		return ctm_homefs_mounts(arg);
-	case CTM_HOMEFS_INODES:
-		return ctm_homefs_inodes(arg);
+	case CTM_HOMEFS_COPIES:
+		return ctm_homefs_copies(arg);
 	case CTM_HOMEFS_TASK:
 		return ctm_homefs_task(arg);
 	}

@@ -206,27 +206,37 @@ int ctm_devices_restore(struct ctm_process *p, const struct ctm_devices *known, 
 void ctm_homefs_number(struct task_struct *t, struct ctm_file_number *number);
 
 /**
- * ctm_inodes_dump() - get the inode numbers that a process knows
- * @p: the process
- * @list: has room for CTM_INODES_MAX more entries, and gets those of the process
- * @count: of the entries at its start. Their known numbers are real ones, and are translated.
- *         One without a FILE keeps new files from showing that number.
+ * ctm_inodes_describe() - put into a journal entry what a process sees of a file
+ * @gpid: the process. While it is on another node, this knows only the table that it left with.
+ * @st: the file's real attributes
+ * @a: gets its seen_* fields
  *
  * Context: any.
- * Return: the new count.
  */
-u32 ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count);
+void ctm_inodes_describe(u64 gpid, const struct kstat *st, struct ctm_append *a);
 
 /**
- * ctm_inodes_restore() - make stat(2) report the inode numbers that a process knows
+ * ctm_inodes_dump() - get the inode numbers that a process knows
+ * @p: the process
+ * @list: entries whose known numbers are real ones, and are translated. One without a FILE keeps
+ *        new files from showing that number.
+ * @count: of @list
+ *
+ * Context: any.
+ * Return: the table of @p, for ctm_job_inodes_put(); or NULL.
+ */
+struct ctm_job_inodes *ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count);
+
+/**
+ * ctm_inodes_restore() - make stat(2) report the inode numbers and change times of an image
  * @p: the process, which has its device numbers already
- * @list: untrusted input, which is overwritten. An entry with a file has the copy's real number.
- * @size: of @list, in bytes; 0 removes the table
+ * @list: untrusted input, which is overwritten
+ * @count: of @list, at most CTM_COPIES_LISTED; 0 removes the table
  *
  * Context: may sleep.
- * Return: 0, -EBADMSG or -ENOMEM.
+ * Return: 0 or -ENOMEM.
  */
-int ctm_inodes_restore(struct ctm_process *p, struct ctm_inode *list, size_t size);
+int ctm_inodes_restore(struct ctm_process *p, struct ctm_copy *list, u32 count);
 
 int ctm_homefs_init(void);
 void ctm_homefs_exit(void);

@@ -139,13 +139,13 @@ static u32 known_device(const struct ctm_process *p, u32 real)
 
 /* Another kind of file can have a number that is in the table. It must keep its device. */
 static struct ctm_file_number known_number(const struct ctm_process *p, struct ctm_file_number n,
-					   bool regular)
+					   bool regular, s64 *changed_ns, s64 *size)
 {
 	const struct ctm_job_inodes *job = rcu_dereference(p->inodes);
 	struct ctm_file_number known;
 
 	n.dev = known_device(p, n.dev);
-	known = job ? ctm_inodes_translate(job->entry, job->count, n) : n;
+	known = job ? ctm_inodes_translate(&job->table, n, changed_ns, size) : n;
 	return regular || known.dev == n.dev ? known : n;
 }
 
@@ -162,10 +162,17 @@ static void use_known_number(struct kstat *st)
 {
 	struct ctm_file_number n = { st->ino, new_encode_dev(st->dev) };
 	struct ctm_process *p = ctm_process_under(current);
+	s64 changed_ns = timespec64_to_ns(&st->ctime), size = 0;
 
 	if (!p || !trusts_tables(p))
 		return;
-	n = known_number(p, n, S_ISREG(st->mode));
+	n = known_number(p, n, S_ISREG(st->mode), &changed_ns, &size);
+	if (size) {
+		st->size = size;
+		st->blocks = round_up(size, PAGE_SIZE) / 512;
+	}
+	if (changed_ns != timespec64_to_ns(&st->ctime))
+		st->ctime = ns_to_timespec64(changed_ns);
 	st->dev = new_decode_dev(n.dev);
 	st->ino = n.ino;
 }
@@ -360,72 +367,116 @@ int ctm_devices_restore(struct ctm_process *p, const struct ctm_devices *known, 
 	return job ? 0 : -ENOMEM;
 }
 
-u32 ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count)
+void ctm_inodes_describe(u64 gpid, const struct kstat *st, struct ctm_append *a)
 {
-	const struct ctm_job_inodes *job;
+	struct ctm_file_number n = { st->ino, new_encode_dev(st->dev) };
+	s64 changed_ns = timespec64_to_ns(&st->ctime);
+	struct ctm_process *p;
+
+	a->seen_ns = changed_ns;
+	a->seen_size = st->size;
+	rcu_read_lock();
+	p = ctm_process_peek(gpid);
+	if (p)
+		n = known_number(p, n, S_ISREG(st->mode), &a->seen_ns, &a->seen_size);
+	rcu_read_unlock();
+	a->seen_ino = n.ino;
+	if (n.ino != st->ino || a->seen_ns != changed_ns || a->seen_size != st->size)
+		a->seen_dev = n.dev;
+}
+
+struct ctm_job_inodes *ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count)
+{
+	struct ctm_job_inodes *job;
 	u32 i;
 
 	rcu_read_lock();
 	for (i = 0; i < count; i++) {
-		list[i].known = known_number(p, list[i].known, true);
+		list[i].known = known_number(p, list[i].known, true, &(s64){ 0 }, &(s64){ 0 });
 		if (!list[i].file)
 			list[i].now = ctm_inodes_vacant(list[i].known);
 	}
-	job = rcu_dereference(p->inodes);
-	for (i = 0; job && i < job->count; i++)
-		list[count++] = job->entry[i];
+	do
+		job = rcu_dereference(p->inodes);
+	while (job && !refcount_inc_not_zero(&job->users));
 	rcu_read_unlock();
-	return count;
+	return job;
 }
 
-int ctm_inodes_restore(struct ctm_process *p, struct ctm_inode *list, size_t size)
+static struct ctm_job_inodes *make_inodes(const struct ctm_inodes *old, const struct ctm_copy *list,
+					  u32 count)
 {
-	size_t i, count = size / sizeof(*list), room = min_t(size_t, count, CTM_INODES_MAX);
-	struct ctm_job_inodes *job = NULL;
+	struct ctm_job_inodes *job = kvmalloc(sizeof(*job) + ctm_inodes_size(old, count),
+					      GFP_KERNEL_ACCOUNT);
 
-	if (size % sizeof(*list) || count > CTM_INODES_LISTED)
-		return -EBADMSG;
-	rcu_read_lock();
-	for (i = 0; i < count; i++)
-		if (list[i].file)
-			list[i].now.dev = known_device(p, list[i].now.dev);
-	rcu_read_unlock();
-	if (count) {
-		job = kmalloc(struct_size(job, entry, room), GFP_KERNEL_ACCOUNT);
-		if (!job)
-			return -ENOMEM;
-		job->count = ctm_inodes_select(job->entry, list, count);
+	if (job) {
+		refcount_set(&job->users, 1);
+		ctm_inodes_merge(&job->table, job + 1, old, list, count);
 	}
+	return job;
+}
+
+static void replace_inodes(struct ctm_process *p, struct ctm_job_inodes *job)
+{
 	mutex_lock(&pairs_lock);
-	if (job && job->count && probe_copies())
+	if (job && job->table.count && probe_copies())
 		pr_warn_once("continuum: cannot probe stat(2): jobs see inode numbers change\n");
 	job = rcu_replace_pointer(p->inodes, job, lockdep_is_held(&pairs_lock));
 	mutex_unlock(&pairs_lock);
-	kfree_rcu(job, rcu);
-	return 0;
+	ctm_job_inodes_put(job);
 }
 
-static int add_inodes(struct ctm_process *p, struct ctm_inode *list, const struct ctm_homefs *arg)
+/* Give @p the table @old, which may be NULL, with the new entries of @list. This consumes @old. */
+static int add_copies(struct ctm_process *p, struct ctm_job_inodes *old, struct ctm_copy *list,
+		      u32 count)
 {
-	u32 i, count;
+	static const struct ctm_inodes empty;
+	struct ctm_job_inodes *job;
+	bool has_news = false;
+	struct ctm_copy *e;
 
-	if (arg->end > CTM_INODES_MAX)
+	for (e = list; e < list + count; e++) {
+		if (e->kind == CTM_COPY_EARLIER)
+			continue;
+		has_news = true;
+		rcu_read_lock();
+		e->now.dev = known_device(p, e->now.dev);
+		if (e->kind == CTM_COPY_NEW)
+			e->known.dev = known_device(p, e->known.dev);
+		rcu_read_unlock();
+		cond_resched();
+	}
+	if (!has_news) {
+		replace_inodes(p, old);
+		return 0;
+	}
+	job = make_inodes(old ? &old->table : &empty, list, count);
+	ctm_job_inodes_put(old);
+	if (job)
+		replace_inodes(p, job);
+	return job ? 0 : -ENOMEM;
+}
+
+int ctm_inodes_restore(struct ctm_process *p, struct ctm_copy *list, u32 count)
+{
+	struct ctm_job_inodes *old = count ? make_inodes(NULL, list, count) : NULL;
+
+	return count && !old ? -ENOMEM : add_copies(p, old, list, count);
+}
+
+int ctm_homefs_copies(struct ctm_homefs *arg)
+{
+	struct ctm_process *p;
+	struct ctm_copy *list;
+	int err;
+
+	if (arg->end > CTM_COPIES_MAX)
 		return -EINVAL;
-	if (copy_from_user(list, u64_to_user_ptr(arg->start), arg->end * sizeof(*list)))
-		return -EFAULT;
-	for (i = 0; i < arg->end; i++)
-		list[i].file = 1;
-	count = ctm_inodes_dump(p, list, arg->end) - arg->end;
-	ctm_inodes_displaced(list + arg->end + count, list + arg->end, count);
-	return ctm_inodes_restore(p, list, (arg->end + 2 * count) * sizeof(*list));
-}
-
-int ctm_homefs_inodes(struct ctm_homefs *arg)
-{
-	struct ctm_inode *list = kvcalloc(3 * CTM_INODES_MAX, sizeof(*list), GFP_KERNEL);
-	struct ctm_process *p = ctm_process_find(arg->gpid);
-	int err = !list ? -ENOMEM : !p ? -ESRCH : add_inodes(p, list, arg);
-
+	list = vmemdup_user(u64_to_user_ptr(arg->start), arg->end * sizeof(*list));
+	if (IS_ERR(list))
+		return PTR_ERR(list);
+	p = ctm_process_find(arg->gpid);
+	err = p ? add_copies(p, ctm_inodes_dump(p, NULL, 0), list, arg->end) : -ESRCH;
 	ctm_process_put(p);
 	kvfree(list);
 	return err;

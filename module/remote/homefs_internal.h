@@ -41,7 +41,7 @@ int ctm_homefs_mounts(struct ctm_homefs *arg);
 void ctm_homefs_send_changes(struct dentry *dentry);
 /* Have the reads of @inode that are in progress repeated without the cache. Does not sleep. */
 void ctm_homefs_repeat_reads(const struct inode *inode);
-int ctm_homefs_inodes(struct ctm_homefs *arg);
+int ctm_homefs_copies(struct ctm_homefs *arg);
 int ctm_homefs_task(struct ctm_homefs *arg);
 void ctm_homefs_mount_exit(void);
 void ctm_homefs_table_init(void);

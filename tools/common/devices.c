@@ -4,7 +4,8 @@
  *
  * A file system is known by its mount point. One of the node's own is also known by the host name
  * and the birth time of its root. Another at the same path gives the same inode numbers to other
- * files, even if it is a clone.
+ * files, even if it is a clone. A tmpfs is the exception: a job brings its files there along, with
+ * their numbers.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -62,6 +63,8 @@ static bool parse_mount(const char *line, uint64_t node, struct ctm_device *devi
 		minor = root.stx_dev_minor;
 		born = root.stx_mask & STATX_BTIME ? (uint64_t)statx_ns(root.stx_btime) : 0;
 	}
+	if (!strcmp(type, "tmpfs"))
+		node = born = 0;
 	device->key = disk ? XXH64(path, strlen(path), node + born) | CTM_DEVICE_DISK :
 			     XXH64(path, strlen(path), 0) & ~CTM_DEVICE_DISK;
 	device->real = (uint32_t)makedev(major, minor);

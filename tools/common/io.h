@@ -11,6 +11,11 @@
 #include <sys/stat.h>
 #include <sys/types.h>
 
+static inline int64_t timespec_ns(struct timespec t)
+{
+	return t.tv_sec * 1000000000 + t.tv_nsec;
+}
+
 static inline int64_t statx_ns(struct statx_timestamp t)
 {
 	return t.tv_sec * 1000000000 + t.tv_nsec;

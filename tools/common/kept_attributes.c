@@ -10,6 +10,7 @@
 #include <sys/xattr.h>
 
 #include "kept_attributes.h"
+#include "kept_file.h"
 
 #define ACCESS_ACL	"system.posix_acl_access"
 #define DEFAULT_ACL	"system.posix_acl_default"
@@ -37,7 +38,8 @@ int kept_attributes_save(char path[PATH_MAX])
 		if (!is_acl(name) && !is_users(name))
 			continue;
 		value = at + strlen(name) + 1 + sizeof(uint16_t);
-		got = value < PATH_MAX - 1 ? lgetxattr(path, name, path + value, PATH_MAX - 1 - value) : -1;
+		got = value < KEPT_NAMES_MAX - 1 ?
+		      lgetxattr(path, name, path + value, KEPT_NAMES_MAX - 1 - value) : -1;
 		if (got < 0)
 			return -1;
 		memcpy(stpcpy(path + at, name) + 1, &(uint16_t){ (uint16_t)got }, sizeof(uint16_t));

@@ -134,7 +134,24 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
+	if (strlen(copy->path) < KEPT_NAMES_MAX - 1)
+		copy->origin = (struct kept_origin){ st.st_ino, timespec_ns(st.st_ctim) };
 	return true;
+}
+
+bool kept_file_find_copy(const char *path, struct timespec modified, struct kept_origin origin,
+			 struct ctm_copy *out)
+{
+	struct stat st;
+
+	if (!origin.ino || lstat(path, &st) || st.st_uid != geteuid() ||
+	    timespec_ns(st.st_mtim) != timespec_ns(modified))
+		return false;
+	*out = (struct ctm_copy){
+		.now = { st.st_ino, st.st_dev }, .known = { origin.ino, st.st_dev },
+		.now_ns = timespec_ns(st.st_ctim), .known_ns = origin.changed_ns, .kind = CTM_COPY_NEW,
+	};
+	return st.st_ino != origin.ino || out->now_ns != out->known_ns;
 }
 
 bool kept_file_describe(int fd, struct kept_file *copy)

@@ -18,6 +18,18 @@
 #include <time.h>
 
 /**
+ * struct kept_origin - what a copy cannot take over from its original
+ * @ino: the inode number, or 0 if that is unknown
+ * @changed_ns: the ctime
+ */
+struct kept_origin {
+	uint64_t ino;
+	int64_t changed_ns;
+};
+
+#define KEPT_NAMES_MAX	(PATH_MAX - 24)		/* a path and its attributes, with a last NUL */
+
+/**
  * struct kept_file - the copy of a file
  * @size: of this structure with its contents; the lower 32 bits of that
  * @lock: LOCK_SH or LOCK_EX if the restored file gets a flock(2) lock, else 0
@@ -28,6 +40,8 @@
  * @size_high: the upper 32 bits of the size; 0 unless the copy is on disk
  * @times: of the last access and the last change
  * @path: its path, and then its extended attributes; see kept_attributes.h
+ * @names: the part of @path that those normally use
+ * @origin: in the rest of @path; meaningless if they need that too
  * @contents: its bytes, or the target of a symbolic link
  */
 struct kept_file {
@@ -35,7 +49,13 @@ struct kept_file {
 	uint16_t parents[CTM_KEPT_DEPTH];
 	uint32_t size_high;
 	struct timespec times[2];
-	char path[PATH_MAX];
+	union {
+		char path[PATH_MAX];
+		struct {
+			char names[KEPT_NAMES_MAX];
+			struct kept_origin origin;
+		};
+	};
 	char contents[];
 };
 
@@ -72,10 +92,9 @@ struct kept_identity kept_file_identify(const char *path);
 
 /*
  * tar(1) makes such a file for a symbolic link, and makes the link at the end if the file still has
- * its inode number. A copy has another number, so tar would silently leave the empty file.
+ * its inode number. It can be copied without the permission to read it.
  */
 bool kept_file_is_placeholder(mode_t mode, uint64_t size);
-#define KEPT_PLACEHOLDER "has a new inode number: if tar has made it for a symbolic link, tar leaves it empty"
 
 /* Is @fd /tmp, in it, or on a tmpfs? @path must be zeroed, and receives its path. */
 bool kept_file_path(int fd, char path[PATH_MAX]);
@@ -106,6 +125,18 @@ struct kept_file *kept_file_save(int fd);
 
 /* Make the file again from a copy of @size bytes. Return a descriptor for it, or -errno. */
 int kept_file_restore(const struct kept_file *copy, size_t size);
+
+/**
+ * kept_file_find_copy() - describe the file that stands in for a saved one
+ * @path: its path
+ * @modified: the mtime of the original, by which the copy is recognized
+ * @origin: that of the original
+ * @out: receives an entry for module/core/inodes.h
+ *
+ * Return: false if @path is another file, or the original as it was.
+ */
+bool kept_file_find_copy(const char *path, struct timespec modified, struct kept_origin origin,
+			 struct ctm_copy *out);
 
 /* Supplies the contents of a copy. @read returns 0 once it has all of the next @length bytes. */
 struct kept_source {

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
@@ -386,14 +387,6 @@ bool temporary_is_surely_own(int table, int fd)
 	return fd >= 0 && test_file(table, fd) & CTM_HOMEFS_OWN;
 }
 
-bool temporary_is_placeholder(const char *path)
-{
-	struct stat st;
-
-	return !lstat(path, &st) && kept_file_is_placeholder(st.st_mode, (uint64_t)st.st_size) &&
-	       st.st_ctime == st.st_mtime && st.st_ctim.tv_nsec == st.st_mtim.tv_nsec;
-}
-
 void temporary_note_own(int table, int fd)
 {
 	homefs_call(table, CTM_HOMEFS_TEMPORARY, &(struct ctm_homefs){ .fd = fd });
@@ -683,6 +676,21 @@ static char *back_path(__u64 family, char path[64])
 {
 	snprintf(path, 64, BACK_DIR "/%llu", family);
 	return path;
+}
+
+struct temporary_copies *temporary_copies_map(uid_t uid)
+{
+	struct temporary_copies *list;
+	char path[64];
+	int fd;
+
+	snprintf(path, sizeof(path), COPIES_DIR "/%u", uid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return NULL;
+	list = mmap(NULL, sizeof(*list), PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
+	close(fd);
+	return list == MAP_FAILED ? NULL : list;
 }
 
 bool temporary_was_restored(const char *path)

@@ -30,6 +30,23 @@
 /* The stores were read in this boot, between the times of access and of change of this file. */
 #define RESTORED_MARK	"/run/continuum/temporary.restored"
 
+/* Each user has a struct temporary_copies here, up to its last entry. Only root may read it. */
+#define COPIES_DIR	"/run/continuum/copies"
+
+/**
+ * struct temporary_copies - the files of one user that were made again in this boot
+ * @boot: the boot in which the originals were saved
+ * @count: of @entry
+ * @entry: for the jobs that have lived then; see module/core/inodes.h
+ */
+struct temporary_copies {
+	uint64_t boot, count;
+	struct ctm_copy entry[CTM_COPIES_MAX];
+};
+
+/* Return the list of @uid as a private mapping that lasts, or NULL. */
+struct temporary_copies *temporary_copies_map(uid_t uid);
+
 #define TEMPORARY_FILES_MAX	16384	/* of one user, in a reboot */
 #define TEMPORARY_OWN_MAX	32768	/* of one job, with all their directories */
 
@@ -127,8 +144,5 @@ bool temporary_are_back(__u64 family);
 
 /* Record that they did. */
 void temporary_note_back(__u64 family);
-
-/* Was @path made as kept_file_is_placeholder() says, and not changed? A job's own is not saved. */
-bool temporary_is_placeholder(const char *path);
 
 #endif /* COMMON_TEMPORARY_H */

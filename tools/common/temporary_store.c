@@ -116,7 +116,8 @@ int temporary_open(const char *path, int table)
 	struct stat st;
 	int fd;
 
-	if (!lstat(path, &st) && !S_ISREG(st.st_mode))
+	if (!lstat(path, &st) &&
+	    (!S_ISREG(st.st_mode) || kept_file_is_placeholder(st.st_mode, (uint64_t)st.st_size)))
 		return open(path, O_PATH | O_NOFOLLOW);
 	fd = table < 0 ? -1 : homefs_borrow(table, open(path, O_PATH | O_NOFOLLOW));
 	if (fd < 0)
@@ -213,18 +214,6 @@ static void write_name(struct writer *w, const char *path)
 	kept_write_record(&w->out, &name, "", 0);
 }
 
-/* An empty file need not be readable. Without @table, only a job's own file counts as its loss. */
-static int open_to_save(const char *path, int table)
-{
-	bool is_placeholder = temporary_is_placeholder(path);
-	int fd = is_placeholder ? open(path, O_PATH | O_NOFOLLOW) : temporary_open(path, table);
-
-	if (!is_placeholder || (table >= 0 && !temporary_is_own(table, fd)))
-		return fd;
-	close(fd);
-	return -1;
-}
-
 static void write_file(const char *path, bool savable, void *data)
 {
 	struct writer *w = data;
@@ -233,7 +222,7 @@ static void write_file(const char *path, bool savable, void *data)
 
 	if (is_of_rival(path, w->table))
 		return;
-	fd = savable ? open_to_save(path, w->table) : -1;
+	fd = savable ? temporary_open(path, w->table) : -1;
 	if (save_copy(w, fd)) {
 		if (w->table >= 0)
 			write_inode(w, path, fd);
@@ -300,6 +289,11 @@ static void read_inode(const char *path, int store, struct revived *revived)
 		revived->count += f->before != f->now;
 }
 
+static bool is_sound(const struct kept_file *copy)
+{
+	return kept_file_length(copy) <= INT64_MAX / 2 && !copy->path[PATH_MAX - 1];
+}
+
 int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *path, bool saved),
 		   struct revived *revived, char lost[PATH_MAX])
 {
@@ -312,8 +306,7 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 		got = read_full(fd, &copy, sizeof(copy));
 		if (!got)
 			return shortage;
-		if (got != sizeof(copy) || kept_file_length(&copy) > INT64_MAX / 2 ||
-		    copy.path[PATH_MAX - 1])
+		if (got != sizeof(copy) || !is_sound(&copy))
 			break;
 		if (copy.mode & KEPT_INODE)
 			read_inode(copy.path, fd, revived);
@@ -323,6 +316,21 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 			strcpy(lost, copy.path);
 	}
 	return -EIO;
+}
+
+/* This comes last, because each new name changes the ctime of its directory and of its file. */
+size_t temporary_find_copies(int fd, off_t at, struct ctm_copy *out, size_t room)
+{
+	struct kept_file copy;
+	size_t count = 0;
+
+	while (count < room && lseek(fd, at, SEEK_SET) >= 0 &&
+	       read_full(fd, &copy, sizeof(copy)) == sizeof(copy) && is_sound(&copy)) {
+		count += !(copy.mode & (KEPT_LOST | KEPT_INODE | KEPT_LINK)) &&
+			 kept_file_find_copy(copy.path, copy.times[1], copy.origin, out + count);
+		at += (off_t)(sizeof(copy) + kept_file_length(&copy));
+	}
+	return count;
 }
 
 /* ---- the store of a protected job ---- */
@@ -523,8 +531,12 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 static int read_files(void *data)
 {
 	struct work *w = data;
+	struct revived *r = &w->revived;
+	int error = temporary_read(w->fd, HEAD_SIZE, w->table, w->is_wanted, r, w->lost);
 
-	return temporary_read(w->fd, HEAD_SIZE, w->table, w->is_wanted, &w->revived, w->lost);
+	r->copy_count = temporary_find_copies(w->fd, HEAD_SIZE, r->copy,
+					      sizeof(r->copy) / sizeof(*r->copy));
+	return error;
 }
 
 int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *path, bool saved),
@@ -553,8 +565,8 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 	if (user && getgrouplist(user->pw_name, head.gid, groups, &count) > 0)
 		copier.group_count = (size_t)count;
 	error = work_as(&copier, read_files, w, job->gpid);
-	revived->count = w->revived.count;
-	memcpy(revived->file, w->revived.file, revived->count * sizeof(*revived->file));
+	memcpy(revived, &w->revived, (size_t)((char *)&w->revived.file[w->revived.count] -
+					      (char *)&w->revived));
 	return work_end(w, error, lost);
 }
 

@@ -19,10 +19,14 @@
 
 /**
  * struct revived - the files that were made again from the store of a protected job
+ * @copy_count: of @copy
+ * @copy: what the job must see of them and of their directories
  * @count: their number
  * @file: their paths, with their inode numbers in the store and now
  */
 struct revived {
+	size_t copy_count;
+	struct ctm_copy copy[4 * PROTECTED_FILES];
 	size_t count;
 	struct revived_file {
 		uint64_t before, now;
@@ -99,6 +103,18 @@ int temporary_open(const char *path, int table);
  */
 int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *path, bool saved),
 		   struct revived *revived, char lost[PATH_MAX]);
+
+/**
+ * temporary_find_copies() - describe the files that temporary_read() has made
+ * @fd: the store
+ * @at: offset of its first file
+ * @out: receives entries for module/core/inodes.h
+ * @room: of @out
+ *
+ * Context: needs the effective ids of the files' user.
+ * Return: the number of entries.
+ */
+size_t temporary_find_copies(int fd, off_t at, struct ctm_copy *out, size_t room);
 
 /**
  * temporary_protect() - bring the store of a protected job up to date

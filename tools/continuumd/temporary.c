@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <time.h>
@@ -317,24 +318,53 @@ void temporary_save(const struct config *config)
 
 /* ---- at the start ---- */
 
-static int restore_files(void *unused)
+static int restore_files(void *data)
 {
+	const off_t start = sizeof(struct store_head);
+	struct temporary_copies *copies = data;
 	char lost[PATH_MAX];
-	int error = temporary_read(store_fd, sizeof(struct store_head), -1, NULL, NULL, lost);
+	int error = temporary_read(store_fd, start, -1, NULL, NULL, lost);
 
-	(void)unused;
+	if (copies)
+		copies->count = temporary_find_copies(store_fd, start, copies->entry, CTM_COPIES_MAX);
 	if (lost[0])
 		log_error("the temporary file %s is gone", lost);
 	return error ?: lost[0] ? -ENOENT : 0;
 }
 
-/* The store is the only copy, and a disk can stall during a boot. */
-static int restore_user(const struct owner *owner)
+static bool publish_copies(uid_t uid, const struct temporary_copies *copies)
 {
+	size_t size = (size_t)((char *)&copies->entry[copies->count] - (char *)copies);
+	char path[64];
+	bool done;
+	int fd;
+
+	mkdir(COPIES_DIR, 0700);
+	snprintf(path, sizeof(path), COPIES_DIR "/%u", uid);
+	fd = open(COPIES_DIR "/new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	done = !write_full(fd, copies, size) && !rename(COPIES_DIR "/new", path);
+	close(fd);
+	return done && copies->count < CTM_COPIES_MAX;
+}
+
+/* The store is the only copy, and a disk can stall during a boot. */
+static int restore_user(const struct store_head *store)
+{
+	struct temporary_copies *copies = mmap(NULL, sizeof(*copies), PROT_READ | PROT_WRITE,
+					       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int error = -ETIMEDOUT;
 
+	if (copies == MAP_FAILED)
+		copies = NULL;
+	else
+		copies->boot = store->boot;
 	for (int i = 0; i < RESTORE_TRIES && error == -ETIMEDOUT; i++)
-		error = temporary_as_owner(owner, store_fd, restore_files, NULL);
+		error = temporary_as_owner(&store->owner, store_fd, restore_files, copies);
+	if (!copies || (copies->count && !publish_copies(store->owner.uid, copies)))
+		log_warning("the jobs of user %u see new inode numbers of some temporary files",
+			    store->owner.uid);
+	if (copies)
+		munmap(copies, sizeof(*copies));
 	return error;
 }
 
@@ -351,7 +381,7 @@ static void restore_stores(bool remove)
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
 		if (first && read_full(store_fd, &store, sizeof(store)) == sizeof(store) &&
-		    store.boot != read_boot_id() && restore_user(&store.owner))
+		    store.boot != read_boot_id() && restore_user(&store))
 			log_error("not all temporary files of user %u can be made again",
 				  store.owner.uid);
 		close(store_fd);

@@ -38,6 +38,7 @@
  * @kernel, @machine: from uname(2) on the node that made the checkpoint
  * @went_on: the process was suspended only for this checkpoint
  * @protect_ms: the interval of "run --protect", or 0
+ * @boot: identifies the boot of the node that has written the file, or is 0
  * @sum: image_sum() of all preceding fields
  */
 struct image_head {
@@ -62,7 +63,8 @@ struct image_head {
 	uint8_t went_on;
 	uint8_t pad[3];
 	uint32_t protect_ms;
-	uint8_t zero[32];
+	uint64_t boot;
+	uint8_t zero[24];
 	uint64_t sum;
 };
 

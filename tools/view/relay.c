@@ -478,7 +478,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 		break;
 	case FRAME_READY:
 		take_mounts(data, head->size);
-		renumber_finish();
+		renumber_finish(head->node);
 		/* The job does not need what it has left on its first home. */
 		if (!(head->flags & FRAME_F_ADOPTED) || adopted)
 			judge_boot(head);
@@ -531,6 +531,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 	case FRAME_RENUMBERED:
 		if (head->size == sizeof(struct renumbered))
 			renumber_note(head, data);
+		break;
+	case FRAME_COPIES:
+		renumber_closed(head, data);
 		break;
 	case FRAME_APPENDED:
 		homefs_call(relay.device, CTM_HOMEFS_APPENDED,

@@ -116,8 +116,10 @@ bool requests_watch(void);
 
 /* Handle a FRAME_RENUMBERED. */
 void renumber_note(const struct frame_head *head, const struct renumbered *file);
-/* Let the jobs keep the old numbers of all files that were noted. */
-void renumber_finish(void);
+/* Handle a FRAME_COPIES. */
+void renumber_closed(const struct frame_head *head, const struct ctm_copy *list);
+/* Let the jobs keep the old numbers of all files that were noted. The server runs in @boot. */
+void renumber_finish(uint64_t boot);
 
 /* ---- records.c ---- */
 

@@ -320,6 +320,24 @@ static bool send_replaced(void)
 	return any;
 }
 
+static struct temporary_copies *copies;
+
+/* Only the relay knows whether the job has lived in that boot. */
+static void send_copies(void)
+{
+	const size_t most = FRAME_DATA_MAX / sizeof(*copies->entry);
+
+	for (size_t at = 0, count; copies && at < copies->count; at += count) {
+		struct ctm_copy *e;
+
+		count = copies->count - at < most ? copies->count - at : most;
+		e = (void *)link_send(&server.link, FRAME_COPIES, copies->boot, copies->entry + at,
+				      count * sizeof(*e))->data;
+		for (size_t i = 0; i < count; i++)
+			e[i].known.dev = e[i].now.dev = server_device(e[i].now.dev);
+	}
+}
+
 static void begin(const struct frame_head *head)
 {
 	const struct ctm_protection *protection = &server.entry.protection;
@@ -334,6 +352,8 @@ static void begin(const struct frame_head *head)
 	if (!server.undone)
 		nodes_connect();
 	lost = !server.undone && files_reopen();
+	if (server.has_run && !server.adopted)
+		send_copies();
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
 	if (!server.adopted)
@@ -604,6 +624,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	mounts_describe(server.mounts, sizeof(server.mounts));
 	devices_list(&numbers);
 	removed_init();
+	copies = temporary_copies_map(stream->uid);
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	result = wake < 0 ? -errno : describe_job() ?:
 		 placement_enter(stream->gpid, stream->uid, stream->cgroup,

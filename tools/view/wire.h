@@ -60,6 +60,7 @@ enum frame_type {
 				 */
 	FRAME_REPLACED	= 55,	/* an entry of that list, up to its newline, that no longer holds */
 	FRAME_LOSS	= 56,	/* like FRAME_F_LOST, at a later time */
+	FRAME_COPIES	= 57,	/* struct ctm_copy for the temporary files of the boot @node */
 };
 
 #define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */

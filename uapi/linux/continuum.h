@@ -1060,6 +1060,10 @@ enum ctm_change {
  * @nlink: the number of its names
  * @parent_uid: the owner of its directory
  * @parent_mode: the mode of that
+ * @seen_dev: the st_dev that the process sees, if a struct ctm_copy applies to the file; else 0
+ * @seen_ino: the inode number that it sees
+ * @seen_ns: the ctime that it sees, or 0 if that is unknown
+ * @seen_size: the size that it sees
  * @path: the file. Except for an append, a NUL follows, and then whatever @kind says. The next
  *	entry begins at a multiple of 8 bytes.
  */
@@ -1092,6 +1096,10 @@ struct ctm_append {
 			__u32 nlink;
 			__u32 parent_uid;
 			__u32 parent_mode;
+			__u32 seen_dev;
+			__u64 seen_ino;
+			__s64 seen_ns;
+			__s64 seen_size;
 		};
 	};
 	char path[];
@@ -2543,13 +2551,13 @@ struct ctm_serve {
  * @CTM_HOMEFS_MOUNTS: start is the address of a struct ctm_devices of end bytes. With fd -1, that
  *	lists this node's file systems. Otherwise it lists those of the view fd, and holds until the
  *	descriptor that is returned in fd is closed. EINVAL if the table is malformed.
- * @CTM_HOMEFS_INODES: Host. start is the address of end struct ctm_inode, at most CTM_INODES_MAX,
- *	for files of a view that were made again. Both of their numbers are as the view reports
- *	them. stat(2) in the process gpid goes on reporting what it did for the old files.
  * @CTM_HOMEFS_ASSIGN: On a shared table. Adds the open file handle to the own table of the child
  *	gpid, where its next host finds it, and returns its handle there. GET, DROP and LOCK take
  *	such a handle together with that gpid. ESRCH unless gpid is the child of a fork, runs on
  *	another node, and has the uid of the TABLE call, if that is not 0.
+ * @CTM_HOMEFS_COPIES: Host. start is the address of end struct ctm_copy, at most CTM_COPIES_MAX,
+ *	for files of a view that were made again. Both of their numbers are as the view reports
+ *	them. stat(2) in the process gpid goes on reporting what it did for the old files.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2575,8 +2583,8 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_BORROW	= 21,
 	CTM_HOMEFS_DEVICE	= 22,
 	CTM_HOMEFS_MOUNTS	= 23,
-	CTM_HOMEFS_INODES	= 24,
 	CTM_HOMEFS_ASSIGN	= 25,
+	CTM_HOMEFS_COPIES	= 26,
 };
 
 #define CTM_DEVICES_MAX		512
@@ -2633,6 +2641,36 @@ struct ctm_inode {
 };
 
 #define CTM_INODE_FILE(id, up)	((__u64)(up) << 32 | (id))
+
+#define CTM_COPIES_MAX		32768
+
+/**
+ * enum ctm_copy_kind - what the numbers of a struct ctm_copy mean
+ * @CTM_COPY_EARLIER: it is from the table of a process, and has the devices that the process sees
+ * @CTM_COPY_SEEN: the known number and time are what the process has seen
+ * @CTM_COPY_NEW: the known number and time are the original's real ones
+ */
+enum ctm_copy_kind {
+	CTM_COPY_EARLIER	= 0,
+	CTM_COPY_SEEN		= 1,
+	CTM_COPY_NEW		= 2,
+};
+
+/**
+ * struct ctm_copy - a file of any type that stands in for another
+ * @now: the number of the copy
+ * @known: that of the original
+ * @now_ns: the copy's ctime when it was complete, in nanoseconds since 1970; 0 if unknown
+ * @known_ns: the original's ctime; 0 if unknown
+ * @size: what stat(2) reports as the size for as long as the ctime is @now_ns; 0 for the real one
+ * @kind: enum ctm_copy_kind
+ */
+struct ctm_copy {
+	struct ctm_file_number now, known;
+	__s64 now_ns, known_ns;
+	__s64 size;
+	__u64 kind;
+};
 
 #define CTM_HOMEFS_SEMAPHORES	0
 #define CTM_HOMEFS_SEGMENT	2

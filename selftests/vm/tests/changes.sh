@@ -104,6 +104,15 @@ killed_after() {
 
 changed_between() { killed_after "$@" && bring_back n1 && changes_end; }
 
+# The job asks about files, and then overwrites, replaces and removes them. Two do not fit.
+test_changes_stat() {
+	killed_after 'yes | head -c 7M >big; yes | head -c 8M >moved; echo 1 >small; echo 2 >gone; ln -s x link
+		ask() { stat -c %i.%s.%.9Y.%.9Z big moved small gone; stat -c %i link; }; known=$(ask)' \
+		'[ "$(ask)" = "$known" ] || exit 1; echo new >big; echo new >t; mv t moved; echo 22 >small
+		rm gone link; touch a b c; [ $(stat -c %s big) = 4 ] || exit 2' &&
+		as n1 touch "$DIR"/other{1,2} && bring_back n1 && changes_end && bring_back n1 && changes_end
+}
+
 # The old contents do not fit into the journal, but each file still has them under another name.
 test_changes_linked_backup() {
 	changed_between 'mkdir d; for f in a b d/c; do yes old | head -c 7M >$f; done; ln d/c earlier' \
@@ -482,6 +491,7 @@ changes_tests() {
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
+	add debug "changes: stat gives the same answers again" test_changes_stat
 	add -     "changes: a snapshot that was half written, and is replaced" test_changes_snapshots
 	add -     "changes: appends to a file that is also open for its lock" test_changes_append_beside_lock
 	add -     "changes: make finishes a large file" test_changes_half_made

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# A job keeps its device numbers, and the inode numbers of its open files, when they get others.
+# A job keeps its device numbers, and the inode numbers and ctimes of its temporary files.
 
 # numbers_job DIRECTORY [OPTION...]: at steps 2 to 4, the job compares the number with the first.
 numbers_job() {
@@ -79,15 +79,18 @@ numbers_libraries() {
 }
 
 # inodes_job [OPTION...]: SQLite, "tail -F" and the shell each have a file in /tmp open. At steps 2
-# to 4, the job prints 0 for the shell's if it has its number, and 0 for SQLite's if it can write.
+# to 4, the job prints 0 if the shell's has its number, and closed files and directories have their
+# numbers and ctimes. It prints another 0 if SQLite can write.
 inodes_job() {
 	STEP=$SHARED/step.$count SCRATCH=/tmp/inodes.$count
 	GPID=$(as n1 "$ctl" run -d "$@" -- sh -c 'mkdir $1; cd $1; touch a b c; rm a b c; exec 3>file
+		mkdir -p tree/deep; echo x >tree/closed; ln tree/closed tree/deep/again; ln -s x tree/link
+		closed() { stat -c %d.%i.%.9Z tree tree/* tree/deep/*; }; known=$(closed)
 		first=$(stat -c %d.%i file); echo once >log; tail ---disable-inotify --max-unchanged-stats=0 -F log &
 		{ echo "create table t(n); select '"'ready'"';"
 		  for step in 2 3 4; do
 			until [ -e "$0.$step" ]; do sleep 0.5; done
-			[ "$(stat -c %d.%i file - <&3 | uniq)" = "$first" ]
+			[ "$(stat -c %d.%i file - <&3 | uniq)" = "$first" ] && [ "$(closed)" = "$known" ]
 			echo "insert into t values(0); select '"'step \$step: \$?, '"' || (count(*) + 1 - $step) from t;"
 		  done; } | sqlite3 db; kill $!; rm -r $1; exit 7' "$STEP" "$SCRATCH") &&
 		poll 60 has_logged ready && poll 60 has_logged once
@@ -119,10 +122,10 @@ test_inodes_crash() {
 }
 
 numbers_tests() {
-	add wide,debug "numbers: open files keep their inodes in a restore" test_inodes_restore
-	add slow,debug "numbers: open files keep their inodes in a reboot" test_inodes_reboot n1 --to n2
-	add slow  "numbers: open files of a parked job keep their inodes" test_inodes_reboot n2 --pin
-	add slow  "numbers: open files of a protected job keep their inodes" test_inodes_crash
+	add wide,debug "numbers: temporary files keep their inodes in a restore" test_inodes_restore
+	add slow,debug "numbers: temporary files keep their inodes in a reboot" test_inodes_reboot n1 --to n2
+	add slow  "numbers: temporary files of a parked job keep their inodes" test_inodes_reboot n2 --pin
+	add slow  "numbers: temporary files of a protected job keep their inodes" test_inodes_crash
 	add -     "numbers: a guest keeps them in its home's reboot" test_numbers_reboot n1 n2 --to n2
 	add -     "numbers: a job that waits on disk keeps them" test_numbers_reboot n2 n1 --pin
 	add -     "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk

@@ -391,18 +391,17 @@ test_reboot_cut_output() {
 		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 135 && has_logged rest
 }
 
-# tar has made a placeholder for a symbolic link. It would not accept a copy, and say nothing.
+# tar has made a placeholder for a symbolic link. It accepts only a file with the same number.
 test_reboot_placeholder() {
-	local into=/tmp/untar.$count status=0
+	local into=/tmp/untar.$count
 
 	needs_disks && step_dirs &&
 		as n1 env -C "$DIR" sh -c 'ln -s ../x link && seq 40000 >big && tar -cf x.tar link big' &&
 		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'mkdir $2 && cd $2 && { head -c 102400 $1
 			until [ -e $0.1 ]; do sleep 0.5; done; tail -c +102401 $1; } | tar -xf -' \
 			"$STEP" "$DIR/x.tar" "$into") && poll 90 on n1 test -e "$into/big" &&
-		says_and_fails "$into/link" ctl n1 drain --check && reboots n1 && allow_step 1 || return
-	as n1 "$ctl" wait "$GPID" 2>/dev/null || status=$?
-	[ $status != 0 ] || on n1 test -L "$into/link"
+		ctl n1 drain --check && reboots n1 && allow_step 1 && as n1 "$ctl" wait "$GPID" &&
+		on n1 test -L "$into/link"
 }
 
 # increments HOW FILE STEP OPTION...: a job adds 1 to $DIR/FILE under a lock. It waits for STEP

@@ -359,6 +359,7 @@ void checkpoint_fill_head(struct image_head *head, const struct ctm_checkpoint *
 	clock_gettime(CLOCK_REALTIME, &now);
 	uname(&names);
 	head->made_ns = now.tv_sec * 1000000000ll + now.tv_nsec;
+	head->boot = read_boot_id();
 	head->gpid = c->gpid;
 	head->epoch = c->epoch;
 	head->uid = c->uid;

@@ -187,8 +187,7 @@ static void note_open(const struct ctm_info *p, const char *path)
 static void note_saved(const char *path, bool savable, void *unused)
 {
 	(void)unused;
-	if (savable &&
-	    !(tfind(path, &temporaries.needed, compare_paths) && temporary_is_placeholder(path)))
+	if (savable)
 		add_path(&temporaries.saved, path);
 	else
 		report_unsaved(path);

@@ -28,6 +28,7 @@
 #include "common/homefs.h"
 #include "common/io.h"
 #include "common/kept_file.h"
+#include "common/temporary_store.h"
 #include "common/trusted_path.h"
 #include "common/tty.h"
 #include "continuumctl/util/daemon.h"
@@ -468,6 +469,45 @@ static void tell_own_offset(const struct ctm_rec_file *f)
 		printable_path(path));
 }
 
+static size_t add_copies(struct ctm_copy *all, size_t count, const struct ctm_copy *more, size_t size)
+{
+	size = size < CTM_COPIES_MAX - count ? size : CTM_COPIES_MAX - count;
+	memcpy(all + count, more, size * sizeof(*more));
+	return count + size;
+}
+
+/* Tell the module of the files that were made again or put back. Return: 0 or -errno */
+static int send_copies(struct restoring *r, struct ctm_rec_end *end)
+{
+	static struct {
+		struct ctm_rec head;
+		struct ctm_copy entry[CTM_COPIES_PER_RECORD];
+	} rec;
+	static struct ctm_copy all[CTM_COPIES_MAX];
+	const struct temporary_copies *rebooted = temporary_copies_map(r->source.reader.head.uid);
+	size_t count = saved_temporary_copies(&r->saved, all, CTM_COPIES_MAX), n;
+	int error = 0;
+
+	if (r->changes.has_store)
+		saved_journal_number_back(&r->changes, r->revived);
+	if (r->changes.copies)
+		count = add_copies(all, count, r->changes.copies, r->changes.copy_count);
+	if (r->revived)
+		count = add_copies(all, count, r->revived->copy, r->revived->copy_count);
+	if (rebooted && rebooted->boot == r->source.reader.head.boot && is_at_home(r))
+		count = add_copies(all, count, rebooted->entry, rebooted->count);
+	if (count == CTM_COPIES_MAX)
+		fprintf(stderr, "continuumctl: only %u files keep their inode numbers\n",
+			CTM_COPIES_MAX);
+	for (size_t at = 0; !error && at < count; at += n, end->records++) {
+		n = count - at < CTM_COPIES_PER_RECORD ? count - at : CTM_COPIES_PER_RECORD;
+		rec.head = (struct ctm_rec){ CTM_REC_COPIES, 0, (uint32_t)(n * sizeof(*all)) };
+		memcpy(rec.entry, all + at, rec.head.len);
+		error = write_full(r->device, &rec, sizeof(rec.head) + rec.head.len);
+	}
+	return error;
+}
+
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
 static int send_records(struct restoring *r)
 {
@@ -497,7 +537,9 @@ static int send_records(struct restoring *r)
 				tell_own_offset(f);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
-		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;
+		error = rec->type == CTM_REC_END ? send_copies(r, (void *)(rec + 1)) : 0;
+		if (!error && sends)
+			error = write_full(r->device, rec, sizeof(*rec) + rec->len);
 		if (error)
 			return error;
 	}

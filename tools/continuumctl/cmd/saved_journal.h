@@ -26,6 +26,8 @@
  * @head: of the checkpoint
  * @gpid: that the process will have
  * @has_store: the process is protected, and this node has a store of its temporary files
+ * @copies: after saved_undo(), what the process must see of the files; see module/core/inodes.h
+ * @copy_count: their number
  */
 struct saved_journal {
 	char *bytes;
@@ -43,6 +45,8 @@ struct saved_journal {
 	const struct image_head *head;
 	uint64_t gpid;
 	bool has_store;
+	struct ctm_copy *copies;
+	size_t copy_count;
 };
 
 static inline struct timespec saved_journal_time(const struct ctm_append *a)
@@ -70,6 +74,9 @@ void saved_journal_set_half_undone(struct saved_journal *j, bool half);
 
 /* Give the entries the inode numbers that their files have since they were made again. */
 void saved_journal_renumber(struct saved_journal *j, const struct revived *revived);
+
+/* Give the originals in @j->copies the numbers that they had before saved_journal_renumber(). */
+void saved_journal_number_back(struct saved_journal *j, const struct revived *revived);
 
 /* Before a restart: warn if the lost host may have made appends that the journal lacks. */
 void saved_journal_doubt(const struct image_head *head);

@@ -31,6 +31,7 @@ struct item {
 	uint64_t length;
 	uint32_t mode;
 	struct timespec time;
+	struct kept_origin origin;
 	struct kept_identity identity;	/* of a directory, or with KEPT_LOST */
 	size_t tree_end;		/* for the top of a tree: the index behind its last file */
 	bool replaced, made;
@@ -102,7 +103,7 @@ static bool add_item(const struct kept_file *copy, uint64_t at)
 	annex.item = all;
 	all[annex.count] = (struct item){
 		.path = strdup(copy->path), .at = at, .length = kept_file_length(copy),
-		.mode = copy->mode, .time = copy->times[1],
+		.mode = copy->mode, .time = copy->times[1], .origin = copy->origin,
 	};
 	if (all[annex.count].length == sizeof(struct kept_identity) &&
 	    (S_ISDIR(copy->mode) || copy->mode & KEPT_LOST))
@@ -481,8 +482,6 @@ static int make_item(struct item *i)
 	if (fd < 0)
 		return refuse(i, fd, strerror(-fd));
 	close(fd);
-	if (!(i->mode & (S_IFMT | KEPT_LINK)) && kept_file_is_placeholder(i->mode | S_IFREG, i->length))
-		fprintf(stderr, "continuumctl: %s " KEPT_PLACEHOLDER "\n", printable_path(i->path));
 	i->made = true;
 	annex.changed = true;
 	return 0;
@@ -634,6 +633,19 @@ int saved_temporary_revive(const struct saved_files *s, enum saved_temporary_mod
 		fprintf(stderr, "continuumctl: %u more temporary files are made again or differ\n",
 			annex.said - NAMED_MAX);
 	return error ?: annex.changed;
+}
+
+size_t saved_temporary_copies(const struct saved_files *s, struct ctm_copy *out, size_t room)
+{
+	size_t count = 0;
+
+	if (!annex.count || become_user(s->creds[0]))
+		room = 0;
+	for (const struct item *i = annex.item; i < annex.item + annex.count && count < room; i++)
+		count += !(i->mode & (KEPT_LOST | KEPT_LINK)) &&
+			 kept_file_find_copy(i->path, i->time, i->origin, out + count);
+	saved_files_return_rights();
+	return count;
 }
 
 bool saved_temporary_ends_at(const char *path, uint64_t position)

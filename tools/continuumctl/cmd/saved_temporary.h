@@ -17,6 +17,9 @@ int saved_temporary_list(struct image_reader *reader);
 /* Is @path one of the saved files, or below one? */
 bool saved_temporary_covers(const char *path);
 
+/* Describe the files that stand in for the saved ones now. Return their number, at most @room. */
+size_t saved_temporary_copies(const struct saved_files *s, struct ctm_copy *out, size_t room);
+
 /* Was @position behind the last entry of this temporary directory at the checkpoint? */
 bool saved_temporary_ends_at(const char *path, uint64_t position);
 

@@ -53,6 +53,7 @@ struct file {
 	char *seen;			/* the name under which the second pass has last seen it */
 	struct ctm_append **later;	/* its appends that the second pass has come by */
 	size_t later_count, appends;
+	const struct ctm_append *described;	/* the first entry that has its attributes */
 	const struct ctm_append *sized;	/* the first SIZE entry */
 	const struct ctm_append *shed;	/* the last removal that has left it another name */
 	size_t sized_at;		/* the index of that */
@@ -92,14 +93,13 @@ struct step {
 	uint8_t remarks;		/* a bit for each enum remark */
 };
 
-enum remark { NOT_EMPTY, STAND_IN, COPY, NO_ACL, PLACEHOLDER, REMARKS };
+enum remark { NOT_EMPTY, STAND_IN, COPY, NO_ACL, REMARKS };
 
 static const char *const remarks[] = {
 	[NOT_EMPTY] = "is new since the checkpoint, but stays: it has other files",
 	[STAND_IN] = "has lost its contents, and has an unreadable stand-in, which the process will remove again",
 	[COPY] = "comes back as a copy: its other hard links were not found",
 	[NO_ACL] = "has lost its access control list, so only its owner has access",
-	[PLACEHOLDER] = KEPT_PLACEHOLDER,
 };
 
 /* What is known about a path. */
@@ -265,6 +265,8 @@ static void study_entry(struct undo *u, size_t index)
 	if (!f)
 		return;
 	f->last = path ?: f->last;
+	if (!f->described && path && a->kind != CTM_CHANGE_APPEND)
+		f->described = a;
 	if (path && a->kind != CTM_CHANGE_REMOVE && strcmp(path, f->first))
 		f->other = path;
 	note_contents(f, a, index);
@@ -691,8 +693,6 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	note_name(f, a->path);
 	if (has_more_names(a) && !f->created)
 		u->remarks |= 1 << COPY;
-	if (!f->created && f->now != f->ino && kept_file_is_placeholder(a->mode, a->pos))
-		u->remarks |= 1 << PLACEHOLDER;
 	f->lost_acl = a->flags & CTM_APPEND_ACL;
 	if (f->lost_acl && !f->created)
 		u->remarks |= 1 << NO_ACL;
@@ -1155,6 +1155,45 @@ static void finish_directories(struct undo *u)
 	}
 }
 
+/*
+ * stat(2) must give the process the answers that it got the first time. If the old contents are
+ * lost, the newer version that stays has the old mtime by now.
+ */
+static void note_copy(struct undo *u, const struct file *f)
+{
+	const struct ctm_append *a = f->described;
+	struct saved_journal *j = u->journal;
+	PLACE(p, act_as(u, f->fsuid) ? f->first : "");
+	bool is_back = p.exists && !((p.st.st_mode ^ a->mode) & S_IFMT) && place_has_time(&p, a);
+	struct ctm_copy *copy = &j->copies[j->copy_count];
+
+	if (!(has_file(&p, f) || (is_back && f->lost)))
+		return;
+	*copy = (struct ctm_copy){
+		.now = { p.st.st_ino, p.st.st_dev }, .known = { f->ino, p.st.st_dev },
+		.kind = CTM_COPY_NEW,
+	};
+	if (a->seen_dev) {	/* an earlier restore of this checkpoint has made the file */
+		copy->known = (struct ctm_file_number){ a->seen_ino, a->seen_dev };
+		copy->kind = CTM_COPY_SEEN;
+	}
+	if (is_back && a->seen_ns) {
+		copy->now_ns = timespec_ns(p.st.st_ctim);
+		copy->known_ns = a->seen_ns;
+		if (a->seen_size != p.st.st_size && (f->lost || (uint64_t)a->seen_size != a->pos))
+			copy->size = a->seen_size;
+	}
+	j->copy_count += is_back || p.st.st_ino != copy->known.ino;
+}
+
+static void note_copies(struct undo *u)
+{
+	u->journal->copies = must(calloc((size_t)u->journal->count, sizeof(struct ctm_copy)));
+	for (const struct file *f = u->files; f; f = f->next)
+		if (!f->created && !f->foreign && !f->replaced && f->described)
+			note_copy(u, f);
+}
+
 static void tell_changes(struct undo *u)
 {
 	for (const struct file *f = u->files; f; f = f->next)
@@ -1261,9 +1300,11 @@ static int undo_all(struct undo *u)
 	for (const struct file *f = u->files; f && !error && saved_progress_resumes(); f = f->next)
 		if (f->sized && f->read && !f->left && !f->created)
 			error = check_finished(u, f);
-	if (!error)
-		tell_changes(u);
-	return error;
+	if (error)
+		return error;
+	note_copies(u);
+	tell_changes(u);
+	return 0;
 }
 
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
