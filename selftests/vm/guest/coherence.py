@@ -1141,7 +1141,7 @@ def test_twin_links(job):
         if node != AWAY:
             job.move(node)
         job(names, [f"{top}/{name}" for name in ("a", "b", "f", "g (deleted)")])
-    job("[cat.communicate() for cat in cats]")
+    job("[cat.communicate() for cat in cats]", [(None, None)] * 2)
 
 
 def test_fork_needs_home(job):
