@@ -79,6 +79,25 @@ static void report_process(const struct ctm_info *p, const char *key, const char
 	json_object_array_add(list, object);
 }
 
+/* Return the findings about @p, which last until the next call; or NULL, with errno set. */
+static char *explain(int device, const struct ctm_info *p, const char *node, uint32_t flags,
+		     unsigned int *blockers)
+{
+	static char text[EXPLAIN_ROOM];
+	struct ctm_explain call = {
+		.size = sizeof(call), .flags = flags, .gpid = p->gpid, .buf = (uintptr_t)text,
+		.buf_len = sizeof(text) - 1,
+	};
+
+	strcpy(call.node, node);
+	memset(text, 0, sizeof(text));
+	if (ioctl(device, CTM_IOC_EXPLAIN, &call))
+		return NULL;
+	text_clean_lines(text);
+	*blockers = call.blockers;
+	return text;
+}
+
 /* The valve may be moving a process. Until this time, a check waits for the outcome. */
 static time_t settle_until;
 
@@ -91,22 +110,16 @@ static time_t settle_until;
 static unsigned int report_findings(int device, const struct ctm_info *p, const char *kind, const char *key,
 				    const char *words)
 {
-	static char text[EXPLAIN_ROOM];
-	struct ctm_explain explain = {
-		.size = sizeof(explain), .flags = p->home == p->host ? CTM_EXPLAIN_REBOOT : 0,
-		.gpid = p->gpid, .buf = (uintptr_t)text, .buf_len = sizeof(text) - 1,
-	};
-	char *line, *state = NULL;
-	unsigned int count = 0;
+	char *text, *line, *state = NULL;
+	unsigned int count = 0, blockers;
 
 	for (;; usleep(LOOK_MS * 1000)) {
-		memset(text, 0, sizeof(text));
-		if (ioctl(device, CTM_IOC_EXPLAIN, &explain))
+		text = explain(device, p, "", p->home == p->host ? CTM_EXPLAIN_REBOOT : 0, &blockers);
+		if (!text)
 			return 0;
 		if (time(NULL) > settle_until || !strstr(text, "stop: it is already being migrated"))
 			break;
 	}
-	text_clean_lines(text);
 	for (line = strtok_r(text, "\n", &state); line; line = strtok_r(NULL, "\n", &state))
 		if (!strncmp(line, kind, strlen(kind))) {
 			if (key)
@@ -699,20 +712,13 @@ static const char *why_not_saved(const struct list *list, const struct ctm_info 
 /* Make a trial of a migration. Return: NULL if it passes, or else the first obstacle */
 static const char *try_move(int device, const struct ctm_info *p, const char *node)
 {
-	static char text[EXPLAIN_ROOM];
-	struct ctm_explain explain = {
-		.size = sizeof(explain), .gpid = p->gpid, .buf = (uintptr_t)text,
-		.buf_len = sizeof(text) - 1,
-	};
-	char *stop;
+	unsigned int blockers;
+	char *stop, *text = explain(device, p, node, 0, &blockers);
 
-	strcpy(explain.node, node);
-	memset(text, 0, sizeof(text));
-	if (ioctl(device, CTM_IOC_EXPLAIN, &explain))
+	if (!text)
 		return errno == ESRCH ? NULL : strerror(errno);
-	if (!explain.blockers)
+	if (!blockers)
 		return NULL;
-	text_clean_lines(text);
 	stop = strncmp(text, "stop: ", 6) ? strstr(text, "\nstop: ") : text;
 	return stop ? strtok(strchr(stop, ' ') + 1, "\n") : "it cannot migrate now";
 }

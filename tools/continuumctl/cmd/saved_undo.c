@@ -13,14 +13,12 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
-#include <linux/magic.h>
 #include <linux/stddef.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/io.h"
@@ -582,11 +580,8 @@ static bool is_safe_directory(const struct undo *u, const struct place *p,
 /* A reboot makes the temporary directories of a protected job again. */
 static bool may_be_revived(const struct undo *u, const struct place *p, const struct ctm_append *a)
 {
-	struct statfs fs;
-
 	return u->journal->has_store && a->time_ns < boot_time_ns() &&
-	       (path_is_within(a->path, "/tmp") ||
-		(!fstatfs(p->directory, &fs) && fs.f_type == TMPFS_MAGIC));
+	       kept_file_path(p->directory, (char[PATH_MAX]){ 0 });
 }
 
 /*
