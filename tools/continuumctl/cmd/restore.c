@@ -488,8 +488,6 @@ static int send_copies(struct restoring *r, struct ctm_rec_end *end)
 	size_t count = saved_temporary_copies(&r->saved, all, CTM_COPIES_MAX), n;
 	int error = 0;
 
-	if (r->changes.has_store)
-		saved_journal_number_back(&r->changes, r->revived);
 	if (r->changes.copies)
 		count = add_copies(all, count, r->changes.copies, r->changes.copy_count);
 	if (r->revived)

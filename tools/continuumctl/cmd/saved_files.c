@@ -838,7 +838,6 @@ static void find_directory(const struct saved_files *s, struct ctm_inode *entry)
 
 static void find_copies(const struct saved_files *s, struct ctm_inode *entry, size_t count)
 {
-	unsigned int copies = 0;
 	struct stat st;
 
 	for (; count; entry++, count--) {
@@ -846,21 +845,15 @@ static void find_copies(const struct saved_files *s, struct ctm_inode *entry, si
 		int fd = !f || f->memfd ? -1 : saved_files_take_rights(f->creds) ? -1 :
 			 open_file(f, O_PATH, &st);
 
-		if (fd >= 0 && is_copy(s, f, fd)) {
+		if (fd >= 0 && is_copy(s, f, fd))
 			entry->now = (struct ctm_file_number){ st.st_ino, st.st_dev };
-			copies += st.st_ino != entry->known.ino && f->rec->kind == CTM_FILE_PATH;
-		} else if (f && f->memfd && f->rec->kind == CTM_FILE_MAPPED) {
+		else if (f && f->memfd && f->rec->kind == CTM_FILE_MAPPED)
 			entry->now = ctm_inodes_vacant(entry->known);
-		}
 		if (!f)
 			find_directory(s, entry);
 		close(fd);
 	}
 	saved_files_return_rights();
-	if (copies > CTM_INODES_MAX)
-		fprintf(stderr,
-			"continuumctl: only %u of the process's open files keep their inode numbers\n",
-			CTM_INODES_MAX);
 }
 
 static bool holds_flock(int fd, bool exclusive)

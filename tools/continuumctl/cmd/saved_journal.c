@@ -365,22 +365,6 @@ void saved_journal_renumber(struct saved_journal *j, const struct revived *reviv
 	}
 }
 
-void saved_journal_number_back(struct saved_journal *j, const struct revived *revived)
-{
-	for (struct ctm_copy *e = j->copies; e < j->copies + j->copy_count; e++) {
-		const struct ctm_copy *r = revived->copy, *end = r + revived->copy_count;
-
-		if (e->kind != CTM_COPY_NEW)
-			continue;
-		while (r < end && (r->now.ino != e->known.ino || r->now.dev != e->known.dev))
-			r++;
-		if (r < end)
-			e->known = r->known;
-		else if (e->known.ino >> 63)
-			e->known.ino = ~e->known.ino;
-	}
-}
-
 /* The process has not run since this node's boot, but other programs have. */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns)
 {

@@ -75,9 +75,6 @@ void saved_journal_set_half_undone(struct saved_journal *j, bool half);
 /* Give the entries the inode numbers that their files have since they were made again. */
 void saved_journal_renumber(struct saved_journal *j, const struct revived *revived);
 
-/* Give the originals in @j->copies the numbers that they had before saved_journal_renumber(). */
-void saved_journal_number_back(struct saved_journal *j, const struct revived *revived);
-
 /* Before a restart: warn if the lost host may have made appends that the journal lacks. */
 void saved_journal_doubt(const struct image_head *head);
 

@@ -5,10 +5,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -423,7 +425,7 @@ static int add_rest(const struct item *i, uint64_t at)
 }
 
 /* Times do not tell: a write through a mapping may change none. */
-static int check_contents(const struct saved_files *s, const struct item *i, const struct stat *st)
+static int check_contents(const struct saved_files *s, struct item *i, const struct stat *st)
 {
 	uint64_t common = common_length(i), size = (uint64_t)st->st_size;
 
@@ -433,6 +435,7 @@ static int check_contents(const struct saved_files *s, const struct item *i, con
 		return 0;
 	if (size == common && (is_open_as(STDOUT_FILENO, st) || is_open_as(STDERR_FILENO, st)))
 		return add_rest(i, common);
+	i->origin.ino = 0;	/* the process must be able to notice that */
 	if (i->mode & KEPT_OWN && (annex.mode == TEMPORARY_EXACT ||
 				   kept_file_identify(i->path).born_ns > annex.reader->head.made_ns))
 		return object(i, -EEXIST, "a different file has that name, and must be removed");
@@ -448,7 +451,7 @@ static bool has_target(const struct item *i)
 	       !read_item(i, saved, i->length, 0) && !memcmp(saved, now, i->length);
 }
 
-static int check_existing(const struct saved_files *s, const struct item *i, const struct stat *st)
+static int check_existing(const struct saved_files *s, struct item *i, const struct stat *st)
 {
 	if (st->st_uid != geteuid())
 		return i->mode & KEPT_OWN ? refuse(i, -EEXIST, "another user has that name") : 0;
@@ -471,11 +474,27 @@ static bool is_in_directory(const struct item *i)
 	return !stat(dirname(strcpy(parent, i->path)), &st) || errno != ENOENT;
 }
 
+/* tar(1) also compares the device number, and another node's disk has another one. */
+static bool fools_tar(const struct item *i)
+{
+	char path[PATH_MAX];
+	struct statfs fs = { 0 };
+
+	if (i->mode != KEPT_OWN || i->length || (i->origin.ino && annex.at_home))
+		return false;
+	for (strcpy(path, i->path); statfs(dirname(path), &fs) && errno == ENOENT; )
+		;
+	return !i->origin.ino || fs.f_type != TMPFS_MAGIC;
+}
+
 static int make_item(struct item *i)
 {
 	struct kept_file copy;
 	int fd;
 
+	if (fools_tar(i) &&
+	    object(i, -ESTALE, "if tar has made it for a symbolic link, tar would leave a copy empty"))
+		return -ESTALE;
 	fd = read_head(i->at, &copy) ?: kept_file_extract(&copy, &annex.source);
 	if ((fd == -ENOENT || fd == -EACCES) && !is_volatile(i->path) && !is_in_directory(i))
 		return miss(i, "was written by the process, and its directory cannot be made");

@@ -14,6 +14,7 @@
 #include <fts.h>
 #include <limits.h>
 #include <linux/stddef.h>
+#include <poll.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +35,8 @@
 #define GUARD_STEP	256		/* entries between two questions to the guard */
 #define SEARCH_MS	2000		/* for all searches for other names of files */
 #define STEP_NS		2000000000	/* an interrupted step may have taken that long */
+#define TICK_MS		20		/* of the times of files, at most */
+#define COARSE_TICK_MS	2000		/* the same if they have no fractions */
 #define NOT_SIZED	UINT64_MAX
 #define REMOVED		"is removed: the process has made it since the checkpoint"
 #define PUT_BACK	"is put back as it was at the checkpoint"
@@ -1165,14 +1168,14 @@ static void note_copy(struct undo *u, const struct file *f)
 	if (!(has_file(&p, f) || (is_back && f->lost)))
 		return;
 	*copy = (struct ctm_copy){
-		.now = { p.st.st_ino, p.st.st_dev }, .known = { f->ino, p.st.st_dev },
-		.kind = CTM_COPY_NEW,
+		.now = { p.st.st_ino, p.st.st_dev }, .kind = CTM_COPY_NEW,
+		.known = { a->seen_ino ?: f->ino, p.st.st_dev },	/* see saved_journal_renumber() */
 	};
 	if (a->seen_dev) {	/* an earlier restore of this checkpoint has made the file */
 		copy->known = (struct ctm_file_number){ a->seen_ino, a->seen_dev };
 		copy->kind = CTM_COPY_SEEN;
 	}
-	if (is_back && a->seen_ns) {
+	if (is_back && a->seen_ns && !f->touched_later) {
 		copy->now_ns = timespec_ns(p.st.st_ctim);
 		copy->known_ns = a->seen_ns;
 		if (a->seen_size != p.st.st_size && (f->lost || (uint64_t)a->seen_size != a->pos))
@@ -1181,12 +1184,20 @@ static void note_copy(struct undo *u, const struct file *f)
 	j->copy_count += is_back || p.st.st_ino != copy->known.ino;
 }
 
+/* An old size holds until the ctime changes, so the file system's clock has to move on first. */
 static void note_copies(struct undo *u)
 {
-	u->journal->copies = must(calloc((size_t)u->journal->count, sizeof(struct ctm_copy)));
+	struct saved_journal *j = u->journal;
+	int wait_ms = 0;
+
+	j->copies = must(calloc((size_t)j->count, sizeof(*j->copies)));
 	for (const struct file *f = u->files; f; f = f->next)
 		if (!f->created && !f->foreign && !f->replaced && f->described)
 			note_copy(u, f);
+	for (const struct ctm_copy *e = j->copies; e < j->copies + j->copy_count; e++)
+		if (e->size && wait_ms < COARSE_TICK_MS)
+			wait_ms = e->now_ns % 1000000000 ? TICK_MS : COARSE_TICK_MS;
+	poll(NULL, 0, wait_ms);
 }
 
 static void tell_changes(struct undo *u)
