@@ -69,7 +69,7 @@ void ctm_stop(struct ctm_explain_ctx *x, const char *fmt, ...)
 
 void ctm_note(struct ctm_explain_ctx *x, const char *kind, const char *fmt, ...)
 {
-	static const char cut[] = "note: further notes are left out\n";
+	static const char cut[] = CTM_EXPLAIN_CUT;
 	va_list args;
 
 	/* Thousands of notes must not crowd out a later blocker. */

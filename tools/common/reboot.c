@@ -45,6 +45,7 @@ static int read_some(int device, const struct ctm_info *p, const char *prefix, b
 	};
 	char *line, *state = NULL;
 	int error, count = 0, tries = BUSY_TRIES;
+	bool whole;
 
 	memset(text, 0, sizeof(text));
 	do
@@ -52,6 +53,7 @@ static int read_some(int device, const struct ctm_info *p, const char *prefix, b
 	while (error == EBUSY && --tries);
 	if (error == ESRCH)
 		return 0;
+	whole = !error && explain.needed <= explain.buf_len && !strstr(text, "\n" CTM_EXPLAIN_CUT);
 	text_clean_lines(text);
 	for (line = strtok_r(text, "\n", &state); line; line = strtok_r(NULL, "\n", &state)) {
 		if (strncmp(line, prefix, strlen(prefix)) ||
@@ -61,7 +63,7 @@ static int read_some(int device, const struct ctm_info *p, const char *prefix, b
 		if (each)
 			each(p, line + strlen(prefix));
 	}
-	return !error && explain.needed <= explain.buf_len ? count : -1 - count;
+	return whole ? count : -1 - count;
 }
 
 static int read_findings(int device, const struct ctm_info *p, const char *prefix,

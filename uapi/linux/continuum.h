@@ -570,6 +570,9 @@ struct ctm_explain {
 	__u32 pad;
 	__u64 rss_bytes;
 };
+/* This line of the findings means that only "stop: " lines follow. */
+#define CTM_EXPLAIN_CUT		"note: further notes are left out\n"
+
 #define CTM_EXPLAIN_REBOOT	(1u << 0)
 
 #define CTM_TREE_MAX	1024u		/* maximum members in one call */
