@@ -130,6 +130,16 @@ static void renumber(struct ctm_devices *out, const struct ctm_devices *old,
 			add(out, d->key, 0, d->seen);
 }
 
+void ctm_devices_leave_tmpfs(struct ctm_devices *t)
+{
+	u32 i, count = t->count;
+
+	t->count = 0;
+	for (i = 0; i < count; i++)
+		if (~t->entry[i].key & CTM_DEVICE_TMPFS)
+			t->entry[t->count++] = t->entry[i];
+}
+
 void ctm_devices_merge(struct ctm_devices *out, const struct ctm_devices *old,
 		       const struct ctm_devices *now)
 {

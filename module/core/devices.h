@@ -42,6 +42,9 @@ bool ctm_devices_differ(const struct ctm_devices *t);
  */
 u32 ctm_devices_translate(const struct ctm_devices *t, u32 real);
 
+/* The job does not bring its files along, so no other tmpfs may get the number of one in @t. */
+void ctm_devices_leave_tmpfs(struct ctm_devices *t);
+
 /**
  * ctm_devices_merge() - bring a job's table up to date
  * @out: the new table, with room for the entries of both inputs, or for CTM_DEVICES_MAX

@@ -396,6 +396,8 @@ static int put_devices(struct ctm_dump *c)
 	ctm_devices_dump(c->p, c->leader, known);
 	if (c->checkpoint)	/* its file systems may be mounted anew before the restore */
 		known->boot = 0;
+	else if (!ctm_homefs(c->p, c->fork, false) || ctm_is_rehomed(c->p->gpid))
+		ctm_devices_leave_tmpfs(known);
 	return ctm_put_record(c, CTM_REC_DEVICES, 0, ctm_devices_size(known->count));
 }
 

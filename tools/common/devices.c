@@ -4,8 +4,8 @@
  *
  * A file system is known by its mount point. One of the node's own is also known by the host name
  * and the birth time of its root. Another at the same path gives the same inode numbers to other
- * files, even if it is a clone. A tmpfs is the exception: a job brings its files there along, with
- * their numbers.
+ * files, even if it is a clone. A tmpfs has a second entry with only its mount point, for a job that
+ * brings its temporary files along with their numbers.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -44,7 +44,8 @@ static bool is_own(const char *type, unsigned int major)
 		       !!strstr(" btrfs zfs overlay tmpfs ramfs ", word);
 }
 
-static bool parse_mount(const char *line, uint64_t node, struct ctm_device *device)
+static bool parse_mount(const char *line, uint64_t node, struct ctm_device *device,
+			uint64_t *any_boot)
 {
 	const char *rest = strstr(line, " - ");
 	char path[PATH_MAX], type[16];
@@ -63,13 +64,23 @@ static bool parse_mount(const char *line, uint64_t node, struct ctm_device *devi
 		minor = root.stx_dev_minor;
 		born = root.stx_mask & STATX_BTIME ? (uint64_t)statx_ns(root.stx_btime) : 0;
 	}
-	if (!strcmp(type, "tmpfs"))
-		node = born = 0;
+	*any_boot = strcmp(type, "tmpfs") ? 0 : XXH64(path, strlen(path), 0) | CTM_DEVICE_TMPFS;
 	device->key = disk ? XXH64(path, strlen(path), node + born) | CTM_DEVICE_DISK :
 			     XXH64(path, strlen(path), 0) & ~CTM_DEVICE_DISK;
 	device->real = (uint32_t)makedev(major, minor);
 	device->seen = device->real;
 	return device->real;
+}
+
+/* A later mount hides an earlier one. */
+static void add_device(struct ctm_devices *list, const struct ctm_device *device)
+{
+	uint32_t i = 0;
+
+	while (i < list->count && list->entry[i].key != device->key)
+		i++;
+	list->entry[i] = *device;
+	list->count += i == list->count;
 }
 
 void devices_list(union device_table *table)
@@ -78,20 +89,18 @@ void devices_list(union device_table *table)
 	struct ctm_devices *list = &table->head;
 	struct ctm_device device;
 	char *line = NULL, name[HOST_NAME_MAX + 1] = "";
+	uint64_t any_boot;
 	size_t room = 0;
 
 	gethostname(name, sizeof(name));
 	*list = (struct ctm_devices){ .boot = read_boot_id() };
 	while (mounts && list->count < MOUNTS_MAX && getline(&line, &room, mounts) > 0) {
-		uint32_t i = 0;
-
-		if (!parse_mount(line, XXH64(name, strcspn(name, "."), 0), &device))
+		if (!parse_mount(line, XXH64(name, strcspn(name, "."), 0), &device, &any_boot))
 			continue;
-		/* A later mount hides an earlier one. */
-		while (i < list->count && list->entry[i].key != device.key)
-			i++;
-		list->entry[i] = device;
-		list->count += i == list->count;
+		add_device(list, &device);
+		device.key = any_boot;
+		if (any_boot)
+			add_device(list, &device);
 	}
 	free(line);
 	if (mounts)

@@ -2592,6 +2592,7 @@ enum ctm_homefs_op {
 
 #define CTM_DEVICES_MAX		512
 #define CTM_DEVICE_DISK		1ull
+#define CTM_DEVICE_TMPFS	0xffffffffull	/* all set in a key: any tmpfs at that mount point */
 
 /**
  * struct ctm_device - the device number of one mount

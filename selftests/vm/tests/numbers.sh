@@ -78,6 +78,12 @@ numbers_libraries() {
 	[ $? = 7 ]
 }
 
+# With --fs host, /dev/shm is another file system after a move. Its files have the same small numbers.
+test_numbers_host_tmpfs() {
+	numbers_job /dev/shm --fs host && move n2 && allow_step 2 && poll 60 has_logged 'step 2: .*' &&
+		! has_logged 'step 2: 0, 0' && move n1 && numbers_kept 3 && numbers_kept 4 && ends_with_7
+}
+
 # inodes_job [OPTION...]: SQLite, "tail -F" and the shell each have a file in /tmp open. At steps 2
 # to 4, the job prints 0 if the shell's has its number, and closed files and directories have their
 # numbers and ctimes. It prints another 0 if SQLite can write.
@@ -129,5 +135,6 @@ numbers_tests() {
 	add -     "numbers: a guest keeps them in its home's reboot" test_numbers_reboot n1 n2 --to n2
 	add -     "numbers: a job that waits on disk keeps them" test_numbers_reboot n2 n1 --pin
 	add -     "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk
+	add -     "numbers: the tmpfs of a host is another file system" test_numbers_host_tmpfs
 	add -     "numbers: dlopen tells the disks of two nodes apart" test_numbers_disks libraries
 }
