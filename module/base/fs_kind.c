@@ -8,6 +8,7 @@
 #include <linux/user_namespace.h>
 
 #include "base/fs_kind.h"
+#include "compat/compat.h"
 
 /* Is this a network or cluster file system that several machines can mount? */
 bool ctm_fs_shared(const struct super_block *sb)
@@ -90,4 +91,17 @@ struct tty_struct *ctm_tty_of(const struct file *f)
 
 	return S_ISCHR(file_inode(f)->i_mode) && tty && f->private_data ?
 		((struct tty_file_private *)f->private_data)->tty : NULL;
+}
+
+bool ctm_has_other_alias(const struct dentry *d)
+{
+	struct inode *inode = d_inode(d);
+	struct dentry *alias;
+	bool ret = false;
+
+	spin_lock(&inode->i_lock);
+	for_each_alias(alias, inode)
+		ret |= alias != d && d_count(alias);
+	spin_unlock(&inode->i_lock);
+	return ret;
 }

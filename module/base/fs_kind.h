@@ -58,4 +58,7 @@ const char *ctm_link_target(struct dentry *link, struct delayed_call *done);
  */
 bool ctm_is_proc_pid_file(const struct file *f);
 
+/* Is another hard link of the file in use? It may have been unlinked since. */
+bool ctm_has_other_alias(const struct dentry *d);
+
 #endif /* CTM_BASE_FS_KIND_H */

@@ -82,20 +82,6 @@ static unsigned int dentry_refs_per_open(const struct dentry *d)
 	return 1;
 }
 
-/* A file that was opened through two hard links, both since unlinked, has two dentries in use. */
-static bool had_other_name(const struct dentry *d)
-{
-	struct inode *inode = d_inode(d);
-	struct dentry *alias;
-	bool ret = false;
-
-	spin_lock(&inode->i_lock);
-	for_each_alias(alias, inode)
-		ret |= alias != d && d_count(alias);
-	spin_unlock(&inode->i_lock);
-	return ret;
-}
-
 static bool is_open_elsewhere(const struct ctm_files *t, const struct file *f)
 {
 	const struct dentry *d = file_user_path(f)->dentry;
@@ -204,7 +190,7 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 		strscpy(o->refused, "a removed file that a user serves (FUSE)", sizeof(o->refused));
 	} else if (!ctm_may_read(t, o->file)) {
 		strscpy(o->refused, "a removed file that it may not read", sizeof(o->refused));
-	} else if (had_other_name(d)) {
+	} else if (ctm_has_other_alias(d)) {
 		strscpy(o->refused, "a removed file that was opened by two names",
 			sizeof(o->refused));
 	} else if (has_other_name(d)) {

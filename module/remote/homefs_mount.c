@@ -21,6 +21,7 @@
 #include <linux/unistd.h>
 #include <linux/xattr.h>
 
+#include "base/fs_kind.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/image.h"
@@ -341,19 +342,6 @@ long ctm_homefs_assign(struct file *f, u64 gpid)
 	return ret >= 0 && (ret < CTM_VIEW_HANDLE_FIRST || ret > CTM_VIEW_HANDLE_LAST) ? -EIO : ret;
 }
 
-static bool has_other_alias(const struct dentry *dentry)
-{
-	struct inode *inode = d_inode(dentry);
-	struct dentry *alias;
-	bool ret = false;
-
-	spin_lock(&inode->i_lock);
-	for_each_alias(alias, inode)
-		ret |= alias != dentry;
-	spin_unlock(&inode->i_lock);
-	return ret;
-}
-
 /* FUSE names only the inode, so tell the server which of its hard links is meant. */
 static ssize_t ask_link(struct dentry *dentry, char *buf, size_t room)
 {
@@ -369,7 +357,8 @@ static ssize_t ask_link(struct dentry *dentry, char *buf, size_t room)
 char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed, u64 *ino)
 {
 	const size_t room = CTM_PATH_MAX - sizeof(CTM_DELETED);
-	ssize_t n = d_is_reg(dentry) && has_other_alias(dentry) ? ask_link(dentry, buf, room) : 0;
+	bool is_linked = d_is_reg(dentry) && ctm_has_other_alias(dentry);
+	ssize_t n = is_linked ? ask_link(dentry, buf, room) : 0;
 	char *path = buf + CTM_VIEW_PATH_AT;
 
 	if (n <= 0)

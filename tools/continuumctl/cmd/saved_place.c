@@ -82,7 +82,7 @@ bool place_is_after(int64_t end_ns, const struct place *p, struct timespec t, bo
 
 bool place_has_time(const struct place *p, const struct ctm_append *a)
 {
-	return p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns;
+	return timespec_ns(p->st.st_mtim) == a->time_ns;
 }
 
 /* A new file may have the inode number of a removed one, but hardly its time too. */
