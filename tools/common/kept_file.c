@@ -116,6 +116,14 @@ struct kept_identity kept_file_identify(const char *path)
 	return id;
 }
 
+/* If one of several hard links is removed, its descriptors have a path with " (deleted)". */
+static bool has_name(const struct stat *st, const char *path)
+{
+	struct stat named;
+
+	return !lstat(path, &named) && named.st_dev == st->st_dev && named.st_ino == st->st_ino;
+}
+
 bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 {
 	struct stat st;
@@ -124,6 +132,7 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && !st.st_nlink) ||
 	    S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
 	    !(kept_file_path(fd, copy->path) || (anywhere && copy->path[0] == '/')) ||
+	    !has_name(&st, copy->path) ||
 	    !note_parents(copy, anywhere) || kept_attributes_save(copy->path) < 0)
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);

@@ -391,6 +391,19 @@ test_reboot_cut_output() {
 		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 135 && has_logged rest
 }
 
+# The job writes to a file that has only its second name left. A copy must not take its place unseen.
+test_reboot_first_name_gone() {
+	local dir=/tmp/published.$count status=0
+
+	needs_disks && step_dirs &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'mkdir $1 && cd $1 && exec 3>part && echo 1 >&3 &&
+			ln part out && rm part && echo ready; until [ -e $0.1 ]; do sleep 0.5; done
+			echo 2 >&3; exit 0' "$STEP" "$dir") && poll 60 has_logged ready && reboots n1 &&
+		allow_step 1 || return
+	as n1 "$ctl" wait "$GPID" || status=$?
+	[ "$(on n1 ls "$dir")" = out ] && { [ $status != 0 ] || has_lines "$dir/out" '1 2'; }
+}
+
 # tar has made a placeholder for a symbolic link. It accepts only a file with the same number.
 test_reboot_placeholder() {
 	local into=/tmp/untar.$count
@@ -1092,6 +1105,7 @@ reboot_tests() {
 	add slow "reboot: a drained job's input is cut, not ended" test_reboot_cut_input
 	add slow "reboot: a saved job's input is cut" test_reboot_ended_input
 	add slow "reboot: a saved job's output is cut" test_reboot_cut_output
+	add slow "reboot: an open temporary file has lost its first name" test_reboot_first_name_gone
 	add slow "reboot: tar is about to make a symbolic link in /tmp" test_reboot_placeholder
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
 	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
