@@ -68,13 +68,14 @@ static bool note_parents(struct kept_file *copy, bool anywhere)
 	while (ancestor(copy->path, copy->depth + 1, directory) && !lstat(directory, &st)) {
 		if ((st.st_mode & PUBLIC) == PUBLIC && outlasts_boot(directory, &st))
 			return true;
-		if (anywhere && (copy->depth == CTM_KEPT_DEPTH || (!st.st_uid && geteuid())))
+		if (anywhere && (copy->depth == KEPT_PARENTS || (!st.st_uid && geteuid())))
 			return true;
 		/* Root must not make a file where a user could put a link in its way. */
 		if (st.st_uid != geteuid() || copy->depth == CTM_KEPT_DEPTH ||
 		    (!st.st_uid && st.st_mode & (S_IWGRP | S_IWOTH) && !(st.st_mode & S_ISVTX)))
 			return false;
-		copy->parents[copy->depth++] = safe_mode(directory, &st) & ALLPERMS;
+		if (copy->depth++ < KEPT_PARENTS)
+			copy->parents[copy->depth - 1] = safe_mode(directory, &st) & ALLPERMS;
 	}
 	return anywhere && !ancestor(copy->path, copy->depth + 1, directory);
 }
@@ -272,7 +273,16 @@ static int set_mode(const struct kept_file *copy)
 	return error;
 }
 
-/* In a store, a directory with attributes follows its entries, for which it has been made. */
+/* Was this directory made only for its entries, so that its own times are still to come? */
+static bool awaits_times(const char *path)
+{
+	struct stat st;
+
+	return !lstat(path, &st) && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
+	       st.st_atim.tv_nsec == UNTIMED_NS;
+}
+
+/* In a store, a directory follows its entries, for which it has been made. */
 static int make_kept_directory(const struct kept_file *copy)
 {
 	struct stat st;
@@ -281,19 +291,10 @@ static int make_kept_directory(const struct kept_file *copy)
 		return set_mode(copy);
 	if (errno != EEXIST)
 		return -errno;
-	if (!kept_attributes_exist(copy->path) || lstat(copy->path, &st) || !S_ISDIR(st.st_mode) ||
-	    st.st_uid != geteuid())
+	if (lstat(copy->path, &st) || !S_ISDIR(st.st_mode) || st.st_uid != geteuid() ||
+	    !(kept_attributes_exist(copy->path) || awaits_times(copy->path)))
 		return -EEXIST;
 	return set_mode(copy) ?: -EEXIST;
-}
-
-/* Was this directory made only for its entries, so that its own times are still to come? */
-static bool awaits_times(const char *path)
-{
-	struct stat st;
-
-	return !lstat(path, &st) && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
-	       st.st_atim.tv_nsec == UNTIMED_NS;
 }
 
 /* Make a directory, a link or a named pipe. */
@@ -379,7 +380,7 @@ static int make_from(const struct kept_file *copy, struct kept_source *from, uns
 		return -EINVAL;
 	if (!mkdir(directory, S_IRWXU)) {
 		kept_attributes_disinherit(directory);
-		chmod(directory, copy->parents[level - 1]);
+		chmod(directory, level > KEPT_PARENTS ? S_IRWXU : copy->parents[level - 1]);
 		utimensat(AT_FDCWD, directory, untimed, AT_SYMLINK_NOFOLLOW);
 	} else if (errno == ENOSPC || errno == EDQUOT) {
 		return -errno;

@@ -27,6 +27,7 @@ struct kept_origin {
 	int64_t changed_ns;
 };
 
+#define KEPT_PARENTS	8
 #define KEPT_NAMES_MAX	(PATH_MAX - 24)		/* a path and its attributes, with a last NUL */
 
 /**
@@ -36,7 +37,7 @@ struct kept_origin {
  * @mode: its permissions, with the type unless it is a regular file
  * @gid: its group
  * @depth: how many of the directories above it belong to the user
- * @parents: their permissions, from the file upwards
+ * @parents: their permissions, from the file upwards. Further ones get theirs from their own copies.
  * @size_high: the upper 32 bits of the size; 0 unless the copy is on disk
  * @times: of the last access and the last change
  * @path: its path, and then its extended attributes; see kept_attributes.h
@@ -46,7 +47,7 @@ struct kept_origin {
  */
 struct kept_file {
 	uint32_t size, lock, mode, gid, depth;
-	uint16_t parents[CTM_KEPT_DEPTH];
+	uint16_t parents[KEPT_PARENTS];
 	uint32_t size_high;
 	struct timespec times[2];
 	union {

@@ -28,7 +28,7 @@
 
 #define BACK_DIR	"/run/continuum/back"	/* has an empty file for each family */
 #define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
-#define DEPTH_MAX	32
+#define DEPTH_MAX	(CTM_KEPT_DEPTH + 4)
 #define SAMPLE_MAX	15	/* lasting files of each directory, besides the newest */
 #define VISITS_MAX	4096	/* in the search for those that have left it */
 #define SLACK_S		2	/* the job runs before its mark is made */

@@ -2773,7 +2773,7 @@ struct ctm_homefs {
  */
 #define CTM_KEPT_FILES		64
 #define CTM_LOCK_FILE_MAX	64	/* bytes; a larger locked file is taken to hold data */
-#define CTM_KEPT_DEPTH		8
+#define CTM_KEPT_DEPTH		60
 #define CTM_KEPT_BYTES		(256u << 10)
 /* The removed files of a process count as safe up to this total, and are saved up to twice that. */
 #define CTM_REMOVED_BYTES	(1ull << 30)

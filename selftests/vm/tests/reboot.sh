@@ -307,6 +307,17 @@ test_reboot_directory_times() {
 	done
 }
 
+test_reboot_deep_tree() {
+	local job='cd "$(mktemp -d)"; deep=$(seq -s/ 40); mkdir -p $deep; echo x >$deep/closed; chmod 751 . 1/2
+		exec 3>$deep/open; list() { find . -printf "%m %T@ %p\n" | sort | cksum; }; first=$(list); echo 1
+		until [ -e "$0.2" ]; do sleep 0.5; done; [ "$(list)" = "$first" ] && echo 2 >&3 && exit 7' away
+
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c "$job" "$STEP") &&
+		becomes 60 1 logged_lines && away=$GPID &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c "$job" "$STEP") && becomes 60 1 logged_lines &&
+		ctl n1 drain --check && reboots n1 && allow_step 2 && home_status 7 && GPID=$away home_status 7
+}
+
 # The drain is clean. Then one job takes a lock, and another makes a call that has to wait for home.
 # A pin does not let its user bring that one back.
 test_reboot_late_lock() {
@@ -1094,6 +1105,7 @@ reboot_tests() {
 	add slow "reboot: a drained server goes on listening" test_reboot_drained \
 		's = socket.create_server(("", 0))' 'c = socket.create_connection(s.getsockname()); s.accept()'
 	add slow "reboot: temporary directories keep their times" test_reboot_directory_times
+	add slow "reboot: a temporary tree of 40 levels" test_reboot_deep_tree
 	add slow "reboot: a drained job keeps its watch" test_reboot_drained \
 		'import ctypes; c = ctypes.CDLL(None); w = c.inotify_init(); c.inotify_add_watch(w, b".", 256)' \
 		'open("new", "w"); assert b"new" in os.read(w, 999)'
