@@ -113,6 +113,12 @@ test_changes_stat() {
 		as n1 touch "$DIR"/other{1,2} && bring_back n1 && changes_end && bring_back n1 && changes_end
 }
 
+test_changes_full_log() {
+	changed_between 'head -c 7000000 /dev/zero >log; n=0' \
+		'while [ $(stat -c %s log) -lt 7000030 ]; do echo 123456789 >>log; n=$((n + 1)); done
+		: >log; echo $n >>log' && has_lines "$DIR/log" 3
+}
+
 # The old contents do not fit into the journal, but each file still has them under another name.
 test_changes_linked_backup() {
 	changed_between 'mkdir d; for f in a b d/c; do yes old | head -c 7M >$f; done; ln d/c earlier' \
@@ -492,6 +498,7 @@ changes_tests() {
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
 	add debug "changes: stat gives the same answers again" test_changes_stat
+	add -     "changes: a large log is emptied at a certain size" test_changes_full_log
 	add -     "changes: a snapshot that was half written, and is replaced" test_changes_snapshots
 	add -     "changes: appends to a file that is also open for its lock" test_changes_append_beside_lock
 	add -     "changes: make finishes a large file" test_changes_half_made

@@ -55,6 +55,7 @@ struct file {
 	struct ctm_append **later;	/* its appends that the second pass has come by */
 	size_t later_count, appends;
 	const struct ctm_append *described;	/* the first entry that has its attributes */
+	const struct ctm_append *grown;	/* the first append, if it precedes @sized */
 	const struct ctm_append *sized;	/* the first SIZE entry */
 	const struct ctm_append *shed;	/* the last removal that has left it another name */
 	size_t sized_at;		/* the index of that */
@@ -278,6 +279,7 @@ static void study_entry(struct undo *u, size_t index)
 		f->appended += a->len;
 		f->last_len = a->last_len;
 		f->appends++;
+		f->grown = f->grown ?: f->sized ? NULL : a;
 	} else if (a->kind == CTM_CHANGE_LINK) {
 		f->link = path;
 	} else if (a->kind == CTM_CHANGE_REMOVE) {
@@ -779,6 +781,29 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f,
 	return error;
 }
 
+/*
+ * The process has appended to a large log, and then emptied it unread. It may wait for a certain size
+ * to do that again, and its first append would end an old size that only stat(2) reports.
+ */
+static bool needs_old_length(const struct undo *u, const struct file *f)
+{
+	return f->grown && f->lost_whole && f->left && f->warns && !f->foreign && !f->created &&
+	       !f->removed && !saved_files_has(u->saved, f->first);
+}
+
+static int undo_length(struct undo *u, const struct ctm_append *a, struct file *f)
+{
+	PLACE(p, a->path);
+	int fd = has_file(&p, f) ? place_open_to_write(&p, a) : -1;
+	int error = !has_file(&p, f) ? 0 : fd < 0 || ftruncate(fd, (off_t)f->grown->pos) ? -errno : 0;
+
+	close(fd);
+	if (fd >= 0)
+		place_set_time(&p, f->grown);
+	u->changed = true;
+	return error;
+}
+
 /* A file that stays gets its old time too, or make(1) would take half a result for a finished one. */
 static int undo_size(struct undo *u, const struct ctm_append *a, struct file *f)
 {
@@ -818,7 +843,8 @@ static int undo_entry(struct undo *u, size_t index)
 	case CTM_CHANGE_DATA:
 		return f->left || !f->sized || a->pos >= f->size ? 0 : undo_data(u, a, f, a->path);
 	case CTM_CHANGE_SIZE:
-		return f->created || a != f->sized ? 0 : undo_size(u, a, f);
+		return f->created || a != f->sized ? 0 :
+		       needs_old_length(u, f) ? undo_length(u, a, f) : undo_size(u, a, f);
 	}
 	return 0;
 }
@@ -832,7 +858,7 @@ static int undo_append(struct undo *u, size_t index)
 	struct ctm_append *a = u->journal->entry[index];
 	struct file *f = u->file[index];
 
-	if (f->created && (!f->foreign || f->removed))
+	if ((f->created && (!f->foreign || f->removed)) || needs_old_length(u, f))
 		return 0;
 	f->later = f->later ?: must(calloc(f->appends, sizeof(*f->later)));
 	if (!f->sized || f->left || index < f->sized_at)
@@ -1175,7 +1201,7 @@ static void note_copy(struct undo *u, const struct file *f)
 		copy->known = (struct ctm_file_number){ a->seen_ino, a->seen_dev };
 		copy->kind = CTM_COPY_SEEN;
 	}
-	if (is_back && a->seen_ns && !f->touched_later) {
+	if (is_back && a->seen_ns && !f->grown && !f->touched_later) {
 		copy->now_ns = timespec_ns(p.st.st_ctim);
 		copy->known_ns = a->seen_ns;
 		if (a->seen_size != p.st.st_size && (f->lost || (uint64_t)a->seen_size != a->pos))
