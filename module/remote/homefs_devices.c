@@ -158,13 +158,19 @@ static bool trusts_tables(const struct ctm_process *p)
 	return !user || (user == __kuid_val(c->uid) && !ctm_cred_has_more_rights(c));
 }
 
+/* It compares what it sees with the real numbers in journals, and reports those of copies. */
+static bool is_own_tool(void)
+{
+	return !strcmp(current->comm, "continuumctl") || !strcmp(current->comm, "continuum-temp");
+}
+
 static void use_known_number(struct kstat *st)
 {
 	struct ctm_file_number n = { st->ino, new_encode_dev(st->dev) };
 	struct ctm_process *p = ctm_process_under(current);
 	s64 changed_ns = timespec64_to_ns(&st->ctime), size = 0;
 
-	if (!p || !trusts_tables(p))
+	if (!p || !trusts_tables(p) || is_own_tool())
 		return;
 	n = known_number(p, n, S_ISREG(st->mode), &changed_ns, &size);
 	if (size) {

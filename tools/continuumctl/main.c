@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/outcome.h"
@@ -378,6 +379,7 @@ int main(int argc, char **argv)
 
 	if (!strcmp(program_invocation_short_name, "continuum-sh"))
 		return command_shell(argc, argv);
+	prctl(PR_SET_NAME, "continuumctl");	/* inside a job, this name gets real inode numbers */
 	if (argc < 2) {
 		print_usage(stderr);
 		return USAGE;

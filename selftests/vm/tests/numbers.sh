@@ -121,6 +121,18 @@ test_inodes_restore() {
 		inodes_are_remade && inodes_end
 }
 
+# The outer job sees other numbers than the journal of the inner one has. Its restore must not.
+test_inodes_nested() {
+	local dir=/tmp/nested.$count inner='until [ -e ../go ]; do sleep 0.2; done; read n <count; echo $((n + 1)) >count'
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'mkdir -p $1/in; cd $1/in; touch a b; echo 1 >count; rm a b
+		echo ready; until [ -e $0.1 ]; do sleep 0.2; done
+		job=$($2 run -d -- sh -c "$3") && $2 checkpoint $job ../image && touch ../go && $2 wait $job &&
+		$2 restore -d ../image && $2 wait $job && [ $(cat count) = 2 ] && exit 7' \
+		"$STEP" "$dir" "$ctl" "$inner") && poll 60 has_logged ready && SCRATCH=$dir inodes_are_remade &&
+		allow_step 1 && ends_with_7 || { logged_lines; return 1; }
+}
+
 test_inodes_crash() {
 	needs_disks || return
 	inodes_job --protect 1s && numbers_kept 2 && is_saved && lab crash n1 && boots n1 &&
@@ -132,6 +144,7 @@ numbers_tests() {
 	add slow,debug "numbers: temporary files keep their inodes in a reboot" test_inodes_reboot n1 --to n2
 	add slow  "numbers: temporary files of a parked job keep their inodes" test_inodes_reboot n2 --pin
 	add slow  "numbers: temporary files of a protected job keep their inodes" test_inodes_crash
+	add debug "numbers: a job restores another among its copies" test_inodes_nested
 	add -     "numbers: a guest keeps them in its home's reboot" test_numbers_reboot n1 n2 --to n2
 	add -     "numbers: a job that waits on disk keeps them" test_numbers_reboot n2 n1 --pin
 	add -     "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk
