@@ -712,6 +712,7 @@ static const char *why_not_saved(const struct list *list, const struct ctm_info 
 /* Make a trial of a migration. Return: NULL if it passes, or else the first obstacle */
 static const char *try_move(int device, const struct ctm_info *p, const char *node)
 {
+	static char obstacle[2 * CTM_REASON_MAX];	/* it must outlast the next explain() */
 	unsigned int blockers;
 	char *stop, *text = explain(device, p, node, 0, &blockers);
 
@@ -720,7 +721,9 @@ static const char *try_move(int device, const struct ctm_info *p, const char *no
 	if (!blockers)
 		return NULL;
 	stop = strncmp(text, "stop: ", 6) ? strstr(text, "\nstop: ") : text;
-	return stop ? strtok(strchr(stop, ' ') + 1, "\n") : "it cannot migrate now";
+	snprintf(obstacle, sizeof(obstacle), "%s",
+		 stop ? strtok(strchr(stop, ' ') + 1, "\n") ?: "" : "it cannot migrate now");
+	return obstacle;
 }
 
 /* A home takes its process even if it accepts no others, but only from such a host. */
