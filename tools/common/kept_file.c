@@ -133,8 +133,8 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && !st.st_nlink) ||
 	    S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
 	    !(kept_file_path(fd, copy->path) || (anywhere && copy->path[0] == '/')) ||
-	    !has_name(&st, copy->path) ||
-	    !note_parents(copy, anywhere) || kept_attributes_save(copy->path) < 0)
+	    !has_name(&st, copy->path) || !note_parents(copy, anywhere) ||
+	    kept_attributes_save(copy->path) < 0)
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	if (!S_ISLNK(st.st_mode))
