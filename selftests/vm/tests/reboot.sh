@@ -402,17 +402,15 @@ test_reboot_cut_output() {
 		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 135 && has_logged rest
 }
 
-# The job writes to a file that has only its second name left. A copy must not take its place unseen.
+# The job writes to a file that has only its second name left.
 test_reboot_first_name_gone() {
-	local dir=/tmp/published.$count status=0
+	local dir=/tmp/published.$count
 
 	needs_disks && step_dirs &&
 		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'mkdir $1 && cd $1 && exec 3>part && echo 1 >&3 &&
 			ln part out && rm part && echo ready; until [ -e $0.1 ]; do sleep 0.5; done
-			echo 2 >&3; exit 0' "$STEP" "$dir") && poll 60 has_logged ready && reboots n1 &&
-		allow_step 1 || return
-	as n1 "$ctl" wait "$GPID" || status=$?
-	[ "$(on n1 ls "$dir")" = out ] && { [ $status != 0 ] || has_lines "$dir/out" '1 2'; }
+			echo 2 >&3; exit 7' "$STEP" "$dir") && poll 60 has_logged ready && reboots n1 &&
+		allow_step 1 && home_status 7 && [ "$(on n1 ls "$dir")" = out ] && has_lines "$dir/out" '1 2'
 }
 
 # tar has made a placeholder for a symbolic link. It accepts only a file with the same number.
