@@ -166,7 +166,7 @@ void ctm_inodes_merge(struct ctm_inodes *t, void *memory, const struct ctm_inode
 
 		if (old && e.kind == CTM_COPY_NEW)
 			e.known = ctm_inodes_translate(old, e.known, &e.known_ns, &e.size);
-		if ((e.kind == CTM_COPY_EARLIER) == !old)
+		if (old ? e.kind != CTM_COPY_EARLIER : e.kind == CTM_COPY_EARLIER)
 			append(t, e);
 	}
 	if (old)

@@ -570,6 +570,7 @@ struct ctm_explain {
 	__u32 pad;
 	__u64 rss_bytes;
 };
+
 /* This line of the findings means that only "stop: " lines follow. */
 #define CTM_EXPLAIN_CUT		"note: further notes are left out\n"
 
@@ -2592,7 +2593,7 @@ enum ctm_homefs_op {
 
 #define CTM_DEVICES_MAX		512
 #define CTM_DEVICE_DISK		1ull
-#define CTM_DEVICE_TMPFS	0xffffffffull	/* all set in a key: any tmpfs at that mount point */
+#define CTM_DEVICE_TMPFS	0xffffffffull	/* all set: any tmpfs at that mount point */
 
 /**
  * struct ctm_device - the device number of one mount
