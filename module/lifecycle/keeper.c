@@ -30,10 +30,12 @@
 #include "net/transport.h"
 #include "process/capsule.h"
 #include "process/format.h"
+#include "process/origin.h"
 #include "process/pids.h"
 #include "process/usage.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
+#include "remote/homefs.h"
 #include "remote/tty.h"
 
 #define TTY_FLUSH_MS	5000
@@ -108,6 +110,15 @@ static void note_streams(struct ctm_process *p, const struct ctm_adopt *arg)
 	}
 }
 
+static int inherit_numbers(struct ctm_process *p, u64 ticket)
+{
+	struct ctm_process *outer = ctm_ticket_process(ticket);
+	int err = outer ? ctm_numbers_inherit(p, outer) : 0;
+
+	ctm_process_put(outer);
+	return err;
+}
+
 struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *pids)
 {
 	const struct ctm_abi abi = ctm_abi_self();
@@ -139,7 +150,9 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	p->confinement = arg->confinement;
 	note_streams(p, arg);
 	ctm_protect_begin(p, arg->protect_ms);
-	err = arg->flags & CTM_ADOPT_TTY ? ctm_term_create(p) : 0;
+	err = inherit_numbers(p, arg->ticket);
+	if (!err && arg->flags & CTM_ADOPT_TTY)
+		err = ctm_term_create(p);
 	if (err)
 		goto err_process;
 	k = ctm_keeper_new(p);

@@ -30,6 +30,7 @@
 struct ctm_ticket {
 	struct hlist_node node;		/* tickets_lock */
 	struct ctm_origin origin;	/* constant */
+	u64 gpid;			/* of the process that the task belongs to, or 0 */
 };
 
 /* Each ticket belongs to an open file, which bounds their number. */
@@ -215,6 +216,7 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg)
 {
 	const struct cred *cred = current_cred();
+	struct ctm_process *outer;
 	struct ctm_ticket *ticket;
 	unsigned int i;
 	int err = ctm_origin_validate(&arg->confinement, arg->reason);
@@ -235,27 +237,50 @@ struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg)
 	for (i = 0; i < RLIM_NLIMITS; i++)
 		arg->rlimit_max[i] = rlimit_max(i);
 	ticket->origin = *arg;
+	outer = ctm_process_of_task(current);
+	ticket->gpid = outer ? outer->gpid : 0;
+	ctm_process_put(outer);
 	mutex_lock(&tickets_lock);
 	hash_add(tickets, &ticket->node, arg->ticket);
 	mutex_unlock(&tickets_lock);
 	return ticket;
 }
 
+static const struct ctm_ticket *find_ticket(u64 number)
+{
+	const struct ctm_ticket *ticket;
+
+	lockdep_assert_held(&tickets_lock);
+	hash_for_each_possible(tickets, ticket, node, number)
+		if (ticket->origin.ticket == number)
+			return ticket;
+	return NULL;
+}
+
 int ctm_ticket_read(struct ctm_origin *arg)
 {
-	struct ctm_ticket *ticket;
+	const struct ctm_ticket *ticket;
 
 	if (!capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	mutex_lock(&tickets_lock);
-	hash_for_each_possible(tickets, ticket, node, arg->ticket) {
-		if (ticket->origin.ticket == arg->ticket) {
-			*arg = ticket->origin;
-			break;
-		}
-	}
+	ticket = find_ticket(arg->ticket);
+	if (ticket)
+		*arg = ticket->origin;
 	mutex_unlock(&tickets_lock);
 	return ticket ? 0 : -ENOENT;
+}
+
+struct ctm_process *ctm_ticket_process(u64 number)
+{
+	const struct ctm_ticket *ticket;
+	u64 gpid;
+
+	mutex_lock(&tickets_lock);
+	ticket = find_ticket(number);
+	gpid = ticket ? ticket->gpid : 0;
+	mutex_unlock(&tickets_lock);
+	return gpid ? ctm_process_find(gpid) : NULL;
 }
 
 void ctm_ticket_free(struct ctm_ticket *ticket)

@@ -52,6 +52,15 @@ struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg);
 int ctm_ticket_read(struct ctm_origin *arg);
 
 /**
+ * ctm_ticket_process() - find the process whose member has taken a ticket
+ * @number: of the ticket
+ *
+ * Context: may sleep.
+ * Return: the process with a reference, or NULL.
+ */
+struct ctm_process *ctm_ticket_process(u64 number);
+
+/**
  * ctm_ticket_free() - invalidate a ticket when its file is closed
  * @ticket: from ctm_ticket_issue()
  */

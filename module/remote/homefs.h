@@ -238,6 +238,16 @@ struct ctm_job_inodes *ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *
  */
 int ctm_inodes_restore(struct ctm_process *p, struct ctm_copy *list, u32 count);
 
+/**
+ * ctm_numbers_inherit() - make stat(2) report the same numbers and change times as in another job
+ * @p: a new process, which does not run yet
+ * @outer: the process at home that has started it. It has no effect if it is another user's.
+ *
+ * Context: may sleep.
+ * Return: 0 or -ENOMEM.
+ */
+int ctm_numbers_inherit(struct ctm_process *p, struct ctm_process *outer);
+
 int ctm_homefs_init(void);
 void ctm_homefs_exit(void);
 

@@ -391,9 +391,20 @@ void ctm_inodes_describe(u64 gpid, const struct kstat *st, struct ctm_append *a)
 		a->seen_dev = n.dev;
 }
 
-struct ctm_job_inodes *ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count)
+static struct ctm_job_inodes *get_inodes(struct ctm_process *p)
 {
 	struct ctm_job_inodes *job;
+
+	rcu_read_lock();
+	do
+		job = rcu_dereference(p->inodes);
+	while (job && !refcount_inc_not_zero(&job->users));
+	rcu_read_unlock();
+	return job;
+}
+
+struct ctm_job_inodes *ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *list, u32 count)
+{
 	u32 i;
 
 	rcu_read_lock();
@@ -402,11 +413,8 @@ struct ctm_job_inodes *ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *
 		if (!list[i].file)
 			list[i].now = ctm_inodes_vacant(list[i].known);
 	}
-	do
-		job = rcu_dereference(p->inodes);
-	while (job && !refcount_inc_not_zero(&job->users));
 	rcu_read_unlock();
-	return job;
+	return get_inodes(p);
 }
 
 static struct ctm_job_inodes *make_inodes(const struct ctm_inodes *old, const struct ctm_copy *list,
@@ -470,6 +478,24 @@ int ctm_inodes_restore(struct ctm_process *p, struct ctm_copy *list, u32 count)
 	return count && !old ? -ENOMEM : add_copies(p, old, list, count);
 }
 
+int ctm_numbers_inherit(struct ctm_process *p, struct ctm_process *outer)
+{
+	u32 user = READ_ONCE(outer->confinement.uid);
+	struct ctm_job_devices *known, *copy = NULL;
+
+	if (user && user != p->confinement.uid)		/* see trusts_tables() */
+		return 0;
+	mutex_lock(&pairs_lock);
+	known = rcu_dereference_protected(outer->devices, lockdep_is_held(&pairs_lock));
+	if (known)
+		copy = kmemdup(known, sizeof(*known) + ctm_devices_size(table_of(known)->count),
+			       GFP_KERNEL);
+	rcu_assign_pointer(p->devices, copy);
+	mutex_unlock(&pairs_lock);
+	replace_inodes(p, get_inodes(outer));
+	return known && !copy ? -ENOMEM : 0;
+}
+
 int ctm_homefs_copies(struct ctm_homefs *arg)
 {
 	struct ctm_process *p;
@@ -482,7 +508,7 @@ int ctm_homefs_copies(struct ctm_homefs *arg)
 	if (IS_ERR(list))
 		return PTR_ERR(list);
 	p = ctm_process_find(arg->gpid);
-	err = p ? add_copies(p, ctm_inodes_dump(p, NULL, 0), list, arg->end) : -ESRCH;
+	err = p ? add_copies(p, get_inodes(p), list, arg->end) : -ESRCH;
 	ctm_process_put(p);
 	kvfree(list);
 	return err;

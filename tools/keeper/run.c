@@ -288,6 +288,7 @@ static void leader_adopt(struct keeper *k, struct start_request *req)
 		.cgroup_fd = KEEPER_CGROUP_FD, .ttl = req->start->ttl, .lease_ms = req->start->lease_ms,
 		.confinement = req->place.caller, .uid = req->start->uid,
 		.protect_ms = req->start->protect_ms, .stream = { -1, -1, -1 },
+		.ticket = req->start->origin.ticket,
 	};
 	long ret;
 

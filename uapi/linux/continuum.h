@@ -1395,6 +1395,8 @@ struct ctm_pids {
  * @stream: the caller's descriptors for the leader's standard input, output and error, or -1. A
  *          checkpoint knows these files under any descriptor.
  * @pad: 0
+ * @ticket: that of the task that asked for the process, or 0. If the task belongs to another
+ *          process of the same user or of root, stat(2) reports the same numbers in both.
  *
  * Flags:
  *
@@ -1428,6 +1430,7 @@ struct ctm_adopt {
 	__u32 protect_ms;
 	__s32 stream[3];
 	__u32 pad;
+	__u64 ticket;
 };
 #define CTM_PROTECT_MIN_MS	1000u
 #define CTM_ADOPT_TTY		(1u << 0)

@@ -133,6 +133,18 @@ test_inodes_nested() {
 		allow_step 1 && ends_with_7 || { logged_lines; return 1; }
 }
 
+# test_inodes_seen SCRIPT: SCRIPT prints the same before and after its job's files are made again.
+test_inodes_seen() {
+	SCRATCH=/tmp/seen.$count
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'mkdir $1; cd $1; touch a b c; mkdir dir; echo 1 >dir/file
+		rm a b c; export ctl=$2 ino=$(stat -c %i dir/file); before=$(sh -c "$3"); echo "$before"; echo ready
+		for step in 2 3; do
+			until [ -e $0.$step ]; do sleep 0.2; done
+			[ "$before" ] && [ "$(sh -c "$3" | tee /dev/stderr)" = "$before" ]; echo "step $step: $?, 0"
+		done; exit 7' "$STEP" "$SCRATCH" "$ctl" "$1") && poll 60 has_logged ready && inodes_are_remade &&
+		numbers_kept 2 && poll 60 move n2 && allow_step 3 && ends_with_7 && numbers_kept 3
+}
+
 test_inodes_crash() {
 	needs_disks || return
 	inodes_job --protect 1s && numbers_kept 2 && is_saved && lab crash n1 && boots n1 &&
@@ -144,6 +156,8 @@ numbers_tests() {
 	add slow,debug "numbers: temporary files keep their inodes in a reboot" test_inodes_reboot n1 --to n2
 	add slow  "numbers: temporary files of a parked job keep their inodes" test_inodes_reboot n2 --pin
 	add slow  "numbers: temporary files of a protected job keep their inodes" test_inodes_crash
+	add debug "numbers: a job passes them on to the jobs that it starts" test_inodes_seen \
+		'for node in n1 n2; do $ctl run --to $node -- stat -c %d.%i.%.9Z dir dir/file; done'
 	add debug "numbers: a job restores another among its copies" test_inodes_nested
 	add -     "numbers: a guest keeps them in its home's reboot" test_numbers_reboot n1 n2 --to n2
 	add -     "numbers: a job that waits on disk keeps them" test_numbers_reboot n2 n1 --pin
