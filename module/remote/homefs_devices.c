@@ -18,6 +18,7 @@
 #include <linux/fs_struct.h>
 #include <linux/hashtable.h>
 #include <linux/kprobes.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/xattr.h>
 
@@ -202,6 +203,42 @@ CTM_DEFINE_REDIRECTS(redirects,
 		     CTM_PROBE("cp_new_stat", on_copy),
 		     CTM_PROBE("cp_statx", on_copy));
 
+/* Return the st_dev of the directory that the current getdents(2) reads, or 0. */
+static u32 listed_device(void)
+{
+	struct file *f = in_ia32_syscall() ? NULL : fget_raw(task_pt_regs(current)->di);
+	struct kstat st = {};
+
+	if (!f)
+		return 0;
+	st.dev = file_inode(f)->i_sb->s_dev;
+	st.blocks = READ_ONCE(file_inode(f)->i_blocks);
+	if (ctm_fs_view(file_inode(f)->i_sb))
+		decode_blocks(&st);
+	else
+		use_homes_number(READ_ONCE(current->fs->root.dentry)->d_sb, &st);
+	fput(f);
+	return new_encode_dev(st.dev);
+}
+
+/* "find -inum" and "ls -i" use the numbers in directory entries, without stat(2). */
+static int on_entry(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct ctm_process *p;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	if (p && rcu_access_pointer(p->inodes) && trusts_tables(p) && !is_own_tool())
+		regs->r8 = known_number(p, (struct ctm_file_number){ regs->r8, listed_device() },
+					(regs->r9 & S_DT_MASK) == DT_REG, &(s64){ 0 },
+					&(s64){ 0 }).ino;
+	rcu_read_unlock();
+	return 0;
+}
+NOKPROBE_SYMBOL(on_entry);
+
+CTM_DEFINE_REDIRECTS(entries, CTM_PROBE("filldir64", on_entry), CTM_PROBE("filldir", on_entry));
+
 static void remove_pair(struct device_pair *pair)
 {
 	mutex_lock(&pairs_lock);
@@ -222,14 +259,20 @@ static const struct file_operations pair_fops = {
 	.release	= release_pair,
 };
 
+/* A set that has failed is not tried again. */
+static int probe_once(struct ctm_redirects *set, int *err)
+{
+	lockdep_assert_held(&pairs_lock);
+	if (!*err)
+		*err = ctm_redirects_register(set);
+	return *err;
+}
+
 static int probe_copies(void)
 {
 	static int err;
 
-	lockdep_assert_held(&pairs_lock);
-	if (!err)
-		err = ctm_redirects_register(&redirects);
-	return err;
+	return probe_once(&redirects, &err);
 }
 
 /* Add a copy of @like to the view in @arg. This takes over @like->mounts. */
@@ -432,9 +475,11 @@ static struct ctm_job_inodes *make_inodes(const struct ctm_inodes *old, const st
 
 static void replace_inodes(struct ctm_process *p, struct ctm_job_inodes *job)
 {
+	static int err;
+
 	mutex_lock(&pairs_lock);
-	if (job && job->table.count && probe_copies())
-		pr_warn_once("continuum: cannot probe stat(2): jobs see inode numbers change\n");
+	if (job && job->table.count && (probe_copies() || probe_once(&entries, &err)))
+		pr_warn_once("continuum: cannot probe stat(2) or getdents(2): jobs see inode numbers change\n");
 	job = rcu_replace_pointer(p->inodes, job, lockdep_is_held(&pairs_lock));
 	mutex_unlock(&pairs_lock);
 	ctm_job_inodes_put(job);
@@ -526,6 +571,7 @@ void ctm_homefs_getattr_exit(void)
 
 void ctm_homefs_devices_exit(void)
 {
+	ctm_redirects_unregister(&entries);
 	ctm_redirects_unregister(&redirects);
 	kfree(own_mounts);
 }

@@ -158,6 +158,8 @@ numbers_tests() {
 	add slow  "numbers: temporary files of a protected job keep their inodes" test_inodes_crash
 	add debug "numbers: a job passes them on to the jobs that it starts" test_inodes_seen \
 		'for node in n1 n2; do $ctl run --to $node -- stat -c %d.%i.%.9Z dir dir/file; done'
+	add debug "numbers: directory entries have the numbers that stat reports" test_inodes_seen \
+		'find . -inum $ino; /usr/bin/python3 -c "import os; print([e.inode() for e in os.scandir()])"'
 	add debug "numbers: a job restores another among its copies" test_inodes_nested
 	add -     "numbers: a guest keeps them in its home's reboot" test_numbers_reboot n1 n2 --to n2
 	add -     "numbers: a job that waits on disk keeps them" test_numbers_reboot n2 n1 --pin
