@@ -28,6 +28,7 @@ struct claim {
 	struct ctm_process *p;		/* holds no reference; see ctm_ipc_forget() */
 	kuid_t creator;			/* the id may pass to another user's object */
 	bool shared, lent;
+	unsigned long attached;		/* how often @p had a segment attached when it was lent */
 	bool dormant;			/* @p has only created or restored it; it stays at home */
 	u64 lost_with;			/* a process; @p is NULL from then on */
 	bool told;			/* ctm_ipc_next_lost() has returned it */
@@ -287,20 +288,77 @@ static struct kretprobe semget_probe = {
 	.maxactive	= SEMGETS_MAX,
 };
 
-static bool probed;
+/* The kernel holds the lock of @segment while it prints a line, so nobody else sees the change. */
+struct shown {
+	struct ctm_ipc_segment *segment;
+	unsigned long attached;
+};
+
+/* Scripts remove the segments for which ipcs(1) shows no attachment. */
+static int show_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	struct ctm_ipc_segment *s = (struct ctm_ipc_segment *)regs->si;
+	unsigned long key = key_of(CTM_IPC_SEGMENTS, s->perm.id), attached = 0;
+	const struct claim *c;
+
+	rcu_read_lock();
+	xa_lock(&claims);
+	c = xa_load(&claims, key);
+	if (c && c->p && c->lent && !READ_ONCE(c->p->ended) && uid_eq(s->perm.cuid, c->creator) &&
+	    (!READ_ONCE(c->p->here) || READ_ONCE(c->p->under_way)) &&
+	    ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEGMENTS, s->perm.id) == &s->perm)
+		attached = c->attached;
+	xa_unlock(&claims);
+	rcu_read_unlock();
+	if (attached <= s->attached)
+		return 1;
+	*(struct shown *)ri->data = (struct shown){ s, s->attached };
+	s->attached = attached;
+	return 0;
+}
+
+static int show_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	const struct shown *before = (const struct shown *)ri->data;
+
+	before->segment->attached = before->attached;
+	return 0;
+}
+
+static struct kretprobe show_probe = {
+	.kp.symbol_name	= "sysvipc_shm_proc_show",
+	.entry_handler	= show_begins,
+	.handler	= show_ends,
+	.data_size	= sizeof(struct shown),
+};
+
+static bool semget_probed, show_probed;
 
 int ctm_ipc_init(void)
 {
-	probed = !register_kretprobe(&semget_probe);
-	if (!probed)
+	semget_probed = !register_kretprobe(&semget_probe);
+	if (!semget_probed)
 		pr_notice("continuum: cannot probe semget(2): a checkpoint lacks semaphores that were never used\n");
+	show_probed = CTM_LAYOUTS_KNOWN && !register_kretprobe(&show_probe);
+	if (CTM_LAYOUTS_KNOWN && !show_probed)
+		pr_notice("continuum: cannot probe /proc/sysvipc/shm: ipcs does not count remote jobs\n");
 	return 0;
 }
 
 void ctm_ipc_exit(void)
 {
-	if (probed)
+	if (show_probed)
+		unregister_kretprobe(&show_probe);
+	if (semget_probed)
 		unregister_kretprobe(&semget_probe);
+}
+
+/* Context: under rcu_read_lock(). */
+static unsigned long count_attachments(int id)
+{
+	struct kern_ipc_perm *o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEGMENTS, id);
+
+	return o ? READ_ONCE(container_of(o, struct ctm_ipc_segment, perm)->attached) : 0;
 }
 
 bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend,
@@ -313,8 +371,10 @@ bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool l
 	c = xa_load(&claims, key_of(kind, id));
 	ret = c && c->p == p && !c->shared && (checkpoint || !c->dormant) &&
 	      exists(key_of(kind, id), c);
-	if (ret && lend)
+	if (ret && lend) {
 		c->lent = true;
+		c->attached = kind == CTM_IPC_SEGMENTS ? count_attachments(id) : 0;
+	}
 	xa_unlock(&claims);
 	return ret;
 }

@@ -112,7 +112,7 @@ int ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns);
  * @lend: the process is being dumped for a migration, so others must wait from now on
  * @checkpoint: include an object that @p has created and not used
  *
- * Context: does not sleep.
+ * Context: under rcu_read_lock().
  * Return: true if @p has claimed the object and it is not shared.
  */
 bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend,

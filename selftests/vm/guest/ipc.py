@@ -265,6 +265,9 @@ def test_sysv(job):
     job("words[0] = 0; words[1] = 2; add(sem, 2)")
     job.is_on(AWAY)
     job.move(OTHER)
+    listed = subprocess.check_output(["ipcs", "-m", "-i", str(shm)], text=True)
+    assert "nattch=1" in listed.split(), listed
+    job.is_on(OTHER)
     assert (libc.shmget(key, 0, 0), libc.semget(key, 0, 0)) == (shm, sem)
     words = attach(shm)
     assert (words[:2], libc.semctl(sem, 0, GETVAL)) == ([0, 2], 3)
