@@ -90,6 +90,7 @@ struct ctm_lost_copy {
  * struct ctm_changes - what this node has put into a process's journal; see remote/changes.c
  * @files: the files that the process has read or changed
  * @count: their number
+ * @dated: how many of them are directories that have their entry
  * @marks: counts the events after which each change needs a new entry. It needs no lock.
  * @valid_marks: the value of @marks for which @files is right
  * @valid_epoch: on a remote host, likewise the epoch
@@ -102,7 +103,7 @@ struct ctm_lost_copy {
  */
 struct ctm_changes {
 	struct list_head files;
-	u32 count, marks, valid_marks, valid_epoch, marked, spent;
+	u32 count, dated, marks, valid_marks, valid_epoch, marked, spent;
 	loff_t unlisted;
 	bool restoring, full, closed;
 };

@@ -176,6 +176,33 @@ static int find_parent(const struct name *name, char *room, struct path *parent,
 	return kern_path(text[0] ? text : "/", LOOKUP_FOLLOW | LOOKUP_DIRECTORY, parent);
 }
 
+/* Add @a, which may be NULL or an error, and free it. */
+static int add(struct ctm_writer *w, struct ctm_append *a)
+{
+	if (IS_ERR_OR_NULL(a))
+		return PTR_ERR_OR_ZERO(a);
+	ctm_journal_add(w, a);
+	kvfree(a);
+	return 0;
+}
+
+/* The restore can do without this entry, so a lack of memory does not fail the call. */
+static void note_directory(struct ctm_writer *w, const struct path *directory)
+{
+	if (!d_unlinked(directory->dentry) &&
+	    ctm_changes_needs_times(w, d_inode(directory->dentry)))
+		add(w, ctm_changes_describe(w, directory, CTM_CHANGE_DIRECTORY));
+}
+
+static void note_parent(struct ctm_writer *w, const struct path *path)
+{
+	const struct path parent = { .mnt = path->mnt, .dentry = dget_parent(path->dentry) };
+
+	if (path->dentry != path->mnt->mnt_root)
+		note_directory(w, &parent);
+	dput(parent.dentry);
+}
+
 /* Return an entry with the path of a name that the caller may create, NULL, or an ERR_PTR(). */
 static struct ctm_append *describe_missing(struct ctm_writer *w, const struct name *name)
 {
@@ -188,6 +215,8 @@ static struct ctm_append *describe_missing(struct ctm_writer *w, const struct na
 		if (ctm_changes_concern(w, parent.mnt->mnt_sb) &&
 		    !inode_permission(ctm_mnt_idmap(parent.mnt), d_inode(parent.dentry), MAY_WRITE))
 			a = ctm_changes_describe(w, &parent, CTM_CHANGE_CREATE);
+		if (!IS_ERR_OR_NULL(a))
+			note_directory(w, &parent);
 		path_put(&parent);
 	}
 	if (!IS_ERR_OR_NULL(a)) {
@@ -206,16 +235,6 @@ static struct ctm_append *describe_missing(struct ctm_writer *w, const struct na
 	if (err == -ENAMETOOLONG || err == -EACCES)
 		ctm_changes_give_up(w, CTM_GAP_PATH);
 	return err == -ENOMEM ? ERR_PTR(err) : a;
-}
-
-/* Add @a, which may be NULL or an error, and free it. */
-static int add(struct ctm_writer *w, struct ctm_append *a)
-{
-	if (IS_ERR_OR_NULL(a))
-		return PTR_ERR_OR_ZERO(a);
-	ctm_journal_add(w, a);
-	kvfree(a);
-	return 0;
 }
 
 static void add_text(struct ctm_append *a, const char *text)
@@ -304,6 +323,7 @@ static int note_removal(struct ctm_writer *w, const struct path *path)
 
 	if (!may_remove(path))
 		return 0;
+	note_parent(w, path);
 	err = d_is_reg(path->dentry) ? ctm_changes_save_path(w, path, 0, true) : 0;
 	if (err)
 		return err;
@@ -331,6 +351,7 @@ static struct ctm_append *note_target(struct ctm_writer *w, const struct request
 	if (path.mnt == from->mnt && !(r->flags & RENAME_NOREPLACE) &&
 	    d_inode(path.dentry) != d_inode(from->dentry) &&
 	    (r->flags & RENAME_EXCHANGE || d_is_dir(path.dentry) == d_is_dir(from->dentry))) {
+		note_parent(w, &path);
 		err = r->flags & RENAME_EXCHANGE ? 0 : note_removal(w, &path);
 		to = err ? ERR_PTR(err) : ctm_changes_describe(w, &path, CTM_CHANGE_RENAME);
 	}
@@ -344,6 +365,7 @@ static int note_rename(struct ctm_writer *w, const struct request *r, const stru
 
 	if (IS_ERR_OR_NULL(to))
 		return PTR_ERR_OR_ZERO(to);
+	note_parent(w, from);
 	a = ctm_changes_describe(w, from, r->flags & RENAME_EXCHANGE ? CTM_CHANGE_EXCHANGE :
 								      CTM_CHANGE_RENAME);
 	if (!IS_ERR_OR_NULL(a))

@@ -34,6 +34,7 @@
 #define LARGE_FILE	(1u << 20)	/* is saved whole only if it has been read */
 #define PIECE		3072		/* an entry with that many bytes fits into a page */
 #define FILES_MAX	65536		/* of a process; a quarter each for small and large reads */
+#define DATED_MAX	16384		/* directories after one mark, besides those */
 #define FILTER_BITS	12
 
 /* What is known about one file of one process. */
@@ -45,6 +46,7 @@ struct known {
 	u32 dev;			/* from ctm_inode_origin() */
 	bool read;
 	bool changed;			/* it has a SIZE entry after one of the last two marks */
+	bool dated;			/* it has a DIRECTORY entry */
 	bool sized;			/* it has a SIZE entry; the rest is valid only then */
 	bool done;			/* it needs no more entries */
 	bool lost_part;			/* it has a LOST entry for a part, without READ */
@@ -101,6 +103,8 @@ static void set_changed(struct known *k, bool changed)
 
 static void forget_entries(struct known *k)
 {
+	k->p->changes.dated -= k->dated;
+	k->dated = false;
 	k->sized = false;
 	k->done = false;
 	k->foreign = false;
@@ -132,7 +136,7 @@ static struct known *add_known(struct ctm_process *p, const struct inode *inode,
 {
 	struct known *k = find_known(p, inode);
 
-	if (k || p->changes.count >= limit)
+	if (k || p->changes.count - p->changes.dated >= limit)
 		return k;
 	k = kmalloc(sizeof(*k), GFP_ATOMIC | __GFP_ACCOUNT | __GFP_NOWARN);
 	if (!k)
@@ -376,6 +380,8 @@ struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path 
 	a->pos = st.size;
 	if (kind == CTM_CHANGE_REMOVE && st.result_mask & STATX_BTIME)
 		a->len = max(timespec64_to_ns(&st.btime), 0ll);
+	if (kind == CTM_CHANGE_DIRECTORY)
+		a->len = ktime_get_real_ns() - 2 * TICK_NSEC;	/* file times lag */
 	ctm_inodes_describe(w->gpid, &st, a);
 	a->mode = st.mode;
 	a->time_ns = timespec64_to_ns(&st.mtime);
@@ -387,6 +393,21 @@ struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path 
 	a->parent_mode = d_inode(parent)->i_mode;
 	dput(parent);
 	return a;
+}
+
+bool ctm_changes_needs_times(const struct ctm_writer *w, const struct inode *directory)
+{
+	struct ctm_process *p = lock_process(w);
+	bool has_room = p && p->changes.dated < DATED_MAX;
+	struct known *k = has_room ? add_known(p, directory, U32_MAX) : NULL;
+	bool needs = k && !k->dated;
+
+	if (needs) {
+		k->dated = true;
+		p->changes.dated++;
+	}
+	unlock_process();
+	return needs;
 }
 
 /* The owner of the process can read the journal, and must learn nothing from it. */

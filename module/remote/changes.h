@@ -38,6 +38,9 @@ bool ctm_changes_check_paths(struct ctm_writer *w);
 struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path *path,
 					enum ctm_change kind);
 
+/* Does @directory need its CTM_CHANGE_DIRECTORY entry? It says so once. It does not sleep. */
+bool ctm_changes_needs_times(const struct ctm_writer *w, const struct inode *directory);
+
 /**
  * ctm_changes_saved() - can a range of a regular file be changed without ctm_changes_save()?
  * @w: the process

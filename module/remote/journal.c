@@ -367,7 +367,7 @@ static bool continues_appending(const struct journal *j, const struct ctm_append
 static bool needs_copy(const struct journal *j, const struct ctm_append *a)
 {
 	return j->kept && !(j->gaps & ~CTM_GAP_RIGHTS) && a->kind != CTM_CHANGE_ATTRIBUTES &&
-	       !continues_appending(j, a);
+	       a->kind != CTM_CHANGE_DIRECTORY && !continues_appending(j, a);
 }
 
 /* Copy whole entries from @e on, after @skip bytes of them. Returns the number of bytes. */

@@ -113,6 +113,23 @@ test_changes_stat() {
 		as n1 touch "$DIR"/other{1,2} && bring_back n1 && changes_end && bring_back n1 && changes_end
 }
 
+# The checkpoint falls into the archiving of two trees. The job then changes one and removes the other.
+test_changes_directory_times() {
+	{ appears "$SHARED/step.$count.5" && as n1 sh -c 'touch "$(cat "$0")/other/foreign"' "$SHARED/step.$count.5"; } &
+	killed_after 'mkdir -p stays/sub goes/sub other; touch stays/sub/a goes/sub/a
+		ask() { stat -c %i.%.9Y.%.9Z stays stays/sub goes goes/sub; }; known=$(ask); sleep 0.1
+		for tree in stays goes; do
+			{ tar -b1 -cf $tree.tar --checkpoint=2 --checkpoint-action=exec="
+				touch $tree.waits; until [ -e $0.2 ]; do sleep 0.2; done" $tree; } & tars="$tars $!"
+			until [ -e $tree.waits ]; do sleep 0.2; done
+		done; old=$(stat -c %.9Y other)' \
+		'for tar in $tars; do wait $tar || exit 1; done; [ "$(ask)" = "$known" ] || exit 2
+		[ ! -e other/foreign ] || [ $(stat -c %.9Y other) != $old ] || exit 3
+		touch stays/new other/new; mv stays/sub/a stays/sub/b; rm -r goes
+		pwd >$0.new; mv $0.new $0.5; until [ -e other/foreign ]; do sleep 0.2; done' &&
+		bring_back n1 && changes_end && bring_back n1 && changes_end
+}
+
 test_changes_full_log() {
 	changed_between 'head -c 7000000 /dev/zero >log; n=0' \
 		'while [ $(stat -c %s log) -lt 7000030 ]; do echo 123456789 >>log; n=$((n + 1)); done
@@ -498,6 +515,7 @@ changes_tests() {
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
 	add debug "changes: stat gives the same answers again" test_changes_stat
+	add debug "changes: directories get their times back" test_changes_directory_times
 	add -     "changes: a large log is emptied at a certain size" test_changes_full_log
 	add -     "changes: a snapshot that was half written, and is replaced" test_changes_snapshots
 	add -     "changes: appends to a file that is also open for its lock" test_changes_append_beside_lock

@@ -121,7 +121,7 @@ static bool has_entry(const struct saved_journal *j, size_t at)
 	size_t name;
 
 	if (j->length - at < sizeof(*a) || j->length - at < ctm_append_size(a) ||
-	    (a->pos | a->len) >> 63 || a->kind > CTM_CHANGE_END)
+	    (a->pos | a->len) >> 63 || a->kind > CTM_CHANGE_DIRECTORY)
 		return false;
 	name = strnlen(a->path, a->path_len);
 	if (name >= PATH_MAX)

@@ -9,6 +9,7 @@
  *
  * The decisions and the result of each step are recorded for a further attempt; see saved_progress.h.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
@@ -34,6 +35,7 @@
 #define NAMED_MAX	5
 #define GUARD_STEP	256		/* entries between two questions to the guard */
 #define SEARCH_MS	2000		/* for all searches for other names of files */
+#define SCAN_MS		2000		/* for all searches for other programs' files */
 #define STEP_NS		2000000000	/* an interrupted step may have taken that long */
 #define TICK_MS		20		/* of the times of files, at most */
 #define COARSE_TICK_MS	2000		/* the same if they have no fractions */
@@ -63,6 +65,7 @@ struct file {
 	uint64_t size;			/* from that entry, or NOT_SIZED */
 	uint64_t appended, last_len;	/* bytes of all appends, and of the last write */
 	uint64_t append_end;		/* where that write would end */
+	bool is_directory;		/* after a crash, a file may have a directory's old number */
 	bool created, removed;
 	bool overwritten;
 	bool retimed;			/* an entry after @sized has another time */
@@ -122,6 +125,7 @@ struct undo {
 	size_t moved_at;		/* 1 + the index of the last rename of a directory */
 	const char *searched;		/* for other names beside this one, since the last rename */
 	int64_t search_ms;		/* the time that those searches have taken */
+	int64_t began_ns;		/* a file with a later ctime was changed by this restore */
 	bool acting;			/* with the rights of @fsuid */
 	uint32_t fsuid;
 	bool changed;
@@ -171,6 +175,8 @@ static int compare_inodes(const void *one, const void *other)
 {
 	const struct file *a = one, *b = other;
 
+	if (a->is_directory != b->is_directory)
+		return a->is_directory - b->is_directory;
 	return a->dev != b->dev ? (a->dev > b->dev) - (a->dev < b->dev) :
 				  (a->ino > b->ino) - (a->ino < b->ino);
 }
@@ -194,6 +200,7 @@ static struct file *file_of(struct undo *u, const struct ctm_append *a, const ch
 	struct file key = {
 		.ino = a->ino, .dev = a->dev, .fsuid = a->fsuid, .now = a->ino, .size = NOT_SIZED,
 		.first = a->kind == CTM_CHANGE_LINK && a->nlink ? second_part(a) : path,
+		.is_directory = a->kind != CTM_CHANGE_APPEND && S_ISDIR(a->mode),
 	};
 	struct file **found = tfind(&key, &u->by_inode, compare_inodes), *f;
 	struct name *name;
@@ -263,6 +270,8 @@ static void study_entry(struct undo *u, size_t index)
 		name_of(u, path)->created_at = index + 1;
 		return;
 	}
+	if (a->kind == CTM_CHANGE_DIRECTORY && name_of(u, path)->created_at > u->moved_at)
+		return;
 	f = u->file[index] = file_of(u, a, path);
 	if (!f)
 		return;
@@ -593,12 +602,13 @@ static bool may_be_revived(const struct undo *u, const struct place *p, const st
  * Has another program made the directory at @p since the removal @a, as one does to take a lock?
  * A file system can give it the same inode number. One that a restore has made has the old time.
  */
-static bool is_new_directory(struct undo *u, const struct place *p, const struct ctm_append *a)
+static bool is_new_directory(struct undo *u, const struct place *p, const struct ctm_append *a,
+			     const struct file *f)
 {
 	struct statx st;
 
 	if (!S_ISDIR(a->mode) || !p->exists || u->saved->force || name_of(u, a->path)->stays ||
-	    place_has_time(p, a) || may_be_revived(u, p, a))
+	    place_has_time(p, a) || place_has_time(p, f->described) || may_be_revived(u, p, a))
 		return false;
 	return p->st.st_ino != a->ino ||
 	       (a->len && !statx(p->directory, p->base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
@@ -611,7 +621,7 @@ static bool is_still_there(struct undo *u, const struct place *p, const struct c
 {
 	if (f->heir && !f->heir->created && has_file(p, f->heir) && place_looks_like(p, a))
 		return true;
-	if (is_new_directory(u, p, a))
+	if (is_new_directory(u, p, a, f))
 		return false;
 	if (has_file(p, f) && (has_more_names(a) || place_looks_like(p, a)))
 		return true;
@@ -1136,7 +1146,7 @@ static int go_backwards(struct undo *u)
 		error = a->kind == CTM_CHANGE_APPEND ? undo_append(u, i) : 0;
 		if (error)
 			return error;
-		if (a->kind == CTM_CHANGE_APPEND || !a->path_len)
+		if (a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_DIRECTORY || !a->path_len)
 			continue;
 		error = replay_or_do_step(u, i);
 		if (error)
@@ -1177,6 +1187,57 @@ static void finish_directories(struct undo *u)
 		    u->file[i]->remade && !u->file[i]->created)
 			finish_directory(u, a, u->file[i]);
 	}
+}
+
+/* May another program have put a file into the directory @f since its times were noted? */
+static bool has_foreign_file(const struct undo *u, const struct file *f, const struct place *p,
+			     int64_t end_ms)
+{
+	int fd = place_open(p, O_RDONLY | O_DIRECTORY);
+	DIR *list = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *entry;
+	int64_t since_ns = f->described->kind == CTM_CHANGE_DIRECTORY ? (int64_t)f->described->len :
+									u->journal->head->made_ns;
+	struct file key = { .dev = f->dev };
+	bool found = !list;
+	struct stat st;
+
+	while (!found && (entry = readdir(list))) {
+		if (!strcmp(entry->d_name, "..") || fstatat(fd, entry->d_name, &st, AT_SYMLINK_NOFOLLOW))
+			continue;
+		key.ino = st.st_ino;
+		key.is_directory = S_ISDIR(st.st_mode);
+		found = monotonic_ms() > end_ms ||
+			(!S_ISFIFO(st.st_mode) && timespec_ns(st.st_ctim) > since_ns &&
+			 timespec_ns(st.st_ctim) < u->began_ns &&
+			 !tfind(&key, &u->by_inode, compare_inodes));
+	}
+	if (list)
+		closedir(list);
+	else
+		close(fd);
+	return found;
+}
+
+/* tar(1) fails if a directory changes while it reads it, and make(1) compares its time. */
+static void date_directory(struct undo *u, struct file *f, int64_t end_ms)
+{
+	PLACE(p, act_as(u, f->fsuid) ? f->first : "");
+
+	if (!has_file(&p, f) || place_has_time(&p, f->described))
+		return;
+	if (f->remade || (!f->touched_later && (!f->fsuid || p.st.st_uid == f->fsuid) &&
+			  !has_foreign_file(u, f, &p, end_ms)))
+		place_set_time(&p, f->described);
+}
+
+static void date_directories(struct undo *u)
+{
+	int64_t end_ms = monotonic_ms() + SCAN_MS;
+
+	for (struct file *f = u->files; f; f = f->next)
+		if (f->is_directory && !f->created && f->described)
+			date_directory(u, f, end_ms);
 }
 
 /*
@@ -1284,6 +1345,8 @@ static int check_mounts(const struct saved_journal *j, bool at_home)
 	for (ssize_t i = 0; i < j->count; i++) {
 		const struct ctm_append *a = j->entry[i];
 
+		if (a->kind == CTM_CHANGE_DIRECTORY)	/* it may be the mount point */
+			continue;
 		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
 		if (a->dev && a->kind && a->path_len && !at_home && saved_journal_mount(a).may_be_shared)
 			return refuse(path, "the job has changed it on another node, and its file system is not known to be shared");
@@ -1316,6 +1379,7 @@ static int undo_all(struct undo *u)
 		     "an earlier restore has put its files back only in part, and this node has no record of how far; --force starts over, and may leave wrong files");
 		return -ESTALE;
 	}
+	u->began_ns = realtime_ns() - TICK_MS * 1000000ll;
 	error = replay_or_decide(u);
 	if (error)
 		return error;
@@ -1334,6 +1398,7 @@ static int undo_all(struct undo *u)
 			error = check_finished(u, f);
 	if (error)
 		return error;
+	date_directories(u);
 	note_copies(u);
 	tell_changes(u);
 	return 0;
