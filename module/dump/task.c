@@ -147,6 +147,17 @@ static bool may_enter(struct task_struct *t, const struct path *dir)
 	       (ctm_task_may(t, dir, MAY_EXEC) && ctm_may_reach(t, dir));
 }
 
+/* The file server has the rights of the job's user. A member of another user can inherit @dir. */
+static bool view_lacks(const struct ctm_explain_ctx *x, const struct path *dir)
+{
+	const struct super_block *sb = dir->dentry->d_sb;
+	u32 user = READ_ONCE(x->p->uid);
+
+	return x->at_home && user && user == __kuid_val(task_euid(x->leader)) &&
+	       ctm_homefs(x->p, x->fork, false) && ctm_fs_holds_files(sb) && !ctm_fs_shared(sb) &&
+	       !ctm_fs_users(sb) && !ctm_may_reach(x->leader, dir);
+}
+
 static void check_cwd(struct ctm_explain_ctx *x)
 {
 	struct path pwd = { };
@@ -163,6 +174,9 @@ static void check_cwd(struct ctm_explain_ctx *x)
 	else if (x->checkpoint && pwd.dentry && !may_enter(x->leader, &pwd))
 		ctm_stop(x, "its user may not enter its working directory again: %s",
 			 ctm_refusal_text(true));
+	else if (!x->checkpoint && pwd.dentry && view_lacks(x, &pwd))
+		ctm_stop(x,
+			 "its user may not search a directory above its working directory: cannot move");
 	path_put(&pwd);
 }
 

@@ -195,6 +195,15 @@ static void find_copy(struct ctm_files *t, struct ctm_open *o)
 	}
 }
 
+/* The view gives out an open directory by its path. Root's file server can reach any. */
+static bool is_out_of_reach(const struct ctm_files *t, const struct ctm_open *o)
+{
+	const struct path *path = file_user_path(o->file);
+
+	return t->p->uid && !d_unlinked(path->dentry) &&
+	       !ctm_may_reach((o->holder ?: t->tree->m)->leader, path);
+}
+
 static bool classify_at_home(struct ctm_files *t, struct ctm_open *o)
 {
 	unsigned int held = ctm_file_locked(o->file, t->tree, false);
@@ -212,6 +221,8 @@ static bool classify_at_home(struct ctm_files *t, struct ctm_open *o)
 		refuse(o, "holds a file lock (fcntl) that a server knows of");
 	else if (o->fds && shared && o->in_memory && !o->changes_memory)
 		refuse(o, "a mapped file whose position it shares with another process");
+	else if (!regular && is_out_of_reach(t, o))
+		refuse(o, "a directory below one that its user may not search");
 	o->locked = held;
 	o->held = true;
 	find_copy(t, o);

@@ -870,7 +870,9 @@ int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg)
 		return -EINVAL;
 	if (reader_enter(l)) {
 		if (l->from_checkpoint)
-			fd = install_stream(l, arg->handle);
+			fd = arg->flags ? -ENOENT : install_stream(l, arg->handle);
+		else if (arg->flags & CTM_LAND_FILE_DIRECTORY)
+			fd = ctm_homefs_open_directory(l->p, arg->handle);
 		else
 			fd = ctm_rfile_install(l->p, arg->handle, arg->oflags, arg->mode & S_IFMT,
 					       l->order ? l->order->files : NULL);

@@ -57,6 +57,16 @@ int ctm_homefs_call(struct ctm_homefs *arg);
 int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twin, u64 *handle);
 
 /**
+ * ctm_homefs_open_directory() - get a directory from the table of a process that comes home
+ * @p: the process
+ * @ino: the directory's inode number
+ *
+ * Context: The restorer's. May sleep.
+ * Return: a descriptor with O_CLOEXEC, -ENOENT, or another -errno.
+ */
+int ctm_homefs_open_directory(struct ctm_process *p, u64 ino);
+
+/**
  * ctm_homefs_handle() - ask the relay under which handle home keeps a file of the view
  * @f: open regular file or directory of a view
  * @flush: first write changes that were made through mappings back to home

@@ -120,6 +120,32 @@ int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twi
 	return rf ? add_file(rf, f, 0, exec, twin, handle) : -ENOMEM;
 }
 
+int ctm_homefs_open_directory(struct ctm_process *p, u64 ino)
+{
+	struct ctm_rfiles *rf = ctm_process_is_home(p) ? ctm_rfiles_of(p) : NULL;
+	struct ctm_hfile *hf;
+	struct file *f = NULL;
+	int fd, err;
+
+	if (!rf)
+		return -ENOENT;
+	spin_lock(&rf->lock);
+	/* The dump has just had it added. An earlier one may be of another file system. */
+	list_for_each_entry_reverse(hf, &rf->files, link) {
+		if (hf->view_inode && S_ISDIR(file_inode(hf->file)->i_mode) &&
+		    file_inode(hf->file)->i_ino == ino) {
+			f = get_file(hf->file);
+			break;
+		}
+	}
+	spin_unlock(&rf->lock);
+	if (!f)
+		return -ENOENT;
+	err = ctm_give_descriptor(ctm_home_remount(f, O_PATH), &fd);
+	fput(f);
+	return err ?: fd;
+}
+
 static u32 mount_state(const struct file *f)
 {
 	return f->f_path.mnt->mnt_flags & MNT_NOEXEC ? CTM_HOMEFS_NOEXEC : 0;

@@ -101,18 +101,18 @@ void ctm_home_drop_mounts(struct ctm_rfiles *rf)
 }
 
 /* Find the current task's mount of the file system, by the path of the file or its directory. */
-static int find_own_mount(const struct file *f, struct path *found)
+static int find_own_mount(const struct path *path, struct path *found)
 {
 	char *buf = kmalloc(PATH_MAX, GFP_KERNEL), *name;
 	int err;
 
 	if (!buf)
 		return -ENOMEM;
-	name = d_path(&f->f_path, buf, PATH_MAX);
+	name = d_path(path, buf, PATH_MAX);
 	if (IS_ERR(name) || name[0] != '/') {
 		err = -ENOENT;
 	} else {
-		if (d_unlinked(f->f_path.dentry))
+		if (d_unlinked(path->dentry))
 			strrchr(name, '/')[1] = 0;
 		err = kern_path(name, 0, found);
 	}
@@ -131,9 +131,13 @@ static bool is_twin(const struct vfsmount *new, const struct vfsmount *old)
 struct file *ctm_home_remount(struct file *f, unsigned int flags)
 {
 	struct path own, path = { .dentry = f->f_path.dentry };
+	const struct path top = { .mnt = f->f_path.mnt, .dentry = f->f_path.mnt->mnt_root };
 	struct file *new = NULL;
+	int err = find_own_mount(&f->f_path, &own);
 
-	if (find_own_mount(f, &own))
+	if (err == -EACCES)	/* a directory above it has been closed */
+		err = find_own_mount(&top, &own);
+	if (err)
 		return get_file(f);
 	path.mnt = own.mnt;
 	if (is_twin(own.mnt, f->f_path.mnt) && is_subdir(path.dentry, own.mnt->mnt_root))

@@ -28,6 +28,21 @@ long path_open(struct restore *r, const char *path, unsigned int flags)
 	return is_privileged(r) ? open_trusting(path, 0, flags) : sys_open(path, flags);
 }
 
+long path_open_directory(struct restore *r, const char *path, __u64 ino)
+{
+	struct ctm_land_file q = { .size = sizeof(q), .flags = CTM_LAND_FILE_DIRECTORY, .handle = ino };
+	long fd = path_open(r, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	char found[PATH_MAX];
+
+	if (fd != -EACCES || is_privileged(r) || SYS(ioctl, r->dev, CTM_IOC_LAND_FILE, &q))
+		return fd;
+	/* It may be on another file system with the same number, or in another mount namespace. */
+	if (!SYS(fchdir, q.fd) && SYS(getcwd, found, sizeof(found)) > 0 && text_equal(found, path))
+		return q.fd;
+	SYS(close, q.fd);
+	return fd;
+}
+
 long path_open_saved(struct restore *r, const char *path, unsigned int flags, __u32 owner)
 {
 	long fd = open_trusting(path, is_privileged(r) ? 0 : r->creds->fsuid, flags);

@@ -246,7 +246,9 @@ void creds_drop(struct restore *r, unsigned int set);	/* for good; each thread c
 
 /* path.c */
 long path_open(struct restore *r, const char *path, unsigned int flags);	/* or -errno */
-/* The same for a checkpoint, whose paths any user may have taken.  @owner had the file then. */
+/* For the working directory.  At home, it is also found if a directory above it is closed. */
+long path_open_directory(struct restore *r, const char *path, __u64 ino);
+/* Like path_open() for a checkpoint, whose paths any user may have taken.  @owner had the file then. */
 long path_open_saved(struct restore *r, const char *path, unsigned int flags, __u32 owner);
 /* Fail if a privileged member is to create or watch @path, and its user could redirect that. */
 void path_check(struct restore *r, const char *path);

@@ -170,7 +170,7 @@ void task_settle(struct restore *r)
 		/* A member that has inherited its directory may have no permission to enter it. */
 		const unsigned int flags = O_PATH | O_DIRECTORY | O_CLOEXEC;
 		long fd = r->task->cwd_owner ? path_open_saved(r, path, flags, r->task->cwd_owner - 1) :
-					       path_open(r, path, flags);
+					       path_open_directory(r, path, r->task->cwd_ino);
 
 		restore_must(r, fd < 0 ? fd : SYS(fchdir, fd), "working directory %s", path);
 		SYS(close, fd);

@@ -843,6 +843,23 @@ int file_path(int fd, char reply[CTM_VIEW_PATH_AT + PATH_MAX])
 	return (int)(CTM_VIEW_PATH_AT + length - (*removed ? suffix : 0));
 }
 
+static bool is_closed(const char *path)
+{
+	return faccessat(AT_FDCWD, path, F_OK, AT_EACCESS) && errno == EACCES;
+}
+
+void files_keep_directory(struct node *node, const char *path)
+{
+	struct ctm_homefs put = { 0 };
+
+	if (node->handle || !is_closed(path))
+		return;
+	put.fd = open(fd_path(node->fd), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (put.fd >= 0 && !homefs_call(server.table, CTM_HOMEFS_PUT, &put))
+		node->handle = put.handle;
+	close(put.fd);
+}
+
 /* ---- files of an earlier host ---- */
 
 static bool is_adopted(const char *path)
@@ -908,6 +925,9 @@ int adopt_begin(const char *request, char reply[PATH_MAX + 1])
 	/* The host's kernel lets a file without a name be linked only if it was opened that way. */
 	unnamed = !st.st_nlink && (fcntl(get.fd, F_GETFL) & O_TMPFILE) == O_TMPFILE;
 	close(get.fd);
+	/* An alias would be removed, and so have no entries. */
+	if (S_ISDIR(st.st_mode) && st.st_nlink && is_closed(path))
+		return -EACCES;
 	adopting.handle = get.handle;
 	adopting.state = get.state;
 	adopting.device = st.st_dev;

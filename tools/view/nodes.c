@@ -243,6 +243,9 @@ void node_put(struct node *node, uint64_t count)
 		struct node *parent = node->parent;
 
 		link_send(&server.link, FRAME_NODE, node->by_id.key, NULL, 0);
+		if (node->handle)
+			homefs_call(server.table, CTM_HOMEFS_DROP,
+				    &(struct ctm_homefs){ .handle = node->handle });
 		close_node(node);
 		map_remove(&by_id, &node->by_id);
 		map_remove(&by_ino, &node->by_ino);

@@ -387,12 +387,16 @@ static void reply_sync(struct slow_call *slow)
 }
 
 /* The node has the name that was looked up last, which may be another link than the open one. */
-static int find_path(const struct node *node, int path_fd)
+static int find_path(struct node *node, int path_fd)
 {
 	int fd = S_ISREG(node->mode) && node->files ? file_fd(node->files) : -1;
 	int result = file_path(fd < 0 ? path_fd : fd, value);
 
 	close(fd);
+	if (result > 0 && S_ISDIR(node->mode)) {
+		value[result] = '\0';
+		files_keep_directory(node, value + CTM_VIEW_PATH_AT);
+	}
 	return result;
 }
 

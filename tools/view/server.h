@@ -64,6 +64,7 @@
  * @unguarded: it needs a guard that the service could not give
  * @alone: it had no other user at the last look, and its guard has reported none since
  * @opened_until: until then, assume that another process is about to have it open
+ * @handle: of a directory that files_keep_directory() has put into the table, or 0
  * @unchecked: FRAME_CHECKs that are unanswered
  * @writers_seen: how many of the processes that wait for the answers may write to the file
  * @checking_since: when the oldest check was due
@@ -95,6 +96,7 @@ struct node {
 	bool stale, hides_writers, locked, mapped, held, protected, unguarded, alone;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
+	uint64_t handle;
 	unsigned int unchecked;
 	uint64_t writers_seen;
 	uint64_t checking_since;
@@ -262,6 +264,9 @@ bool is_local(int fd);
 void files_update_guard(struct node *node);
 /* Does any file have a guard? */
 bool files_guarded(void);
+/* If the user cannot reach the directory @node at @path, put it into the table for the restorer. */
+void files_keep_directory(struct node *node, const char *path);
+
 /* Handle CTM_VIEW_XATTR_MAP. Return 0 or -EBUSY. */
 int files_map(struct node *node);
 /*

@@ -1614,8 +1614,9 @@ struct ctm_record {
 /**
  * struct ctm_land_file - CTM_IOC_LAND_FILE: open a file that stays on the home node (restorer)
  * @size: sizeof(struct ctm_land_file)
- * @flags: must be 0
- * @handle: the handle from the image's FILE record
+ * @flags: 0 or CTM_LAND_FILE_DIRECTORY
+ * @handle: the handle from the image's FILE record. With CTM_LAND_FILE_DIRECTORY, on the home node:
+ *          the inode number of a directory that the file server has put into the table.
  * @fd: out: a new descriptor without O_CLOEXEC. On the home node it refers to the original open
  *      file, and on other nodes to a remote file.
  * @oflags: O_* flags from the FILE record
@@ -1634,6 +1635,7 @@ struct ctm_land_file {
 	__u32 mode;
 	__u32 pad;
 };
+#define CTM_LAND_FILE_DIRECTORY	(1u << 0)
 
 /**
  * struct ctm_land_fail - CTM_IOC_LAND_FAIL: report that the restore has failed (restorer, keeper)
@@ -2792,7 +2794,8 @@ struct ctm_homefs {
 /*
  * The module reads this extended attribute to learn the present path of a file at home. The value
  * is the inode number (8 bytes), the number of components at the end of the path that were removed
- * (1 byte), and the path.
+ * (1 byte), and the path. The server puts a directory into the table if the user can no longer
+ * reach it by that path; see CTM_LAND_FILE_DIRECTORY.
  */
 #define CTM_VIEW_XATTR_PATH	"user.continuum.path"
 #define CTM_VIEW_PATH_AT	9

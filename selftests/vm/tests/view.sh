@@ -438,6 +438,33 @@ test_view_renamed() {
 		[ "$(on n1 cat "$dir.1/result" "$dir/result" | xargs)" = 'old new' ]
 }
 
+# Root closes a directory above the job's. The job needs its home then, and stays there.
+test_view_closed_above() {
+	local dir=/tmp/view.$count
+
+	on n1 install -d -m 755 "$dir" && on n1 install -d -o "$USER" "$dir/work" &&
+		as n1 cp /bin/sh "$dir/work/shell" &&
+		view_waits "$dir/work" 'exec ./shell -c "echo started; until [ -e $0.2 ]; do sleep 0.1; done
+			ipcrm -q \$(ipcmk -Q | tr -dc 0-9); /bin/pwd >here; echo done
+			until [ -e $0.3 ]; do sleep 0.1; done"' &&
+		view_goes && says "$OUT" ^started && on n1 chmod 700 "$dir" && touch "$(here "$OUT.go.2")" &&
+		says "$OUT" ^done && [ "$(host)" = n1 ] && [ "$(on n1 cat "$dir/work/here")" = "$dir/work" ] &&
+		{ as n1 "$ctl" explain "$GPID" || true; } | grep 'may not search a directory above' &&
+		touch "$(here "$OUT.go.3")" && view_ends
+}
+
+# An open directory below a closed one must not look empty on another node.
+test_view_closed_above_open() {
+	local dir=/tmp/view.$count
+
+	as n1 mkdir -p "$dir/closed/open" && as n1 touch "$dir/closed/open/file" &&
+		view_job "$dir" sh -c 'exec 3<closed/open; chmod 0 closed; echo ready
+			until [ -e "$0" ]; do sleep 0.1; done; [ "$(ls /dev/fd/3/)" = file ]' \
+			"$SHARED/view.$count.out.go" && says "$OUT" ^ready || return
+	says_and_fails 'below one that its user may not search' as n1 "$ctl" migrate "$GPID" n2 &&
+		view_goes && view_ends
+}
+
 test_view_directory_lock() {
 	local dir=/tmp/view.$count
 
@@ -630,6 +657,8 @@ view_tests() {
 	add -                "view: a repeated call keeps its credentials" \
 		test_view_replayed_credentials
 	add -                "view: the working directory is renamed" test_view_renamed
+	add debug            "view: a directory above the working directory is closed" test_view_closed_above
+	add -                "view: a directory above an open one is closed" test_view_closed_above_open
 	add debug            "view: a lock on a directory" test_view_directory_lock
 	add debug            "view: appends from two nodes" test_view_appends
 	add debug            "view: a running program cannot be overwritten" test_view_text_busy
