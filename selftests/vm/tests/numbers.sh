@@ -78,6 +78,23 @@ numbers_libraries() {
 	[ $? = 7 ]
 }
 
+# The job makes memfds on n2 until one has the number of the library that it has loaded on n1.
+test_numbers_memfd() {
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d -- /usr/bin/python3 -uc 'if True:
+		import ctypes, os, sys, time
+		def load(name, number):
+			while os.fstat(fd := os.memfd_create(name)).st_ino < number: os.close(fd)
+			with open("/usr/lib/x86_64-linux-gnu/" + name, "rb") as f: os.write(fd, f.read())
+			return ctypes.CDLL(f"/proc/self/fd/{fd}"), os.fstat(fd).st_ino
+		first, number = load("libzstd.so.1", int(sys.argv[2]) + 3000)
+		print("ready")
+		while not os.path.exists(sys.argv[1]): time.sleep(0.5)
+		load("libmnl.so.0", number)[0].mnl_socket_open
+		sys.exit(7)' "$STEP.2" "$(on n2 python3 -c 'import os; print(os.fstat(os.memfd_create("")).st_ino)')") &&
+		poll 60 has_logged ready && move n2 && allow_step 2 && ends_with_7 || { logged_lines; return 1; }
+}
+
 # With --fs host, /dev/shm is another file system after a move. Its files have the same small numbers.
 test_numbers_host_tmpfs() {
 	numbers_job /dev/shm --fs host && move n2 && allow_step 2 && poll 60 has_logged 'step 2: .*' &&
@@ -166,4 +183,5 @@ numbers_tests() {
 	add -     "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk
 	add -     "numbers: the tmpfs of a host is another file system" test_numbers_host_tmpfs
 	add -     "numbers: dlopen tells the disks of two nodes apart" test_numbers_disks libraries
+	add -     "numbers: dlopen tells the memfds of two nodes apart" test_numbers_memfd
 }
