@@ -734,6 +734,20 @@ def test_emptied(job):
     os.rmdir(top)
 
 
+def test_emptied_moving(job):
+    """The same, but the job moves while it has entries that it has read and not yet removed."""
+    top = f"/dev/shm/emptied.{os.getpid()}"
+    os.mkdir(top)
+    for i in range(900):
+        os.mknod(f"{top}/{i:0100}")
+    job(f"entries = os.scandir('{top}')")
+    for node in AWAY, HOME, OTHER, HOME:
+        job("removed = [os.unlink(next(entries)) for _ in range(150)]")
+        job.move(node)
+    job("len([os.unlink(entry) for entry in entries])", 300)
+    os.rmdir(top)
+
+
 def test_replaced(job):
     """A file that threads replace atomically always exists."""
     job("import threading; os.mknod('status'); done = False")
