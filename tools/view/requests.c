@@ -44,13 +44,14 @@
  * @unpaid: the job had no room for it, so it must not make way for more
  * @held: it is not sent yet; see follows_background()
  * @queued: it is not sent yet; see send_reads()
+ * @interrupted: it is for a lock, and its task has got a signal
  */
 struct request {
 	struct map_entry by_unique;
 	TAILQ_ENTRY(request) in_queue;
 	struct frame *frame, *creds;
 	uint64_t since;
-	bool answered, unpaid, held, queued;
+	bool answered, unpaid, held, queued, interrupted;
 };
 
 /* A name on the way to a mount point. If the kernel found it changed, it would remove the mount. */
@@ -506,6 +507,18 @@ void requests_note_running(void)
 	link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 }
 
+/* The server ignores this unless the request has to wait. */
+static void send_interrupt(const struct request *request)
+{
+	const struct {
+		struct fuse_in_header in;
+		struct fuse_interrupt_in arg;
+	} all = { { .len = sizeof(all), .opcode = FUSE_INTERRUPT }, { request->by_unique.key } };
+
+	if (request->interrupted)
+		link_send(&relay.link, FRAME_FUSE, 0, &all, sizeof(all));
+}
+
 /* Only the wait for a lock can be interrupted. Other calls on files are not, at home either. */
 static void forward_interrupt(const struct fuse_in_header *in)
 {
@@ -515,10 +528,9 @@ static void forward_interrupt(const struct fuse_in_header *in)
 
 	if (!request || header_of(request)->opcode != FUSE_SETLKW)
 		return;
-	if (request->held)
-		fail_request(request, EINTR);
-	else
-		link_send(&relay.link, FRAME_FUSE, 0, in, in->len);
+	request->interrupted = true;
+	if (!request->held)
+		send_interrupt(request);
 }
 
 /* Return a copy of the request that counts against the job's memory limits, or NULL. */
@@ -564,6 +576,7 @@ static void send_request(struct request *request)
 		creds->users++;
 	request->frame->users++;
 	link_queue(&relay.link, request->frame);
+	send_interrupt(request);
 }
 
 static void take_request(struct fuse_in_header *in)
@@ -834,6 +847,7 @@ static void repeat_request(struct request *request)
 	request->frame->sent = false;
 	request->frame->users++;
 	link_queue(&relay.link, request->frame);
+	send_interrupt(request);
 }
 
 void requests_replay(void)

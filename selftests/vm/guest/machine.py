@@ -440,6 +440,10 @@ def test_interrupted(job):
     job("{(libc.write(fd, b, 1), libc.read(fd, b, 1)) for _ in range(300)}", {(1, 1)})
     job("{libc.close(libc.socket(2, 1, 0)) for _ in range(100)}", {0})
     job("libc.read(fd, b, 1), ctypes.get_errno()", (-1, errno.EINTR))
+    job("os.mknod('lock'); mine, other = os.open('lock', os.O_RDWR), os.open('lock', os.O_RDWR)")
+    job("{libc.flock(mine, how) for how in (2, 8) * 100}", {0})
+    job("{libc.lockf(mine, how, 0) for how in (1, 0) * 100}", {0})
+    job("libc.flock(mine, 2), libc.flock(other, 2), ctypes.get_errno()", (0, -1, errno.EINTR))
     job("left = signal.setitimer(signal.ITIMER_REAL, 0)")
     job.is_on(AWAY)
 
