@@ -190,7 +190,8 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 		strscpy(o->refused, "a removed file that a user serves (FUSE)", sizeof(o->refused));
 	} else if (!ctm_may_read(t, o->file)) {
 		strscpy(o->refused, "a removed file that it may not read", sizeof(o->refused));
-	} else if (ctm_has_other_alias(d)) {
+	} else if (!ctm_in_view(o->file) && ctm_has_other_alias(d)) {
+		/* In a view, the restorer has opened each descriptor by an alias of its own. */
 		strscpy(o->refused, "a removed file that was opened by two names",
 			sizeof(o->refused));
 	} else if (has_other_name(d)) {

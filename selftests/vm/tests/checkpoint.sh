@@ -67,6 +67,13 @@ bring_back() {
 		{ echo "restore: exit status $?: $(cat "$work/restore")"; return 1; }
 }
 
+test_checkpoint_removed_twice() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1; exec 3>t 4<t; rm t; echo a >&3; echo ready
+		until [ -e $0.1 ]; do sleep 0.2; done; echo b >&3; [ "$(xargs <&4)" = "a b" ] && exit 7' \
+		"$STEP" "$DIR") && poll 60 has_logged ready && move n2 && keep && put_down && allow_step 1 &&
+		bring_back n1 && ends_with_7
+}
+
 # refused NODE PATTERN OPTION...: restore must fail with a message that matches PATTERN.
 refused() {
 	local node=$1 pattern=$2 status=0
@@ -529,6 +536,8 @@ checkpoint_tests() {
 	add -                "checkpoint in blocks that stops half way" test_blocks_half 1
 	add -                "restored with its log" test_restored_log
 	add -                "checkpoint while the job is examined" test_checkpoint_while_examined
+	add -                "checkpoint of a guest with a removed file that is open twice" \
+		test_checkpoint_removed_twice
 	add -                "checkpoint refuses" test_checkpoint_refuses
 	add -                "checkpoint: the disk is full" test_checkpoint_disk_full
 	add -                "checkpoint on a user's file system" test_checkpoint_on_users
