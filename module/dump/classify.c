@@ -881,7 +881,8 @@ const char *ctm_refusal_text(bool checkpoint)
 	return checkpoint ? "no checkpoint can be made" : "cannot move";
 }
 
-static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, char *buf)
+static void explain_one(struct ctm_explain_ctx *x, const struct ctm_files *t,
+			const struct ctm_open *o, char *buf)
 {
 	/* The path of a remote file is known only at home. */
 	const char *path = ctm_rfile_handle(o->file) ? "an open file of its home" :
@@ -909,7 +910,7 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path,
 			 o->locked ? ", which is locked" : "");
 	if (x->at_home && (o->kind == CTM_FILE_HOME || o->held) && !o->refused[0])
-		ctm_explain_file_reboot(x, o->file, o->held, buf);
+		ctm_explain_file_reboot(x, t, o->file, o->held, buf);
 	if (x->stop && o->kind != CTM_FILE_HOME && !o->refused[0] && !o->mapped)
 		ctm_explain_file_saved(x, o->file, path);
 	x->leader = x->top;
@@ -976,7 +977,7 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 	if (!err)
 		err = ctm_files_classify(&t);
 	for (i = 0; !err && i < t.n; i++)
-		explain_one(x, &t.o[i], buf);
+		explain_one(x, &t, &t.o[i], buf);
 	if (!err && x->offer)
 		ctm_explain_offered(x, &t);
 	if (!err && count_home(&t) > CTM_RFILES_MAX)

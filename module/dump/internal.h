@@ -1144,11 +1144,13 @@ int ctm_put_record(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, u32 le
 /**
  * ctm_explain_file_reboot() - add a finding if an open file does not survive this node's reboot
  * @x: the findings
+ * @t: the files of the process, or NULL if it is on another node
  * @f: a file that stays on this node, the process's home
  * @in_view: the view serves it
  * @buf: scratch space of CTM_PATH_MAX bytes
  */
-void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_view, char *buf);
+void ctm_explain_file_reboot(struct ctm_explain_ctx *x, const struct ctm_files *t, struct file *f,
+			     bool in_view, char *buf);
 
 /**
  * ctm_explain_file_saved() - tell @x->stop if a checkpoint keeps what a reboot would take

@@ -75,7 +75,21 @@ static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char 
 	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
 }
 
-static bool is_saved_removed(const struct ctm_explain_ctx *x, struct file *f)
+/* @t has the files of a process at home, and is NULL otherwise. */
+static bool has_all_users(const struct ctm_explain_ctx *x, const struct ctm_files *t,
+			  const struct file *f, int users)
+{
+	const struct ctm_open *o;
+
+	if (!t)
+		return ctm_homefs_has_all_users(x->p, f);
+	ctm_each_open(o, t, file_inode(f))
+		users -= !(o->file->f_mode & FMODE_PATH) && !o->apart;
+	return !users;
+}
+
+static bool is_saved_removed(const struct ctm_explain_ctx *x, const struct ctm_files *t,
+			     struct file *f)
 {
 	const struct inode *inode = d_inode(file_user_path(f)->dentry);
 	bool own = __kuid_val(inode->i_uid) == READ_ONCE(x->p->uid);
@@ -89,7 +103,8 @@ static bool is_saved_removed(const struct ctm_explain_ctx *x, struct file *f)
 		return false;
 	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
 	return inode->i_nlink <= (inode->i_sb->s_magic == OVERLAYFS_SUPER_MAGIC) &&
-	       (f->f_mode & FMODE_WRITE ? writers == 1 && !readers : !writers);
+	       ((!(f->f_mode & FMODE_WRITE) && !writers) || readers + writers == 1 ||
+		has_all_users(x, t, f, readers + writers));
 }
 
 static const char *why_lost(struct file *f, const char *path)
@@ -171,7 +186,8 @@ static void note_offset(struct ctm_explain_ctx *x, const struct file *f)
 	ctm_note(x, "offset", "%x", (u32)(ctm_open_file_tag(f) + file_inode(f)->i_ino));
 }
 
-void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_view, char *buf)
+void ctm_explain_file_reboot(struct ctm_explain_ctx *x, const struct ctm_files *t, struct file *f,
+			     bool in_view, char *buf)
 {
 	const char *path = ctm_path(file_user_path(f), buf), *why;
 
@@ -187,7 +203,7 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_
 			note_loss(x, f, "a lock", path);
 		return;
 	}
-	if (in_view && is_saved_removed(x, f)) {
+	if (in_view && is_saved_removed(x, t, f)) {
 		x->kept++;
 		x->removed_bytes += i_size_read(file_inode(f));
 		return;
@@ -238,7 +254,7 @@ int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
 		ctm_note(x, "reboot",
 			 "the command that started it, with which it ends (see run -d)");
 	while ((f = ctm_deputy_next_file(x->p, &handle))) {
-		ctm_explain_file_reboot(x, f, handle >= CTM_VIEW_HANDLE_FIRST, buf);
+		ctm_explain_file_reboot(x, NULL, f, handle >= CTM_VIEW_HANDLE_FIRST, buf);
 		fput(f);
 		cond_resched();
 	}

@@ -86,6 +86,7 @@ stop, home = sys.argv[1:]
 maps = [mmap.mmap(os.open(p, os.O_RDONLY), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)
         for p in ("/usr/bin/yes", home + "/old")]
 unnamed, gone = os.open(home, os.O_TMPFILE | os.O_WRONLY), open(home + "/gone", "w+b", 0)
+again = open(gone.name, "rb")
 os.unlink(gone.name)
 print("ready", flush=True)
 n = 0
@@ -99,7 +100,7 @@ while not os.path.exists(stop):
     time.sleep(.2)
 os.link(f"/proc/self/fd/{unnamed}", "named", dst_dir_fd=os.open(home, os.O_RDONLY))
 lines = b"".join(b"%d\n" % (i + 1) for i in range(n))
-assert open(home + "/named", "rb").read() == os.pread(gone.fileno(), 1 << 20, 0) == lines
+assert open(home + "/named", "rb").read() == os.pread(gone.fileno(), 1 << 20, 0) == again.read() == lines
 assert maps[0][:4] == b"\x7fELF" and maps[1][:] == b"old\n" * (1 << 18)
 print("PASS")' "$STOP" "$dir") && says "$OUT" ^ready &&
 		on n1 sh -c 'cd "$0" && echo new >new && mv new old' "$dir" && ctl n1 drain --check &&
