@@ -158,7 +158,8 @@ static void classify_remote_for_checkpoint(struct ctm_files *t, struct ctm_open 
 	struct ctm_rw_state state;
 
 	if (!ctm_rfile_describe(o->file, &state, NULL))
-		ctm_open_as_stream(t, o, "a file that is at its home");
+		ctm_open_as_stream(t, o,
+				   "a pipe, device or inotify at its home (only there can an inotify be saved)");
 	else if (le32_to_cpu(state.flags) & CTM_RW_INHERITED)
 		ctm_open_as_stream(t, o, NOT_AGAIN);
 	else if (le32_to_cpu(state.flags) & CTM_RW_HAS_LOCKS)

@@ -94,6 +94,10 @@ void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o)
 	if (t->at_home && !t->checkpoint && watches_shared(group_of(o)))
 		strscpy(o->refused, "an inotify that watches a network file system",
 			sizeof(o->refused));
+	else if (t->at_home && !t->checkpoint && !t->fork && has_watches(o) &&
+		 ctm_process_is_protected(t->p))
+		strscpy(o->refused, "an inotify that no checkpoint on another node could record",
+			sizeof(o->refused));
 	else if (ctm_open_outside(t, o))
 		ctm_stay_home(t, o, "an inotify shared with another process");
 	else if ((has_watches(o) || has_events(o)) &&

@@ -462,6 +462,14 @@ test_protect_daemon_dies_in_restart() {
 		allow_step 2 && allow_step 3 && ends_with_7
 }
 
+# Its watches would stay at home, where no checkpoint on n2 could read them.
+test_protect_inotify() {
+	step_dirs && as n1 sh -c 'echo ready >"$0/log"' "$DIR" && protected -- tail -f "$DIR/log" &&
+		poll 60 has_logged ready && is_saved &&
+		says_and_fails 'inotify that no checkpoint' as n1 "$ctl" migrate "$GPID" n2 && is_saved &&
+		put_down
+}
+
 warns_root() { ctl n1 run -d --protect 1h -- true 2>&1 | grep 'a job of root stays on n1'; }
 
 # The home crashes. The holder of a lock is large, so the job that waits for it is ready first.
@@ -637,6 +645,7 @@ protect_tests() {
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed
 	add slow "protect: a kill outlasts a crash of the home" test_protect_kill_is_saved
+	add -    "protect: a job with inotify watches stays where it can be saved" test_protect_inotify
 	add slow "protect: the holder of a lock restarts before a waiter" test_protect_lock_order
 	add slow "protect: a kill that was lost does not end the protection" test_protect_lost_kill
 	add slow "protect: its host shuts down without a drain" test_protect_host_shuts_down
