@@ -804,13 +804,21 @@ static bool needs_old_length(const struct undo *u, const struct file *f)
 static int undo_length(struct undo *u, const struct ctm_append *a, struct file *f)
 {
 	PLACE(p, a->path);
-	int fd = has_file(&p, f) ? place_open_to_write(&p, a) : -1;
-	int error = !has_file(&p, f) ? 0 : fd < 0 || ftruncate(fd, (off_t)f->grown->pos) ? -errno : 0;
+	off_t length = (off_t)f->grown->pos;
+	char copy[] = SAVED_CUT_COPY;
+	int fd, error;
 
+	if (!has_file(&p, f))
+		return 0;
+	fd = place_open_to_write(&p, a);
+	if (fd < 0)
+		return -errno;
+	if (p.st.st_size > length && p.st.st_size - length <= SAVED_CUT_COPY_MAX &&
+	    !saved_files_set_aside(fd, length, copy))		/* see set_aside() */
+		say(u, a->path, "is cut to its old length; the rest is in ", copy);
+	error = note_result(u, NULL, ftruncate(fd, length));
 	close(fd);
-	if (fd >= 0)
-		place_set_time(&p, f->grown);
-	u->changed = true;
+	place_set_time(&p, f->grown);
 	return error;
 }
 
