@@ -124,11 +124,7 @@ static bool has_name(const struct stat *st, const char *path)
 	return !lstat(path, &named) && named.st_dev == st->st_dev && named.st_ino == st->st_ino;
 }
 
-/*
- * The link by which a file was opened may be gone. sem_open(3) and others make a file under one
- * name, and link it to another beside that. Put that one into @path, and clear what follows it.
- */
-static bool find_name(const struct stat *st, char path[PATH_MAX])
+bool kept_file_find_name(const struct stat *st, char path[PATH_MAX])
 {
 	char *base = strrchr(path, '/') + 1;
 	size_t room = PATH_MAX - 1 - (size_t)(base - path);
@@ -157,7 +153,7 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && !st.st_nlink) ||
 	    S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
 	    !(kept_file_path(fd, copy->path) || anywhere) || copy->path[0] != '/' ||
-	    !find_name(&st, copy->path) || !note_parents(copy, anywhere) ||
+	    !kept_file_find_name(&st, copy->path) || !note_parents(copy, anywhere) ||
 	    kept_attributes_save(copy->path) < 0)
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);

@@ -14,7 +14,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
+#include <sys/stat.h>
 #include <time.h>
 
 /**
@@ -99,6 +99,13 @@ bool kept_file_is_placeholder(mode_t mode, uint64_t size);
 
 /* Is @fd /tmp, in it, or on a tmpfs? @path must be zeroed, and receives its path. */
 bool kept_file_path(int fd, char path[PATH_MAX]);
+
+/*
+ * The link by which a file was opened may be gone. sem_open(3) and others make a file under one
+ * name, and link it to another beside that. Put that one into @path, and clear what follows it.
+ * @path must be absolute, and is spoilt if this returns false.
+ */
+bool kept_file_find_name(const struct stat *st, char path[PATH_MAX]);
 
 /* The size of the file's contents. */
 static inline uint64_t kept_file_length(const struct kept_file *copy)

@@ -870,20 +870,12 @@ static bool is_adopted(const char *path)
 }
 
 /* sem_open(3) maps a temporary file, links it to the semaphore's name, and unlinks it. */
-static void find_semaphore(char path[PATH_MAX])
+static void find_semaphore(const struct stat *st, char path[PATH_MAX])
 {
-	DIR *dir = strncmp(path, SEMAPHORES, strlen(SEMAPHORES)) ? NULL : opendir("/dev/shm");
-	char name[sizeof(SEMAPHORES) + NAME_MAX];
-	const struct dirent *entry;
+	char name[PATH_MAX];
 
-	if (!dir)
-		return;
-	while ((entry = readdir(dir))) {
-		snprintf(name, sizeof(name), "/dev/shm/%s", entry->d_name);
-		if (entry->d_ino == adopting.inode && is_adopted(name))
-			strcpy(path, name);
-	}
-	closedir(dir);
+	if (!strncmp(path, SEMAPHORES, strlen(SEMAPHORES)) && kept_file_find_name(st, strcpy(name, path)))
+		strcpy(path, name);
 }
 
 /* A removed file gets its old name if that is free, so that /proc shows the same on the host. */
@@ -933,7 +925,7 @@ int adopt_begin(const char *request, char reply[PATH_MAX + 1])
 	adopting.device = st.st_dev;
 	adopting.inode = st.st_ino;
 	if (st.st_nlink && !is_adopted(path))
-		find_semaphore(path);
+		find_semaphore(&st, path);
 	covered = mounts_cover(server.mounts, path);
 	if (is_adopted(path) && (!covered || *end == 'c')) {
 		reply[0] = covered ? VIEW_ADOPT_COPY : VIEW_ADOPT_PATH;
