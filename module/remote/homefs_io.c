@@ -161,12 +161,63 @@ static ssize_t append(struct kiocb *iocb, struct iov_iter *from)
 	return ret;
 }
 
+/*
+ * The client ends a request at a page that it has only in part. Another program could write between
+ * the two requests, and a kill would leave half a record.
+ */
+static bool may_be_torn(const struct kiocb *iocb, const struct iov_iter *from)
+{
+	size_t offset = offset_in_page(iocb->ki_pos);
+
+	return offset && offset + iov_iter_count(from) > PAGE_SIZE &&
+	       !bypasses_cache(iocb->ki_filp) && !(iocb->ki_flags & IOCB_DIRECT);
+}
+
+/* If a direct write fails to extend a file, the client cuts that to the size that it knows. */
+static bool can_write_directly(struct kiocb *iocb, const struct iov_iter *from)
+{
+	struct address_space *mapping = iocb->ki_filp->f_mapping;
+
+	return is_sync_kiocb(iocb) && !mapping_mapped(mapping) &&
+	       iocb->ki_pos + iov_iter_count(from) <= i_size_read(mapping->host);
+}
+
+/* This takes the round trip that the second request would have taken. */
+static void fetch_first_page(const struct kiocb *iocb)
+{
+	struct address_space *mapping = iocb->ki_filp->f_mapping;
+	struct page *page;
+
+	filemap_invalidate_lock_shared(mapping);
+	page = read_mapping_page(mapping, iocb->ki_pos >> PAGE_SHIFT, iocb->ki_filp);
+	filemap_invalidate_unlock_shared(mapping);
+	if (!IS_ERR(page))
+		put_page(page);
+}
+
+/* The relay keeps no page of a file that has a writer at home, so only a direct write is safe. */
+static ssize_t overwrite(struct kiocb *iocb, struct iov_iter *from)
+{
+	int flags = iocb->ki_flags;
+	ssize_t ret;
+
+	if (may_be_torn(iocb, from) && can_write_directly(iocb, from)) {
+		iocb->ki_flags |= IOCB_DIRECT;
+		ret = pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
+		iocb->ki_flags = flags;
+		return ret;
+	}
+	if (may_be_torn(iocb, from))
+		fetch_first_page(iocb);
+	return pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
+}
+
 static ssize_t write_instead(struct kiocb *iocb, struct iov_iter *from)
 {
 	if (overrides_append(iocb))
 		return ctm_redirect_end(ctm_recall_caller("uses RWF_APPEND or RWF_NOAPPEND"));
 	return ctm_redirect_end(iocb->ki_flags & IOCB_APPEND ? append(iocb, from) :
-				pass_on(iocb->ki_filp->f_op->write_iter, iocb, from));
+							       overwrite(iocb, from));
 }
 
 static int on_write(struct kprobe *kp, struct pt_regs *regs)
@@ -175,7 +226,8 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 	const struct file *f = iocb->ki_filp;
 
 	return !ctm_passes(regs->dx) &&
-	       (iocb->ki_flags & IOCB_APPEND || f->f_flags & O_APPEND || passes_changed_pages(f)) &&
+	       (iocb->ki_flags & IOCB_APPEND || f->f_flags & O_APPEND || passes_changed_pages(f) ||
+		may_be_torn(iocb, (const struct iov_iter *)regs->si)) &&
 	       ctm_fs_view(file_inode(f)->i_sb) && ctm_redirect(regs, write_instead);
 }
 NOKPROBE_SYMBOL(on_write);

@@ -752,6 +752,22 @@ def test_emptied_moving(job):
     os.rmdir(top)
 
 
+def test_torn(job):
+    """A program at home overwrites a record as soon as the job's write of it begins to show."""
+    fd = os.open("records", os.O_RDWR | os.O_CREAT)
+    os.ftruncate(fd, 21 * 4096)
+    job("fd = os.open('records', os.O_RDWR)")
+    job.move(AWAY)
+    for at in range(4000, 20 * 4096, 8192):
+        job.begin(f"os.pwrite(fd, b'j' * 200, {at})")
+        while os.pread(fd, 1, at) != b"j":
+            os.sched_yield()
+        os.pwrite(fd, b"h" * 200, at)
+        assert job.result() == "200" and os.pread(fd, 200, at) == b"h" * 200, at
+        job(f"os.pread(fd, 200, {at})", b"h" * 200)
+    job.is_on(AWAY)
+
+
 def test_replaced(job):
     """A file that threads replace atomically always exists."""
     job("import threading; os.mknod('status'); done = False")

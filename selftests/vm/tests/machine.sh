@@ -133,6 +133,7 @@ machine_tests() {
 	add -     "saved sockets: two with one name" test_machine "$USER" same_name
 	add -     "saved sockets: two with one port" test_machine "$USER" same_port
 	add wide  "machine: a directory is emptied while it is read" test_machine "$USER" emptied
+	add debug "machine: a write across the border of a page is not torn" test_machine "$USER" torn
 	add -     "machine: a job moves while it empties a directory" test_machine "$USER" emptied_moving
 	add -     "machine: a file is replaced while it is opened" test_machine "$USER" replaced
 	add -     "machine: a mapped file gets a name" test_machine "$USER" published
