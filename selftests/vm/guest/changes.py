@@ -223,6 +223,26 @@ def database(name="database", journal="delete"):
         yield
 
 
+def same_path():
+    """After two renames, the path of an open file leads to another one."""
+    for name in "same_path", "same_path.next":
+        os.mkdir(name)
+        write(name + "/out", b"head\n")
+    out = os.open("same_path/out", os.O_WRONLY)
+    os.lseek(out, 0, os.SEEK_END)
+    for i in range(5):
+        if i == 2:
+            os.rename("same_path", "same_path.done")
+            os.rename("same_path.next", "same_path")
+        os.write(out, b"%d\n" % i)
+        if i >= 2:
+            other = os.open("same_path/out", os.O_WRONLY)
+            os.lseek(other, 0, os.SEEK_END)
+            os.write(other, b"more\n")
+            os.close(other)
+        yield
+
+
 def mapped():
     write("mapped", bytes(300000))
     with open("mapped", "r+b") as f:

@@ -125,7 +125,7 @@ test_changes_directory_times() {
 		done; old=$(stat -c %.9Y other)' \
 		'for tar in $tars; do wait $tar || exit 1; done; [ "$(ask)" = "$known" ] || exit 2
 		[ ! -e other/foreign ] || [ $(stat -c %.9Y other) != $old ] || exit 3
-		touch stays/new other/new; mv stays/sub/a stays/sub/b; rm -r goes
+		touch stays/new other/new; mv stays/sub/a stays/sub/b; mv goes gone; rm -r gone
 		pwd >$0.new; mv $0.new $0.5; until [ -e other/foreign ]; do sleep 0.2; done' &&
 		bring_back n1 && changes_end && bring_back n1 && changes_end
 }
@@ -502,6 +502,7 @@ changes_tests() {
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
+	add -     "changes: below a directory that the job has renamed" test_changes disk n1 same_path
 	add -     "changes: a sparse mapping" test_changes disk n1 mapped_sparse
 	add debug "changes: a sparse mapping in /tmp, on another node" test_changes_sparse_in_tmp
 	add -     "changes: a mapping that is too large" test_changes_huge_mapping

@@ -51,6 +51,7 @@ struct file {
 	uint64_t ino;
 	uint32_t dev, fsuid;
 	const char *first, *last;	/* its paths in the first and the last entry */
+	const char *origin;		/* @first as it was at the checkpoint; see find_origin() */
 	const char *link;		/* another name that the process has given it */
 	const char *other;		/* the last path that differs from @first */
 	char *seen;			/* the name under which the second pass has last seen it */
@@ -123,6 +124,8 @@ struct undo {
 	struct file *files, **end;
 	void *by_inode, *by_path;
 	size_t moved_at;		/* 1 + the index of the last rename of a directory */
+	const struct ctm_append **moves;	/* all those renames */
+	size_t move_count;
 	const char *searched;		/* for other names beside this one, since the last rename */
 	int64_t search_ms;		/* the time that those searches have taken */
 	int64_t began_ns;		/* a file with a later ctime was changed by this restore */
@@ -195,6 +198,31 @@ static struct name *name_of(struct undo *u, const char *path)
 			compare_names));
 }
 
+/* If @path lies below @now, return it with @before instead. The result is never freed. */
+static const char *moved_back(const char *path, const char *now, const char *before)
+{
+	size_t length = strlen(now);
+	char *result;
+
+	if (strncmp(path, now, length) || path[length] != '/')
+		return NULL;
+	return must(asprintf(&result, "%s%s", before, path + length) < 0 ? NULL : result);
+}
+
+/* The process may have renamed a directory above a file before it first changed the file. */
+static const char *find_origin(const struct undo *u, const char *path)
+{
+	for (size_t i = u->move_count; i--; ) {
+		const struct ctm_append *a = u->moves[i];
+		const char *before = moved_back(path, second_part(a), a->path);
+
+		if (!before && a->kind == CTM_CHANGE_EXCHANGE)
+			before = moved_back(path, a->path, second_part(a));
+		path = before ?: path;
+	}
+	return path;
+}
+
 static struct file *file_of(struct undo *u, const struct ctm_append *a, const char *path)
 {
 	struct file key = {
@@ -218,6 +246,7 @@ static struct file *file_of(struct undo *u, const struct ctm_append *a, const ch
 	}
 	*u->end = f;
 	u->end = &f->next;
+	f->origin = find_origin(u, f->first);
 	name = name_of(u, f->first);
 	if (a->kind == CTM_CHANGE_LINK && !a->nlink) {
 		f->created = true;		/* a file of O_TMPFILE gets its first name */
@@ -298,8 +327,10 @@ static void study_entry(struct undo *u, size_t index)
 		f->last = second_part(a);
 		f->renamed_at = f->renamed_at ?: index + 1;
 		name_of(u, f->last)->created_at = 0;
-		if (S_ISDIR(a->mode))
+		if (S_ISDIR(a->mode)) {
 			u->moved_at = index + 1;
+			u->moves[u->move_count++] = a;
+		}
 	}
 }
 
@@ -449,24 +480,24 @@ static int decide(struct undo *u, struct file *f)
 	}
 	forget_loss(f);
 	f->read |= f->lost && f->link && !f->created;	/* the new name has got the old contents */
-	f->read |= !f->created && saved_files_reads(u->saved, f->first);
+	f->read |= !f->created && saved_files_reads(u->saved, f->origin);
 	/* The module does not note the reads of root's files. */
 	f->read |= f->lost && f->fsuid && !f->sized->uid && !(f->sized->mode & (S_IWGRP | S_IWOTH));
 	/* The process's caller may write to its output too. */
 	f->left = f->sized && !f->created && !f->overwritten && !f->lost &&
-		  saved_files_cuts(u->saved, f->first);
-	f->left |= f->lost && !f->foreign && !f->removed && saved_files_refills(u->saved, f->first);
+		  saved_files_cuts(u->saved, f->origin);
+	f->left |= f->lost && !f->foreign && !f->removed && saved_files_refills(u->saved, f->origin);
 	if (!f->sized || f->left)
 		return 0;
-	f->replaced = f->lost && !f->foreign && saved_temporary_replace(f->first);
+	f->replaced = f->lost && !f->foreign && saved_temporary_replace(f->origin);
 	f->left = f->replaced;
 	if (f->left)
 		return 0;
 	if (f->lost && f->read)
-		return refuse(f->first,
+		return refuse(f->origin,
 			      "the process has read and changed it, and the old contents did not fit into the journal, were unreadable, or are not its user's");
 	if (f->foreign && f->read)
-		return refuse(f->first, "another program has written to it too");
+		return refuse(f->origin, "another program has written to it too");
 	f->left = f->foreign || f->lost_whole;
 	f->warns = f->left || f->lost;
 	return 0;
@@ -485,7 +516,7 @@ static void tell_decisions(const struct undo *u)
 		if (f->warns)
 			fprintf(stderr,
 				"continuumctl: %s is not put back, because %s; the process had not read it\n",
-				printable_path(f->first),
+				printable_path(f->origin),
 				f->foreign ? "another program has written to it too" :
 					     "the journal lacks its old contents");
 }
@@ -639,7 +670,7 @@ static int make_stand_in(struct undo *u, struct place *p, const struct ctm_appen
 	bool unchanged = a->pos == f->size && a->time_ns == f->sized->time_ns;
 	int fd, result;
 
-	if (!a->fsuid || f->read || f->link || !(unchanged || saved_files_has(u->saved, f->first)))
+	if (!a->fsuid || f->read || f->link || !(unchanged || saved_files_has(u->saved, f->origin)))
 		return 0;
 	fd = make_file(p, a) || place_set_mode(p, &unreadable, true) ? -1 : place_open(p, O_WRONLY);
 	result = note_result(u, NULL, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size));
@@ -798,7 +829,7 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f,
 static bool needs_old_length(const struct undo *u, const struct file *f)
 {
 	return f->grown && f->lost_whole && f->left && f->warns && !f->foreign && !f->created &&
-	       !f->removed && !saved_files_has(u->saved, f->first);
+	       !f->removed && !saved_files_has(u->saved, f->origin);
 }
 
 static int undo_length(struct undo *u, const struct ctm_append *a, struct file *f)
@@ -1121,7 +1152,7 @@ static int replay_or_decide(struct undo *u)
 		for (struct file *f = u->files; f; f = f->next) {
 			take_state(f, &states[i++]);
 			if (f->replaced)
-				saved_temporary_replace(f->first);
+				saved_temporary_replace(f->origin);
 		}
 		free(states);
 		return 0;
@@ -1230,7 +1261,7 @@ static bool has_foreign_file(const struct undo *u, const struct file *f, const s
 /* tar(1) fails if a directory changes while it reads it, and make(1) compares its time. */
 static void date_directory(struct undo *u, struct file *f, int64_t end_ms)
 {
-	PLACE(p, act_as(u, f->fsuid) ? f->first : "");
+	PLACE(p, act_as(u, f->fsuid) ? f->origin : "");
 
 	if (!has_file(&p, f) || place_has_time(&p, f->described))
 		return;
@@ -1256,7 +1287,7 @@ static void note_copy(struct undo *u, const struct file *f)
 {
 	const struct ctm_append *a = f->described;
 	struct saved_journal *j = u->journal;
-	PLACE(p, act_as(u, f->fsuid) ? f->first : "");
+	PLACE(p, act_as(u, f->fsuid) ? f->origin : "");
 	bool is_back = p.exists && !((p.st.st_mode ^ a->mode) & S_IFMT) && place_has_time(&p, a);
 	struct ctm_copy *copy = &j->copies[j->copy_count];
 
@@ -1299,7 +1330,7 @@ static void tell_changes(struct undo *u)
 {
 	for (const struct file *f = u->files; f; f = f->next)
 		if (f->changed && !f->created)
-			say(u, f->first, f->copy[0] ? PUT_BACK "; what it had is in " : PUT_BACK,
+			say(u, f->origin, f->copy[0] ? PUT_BACK "; what it had is in " : PUT_BACK,
 			    f->copy);
 		else if (f->gone && !f->removed && !exists(u, f))
 			say(u, f->last, REMOVED, "");
@@ -1370,11 +1401,11 @@ static int check_mounts(const struct saved_journal *j, bool at_home)
 static int check_finished(struct undo *u, const struct file *f)
 {
 	/* Later parts of a restore write to these. */
-	if (f->appended || saved_files_refills(u->saved, f->first) ||
-	    saved_files_cuts(u->saved, f->first) || !act_as(u, f->fsuid))
+	if (f->appended || saved_files_refills(u->saved, f->origin) ||
+	    saved_files_cuts(u->saved, f->origin) || !act_as(u, f->fsuid))
 		return 0;
-	return was_written_since(f->first, f, f->checked_ns) ?
-	       refuse(f->first, describe(-ETXTBSY)) : 0;
+	return was_written_since(f->origin, f, f->checked_ns) ?
+	       refuse(f->origin, describe(-ETXTBSY)) : 0;
 }
 
 static int undo_all(struct undo *u)
@@ -1420,6 +1451,7 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	if (error || !drop_others(j, at_home))
 		return error;
 	u.file = must(calloc((size_t)j->count, sizeof(*u.file)));
+	u.moves = must(calloc((size_t)j->count, sizeof(*u.moves)));
 	for (size_t i = 0; i < (size_t)j->count; i++)
 		study_entry(&u, i);
 	error = undo_all(&u);
@@ -1439,5 +1471,6 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 		free(f);
 	}
 	free(u.file);
+	free(u.moves);
 	return error ?: u.changed;
 }
