@@ -514,22 +514,47 @@ static int decode_range(const struct pt_regs *a, u64 *pos, u64 *len)
 	return -1;
 }
 
-/* Return the file if the range needs entries, or NULL. */
+/* The same for a call that names a mapping. Return its file with a reference, or NULL. */
+static struct file *decode_mapping(const struct pt_regs *a, u64 *pos, u64 *len)
+{
+	const struct vm_area_struct *vma = vma_lookup(current->mm, a->di);
+	bool grows = a->orig_ax == __NR_mremap;
+
+	if (!vma || !vma->vm_file || ~vma->vm_flags & (VM_SHARED | (grows ? VM_WRITE : 0)))
+		return NULL;
+	*pos = ((u64)vma->vm_pgoff << PAGE_SHIFT) + a->di - vma->vm_start;
+	*len = PAGE_ALIGN(a->si);
+	if (grows) {
+		*pos += *len;
+		*len = PAGE_ALIGN(a->dx) - *len;
+	}
+	return get_file(vma->vm_file);
+}
+
+static bool names_mapping(const struct pt_regs *a)
+{
+	return a->orig_ax == __NR_mremap ? PAGE_ALIGN(a->dx) > PAGE_ALIGN(a->si) :
+	       a->orig_ax == __NR_madvise && (int)a->dx == MADV_REMOVE;
+}
+
+/* Return the file if the range needs entries, or NULL. If names_mapping(), mmap_lock is held. */
 static struct file *find_unsaved(const struct pt_regs *a, struct ctm_writer *w, u64 *pos, u64 *len)
 {
 	int fd = decode_range(a, pos, len);
-	struct file *f = fd < 0 ? NULL : fget(fd);
+	struct file *f = names_mapping(a) ? decode_mapping(a, pos, len) : fd < 0 ? NULL : fget(fd);
+	const struct dentry *file;
 
 	if (!f)
 		return NULL;
 	if (a->orig_ax == __NR_copy_file_range && !a->r10)
 		*pos = READ_ONCE(f->f_pos);
-	if (f->f_mode & FMODE_WRITE && d_is_reg(f->f_path.dentry) &&
+	file = file_user_path(f)->dentry;
+	if (f->f_mode & FMODE_WRITE && d_is_reg(file) &&
 	    (a->orig_ax != __NR_copy_file_range || !(f->f_flags & O_APPEND))) {
-		bool found = ctm_writer_find(f->f_path.dentry, w);
+		bool found = ctm_writer_find(file, w);
 
-		ctm_changes_note_writer(d_inode(f->f_path.dentry), found ? w->gpid : 0);
-		if (found && !ctm_changes_saved(w, f->f_path.dentry, *pos, *len))
+		ctm_changes_note_writer(d_inode(file), found ? w->gpid : 0);
+		if (found && !ctm_changes_saved(w, file, *pos, *len))
 			return f;
 	}
 	fput(f);
@@ -539,12 +564,19 @@ static struct file *find_unsaved(const struct pt_regs *a, struct ctm_writer *w, 
 static long save_and_restart(const struct pt_regs *a)
 {
 	struct ctm_writer w;
+	struct file *f;
 	u64 pos, len;
-	struct file *f = find_unsaved(a, &w, &pos, &len);
-	int err = f ? ctm_changes_save(&w, f, pos, len, true) : 0;
+	int err = 0;
 
-	if (f)
+	if (names_mapping(a) && mmap_read_lock_killable(current->mm))
+		return ctm_redirect_end(-EINTR);
+	f = find_unsaved(a, &w, &pos, &len);
+	if (names_mapping(a))
+		mmap_read_unlock(current->mm);
+	if (f) {
+		err = ctm_changes_save(&w, f, pos, len, true);
 		fput(f);
+	}
 	return ctm_redirect_end(err ?: restart_syscall());
 }
 
@@ -560,6 +592,32 @@ static int on_descriptor_call(struct kprobe *kp, struct pt_regs *regs)
 	return ctm_redirect(regs, save_and_restart);
 }
 NOKPROBE_SYMBOL(on_descriptor_call);
+
+static bool has_journal(void)
+{
+	const struct ctm_process *p;
+	bool ret;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	ret = p && READ_ONCE(p->flags) & CTM_ADOPT_SAVED;
+	rcu_read_unlock();
+	return ret;
+}
+
+static int on_mapping_call(struct kprobe *kp, struct pt_regs *regs)
+{
+	int ret;
+
+	if (!names_mapping((const struct pt_regs *)regs->di) || !has_journal())
+		return 0;
+	if (!mmap_read_trylock(current->mm))
+		return ctm_redirect(regs, save_and_restart);
+	ret = on_descriptor_call(kp, regs);
+	mmap_read_unlock(current->mm);
+	return ret;
+}
+NOKPROBE_SYMBOL(on_mapping_call);
 
 /* Return the file of the first shared and writable mapping from *@at on, and advance *@at. */
 static struct file *next_written_mapping(unsigned long *at, u64 *pos, u64 *len)
@@ -644,7 +702,9 @@ CTM_DEFINE_REDIRECTS(redirects,
 		     CTM_PROBE("security_file_open", on_open),
 		     CTM_PROBE("security_file_mprotect", on_mprotect),
 		     CALL("ftruncate"), CALL("fallocate"), CALL("copy_file_range"),
-		     CALL("ioctl"), CALL("mmap"));
+		     CALL("ioctl"), CALL("mmap"),
+		     CTM_PROBE("__x64_sys_mremap", on_mapping_call),
+		     CTM_PROBE("__x64_sys_madvise", on_mapping_call));
 
 int ctm_change_calls_init(void)
 {

@@ -306,6 +306,25 @@ def mapped_meanwhile():
         yield
 
 
+def mapped_growing():
+    """A mapping grows by mremap(2), and a page of another is punched out by madvise(2)."""
+    libc = ctypes.CDLL(None)
+    libc.mmap.restype = libc.mremap.restype = ctypes.c_long
+    write("mapped_growing", b"\1" * 300000)
+    write("mapped_growing.punched", b"\1" * 300000)
+    for i in range(5):
+        with open("mapped_growing", "r+b") as f, open("mapped_growing.punched", "r+b") as g:
+            at = libc.mmap(None, 4096, mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_SHARED,
+                           f.fileno(), 0)
+            page = libc.mmap(None, 4096, mmap.PROT_READ, mmap.MAP_SHARED, g.fileno(), 8192 * i)
+        at = libc.mremap(ctypes.c_long(at), 4096, 300000, 1)
+        ctypes.c_byte.from_address(at + 200000).value += ctypes.c_byte.from_address(page).value
+        assert not libc.madvise(ctypes.c_long(page), 4096, mmap.MADV_REMOVE)
+        libc.munmap(ctypes.c_long(at), 300000)
+        libc.munmap(ctypes.c_long(page), 4096)
+        yield
+
+
 def database_wal():
     return database("database_wal", "wal")
 

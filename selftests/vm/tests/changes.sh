@@ -503,6 +503,7 @@ changes_tests() {
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
 	add -     "changes: below a directory that the job has renamed" test_changes disk n1 same_path
+	add debug "changes: through mremap and madvise" test_changes disk n1 mapped_growing
 	add -     "changes: a sparse mapping" test_changes disk n1 mapped_sparse
 	add debug "changes: a sparse mapping in /tmp, on another node" test_changes_sparse_in_tmp
 	add -     "changes: a mapping that is too large" test_changes_huge_mapping
