@@ -653,10 +653,10 @@ static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)
 	return copy_from_iter(to, len, &copy) == len ? len : 0;
 }
 
-static void note_append(struct ctm_writer *w, const struct kiocb *iocb, const struct iov_iter *from)
+static void note_append(struct ctm_writer *w, const struct path *path, const struct kiocb *iocb,
+			const struct iov_iter *from)
 {
 	size_t len = iov_iter_count(from), some = min_t(size_t, len, CTM_APPEND_SAMPLE);
-	const struct path *path = file_user_path(iocb->ki_filp);
 	const struct timespec64 before = ctm_inode_mtime(file_inode(iocb->ki_filp));
 	struct ctm_append entry = {
 		.ino = d_inode(path->dentry)->i_ino,
@@ -683,6 +683,21 @@ static void note_append(struct ctm_writer *w, const struct kiocb *iocb, const st
 		ctm_journal_add_gap(w, CTM_GAP_PATH);
 }
 
+/* The name by which the file was opened may be gone, while a hard link keeps the file. */
+static void note_append_by_name(struct ctm_writer *w, const struct kiocb *iocb,
+				const struct iov_iter *from)
+{
+	struct path path = *file_user_path(iocb->ki_filp);
+	struct dentry *other = NULL;
+
+	if (d_unlinked(path.dentry) && d_inode(path.dentry)->i_nlink)
+		other = d_find_alias(d_inode(path.dentry));
+	if (other && is_subdir(other, path.mnt->mnt_root))
+		path.dentry = other;
+	note_append(w, &path, iocb, from);
+	dput(other);
+}
+
 /* If the host crashed between the write and its entry, a restart would repeat the bytes. */
 static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 {
@@ -698,7 +713,7 @@ static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 		return ctm_redirect_end(ret);
 	if (!(iocb->ki_flags & IOCB_APPEND))
 		return ctm_redirect_end(ctm_changes_save(&w, f, iocb->ki_pos, ret, false) ?: ret);
-	note_append(&w, iocb, from);
+	note_append_by_name(&w, iocb, from);
 	return ctm_redirect_end(ctm_journal_wait(&w) ?: ret);
 }
 

@@ -145,6 +145,11 @@ test_changes_linked_backup() {
 		  'old old old new new new' ]
 }
 
+test_changes_removed_link() {
+	changed_between 'yes | head -c 4M >a; ln a b' 'exec 3>>a; rm a; echo more >&3' &&
+		[ "$(on n1 stat -c %s "$DIR/b")" = $((4 * 1024 * 1024 + 5)) ]
+}
+
 # Another program has taken the lock that the job held. A removal that has failed does not matter.
 test_changes_directory_lock() {
 	killed_after 'mkdir lock full; :>full/a' 'rmdir full 2>/dev/null; :>full/b; rmdir lock' &&
@@ -499,6 +504,7 @@ changes_tests() {
 	add debug "changes: through a mapping that was made abroad" test_changes_on_return mapped_meanwhile
 	add -     "changes: mapped files that come home" test_changes_on_return mapped mapped_large database_wal
 	add -     "changes: large files that keep a hard link" test_changes_linked_backup
+	add debug "changes: an append through a hard link that is removed" test_changes_removed_link
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
