@@ -510,6 +510,9 @@ static inline void security_task_getlsmprop_obj(struct task_struct *p, struct ls
  */
 #define CTM_FUSE_SPLICES_CACHE	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 9, 0))
 
+/* "fuse: support idmapped ->setattr op" (6.12) has given fuse_do_setattr() a new first argument. */
+#define CTM_FUSE_TAKES_IDMAP	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 12, 0))
+
 /* da549bdd15c2 "dentry: switch the lists of children to hlist" (6.8) */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 8, 0)
 #define ctm_for_each_child(child, dir)	list_for_each_entry(child, &(dir)->d_subdirs, d_child)

@@ -167,49 +167,57 @@ static ssize_t append(struct kiocb *iocb, struct iov_iter *from)
  */
 static bool may_be_torn(const struct kiocb *iocb, const struct iov_iter *from)
 {
-	size_t offset = offset_in_page(iocb->ki_pos);
+	size_t offset = offset_in_page(iocb->ki_pos), len = iov_iter_count(from);
 
-	return offset && offset + iov_iter_count(from) > PAGE_SIZE &&
+	return offset && offset + len > PAGE_SIZE && len <= REQUEST_PAGES * PAGE_SIZE &&
 	       !bypasses_cache(iocb->ki_filp) && !(iocb->ki_flags & IOCB_DIRECT);
 }
 
-/* If a direct write fails to extend a file, the client cuts that to the size that it knows. */
-static bool can_write_directly(struct kiocb *iocb, const struct iov_iter *from)
+/*
+ * A page that a mapping fetched and changed meanwhile would later overwrite the new data. So this
+ * keeps faults out, and @from must not fault. Returns 0 if a cached page is busy.
+ */
+static ssize_t write_past_cache(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct address_space *mapping = iocb->ki_filp->f_mapping;
+	ssize_t ret = down_write_killable(&mapping->host->i_rwsem);
 
-	return is_sync_kiocb(iocb) && !mapping_mapped(mapping) &&
-	       iocb->ki_pos + iov_iter_count(from) <= i_size_read(mapping->host);
+	if (ret)
+		return ret;
+	ret = generic_write_checks(iocb, from);
+	if (ret > 0) {
+		filemap_invalidate_lock(mapping);
+		ret = generic_file_direct_write(iocb, from);
+		filemap_invalidate_unlock(mapping);
+	}
+	inode_unlock(mapping->host);
+	return ret;
 }
 
-/* This takes the round trip that the second request would have taken. */
-static void fetch_first_page(const struct kiocb *iocb)
+static ssize_t write_directly(struct kiocb *iocb, struct iov_iter *from)
 {
-	struct address_space *mapping = iocb->ki_filp->f_mapping;
-	struct page *page;
-
-	filemap_invalidate_lock_shared(mapping);
-	page = read_mapping_page(mapping, iocb->ki_pos >> PAGE_SHIFT, iocb->ki_filp);
-	filemap_invalidate_unlock_shared(mapping);
-	if (!IS_ERR(page))
-		put_page(page);
-}
-
-/* The relay keeps no page of a file that has a writer at home, so only a direct write is safe. */
-static ssize_t overwrite(struct kiocb *iocb, struct iov_iter *from)
-{
-	int flags = iocb->ki_flags;
+	struct kvec data = { kvmalloc(iov_iter_count(from), GFP_KERNEL_ACCOUNT) };
+	struct iov_iter iter;
+	struct kiocb own;
 	ssize_t ret;
 
-	if (may_be_torn(iocb, from) && can_write_directly(iocb, from)) {
-		iocb->ki_flags |= IOCB_DIRECT;
-		ret = pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
-		iocb->ki_flags = flags;
-		return ret;
-	}
-	if (may_be_torn(iocb, from))
-		fetch_first_page(iocb);
-	return pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
+	if (!data.iov_base)
+		return -ENOMEM;
+	init_sync_kiocb(&own, iocb->ki_filp);
+	own.ki_pos = iocb->ki_pos;
+	data.iov_len = copy_from_iter(data.iov_base, iov_iter_count(from), from);
+	iov_iter_kvec(&iter, ITER_SOURCE, &data, 1, data.iov_len);
+	ret = write_past_cache(&own, &iter);
+	iov_iter_revert(from, data.iov_len - max_t(ssize_t, ret, 0));
+	kvfree(data.iov_base);
+	iocb->ki_pos = own.ki_pos;
+	return ret > 0 ? generic_write_sync(iocb, ret) : ret;
+}
+
+static ssize_t overwrite(struct kiocb *iocb, struct iov_iter *from)
+{
+	return (may_be_torn(iocb, from) ? write_directly(iocb, from) : 0) ?:
+	       pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
 }
 
 static ssize_t write_instead(struct kiocb *iocb, struct iov_iter *from)
@@ -231,6 +239,24 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 	       ctm_fs_view(file_inode(f)->i_sb) && ctm_redirect(regs, write_instead);
 }
 NOKPROBE_SYMBOL(on_write);
+
+static int keep_size(void)
+{
+	return ctm_redirect_end(0);
+}
+
+/*
+ * If a direct write fails to extend a file, the client cuts the file to the size that it has
+ * cached, and so removes what another program has added. ftruncate(2) also sets the times.
+ */
+static int on_resize(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct iattr *attr = (void *)(CTM_FUSE_TAKES_IDMAP ? regs->dx : regs->si);
+
+	return attr->ia_valid == (ATTR_SIZE | ATTR_FILE) &&
+	       ctm_fs_view(file_inode(attr->ia_file)->i_sb) && ctm_redirect(regs, keep_size);
+}
+NOKPROBE_SYMBOL(on_resize);
 
 /* ---- reads that end at the cached size ---- */
 
@@ -534,6 +560,7 @@ static struct kprobe *probes[] = {
 	CTM_PROBE("fuse_sync_fs", on_sync),
 	CTM_PROBE("fuse_file_read_iter", on_read),
 	CTM_PROBE("fuse_file_write_iter", on_write),
+	CTM_PROBE("fuse_do_setattr", on_resize),
 	CTM_PROBE("vfs_copy_file_range", on_copy),
 	CTM_PROBE("fuse_file_llseek", on_seek),
 	CTM_PROBE("fuse_setattr", on_setattr),

@@ -755,7 +755,7 @@ def test_emptied_moving(job):
 def test_torn(job):
     """A program at home overwrites a record as soon as the job's write of it begins to show."""
     fd = os.open("records", os.O_RDWR | os.O_CREAT)
-    os.ftruncate(fd, 21 * 4096)
+    os.ftruncate(fd, 10 * 4096)     # the other records extend the file
     job("fd = os.open('records', os.O_RDWR)")
     job.move(AWAY)
     for at in range(4000, 20 * 4096, 8192):
@@ -766,6 +766,25 @@ def test_torn(job):
         assert job.result() == "200" and os.pread(fd, 200, at) == b"h" * 200, at
         job(f"os.pread(fd, 200, {at})", b"h" * 200)
     job.is_on(AWAY)
+
+
+def test_failed_write(job):
+    """A write that finds the disk full removes nothing that a program at home has written."""
+    os.mkdir("disk")
+    subprocess.check_call("mount -t tmpfs -o size=16k none disk", shell=True)
+    try:
+        with open("disk/file", "wb", 0) as f:
+            job.move(AWAY)
+            job("import mmap; fd = os.open('disk/file', os.O_RDWR); page = mmap.mmap(-1, 4096)")
+            job("direct = os.open('disk/file', os.O_RDWR | os.O_DIRECT)")
+            for size, write in enumerate(("fd, b'j' * 200, 40900", "direct, page, 40960"), 16384):
+                f.write(b"h" * (16384 - f.tell()))
+                f.truncate(size)
+                job(f"error_of(os.pwrite, {write})", "ENOSPC")
+                assert os.fstat(f.fileno()).st_size == size
+            job.is_on(AWAY)
+    finally:
+        subprocess.check_call("umount -l disk", shell=True)
 
 
 def test_replaced(job):
