@@ -692,8 +692,11 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 	op->ret = op->hf ? 0 : -EBADF;
 	if (op->hf && op->op == CTM_RW_POLL)
 		subscribe_poll(op);
-	if (op->hf && op->op == CTM_RW_CLOSE)
+	if (op->hf && op->op == CTM_RW_CLOSE) {
 		ctm_hfile_close(rf, op->hf->handle);
+		ctm_hfile_put(op->hf);		/* this wakes its peer before the result */
+		op->hf = NULL;
+	}
 	if (op->hf && op->op == CTM_RW_INFO) {
 		if (!l->full)		/* a restore, which commits only after this answer */
 			ctm_hfile_sync_log(op->hf);

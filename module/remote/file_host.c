@@ -41,6 +41,7 @@
 #include "remote/sock.h"
 
 #define POLL_LATE_MS	1000ull
+#define CLOSE_WAIT	HZ
 #define POS_HERE	(1ll << 62)
 #define FILE_END	(3ll << 61)
 
@@ -557,6 +558,17 @@ static bool await_home(struct ctm_rnode *n, struct poll_table_struct *pt)
 }
 
 /*
+ * Is @f a file such as an inotify?  The job changes the watched files through another connection,
+ * whose results can overtake a READY frame.
+ */
+static bool reports_changes(const struct file *f)
+{
+	umode_t mode = file_inode(f)->i_mode;
+
+	return !S_ISSOCK(mode) && !S_ISFIFO(mode) && !S_ISCHR(mode);
+}
+
+/*
  * A cached "not ready" is reliable, because home reports every wakeup. A cached "ready" is not,
  * because another process may have consumed the data, so home is asked again.
  */
@@ -578,6 +590,7 @@ __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_s
 	mask = n->mask;
 	good = n->armed && n->armed == READ_ONCE(n->host->gen) && !(mask & want) &&
 	       !n->host->stop && !n->host->dead && !n->host->expired;
+	good &= !reports_changes(f);
 	good &= !xchg(&n->host->has_closed, false);	/* the answer follows the close's READY */
 	spin_unlock(&n->host->lock);
 	return good ? mask : poll_home(f, n);
@@ -805,26 +818,57 @@ static bool capsule_exiting(const struct ctm_rhost *host)
 	return ret;
 }
 
+static bool op_waits(struct ctm_rhost *host, u64 id)
+{
+	const struct ctm_rop *op;
+	bool found = false;
+
+	spin_lock(&host->lock);
+	list_for_each_entry(op, &host->ops, link)
+		found |= op->id == id;
+	spin_unlock(&host->lock);
+	return found;
+}
+
+/*
+ * The file may be the peer of one that an epoll watches. epoll_wait(2) polls only the files that
+ * have been woken, so the READY frame must arrive first. It precedes the result.
+ */
+static void await_close(struct ctm_rhost *host, struct ctm_rop *op)
+{
+	/* An operation without an id was not queued. A silent home must not delay each close. */
+	if (op->id && ctm_rhost_member(host) && !ctm_rhost_cut_off(host) && !ctm_freezer_waits() &&
+	    !op_waits(host, READ_ONCE(host->late_close)) &&
+	    !wait_for_completion_killable_timeout(&op->done, CLOSE_WAIT))
+		WRITE_ONCE(host->late_close, op->id);
+}
+
 /* Home keeps the file open if the process has only migrated away. */
 void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 {
 	struct ctm_rnode *other;
 	struct ctm_rop *op;
-	bool last;
+	bool last, watched = false;
 
 	spin_lock(&n->host->lock);
 	/* The log stays open at home, for the output that is still buffered. */
 	last = n->host->live && !n->host->stop && n->handle != READ_ONCE(n->host->log.handle);
 	list_del_init(&n->link);
-	list_for_each_entry(other, &n->host->nodes, link)
+	list_for_each_entry(other, &n->host->nodes, link) {
 		last &= other->handle != n->handle;
+		watched |= waitqueue_active(&other->wait);	/* an earlier epoll_ctl(2) counts */
+	}
 	spin_unlock(&n->host->lock);
 	op = last && !capsule_exiting(n->host) ?
 		ctm_rop_new(CTM_RW_CLOSE, n->handle, oflags, 0, 0) : NULL;
-	if (op) {
-		ctm_rop_post(n->host, op);
-		WRITE_ONCE(n->host->has_closed, true);
-	}
+	if (!op)
+		return;
+	kref_get(&op->ref);
+	ctm_rop_post(n->host, op);
+	WRITE_ONCE(n->host->has_closed, true);
+	if (watched && n->stream)
+		await_close(n->host, op);
+	ctm_rop_put(op);
 }
 
 static int rfile_release(struct inode *inode, struct file *f)

@@ -666,6 +666,7 @@ struct ctm_rlog {
  * @thread: the link thread is running
  * @start: held while that thread is started, so that no task relies on a start that fails
  * @has_closed: a file was closed since the last poll, which may have made another one ready
+ * @late_close: ID of the last CLOSE that a task has waited for in vain, or 0
  * @watching: a task has polled a file, so the connection must stay up
  * @expected: the process is being restored, so connect before the first operation
  * @wake: the link thread waits here
@@ -709,6 +710,7 @@ struct ctm_rhost {
 	bool thread;
 	struct mutex start;
 	bool has_closed;
+	u64 late_close;
 	bool watching;
 	bool expected;
 	wait_queue_head_t wake;

@@ -373,6 +373,10 @@ def test_ready(job):
     job("def talk():\n a = connected(door.getsockname()); b = door.accept()[0]\n"
         " return ready(b), a.send(b'.'), ready(b), b.recv(1), ready(b), a.close(), ready(b)")
     job("{talk() for _ in range(50)}", {(0, 1, 1, b".", 0, None, 1)})
+    job("def hang_up():\n a = connected(door.getsockname()); b = door.accept()[0]\n"
+        " e = select.epoll(); e.register(b, select.EPOLLIN)\n"
+        " return len(e.poll(0)), a.close(), len(e.poll(0))")
+    job("{hang_up() for _ in range(20)}", {(0, None, 1)})
     job.is_on(AWAY)
 
 
