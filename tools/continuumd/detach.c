@@ -251,7 +251,7 @@ static int enter_limits(const struct client *client, __u64 gpid)
 	bool stale = caller->flags & CTM_CONFINEMENT_EARLIER_BOOT;
 	struct ctm_entry job;
 
-	if ((!stale || caller->cgroup == CGROUP_ROOT_ID) && !confine_cgroup(&client->origin))
+	if (!stale && !confine_cgroup(&client->origin))
 		return 0;
 	/* The client of a helper names the GPID, and must not get the limits of another caller. */
 	if (home_describe(-1, gpid, &job) ||

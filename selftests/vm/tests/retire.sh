@@ -240,6 +240,19 @@ retire_held_exit() {
 	goes_up n1 && all_alive && home_status 7 && poll 60 ctl n2 drain --retire --check && return $status
 }
 
+# What the inner job writes to the new home's tmpfs counts against the limits of its deputy.
+retire_limits_deputy() {
+	local inner
+
+	OUT=$SHARED/retire.$count.$RANDOM
+	GPID=$(as n1 "$ctl" run -d --fs host -- sh -c 'until [ -e "$1.go" ]; do sleep 0.3; done
+		"$0" run -d --fs host --to n2 sleep 600 >"$1" && exit 7' "$ctl" "$OUT") && move n2 &&
+		ctl n1 drain --retire | grep "^$GPID .* has its home on n3" && touch "$(here "$OUT").go" &&
+		home_status 7 n3 && inner=$(cat "$(here "$OUT")") || return
+	on n3 sh -c 'cat "/proc/$(pgrep -nf "^continuumd --deputy")/cgroup"' >"$work/said"
+	as n3 "$ctl" kill -s KILL "$inner" && grep /continuum-files- "$work/said" || { cat "$work/said"; return 1; }
+}
+
 retire_tests() {
 	add slow  "retire: holes in a log take no room" retired retire_sparse_logs
 	add slow  "retire: a log with stripes, and one that keeps growing" retired retire_hostile_logs
@@ -250,6 +263,8 @@ retire_tests() {
 	add -     "retire: drain names the jobs that need this node" retired retire_refuses
 	add -     "retire: 127.0.0.1 is never another machine" retired retire_loopback
 	add -     "retire: the log of another user stays" retired retire_foreign_log
+	add -     "retire: the new home's limits hold for an inner job's deputy" \
+		retired configured n3 'job_memory_max = 200M' retire_limits_deputy
 	add slow  "retire: the new home crashes and reboots" retired retire_reboots
 	add slow  "retire: the new home restarts a protected job" retired retire_protected
 	add slow  "retire: the new home restarts a shell in a redirection" retired retire_redirected
