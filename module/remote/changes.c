@@ -399,7 +399,7 @@ bool ctm_changes_needs_times(const struct ctm_writer *w, const struct inode *dir
 {
 	struct ctm_process *p = lock_process(w);
 	bool has_room = p && p->changes.dated < DATED_MAX;
-	struct known *k = has_room ? add_known(p, directory, U32_MAX) : NULL;
+	struct known *k = has_room ? add_known(p, directory, FILES_MAX) : NULL;
 	bool needs = k && !k->dated;
 
 	if (needs) {
