@@ -698,10 +698,12 @@ int config_in_force(const char *path, struct config *config, char *error, size_t
 
 void config_accept(const char *path)
 {
+	mode_t mask = umask(077);	/* the original may be private */
 	FILE *from = fopen(path, "re"), *to = fopen(CONFIG_ACCEPTED ".new", "we");
 	struct stat st = { .st_mode = 0644 };
 	bool failed;
 
+	umask(mask);
 	if (!to) {
 		if (from)
 			fclose(from);
