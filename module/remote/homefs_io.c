@@ -5,6 +5,7 @@
  * The client appends at the size that it has cached, in pieces of one request. It also asks the
  * server about holes and times while it has pages that the server has not seen.
  */
+#include <linux/fdtable.h>
 #include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/falloc.h>	/* needs the types of fs.h */
@@ -64,13 +65,17 @@ int ctm_homefs_refresh(struct file *f)
 	return err;
 }
 
-/* Could another task's write make FUSE ignore the size that it asks for on behalf of @f? */
+/*
+ * Could another task's request make FUSE ignore the size that it asks for on behalf of @f?  That
+ * task holds @f or a name of the file. A call holds @f once more if its descriptor table is shared.
+ */
 static bool may_miss_size(struct file *f)
 {
 	const struct inode *inode = file_inode(f);
-	int own = f->f_mode & FMODE_WRITE && file_count(f) == 1;
+	int own = 1 + (current->files && atomic_read(&current->files->count) > 1);
 
-	return atomic_read(&inode->i_writecount) > own && ctm_fs_view(inode->i_sb);
+	return ctm_fs_view(inode->i_sb) &&
+	       (file_count(f) > own || d_count(f->f_path.dentry) > 1 || inode->i_nlink > 1);
 }
 
 int ctm_homefs_appended(struct ctm_homefs *arg)
