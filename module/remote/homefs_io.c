@@ -24,6 +24,7 @@
 #include "remote/proc.h"
 
 #define REQUEST_PAGES	256	/* that one FUSE_WRITE can carry */
+#define REQUEST_BYTES	(REQUEST_PAGES * PAGE_SIZE)
 
 /* An append in progress. @end is 0 unless the data has landed elsewhere than the client assumes. */
 struct append {
@@ -75,7 +76,8 @@ static bool may_miss_size(struct file *f)
 	int own = 1 + (current->files && atomic_read(&current->files->count) > 1);
 
 	return ctm_fs_view(inode->i_sb) &&
-	       (file_count(f) > own || d_count(f->f_path.dentry) > 1 || inode->i_nlink > 1);
+	       (file_count(f) > own || d_count(f->f_path.dentry) > 1 ||
+		(inode->i_nlink > 1 && atomic_read(&inode->i_count) > 1));
 }
 
 int ctm_homefs_appended(struct ctm_homefs *arg)
@@ -122,6 +124,37 @@ static ssize_t pass_on(void *function, struct kiocb *iocb, struct iov_iter *iter
 	       call(iocb, iter, CTM_PASS);
 }
 
+static bool is_uncached(const struct kiocb *iocb)
+{
+	return bypasses_cache(iocb->ki_filp) || iocb->ki_flags & IOCB_DIRECT;
+}
+
+/* Prepare a call like @iocb that is complete when it returns. */
+static void init_own_call(struct kiocb *own, const struct kiocb *iocb)
+{
+	*own = (struct kiocb){
+		.ki_filp = iocb->ki_filp, .ki_pos = iocb->ki_pos, .ki_flags = iocb->ki_flags,
+	};
+}
+
+/* Have @transfer move the data of @iter through a buffer, until one call is short. */
+static ssize_t in_pieces(ssize_t (*transfer)(struct kiocb *, struct iov_iter *, void *, size_t),
+			 struct kiocb *iocb, struct iov_iter *iter)
+{
+	size_t len = min(iov_iter_count(iter), REQUEST_BYTES);
+	void *buf = kvmalloc(len, GFP_KERNEL_ACCOUNT);
+	ssize_t done = 0, ret;
+
+	if (!buf)
+		return -ENOMEM;
+	do {
+		ret = transfer(iocb, iter, buf, min(len, iov_iter_count(iter)));
+		done += max_t(ssize_t, ret, 0);
+	} while (ret == len && iov_iter_count(iter) && !fatal_signal_pending(current));
+	kvfree(buf);
+	return done ?: ret;
+}
+
 /* ---- writes ---- */
 
 /* FUSE passes on the flags of the open file, and not RWF_APPEND or RWF_NOAPPEND. */
@@ -145,27 +178,6 @@ static int avoid_pieces(struct kiocb *iocb, struct iov_iter *from)
 	return 0;
 }
 
-static ssize_t append(struct kiocb *iocb, struct iov_iter *from)
-{
-	struct append a = { .task = current, .sb = file_inode(iocb->ki_filp)->i_sb };
-	ssize_t ret = avoid_pieces(iocb, from);
-
-	if (!ret && rlimit(RLIMIT_FSIZE) != RLIM_INFINITY)
-		ret = ctm_homefs_refresh(iocb->ki_filp);
-	if (ret)
-		return ret;
-	spin_lock(&appends_lock);
-	list_add(&a.link, &appends);
-	spin_unlock(&appends_lock);
-	ret = pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
-	spin_lock(&appends_lock);
-	list_del(&a.link);
-	spin_unlock(&appends_lock);
-	if (ret > 0 && a.end)
-		iocb->ki_pos = a.end;
-	return ret;
-}
-
 /*
  * The client ends a request at a page that it has only in part. Another program could write between
  * the two requests, and a kill would leave half a record.
@@ -174,14 +186,17 @@ static bool may_be_torn(const struct kiocb *iocb, const struct iov_iter *from)
 {
 	size_t offset = offset_in_page(iocb->ki_pos), len = iov_iter_count(from);
 
-	return offset && offset + len > PAGE_SIZE && len <= REQUEST_PAGES * PAGE_SIZE &&
-	       !bypasses_cache(iocb->ki_filp) && !(iocb->ki_flags & IOCB_DIRECT);
+	return offset && offset + len > PAGE_SIZE && len <= REQUEST_BYTES;
 }
 
-/*
- * A page that a mapping fetched and changed meanwhile would later overwrite the new data. So this
- * keeps faults out, and @from must not fault. Returns 0 if a cached page is busy.
- */
+/* A page that a mapping changes during an uncached write would later overwrite the new data. */
+static bool needs_own_write(const struct kiocb *iocb, const struct iov_iter *from)
+{
+	return is_uncached(iocb) ? mapping_writably_mapped(iocb->ki_filp->f_mapping) :
+				   may_be_torn(iocb, from);
+}
+
+/* invalidate_lock keeps page faults out, so @from must not fault. Returns 0 if a page is busy. */
 static ssize_t write_past_cache(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct address_space *mapping = iocb->ki_filp->f_mapping;
@@ -199,30 +214,50 @@ static ssize_t write_past_cache(struct kiocb *iocb, struct iov_iter *from)
 	return ret;
 }
 
-static ssize_t write_directly(struct kiocb *iocb, struct iov_iter *from)
+static ssize_t write_piece(struct kiocb *iocb, struct iov_iter *from, void *buf, size_t len)
 {
-	struct kvec data = { kvmalloc(iov_iter_count(from), GFP_KERNEL_ACCOUNT) };
+	struct kvec piece = { buf, copy_from_iter(buf, len, from) };
 	struct iov_iter iter;
 	struct kiocb own;
 	ssize_t ret;
 
-	if (!data.iov_base)
-		return -ENOMEM;
-	init_sync_kiocb(&own, iocb->ki_filp);
-	own.ki_pos = iocb->ki_pos;
-	data.iov_len = copy_from_iter(data.iov_base, iov_iter_count(from), from);
-	iov_iter_kvec(&iter, ITER_SOURCE, &data, 1, data.iov_len);
+	init_own_call(&own, iocb);
+	iov_iter_kvec(&iter, ITER_SOURCE, &piece, 1, piece.iov_len);
 	ret = write_past_cache(&own, &iter);
-	iov_iter_revert(from, data.iov_len - max_t(ssize_t, ret, 0));
-	kvfree(data.iov_base);
+	iov_iter_revert(from, piece.iov_len - max_t(ssize_t, ret, 0));
 	iocb->ki_pos = own.ki_pos;
-	return ret > 0 ? generic_write_sync(iocb, ret) : ret;
+	return ret;
 }
 
-static ssize_t overwrite(struct kiocb *iocb, struct iov_iter *from)
+static ssize_t send_write(struct kiocb *iocb, struct iov_iter *from)
 {
-	return (may_be_torn(iocb, from) ? write_directly(iocb, from) : 0) ?:
-	       pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
+	ssize_t ret = needs_own_write(iocb, from) ? in_pieces(write_piece, iocb, from) : 0;
+
+	if (ret > 0 && iocb_is_dsync(iocb))
+		return vfs_fsync_range(iocb->ki_filp, iocb->ki_pos - ret, iocb->ki_pos - 1,
+				       !(iocb->ki_flags & IOCB_SYNC)) ?: ret;
+	return ret ?: pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
+}
+
+static ssize_t append(struct kiocb *iocb, struct iov_iter *from)
+{
+	struct append a = { .task = current, .sb = file_inode(iocb->ki_filp)->i_sb };
+	ssize_t ret = avoid_pieces(iocb, from);
+
+	if (!ret && rlimit(RLIMIT_FSIZE) != RLIM_INFINITY)
+		ret = ctm_homefs_refresh(iocb->ki_filp);
+	if (ret)
+		return ret;
+	spin_lock(&appends_lock);
+	list_add(&a.link, &appends);
+	spin_unlock(&appends_lock);
+	ret = send_write(iocb, from);
+	spin_lock(&appends_lock);
+	list_del(&a.link);
+	spin_unlock(&appends_lock);
+	if (ret > 0 && a.end)
+		iocb->ki_pos = a.end;
+	return ret;
 }
 
 static ssize_t write_instead(struct kiocb *iocb, struct iov_iter *from)
@@ -230,7 +265,7 @@ static ssize_t write_instead(struct kiocb *iocb, struct iov_iter *from)
 	if (overrides_append(iocb))
 		return ctm_redirect_end(ctm_recall_caller("uses RWF_APPEND or RWF_NOAPPEND"));
 	return ctm_redirect_end(iocb->ki_flags & IOCB_APPEND ? append(iocb, from) :
-							       overwrite(iocb, from));
+							       send_write(iocb, from));
 }
 
 static int on_write(struct kprobe *kp, struct pt_regs *regs)
@@ -240,7 +275,7 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 
 	return !ctm_passes(regs->dx) &&
 	       (iocb->ki_flags & IOCB_APPEND || f->f_flags & O_APPEND || passes_changed_pages(f) ||
-		may_be_torn(iocb, (const struct iov_iter *)regs->si)) &&
+		needs_own_write(iocb, (const struct iov_iter *)regs->si)) &&
 	       ctm_fs_view(file_inode(f)->i_sb) && ctm_redirect(regs, write_instead);
 }
 NOKPROBE_SYMBOL(on_write);
@@ -271,6 +306,10 @@ static ssize_t copy_instead(struct file *in, loff_t from, struct file *out, loff
 	ssize_t (*copy)(struct file *in, loff_t from, struct file *out, loff_t to, size_t len,
 			u64 flags) = (void *)vfs_copy_file_range;
 
+	/* FUSE's own copy drops the pages at both ends, with what a mapping has just stored. */
+	if (mapping_writably_mapped(out->f_mapping) &&
+	    file_inode(in)->i_sb == file_inode(out)->i_sb)
+		flags |= COPY_FILE_SPLICE;
 	OPTIMIZER_HIDE_VAR(copy);
 	return ctm_redirect_end(ctm_homefs_refresh(in) ?:
 				copy(in, from, out, to, len, CTM_PASS | flags));
@@ -321,10 +360,10 @@ static ssize_t read_piece(struct kiocb *iocb, struct iov_iter *to, void *buf, si
 	struct kiocb own;
 	ssize_t ret;
 
-	init_sync_kiocb(&own, iocb->ki_filp);
-	own.ki_pos = iocb->ki_pos;
+	init_own_call(&own, iocb);
 	iov_iter_kvec(&iter, ITER_DEST, &piece, 1, len);
-	ret = own.ki_filp->f_mapping->a_ops->direct_IO(&own, &iter);
+	ret = is_uncached(iocb) ? pass_on(own.ki_filp->f_op->read_iter, &own, &iter) :
+				  own.ki_filp->f_mapping->a_ops->direct_IO(&own, &iter);
 	if (ret <= 0)
 		return ret;
 	ret = copy_to_iter(buf, ret, to);
@@ -334,18 +373,7 @@ static ssize_t read_piece(struct kiocb *iocb, struct iov_iter *to, void *buf, si
 
 static ssize_t read_directly(struct kiocb *iocb, struct iov_iter *to)
 {
-	size_t len = min_t(size_t, iov_iter_count(to), REQUEST_PAGES * PAGE_SIZE);
-	void *buf = kvmalloc(len, GFP_KERNEL_ACCOUNT);
-	ssize_t done = 0, ret = buf ? filemap_write_and_wait(iocb->ki_filp->f_mapping) : -ENOMEM;
-	bool more = !ret;
-
-	while (more) {
-		ret = read_piece(iocb, to, buf, min(len, iov_iter_count(to)));
-		done += max_t(ssize_t, ret, 0);
-		more = ret == len && iov_iter_count(to) && !fatal_signal_pending(current);
-	}
-	kvfree(buf);
-	return done ?: ret;
+	return filemap_write_and_wait(iocb->ki_filp->f_mapping) ?: in_pieces(read_piece, iocb, to);
 }
 
 void ctm_homefs_repeat_reads(const struct inode *inode)
@@ -389,10 +417,8 @@ static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
 	struct file *f = iocb->ki_filp;
 	ssize_t ret = may_end_early(iocb, to) ? ctm_homefs_refresh(f) : 0;
 
-	if (!ret && (bypasses_cache(f) || iocb->ki_flags & IOCB_DIRECT))
-		ret = pass_on(f->f_op->read_iter, iocb, to);
-	else if (!ret)
-		ret = read_cached(iocb, to);
+	if (!ret)
+		ret = is_uncached(iocb) ? in_pieces(read_piece, iocb, to) : read_cached(iocb, to);
 	return ctm_redirect_end(ret);
 }
 
