@@ -59,7 +59,7 @@ static void decode_blocks(struct kstat *st)
 {
 	u32 dev = st->blocks >> CTM_VIEW_DEVICE_SHIFT;
 
-	st->blocks &= CTM_VIEW_PROTECTED - 1;
+	st->blocks &= CTM_VIEW_GENERATED - 1;
 	if (!dev)
 		return;
 	st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));

@@ -419,6 +419,8 @@ static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
 
 	if (!ret)
 		ret = is_uncached(iocb) ? in_pieces(read_piece, iocb, to) : read_cached(iocb, to);
+	if (!ret && READ_ONCE(file_inode(f)->i_blocks) & CTM_VIEW_GENERATED)
+		ret = ctm_recall_caller("reads a file whose size is not known");
 	return ctm_redirect_end(ret);
 }
 

@@ -492,6 +492,7 @@ static void convert_stat(struct node *node, const struct statx *from, struct sta
 		device = 0;
 	if (S_ISREG(from->stx_mode))
 		sizes_tell(node, (off_t)from->stx_size);
+	node->generated &= !from->stx_size;
 	/* One member could clear the mark, by another name, just before root's follows a link. */
 	node->protected = is_protected(node) ||
 			  (node->protected && !server.uid && !S_ISDIR(node->mode));
@@ -501,6 +502,7 @@ static void convert_stat(struct node *node, const struct statx *from, struct sta
 		.st_rdev = makedev(from->stx_rdev_major, from->stx_rdev_minor),
 		.st_blksize = from->stx_blksize,
 		.st_blocks = (blkcnt_t)(from->stx_blocks | device << CTM_VIEW_DEVICE_SHIFT |
+					(node->generated ? CTM_VIEW_GENERATED : 0) |
 					(node->protected ? CTM_VIEW_PROTECTED : 0)),
 		.st_atim = to_timespec(from->stx_atime), .st_mtim = to_timespec(from->stx_mtime),
 		.st_ctim = to_timespec(from->stx_ctime),

@@ -275,6 +275,22 @@ static void reply_attributes(fuse_req_t req, long result, struct node *node)
 	fuse_reply_attr(req, &st, 0);
 }
 
+/* The host ends each read at the size, which many FUSE servers give as 0. */
+static bool is_generated(const struct file *file)
+{
+	int fd = file_fd(file);
+	struct stat before, after;
+	bool generated;
+	long got;
+
+	if (fd < 0)
+		return false;
+	got = fstat(fd, &before) || before.st_size ? 0 : checked(pread(fd, &(char){ 0 }, 1, 0));
+	generated = (got > 0 || got == -ESPIPE) && !fstat(fd, &after) && !after.st_size;
+	close(fd);
+	return generated;
+}
+
 static void do_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct node *node = node_of(id);
@@ -285,6 +301,8 @@ static void do_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *inf
 		return;
 	}
 	/* The host names the open file if it is about to read. */
+	if (file && !node->size && !node->generated && S_ISREG(node->mode))
+		node->generated = is_generated(file);
 	if (file)
 		files_hint(node, PAGES_VALIDATE);
 	reply_attributes(req, 0, node);

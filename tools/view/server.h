@@ -60,6 +60,7 @@
  * @mapped: the job may have a mapping of it
  * @held: the job may have an O_PATH descriptor of it, so @fd stays open
  * @protected: the host was last told CTM_VIEW_PROTECTED
+ * @generated: a read has shown that it has contents although its size is 0
  * @guard: which processes the service should hold up when they open it
  * @unguarded: it needs a guard that the service could not give
  * @alone: it had no other user at the last look, and its guard has reported none since
@@ -93,7 +94,7 @@ struct node {
 	off_t size;
 	uint64_t unsettled_until;
 	struct { struct node *next; uint64_t generation, blind_until; } watch;
-	bool stale, hides_writers, locked, mapped, held, protected, unguarded, alone;
+	bool stale, hides_writers, locked, mapped, held, protected, generated, unguarded, alone;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	uint64_t handle;
