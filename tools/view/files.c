@@ -23,6 +23,7 @@
 #include "service.h"
 
 #define RACY_NS		20000000 /* two changes within this time can get the same time stamp */
+#define COARSE_NS	2000000000ll /* more on file systems that count in seconds; FAT counts in twos */
 #define SEMAPHORES	"/dev/shm/sem."
 #define OPENING_MS	1000
 #define MISSED_MS	9000	/* the service no longer holds up an opener after this time */
@@ -182,7 +183,8 @@ static bool is_recent(struct timespec t)
 	struct timespec now;
 
 	clock_gettime(CLOCK_REALTIME, &now);
-	return (now.tv_sec - t.tv_sec) * 1000000000ll + now.tv_nsec - t.tv_nsec < RACY_NS;
+	return (now.tv_sec - t.tv_sec) * 1000000000ll + now.tv_nsec - t.tv_nsec <
+	       RACY_NS + (t.tv_nsec ? 0 : COARSE_NS);
 }
 
 /* Compare the file with the state for which the host's pages are good, and note the present one. */
