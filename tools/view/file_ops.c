@@ -11,6 +11,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/sysmacros.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "common/fdinfo.h"
@@ -221,23 +222,33 @@ static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 		fuse_reply_buf(req, buffer, (size_t)got);
 }
 
+/* RWF_DSYNC and RWF_SYNC arrive as flags of the file. An @offset of -1 means its position. */
+static long write_once(int fd, const char *data, size_t size, off_t offset, int flags)
+{
+	int sync = (flags & O_SYNC) == O_SYNC ? RWF_SYNC : flags & O_DSYNC ? RWF_DSYNC : 0;
+
+	return checked(pwritev2(fd, &(struct iovec){ (void *)data, size }, 1, offset, sync));
+}
+
 /* The host takes a short write of cached pages for a success, so find the error behind it. */
-static long write_data(int fd, const char *data, size_t size, off_t offset, bool whole)
+static long write_data(int fd, const char *data, size_t size, off_t offset,
+		       const struct fuse_file_info *info)
 {
 	size_t done = 0;
 	long put;
 
 	do {
-		put = checked(pwrite(fd, data + done, size - done, offset + (off_t)done));
+		put = write_once(fd, data + done, size - done, offset + (off_t)done, info->flags);
 		done += put > 0 ? (size_t)put : 0;
-	} while (whole && put > 0 && done < size);
+	} while (info->writepage && put > 0 && done < size);
 	return put < 0 ? put : (long)done;
 }
 
 /* Others may have appended since the host last saw the size, so tell it the new position. */
-static long append_data(fuse_req_t req, int fd, const char *data, size_t size, off_t expected)
+static long append_data(fuse_req_t req, int fd, const char *data, size_t size, off_t expected,
+			int flags)
 {
-	long put = checked(write(fd, data, size));
+	long put = write_once(fd, data, size, -1, flags);
 	off_t end = put > 0 ? lseek(fd, 0, SEEK_CUR) : -1;
 
 	if (end > 0 && end != expected + put)
@@ -261,9 +272,9 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	match_flags(fd, info->writepage ? 0 : info->flags);
 	safe = files_begin_write(file->node, &own);
 	if (!info->writepage && info->flags & O_APPEND)
-		put = append_data(req, fd, data, size, offset);
+		put = append_data(req, fd, data, size, offset, info->flags);
 	else if (safe || !info->writepage)
-		put = write_data(fd, data, size, offset, info->writepage);
+		put = write_data(fd, data, size, offset, info);
 	safe &= files_end_write(file->node, &own);
 	if (!safe && info->writepage) {
 		log_warning(
