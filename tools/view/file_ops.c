@@ -47,6 +47,17 @@ static int open_unreadable(struct fuse_file_info *info)
 	return -EACCES;
 }
 
+/* Without @wait, another program's lease gives -EAGAIN. */
+static int open_again(int path_fd, int flags, bool wait)
+{
+	int passed = (flags & FLAGS_PASSED) | O_CLOEXEC;
+	int fd = (int)checked(open(fd_path(path_fd), passed | (wait ? 0 : O_NONBLOCK)));
+
+	if (fd >= 0 && !wait)
+		fcntl(fd, F_SETFL, passed);
+	return fd;
+}
+
 static int open_node(struct node *node, struct fuse_file_info *info)
 {
 	int fd = node_fd(node);
@@ -57,7 +68,7 @@ static int open_node(struct node *node, struct fuse_file_info *info)
 		return -ESTALE;
 	if (info->flags & OPEN_FOR_EXEC && faccessat(AT_FDCWD, fd_path(fd), X_OK, AT_EACCESS))
 		return -errno;
-	fd = (int)checked(open(fd_path(fd), (info->flags & FLAGS_PASSED) | O_CLOEXEC));
+	fd = open_again(fd, info->flags, false);
 	if (fd == -EACCES && info->flags & OPEN_FOR_EXEC)
 		fd = open_unreadable(info);
 	return file_enter(node, fd, info);
@@ -73,7 +84,7 @@ static void reply_open(fuse_req_t req, int result, const struct fuse_file_info *
 
 static void call_open(struct slow_call *o)
 {
-	o->result = (int)checked(open(fd_path(o->fd), (o->info.flags & FLAGS_PASSED) | O_CLOEXEC));
+	o->result = open_again(o->fd, o->info.flags, !(o->info.flags & O_NONBLOCK));
 	close(o->fd);
 }
 
@@ -92,27 +103,33 @@ bool file_ops_is_opening(const struct node *node)
 }
 
 /*
- * The open may wait for the guard of another server, which may itself be waiting for a guard of
- * this one. Return false if it has not been started.
+ * The open may wait for a lease, or for the guard of another server, which may itself be waiting
+ * for a guard of this one. Return false if it has not been started.
  */
 static bool open_aside(fuse_req_t req, struct node *node, const struct fuse_file_info *info)
 {
 	int fd = dup(node_fd(node));
 
 	if (fd >= 0)
-		slow_start(&(struct slow_call){ call_open, finish_opening, req, node, *info, .fd = fd });
+		slow_start(&(struct slow_call){ call_open, finish_opening, req, node, *info, .fd = fd,
+						.waits = true });
 	return fd >= 0;
 }
 
 static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct node *node = node_of(id);
+	int result;
 
 	if (node && adopt_open(node, info))
-		reply_open(req, 0, info);
-	else if (!files_guarded() || !node || !S_ISREG(node->mode) || info->flags & OPEN_FOR_EXEC ||
-		 !open_aside(req, node, info))
-		reply_open(req, open_node(node, info), info);
+		result = 0;
+	else if (files_guarded() && node && S_ISREG(node->mode) && !(info->flags & OPEN_FOR_EXEC) &&
+		 open_aside(req, node, info))
+		return;
+	else
+		result = open_node(node, info);
+	if (result != -EAGAIN || info->flags & O_NONBLOCK || !open_aside(req, node, info))
+		reply_open(req, result, info);
 }
 
 /* Return a descriptor for a file that the host has not found, or -errno. */

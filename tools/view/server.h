@@ -418,6 +418,7 @@ void sysv_take(const struct frame_head *head, const struct object_frame *object)
  * @fd: for @call, which closes it
  * @argument: for @call and @reply
  * @mark: for a sync, sync_mark() at its start
+ * @waits: @call may wait for another program, so it needs a thread even without guards
  * @result: of @call
  * @next: private
  * @thread: private
@@ -431,6 +432,7 @@ struct slow_call {
 	struct fuse_file_info info;
 	int fd, result;
 	uint64_t argument, mark;
+	bool waits;
 	struct slow_call *next;
 	pthread_t thread;
 	atomic_bool returned;

@@ -51,7 +51,7 @@ void slow_start(const struct slow_call *call)
 
 	*slow = *call;
 	slow->node->users++;
-	if (!files_guarded() || !start_thread(slow)) {
+	if ((!slow->waits && !files_guarded()) || !start_thread(slow)) {
 		slow->call(slow);
 	} else if (pthread_clockjoin_np(slow->thread, NULL, CLOCK_MONOTONIC, &until)) {
 		slow->next = running;
