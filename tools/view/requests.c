@@ -768,11 +768,18 @@ static void inspect_reply(const struct request *request, struct fuse_out_header 
 	}
 }
 
-/* A purge waits for locked pages, and these requests are made with one locked. */
+/* Only direct writes name a lock owner. The rest of a short one goes through the cache. */
+static bool is_direct_write(const struct fuse_in_header *in)
+{
+	return in->opcode == FUSE_WRITE &&
+	       ((const struct fuse_write_in *)(in + 1))->write_flags & FUSE_WRITE_LOCKOWNER;
+}
+
+/* A purge waits for locked pages, and the other requests may be made with one locked. */
 static bool may_purge(const struct fuse_in_header *in)
 {
 	return in->opcode == FUSE_GETATTR || in->opcode == FUSE_GETXATTR || in->opcode == FUSE_LOOKUP ||
-	       (in->opcode == FUSE_WRITE && !is_writeback(in));
+	       is_direct_write(in);
 }
 
 static void pass_reply(const struct fuse_in_header *in, const struct frame_head *hint,
