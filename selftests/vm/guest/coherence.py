@@ -739,6 +739,116 @@ def test_uncached(job):
     job.is_on(AWAY)
 
 
+def test_busy_mapping(job):
+    """A child keeps changing a mapped page, while the job changes the file in other ways."""
+    job("import mmap; fd = os.open('file', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 200)")
+    job.move(AWAY)
+    job("m = mmap.mmap(fd, 200); w = os.open('file', os.O_WRONLY); a = open('file', 'ab', 0)")
+    job("source = open('source', 'w+b', 0); source.write(bytes(range(20)))")
+    job("if not os.fork():\n n = 0\n while not m[8]: n += 1; m[:4] = struct.pack('I', n);"
+        " m[4:8] = struct.pack('I', struct.unpack('I', m[4:8])[0] + 1)\n os._exit(0)")
+    job("[os.pwrite(w, bytes([i]), 100 + i) + a.write(bytes([i])) +"
+        " os.copy_file_range(source.fileno(), w, 1, i, 150 + i) for i in range(20)]", [3] * 20)
+    job("m[8] = 1; os.wait(); m.flush()")
+    job.is_on(AWAY)
+    data = open("file", "rb").read()
+    assert data[100:120] == data[150:170] == data[200:] == bytes(range(20)), data
+    assert data[:4] == data[4:8], data
+
+
+def test_read_in_fork(job):
+    """Another thread forks, and changes the page that an uncached read is about to fill."""
+    with open("file", "wb") as f:
+        f.write(b"x" * 100)
+    job.move(AWAY)
+    job("import threading; fd = os.open('file', os.O_RDWR | os.O_APPEND); b = bytearray(200)")
+    job("reader = threading.Thread(target=os.preadv, args=(fd, [memoryview(b)[:100]], 0))")
+    job("os.fstat(fd).st_size", 100)
+    subprocess.check_call(["pkill", "-STOP", "-x", "continuum-files"])
+    try:
+        job("reader.start(); reader.join(1); child = os.fork() or os.read(os.pipe()[0], 1)")
+        job("b[150] = 1; os.kill(child, 9); os.wait()")
+    finally:
+        subprocess.check_call(["pkill", "-CONT", "-x", "continuum-files"])
+    job("reader.join(), bytes(b[:100])", (None, b"x" * 100))
+    job.is_on(AWAY)
+
+
+def test_two_readers(job):
+    """The job reads what a program at home has just appended, while its child reads the start."""
+    home = open("log", "ab", 0)
+    job.move(AWAY)
+    job("fd = os.open('log', 0); children = []")
+    job("for _ in range(3):\n children += [os.fork()]; own = os.open('log', 0)\n"
+        " while not children[-1]: os.pread(own, 1, 0); os.stat('log')")
+    for i in range(150):
+        home.write(b"rec")
+        job(f"os.lseek(fd, 0, os.SEEK_END) == {3 * i + 3}" if i % 2 else
+            f"os.pread(fd, 3, {3 * i}) == b'rec'", True)
+    job("for pid in children: os.kill(pid, 9); os.wait()")
+    job.is_on(AWAY)
+
+
+def test_coarse_times(job):
+    """On a file system with times in whole seconds, a file changes twice within one second."""
+    subprocess.check_call("truncate -s 4M disk && mkfs.ext4 -qI 128 disk && modprobe loop && "
+                          "mkdir mnt && mount -o loop disk mnt", shell=True)
+    try:
+        job.move(AWAY)
+        for _ in range(3):
+            time.sleep(1.1 - time.time() % 1)
+            for text in "12":
+                with open("mnt/status", "w") as f:
+                    f.write(text)
+                job("open('mnt/status').read()", text)
+        job.is_on(AWAY)
+    finally:
+        subprocess.check_call("umount -l mnt", shell=True)
+
+
+def test_generated(job):
+    """A file has contents although its size is 0, as on many FUSE file systems."""
+    os.mkdir("mnt")
+    os.mknod("empty")
+    subprocess.check_call("mount --bind /sys/fs/cgroup mnt", shell=True)
+    try:
+        job.move(AWAY)
+        job("open('empty').read()", "")
+        job.is_on(AWAY)
+        job("open('mnt/cgroup.controllers').read()", open("mnt/cgroup.controllers").read())
+    finally:
+        subprocess.check_call("umount -l mnt", shell=True)
+
+
+def test_lease(job):
+    """A program at home has a lease. Only the call that opens its file waits for it."""
+    os.mknod("file")
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    job.move(AWAY)
+    job("import threading; opener = threading.Thread(target=os.open, args=('file', os.O_WRONLY))")
+    with open("file") as f:
+        fcntl.fcntl(f, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        job("error_of(os.open, 'file', os.O_WRONLY | os.O_NONBLOCK)", "EAGAIN")
+        job("opener.start(); opener.join(1); os.mknod('other')")
+        job("opener.is_alive()", True)
+    job("opener.join()")
+    job.is_on(AWAY)
+
+
+def test_synced_write(job):
+    """After a write with RWF_DSYNC, home's file system has no blocks left to allocate."""
+    fiemap, delayed = 0xC020660B, 4
+    job.move(AWAY)
+    for name, flags in ("plain", "os.O_WRONLY"), ("log", "os.O_RDWR | os.O_APPEND"):
+        job(f"fd = os.open('{name}', {flags} | os.O_CREAT)")
+        job("os.pwritev(fd, [b'x' * 4096], 0, os.RWF_DSYNC)", 4096)
+        with open(name) as f:
+            found = fcntl.ioctl(f, fiemap, struct.pack("QQIII60x", 0, 4096, 0, 0, 1))
+        extents, state = struct.unpack("20xI48xI12x", found)
+        assert extents == 1 and not state & delayed, (name, extents, state)
+    job.is_on(AWAY)
+
+
 def test_closed(job):
     """A lock ends with close, however many other files were closed just before."""
     job("import fcntl; os.mknod('lock'); other = open('lock')")

@@ -12,6 +12,8 @@ test_coherence_on_disk() {
 		as n1 env TMPDIR=/local python3 "$top/selftests/vm/guest/coherence.py" "$1" "$ctl" n2 n2
 }
 
+test_coherence_as_root() { USER=root test_coherence "$@"; }
+
 test_coherence_privileged() {
 	local dir=/local/coherence.$count
 
@@ -170,6 +172,13 @@ coherence_tests() {
 	add -          "coherence: a file is opened by its second name" test_coherence second_name
 	add -          "coherence: flock waits its turn" test_coherence queued
 	add debug      "coherence: a mapping and uncached descriptors" test_coherence uncached
+	add wide,debug "coherence: writes to a page that a mapping keeps changing" test_coherence busy_mapping
+	add debug      "coherence: a fork during an uncached read" test_coherence read_in_fork
+	add -          "coherence: several readers of a growing file" test_coherence two_readers
+	add -          "coherence: times in whole seconds" test_coherence_as_root coarse_times
+	add -          "coherence: a file of size 0 with contents" test_coherence_as_root generated
+	add -          "coherence: a lease at home" test_coherence_on_disk lease
+	add -          "coherence: a write with RWF_DSYNC" test_coherence_on_disk synced_write
 	add debug      "coherence: a lock after many closes" test_coherence closed
 	add debug      "coherence: the mount table" test_coherence_on_disk mounts
 	add -          "coherence: the status of a child that has dumped core" test_coherence core
