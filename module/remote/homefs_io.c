@@ -8,13 +8,16 @@
 #include <linux/fdtable.h>
 #include <linux/file.h>
 #include <linux/fs.h>
-#include <linux/falloc.h>	/* needs the types of fs.h */
+#include <linux/dirent.h>	/* these two need the types of fs.h */
+#include <linux/falloc.h>
 #include <linux/fs_struct.h>
 #include <linux/pagemap.h>
 #include <linux/sched/signal.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/uio.h>
 #include <linux/xattr.h>
+#include <asm/syscall.h>
 
 #include "base/redirect.h"
 #include "compat/compat.h"
@@ -25,6 +28,7 @@
 
 #define REQUEST_PAGES	256	/* that one FUSE_WRITE can carry */
 #define REQUEST_BYTES	(REQUEST_PAGES * PAGE_SIZE)
+#define SMALLEST_LISTING (PAGE_SIZE / 4 * 3)	/* what the server reads for a FUSE_READDIR */
 
 /* An append in progress. @end is 0 unless the data has landed elsewhere than the client assumes. */
 struct append {
@@ -472,6 +476,62 @@ static int on_setattr(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_setattr);
 
+/* ---- directories ---- */
+
+/* A getdents64(2) in progress. It has put @used bytes into the buffer of @outer. */
+struct listing {
+	struct dir_context ctx, *outer;
+	size_t used;
+	bool refused;
+};
+
+static size_t entry_size(size_t name_len)
+{
+	return ALIGN(offsetof(struct linux_dirent64, d_name) + name_len + 1, sizeof(u64));
+}
+
+static bool pass_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+		       unsigned int type)
+{
+	struct listing *l = container_of(ctx, struct listing, ctx);
+
+	l->refused = !l->outer->actor(l->outer, name, len, pos, ino, type);
+	l->used += entry_size(len);
+	return !l->refused;
+}
+
+/*
+ * FUSE makes one small request for each call. At home, a call fills the buffer, so a loop does not
+ * meet the files that it creates in a directory of up to a thousand. Entries that do not fit would
+ * leave home's position ahead of the job's, so stop while there is room for another reply.
+ */
+static int list_instead(struct file *f, struct dir_context *ctx)
+{
+	int (*list)(struct file *f, struct dir_context *ctx, u64 pass);
+	size_t room = (u32)task_pt_regs(current)->dx, before, reply;
+	struct listing l = { *ctx, ctx };
+	int err;
+
+	list = (void *)f->f_op->iterate_shared;
+	l.ctx.actor = pass_entry;
+	do {
+		before = l.used;
+		err = list(f, &l.ctx, CTM_PASS);
+		reply = l.used - before + entry_size(NAME_MAX);
+	} while (!err && !l.refused && reply > SMALLEST_LISTING && l.used + reply <= room);
+	ctx->pos = l.ctx.pos;
+	return ctm_redirect_end(err);
+}
+
+static int on_list(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->dx) && ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
+	       !(current->flags & PF_KTHREAD) &&
+	       syscall_get_nr(current, task_pt_regs(current)) == __NR_getdents64 &&
+	       ctm_redirect(regs, list_instead);
+}
+NOKPROBE_SYMBOL(on_list);
+
 /* ---- what FUSE does not pass on ---- */
 
 static long recall_instead(void)
@@ -596,6 +656,7 @@ static struct kprobe *probes[] = {
 	CTM_PROBE("fuse_do_setattr", on_resize),
 	CTM_PROBE("vfs_copy_file_range", on_copy),
 	CTM_PROBE("fuse_file_llseek", on_seek),
+	CTM_PROBE("fuse_readdir", on_list),
 	CTM_PROBE("fuse_setattr", on_setattr),
 	CTM_PROBE("fuse_file_fallocate", on_fallocate),
 	CTM_PROBE("fuse_splice_read", on_splice),

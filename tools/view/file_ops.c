@@ -526,7 +526,10 @@ static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 		return;
 	size = size < sizeof(buffer) / 2 ? size : sizeof(buffer) / 2;
 	got = file_check_listing(file_of(info->fh), offset);
-	/* All that is read must fit, and an entry grows from 24 bytes to 32 at worst. */
+	/*
+	 * All that is read must fit, and an entry grows from 24 bytes to 32 at worst. The module's
+	 * SMALLEST_LISTING relies on this ratio.
+	 */
 	got = got > 0 ? 0 : got ?: list_entries(file_of(info->fh), fd, offset, size / 4 * 3);
 	if (got < 0)
 		reply_result(req, got);
