@@ -147,6 +147,8 @@ uint32_t task_member(uint32_t tid);
  */
 uint64_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locking);
 void task_closed(uint64_t table, uint64_t file);
+/* Has the descriptor table asked for a lock through this file? */
+bool task_has_asked(uint64_t table, uint64_t file);
 /* Has the file locks under a number that no member would find on another node? */
 bool task_locks_orphaned(uint64_t file);
 /* Return this node's pid of the process that has this number, or 0. @tid is the task that asks. */

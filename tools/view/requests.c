@@ -40,7 +40,7 @@
  * @frame: the request
  * @creds: the FRAME_CREDS that the server must execute it with, or NULL
  * @since: when it was read
- * @answered: the kernel has had a reply already; this is a write that home must still get
+ * @answered: the kernel has had a reply already; this is a write or close that home must still get
  * @unpaid: the job had no room for it, so it must not make way for more
  * @held: it is not sent yet; see follows_background()
  * @queued: it is not sent yet; see send_reads()
@@ -189,10 +189,21 @@ static void answer(uint64_t unique, int error, const void *data, size_t size)
 		return;			/* the view has been unmounted */
 }
 
+/* Nothing on this node waits for such a close. */
+static bool is_late_close(const struct request *request)
+{
+	return request->answered && !is_writeback(header_of(request));
+}
+
+static void settle(const struct request *request)
+{
+	if (is_background(header_of(request)) && !is_late_close(request) && !--unsettled)
+		settled_since = now_ms();
+}
+
 static void remove_request(struct request *request)
 {
-	if (is_background(header_of(request)) && !--unsettled)
-		settled_since = now_ms();
+	settle(request);
 	reads -= may_be_readahead(header_of(request));
 	if (request->queued)
 		TAILQ_REMOVE(&queued_reads, request, in_queue);
@@ -206,8 +217,25 @@ static void remove_request(struct request *request)
 	free(request);
 }
 
+/* Home would keep the locks of the file, so the request stays pending. */
+static bool close_later(struct request *request, int error)
+{
+	uint32_t opcode = header_of(request)->opcode;
+
+	if ((opcode != FUSE_FLUSH && opcode != FUSE_RELEASE && opcode != FUSE_RELEASEDIR) ||
+	    request->unpaid || early_bytes > EARLY_FREE)
+		return false;
+	answer(request->by_unique.key, error, NULL, 0);
+	settle(request);
+	request->answered = true;
+	early_bytes += request->frame->head.size;
+	return true;
+}
+
 static void fail_request(struct request *request, int error)
 {
+	if (is_late_close(request) || close_later(request, error))
+		return;
 	if (is_writeback(header_of(request)))
 		recall_report_loss(error);
 	/* Few programs check each write, and the next one succeeds when home is back. */
@@ -415,8 +443,9 @@ static bool answer_flush(struct fuse_in_header *in)
 	struct fuse_flush_in *arg = (void *)(in + 1);
 	uint64_t table = arg->lock_owner;
 
-	arg->lock_owner =
-		records_locked(in->nodeid) ? task_lock_owner(in->pid, table, arg->fh, false) : 0;
+	/* The request for a lock may still be on its way, if its task has been killed. */
+	arg->lock_owner = records_locked(in->nodeid) || task_has_asked(table, arg->fh) ?
+			  task_lock_owner(in->pid, table, arg->fh, false) : 0;
 	task_closed(table, arg->fh);
 	if (arg->lock_owner && may_close() && !has_moved(find_assigned(arg->fh)))
 		return false;
@@ -919,7 +948,7 @@ bool requests_stalled(uint64_t ms)
 	for (struct map_entry *entry = NULL; (entry = map_next(&pending, entry)); ) {
 		const struct request *request = container_of(entry, struct request, by_unique);
 
-		if (silence(request, now, relay.ready) >= ms &&
+		if (silence(request, now, relay.ready) >= ms && !is_late_close(request) &&
 		    (!relay.ready || header_of(request)->opcode != FUSE_SETLKW))
 			return true;
 	}
@@ -955,7 +984,7 @@ static void watch_request(struct request *request, uint64_t now, bool hurry)
 	if (is_writeback(in) && (hurry || (silent > (relay.ready ? OUTSIDER_MS : SILENT_MS) &&
 					   early_bytes + in->len <= EARLY_FREE)))
 		confirm_early(request);
-	else if (is_background(in) || !in->pid || silent < KILLED_MS)
+	else if (is_background(in) || request->answered || !in->pid || silent < KILLED_MS)
 		return;
 	else if ((silent > SILENT_MS || !relay.ready) && is_doomed(in->pid))
 		fail_request(request, EINTR);

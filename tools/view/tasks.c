@@ -105,6 +105,11 @@ uint64_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locki
 	return number;
 }
 
+bool task_has_asked(uint64_t table, uint64_t file)
+{
+	return find_claim(table, file);
+}
+
 void task_closed(uint64_t table, uint64_t file)
 {
 	struct claim *claim = find_claim(table, file);
