@@ -690,6 +690,7 @@ static bool is_patient(void)
 
 int main(int argc, char **argv)
 {
+	bool was_serving = false;
 	struct epoll_event event;
 	int result;
 
@@ -712,6 +713,10 @@ int main(int argc, char **argv)
 			       service.openers || service.stop_by ? 100 : -1) == 1)
 			((struct watch *)event.data.ptr)->ready(event.data.ptr);
 		release_openers();
+		was_serving |= service.stop_by && has_servers();
 	}
+	/* The servers have told their jobs that no change can be lost any more. */
+	if (was_serving)
+		reboot_sync_disks();
 	return 0;
 }
