@@ -304,8 +304,8 @@ static bool sync_line(struct mounts *mounts, const char *line)
 	    sscanf(rest, " - %15s %5s", type, source) != 2)
 		return true;
 	unescape_mount(path);
-	if (take_mount(mounts, id))
-		return sync_mount(id, path);
+	if (take_mount(mounts, id))	/* syncfs(2) does not reach the disk behind a FUSE server */
+		return sync_mount(id, path) && strncmp(type, "fuse", 4);
 	if (!mounts->all || strcmp(options, "rw") || !strncmp(type, "fuse.", 5) ||
 	    (strcmp(source, "/dev/") && strcmp(type, "zfs") && strcmp(type, "overlay")))
 		return true;
