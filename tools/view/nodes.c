@@ -124,9 +124,20 @@ void nodes_close_files(void)
 
 /* ---- identity ---- */
 
+static void set_birth(struct statx *st, const void *bytes, size_t size)
+{
+	uint32_t hash = 0;
+
+	for (size_t i = 0; i < size; i++)
+		hash = (hash ^ ((const unsigned char *)bytes)[i]) * 16777619;	/* FNV-1a */
+	st->stx_btime = (struct statx_timestamp){ .tv_sec = hash };
+	st->stx_mask |= STATX_BTIME;
+}
+
 /*
  * NFS has no creation time that would tell a new file from a removed one with the same inode number.
- * A hash of the file handle stands in. The handles of FUSE do not last.
+ * A hash of the file handle stands in. The handles of FUSE do not last. There a link is known by
+ * its target, which the host never reads again.
  */
 static void invent_birth(int fd, const char *name, struct statx *st)
 {
@@ -134,16 +145,15 @@ static void invent_birth(int fd, const char *name, struct statx *st)
 		struct file_handle head;
 		unsigned char bytes[MAX_HANDLE_SZ];
 	} handle = { .head.handle_bytes = MAX_HANDLE_SZ };
-	uint32_t hash = 0;
+	char target[PATH_MAX];
+	ssize_t length;
 	int mount;
 
-	if (name_to_handle_at(fd, name, &handle.head, &mount, AT_EMPTY_PATH) ||
-	    handle.head.handle_type == FILEID_FUSE)
-		return;
-	for (unsigned int i = 0; i < handle.head.handle_bytes; i++)
-		hash = (hash ^ handle.bytes[i]) * 16777619;	/* FNV-1a */
-	st->stx_btime = (struct statx_timestamp){ .tv_sec = hash };
-	st->stx_mask |= STATX_BTIME;
+	if (!name_to_handle_at(fd, name, &handle.head, &mount, AT_EMPTY_PATH) &&
+	    handle.head.handle_type != FILEID_FUSE)
+		set_birth(st, handle.bytes, handle.head.handle_bytes);
+	else if (S_ISLNK(st->stx_mode) && (length = readlinkat(fd, name, target, sizeof(target))) > 0)
+		set_birth(st, target, (size_t)length);
 }
 
 static int get_statx(int fd, const char *name, struct statx *st)
