@@ -557,7 +557,7 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	static bool told;
 	struct node *node;
 	struct statx st;
-	bool created;
+	bool created, other_mount;
 	int result = fd < 0			   ? fd :
 		     get_statx(fd, "", &st)	   ?:
 		     is_forbidden(fd, &st, parent) ? -EACCES :
@@ -578,9 +578,10 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	if (created)
 		node = new_node(server.next_id++, st.stx_ino, st.stx_mode);
 	node->users++;
+	other_mount = node->mount != st.stx_mnt_id;
 	update_node(node, &st);
 	/* An open that follows must get this one of the file's names. */
-	if (!S_ISDIR(st.stx_mode) && (st.stx_nlink > 1 || !node->files ||
+	if (!S_ISDIR(st.stx_mode) && (st.stx_nlink > 1 || !node->files || other_mount ||
 				      (name && node->name && strcmp(name, node->name))))
 		close_node(node);
 	/* Without a time of birth, this may be a new directory with the number of a removed one. */
