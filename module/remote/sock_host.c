@@ -857,12 +857,12 @@ static int recv_once(struct socket *sock, struct msghdr *msg, u32 len, int flags
 {
 	struct recv_layout v = {
 		.name = msg->msg_name ? CTM_RW_NAME_MAX : 0,
-		.control = min_t(size_t, msg->msg_controllen, CONTROL_ROOM) & ~7u,
+		.control = min_t(size_t, msg->msg_controllen, CONTROL_ROOM),
 	};
 	struct ctm_rop *op;
 	s64 ret;
 
-	v.front = sizeof(struct ctm_rw_recv) + v.name + v.control;
+	v.front = sizeof(struct ctm_rw_recv) + v.name + ctm_rw_part(v.control);
 	op = new_op(CTM_RW_SOCK_RECV, sock, 0, v.front + len);
 	if (!op)
 		return -ENOMEM;
