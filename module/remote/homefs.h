@@ -99,6 +99,18 @@ long ctm_homefs_assign(struct file *f, u64 gpid);
  */
 char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed, u64 *ino);
 
+/**
+ * ctm_homefs_present_path() - like d_path(), but with the path that a file of a view has now
+ * @path: any file
+ * @buf: room for twice CTM_PATH_MAX bytes
+ * @removed: receives whether it is a removed directory
+ *
+ * Context: Sleeps.
+ * Return: the path, which lies in @buf, or ERR_PTR(). The error is CTM_RW_RECALL if one of several
+ * links was renamed, because the server cannot tell which is meant.
+ */
+char *ctm_homefs_present_path(const struct path *path, char *buf, bool *removed);
+
 #define CTM_DELETED	" (deleted)"	/* what d_path() appends */
 
 static inline bool ctm_says_deleted(const char *path)

@@ -60,11 +60,7 @@ static bool has_name(const struct inode *inode, const char *name)
 	return ret;
 }
 
-/*
- * Like d_path(). @buf has room for two paths. *@removed is set for a removed directory. Gives
- * CTM_RW_RECALL if one of several links was renamed, because the server cannot tell which is meant.
- */
-static char *present_path(const struct path *path, char *buf, bool *removed)
+char *ctm_homefs_present_path(const struct path *path, char *buf, bool *removed)
 {
 	char *known = d_path(path, buf + CTM_PATH_MAX, CTM_PATH_MAX), *now;
 	struct path found;
@@ -95,7 +91,7 @@ static long copy_path(const struct path *path, char __user *to, size_t room, boo
 
 	if (!buf)
 		return -ENOMEM;
-	name = present_path(path, buf, &removed);
+	name = ctm_homefs_present_path(path, buf, &removed);
 	len = IS_ERR(name) ? PTR_ERR(name) : strlen(name) + is_getcwd;
 	if (is_getcwd && removed)
 		len = -ENOENT;
@@ -264,7 +260,8 @@ int ctm_homefs_find_parent(struct dentry *dir)
 		spin_lock(&climbers_lock);
 		list_add(&self.list, &climbers);
 		spin_unlock(&climbers_lock);
-		present_path(&(struct path){ .mnt = root.mnt, .dentry = dir }, buf, &removed);
+		ctm_homefs_present_path(&(struct path){ .mnt = root.mnt, .dentry = dir }, buf,
+					&removed);
 		spin_lock(&climbers_lock);
 		list_del(&self.list);
 		spin_unlock(&climbers_lock);

@@ -39,10 +39,12 @@
 #include <net/tcp_states.h>
 
 #include "compat/compat.h"
+#include "core/image.h"
 #include "process/origin.h"
 #include "process/recall.h"
 #include "process/usage.h"
 #include "remote/file_internal.h"
+#include "remote/homefs.h"
 #include "remote/sock.h"
 #include "remote/sock_save.h"
 
@@ -156,22 +158,23 @@ bool ctm_rsock_confined(struct ctm_process *p)
 static void make_absolute(struct sockaddr_un *to, int *len)
 {
 	size_t have = strnlen(to->sun_path, *len - offsetof(struct sockaddr_un, sun_path)), more;
-	char buf[UNIX_PATH_MAX];
-	const char *dir;
+	char *buf = kmalloc(2 * CTM_PATH_MAX, GFP_KERNEL_ACCOUNT), *dir;
 	struct path cwd;
+	bool removed;
 
+	if (!buf)
+		return;
 	get_fs_pwd(current->fs, &cwd);
-	dir = d_unlinked(cwd.dentry) ? NULL : d_path(&cwd, buf, sizeof(buf));
+	dir = ctm_homefs_present_path(&cwd, buf, &removed);
 	path_put(&cwd);
-	if (IS_ERR_OR_NULL(dir))
-		return;
-	more = strlen(dir) + 1;
-	if (more + have > sizeof(to->sun_path))
-		return;
-	memmove(to->sun_path + more, to->sun_path, have);
-	memcpy(to->sun_path, dir, more - 1);
-	to->sun_path[more - 1] = '/';
-	*len = offsetof(struct sockaddr_un, sun_path) + more + have;
+	more = IS_ERR(dir) || removed ? 0 : strlen(dir) + 1;
+	if (more && more + have <= sizeof(to->sun_path)) {
+		memmove(to->sun_path + more, to->sun_path, have);
+		memcpy(to->sun_path, dir, more - 1);
+		to->sun_path[more - 1] = '/';
+		*len = offsetof(struct sockaddr_un, sun_path) + more + have;
+	}
+	kfree(buf);
 }
 
 /*
