@@ -176,7 +176,7 @@ static ssize_t read_once(struct kiocb *iocb, struct iov_iter *to, u32 len, size_
 	return ret;
 }
 
-static ssize_t rfile_read(struct kiocb *iocb, struct iov_iter *to)
+static ssize_t read_pieces(struct kiocb *iocb, struct iov_iter *to)
 {
 	struct ctm_rnode *n = ctm_rnode_of(iocb->ki_filp);
 	size_t done = 0;
@@ -196,6 +196,33 @@ static ssize_t rfile_read(struct kiocb *iocb, struct iov_iter *to)
 	}
 	advance_pos(iocb, done);
 	return done ?: ret;
+}
+
+/* A read or write of a regular file is atomic, so no other may come between @several pieces. */
+static ssize_t as_one_call(ssize_t (*transfer)(struct kiocb *iocb, struct iov_iter *iter),
+			   struct kiocb *iocb, struct iov_iter *iter, bool several)
+{
+	struct ctm_rnode *n = ctm_rnode_of(iocb->ki_filp);
+	ssize_t ret;
+
+	/* Others must not wait for a member, whose user can stop the deputy. */
+	if (n->stream || !ctm_rhost_member(n->host))
+		return transfer(iocb, iter);
+	if (several ? down_write_killable(&n->transfers) : down_read_killable(&n->transfers))
+		return -EINTR;
+	/* Otherwise a freeze would wait for each queued call in turn. */
+	ret = ctm_freezer_waits() && is_plain_call() ? restart_syscall() : transfer(iocb, iter);
+	if (several)
+		up_write(&n->transfers);
+	else
+		up_read(&n->transfers);
+	return ret;
+}
+
+static ssize_t rfile_read(struct kiocb *iocb, struct iov_iter *to)
+{
+	return iocb->ki_pos < POS_HERE || !is_plain_call() ? read_pieces(iocb, to) :
+	       as_one_call(read_pieces, iocb, to, iov_iter_count(to) > CTM_RW_DATA_MAX);
 }
 
 /* Returns the RWF_* flags that belong to this call rather than to the open file. */
@@ -290,28 +317,14 @@ static int write_at_home(void)
 	return err;
 }
 
-/* A write to a regular file is atomic, so no other may come between its pieces. */
 static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct ctm_rnode *n = ctm_rnode_of(iocb->ki_filp);
 	bool several = iov_iter_count(from) > piece_size(n);
-	ssize_t ret;
+	int err = several && piece_size(n) == CTM_RW_WRITE_MAX && ctm_rhost_member(n->host) ?
+		  write_at_home() : 0;
 
-	/* Others must not wait for a member, whose user can stop the deputy. */
-	if (n->stream || !ctm_rhost_member(n->host))
-		return write_pieces(iocb, from);
-	ret = several && piece_size(n) == CTM_RW_WRITE_MAX ? write_at_home() : 0;
-	if (ret)
-		return ret;
-	if (several ? down_write_killable(&n->writers) : down_read_killable(&n->writers))
-		return -EINTR;
-	/* Otherwise a freeze would wait for each queued writer in turn. */
-	ret = ctm_freezer_waits() && is_plain_call() ? restart_syscall() : write_pieces(iocb, from);
-	if (several)
-		up_write(&n->writers);
-	else
-		up_read(&n->writers);
-	return ret;
+	return err ?: as_one_call(write_pieces, iocb, from, several);
 }
 
 bool ctm_rfile_is_own_position(struct file *f, loff_t pos)
@@ -1101,7 +1114,7 @@ struct ctm_rnode *ctm_rnode_new(struct ctm_rhost *host, u64 handle)
 	n->host = host;
 	n->handle = handle;
 	init_waitqueue_head(&n->wait);
-	init_rwsem(&n->writers);
+	init_rwsem(&n->transfers);
 	INIT_LIST_HEAD(&n->link);
 	atomic_inc(&nodes_alive);
 	return n;

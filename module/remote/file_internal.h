@@ -1022,7 +1022,7 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
  * @handle: handle of the file at home
  * @reopens: its open files besides the first; negative when none is left
  * @stream: I/O can block indefinitely
- * @writers: a write of several operations holds it exclusively, and others shared
+ * @transfers: a read or write of several operations holds it exclusively, and others shared
  * @wait: pollers wait here
  * @mask: last poll mask from home, protected by host->lock
  * @told: number of READY frames received, protected by host->lock
@@ -1041,7 +1041,7 @@ struct ctm_rnode {
 	u64 handle;
 	atomic_t reopens;
 	bool stream;
-	struct rw_semaphore writers;
+	struct rw_semaphore transfers;
 	wait_queue_head_t wait;
 	__poll_t mask;
 	u32 told;
