@@ -510,6 +510,11 @@ static inline void security_task_getlsmprop_obj(struct task_struct *p, struct ls
  */
 #define CTM_FUSE_SPLICES_CACHE	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 9, 0))
 
+/* "fs: add RWF_NOSIGNAL flag for pwritev2" (6.18) */
+#ifndef IOCB_NOSIGNAL
+#define IOCB_NOSIGNAL	0
+#endif
+
 /* "fuse: support idmapped ->setattr op" (6.12) has given fuse_do_setattr() a new first argument. */
 #define CTM_FUSE_TAKES_IDMAP	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 12, 0))
 

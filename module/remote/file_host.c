@@ -262,6 +262,7 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 	set_pos(op, iocb, done);
 	op->restartable = !done && is_plain_call();
 	op->is_output = true;
+	op->no_sigpipe = iocb->ki_flags & IOCB_NOSIGNAL;
 	op->w.a = cpu_to_le64(call_flags(iocb));
 	got = copy_from_iter(op->data, len, from);
 	op->len = got;
@@ -321,9 +322,12 @@ static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct ctm_rnode *n = ctm_rnode_of(iocb->ki_filp);
 	bool several = iov_iter_count(from) > piece_size(n);
-	int err = several && piece_size(n) == CTM_RW_WRITE_MAX && ctm_rhost_member(n->host) ?
-		  write_at_home() : 0;
+	int err = 0;
 
+	if (!n->stream && iocb->ki_filp->f_flags & O_APPEND && !(iocb->ki_flags & IOCB_APPEND))
+		return ctm_recall_caller("uses RWF_NOAPPEND");
+	if (several && piece_size(n) == CTM_RW_WRITE_MAX && ctm_rhost_member(n->host))
+		err = write_at_home();
 	return err ?: as_one_call(write_pieces, iocb, from, several);
 }
 

@@ -665,7 +665,7 @@ static s64 call_home(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long
 			return -ERESTARTSYS;
 		return signal_pending(current) ? -EINTR : -EAGAIN;	/* as sock_intr_errno() */
 	}
-	if (op->sig)
+	if (op->sig && !(op->sig == SIGPIPE && op->no_sigpipe))
 		send_sig(op->sig, current, 0);
 	return op->ret;
 }
