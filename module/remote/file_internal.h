@@ -742,6 +742,7 @@ struct ctm_rhost {
  * @is_output: it writes to a file, a pipe or a connection
  * @withdrawn: it was cancelled before it was sent
  * @left: the caller has stopped waiting, protected by host->lock
+ * @left_at: when it did, in jiffies
  * @no_sigpipe: the call has RWF_NOSIGNAL
  * @overdue: a wait for it has timed out, protected by host->lock
  * @since: when it was submitted, in jiffies
@@ -767,6 +768,7 @@ struct ctm_rop {
 	bool is_output;
 	bool withdrawn;
 	bool left;
+	unsigned long left_at;
 	bool no_sigpipe;
 	bool overdue;
 	unsigned long since;

@@ -30,6 +30,7 @@
 #define DRAIN_MS	5000u
 /* How long tasks wait for the deputy; see ctm_rhost_patience(). */
 #define FREEZER_LOOK	HZ
+#define CANCEL_TIME	(2 * HZ)	/* a later result has crossed an outage */
 #define OUTSIDER_MS	10000u
 #define EXITING_MS	30000u
 #define KILLED_MS	5000u
@@ -114,14 +115,37 @@ static bool remove_op(struct ctm_rhost *host, struct ctm_rop *op, bool *left)
 	return was;
 }
 
+/* A cancellation did not reach home in an outage. Another member may have needed the data. */
+static void report_lost_input(struct ctm_rhost *host, const struct ctm_rop *op)
+{
+	const struct ctm_rnode *n;
+	bool is_open = false;
+
+	if (time_before(jiffies, op->left_at + CANCEL_TIME) || op->ret <= 0 ||
+	    (op->w.op == cpu_to_le32(CTM_RW_SOCK_RECV) ? le64_to_cpu(op->w.a) & MSG_PEEK :
+							 op->w.op != cpu_to_le32(CTM_RW_READ)))
+		return;
+	spin_lock(&host->lock);
+	list_for_each_entry(n, &host->nodes, link)
+		is_open |= n->stream && n->handle == le64_to_cpu(op->w.handle);
+	spin_unlock(&host->lock);
+	if (!is_open)
+		return;
+	ctm_outage_report(host->gpid, NULL,
+			  "has lost input: home gave it to a process that was killed meanwhile");
+	ctm_outage_loss(host);
+}
+
 static void finish_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	bool left;
 
 	if (!remove_op(host, op, &left))
 		return;
-	if (left)
+	if (left) {
 		ctm_rop_disown(host, op);
+		report_lost_input(host, op);
+	}
 	if (op->log)
 		ctm_rlog_done(host, op);
 	complete_all(&op->done);
@@ -535,6 +559,7 @@ static void abandon_op(struct ctm_rhost *host, struct ctm_rop *op)
 
 	spin_lock(&host->lock);
 	op->left = true;
+	op->left_at = jiffies;
 	over = list_empty(&op->link);
 	spin_unlock(&host->lock);
 	if (over)
