@@ -39,6 +39,7 @@
 #include "remote/proc.h"
 #include "remote/sock.h"
 
+#define OTHER_FLAGS	(O_APPEND | O_DIRECT | O_NOATIME | FASYNC)	/* that F_SETFL changes */
 #define NR_FCHMODAT2	452		/* since Linux 6.6 */
 #define LOCKS		"locks a directory, a device, or a file that each node opens directly"
 #define GUARD_WAIT	(10 * HZ)
@@ -227,31 +228,21 @@ static bool wants_signals(const struct home_call *c, struct ctm_process *p, stru
 	return ret;
 }
 
-/* Return the file if the call changes its O_NONBLOCK, which programs at home must see at once. */
-static struct file *get_changing(const struct pt_regs *a, int *nonblocking)
+/* Programs at home may share the O_NONBLOCK of a stream. */
+static bool uses_mode(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	struct file *f;
+	const struct pt_regs *a = arguments(regs);
+	bool asks = (u32)a->orig_ax == __NR_fcntl ? (u32)a->si == F_GETFL || (u32)a->si == F_SETFL :
+						    (u32)a->si == FIONBIO;
+	struct file *f = asks ? fget((unsigned int)a->di) : NULL;
+	bool ret = f && ctm_rfile_shares_mode(f);
 
-	*nonblocking = a->dx & O_NONBLOCK;
-	if ((u32)a->orig_ax == __NR_fcntl ? (u32)a->si != F_SETFL :
-	    (u32)a->si != FIONBIO ||
-	    copy_from_user_nofault(nonblocking, (int __user *)a->dx, sizeof(*nonblocking)))
-		return NULL;
-	f = fget((unsigned int)a->di);
-	if (!f || ctm_rfile_changes_mode(f, *nonblocking))
-		return f;
-	fput(f);
-	return NULL;
-}
-
-static bool changes_mode(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
-{
-	int nonblocking;
-	struct file *f = get_changing(arguments(regs), &nonblocking);
-
+	/* The restarted call finds O_NONBLOCK done, and sets the others itself. */
+	if (ret && (u32)a->si == F_SETFL && (f->f_flags ^ a->dx) & OTHER_FLAGS)
+		ret = (f->f_flags ^ a->dx) & O_NONBLOCK;
 	if (f)
 		fput(f);
-	return f;
+	return ret;
 }
 
 /* The open has decided whether the file is cached. A cached file would append in pieces. */
@@ -268,16 +259,27 @@ static bool changes_append(const struct home_call *c, struct ctm_process *p, str
 	return ret;
 }
 
-static long announce_mode(struct ctm_process *p, const struct pt_regs *a)
+/* The call is restarted if it has to set other flags too. */
+static long use_mode_of(struct file *f, const struct pt_regs *a)
 {
-	int nonblocking;
-	struct file *f = get_changing(a, &nonblocking);
+	int on;
 
-	if (f) {
-		ctm_rfile_set_mode(f, nonblocking);
+	if ((u32)a->si == F_GETFL)
+		return ctm_rfile_get_mode(f) ?: (long)f->f_flags;
+	if ((u32)a->si == FIONBIO)
+		return get_user(on, (int __user *)a->dx) ?: ctm_rfile_set_mode(f, on);
+	return ctm_rfile_set_mode(f, a->dx & O_NONBLOCK) ?:
+	       (f->f_flags ^ a->dx) & OTHER_FLAGS ? restart_syscall() : 0;
+}
+
+static long use_mode(struct ctm_process *p, const struct pt_regs *a)
+{
+	struct file *f = fget((unsigned int)a->di);
+	long ret = f && ctm_rfile_shares_mode(f) ? use_mode_of(f, a) : restart_syscall();
+
+	if (f)
 		fput(f);
-	}
-	return restart_syscall();
+	return ret;
 }
 
 static bool needs_real_socket(struct pt_regs *regs, bool sets)
@@ -1052,8 +1054,8 @@ static struct home_call calls[] = {
 	ASK("fcntl_setlease",	leases_guarded,	await_unguarded),
 	ASK("__x64_sys_epoll_ctl", polls_view,	refuse_poll),
 	ASK("__x64_sys_ioctl",	counts_view,	count_unread),
-	ASK("__x64_sys_ioctl",	changes_mode,	announce_mode),
-	ASK("__x64_sys_fcntl",	changes_mode,	announce_mode),
+	ASK("__x64_sys_ioctl",	uses_mode,	use_mode),
+	ASK("__x64_sys_fcntl",	uses_mode,	use_mode),
 	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
 	ASK("__x64_sys_setsockopt", uses_option, ask_option),
 	ASK("__x64_sys_getsockopt", uses_option, ask_option),

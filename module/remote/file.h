@@ -90,10 +90,14 @@ bool ctm_rfile_is_of(struct file *f, struct ctm_process *p);
  */
 bool ctm_rfile_lost(struct file *f);
 
-/* Is @f a remote stream that others may share, and @nonblocking news to home? Does not sleep. */
-bool ctm_rfile_changes_mode(struct file *f, bool nonblocking);
-/* Set or clear O_NONBLOCK of such a file at home. Sleeps. */
-void ctm_rfile_set_mode(struct file *f, bool nonblocking);
+/* Is @f a remote stream whose O_NONBLOCK programs at home may see and change? Does not sleep. */
+bool ctm_rfile_shares_mode(struct file *f);
+/*
+ * Copy that flag from home, or set it here and at home. Only a change waits for the end of an
+ * outage. Both sleep, and return 0 or -errno.
+ */
+int ctm_rfile_get_mode(struct file *f);
+int ctm_rfile_set_mode(struct file *f, bool nonblocking);
 
 struct ctm_rw_state;
 /**

@@ -35,6 +35,7 @@
 #include <asm/syscall.h>
 
 #include "compat/compat.h"
+#include "core/reopen.h"
 #include "process/recall.h"
 #include "process/usage.h"
 #include "remote/file_internal.h"
@@ -105,26 +106,70 @@ static s64 call_and_put(struct ctm_rnode *n, struct ctm_rop *op, bool intr)
 	return ret;
 }
 
-bool ctm_rfile_changes_mode(struct file *f, bool nonblocking)
+bool ctm_rfile_shares_mode(struct file *f)
 {
 	struct ctm_rnode *n = find_node(f);
 
-	return n && n->stream && n->inherited && READ_ONCE(n->nonblocking) != nonblocking;
+	return n && n->stream && n->inherited && !ctm_rnode_lost(n);
 }
 
-/* Each operation carries the flags. This one has no other effect. */
-void ctm_rfile_set_mode(struct file *f, bool nonblocking)
+/*
+ * Each operation carries the flags, and home applies them if they differ from the last ones. This
+ * one has no other effect. Returns O_NONBLOCK or 0, as the file has at home, or -errno.
+ */
+static int send_mode(struct file *f, unsigned int mode)
 {
-	unsigned int flags = (f->f_flags & ~O_NONBLOCK) | (nonblocking ? O_NONBLOCK : 0);
 	struct ctm_rnode *n = find_node(f);
-	struct ctm_rop *op = ctm_rop_new(CTM_RW_LSEEK, n->handle, flags, 0, 0);
+	struct ctm_rop *op = ctm_rop_new(CTM_RW_LSEEK, n->handle,
+					 (f->f_flags & ~O_NONBLOCK) | mode, 0, 0);
+	s64 ret;
 
-	if (op) {
-		op->w.b = cpu_to_le64(SEEK_CUR);
-		op->restartable = true;
+	if (!op)
+		return -ENOMEM;
+	op->w.b = cpu_to_le64(SEEK_CUR);
+	op->restartable = true;
+	ret = ctm_rop_call(n->host, op, false);
+	if (ret >= 0 || ret == -ESPIPE)
+		ret = ctm_rw_has(&op->state, CTM_RW_NONBLOCKING) ? O_NONBLOCK : 0;
+	else if (!ctm_interrupted(ret))
+		ret = mode;
+	ctm_rop_put(op);
+	return ret;
+}
+
+static void set_own_mode(struct file *f, unsigned int mode)
+{
+	spin_lock(&f->f_lock);
+	f->f_flags = (f->f_flags & ~O_NONBLOCK) | mode;
+	spin_unlock(&f->f_lock);
+}
+
+int ctm_rfile_get_mode(struct file *f)
+{
+	int own = f->f_flags & O_NONBLOCK;
+	int mode = ctm_rhost_cut_off(find_node(f)->host) ? own : send_mode(f, own);
+
+	if (mode >= 0 && mode != own) {
+		set_own_mode(f, mode);
+		mode = send_mode(f, mode);	/* or a later call would undo the next change */
 	}
-	if (!ctm_interrupted(call_and_put(n, op, false)))
-		WRITE_ONCE(n->nonblocking, nonblocking);
+	return min(mode, 0);
+}
+
+int ctm_rfile_set_mode(struct file *f, bool nonblocking)
+{
+	int mode = nonblocking ? O_NONBLOCK : 0, ret;
+
+	if (mode == (f->f_flags & O_NONBLOCK) && ctm_rhost_cut_off(find_node(f)->host))
+		return 0;
+	set_own_mode(f, mode);
+	ret = send_mode(f, mode);
+	/* A program at home has changed it, so the flags were no news to home. */
+	if (ret >= 0 && ret != mode) {
+		ret = send_mode(f, ret);
+		ret = ret < 0 ? ret : send_mode(f, mode);
+	}
+	return min(ret, 0);
 }
 
 /* ---- reading and writing ---- */
@@ -1238,7 +1283,6 @@ struct file *ctm_remote_open(struct ctm_rhost *host, u64 handle, unsigned int of
 	}
 	n->oflags = f->f_flags;
 	n->inherited = true;
-	n->nonblocking = oflags & O_NONBLOCK;
 	f->f_mode |= FMODE_PREAD | FMODE_PWRITE;	/* home rejects them if unsupported */
 	f->f_pos = POS_HERE;
 	ctm_rnode_add(n);

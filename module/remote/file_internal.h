@@ -1037,7 +1037,6 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
  * @oflags: for a regular file, its flags when it was opened here
  * @dev: the first device number that home has reported, which a reboot must not change; or 0
  * @inherited: it has come with the process, so programs at home may share it
- * @nonblocking: then, whether home has been told O_NONBLOCK; no lock
  */
 struct ctm_rnode {
 	struct ctm_rhost *host;
@@ -1054,7 +1053,7 @@ struct ctm_rnode {
 	u64 poll_late_ms;
 	unsigned int oflags;
 	dev_t dev;
-	bool inherited, nonblocking;
+	bool inherited;
 };
 
 /* Returns the handle if @inode is a remote pipe or terminal of the current process, or 0. */

@@ -131,8 +131,11 @@ void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 {
 	struct file *f = hf->file;
 
-	if (!hf->regular)
+	if (!hf->regular) {
+		if (READ_ONCE(f->f_flags) & O_NONBLOCK)
+			out->flags = cpu_to_le32(CTM_RW_NONBLOCKING);
 		return;
+	}
 	out->pos = cpu_to_le64(READ_ONCE(f->f_pos));
 	out->size = cpu_to_le64(i_size_read(file_inode(f)));
 	out->flags = cpu_to_le32(CTM_RW_REGULAR | (hf->log ? CTM_RW_LOG : 0) |

@@ -515,7 +515,6 @@ struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int ofl
 		return ERR_PTR(err);
 	}
 	sock_node(sock->sk)->inherited = true;
-	sock_node(sock->sk)->nonblocking = oflags & O_NONBLOCK;
 	__module_get(THIS_MODULE);	/* dropped by sock_release(); the caller pins the module */
 	sock->ops = &rsock_ops;
 	/* consumes the socket even on failure */
