@@ -849,6 +849,100 @@ def test_synced_write(job):
     job.is_on(AWAY)
 
 
+def test_renames_listed(job):
+    """A loop over a directory of moderate size does not meet the names that it has made."""
+    for i in range(500):
+        os.mknod(f"{i:04}")
+    job.move(AWAY)
+    job("len([os.rename(e.path, e.path + '.done') for e in os.scandir()])", 500)
+    job.is_on(AWAY)
+
+
+def test_fuse_link(job):
+    """On a FUSE mount, a new symbolic link has the inode number of the one that it replaces."""
+    subprocess.check_call("mkdir real mnt && bindfs real mnt", shell=True)
+    try:
+        job.move(AWAY)
+        for target in "first", "other":
+            os.symlink(target, "mnt/current")
+            job("os.readlink('mnt/current')", target)
+            os.unlink("mnt/current")
+        job.is_on(AWAY)
+    finally:
+        subprocess.check_call("umount -l mnt", shell=True)
+
+
+def test_two_mounts(job):
+    """A file is open through one mount, and is opened through another with other rights."""
+    subprocess.check_call("mkdir rw ro && touch rw/f rw/g && mount -o bind,ro rw ro", shell=True)
+    try:
+        job.move(AWAY)
+        job("held = open('ro/f'), open('rw/g')")
+        job("error_of(open, 'rw/f', 'a'), error_of(open, 'ro/g', 'w')", (None, "EROFS"))
+        job.is_on(AWAY)
+    finally:
+        subprocess.check_call("umount -l ro", shell=True)
+
+
+def test_large_reads(job):
+    """Threads read whole records from a file whose position they share with a program at home."""
+    with open("records", "wb") as f:
+        f.write(b"".join(bytes([i]) * (1 << 19) for i in range(16)))
+    share(job, os.open("records", os.O_RDONLY))
+    job("from concurrent.futures import ThreadPoolExecutor")
+    job("{len(set(b)) for b in ThreadPoolExecutor(4).map(os.read, fds * 16, [1 << 19] * 16)}", {1})
+    job.is_on(AWAY)
+
+
+def test_call_flags(job):
+    """RWF_NOSIGNAL and RWF_NOAPPEND hold for inherited files, if the kernel has them."""
+    no_append, no_signal = 0x20, 0x100
+    closed, pipe = os.pipe()
+    fd = os.open("file", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+    os.write(fd, b"aaaa")
+    share(job, fd, pipe)
+    os.close(closed)
+    job("import signal; signal.signal(signal.SIGPIPE, signal.SIG_DFL)")
+    job(f"error_of(os.pwritev, fds[1], [b'.'], -1, {no_signal})",
+        error_of(os.pwritev, pipe, [b"."], -1, no_signal))
+    error = error_of(os.pwritev, fd, [b"B"], 1, no_append)
+    job(f"error_of(os.pwritev, fds[0], [b'B'], 0, {no_append})", error)
+    assert os.pread(fd, 9, 0) == (b"aaaa" if error else b"BBaa")
+
+
+def test_shared_mode(job):
+    """A program at home changes O_NONBLOCK of a pipe that it shares with the job."""
+    fd, _ = os.pipe()
+    share(job, fd)
+    for blocking in False, True:
+        os.set_blocking(fd, blocking)
+        job("os.get_blocking(fds[0])", blocking)
+    job("import fcntl")
+    for call in "os.set_blocking(fds[0], True)", "fcntl.fcntl(fds[0], fcntl.F_SETFL, 0) or None":
+        os.set_blocking(fd, False)
+        job(call)
+        assert os.get_blocking(fd), call
+    job.is_on(AWAY)
+
+
+def test_socket_details(job):
+    """A control buffer has no padding, and the directory of a relative name is renamed."""
+    os.mkdir("run")
+    old = bound("run/door")
+    job("os.chdir('run')")
+    job.move(AWAY)
+    job("s = socket.socket(type=socket.SOCK_DGRAM); s.setsockopt(0, 8, 1)")     # IP_PKTINFO
+    job("s.bind(('127.0.0.1', 0)); s.sendto(b'x', s.getsockname())")
+    job("_, control, flags, _ = s.recvmsg(9, socket.CMSG_LEN(12))")
+    job("len(control[0][2]), flags", (12, 0))
+    os.rename("run", "run.old")
+    os.mkdir("run")
+    new = bound("run/door")
+    job("s = connected('door')")
+    assert select.select([old, new], [], [], 0)[0] == [old]
+    job.is_on(AWAY)
+
+
 def test_closed(job):
     """A lock ends with close, however many other files were closed just before."""
     job("import fcntl; os.mknod('lock'); other = open('lock')")

@@ -14,6 +14,11 @@ test_coherence_on_disk() {
 
 test_coherence_as_root() { USER=root test_coherence "$@"; }
 
+test_coherence_fuse_link() {
+	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
+	USER=root test_coherence_on_disk fuse_link
+}
+
 test_coherence_privileged() {
 	local dir=/local/coherence.$count
 
@@ -179,6 +184,13 @@ coherence_tests() {
 	add -          "coherence: a file of size 0 with contents" test_coherence_as_root generated
 	add -          "coherence: a lease at home" test_coherence_on_disk lease
 	add -          "coherence: a write with RWF_DSYNC" test_coherence_on_disk synced_write
+	add wide,debug "coherence: a loop renames what it lists" test_coherence_on_disk renames_listed
+	add -          "coherence: a link on FUSE is replaced" test_coherence_fuse_link
+	add -          "coherence: a file with two mounts" test_coherence_as_root two_mounts
+	add debug      "coherence: large reads at a shared position" test_coherence large_reads
+	add wide       "coherence: flags of a write to an inherited file" test_coherence call_flags
+	add debug      "coherence: O_NONBLOCK changes at home" test_coherence shared_mode
+	add -          "coherence: a tight control buffer, a renamed socket" test_coherence socket_details
 	add debug      "coherence: a lock after many closes" test_coherence closed
 	add debug      "coherence: the mount table" test_coherence_on_disk mounts
 	add -          "coherence: the status of a child that has dumped core" test_coherence core

@@ -529,6 +529,58 @@ test_view_crash() {
 		touch "$(here "$OUT.go.on")" && view_ends 135
 }
 
+# The stop of the service has told the job that its files are safe.
+test_view_crash_after_stop() {
+	local dir=/local/view.$count
+
+	needs_disks && as n1 mkdir "$dir" && on n1 sync || return
+	view_waits "$dir" 'echo result >result; echo closed; until [ -e "$0.on" ]; do sleep 0.1; done; ls .' &&
+		view_goes && says "$OUT" ^closed && stops_as_for_shutdown && lab crash n1 && boots n1 &&
+		touch "$(here "$OUT.go.on")" && view_ends && [ "$(on n1 cat "$dir/result")" = result ]
+}
+
+# in_outage STATUS BEFORE DURING AFTER: run Python at home, and on n2 during and after a cut.
+in_outage() {
+	view_job "/tmp/view.$count" python3 -c 'import fcntl, os, signal, sys, time
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+for step, code in enumerate(sys.argv[1:]):
+    if step: print("step", step, flush=True); signal.sigwait([signal.SIGUSR1])
+    exec(code)' "${@:2}" &&
+		says "$OUT" '^step 1' && move n2 && lab net n1 cut && next_step 2 &&
+		lab net n1 heal && all_alive && next_step && view_ends "$1"
+}
+
+next_step() {
+	on n2 pkill -USR1 -o -u "$USER" -x python3 || { echo "it is not on n2:"; cat "$(here "$OUT")"; return 1; }
+	[ -z "${1:-}" ] || says "$OUT" "^step $1"
+}
+
+test_view_killed_locker() {
+	in_outage 0 'fd = os.open("lock", os.O_RDWR | os.O_CREAT)' \
+		'pid = os.fork() or fcntl.lockf(fd, fcntl.LOCK_EX); time.sleep(3); os.kill(pid, 9); os.wait()' \
+		'os.stat("."); fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)'
+}
+
+test_view_late_close() {
+	ctl n2 set home_timeout 5 &&
+		in_outage 0 'fd = os.open("lock", os.O_RDWR | os.O_CREAT); fcntl.flock(fd, fcntl.LOCK_EX)' \
+			'assert not os.path.exists("lock"); os.closerange(fd, fd + 1)' \
+			'while not os.path.exists("lock"): time.sleep(1)
+fcntl.flock(open("lock"), fcntl.LOCK_EX | fcntl.LOCK_NB)'
+}
+
+# Home's writer waits for the cut, and the reader is dead by the time that the data could reach it.
+test_view_killed_reader() {
+	local fifo=/tmp/fifo.$count
+
+	as n1 mkfifo "$fifo" || return
+	as n1 sh -c 'exec >"$0"; until grep -q ^killed "$1"; do sleep 0.1; done; echo data' \
+		"$fifo" "$SHARED/view.$count.out" &
+	in_outage 135 "fd = os.open('$fifo', 0); pid = os.fork() or os.read(fd, 9)" \
+		'time.sleep(2); os.kill(pid, 9); os.wait(); print("killed", flush=True); time.sleep(4)' \
+		'os.read(fd, 9)'
+}
+
 # test_view_crash_synced DIRECTORY STATUS: a sync saves a file on a disk, but not one in /tmp.
 test_view_crash_synced() {
 	needs_disks || return
@@ -667,6 +719,10 @@ view_tests() {
 	add debug            "view: exec closes a locked file" test_view_exec_closes
 	add debug            "view: a set-user-ID program" test_view_set_id
 	add slow             "view: home crashes with unwritten data" test_view_crash
+	add slow             "view: home crashes after its service has stopped" test_view_crash_after_stop
+	add slow             "view: a process is killed while it asks for a lock" healed test_view_killed_locker
+	add slow             "view: a locked file is closed after home_timeout" healed test_view_late_close
+	add slow             "view: a reader is killed in an outage" healed test_view_killed_reader
 	add slow             "view: a crash takes a synced file in /tmp" test_view_crash_synced /tmp 135
 	add slow             "view: a crash takes a file in /tmp after sync(2)" test_view_crash_all_synced
 	add slow             "view: a crash leaves a synced file on disk" test_view_crash_synced /local 0
