@@ -424,16 +424,19 @@ static struct ctm_open *find_watched(struct ctm_dump *c, const struct ctm_open *
 /*
  * Has an entry that is not queued already reported its edge? The restorer then discards one report,
  * so that must not be a new one: nothing else may reach the file, and it must be ready now. A pipe
- * that is open for both directions may also become writable, because its data gets packed.
+ * that is open for both directions, or a socket, may also become writable, because its data gets
+ * packed.
  */
 static bool is_spent(const struct ctm_open *to, __poll_t events)
 {
 	bool pipe = to->kind == CTM_FILE_PIPE_R ||
 		    (to->kind == CTM_FILE_PIPE_W && !(to->file->f_mode & FMODE_READ));
+	bool pair = to->kind == CTM_FILE_SOCKPAIR && !to->sock &&
+		    (!(events & EPOLLOUT) || vfs_poll(to->file, NULL) & EPOLLOUT);
 
 	return CTM_LAYOUTS_KNOWN && (events & (EPOLLET | EPOLLONESHOT)) == EPOLLET &&
-	       (to->kind == CTM_FILE_EVENTFD || (pipe && !to->named) ||
-		(to->kind == CTM_FILE_SOCKPAIR && !to->sock)) && vfs_poll(to->file, NULL) & events;
+	       (to->kind == CTM_FILE_EVENTFD || (pipe && !to->named) || pair) &&
+	       vfs_poll(to->file, NULL) & events;
 }
 
 /* The kernel's private struct eppoll_entry. */
