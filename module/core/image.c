@@ -474,7 +474,8 @@ static bool socket_ok(const struct ctm_rec_file *f)
 	if (len > CTM_SOCKET_NAME_MAX || peer_len > CTM_SOCKET_NAME_MAX || (f->size && !len))
 		return false;
 	if (f->kind == CTM_FILE_SOCKPAIR)
-		return f->peer && f->size <= 1 && flags < CTM_SOCKET_SAVED &&
+		return f->peer && f->size <= 1 &&
+		       (flags & ~(u64)CTM_SOCKET_AWAITS_ROOM) < CTM_SOCKET_SAVED &&
 		       f->ino <= CTM_TID_MAX && f->isize <= CTM_TID_MAX &&
 		       (!has_path || (!datagrams && no_nul(f->path, len)));
 	if (flags > (saved ? 2 * CTM_SOCKET_SAVED - 1 : CTM_SOCKET_SHUTDOWN) ||

@@ -540,6 +540,7 @@ enum ctm_file_kind {
 #define CTM_SOCKET_OUTSIDE	16u	/* a checkpoint has lost a connection to another process */
 #define CTM_SOCKET_SAVED	32u	/* in u[4] of a SOCKET: it is of a checkpoint */
 #define CTM_SOCKET_OOBINLINE	64u	/* in u[4] of a SOCKPAIR or SOCKET: SO_OOBINLINE */
+#define CTM_SOCKET_AWAITS_ROOM	128u	/* in u[4] of a SOCKPAIR: SIGIO is due when it has room */
 #define CTM_DATA_URGENT		(1ull << 61)	/* the byte was sent with MSG_OOB */
 #define CTM_DATA_TAKEN		(1ull << 60)	/* and was received so; only its mark is left */
 #define CTM_MEMFD_FILE		2	/* a value of u[1] for CTM_FILE_MEMFD */

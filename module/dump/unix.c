@@ -326,6 +326,8 @@ static int fill_pair(struct ctm_dump *c, const struct ctm_open *o, struct sock *
 	sock_put(peer);
 	if (ctm_sock_passes(sk))
 		r->u[4] |= CTM_SOCKET_PASSCRED;
+	if (o->file->f_flags & FASYNC && test_bit(SOCKWQ_ASYNC_NOSPACE, &sk->sk_socket->wq.flags))
+		r->u[4] |= CTM_SOCKET_AWAITS_ROOM;
 	r->isize = sender;
 	spin_lock(&sk->sk_peer_lock);
 	r->ino = member_pid(c, sk->sk_peer_pid);
@@ -548,6 +550,8 @@ static int complete_end(struct sock *sk, struct sock *peer, const struct ctm_lan
 	swap(sk->sk_peer_pid, pid);
 	spin_unlock(&sk->sk_peer_lock);
 	put_pid(pid);
+	if (arg->flags & CTM_LAND_SOCKET_AWAITS_ROOM)
+		set_bit(SOCKWQ_ASYNC_NOSPACE, &sk->sk_socket->wq.flags);
 	if (arg->name_len)
 		err = set_name(arg->of_peer ? peer : sk, arg->name, arg->name_len);
 	return err ?: arg->sender_pid ? set_sender(sk, arg->sender_pid) : 0;

@@ -193,7 +193,7 @@ static void files(void)
 	F(1, id, 1);
 	F(1, id, 3);
 	F(10, u[4], CTM_SOCKET_SAVED);
-	F(10, u[4], CTM_SOCKET_OOBINLINE << 1);
+	F(10, u[4], CTM_SOCKET_AWAITS_ROOM << 1);
 	F(10, u[1], 1ull << 31);
 	F(10, u[1], 1ull << 63);
 	F(10, ino, CTM_TID_MAX + 1);

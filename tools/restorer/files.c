@@ -46,7 +46,7 @@ struct sock_later {
 struct pair_end {
 	struct pair_end *next;
 	__u32 id, peer_pid, sender_pid;
-	__u8 passcred, of_peer, name_len;
+	__u8 flags, of_peer, name_len;		/* @flags: CTM_SOCKET_* */
 	char name[];
 };
 
@@ -547,16 +547,16 @@ static void sock_settings(struct restore *r, const struct file_obj *f, const str
 
 static void pair_note(struct restore *r, const struct ctm_rec_file *rec)
 {
+	__u8 flags = rec->u[4] & (CTM_SOCKET_PASSCRED | CTM_SOCKET_AWAITS_ROOM);
 	struct pair_end *e;
 
 	if (rec->path_len > CTM_SOCKET_NAME_MAX)
 		restore_fail(r, EBADMSG, "file %u: socket name too long", rec->id);
-	if (!rec->path_len && !(rec->u[4] & CTM_SOCKET_PASSCRED) && !rec->isize &&
-	    rec->ino == (__u64)SYS(getpid))
+	if (!rec->path_len && !flags && !rec->isize && rec->ino == (__u64)SYS(getpid))
 		return;
 	e = restore_alloc(r, sizeof(*e) + rec->path_len);
-	*e = (struct pair_end){ r->ends, rec->id, rec->ino, rec->isize, !!(rec->u[4] & CTM_SOCKET_PASSCRED),
-				!rec->size, rec->path_len };
+	*e = (struct pair_end){ r->ends, rec->id, rec->ino, rec->isize, flags, !rec->size,
+				rec->path_len };
 	memcpy(e->name, rec->path, rec->path_len);
 	r->ends = e;
 }
@@ -566,12 +566,13 @@ static void pair_complete(struct restore *r, const struct pair_end *e)
 	struct ctm_land_socket arg = {
 		.size = sizeof(arg), .fd = obj_of(r, e->id)->fd, .peer_pid = e->peer_pid,
 		.sender_pid = e->sender_pid, .of_peer = e->of_peer, .name_len = e->name_len,
+		.flags = e->flags & CTM_SOCKET_AWAITS_ROOM ? CTM_LAND_SOCKET_AWAITS_ROOM : 0,
 	};
 	int on = 1;
 
 	memcpy(arg.name, e->name, e->name_len);
 	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_SOCKET, &arg), "socket pair: name and credentials");
-	if (e->passcred)
+	if (e->flags & CTM_SOCKET_PASSCRED)
 		restore_must(r, SYS(setsockopt, arg.fd, SOL_SOCKET, SO_PASSCRED, &on, sizeof(on)),
 			     "socket pair: SO_PASSCRED");
 }

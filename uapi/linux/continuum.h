@@ -1781,7 +1781,7 @@ struct ctm_take_lock {
 /**
  * struct ctm_land_socket - CTM_IOC_LAND_SOCKET: complete one end of a unix socket pair (restorer)
  * @size: sizeof(struct ctm_land_socket)
- * @flags: 0 or CTM_LAND_SOCKET_ROOM
+ * @flags: CTM_LAND_SOCKET_ROOM, or CTM_LAND_SOCKET_AWAITS_ROOM if a send has found the end full
  * @fd: the end
  * @peer_pid: the PID for SO_PEERCRED, or 0 for none
  * @sender_pid: the PID for the credentials of the queued messages, or 0 to leave them alone
@@ -1808,7 +1808,8 @@ struct ctm_land_socket {
 	__u32 name_len;
 	char name[108];
 };
-#define CTM_LAND_SOCKET_ROOM	(1u << 0)
+#define CTM_LAND_SOCKET_ROOM		(1u << 0)
+#define CTM_LAND_SOCKET_AWAITS_ROOM	(1u << 1)
 
 /**
  * struct ctm_land_epoll - CTM_IOC_LAND_EPOLL: disarm an entry of an epoll (restorer)
