@@ -305,7 +305,13 @@ static int fill_timerfd(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 		began = ktime_get();
 		err = sample_timerfd(c, r, o->file);
 	} while (!err && ktime_us_delta(ktime_get(), began) > SAMPLE_US && --tries);
-	return err ? ctm_fail(c, err, "fd %d: its timer cannot be read", o->fd) : 0;
+	if (err)
+		return ctm_fail(c, err, "fd %d: its timer cannot be read", o->fd);
+	/* A step of the clock has added a tick. Restored, that would be an early expiry. */
+	if (r->u[4] & TFD_TIMER_CANCEL_ON_SET && r->u[3] && r->u[2] && !r->u[1])
+		return ctm_fail(c, -EAGAIN, "fd %d: a timerfd is cancelled and unread: try again",
+				o->fd);
+	return 0;
 }
 
 static int fill_signalfd(struct ctm_rec_file *r, const char *info)
