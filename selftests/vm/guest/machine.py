@@ -12,6 +12,7 @@ import stat
 import struct
 import subprocess
 import sys
+import time
 
 sys.dont_write_bytecode = True
 from ipc import AWAY, HOME, OTHER, Job, bound, error_of, libc, must, run_test  # noqa: E402
@@ -378,6 +379,31 @@ def test_ready(job):
         " return len(e.poll(0)), a.close(), len(e.poll(0))")
     job("{hang_up() for _ in range(20)}", {(0, None, 1)})
     job.is_on(AWAY)
+
+
+def test_room_again(job):
+    """Socket pairs are full of small messages. epoll and SIGIO report when they have room."""
+    job("import fcntl, signal; signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])")
+    job("def fill(s):\n s.setblocking(False); n = 0\n"
+        " while not error_of(s.send, bytes(16)): n += 16\n return n")
+    job("a, b = socket.socketpair(); queued = fill(a); b.send(b'.'); e = select.epoll()")
+    job("e.register(a, select.EPOLLIN | select.EPOLLOUT | select.EPOLLET); e.poll(0)")
+    job("c, d = socket.socketpair(); fcntl.fcntl(c, fcntl.F_SETOWN, os.getpid())")
+    job("fcntl.fcntl(c, fcntl.F_SETFL, os.O_ASYNC); signalled = fill(c)")
+    job.move(AWAY)
+    job("len(b.recv(queued - 16)) > 0, [events for _, events in e.poll(0)]", (True, [5]))
+    job("len(d.recv(signalled)) > 0, bool(signal.sigtimedwait([signal.SIGIO], 0))", (True, True))
+
+
+def test_cancelled_timer(job):
+    """A step of the clock has cancelled a timerfd. That must not turn into an expiry."""
+    job("import time; fd = libc.timerfd_create(time.CLOCK_REALTIME, 0)")
+    job("libc.timerfd_settime(fd, 3, struct.pack('4q', 0, 0, int(time.time()) + 3600, 0), None)", 0)
+    for step in 10**7, -10**7:
+        time.clock_settime_ns(time.CLOCK_REALTIME, time.time_ns() + step)
+    assert "cancelled" in job.ctl("migrate", job.gpid, AWAY)
+    job("error_of(os.read, fd, 8)", "ECANCELED")
+    job.move(AWAY)
 
 
 def test_netlink(job):

@@ -135,6 +135,8 @@ machine_tests() {
 	add wide  "machine: a directory is emptied while it is read" test_machine "$USER" emptied
 	add debug "machine: a write across the border of a page is not torn" test_machine "$USER" torn
 	add wide  "machine: a write that fails cuts nothing off" test_machine root failed_write
+	add debug "machine: full socket pairs report room" test_machine "$USER" room_again
+	add -     "machine: a timerfd that the clock has cancelled" test_machine root cancelled_timer
 	add -     "machine: a job moves while it empties a directory" test_machine "$USER" emptied_moving
 	add -     "machine: a file is replaced while it is opened" test_machine "$USER" replaced
 	add -     "machine: a mapped file gets a name" test_machine "$USER" published
