@@ -403,7 +403,7 @@ static int note_existing(struct ctm_writer *w, const struct request *r, const st
 	case RENAME:
 		return note_rename(w, r, path);
 	case ATTRIBUTES:
-		return d_unlinked(path->dentry) ? 0 :
+		return ctm_changes_is_gone(path->dentry) ? 0 :
 		       add(w, ctm_changes_describe(w, path, CTM_CHANGE_ATTRIBUTES));
 	default:
 		return 0;

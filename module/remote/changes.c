@@ -298,6 +298,46 @@ void ctm_changes_note_writer(const struct inode *inode, u64 gpid)
 		add_fact(&w, inode, CTM_CHANGE_FOREIGN);
 }
 
+/* ---- names ---- */
+
+/* 9p may leave the link count of a removed file as it was. */
+bool ctm_changes_is_gone(const struct dentry *file)
+{
+	return !d_inode(file)->i_nlink ||
+	       (d_unlinked(file) && (d_is_dir(file) || file->d_sb->s_magic == V9FS_MAGIC));
+}
+
+/* The restore has the caller's rights, and the journal must not tell of a hidden name. */
+static bool may_reach(struct vfsmount *mnt, struct dentry *name)
+{
+	struct dentry *at = dget(name), *parent;
+	int err = 0;
+
+	for (; !err && at != mnt->mnt_root; at = parent) {
+		parent = dget_parent(at);
+		err = parent == at ? -EXDEV :
+		      inode_permission(ctm_mnt_idmap(mnt), d_inode(parent), MAY_EXEC);
+		dput(at);
+	}
+	dput(at);
+	return !err;
+}
+
+struct dentry *ctm_changes_find_name(struct ctm_writer *w, const struct path *path)
+{
+	struct dentry *other;
+
+	if (!d_unlinked(path->dentry) || ctm_changes_is_gone(path->dentry))
+		return dget(path->dentry);
+	other = d_find_alias(d_inode(path->dentry));
+	if (other && may_reach(path->mnt, other))
+		return other;
+	dput(other);
+	if (ctm_changes_concern(w, path->dentry->d_sb))
+		ctm_changes_give_up(w, CTM_GAP_NAME);
+	return NULL;
+}
+
 /* ---- saving ---- */
 
 /**
@@ -339,7 +379,7 @@ bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u6
 	struct known *k;
 	u64 end;
 
-	if (d_unlinked(file) || !d_inode(file)->i_nlink || !ctm_changes_concern(w, file->d_sb))
+	if (ctm_changes_is_gone(file) || !ctm_changes_concern(w, file->d_sb))
 		return true;
 	p = lock_process(w);
 	k = p ? find_known(p, d_inode(file)) : NULL;
@@ -354,8 +394,8 @@ bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u6
 	return pos >= end;
 }
 
-struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path *path,
-					enum ctm_change kind)
+static struct ctm_append *describe(struct ctm_writer *w, const struct path *path,
+				   enum ctm_change kind)
 {
 	struct ctm_append *a = kvmalloc(sizeof(*a) + CTM_APPEND_PATH_MAX, GFP_KERNEL_ACCOUNT);
 	struct dentry *parent;
@@ -392,6 +432,20 @@ struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path 
 	a->parent_uid = i_uid_read(d_inode(parent));
 	a->parent_mode = d_inode(parent)->i_mode;
 	dput(parent);
+	return a;
+}
+
+struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path *path,
+					enum ctm_change kind)
+{
+	struct path name = *path;
+	struct ctm_append *a;
+
+	if (kind != CTM_CHANGE_SIZE && kind != CTM_CHANGE_ATTRIBUTES)	/* it concerns this name */
+		return describe(w, path, kind);
+	name.dentry = ctm_changes_find_name(w, path);
+	a = name.dentry ? describe(w, &name, kind) : NULL;
+	dput(name.dentry);
 	return a;
 }
 

@@ -25,11 +25,29 @@ void ctm_changes_give_up(struct ctm_writer *w, u32 gap);
  */
 bool ctm_changes_check_paths(struct ctm_writer *w);
 
+/* Has @file lost its last name, so that changes to it need no entries? It does not sleep. */
+bool ctm_changes_is_gone(const struct dentry *file);
+
+/**
+ * ctm_changes_find_name() - find the name under which a restore can take a change back
+ * @w: the process
+ * @path: the file, by a name that may have been removed while a hard link keeps the file
+ *
+ * Only the names in the dcache can be found.
+ *
+ * Context: May sleep. The inode may be locked.
+ * Return: A referenced dentry in the mount of @path. NULL if there is none, and then the journal
+ * has a gap.
+ */
+struct dentry *ctm_changes_find_name(struct ctm_writer *w, const struct path *path);
+
 /**
  * ctm_changes_describe() - begin an entry
  * @w: the process
  * @path: a file or directory
  * @kind: enum ctm_change
+ *
+ * An entry for contents or attributes has the name from ctm_changes_find_name().
  *
  * Context: May sleep. The inode may be locked.
  * Return: An entry with the attributes, the path and a NUL, with room for PATH_MAX more bytes; free

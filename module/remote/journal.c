@@ -683,19 +683,15 @@ static void note_append(struct ctm_writer *w, const struct path *path, const str
 		ctm_journal_add_gap(w, CTM_GAP_PATH);
 }
 
-/* The name by which the file was opened may be gone, while a hard link keeps the file. */
 static void note_append_by_name(struct ctm_writer *w, const struct kiocb *iocb,
 				const struct iov_iter *from)
 {
 	struct path path = *file_user_path(iocb->ki_filp);
-	struct dentry *other = NULL;
 
-	if (d_unlinked(path.dentry) && d_inode(path.dentry)->i_nlink)
-		other = d_find_alias(d_inode(path.dentry));
-	if (other && is_subdir(other, path.mnt->mnt_root))
-		path.dentry = other;
-	note_append(w, &path, iocb, from);
-	dput(other);
+	path.dentry = ctm_changes_find_name(w, &path);
+	if (path.dentry)
+		note_append(w, &path, iocb, from);
+	dput(path.dentry);
 }
 
 /* If the host crashed between the write and its entry, a restart would repeat the bytes. */
@@ -735,7 +731,7 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 		return 0;
 	found = ctm_writer_find(file, &w);
 	ctm_changes_note_writer(d_inode(file), found ? w.gpid : 0);
-	if (w.more_rights && !is_callers_output(iocb->ki_filp, &w) && !d_unlinked(file) &&
+	if (w.more_rights && !is_callers_output(iocb->ki_filp, &w) && !ctm_changes_is_gone(file) &&
 	    ctm_changes_concern(&w, file->d_sb))
 		ctm_journal_add_gap(&w, CTM_GAP_RIGHTS);
 	return found &&

@@ -185,6 +185,17 @@ def modes():
         yield
 
 
+def removed_name():
+    write("removed_name", b"")
+    os.chmod("removed_name", 0o600)
+    for i in range(5):
+        os.link("removed_name", "removed_name.open")
+        with open("removed_name.open") as f:
+            os.unlink("removed_name.open")
+            os.chmod(f.fileno(), (os.stat(f.fileno()).st_mode & 0o777) + 1)
+        yield
+
+
 def cut():
     write("cut", bytes(range(256)) * 1000)
     fd = os.open("cut", os.O_RDWR)

@@ -150,6 +150,26 @@ test_changes_removed_link() {
 		[ "$(on n1 stat -c %s "$DIR/b")" = $((4 * 1024 * 1024 + 5)) ]
 }
 
+# written_without_name COMMAND WRITE: the job opens "a" and "c". Root removes them, and runs
+# COMMAND. The job then runs WRITE. Both names are back before the restore.
+written_without_name() {
+	step_dirs || return
+	{ appears "$STEP.5" && on n1 sh -c "cd $DIR; rm a c; $1" && allow_step 6; } &
+	killed_after 'echo 1 >a; ln a b; echo long >c; ln c d; :>seen' \
+		'cat a c >>seen; exec 3<>a 4<>c 5>>a; pause 5 6; '"$2"'; exec 3>&- 4>&- 5>&-' &&
+		on n1 sh -c 'cd "$0"; ln $(find . -name b) a; ln d c' "$DIR"
+}
+
+test_changes_without_name() {
+	written_without_name 'ls -l b d' 'echo 2 >&3; perl -e "truncate STDIN, 2" <&4' &&
+		bring_back n1 && changes_end && has_lines "$DIR/seen" '1 long'
+}
+
+# test_changes_no_name COMMAND WRITE: after COMMAND, the kernel knows no name that the job can use.
+test_changes_no_name() {
+	written_without_name "$@" && refused n1 'name was removed.*--keep-output' "$IMAGE"
+}
+
 # Another program has taken the lock that the job held. A removal that has failed does not matter.
 test_changes_directory_lock() {
 	killed_after 'mkdir lock full; :>full/a' 'rmdir full 2>/dev/null; :>full/b; rmdir lock' &&
@@ -505,6 +525,12 @@ changes_tests() {
 	add -     "changes: mapped files that come home" test_changes_on_return mapped mapped_large database_wal
 	add -     "changes: large files that keep a hard link" test_changes_linked_backup
 	add debug "changes: an append through a hard link that is removed" test_changes_removed_link
+	add debug "changes: through names that another program has removed" test_changes_without_name
+	add debug "changes: a mode is set through a removed name" test_changes disk n1 removed_name
+	add debug "changes: an append to a file with no known name" test_changes_no_name \
+		'sync; echo 2 >/proc/sys/vm/drop_caches' 'echo 2 >&5'
+	add debug "changes: to a file with only a hidden name" test_changes_no_name \
+		'mkdir -m 700 hidden; mv b hidden' 'echo 2 >&3'
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE

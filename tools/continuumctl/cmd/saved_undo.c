@@ -1371,6 +1371,7 @@ static int check_gaps(uint32_t gaps)
 	     gaps & CTM_GAP_JOB ? "it has started other jobs since then, whose work would be repeated" :
 	     gaps & CTM_GAP_ROOT ? "it has changed some in a chroot or another mount namespace" :
 	     gaps & CTM_GAP_PATH ? "it has changed one whose path is too long or cannot be searched" :
+	     gaps & CTM_GAP_NAME ? "it has changed one whose name was removed, and no other is known" :
 	     gaps & CTM_GAP_CALL ? "it has changed some by io_uring, 32-bit code or mprotect(2)" :
 				   "it has made more changes than the journal holds");
 	return -ESTALE;
