@@ -49,7 +49,7 @@ struct known {
 	bool dated;			/* it has a DIRECTORY entry */
 	bool sized;			/* it has a SIZE entry; the rest is valid only then */
 	bool done;			/* it needs no more entries */
-	bool lost_part;			/* it has a LOST entry for a part, without READ */
+	bool lost_part;			/* it has a LOST entry without READ, but old bytes remain */
 	bool foreign;			/* it has a FOREIGN entry */
 	loff_t size;			/* in the SIZE entry */
 	struct xarray saved;		/* the pages that have their DATA entries */
@@ -349,6 +349,7 @@ struct dentry *ctm_changes_find_name(struct ctm_writer *w, const struct path *pa
  * @to: its end
  * @bulk: see ctm_changes_save()
  * @empties: the call leaves nothing of what the process may have read
+ * @stays: the call only takes one of the file's names
  * @a: the next entry
  * @read: the process may have read the file
  * @sized: the file had its SIZE entry before
@@ -361,7 +362,7 @@ struct saving {
 	const struct path *path;
 	struct file *f;
 	u64 from, to;
-	bool bulk, empties;
+	bool bulk, empties, stays;
 	struct ctm_append *a;
 	bool read, sized;
 	loff_t size;
@@ -583,7 +584,7 @@ static bool mark_saved(struct known *k, const struct saving *s)
 		set_changed(k, true);
 	}
 	k->done |= s->lost || (!s->from && s->to >= k->size);
-	k->lost_part |= s->lost && !s->whole && !s->read;
+	k->lost_part |= s->lost && (!s->whole || s->stays) && !s->read;
 	k->read &= !s->empties;
 	for (pos = s->from & PAGE_MASK; !k->done && pos < s->to; pos += PAGE_SIZE)
 		if (xa_is_err(xa_store(&k->saved, pos >> PAGE_SHIFT, xa_mk_value(0), GFP_ATOMIC)))
@@ -724,7 +725,7 @@ int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos
 	struct inode *inode = d_inode(path->dentry);
 	struct saving s = {
 		.w = w, .path = path, .from = pos, .to = U64_MAX, .bulk = true,
-		.empties = !pos && !removes,
+		.empties = !pos && !removes, .stays = removes && inode->i_nlink > 1,
 	};
 	int err = 0;
 

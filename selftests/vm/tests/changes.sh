@@ -170,6 +170,12 @@ test_changes_no_name() {
 	written_without_name "$@" && refused n1 'name was removed.*--keep-output' "$IMAGE"
 }
 
+# The file does not fit into the journal when it loses a name. The job reads it only afterwards.
+test_changes_read_by_link() {
+	killed_after 'yes 1 | head -c 8M >a; ln a b' 'rm a; echo $(($(head -1 b) + 1)) 1<>b' &&
+		refused n1 'a cannot be put back.*has read and changed' "$IMAGE"
+}
+
 # Another program has taken the lock that the job held. A removal that has failed does not matter.
 test_changes_directory_lock() {
 	killed_after 'mkdir lock full; :>full/a' 'rmdir full 2>/dev/null; :>full/b; rmdir lock' &&
@@ -531,6 +537,7 @@ changes_tests() {
 		'sync; echo 2 >/proc/sys/vm/drop_caches' 'echo 2 >&5'
 	add debug "changes: to a file with only a hidden name" test_changes_no_name \
 		'mkdir -m 700 hidden; mv b hidden' 'echo 2 >&3'
+	add -     "changes: a large file is read by its other name" test_changes_read_by_link
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
