@@ -16,11 +16,13 @@
 #include <linux/mount.h>
 #include <linux/namei.h>
 #include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 #include <linux/un.h>
+#include <linux/xattr.h>
 
 #include "base/fs_kind.h"
 #include "base/redirect.h"
@@ -28,6 +30,8 @@
 #include "remote/changes.h"
 
 #define NR_FCHMODAT2	452		/* since Linux 6.6 */
+#define NR_SETXATTRAT	463		/* since Linux 6.13 */
+#define NR_REMOVEXATTRAT 466
 #define SUN_PATH	offsetof(struct sockaddr_un, sun_path)
 
 struct name {
@@ -37,9 +41,12 @@ struct name {
 	const char *copy;		/* if it is set, spell_name() uses it in place of @text */
 };
 
-/* What a system call wants. @mode is the type of a new file, and @size that after a truncation. */
+/*
+ * What a system call wants. @mode is the type of a new file, and @size that after a truncation.
+ * For XATTR, @other is the name of the attribute.
+ */
 struct request {
-	enum { NOTHING, OPEN, TRUNCATE, MAKE, LINK, REMOVE, RENAME, ATTRIBUTES } op;
+	enum { NOTHING, OPEN, TRUNCATE, MAKE, LINK, REMOVE, RENAME, ATTRIBUTES, XATTR } op;
 	struct name name, other;
 	unsigned int flags, mode;
 	u64 size;
@@ -81,6 +88,14 @@ static struct request decode(const struct pt_regs *a)
 	case __NR_futimesat:	return REQUEST(ATTRIBUTES, AT(a->di, a->si));
 	case NR_FCHMODAT2:
 	case __NR_utimensat:	return REQUEST(ATTRIBUTES, AT(a->di, a->si), .flags = a->r10);
+	case __NR_setxattr:
+	case __NR_removexattr:	return REQUEST(XATTR, CWD(a->di), CWD(a->si));
+	case __NR_lsetxattr:
+	case __NR_lremovexattr:	return REQUEST(XATTR, CWD(a->di), CWD(a->si), AT_SYMLINK_NOFOLLOW);
+	case __NR_fsetxattr:
+	case __NR_fremovexattr:	return REQUEST(XATTR, AT(a->di, NULL), CWD(a->si));
+	case NR_SETXATTRAT:
+	case NR_REMOVEXATTRAT:	return REQUEST(XATTR, AT(a->di, a->si), CWD(a->r10), a->dx);
 	case __NR_openat2:	/* the kernel has just read the flags */
 		copy_from_user_nofault(&flags, (const void __user *)a->dx, sizeof(flags));
 		return REQUEST(OPEN, AT(a->di, a->si), .flags = flags);
@@ -381,9 +396,66 @@ static int note_truncation(struct ctm_writer *w, const struct path *path, u64 si
 	       ctm_changes_save_path(w, path, size, false) : 0;
 }
 
+/* Return ACL_TYPE_* if the extended attribute is an access control list, or 0. */
+static int acl_type(const char __user *attribute)
+{
+	char name[sizeof(XATTR_NAME_POSIX_ACL_DEFAULT) + 1] = "";
+
+	if (strncpy_from_user(name, attribute, sizeof(name) - 1) < 0)
+		return 0;
+	return !strcmp(name, XATTR_NAME_POSIX_ACL_ACCESS) ? ACL_TYPE_ACCESS :
+	       !strcmp(name, XATTR_NAME_POSIX_ACL_DEFAULT) ? ACL_TYPE_DEFAULT : 0;
+}
+
+/* Add the entries of @acl as getxattr(2) has them, and a NUL. Return false if they do not fit. */
+static bool add_acl(struct ctm_append *a, const struct posix_acl *acl)
+{
+	const struct posix_acl_entry *e;
+	struct posix_acl_xattr_entry to;
+
+	if (acl->a_count >= PATH_MAX / sizeof(to))
+		return false;
+	for (e = acl->a_entries; e < acl->a_entries + acl->a_count; e++) {
+		u32 id = e->e_tag == ACL_USER ? from_kuid(&init_user_ns, e->e_uid) :
+			 e->e_tag == ACL_GROUP ? from_kgid(&init_user_ns, e->e_gid) :
+						 ACL_UNDEFINED_ID;
+
+		to.e_tag = cpu_to_le16(e->e_tag);
+		to.e_perm = cpu_to_le16(e->e_perm);
+		to.e_id = cpu_to_le32(id);
+		memcpy(a->path + a->path_len, &to, sizeof(to));
+		a->path_len += sizeof(to);
+	}
+	add_text(a, "");
+	return true;
+}
+
+/* With @type, the call sets such an access control list, which may also set the mode. */
+static int note_attributes(struct ctm_writer *w, const struct path *path, int type)
+{
+	struct inode *inode = d_inode(path->dentry);
+	struct posix_acl *acl;
+	struct ctm_append *a;
+
+	if (ctm_changes_is_gone(path->dentry))
+		return 0;
+	a = ctm_changes_describe(w, path, CTM_CHANGE_ATTRIBUTES);
+	if (IS_ERR_OR_NULL(a) || !type || !IS_POSIXACL(inode) || is_idmapped_mnt(path->mnt))
+		return add(w, a);
+	acl = get_inode_acl(inode, type);
+	a->len = IS_ERR(acl) ? 0 : type;
+	if (!IS_ERR_OR_NULL(acl)) {
+		if (!add_acl(a, acl))
+			ctm_changes_give_up(w, CTM_GAP_FULL);
+		posix_acl_release(acl);
+	}
+	return add(w, a);
+}
+
 static int note_existing(struct ctm_writer *w, const struct request *r, const struct path *path)
 {
 	struct path other;
+	int type;
 
 	switch (r->op) {
 	case OPEN:
@@ -403,8 +475,10 @@ static int note_existing(struct ctm_writer *w, const struct request *r, const st
 	case RENAME:
 		return note_rename(w, r, path);
 	case ATTRIBUTES:
-		return ctm_changes_is_gone(path->dentry) ? 0 :
-		       add(w, ctm_changes_describe(w, path, CTM_CHANGE_ATTRIBUTES));
+		return note_attributes(w, path, 0);
+	case XATTR:
+		type = acl_type(r->other.text);
+		return type ? note_attributes(w, path, type) : 0;
 	default:
 		return 0;
 	}
@@ -414,7 +488,8 @@ static bool follows_link(const struct request *r)
 {
 	return r->op == OPEN ? !(r->flags & O_NOFOLLOW) :
 	       r->op == LINK ? r->flags & AT_SYMLINK_FOLLOW :
-	       r->op == ATTRIBUTES ? !(r->flags & AT_SYMLINK_NOFOLLOW) : r->op == TRUNCATE;
+	       r->op == ATTRIBUTES || r->op == XATTR ? !(r->flags & AT_SYMLINK_NOFOLLOW) :
+	       r->op == TRUNCATE;
 }
 
 static int note_request(struct ctm_writer *w, const struct request *r, const struct vfsmount *mnt)
@@ -444,43 +519,69 @@ static bool is_visible(struct vfsmount *mnt)
 	return ret;
 }
 
+static int note_call(struct vfsmount *mnt)
+{
+	struct request r = decode(task_pt_regs(current));
+	struct ctm_writer w;
+
+	if (!ctm_writer_find(mnt->mnt_root, &w) || !is_visible(mnt) || __mnt_is_readonly(mnt))
+		return 0;
+	return (ctm_changes_check_paths(&w) ? note_request(&w, &r, mnt) : 0) ?:
+	       ctm_journal_wait(&w);
+}
+
 static long note_and_want_write(struct vfsmount *mnt)
 {
 	int (*want_write)(struct vfsmount *mnt, u64 pass) = (void *)mnt_want_write;
-	struct request r = decode(task_pt_regs(current));
-	struct ctm_writer w;
-	int err = 0;
 
 	OPTIMIZER_HIDE_VAR(want_write);
-	if (ctm_writer_find(mnt->mnt_root, &w) && is_visible(mnt) && !__mnt_is_readonly(mnt))
-		err = (ctm_changes_check_paths(&w) ? note_request(&w, &r, mnt) : 0) ?:
-		      ctm_journal_wait(&w);
-	return ctm_redirect_end(err ?: want_write(mnt, CTM_PASS));
+	return ctm_redirect_end(note_call(mnt) ?: want_write(mnt, CTM_PASS));
+}
+
+static long note_and_want_write_file(struct file *f)
+{
+	int (*want_write)(struct file *f, u64 pass) = (void *)mnt_want_write_file;
+
+	OPTIMIZER_HIDE_VAR(want_write);
+	return ctm_redirect_end(note_call(f->f_path.mnt) ?: want_write(f, CTM_PASS));
+}
+
+/* Does the current system call need note_call()? If it cannot have that, the journal gets a gap. */
+static bool needs_note(const struct vfsmount *mnt)
+{
+	struct ctm_writer w;
+	struct request r;
+
+	if (current->flags & (PF_KTHREAD | PF_EXITING) ||
+	    !(ctm_writer_find(mnt->mnt_root, &w) || w.more_rights) ||
+	    !ctm_changes_concern(&w, mnt->mnt_sb))
+		return false;
+	if (in_ia32_syscall() || current->flags & PF_IO_WORKER) {
+		ctm_changes_give_up(&w, CTM_GAP_CALL);
+		return false;
+	}
+	r = decode(task_pt_regs(current));
+	if (r.op == NOTHING || (r.op == OPEN && !(r.flags & (O_CREAT | O_TRUNC))))
+		return false;
+	if (w.more_rights)
+		ctm_journal_add_gap(&w, CTM_GAP_RIGHTS);
+	return !w.more_rights;
 }
 
 static int on_want_write(struct kprobe *kp, struct pt_regs *regs)
 {
-	const struct vfsmount *mnt = (const struct vfsmount *)regs->di;
-	struct ctm_writer w;
-	struct request r;
-
-	if (ctm_passes(regs->si) || current->flags & (PF_KTHREAD | PF_EXITING) ||
-	    !(ctm_writer_find(mnt->mnt_root, &w) || w.more_rights) ||
-	    !ctm_changes_concern(&w, mnt->mnt_sb))
-		return 0;
-	if (in_ia32_syscall() || current->flags & PF_IO_WORKER) {
-		ctm_changes_give_up(&w, CTM_GAP_CALL);
-		return 0;
-	}
-	r = decode(task_pt_regs(current));
-	if (r.op == NOTHING || (r.op == OPEN && !(r.flags & (O_CREAT | O_TRUNC))))
-		return 0;
-	if (!w.more_rights)
-		return ctm_redirect(regs, note_and_want_write);
-	ctm_journal_add_gap(&w, CTM_GAP_RIGHTS);
-	return 0;
+	return !ctm_passes(regs->si) && needs_note((const struct vfsmount *)regs->di) &&
+	       ctm_redirect(regs, note_and_want_write);
 }
 NOKPROBE_SYMBOL(on_want_write);
+
+/* fsetxattr(2) and fremovexattr(2) ask this way. */
+static int on_want_write_file(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->si) && needs_note(((const struct file *)regs->di)->f_path.mnt) &&
+	       ctm_redirect(regs, note_and_want_write_file);
+}
+NOKPROBE_SYMBOL(on_want_write_file);
 
 /* ---- descriptors ---- */
 
@@ -699,6 +800,7 @@ NOKPROBE_SYMBOL(on_open);
 
 CTM_DEFINE_REDIRECTS(redirects,
 		     CTM_PROBE("mnt_want_write", on_want_write),
+		     CTM_PROBE("mnt_want_write_file", on_want_write_file),
 		     CTM_PROBE("security_file_open", on_open),
 		     CTM_PROBE("security_file_mprotect", on_mprotect),
 		     CALL("ftruncate"), CALL("fallocate"), CALL("copy_file_range"),

@@ -1012,7 +1012,9 @@ struct ctm_increment {
  * @CTM_CHANGE_REMOVE: The path is about to be removed. A symbolic link's target follows it.
  * @CTM_CHANGE_RENAME: The path is about to get the name that follows it.
  * @CTM_CHANGE_EXCHANGE: The path and the one that follows it are about to be exchanged.
- * @CTM_CHANGE_ATTRIBUTES: The file's mode or times are about to change.
+ * @CTM_CHANGE_ATTRIBUTES: The file's mode or times are about to change. If the length is
+ *	ACL_TYPE_ACCESS or ACL_TYPE_DEFAULT, so is that access control list. If the file has one,
+ *	its struct posix_acl_xattr_entry follow the path, and then a NUL.
  * @CTM_CHANGE_SIZE: The file's contents are about to change, for the first time since the mark.
  * @CTM_CHANGE_DATA: Its old bytes in a range follow the path. If none follow, they were zeros.
  * @CTM_CHANGE_LOST: Its old bytes from the position on could not be saved.

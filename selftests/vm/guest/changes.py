@@ -206,6 +206,20 @@ def cut():
         yield
 
 
+def access_lists():
+    """Each round logs the modes and lists that it finds, and then sets others."""
+    names = " ".join("access_lists." + name for name in "path fd named removed dir".split())
+    subprocess.run(f"touch {names}; rm access_lists.dir; mkdir access_lists.dir", shell=True)
+    for i in range(5):
+        subprocess.run(f"""set -e; getfacl -n {names} >>access_lists
+            setfacl -m o::{i} access_lists.path
+            cp -p access_lists.path access_lists.fd
+            setfacl -m u:{i + 100}:{i} access_lists.named
+            setfacl {"-m g:5:r" if i < 2 else "-b"} access_lists.removed
+            setfacl {"-k" if i == 2 else f"-dm o::{i}"} access_lists.dir""", shell=True, check=True)
+        yield
+
+
 def large_in_place():
     write("large_in_place", b"\1" * LARGE)
     while True:

@@ -538,6 +538,8 @@ changes_tests() {
 	add debug "changes: to a file with only a hidden name" test_changes_no_name \
 		'mkdir -m 700 hidden; mv b hidden' 'echo 2 >&3'
 	add -     "changes: a large file is read by its other name" test_changes_read_by_link
+	add debug "changes: access control lists" test_changes disk n1 access_lists
+	add -     "changes: access control lists of a guest" test_changes disk n2 access_lists
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE

@@ -4,8 +4,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "common/io.h"
@@ -117,6 +120,37 @@ int place_set_mode(const struct place *p, const struct ctm_append *a, bool priva
 		mode &= S_IRWXU;
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
 	result = chmod(link, mode);
+	close(fd);
+	return result;
+}
+
+/* The old list would give another group the rights of the old one. */
+int place_set_acl(const struct place *p, const struct ctm_append *a)
+{
+	const char *name = a->len == ACL_TYPE_DEFAULT ? "system.posix_acl_default" :
+							"system.posix_acl_access";
+	size_t start = strlen(a->path) + 1, size = a->path_len > start ? a->path_len - start - 1 : 0;
+	struct {
+		struct posix_acl_xattr_header head;
+		char entries[UINT16_MAX];
+	} old = { .head = { POSIX_ACL_XATTR_VERSION } }, now;
+	char link[32];
+	int fd, result;
+	ssize_t got;
+
+	if (size && a->len != ACL_TYPE_DEFAULT && p->st.st_gid != a->gid)
+		return 0;
+	fd = place_open(p, O_PATH);
+	if (fd < 0)
+		return -1;
+	memcpy(old.entries, a->path + start, size);
+	size += size ? sizeof(old.head) : 0;
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	got = getxattr(link, name, &now, sizeof(now));
+	if (size ? got == (ssize_t)size && !memcmp(&old, &now, size) : got <= 0)
+		result = 0;
+	else
+		result = (size ? setxattr(link, name, &old, size, 0) : removexattr(link, name)) ?: 1;
 	close(fd);
 	return result;
 }

@@ -39,6 +39,9 @@ bool place_has_time(const struct place *p, const struct ctm_append *a);
 void place_set_time(const struct place *p, const struct ctm_append *a);
 int place_set_mode(const struct place *p, const struct ctm_append *a, bool private);
 
+/* Give it the access control list of the ATTRIBUTES entry @a. Return 1 if it had another, or 0. */
+int place_set_acl(const struct place *p, const struct ctm_append *a);
+
 /* Make the file that @a has removed, without contents, and update @p->st. */
 int place_make(struct place *p, const struct ctm_append *a);
 

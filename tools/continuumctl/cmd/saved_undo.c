@@ -775,16 +775,22 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 static int undo_attributes(struct undo *u, const struct ctm_append *a, struct file *f, size_t index)
 {
 	PLACE(p, a->path);
+	int result = 0;
 
 	if (!has_file(&p, f) || f->stand_in)
 		return 0;
 	/* After a later chmod, make must still not take a stamp for up to date. */
 	if ((uint64_t)p.st.st_size == a->pos && !f->foreign && (!f->touched_later || S_ISREG(a->mode)))
 		place_set_time(&p, a);
-	if (f->touched_later || p.st.st_mode == a->mode || S_ISLNK(a->mode) ||
+	if (f->touched_later || S_ISLNK(a->mode) ||
 	    (f->remade && S_ISREG(a->mode) && index > f->sized_at))
 		return 0;
-	return note_result(u, f, place_set_mode(&p, a, f->lost_acl));
+	/* The mode comes first: without a list, the group has the rights that were the mask. */
+	if (p.st.st_mode != a->mode)
+		result = place_set_mode(&p, a, f->lost_acl) ?: 1;
+	if (result >= 0 && a->len && !f->lost_acl)
+		result = place_set_acl(&p, a) ?: result;
+	return result ? note_result(u, f, result) : 0;
 }
 
 /* On a shared file system, another node may have written to the file unseen. */
