@@ -268,6 +268,37 @@ def same_path():
         yield
 
 
+def failed_renames():
+    """The renames would give the path of an open file to another one."""
+    def extend(path):
+        with open(path, "r+b") as f:
+            f.seek(0, os.SEEK_END)
+            f.write(b"more\n")
+
+    for name in "abcdef":
+        os.makedirs("failed_renames/" + name)
+        write(f"failed_renames/{name}/out", b"head\n")
+    outs = [os.open(f"failed_renames/{name}/out", os.O_WRONLY) for name in "ace"]
+    for out in outs:
+        os.lseek(out, 0, os.SEEK_END)
+    top = "failed_renames"
+    for i in range(5):
+        if i == 2:
+            for old, new in "ab", "cd":
+                with contextlib.suppress(OSError):
+                    os.rename(f"{top}/{old}", f"{top}/{new}")
+            os.chmod(top, 0o555)
+            ctypes.CDLL(None).renameat2(-100, b"failed_renames/e", -100, b"failed_renames/f", 2)
+            os.chmod(top, 0o755)
+        for name in "bdf":
+            extend(f"{top}/{name}/out")
+        if i == 2:
+            os.rename(top, top + ".moved")
+            top += ".moved"
+            os.rename(top + "/c", top + "/g")
+        yield
+
+
 def mapped():
     write("mapped", bytes(300000))
     with open("mapped", "r+b") as f:

@@ -176,6 +176,14 @@ test_changes_read_by_link() {
 		refused n1 'a cannot be put back.*has read and changed' "$IMAGE"
 }
 
+# A rename has failed, and another program has written to the file since the job's end.
+test_changes_failed_rename() {
+	killed_after 'mkdir e; echo 1 >e/a' \
+		'cat e/a >seen; echo 2 >e/a; chmod 555 e; mv e/a b' && sleep 1 &&
+		as n1 sh -c 'echo other >"$0"' "$DIR/e/a" &&
+		refused n1 'e/a cannot be put back.*another program' "$IMAGE"
+}
+
 # Another program has taken the lock that the job held. A removal that has failed does not matter.
 test_changes_directory_lock() {
 	killed_after 'mkdir lock full; :>full/a' 'rmdir full 2>/dev/null; :>full/b; rmdir lock' &&
@@ -540,6 +548,8 @@ changes_tests() {
 	add -     "changes: a large file is read by its other name" test_changes_read_by_link
 	add debug "changes: access control lists" test_changes disk n1 access_lists
 	add -     "changes: access control lists of a guest" test_changes disk n2 access_lists
+	add -     "changes: renames of directories that fail" test_changes disk n1 failed_renames
+	add -     "changes: a rename of a file that fails" test_changes_failed_rename
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE

@@ -51,7 +51,8 @@ struct file {
 	uint64_t ino;
 	uint32_t dev, fsuid;
 	const char *first, *last;	/* its paths in the first and the last entry */
-	const char *origin;		/* @first as it was at the checkpoint; see find_origin() */
+	const char *former;		/* if that entry is a rename: its old path */
+	const char *origin;		/* @first as it was at the checkpoint; see find_origins() */
 	const char *link;		/* another name that the process has given it */
 	const char *other;		/* the last path that differs from @first */
 	char *seen;			/* the name under which the second pass has last seen it */
@@ -61,7 +62,9 @@ struct file {
 	const struct ctm_append *grown;	/* the first append, if it precedes @sized */
 	const struct ctm_append *sized;	/* the first SIZE entry */
 	const struct ctm_append *shed;	/* the last removal that has left it another name */
-	size_t sized_at;		/* the index of that */
+	struct move *move;		/* its last rename, unless a later entry has its path */
+	size_t first_at;		/* the index of the entry with @first */
+	size_t sized_at;		/* that of @sized */
 	size_t renamed_at;		/* 1 + the index of its first rename, or 0 */
 	uint64_t size;			/* from that entry, or NOT_SIZED */
 	uint64_t appended, last_len;	/* bytes of all appends, and of the last write */
@@ -77,6 +80,7 @@ struct file {
 	__struct_group(state, state, /* no attributes */,
 		uint64_t now;		/* its inode number, which changes if it is made again */
 		int64_t checked_ns;	/* a later write is not this restore's */
+		bool stayed;		/* its @move has failed */
 		bool read;
 		bool foreign;		/* another program has written to it */
 		bool touched_later;	/* somebody has changed its attributes since the end */
@@ -89,6 +93,15 @@ struct file {
 		bool remade, gone, changed;	/* by the second pass */
 		char copy[sizeof(SAVED_CUT_COPY)];	/* has its latest contents, unless "" */
 	);
+};
+
+/* A rename of a directory, or an exchange. It changes the paths of other files too. */
+struct move {
+	size_t at;			/* the index of its entry */
+	size_t next_at;			/* that of the next entry with the file's path */
+	const char *next;		/* that path, or NULL */
+	bool replaces;			/* the new name had a file */
+	bool failed;
 };
 
 /* The result of undoing one entry. */
@@ -113,6 +126,7 @@ struct name {
 	const char *path;
 	size_t created_at;		/* 1 + the index of a CREATE entry that has no file yet, or 0 */
 	size_t lost_at;			/* 1 + the index at which it lost a file for good, or 0 */
+	bool emptied;			/* its last entry so far is a removal */
 	bool taken;			/* it has a file of another program */
 	bool stays;			/* it has a directory that the process has made */
 };
@@ -124,7 +138,7 @@ struct undo {
 	struct file *files, **end;
 	void *by_inode, *by_path;
 	size_t moved_at;		/* 1 + the index of the last rename of a directory */
-	const struct ctm_append **moves;	/* all those renames */
+	struct move *moves;
 	size_t move_count;
 	const char *searched;		/* for other names beside this one, since the last rename */
 	int64_t search_ms;		/* the time that those searches have taken */
@@ -198,37 +212,13 @@ static struct name *name_of(struct undo *u, const char *path)
 			compare_names));
 }
 
-/* If @path lies below @now, return it with @before instead. The result is never freed. */
-static const char *moved_back(const char *path, const char *now, const char *before)
+static struct file *file_of(struct undo *u, size_t index, const char *path)
 {
-	size_t length = strlen(now);
-	char *result;
-
-	if (strncmp(path, now, length) || path[length] != '/')
-		return NULL;
-	return must(asprintf(&result, "%s%s", before, path + length) < 0 ? NULL : result);
-}
-
-/* The process may have renamed a directory above a file before it first changed the file. */
-static const char *find_origin(const struct undo *u, const char *path)
-{
-	for (size_t i = u->move_count; i--; ) {
-		const struct ctm_append *a = u->moves[i];
-		const char *before = moved_back(path, second_part(a), a->path);
-
-		if (!before && a->kind == CTM_CHANGE_EXCHANGE)
-			before = moved_back(path, a->path, second_part(a));
-		path = before ?: path;
-	}
-	return path;
-}
-
-static struct file *file_of(struct undo *u, const struct ctm_append *a, const char *path)
-{
+	const struct ctm_append *a = u->journal->entry[index];
 	struct file key = {
 		.ino = a->ino, .dev = a->dev, .fsuid = a->fsuid, .now = a->ino, .size = NOT_SIZED,
 		.first = a->kind == CTM_CHANGE_LINK && a->nlink ? second_part(a) : path,
-		.is_directory = a->kind != CTM_CHANGE_APPEND && S_ISDIR(a->mode),
+		.is_directory = a->kind != CTM_CHANGE_APPEND && S_ISDIR(a->mode), .first_at = index,
 	};
 	struct file **found = tfind(&key, &u->by_inode, compare_inodes), *f;
 	struct name *name;
@@ -246,7 +236,6 @@ static struct file *file_of(struct undo *u, const struct ctm_append *a, const ch
 	}
 	*u->end = f;
 	u->end = &f->next;
-	f->origin = find_origin(u, f->first);
 	name = name_of(u, f->first);
 	if (a->kind == CTM_CHANGE_LINK && !a->nlink) {
 		f->created = true;		/* a file of O_TMPFILE gets its first name */
@@ -289,6 +278,24 @@ static const char *path_of(struct undo *u, const struct ctm_append *a)
 	return copy->path;
 }
 
+static void note_rename(struct undo *u, struct file *f, const struct ctm_append *a, size_t index)
+{
+	struct name *to = name_of(u, second_part(a));
+	bool exchange = a->kind == CTM_CHANGE_EXCHANGE;
+
+	if (S_ISDIR(a->mode) || exchange) {
+		f->move = &u->moves[u->move_count++];
+		*f->move = (struct move){ .at = index, .replaces = exchange || to->emptied };
+	}
+	if (S_ISDIR(a->mode))
+		u->moved_at = index + 1;
+	f->last = to->path;
+	f->former = a->path;
+	f->renamed_at = f->renamed_at ?: index + 1;
+	to->created_at = 0;
+	to->emptied = false;
+}
+
 static void study_entry(struct undo *u, size_t index)
 {
 	const struct ctm_append *a = u->journal->entry[index];
@@ -297,14 +304,23 @@ static void study_entry(struct undo *u, size_t index)
 
 	if (a->kind == CTM_CHANGE_CREATE) {
 		name_of(u, path)->created_at = index + 1;
+		name_of(u, path)->emptied = false;
 		return;
 	}
 	if (a->kind == CTM_CHANGE_DIRECTORY && name_of(u, path)->created_at > u->moved_at)
 		return;
-	f = u->file[index] = file_of(u, a, path);
+	f = u->file[index] = file_of(u, index, path);
 	if (!f)
 		return;
-	f->last = path ?: f->last;
+	if (path && f->move) {
+		f->move->next_at = index;
+		f->move->next = a->kind == CTM_CHANGE_LINK ? second_part(a) : path;
+	}
+	if (path) {
+		f->last = path;
+		f->former = NULL;
+		f->move = NULL;
+	}
 	if (!f->described && path && a->kind != CTM_CHANGE_APPEND)
 		f->described = a;
 	if (path && a->kind != CTM_CHANGE_REMOVE && strcmp(path, f->first))
@@ -323,14 +339,9 @@ static void study_entry(struct undo *u, size_t index)
 	} else if (a->kind == CTM_CHANGE_REMOVE) {
 		f->removed = !has_more_names(a);
 		f->shed = f->removed ? f->shed : a;
+		name_of(u, path)->emptied = true;
 	} else if (a->kind == CTM_CHANGE_RENAME || a->kind == CTM_CHANGE_EXCHANGE) {
-		f->last = second_part(a);
-		f->renamed_at = f->renamed_at ?: index + 1;
-		name_of(u, f->last)->created_at = 0;
-		if (S_ISDIR(a->mode)) {
-			u->moved_at = index + 1;
-			u->moves[u->move_count++] = a;
-		}
+		note_rename(u, f, a, index);
 	}
 }
 
@@ -419,6 +430,73 @@ static void search_names(struct undo *u, const char *path)
 	u->search_ms += monotonic_ms() - start;
 }
 
+/* ---- renamed directories ---- */
+
+/* If @path is @from or lies below it, return it with @to instead. The result is never freed. */
+static const char *replace_start(const char *path, const char *from, const char *to)
+{
+	size_t length = strlen(from);
+	char *result;
+
+	if (strncmp(path, from, length) || (path[length] && path[length] != '/'))
+		return NULL;
+	return must(asprintf(&result, "%s%s", to, path + length) < 0 ? NULL : result);
+}
+
+/* Return what @m makes of @path, or with @back, what it has made @path of. */
+static const char *follow_move(const struct undo *u, const struct move *m, const char *path,
+			       bool back)
+{
+	const struct ctm_append *a = u->journal->entry[m->at];
+	const char *from = back ? second_part(a) : a->path, *to = back ? a->path : second_part(a);
+
+	if (m->failed)
+		return path;
+	return replace_start(path, from, to) ?:
+	       (a->kind == CTM_CHANGE_EXCHANGE ? replace_start(path, to, from) : NULL) ?: path;
+}
+
+static bool is_at(struct undo *u, const struct file *f, const char *path)
+{
+	PLACE(p, act_as(u, f->fsuid) ? path : "");
+
+	return has_file(&p, f);
+}
+
+/*
+ * A move has failed if the file is still at its old place: in its next entry, or else on the disk.
+ * The later moves must have been judged. Only the first attempt @looks, because it then changes the
+ * disk. After a crash, the disk may also lack a move that has succeeded. One to a free name then
+ * counts as done: had it failed, no old file would be below that name.
+ */
+static bool has_failed(struct undo *u, const struct move *m, bool looks)
+{
+	const struct move *end = u->moves + u->move_count;
+	const char *path = u->journal->entry[m->at]->path;
+	struct file *f = u->file[m->at];
+
+	for (const struct move *k = m + 1; k < end && (!m->next || k->at < m->next_at); k++)
+		path = follow_move(u, k, path, false);
+	if (m->next)
+		return !strcmp(path, m->next);
+	if (looks)
+		f->stayed = (m->replaces || !u->journal->lags) && is_at(u, f, path);
+	return f->stayed;
+}
+
+/* The process may have renamed a directory above a file before it first changed the file. */
+static void find_origins(struct undo *u, bool looks)
+{
+	for (size_t i = u->move_count; i--; )
+		u->moves[i].failed = has_failed(u, &u->moves[i], looks);
+	for (struct file *f = u->files; f; f = f->next) {
+		f->origin = f->first;
+		for (size_t i = u->move_count; i--; )
+			if (u->moves[i].at < f->first_at)
+				f->origin = follow_move(u, &u->moves[i], f->origin, true);
+	}
+}
+
 /* ---- the decision ---- */
 
 /* Is @t, which is a time of the file at @p, after the end of the process? */
@@ -429,7 +507,7 @@ static bool is_later(const struct undo *u, const struct place *p, struct timespe
 
 static void look_at_file(struct undo *u, struct file *f)
 {
-	PLACE(p, f->last);
+	PLACE(p, f->former && !is_at(u, f, f->last) ? f->former : f->last);	/* that has failed */
 
 	if (!has_file(&p, f))
 		return;
@@ -1155,14 +1233,16 @@ static int replay_or_decide(struct undo *u)
 		count++;
 	states = must(calloc(count + 1, sizeof(*states)));
 	if (saved_progress_replay(states, count * sizeof(*states))) {
-		for (struct file *f = u->files; f; f = f->next) {
+		for (struct file *f = u->files; f; f = f->next)
 			take_state(f, &states[i++]);
+		find_origins(u, false);
+		for (struct file *f = u->files; f; f = f->next)
 			if (f->replaced)
 				saved_temporary_replace(f->origin);
-		}
 		free(states);
 		return 0;
 	}
+	find_origins(u, true);
 	for (struct file *f = u->files; f && !error; f = f->next)
 		error = decide(u, f);
 	if (!error && u->journal->lags && saved_files_may_cut())
