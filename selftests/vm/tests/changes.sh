@@ -176,6 +176,12 @@ test_changes_read_by_link() {
 		refused n1 'a cannot be put back.*has read and changed' "$IMAGE"
 }
 
+# A directory is still there after two attempts to remove it, and must get its oldest time.
+test_changes_failed_removals() {
+	changed_between 'mkdir d; :>d/a; touch -d @1000 d' \
+		'[ $(stat -c %Y d) = 1000 ] || exit 1; :>d/b; rmdir d; rmdir d'
+}
+
 # A rename has failed, and another program has written to the file since the job's end.
 test_changes_failed_rename() {
 	killed_after 'mkdir e; echo 1 >e/a' \
@@ -550,6 +556,7 @@ changes_tests() {
 	add -     "changes: access control lists of a guest" test_changes disk n2 access_lists
 	add -     "changes: renames of directories that fail" test_changes disk n1 failed_renames
 	add -     "changes: a rename of a file that fails" test_changes_failed_rename
+	add -     "changes: removals of a directory that fail" test_changes_failed_removals
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE

@@ -1349,7 +1349,11 @@ static void date_directory(struct undo *u, struct file *f, int64_t end_ms)
 {
 	PLACE(p, act_as(u, f->fsuid) ? f->origin : "");
 
-	if (!has_file(&p, f) || place_has_time(&p, f->described))
+	if (!has_file(&p, f))
+		return;
+	if (f->heir && has_file(&p, f->heir))	/* the removal has failed, so the older times hold */
+		f->heir->described = f->described;
+	if (place_has_time(&p, f->described))
 		return;
 	if (f->remade || (!f->touched_later && (!f->fsuid || p.st.st_uid == f->fsuid) &&
 			  !has_foreign_file(u, f, &p, end_ms)))
