@@ -672,6 +672,14 @@ bool ctm_removed_goes(const struct file *f, bool kept, bool fork);
  * Return: true if @f is unlinked, can still be written, and a member has mapped it privately.
  */
 bool ctm_removed_mapped(const struct ctm_files *t, struct file *f);
+/**
+ * ctm_removed_in_part() - check whether a mapping can grow into more of an unlinked data file
+ * @t: the table of open files
+ * @f: the file of a mapping
+ *
+ * Return: true if a mapping ends before the file does, and the whole file can go into the image.
+ */
+bool ctm_removed_in_part(const struct ctm_files *t, struct file *f);
 bool ctm_is_shmem(const struct file *f);	/* memfd, shared anonymous memory, SysV */
 u32 ctm_huge_shift(const struct file *f);	/* log2 of its hugetlb page size, or 0 */
 const char *ctm_shmem_name(const struct file *f);	/* for memfd_create(2) */

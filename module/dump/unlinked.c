@@ -6,13 +6,15 @@
  * opened on the home node stays there when the process migrates. That is not possible for a file
  * opened on a remote host, or in a checkpoint. Such a file is dumped with its contents, like a
  * memfd (see shmem.c), provided that only members have it open. So is a file that can still be
- * written and has a private mapping, because a copy of that mapping would miss later writes.
+ * written and has a private mapping, because a copy of that mapping would miss later writes. And so
+ * is a data file that is mapped in part, because mremap(2) can reach the rest.
  *
  * An upgrade of a package leaves such files too. Nobody writes them, so others may have them open.
  */
 #include <linux/dcache.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
+#include <linux/mman.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -80,6 +82,37 @@ static unsigned int dentry_refs_per_open(const struct dentry *d)
 		return 2;
 	}
 	return 1;
+}
+
+/*
+ * The file may also have been renamed on a server, or be a transient entry such as those in
+ * /proc/net. 9p is exempt because its cached link count may be stale.
+ */
+static bool has_other_name(const struct dentry *d)
+{
+	return d->d_sb->s_magic != V9FS_MAGIC && d_inode(d)->i_nlink > is_renamed(d);
+}
+
+bool ctm_removed_in_part(const struct ctm_files *t, struct file *f)
+{
+	const struct dentry *d = file_user_path(f)->dentry;
+	const struct ctm_area *a;
+	struct ctm_tgroup *m;
+	bool ret = false;
+
+	if (!d_is_reg(d) || !ctm_removed_goes(f, t->at_home && !t->checkpoint, t->fork) ||
+	    has_other_name(d) || (!ctm_in_view(f) && ctm_fs_users(d->d_sb)) ||
+	    (!ctm_files_of_inode(t, file_inode(f), NULL) && d_count(d) > dentry_refs_per_open(d)))
+		return false;
+	ctm_each_tgroup(m, t->tree)
+		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++) {
+			if (!a->file || !ctm_shmem_same(a->file, f))
+				continue;
+			if (a->prot & PROT_EXEC)	/* the copy may be on a noexec mount */
+				return false;
+			ret |= a->off + (a->end - a->start) < i_size_read(file_inode(f));
+		}
+	return ret;
 }
 
 static bool is_open_elsewhere(const struct ctm_files *t, const struct file *f)
@@ -154,15 +187,6 @@ void ctm_removed_copy(struct ctm_open *o)
 {
 	o->kind = CTM_FILE_MEMFD;
 	o->removed = true;
-}
-
-/*
- * The file may also have been renamed on a server, or be a transient entry such as those in
- * /proc/net. 9p is exempt because its cached link count may be stale.
- */
-static bool has_other_name(const struct dentry *d)
-{
-	return d->d_sb->s_magic != V9FS_MAGIC && d_inode(d)->i_nlink > is_renamed(d);
 }
 
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)

@@ -381,6 +381,25 @@ def mapped_growing():
         yield
 
 
+def mapped_removed():
+    """The first page of each of three removed files is mapped. At the end, the mappings grow."""
+    libc = ctypes.CDLL(None)
+    libc.mmap.restype = libc.mremap.restype = ctypes.c_long
+    pages = []
+    for flags, prot in ((mmap.MAP_PRIVATE, mmap.PROT_READ | mmap.PROT_WRITE),
+                        (mmap.MAP_PRIVATE, mmap.PROT_READ), (mmap.MAP_SHARED, mmap.PROT_READ)):
+        write("mapped_removed", b"a" * 4096 + b"b" * 4096)
+        with open("mapped_removed", "rb") as f:
+            pages.append(libc.mmap(None, 4096, prot, flags, f.fileno(), 0))
+        os.unlink("mapped_removed")
+    ctypes.memset(pages[0], ord("c"), 1)
+    for i in range(5):
+        for at in pages if i == 4 else []:
+            at = libc.mremap(ctypes.c_long(at), 4096, 8192, 1)
+            write("mapped_removed", ctypes.string_at(at, 8192), "ab")
+        yield
+
+
 def database_wal():
     return database("database_wal", "wal")
 

@@ -557,6 +557,10 @@ changes_tests() {
 	add -     "changes: renames of directories that fail" test_changes disk n1 failed_renames
 	add -     "changes: a rename of a file that fails" test_changes_failed_rename
 	add -     "changes: removals of a directory that fail" test_changes_failed_removals
+	add debug "changes: a mapping of a removed file grows" test_changes disk n1 \
+		mapped_removed replaced
+	add -     "changes: such a mapping of a guest grows" test_changes disk n2 \
+		mapped_removed replaced
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
