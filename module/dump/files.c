@@ -378,6 +378,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 			 CTM_OPEN_FILE(0, true);
 	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
 		r->size = le64_to_cpu(state.size);
+		r->u[2] = st.result_mask ? timespec64_to_ns(&st.mtime) : 0;
 		r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
 		r->u[4] = CTM_SAVED_WRITTEN;
 	}

@@ -176,6 +176,27 @@ test_changes_read_by_link() {
 		refused n1 'a cannot be put back.*has read and changed' "$IMAGE"
 }
 
+# test_changes_output_time NODE: as make(1) would, the job compares its output with a newer file.
+test_changes_output_time() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1
+		pause() { touch $0.$1; until [ -e $0.$2 ]; do sleep 0.2; done; }
+		exec 3>out; echo 1 >&3; sleep 0.1; touch in; pause 1 2
+		[ in -nt out ] || exit 1; echo 2 >&3; pause 3 4; exit 7' "$STEP" "$DIR") &&
+		reached_step 1 && { [ "$1" = n1 ] || move "$1"; } && keep && allow_step 2 &&
+		reached_step 3 && put_down && allow_step 4 && bring_back n1 && changes_end
+}
+
+# The same for a file that stays at home while the job is on n2.
+test_changes_remote_output_time() {
+	local before
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --fs host -- sh -c "exec >$DIR/out; $steps" \
+		"$STEP") && has_lines "$DIR/out" 1 && move n2 && keep &&
+		before=$(on n1 stat -c %y "$DIR/out") && allow_step 2 &&
+		has_lines "$DIR/out" '1 2' && put_down && rm "$(here "$STEP.2")" &&
+		bring_back n1 && put_down && [ "$(on n1 stat -c %y "$DIR/out")" = "$before" ]
+}
+
 # A directory is still there after two attempts to remove it, and must get its oldest time.
 test_changes_failed_removals() {
 	changed_between 'mkdir d; :>d/a; touch -d @1000 d' \
@@ -561,6 +582,9 @@ changes_tests() {
 		mapped_removed replaced
 	add -     "changes: such a mapping of a guest grows" test_changes disk n2 \
 		mapped_removed replaced
+	add -     "changes: output that is cut back gets its old time" test_changes_output_time n1
+	add -     "changes: such output of a guest" test_changes_output_time n2
+	add -     "changes: such output that stays at home" test_changes_remote_output_time
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE

@@ -487,11 +487,11 @@ static int make_again(struct saved_file *f, enum later_output how)
 }
 
 /* Until the file is complete, it is older than the checkpoint, so the next restore fills it too. */
-static void set_saved_time(const struct saved_file *f, bool complete)
+static void set_saved_time(const struct saved_file *f, int fd, bool complete)
 {
 	const struct timespec t = { (time_t)(f->rec->u[2] / NS) - !complete, (long)(f->rec->u[2] % NS) };
 
-	futimens(f->fd, (struct timespec[]){ t, t });
+	futimens(fd, (struct timespec[]){ t, t });
 }
 
 static void set_unfinished(const struct saved_file *f, bool unfinished)
@@ -551,7 +551,7 @@ static int empty_file(struct saved_file *f, bool dispensable)
 	set_unfinished(f, true);
 	if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
 		error = refuse(f, -errno, "it cannot be put back");
-	set_saved_time(f, false);
+	set_saved_time(f, f->fd, false);
 	return error;
 }
 
@@ -757,7 +757,7 @@ static int write_contents(const struct saved_file *f, const struct ctm_rec_filed
 	errno = ENOSPC;		/* for a short write */
 	if (!error && pwrite(f->fd, data->data, data->len, (off_t)data->off) != data->len)
 		error = -errno;
-	set_saved_time(f, false);
+	set_saved_time(f, f->fd, false);
 	saved_files_return_rights();
 	return error ? refuse(f, error, "it is gone, and cannot be made again") : 0;
 }
@@ -781,7 +781,7 @@ static int finish_file(struct saved_file *f, enum later_output how)
 	(void)how;
 	if (fdatasync(f->fd) && errno != EINVAL)
 		return refuse(f, -errno, "it cannot be put back");
-	set_saved_time(f, true);
+	set_saved_time(f, f->fd, true);
 	set_unfinished(f, false);
 	close(f->fd);
 	f->fd = -1;
@@ -1192,6 +1192,8 @@ static int cut_open_file(const struct saved_file *f, int fd, const struct stat *
 	}
 	if (ftruncate(fd, (off_t)f->rec->size))
 		return refuse(f, -errno, "it cannot be cut back (see --keep-output)");
+	if (f->rec->u[2])	/* make(1) must not take the file for a new one */
+		set_saved_time(f, fd, true);
 	if (!quiet)
 		say_cut(f, st, error ? NULL : path);
 	return 0;
