@@ -1294,26 +1294,6 @@ static bool exists(struct undo *u, const struct file *f)
 	return p.exists;
 }
 
-/* Its files have changed its time since it was made again; see is_new_directory(). */
-static void finish_directory(struct undo *u, const struct ctm_append *a, const struct file *f)
-{
-	PLACE(p, act_as(u, a->fsuid) ? a->path : "");
-
-	if (has_file(&p, f))
-		place_set_time(&p, a);
-}
-
-static void finish_directories(struct undo *u)
-{
-	for (size_t i = 0; i < (size_t)u->journal->count; i++) {
-		const struct ctm_append *a = u->journal->entry[i];
-
-		if (a->kind == CTM_CHANGE_REMOVE && S_ISDIR(a->mode) && u->file[i] &&
-		    u->file[i]->remade && !u->file[i]->created)
-			finish_directory(u, a, u->file[i]);
-	}
-}
-
 /* May another program have put a file into the directory @f since its times were noted? */
 static bool has_foreign_file(const struct undo *u, const struct file *f, const struct place *p,
 			     int64_t end_ms)
@@ -1345,9 +1325,9 @@ static bool has_foreign_file(const struct undo *u, const struct file *f, const s
 }
 
 /* tar(1) fails if a directory changes while it reads it, and make(1) compares its time. */
-static void date_directory(struct undo *u, struct file *f, int64_t end_ms)
+static void date_directory(struct undo *u, struct file *f, const char *path, int64_t end_ms)
 {
-	PLACE(p, act_as(u, f->fsuid) ? f->origin : "");
+	PLACE(p, act_as(u, f->fsuid) ? path : "");
 
 	if (!has_file(&p, f))
 		return;
@@ -1360,13 +1340,15 @@ static void date_directory(struct undo *u, struct file *f, int64_t end_ms)
 		place_set_time(&p, f->described);
 }
 
-static void date_directories(struct undo *u)
+/* Even if the undo is not @complete, is_new_directory() needs the times of those made again. */
+static void date_directories(struct undo *u, bool complete)
 {
 	int64_t end_ms = monotonic_ms() + SCAN_MS;
 
 	for (struct file *f = u->files; f; f = f->next)
-		if (f->is_directory && !f->created && f->described)
-			date_directory(u, f, end_ms);
+		if (f->is_directory && !f->created && f->described &&
+		    (complete || (f->remade && f->seen)))
+			date_directory(u, f, complete ? f->origin : f->seen, end_ms);
 }
 
 /*
@@ -1516,8 +1498,7 @@ static int undo_all(struct undo *u)
 	note_lost_names(u);
 	tell_decisions(u);
 	error = go_backwards(u);
-	if (u->changed)
-		finish_directories(u);
+	date_directories(u, !error);
 	untouched &= !u->changed;
 	if (untouched)		/* the next attempt may find files that this one has not */
 		saved_progress_end(true);
@@ -1528,7 +1509,6 @@ static int undo_all(struct undo *u)
 			error = check_finished(u, f);
 	if (error)
 		return error;
-	date_directories(u);
 	note_copies(u);
 	tell_changes(u);
 	return 0;
