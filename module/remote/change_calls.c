@@ -366,8 +366,10 @@ static struct ctm_append *note_target(struct ctm_writer *w, const struct request
 	if (path.mnt == from->mnt && !(r->flags & RENAME_NOREPLACE) &&
 	    d_inode(path.dentry) != d_inode(from->dentry) &&
 	    (r->flags & RENAME_EXCHANGE || d_is_dir(path.dentry) == d_is_dir(from->dentry))) {
-		note_parent(w, &path);
-		err = r->flags & RENAME_EXCHANGE ? 0 : note_removal(w, &path);
+		if (r->flags & RENAME_EXCHANGE)
+			note_parent(w, &path);
+		else
+			err = note_removal(w, &path);
 		to = err ? ERR_PTR(err) : ctm_changes_describe(w, &path, CTM_CHANGE_RENAME);
 	}
 	path_put(&path);
@@ -694,23 +696,15 @@ static int on_descriptor_call(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_descriptor_call);
 
-static bool has_journal(void)
-{
-	const struct ctm_process *p;
-	bool ret;
-
-	rcu_read_lock();
-	p = ctm_process_under(current);
-	ret = p && READ_ONCE(p->flags) & CTM_ADOPT_SAVED;
-	rcu_read_unlock();
-	return ret;
-}
-
 static int on_mapping_call(struct kprobe *kp, struct pt_regs *regs)
 {
 	int ret;
 
-	if (!names_mapping((const struct pt_regs *)regs->di) || !has_journal())
+	rcu_read_lock();
+	ret = names_mapping((const struct pt_regs *)regs->di) &&
+	      ctm_has_journal(ctm_process_under(current));
+	rcu_read_unlock();
+	if (!ret)
 		return 0;
 	if (!mmap_read_trylock(current->mm))
 		return ctm_redirect(regs, save_and_restart);

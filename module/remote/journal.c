@@ -450,7 +450,7 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 	w->more_rights = false;
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	ret = p ? READ_ONCE(p->flags) & CTM_ADOPT_SAVED && !ctm_fs_view(file->d_sb) :
+	ret = p ? ctm_has_journal(p) && !ctm_fs_view(file->d_sb) :
 		  READ_ONCE(*appenders_of(task_tgid(current)));
 	if (ret) {
 		if (p)
@@ -637,7 +637,7 @@ int ctm_journal_note_job(void)
 	struct ctm_process *p = ctm_process_of_task(current);
 	struct ctm_writer w = {};
 
-	if (p && READ_ONCE(p->flags) & CTM_ADOPT_SAVED) {
+	if (ctm_has_journal(p)) {
 		ctm_writer_init(&w, p);
 		ctm_journal_add_gap(&w, CTM_GAP_JOB);
 	}

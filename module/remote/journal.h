@@ -48,6 +48,12 @@ struct ctm_writer {
 	unsigned int restores;
 };
 
+/* Has @p, which may be NULL, had a checkpoint? Its changes need entries from then on. */
+static inline bool ctm_has_journal(const struct ctm_process *p)
+{
+	return p && READ_ONCE(p->flags) & CTM_ADOPT_SAVED;
+}
+
 void ctm_writer_init(struct ctm_writer *w, const struct ctm_process *p);
 /**
  * ctm_writer_find() - find the process in whose journal a change by the current task belongs
