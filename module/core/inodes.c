@@ -142,12 +142,11 @@ static void append(struct ctm_inodes *t, struct ctm_copy e)
 /* Files whose numbers the old copies have taken keep what they got instead. */
 static void append_old(struct ctm_inodes *t, const struct ctm_inodes *old)
 {
-	bool has_news = t->count;
 	u32 i;
 
 	for (i = 0; i < old->count; i++)
 		append(t, old->entry[i]);
-	for (i = 0; has_news && i < old->count; i++)
+	for (i = 0; i < old->count; i++)
 		if (old->vacated[i] != old->by_known[i])
 			append(t, (struct ctm_copy){ *old->by_known[i], *old->vacated[i] });
 }
