@@ -432,28 +432,32 @@ static void search_names(struct undo *u, const char *path)
 
 /* ---- renamed directories ---- */
 
-/* If @path is @from or lies below it, return it with @to instead. The result is never freed. */
-static const char *replace_start(const char *path, const char *from, const char *to)
+/* If @path is @from or lies below it, put @to there instead. A path that is too long becomes "". */
+static bool replace_start(char path[PATH_MAX], const char *from, const char *to)
 {
-	size_t length = strlen(from);
-	char *result;
+	size_t length = strlen(from), start, rest;
 
 	if (strncmp(path, from, length) || (path[length] && path[length] != '/'))
-		return NULL;
-	return must(asprintf(&result, "%s%s", to, path + length) < 0 ? NULL : result);
+		return false;
+	start = strlen(to);
+	rest = strlen(path + length) + 1;
+	if (start + rest > PATH_MAX) {
+		path[0] = '\0';
+		return true;
+	}
+	memmove(path + start, path + length, rest);
+	memcpy(path, to, start);
+	return true;
 }
 
-/* Return what @m makes of @path, or with @back, what it has made @path of. */
-static const char *follow_move(const struct undo *u, const struct move *m, const char *path,
-			       bool back)
+/* Change @path to what @m makes of it, or with @back, to what @m has made it of. */
+static void follow_move(const struct undo *u, const struct move *m, char path[PATH_MAX], bool back)
 {
 	const struct ctm_append *a = u->journal->entry[m->at];
 	const char *from = back ? second_part(a) : a->path, *to = back ? a->path : second_part(a);
 
-	if (m->failed)
-		return path;
-	return replace_start(path, from, to) ?:
-	       (a->kind == CTM_CHANGE_EXCHANGE ? replace_start(path, to, from) : NULL) ?: path;
+	if (!m->failed && !replace_start(path, from, to) && a->kind == CTM_CHANGE_EXCHANGE)
+		replace_start(path, to, from);
 }
 
 static bool is_at(struct undo *u, const struct file *f, const char *path)
@@ -472,11 +476,12 @@ static bool is_at(struct undo *u, const struct file *f, const char *path)
 static bool has_failed(struct undo *u, const struct move *m, bool looks)
 {
 	const struct move *end = u->moves + u->move_count;
-	const char *path = u->journal->entry[m->at]->path;
 	struct file *f = u->file[m->at];
+	char path[PATH_MAX];
 
+	snprintf(path, sizeof(path), "%s", u->journal->entry[m->at]->path);
 	for (const struct move *k = m + 1; k < end && (!m->next || k->at < m->next_at); k++)
-		path = follow_move(u, k, path, false);
+		follow_move(u, k, path, false);
 	if (m->next)
 		return !strcmp(path, m->next);
 	if (looks)
@@ -490,10 +495,13 @@ static void find_origins(struct undo *u, bool looks)
 	for (size_t i = u->move_count; i--; )
 		u->moves[i].failed = has_failed(u, &u->moves[i], looks);
 	for (struct file *f = u->files; f; f = f->next) {
-		f->origin = f->first;
+		char path[PATH_MAX];
+
+		snprintf(path, sizeof(path), "%s", f->first);
 		for (size_t i = u->move_count; i--; )
 			if (u->moves[i].at < f->first_at)
-				f->origin = follow_move(u, &u->moves[i], f->origin, true);
+				follow_move(u, &u->moves[i], path, true);
+		f->origin = strcmp(path, f->first) ? must(strdup(path)) : f->first;
 	}
 }
 
