@@ -1371,7 +1371,9 @@ static void note_copy(struct undo *u, const struct file *f)
 	bool is_back = p.exists && !((p.st.st_mode ^ a->mode) & S_IFMT) && place_has_time(&p, a);
 	struct ctm_copy *copy = &j->copies[j->copy_count];
 
-	if (!(has_file(&p, f) || (is_back && f->lost)))
+	/* Another user can make a file with that name and time. */
+	if (!has_file(&p, f) &&
+	    !(is_back && f->lost && (p.st.st_uid == a->uid || p.st.st_uid == f->fsuid)))
 		return;
 	*copy = (struct ctm_copy){
 		.now = { p.st.st_ino, p.st.st_dev }, .kind = CTM_COPY_NEW,
