@@ -75,6 +75,38 @@ static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char 
 	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
 }
 
+static bool is_temporary_root(const struct file *f, const char *path)
+{
+	const struct dentry *d = file_user_path(f)->dentry;
+
+	return !strcmp(path, "/tmp") || (IS_ROOT(d) && (d_inode(d)->i_mode & 01777) == 01777);
+}
+
+/* A directory comes back in another order. Only a file server may run while we look. */
+static bool is_read_in_part(struct ctm_explain_ctx *x, struct file *f)
+{
+	if (!READ_ONCE(f->f_pos))
+		return false;
+	if (!x->at_home || x->frozen)
+		return !ctm_dir_at_end(f);
+	x->unsure |= x->reboot;
+	return true;
+}
+
+/* Whether continuumd saves it is for "drain" to say, which asks only for the first of a family. */
+static bool may_keep_directory(struct ctm_explain_ctx *x, struct file *f, const char *path)
+{
+	kuid_t uid = make_kuid(&init_user_ns, READ_ONCE(x->p->uid));
+
+	if (!S_ISDIR(file_inode(f)->i_mode) || !is_temporary(f, path) || ctm_file_has_lock(f) ||
+	    d_unlinked(file_user_path(f)->dentry))
+		return false;
+	return (is_temporary_root(f, path) ||
+		(x->p->family == x->p->gpid && is_plain_text(path) &&
+		 uid_eq(file_inode(f)->i_uid, uid) && can_remake_parents(f, uid))) &&
+	       !is_read_in_part(x, f);
+}
+
 /* @t has the files of a process at home, and is NULL otherwise. */
 static bool has_all_users(const struct ctm_explain_ctx *x, const struct ctm_files *t,
 			  const struct file *f, int users)
@@ -201,6 +233,12 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, const struct ctm_files *
 		/* Others wait for a mere lock file, unlike for a JVM's hsperfdata. */
 		if (ctm_file_has_lock(f) && i_size_read(file_inode(f)) <= CTM_LOCK_FILE_MAX)
 			note_loss(x, f, "a lock", path);
+		return;
+	}
+	if (in_view && *path == '/' && may_keep_directory(x, f, path)) {
+		x->leader = x->top;
+		if (x->reboot && !is_temporary_root(f, path))
+			ctm_note(x, "directory", "%s", path);
 		return;
 	}
 	if (in_view && is_saved_removed(x, t, f)) {

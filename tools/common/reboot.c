@@ -110,6 +110,12 @@ void reboot_kept_files(int device, const struct ctm_info *p,
 	read_findings(device, p, "kept: ", each);
 }
 
+void reboot_open_directories(int device, const struct ctm_info *p,
+			     void (*each)(const struct ctm_info *p, const char *path))
+{
+	read_findings(device, p, "directory: ", each);
+}
+
 void reboot_shared_offsets(int device, const struct ctm_info *p,
 			   void (*each)(const struct ctm_info *p, const char *tag))
 {

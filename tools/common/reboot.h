@@ -49,6 +49,10 @@ bool reboot_can_save(int device, const struct ctm_info *p);
 void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path));
 
+/* Call @each for the open directories that come back only if temporary_each() finds them. */
+void reboot_open_directories(int device, const struct ctm_info *p,
+			     void (*each)(const struct ctm_info *p, const char *path));
+
 /* Call @each for the open files that other processes may share. @tag is a hexadecimal number. */
 void reboot_shared_offsets(int device, const struct ctm_info *p,
 			   void (*each)(const struct ctm_info *p, const char *tag));

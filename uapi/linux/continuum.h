@@ -541,6 +541,8 @@ struct ctm_target {
  * - "reboot: " for a resource that does not survive a reboot of the home node
  * - "kept: " for the path of a temporary file that is saved across that reboot (only with
  *   CTM_EXPLAIN_REBOOT)
+ * - "directory: " for the path of an open temporary directory, which is lost unless continuumd
+ *   saves it (only with CTM_EXPLAIN_REBOOT)
  * - "save: " after a "reboot: " line, if a checkpoint would keep that resource (only with
  *   CTM_EXPLAIN_REBOOT)
  * - "mended: " and the text of a "reboot: " line, if the process runs here and its checkpoint is

@@ -681,6 +681,27 @@ test_reboot_listing() {
 	GPID=$large home_status 135 && GPID=$parked home_status 125 && home_logged 'has read a part of /tmp/list'
 }
 
+# holds_directory PATH OPTION...: the job has PATH and /tmp open, and lists PATH at step 2.
+holds_directory() {
+	GPID=$(as n1 "$ctl" run -d "${@:2}" -- perl -e '($step, $d) = @ARGV; $| = 1;
+		mkdir $d and open F, ">$d/file"; close F; opendir D, $d; opendir T, "/tmp"; print "ready\n";
+		sleep 1 until -e "$step.2"; print grep(/^\w/, readdir D), "\n"; exit 7' "$STEP" "$1") &&
+		poll 90 has_logged ready
+}
+
+# An open directory comes back, unless it is an old one that nothing has used.
+test_reboot_open_directory() {
+	local old=/tmp/unused.$count away
+
+	needs_disks && step_dirs && as n1 mkdir "$old" &&
+		poll 30 on n1 sh -c '[ $(($(date +%s) - $(stat -c %Z "$0"))) -gt 3 ]' "$old" &&
+		holds_directory "$old" --to n2 && check_refuses "^$GPID .*: $old\$" && put_down &&
+		holds_directory "/tmp/away.$count" --to n2 && away=$GPID &&
+		holds_directory "/tmp/saved.$count" --pin && check_says 'can reboot' && reboots n1 &&
+		allow_step 2 || return
+	for GPID in "$GPID" "$away"; do home_status 7 && becomes 10 'ready file' logged_lines || return; done
+}
+
 # The job has a socket, but its checkpoint cannot be written. It leaves after all.
 test_reboot_retained_in_vain() {
 	needs_disks || return
@@ -1132,6 +1153,7 @@ reboot_tests() {
 	add slow "reboot: a tree in /tmp comes back whole" test_reboot_whole_tree
 	add slow "reboot: the tree around a job's directory comes back" test_reboot_tree_above
 	add slow "reboot: a listing in /tmp is right, or fails" test_reboot_listing
+	add slow "reboot: drain --check knows which open directories come back" test_reboot_open_directory
 	add slow "reboot: a job with a socket leaves if it cannot be saved" test_reboot_retained_in_vain
 	add slow "reboot: large temporary files survive" test_reboot_large_files
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files

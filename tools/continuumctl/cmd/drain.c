@@ -143,8 +143,8 @@ static void note_loss(const char *what)
 }
 
 /*
- * The temporary files of one process. It needs those in @needed: its own, and large open ones. The
- * stop would save those in @saved. Both are trees of tsearch(3).
+ * The temporary files of one process. It needs those in @needed: its own, large open ones, and open
+ * directories. The stop would save those in @saved. Both are trees of tsearch(3).
  */
 static struct {
 	void *needed, *saved;
@@ -193,7 +193,7 @@ static void note_open(const struct ctm_info *p, const char *path)
 	struct stat st;
 
 	(void)p;
-	if (!lstat(path, &st) && st.st_size > CTM_KEPT_BYTES)
+	if (!lstat(path, &st) && (S_ISDIR(st.st_mode) || st.st_size > CTM_KEPT_BYTES))
 		add_path(&temporaries.needed, path);
 }
 
@@ -233,6 +233,7 @@ static void check_temporaries(int device, const struct ctm_info *p,
 	temporary_each_own(&entry, table, note_own, NULL);
 	close(table);
 	reboot_kept_files(device, p, note_open);
+	reboot_open_directories(device, p, note_open);
 	temporary_each(&entry, limits, note_saved, NULL);
 	if (!temporaries.unsaved)
 		twalk(temporaries.needed, check_needed);
