@@ -321,6 +321,7 @@ struct ctm_explain_ctx {
 	size_t room, len;		/* len is the size needed so far; it may exceed room */
 	unsigned int blockers;
 	unsigned int kept;		/* temporary files that are saved across a reboot */
+	u32 kept_tag[CTM_KEPT_FILES];	/* hashes of their inodes; this is on the stack */
 	u64 removed_bytes;		/* of the removed files among them */
 	unsigned int mended;		/* lines for @stop */
 	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */

@@ -7,6 +7,7 @@
  * removed file that no other process changes (tools/view/removed.c).
  */
 #include <linux/file.h>
+#include <linux/hash.h>
 #include <linux/magic.h>
 #include <linux/mount.h>
 #include <linux/slab.h>
@@ -55,8 +56,54 @@ static bool is_plain_text(const char *path)
 	return !*path;
 }
 
+static u32 tag_of(const struct file *f)
+{
+	return hash_ptr(ctm_homefs_inode(f), 32);
+}
+
+/* A file is saved once, however often it is open. */
+static bool is_counted(const struct ctm_explain_ctx *x, const struct file *f)
+{
+	unsigned int i;
+
+	for (i = 0; i < x->kept; i++)
+		if (x->kept_tag[i] == tag_of(f))
+			return true;
+	return false;
+}
+
+static bool has_room(const struct ctm_explain_ctx *x, const struct file *f, u64 removed_bytes)
+{
+	return is_counted(x, f) ||
+	       (x->kept < CTM_KEPT_FILES && x->removed_bytes + removed_bytes <= CTM_REMOVED_BYTES);
+}
+
+/* Return false if the file has its room already. */
+static bool take_room(struct ctm_explain_ctx *x, const struct file *f, u64 removed_bytes)
+{
+	if (is_counted(x, f) || x->kept == CTM_KEPT_FILES)
+		return false;
+	x->kept_tag[x->kept++] = tag_of(f);
+	x->removed_bytes += removed_bytes;
+	return true;
+}
+
+/* @t has the files of a process at home, and is NULL otherwise. */
+static bool has_all_users(const struct ctm_explain_ctx *x, const struct ctm_files *t,
+			  const struct file *f, int users)
+{
+	const struct ctm_open *o;
+
+	if (!t)
+		return ctm_homefs_has_all_users(x->p, f);
+	ctm_each_open(o, t, file_inode(f))
+		users -= !(o->file->f_mode & FMODE_PATH) && !o->apart;
+	return !users;
+}
+
 /* Whether the disk has room for a large file is for "drain" to say. */
-static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char *path)
+static bool is_kept(const struct ctm_explain_ctx *x, const struct ctm_files *t, struct file *f,
+		    const char *path)
 {
 	struct inode *inode = d_inode(file_user_path(f)->dentry);
 	struct file_lock_context *ctx = locks_inode_context(inode);
@@ -67,9 +114,10 @@ static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char 
 		return false;
 	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
 	if (readers + writers != 1 &&
-	    ((ctx && !list_empty_careful(&ctx->flc_flock)) || !ctm_homefs_has_all_users(x->p, f)))
+	    ((ctx && !list_empty_careful(&ctx->flc_flock)) ||
+	     !has_all_users(x, t, f, readers + writers)))
 		return false;
-	return is_temporary(f, path) && is_plain_text(path) && x->kept < CTM_KEPT_FILES &&
+	return is_temporary(f, path) && is_plain_text(path) && has_room(x, f, 0) &&
 	       inode->i_nlink == 1 && uid_eq(inode->i_uid, uid) &&
 	       !d_unlinked(file_user_path(f)->dentry) && !ctm_is_removed(file_user_path(f)) &&
 	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
@@ -107,19 +155,6 @@ static bool may_keep_directory(struct ctm_explain_ctx *x, struct file *f, const 
 	       !is_read_in_part(x, f);
 }
 
-/* @t has the files of a process at home, and is NULL otherwise. */
-static bool has_all_users(const struct ctm_explain_ctx *x, const struct ctm_files *t,
-			  const struct file *f, int users)
-{
-	const struct ctm_open *o;
-
-	if (!t)
-		return ctm_homefs_has_all_users(x->p, f);
-	ctm_each_open(o, t, file_inode(f))
-		users -= !(o->file->f_mode & FMODE_PATH) && !o->apart;
-	return !users;
-}
-
 static bool is_saved_removed(const struct ctm_explain_ctx *x, const struct ctm_files *t,
 			     struct file *f)
 {
@@ -129,8 +164,7 @@ static bool is_saved_removed(const struct ctm_explain_ctx *x, const struct ctm_f
 
 	if (!S_ISREG(inode->i_mode) || !ctm_is_removed(file_user_path(f)) ||
 	    ctm_file_has_lock(f) || inode->i_mode & (S_ISUID | S_ISGID) ||
-	    x->kept >= CTM_KEPT_FILES ||
-	    x->removed_bytes + i_size_read(inode) > CTM_REMOVED_BYTES ||
+	    !has_room(x, f, i_size_read(inode)) ||
 	    !(f->f_mode & FMODE_READ || (own && inode->i_mode & 0400)))
 		return false;
 	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
@@ -225,10 +259,9 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, const struct ctm_files *
 
 	if (IS_ERR(path))
 		path = "?";
-	if (in_view && *path == '/' && is_kept(x, f, path)) {
-		x->kept++;
+	if (in_view && *path == '/' && is_kept(x, t, f, path)) {
 		x->leader = x->top;	/* the line has nothing but the path */
-		if (x->reboot)
+		if (take_room(x, f, 0) && x->reboot)
 			ctm_note(x, "kept", "%s", path);
 		/* Others wait for a mere lock file, unlike for a JVM's hsperfdata. */
 		if (ctm_file_has_lock(f) && i_size_read(file_inode(f)) <= CTM_LOCK_FILE_MAX)
@@ -242,8 +275,7 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, const struct ctm_files *
 		return;
 	}
 	if (in_view && is_saved_removed(x, t, f)) {
-		x->kept++;
-		x->removed_bytes += i_size_read(file_inode(f));
+		take_room(x, f, i_size_read(file_inode(f)));
 		return;
 	}
 	why = why_lost(f, path);

@@ -411,7 +411,7 @@ static void survey_peers(struct ctm_explain_ctx *x, const char *chosen, struct c
 }
 
 /* Without @node, the trial goes to the node that "migrate" would choose. */
-static int explain_destination(struct ctm_explain_ctx *x, const char *node)
+static noinline_for_stack int explain_destination(struct ctm_explain_ctx *x, const char *node)
 {
 	struct ctm_migrate *result = kzalloc(sizeof(*result), GFP_KERNEL_ACCOUNT);
 	char chosen[CTM_NAME_MAX];

@@ -109,6 +109,19 @@ print("PASS")' "$STOP" "$dir") && says "$OUT" ^ready &&
 		[ -z "$(on n1 ls /var/lib/continuum/removed/files)" ]
 }
 
+# Counted for each descriptor, the two files would be too large and too many.
+test_reboot_many_descriptors() {
+	needs_disks && step_dirs &&
+		GPID=$(as n1 "$ctl" run -d -- perl -e '($step, $gone, $kept) = @ARGV; $| = 1;
+		for $name ($gone, $kept) { open $f{"$name$_"}, "+>>", $name or die for 1 .. 70 }
+		syswrite $f{"${gone}1"}, "a"; syswrite $f{"${kept}1"}, "a"; truncate $gone, 20 << 20; unlink $gone;
+		print "ready\n"; sleep 1 until -e "$step.2";
+		print scalar(grep { sysseek $_, 0, 0; sysread($_, $b, 1) && $b eq "a" } values %f), "\n"; exit 7' \
+		"$STEP" "$DIR/gone" "/tmp/kept.$count") && poll 90 has_logged ready && check_says 'can reboot' &&
+		move n2 && check_says 'can reboot' && reboots n1 && allow_step 2 && home_status 7 &&
+		becomes 10 'ready 140' logged_lines
+}
+
 # A job works with SQLite, and writes to a read-only file and to one in /tmp. Its directory is renamed
 # before the reboot, and a library that it maps is replaced while the node is down.
 test_reboot_everyday_files() {
@@ -1109,6 +1122,7 @@ reboot_tests() {
 	add slow "reboot: a file in /tmp is saved with a parked job" test_reboot_tmp_file_parked
 	add slow "reboot: an open file that has had a second name" test_reboot_after_link
 	add slow "reboot: removed and replaced files survive" test_reboot_removed_files
+	add slow "reboot: a file with many descriptors counts once" test_reboot_many_descriptors
 	add slow "reboot: SQLite, a renamed directory and an update" test_reboot_everyday_files
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: an input in /tmp whose time does not show the job's read" test_reboot_input_read_before
