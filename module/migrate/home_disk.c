@@ -69,14 +69,14 @@ static bool is_below_public(const struct dentry *d)
 static void note_file(struct ctm_process *p, const struct dentry *name, const struct inode *inode,
 		      const struct path *path)
 {
-	if (!inode || !inode->i_nlink || S_ISSOCK(inode->i_mode) || !ctm_process_is_home(p) ||
-	    !is_homes(p, inode->i_sb) || ctm_is_rehomed(p->gpid))
+	if (!inode || !inode->i_nlink || !ctm_process_is_home(p) || !is_homes(p, inode->i_sb) ||
+	    ctm_is_rehomed(p->gpid))
 		return;
 	rcu_read_lock();
 	if (inode->i_sb->s_magic == TMPFS_MAGIC || is_below_public(name))
 		ctm_temporary_add(p, inode);
 	rcu_read_unlock();
-	if (ctm_fs_disk(inode->i_sb))
+	if (ctm_fs_disk(inode->i_sb) && !S_ISSOCK(inode->i_mode))
 		ctm_temporary_add_lasting(p, inode, path);
 }
 

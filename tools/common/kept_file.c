@@ -151,7 +151,7 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 
 	memset(copy, 0, sizeof(*copy));
 	if (fstat(fd, &st) || st.st_uid != geteuid() || (!S_ISDIR(st.st_mode) && !st.st_nlink) ||
-	    S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
+	    S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
 	    !(kept_file_path(fd, copy->path) || anywhere) || copy->path[0] != '/' ||
 	    !kept_file_find_name(&st, copy->path) || !note_parents(copy, anywhere) ||
 	    kept_attributes_save(copy->path) < 0)
@@ -317,7 +317,7 @@ static int make_kept_directory(const struct kept_file *copy)
 	return set_mode(copy) ?: -EEXIST;
 }
 
-/* Make a directory, a link or a named pipe. */
+/* Make a directory, a link, a named pipe or the file of a closed socket. */
 static int make_special(const struct kept_file *copy, struct kept_source *from)
 {
 	int error;
@@ -326,8 +326,10 @@ static int make_special(const struct kept_file *copy, struct kept_source *from)
 		error = make_link(copy, from);
 	else if (S_ISDIR(copy->mode))
 		error = make_kept_directory(copy);
+	else if (mknod(copy->path, S_ISSOCK(copy->mode) ? S_IFSOCK : S_IFIFO, 0))
+		error = -errno;
 	else
-		error = mkfifo(copy->path, 0) ? -errno : set_mode(copy);
+		error = set_mode(copy);
 	if ((!error || (error == -EEXIST && S_ISDIR(copy->mode) && awaits_times(copy->path))) &&
 	    utimensat(AT_FDCWD, copy->path, copy->times, AT_SYMLINK_NOFOLLOW))
 		error = -errno;

@@ -117,8 +117,8 @@ static inline uint64_t kept_file_length(const struct kept_file *copy)
 bool kept_file_describe(int fd, struct kept_file *copy);
 
 /*
- * The same, but it may also be a symbolic link or a named pipe, or have several names. With
- * @anywhere, it may lie in any directory of root's.
+ * The same, but it may also be a symbolic link, a named pipe or a socket, or have several names.
+ * With @anywhere, it may lie in any directory of root's.
  */
 bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere);
 

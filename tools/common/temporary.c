@@ -3,6 +3,7 @@
  * Finds a job's temporary files; see temporary.h.
  */
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <mntent.h>
@@ -13,9 +14,11 @@
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -91,6 +94,28 @@ static bool is_recent(const struct stat *st, time_t since)
 }
 
 /*
+ * The name of an open socket goes with that socket: a restore binds it again. The probe is already
+ * connected, so that no server notices it.
+ */
+static bool is_bound(int directory, const char *name, const struct stat *st)
+{
+	struct sockaddr_un address = { .sun_family = AF_UNIX };
+	int fd, probe[2];
+	bool bound;
+
+	if (!S_ISSOCK(st->st_mode) || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, probe))
+		return false;
+	fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d", fd);
+	bound = !connect(probe[0], (struct sockaddr *)&address, sizeof(address)) ||
+		errno == EPROTOTYPE || errno == EISCONN || errno == EAGAIN;
+	close(fd);
+	close(probe[0]);
+	close(probe[1]);
+	return bound;
+}
+
+/*
  * Visit the entries of @name in @parent, whose path is s->path. Return true if any visit does.
  * With @all, the directory lies in a tree that is saved as a whole.
  */
@@ -105,11 +130,9 @@ static bool search_directory(struct search *s, int parent, const char *name, uns
 	struct stat st;
 
 	while (list && !s->ended && (e = readdir(list))) {
-		/* A socket is of no use without the program that has bound it. */
 		if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") ||
 		    length + strlen(e->d_name) + 2 > sizeof(s->path) ||
-		    fstatat(dirfd(list), e->d_name, &st, AT_SYMLINK_NOFOLLOW) ||
-		    S_ISSOCK(st.st_mode))
+		    fstatat(dirfd(list), e->d_name, &st, AT_SYMLINK_NOFOLLOW))
 			continue;
 		/* On overlayfs, other files have the device number of their layer. */
 		if (S_ISDIR(st.st_mode) && st.st_dev != s->device)
@@ -282,7 +305,7 @@ static bool hides_reads(const struct search *s, const struct stat *st)
 static bool visit_for_use(struct search *s, int directory, const char *name, const struct stat *st,
 			  unsigned int depth, bool all)
 {
-	return st->st_uid == s->uid &&
+	return st->st_uid == s->uid && !S_ISSOCK(st->st_mode) &&
 	       (is_recent(st, s->since) || hides_reads(s, st) ||
 		(depth && is_place(s, st->st_dev, st->st_ino)) ||
 		(can_search(s, st) && search_directory(s, directory, name, depth + 1, all)));
@@ -322,7 +345,7 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 {
 	bool recent = is_recent(st, s->since);
 
-	if (st->st_uid != s->uid)
+	if (st->st_uid != s->uid || is_bound(directory, name, st))
 		return false;
 	if (S_ISDIR(st->st_mode) && is_place(s, st->st_dev, st->st_ino)) {
 		if (s->pass >= PASS_TREES)
@@ -459,7 +482,7 @@ static void search_unlisted(struct search *s, int directory, const char *name, c
 static bool visit_own(struct search *s, int directory, const char *name, const struct stat *st,
 		      unsigned int depth, bool all)
 {
-	if (is_own(s, directory, name, st))
+	if (is_own(s, directory, name, st) && !is_bound(directory, name, st))
 		s->ended = !s->each_own(s->path, st, s->data);
 	if (s->unlisted && S_ISDIR(st->st_mode) && !s->ended &&
 	    (depth >= DEPTH_MAX || faccessat(directory, name, R_OK | X_OK, AT_EACCESS)))

@@ -294,6 +294,23 @@ test_reboot_links() {
 		has_used_links && GPID=$away has_used_links
 }
 
+# Each job has closed a socket and left its file. The saved one still listens on another.
+test_reboot_socket_files() {
+	local away job='use Socket; ($step, $d, $listens) = @ARGV; $| = 1; mkdir $d; chdir $d;
+		sub bound { socket my $s, AF_UNIX, SOCK_STREAM, 0; bind $s, pack_sockaddr_un "$d/$_[0]" or die; $s }
+		bound "closed"; chmod 0640, "closed"; listen $live = bound("live"), 1 if $listens;
+		print "ready\n"; sleep 1 until -e "$step.2"; socket C, AF_UNIX, SOCK_STREAM, 0;
+		printf "%o %d\n", (stat "closed")[2], connect C, pack_sockaddr_un "$d/live"; exit 7'
+
+	needs_disks && step_dirs &&
+		GPID=$(as n1 "$ctl" run -d -- perl -e "$job" "$STEP" "/tmp/away.$count") && away=$GPID &&
+		poll 90 has_logged ready && move n2 && check_says 'can reboot' &&
+		GPID=$(as n1 "$ctl" run -d --pin -- perl -e "$job" "$STEP" "/tmp/saved.$count" 1) &&
+		poll 90 has_logged ready && reboots n1 && allow_step 2 && home_status 7 &&
+		becomes 10 'ready 140640 1' logged_lines && GPID=$away && home_status 7 &&
+		becomes 10 'ready 140640 0' logged_lines
+}
+
 # Nobody has drained the node. The job with the lock waits on disk, and the other one leaves.
 test_reboot_with_lock() {
 	local other
@@ -1133,6 +1150,7 @@ reboot_tests() {
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add slow "reboot: the clock was set back" test_reboot_clock_set_back
 	add slow "reboot: links and named pipes in /tmp survive" test_reboot_links
+	add slow "reboot: the file of a closed socket in /tmp survives" test_reboot_socket_files
 	add slow "reboot: a job with a lock stays, and keeps it" test_reboot_with_lock
 	add slow "reboot: a lock that is taken after the drain" test_reboot_late_lock
 	add slow "reboot: drain --check knows what a checkpoint keeps" test_reboot_saved_whole
