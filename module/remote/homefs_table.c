@@ -388,6 +388,17 @@ static struct file *find_borrowable(const struct table *own, const struct file *
 	return f ?: ERR_PTR(-ENOENT);
 }
 
+/* Its owner could read the file after a chmod(2), but the job would see that in the ctime. */
+static bool is_closed_to_owner(const struct table *t, const struct path *path)
+{
+	const struct inode *inode = d_inode(path->dentry);
+
+	return S_ISREG(inode->i_mode) && !(inode->i_mode & 0400) && ctm_fs_local(inode->i_sb) &&
+	       inode_owner_or_capable(ctm_mnt_idmap(path->mnt), inode) && !IS_IMMUTABLE(inode) &&
+	       !IS_APPEND(inode) && !__mnt_is_readonly(path->mnt) &&
+	       !(t->limited && task_no_new_privs(current));
+}
+
 static int borrow_file(const struct table *t, struct ctm_homefs *arg)
 {
 	struct file *f, *path = fget_raw(arg->fd);
@@ -395,6 +406,9 @@ static int borrow_file(const struct table *t, struct ctm_homefs *arg)
 	if (!path)
 		return -EBADF;
 	f = find_borrowable(t, path);
+	if (f == ERR_PTR(-ENOENT) && is_closed_to_owner(t, &path->f_path))
+		f = dentry_open(&path->f_path, O_RDONLY | O_LARGEFILE | O_NOATIME | O_NONBLOCK,
+				current_cred());
 	fput(path);
 	return ctm_give_descriptor(f, &arg->fd);
 }

@@ -2563,6 +2563,7 @@ struct ctm_serve {
  * @CTM_HOMEFS_BORROW: On a table. Returns in fd a descriptor for an open file, in any table, that
  *	can read the inode of fd. No guard sees that, and it is not another user of the inode. The
  *	caller must own the inode or have CAP_SYS_ADMIN. ENOENT if there is no such open file.
+ *	But a local file whose mode keeps its owner from reading is then opened for that owner.
  * @CTM_HOMEFS_DEVICE: Host. For tasks whose root is the view fd, stat(2) reports the host's device
  *	number start as end. If type is not 0, it also changes the bits CTM_VIEW_INO_TAG of the
  *	inode numbers of that device, for files whose ctime is after handle (seconds). Returns in fd

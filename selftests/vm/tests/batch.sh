@@ -748,6 +748,20 @@ test_batch_temporary() {
 		batch_exits 7 && has_lines "$DIR/out" "$scratch_result"
 }
 
+# The job may not read its files. It is resumed once with them, and once without.
+test_batch_unreadable() {
+	local SCRATCH=/tmp/scratch.$count
+	local steps="await() { echo \$1; until [ -e \$0.\$1 ]; do sleep 0.2; done; }
+		mkdir $SCRATCH; cd $SCRATCH; echo x >a; echo y >b; chmod 0 a; chmod 200 b; cd /
+		look() { stat -c '%a %z' $SCRATCH/*; }; first=\$(look); await 1; await 2
+		[ \"\$(look)\" = \"\$first\" ] && chmod 400 $SCRATCH/* && cat $SCRATCH/*; exit 7"
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		allow_step 1 && begin_batch && has_lines "$DIR/out" '1 2' && signal_batch USR1 &&
+		batch_exits 85 && on n1 rm -r "$SCRATCH" && allow_step 2 && begin_batch && batch_exits 7 &&
+		has_lines "$DIR/out" '1 2 x y' && fails on n1 grep 'has been changed' "$DIR/said"
+}
+
 # batch_in_shell LINE JOB: run a line of bash in $DIR. In it, "batch" runs the script JOB.
 batch_in_shell() {
 	as n1 env -C "$DIR" bash -o pipefail -c 'ctl=$0 job=$1 step=$2
@@ -949,6 +963,7 @@ batch_tests() {
 	add -     "batch: another user has made its state directory" test_batch_foreign_state
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add debug "batch: closed temporary files come back" test_batch_temporary
+	add -     "batch: temporary files that their owner may not read" test_batch_unreadable
 	add -     "restored: closed temporary files are put back" test_scratch stay n1
 	add -     "restored: closed temporary files that are gone" test_scratch wipe n1
 	add -     "restored: closed temporary files, on another node" test_scratch stay n2

@@ -397,7 +397,7 @@ static bool is_same_file(const struct item *i, const struct kept_identity *now)
 static uint64_t common_length(const struct item *i)
 {
 	static char saved[PIECE], now[PIECE];
-	int fd = open(i->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	int fd = temporary_open(i->path, -1);
 	uint64_t at = 0;
 	ssize_t got;
 
