@@ -72,6 +72,7 @@ struct kept_file {
 #define KEPT_LASTING	(1u << 23)	/* with KEPT_LOST and @times: it stays on its node's disk */
 #define KEPT_UNLISTED	(1u << 22)	/* with KEPT_LASTING: so do unknown files below @path */
 #define KEPT_BARE	(1u << 21)	/* with KEPT_LASTING: a directory with no file below it */
+#define KEPT_EARLIER	(1u << 20)	/* with KEPT_INODE: @contents has those of an earlier boot */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 

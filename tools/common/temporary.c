@@ -703,7 +703,7 @@ static char *back_path(__u64 family, char path[64])
 
 struct temporary_copies *temporary_copies_map(uid_t uid)
 {
-	struct temporary_copies *list;
+	struct temporary_copies *lists = MAP_FAILED;
 	char path[64];
 	int fd;
 
@@ -711,9 +711,19 @@ struct temporary_copies *temporary_copies_map(uid_t uid)
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return NULL;
-	list = mmap(NULL, sizeof(*list), PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
+	if (lseek(fd, 0, SEEK_END) == COPIES_SIZE)
+		lists = mmap(NULL, COPIES_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
 	close(fd);
-	return list == MAP_FAILED ? NULL : list;
+	return lists == MAP_FAILED ? NULL : lists;
+}
+
+const struct temporary_copies *temporary_copies_of(const struct temporary_copies *lists,
+						   uint64_t boot)
+{
+	for (unsigned int i = 0; lists && i < COPIES_BOOTS && lists[i].boot; i++)
+		if (lists[i].boot == boot)
+			return &lists[i];
+	return NULL;
 }
 
 bool temporary_was_restored(const char *path)

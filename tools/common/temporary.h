@@ -30,12 +30,16 @@
 /* The stores were read in this boot, between the times of access and of change of this file. */
 #define RESTORED_MARK	"/run/continuum/temporary.restored"
 
-/* Each user has a struct temporary_copies here, up to its last entry. Only root may read it. */
+/*
+ * Each user has a struct temporary_copies here for each of the last boots, the latest first. A job
+ * on another node may not have heard of some. Only root may read them.
+ */
 #define COPIES_DIR	"/run/continuum/copies"
+#define COPIES_BOOTS	8
 
 /**
  * struct temporary_copies - the files of one user that were made again in this boot
- * @boot: the boot in which the originals were saved
+ * @boot: a boot in which the originals were saved, or 0
  * @count: of @entry
  * @entry: for the jobs that have lived then; see module/core/inodes.h
  */
@@ -44,8 +48,14 @@ struct temporary_copies {
 	struct ctm_copy entry[CTM_COPIES_MAX];
 };
 
-/* Return the list of @uid as a private mapping that lasts, or NULL. */
+#define COPIES_SIZE	(COPIES_BOOTS * sizeof(struct temporary_copies))
+
+/* Return the lists of @uid as a private mapping of COPIES_SIZE bytes, or NULL. */
 struct temporary_copies *temporary_copies_map(uid_t uid);
+
+/* Return the one of @lists that is for @boot, or NULL. @lists may be NULL. */
+const struct temporary_copies *temporary_copies_of(const struct temporary_copies *lists,
+						   uint64_t boot);
 
 #define TEMPORARY_FILES_MAX	16384	/* of one user, in a reboot */
 #define TEMPORARY_OWN_MAX	32768	/* of one job, with all their directories */

@@ -318,19 +318,114 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 	return -EIO;
 }
 
+static bool read_head(int fd, off_t at, struct kept_file *copy)
+{
+	return pread(fd, copy, sizeof(*copy), at) == sizeof(*copy) && is_sound(copy);
+}
+
+static off_t record_size(const struct kept_file *copy)
+{
+	return (off_t)(sizeof(*copy) + kept_file_length(copy));
+}
+
+static bool has_origin(const struct kept_file *copy)
+{
+	return !(copy->mode & (KEPT_LOST | KEPT_INODE | KEPT_LINK));
+}
+
 /* This comes last, because each new name changes the ctime of its directory and of its file. */
 size_t temporary_find_copies(int fd, off_t at, struct ctm_copy *out, size_t room)
 {
 	struct kept_file copy;
 	size_t count = 0;
 
-	while (count < room && lseek(fd, at, SEEK_SET) >= 0 &&
-	       read_full(fd, &copy, sizeof(copy)) == sizeof(copy) && is_sound(&copy)) {
-		count += !(copy.mode & (KEPT_LOST | KEPT_INODE | KEPT_LINK)) &&
+	for (; count < room && read_head(fd, at, &copy); at += record_size(&copy))
+		count += has_origin(&copy) &&
 			 kept_file_find_copy(copy.path, copy.times[1], copy.origin, out + count);
-		at += (off_t)(sizeof(copy) + kept_file_length(&copy));
+	return count;
+}
+
+/* ---- the numbers of earlier boots ---- */
+
+/* The contents of a KEPT_EARLIER record. @at is the offset of a file's own record. */
+struct earlier {
+	uint64_t boot;
+	struct earlier_file {
+		off_t at;
+		struct kept_origin origin;
+	} file[CTM_COPIES_MAX];
+};
+
+static int compare_now(const void *one, const void *other)
+{
+	const struct ctm_copy *a = one, *b = other;
+
+	return memcmp(&a->now, &b->now, sizeof(a->now));
+}
+
+/* Return the number of files in the store that @list knows. */
+static size_t collect_earlier(int fd, off_t at, struct temporary_copies *list, struct earlier *out)
+{
+	const struct ctm_copy *e;
+	struct kept_file copy;
+	size_t count = 0;
+	struct stat st;
+
+	out->boot = list->boot;
+	qsort(list->entry, list->count, sizeof(*e), compare_now);
+	for (; count < CTM_COPIES_MAX && read_head(fd, at, &copy); at += record_size(&copy)) {
+		if (!has_origin(&copy) || lstat(copy.path, &st))
+			continue;
+		e = bsearch(&(struct ctm_copy){ .now = { copy.origin.ino, st.st_dev } },
+			    list->entry, list->count, sizeof(*e), compare_now);
+		if (!e)
+			continue;
+		copy.origin.ino = e->known.ino;
+		if (copy.origin.changed_ns == e->now_ns)
+			copy.origin.changed_ns = e->known_ns;
+		out->file[count++] = (struct earlier_file){ at, copy.origin };
 	}
 	return count;
+}
+
+int temporary_write_earlier(int fd, off_t at, struct temporary_copies *lists)
+{
+	static struct kept_file head = { .mode = KEPT_INODE | KEPT_EARLIER };
+	struct earlier *all = malloc(sizeof(*all));
+	struct kept_writer out = { .fd = fd, .error = all ? 0 : -ENOMEM };
+
+	for (unsigned int i = 0; !out.error && i < COPIES_BOOTS - 1 && lists[i].boot; i++) {
+		size_t count = collect_earlier(fd, at, &lists[i], all);
+
+		kept_write_record(&out, &head, all, sizeof(all->boot) + count * sizeof(*all->file));
+	}
+	free(all);
+	return out.error;
+}
+
+static void read_earlier(int fd, off_t at, off_t end, struct temporary_copies *list)
+{
+	struct earlier_file file;
+	struct kept_file copy;
+
+	list->count = 0;
+	if (pread(fd, &list->boot, sizeof(list->boot), at) != sizeof(list->boot))
+		return;
+	for (at += sizeof(list->boot); at < end && list->count < CTM_COPIES_MAX; at += sizeof(file))
+		list->count += pread(fd, &file, sizeof(file), at) == sizeof(file) &&
+			       read_head(fd, file.at, &copy) &&
+			       kept_file_find_copy(copy.path, copy.times[1], file.origin,
+						   list->entry + list->count);
+}
+
+void temporary_find_earlier(int fd, off_t at, struct temporary_copies *lists)
+{
+	const struct temporary_copies *end = lists + COPIES_BOOTS - 1;
+	struct kept_file head;
+
+	for (; lists < end && read_head(fd, at, &head); at += record_size(&head))
+		if (head.mode & KEPT_EARLIER)
+			read_earlier(fd, at + (off_t)sizeof(head), at + record_size(&head), lists++);
 }
 
 /* ---- the store of a protected job ---- */

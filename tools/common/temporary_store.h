@@ -117,6 +117,20 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 size_t temporary_find_copies(int fd, off_t at, struct ctm_copy *out, size_t room);
 
 /**
+ * temporary_write_earlier() - append the numbers that the files of a store had in earlier boots
+ * @fd: the store, which is open for reading too
+ * @at: offset of its first file
+ * @lists: from temporary_copies_map(). Their order changes.
+ *
+ * Context: needs the effective ids of the files' user.
+ * Return: 0 or -errno.
+ */
+int temporary_write_earlier(int fd, off_t at, struct temporary_copies *lists);
+
+/* Like temporary_find_copies(), for those boots. Fill in up to COPIES_BOOTS - 1 of @lists. */
+void temporary_find_earlier(int fd, off_t at, struct temporary_copies *lists);
+
+/**
  * temporary_protect() - bring the store of a protected job up to date
  * @gpid: a job of this home
  * @lost: as for temporary_write(), but only the part of the path that every user can see

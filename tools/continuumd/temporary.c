@@ -271,11 +271,15 @@ void temporary_list(const struct config *config)
 	free(jobs);
 }
 
+static struct temporary_copies *earlier;	/* what this boot has made of the user's files */
+
 static int save_files(void *limits)
 {
 	char lost[PATH_MAX];
 	int error = temporary_write(job, store_fd, -1, limits, lost);
 
+	if (!error && earlier)
+		error = temporary_write_earlier(store_fd, sizeof(struct store_head), earlier);
 	if (lost[0])
 		log_warning("the temporary file %s cannot be saved", lost);
 	return error ?: lost[0] ? -EFBIG : 0;
@@ -293,13 +297,16 @@ static void save_user(struct temporary_limits *limits, unsigned int seconds)
 	store.boot = read_boot_id();
 	mkdir(STORE_DIR, 0700);
 	snprintf(path, sizeof(path), STORE_DIR "/%u", job->uid);
-	store_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	store_fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	earlier = temporary_copies_map(job->uid);
 	copier = copier_of(&store.owner, store_fd, seconds);
 	if (write_full(store_fd, &store, sizeof(store)) ||
 	    temporary_as_user(&copier, save_files, limits) ||
 	    fsync(store_fd) || sync_directory(STORE_DIR))
 		log_warning("not all temporary files of the processes of user %u can be saved",
 			    job->uid);
+	if (earlier)
+		munmap(earlier, COPIES_SIZE);
 	close(store_fd);
 }
 
@@ -325,8 +332,10 @@ static int restore_files(void *data)
 	char lost[PATH_MAX];
 	int error = temporary_read(store_fd, start, -1, NULL, NULL, lost);
 
-	if (copies)
+	if (copies) {
 		copies->count = temporary_find_copies(store_fd, start, copies->entry, CTM_COPIES_MAX);
+		temporary_find_earlier(store_fd, start, copies + 1);
+	}
 	if (lost[0])
 		log_error("the temporary file %s is gone", lost);
 	return error ?: lost[0] ? -ENOENT : 0;
@@ -334,7 +343,6 @@ static int restore_files(void *data)
 
 static bool publish_copies(uid_t uid, const struct temporary_copies *copies)
 {
-	size_t size = (size_t)((char *)&copies->entry[copies->count] - (char *)copies);
 	char path[64];
 	bool done;
 	int fd;
@@ -342,7 +350,11 @@ static bool publish_copies(uid_t uid, const struct temporary_copies *copies)
 	mkdir(COPIES_DIR, 0700);
 	snprintf(path, sizeof(path), COPIES_DIR "/%u", uid);
 	fd = open(COPIES_DIR "/new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	done = !write_full(fd, copies, size) && !rename(COPIES_DIR "/new", path);
+	done = !ftruncate(fd, COPIES_SIZE);
+	for (const struct temporary_copies *c = copies; done && c < copies + COPIES_BOOTS; c++)
+		done = lseek(fd, (char *)c - (char *)copies, SEEK_SET) >= 0 &&
+		       !write_full(fd, c, (size_t)((char *)&c->entry[c->count] - (char *)c));
+	done = done && !rename(COPIES_DIR "/new", path);
 	close(fd);
 	return done && copies->count < CTM_COPIES_MAX;
 }
@@ -350,7 +362,7 @@ static bool publish_copies(uid_t uid, const struct temporary_copies *copies)
 /* The store is the only copy, and a disk can stall during a boot. */
 static int restore_user(const struct store_head *store)
 {
-	struct temporary_copies *copies = mmap(NULL, sizeof(*copies), PROT_READ | PROT_WRITE,
+	struct temporary_copies *copies = mmap(NULL, COPIES_SIZE, PROT_READ | PROT_WRITE,
 					       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int error = -ETIMEDOUT;
 
@@ -364,7 +376,7 @@ static int restore_user(const struct store_head *store)
 		log_warning("the jobs of user %u see new inode numbers of some temporary files",
 			    store->owner.uid);
 	if (copies)
-		munmap(copies, sizeof(*copies));
+		munmap(copies, COPIES_SIZE);
 	return error;
 }
 

@@ -46,6 +46,7 @@
  * @heard: when the last reply arrived, or a frame of a server that is not @ready
  * @unsynced: the boot of home that has unwritten changes of the job, or 0
  * @saving: the boot of home whose stop has to save temporary files of the job, or 0
+ * @boot: that of the last server's machine
  * @numbers: the first server's FRAME_NUMBERS, or NULL
  * @numbers_size: its size
  */
@@ -57,7 +58,7 @@ struct relay {
 	uint32_t uid;
 	bool privileged;
 	bool shared, mounting, ready, has_run, said_bye, expired, lost, file_lost;
-	uint64_t heard, unsynced, saving;
+	uint64_t heard, unsynced, saving, boot;
 	void *numbers;
 	size_t numbers_size;
 };

@@ -12,7 +12,6 @@
 
 static struct ctm_copy *copies;
 static unsigned int count;
-static uint64_t last_boot;	/* of the last server's machine */
 
 static void add_copy(struct ctm_copy copy)
 {
@@ -45,7 +44,7 @@ void renumber_note(const struct frame_head *head, const struct renumbered *file)
 
 void renumber_closed(const struct frame_head *head, const struct ctm_copy *list)
 {
-	for (size_t i = 0; head->node == last_boot && i < head->size / sizeof(*list); i++)
+	for (size_t i = 0; head->node == relay.boot && i < head->size / sizeof(*list); i++)
 		add_copy(list[i]);
 }
 
@@ -53,7 +52,7 @@ void renumber_finish(uint64_t boot)
 {
 	uint64_t *gpids;
 
-	last_boot = boot;
+	relay.boot = boot;
 	if (!count)
 		return;
 	relay_jobs(&gpids, NULL);

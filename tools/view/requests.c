@@ -903,7 +903,8 @@ void requests_replay(void)
 	repeat_credentials(creds);
 	/* Each server has its own range of ids, because the kernel may know some that have no
 	 * record. */
-	begin = &link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head;
+	begin = &link_send(&relay.link, FRAME_BEGIN, ++servers << 40, &relay.boot,
+			   sizeof(relay.boot))->head;
 	begin->flags = FRAME_F_DEVICES | (relay.unsynced ? FRAME_F_UNSYNCED : 0) |
 		       (relay.has_run ? FRAME_F_HAS_RUN : 0);
 	begin->ino = relay.unsynced;

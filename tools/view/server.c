@@ -320,11 +320,13 @@ static bool send_replaced(void)
 	return any;
 }
 
-static struct temporary_copies *copies;
+static struct temporary_copies *copy_lists;
 
-/* Only the relay knows whether the job has lived in that boot. */
-static void send_copies(void)
+/* Only the relay knows in which boot the job has last been here. An older one does not say. */
+static void send_copies(const struct frame_head *begin, const uint64_t *boot)
 {
+	const struct temporary_copies *copies =
+		begin->size < sizeof(*boot) ? copy_lists : temporary_copies_of(copy_lists, *boot);
 	const size_t most = FRAME_DATA_MAX / sizeof(*copies->entry);
 
 	for (size_t at = 0, count; copies && at < copies->count; at += count) {
@@ -338,7 +340,7 @@ static void send_copies(void)
 	}
 }
 
-static void begin(const struct frame_head *head)
+static void begin(const struct frame_head *head, const void *data)
 {
 	const struct ctm_protection *protection = &server.entry.protection;
 	size_t size = 1;
@@ -353,7 +355,7 @@ static void begin(const struct frame_head *head)
 		nodes_connect();
 	lost = !server.undone && files_reopen();
 	if (server.has_run && !server.adopted)
-		send_copies();
+		send_copies(head, data);
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
 	if (!server.adopted)
@@ -395,7 +397,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 		kept_take(head->node, data, head->size);
 		break;
 	case FRAME_BEGIN:
-		begin(head);
+		begin(head, data);
 		break;
 	case FRAME_CREDS:
 		take_credentials(data, head->size);
@@ -624,7 +626,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	mounts_describe(server.mounts, sizeof(server.mounts));
 	devices_list(&numbers);
 	removed_init();
-	copies = temporary_copies_map(stream->uid);
+	copy_lists = temporary_copies_map(stream->uid);
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	result = wake < 0 ? -errno : describe_job() ?:
 		 placement_enter(stream->gpid, stream->uid, stream->cgroup,

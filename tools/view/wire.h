@@ -38,7 +38,8 @@ enum frame_type {
 	FRAME_NUMBERS	= 23,	/* struct ctm_devices of the first server; later ones keep to it */
 	/* to the server */
 	FRAME_BEGIN	= 32,	/* follows the records; @node is the first id that it may assign;
-				 * @ino is @node of the last FRAME_UNSYNCED
+				 * @ino is @node of the last FRAME_UNSYNCED; the data is that of the
+				 * last FRAME_READY, in 64 bits
 				 */
 	FRAME_CREDS	= 33,	/* struct creds_frame */
 	FRAME_RUNS	= 34,	/* the restore has been committed */

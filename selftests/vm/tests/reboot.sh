@@ -457,6 +457,28 @@ test_reboot_placeholder() {
 		on n1 test -L "$into/link"
 }
 
+# notes_numbers OPTION...: the job makes no call until SIGUSR1, and then compares what stat says.
+notes_numbers() {
+	GPID=$(as n1 "$ctl" run -d "$@" -- perl -e '$| = 1; $d = "/tmp/numbers.$$";
+		mkdir $d and rmdir $d for 1 .. 20; mkdir $d;	# the next boot must not give the same numbers
+		@all = ($d, "$d/a", "$d/b", "/dev/shm/numbers.$$"); open F, ">$_" for @all[1 .. 3]; close F;
+		chmod 0, "$d/a"; sub look { join " ", map { (lstat)[0, 1, 10] } @all } $first = look;
+		$SIG{USR1} = sub { $now = look; print "$first\n$now\n"; exit($now eq $first ? 7 : 1) };
+		print "ready\n"; sleep while 1') && JOBS+=("$GPID") && poll 90 has_logged ready
+}
+
+# The host of one job does not see the first of two boots.
+test_reboot_twice() {
+	local JOBS=() status=0
+
+	needs_disks && notes_numbers --pin && notes_numbers --to n2 && notes_numbers --to n3 &&
+		home_stops && lab net n2 cut || return
+	lab reboot n1 && poll 90 on n1 pgrep -x perl && lab reboot n1 || status=1
+	lab net n2 heal && booted n1 && GPID=${JOBS[0]} home_finds "n1 running" || return
+	for GPID in "${JOBS[@]}"; do home_ends || { logged_lines; status=1; }; done
+	return $status
+}
+
 # increments HOW FILE STEP OPTION...: a job adds 1 to $DIR/FILE under a lock. It waits for STEP
 # between its read and its write.
 increments() {
@@ -1171,6 +1193,7 @@ reboot_tests() {
 	add slow "reboot: a saved job's output is cut" test_reboot_cut_output
 	add slow "reboot: an open temporary file has lost its first name" test_reboot_first_name_gone
 	add slow "reboot: tar is about to make a symbolic link in /tmp" test_reboot_placeholder
+	add slow "reboot: temporary files keep their numbers through two" test_reboot_twice
 	add slow "reboot: no job gets the lock of a saved job" test_reboot_lock_waiters
 	add slow,debug "reboot: no other program gets the lock of a saved job" test_saved_locks_exclude_programs
 	add slow "reboot: a node without seeds finds the cluster again" test_rejoin

@@ -484,7 +484,9 @@ static int send_copies(struct restoring *r, struct ctm_rec_end *end)
 		struct ctm_copy entry[CTM_COPIES_PER_RECORD];
 	} rec;
 	static struct ctm_copy all[CTM_COPIES_MAX];
-	const struct temporary_copies *rebooted = temporary_copies_map(r->source.reader.head.uid);
+	const struct image_head *head = &r->source.reader.head;
+	const struct temporary_copies *rebooted =
+		temporary_copies_of(temporary_copies_map(head->uid), head->boot);
 	size_t count = saved_temporary_copies(&r->saved, all, CTM_COPIES_MAX), n;
 	int error = 0;
 
@@ -492,7 +494,7 @@ static int send_copies(struct restoring *r, struct ctm_rec_end *end)
 		count = add_copies(all, count, r->changes.copies, r->changes.copy_count);
 	if (r->revived)
 		count = add_copies(all, count, r->revived->copy, r->revived->copy_count);
-	if (rebooted && rebooted->boot == r->source.reader.head.boot && is_at_home(r))
+	if (rebooted && is_at_home(r))
 		count = add_copies(all, count, rebooted->entry, rebooted->count);
 	if (count == CTM_COPIES_MAX)
 		fprintf(stderr, "continuumctl: only %u files keep their inode numbers\n",
