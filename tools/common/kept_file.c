@@ -13,6 +13,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -22,7 +23,9 @@
 #include "trusted_path.h"
 
 #define PUBLIC	(S_ISVTX | ACCESSPERMS)		/* the mode of /tmp */
+#define SET_ID	(S_ISUID | S_ISGID)
 #define PAGE	4096
+#define PAGE_BLOCKS	(PAGE / 512)		/* of st_blocks */
 #define UNTIMED_NS	999999937		/* in the access time; see awaits_times() */
 
 /* Cut @levels components off a copy of @path. Return NULL if it has too few. */
@@ -159,13 +162,15 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	if (!S_ISLNK(st.st_mode))
 		st.st_mode = safe_mode(copy->path, &st);
-	copy->mode = st.st_mode & (S_ISREG(st.st_mode) ? ACCESSPERMS : S_IFMT | ALLPERMS);
+	copy->mode = st.st_mode & (S_ISREG(st.st_mode) ? SET_ID | ACCESSPERMS : S_IFMT | ALLPERMS);
 	copy->mode |= !S_ISDIR(st.st_mode) && st.st_nlink > 1 ? KEPT_LINKED : 0;
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
-	if (strlen(copy->path) < KEPT_NAMES_MAX - 1)
+	if (strlen(copy->path) < KEPT_NAMES_MAX - 1) {
 		copy->origin = (struct kept_origin){ st.st_ino, timespec_ns(st.st_ctim) };
+		copy->pages = (uint32_t)(st.st_blocks / PAGE_BLOCKS);
+	}
 	return true;
 }
 
@@ -236,6 +241,32 @@ static bool fill_file(int fd, const struct kept_file *copy, struct kept_source *
 	}
 	errno = -error;
 	return !error && !ftruncate(fd, (off_t)kept_file_length(copy));
+}
+
+/*
+ * A tmpfs does not tell where a file has reserved room. Fill the first holes, and go on behind the
+ * end. The contents matter more, so a file system without the room is no error.
+ */
+static void reserve_room(int fd, const struct kept_file *copy)
+{
+	off_t missing, at = 0, end, length;
+	struct statvfs fs;
+	struct stat st;
+
+	if (strlen(copy->path) >= KEPT_NAMES_MAX - 1 || fstat(fd, &st))
+		return;
+	missing = ((off_t)copy->pages - st.st_blocks / PAGE_BLOCKS) * PAGE;
+	if (missing <= 0 || fstatvfs(fd, &fs) ||
+	    (fs.f_blocks && (uint64_t)missing > fs.f_bavail * fs.f_frsize))
+		return;
+	for (; missing > 0; missing -= length, at += length) {
+		if (at < st.st_size)
+			at = (lseek(fd, at, SEEK_HOLE) + PAGE - 1) / PAGE * PAGE;
+		end = lseek(fd, at, SEEK_DATA);
+		length = end > at && end - at < missing ? end - at : missing;
+		if (fallocate(fd, FALLOC_FL_KEEP_SIZE, at, length))
+			break;
+	}
 }
 
 static int add_name(int fd, const char *path)
@@ -336,11 +367,16 @@ static int make_special(const struct kept_file *copy, struct kept_source *from)
 	return error ?: open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 }
 
+/*
+ * The mode comes last, because the other changes would clear its set-ID bits. The caller has the
+ * user's rights, so the kernel refuses what the user could not have set.
+ */
 static bool complete_file(int fd, const struct kept_file *copy, struct kept_source *from)
 {
 	if (!fill_file(fd, copy, from) || fchown(fd, (uid_t)-1, copy->gid))
 		return false;
-	errno = -kept_attributes_restore(copy->path, fd, copy->mode & ACCESSPERMS);
+	reserve_room(fd, copy);
+	errno = -kept_attributes_restore(copy->path, fd, copy->mode & (SET_ID | ACCESSPERMS));
 	return !errno && !futimens(fd, copy->times);
 }
 

@@ -43,6 +43,7 @@ struct kept_origin {
  * @path: its path, and then its extended attributes; see kept_attributes.h
  * @names: the part of @path that those normally use
  * @origin: in the rest of @path; meaningless if they need that too
+ * @pages: likewise; how much room the file had, in units of 4 KiB. fallocate(2) reserves some.
  * @contents: its bytes, or the target of a symbolic link
  */
 struct kept_file {
@@ -55,6 +56,7 @@ struct kept_file {
 		struct {
 			char names[KEPT_NAMES_MAX];
 			struct kept_origin origin;
+			uint32_t pages;
 		};
 	};
 	char contents[];

@@ -156,6 +156,9 @@ void kept_take(uint64_t id, const void *copy, size_t size)
 		return;
 	}
 	node->kept = memcpy(must_alloc(size), copy, size);
+	/* This server makes the file with the ids of a member, which may not be the user's. */
+	if (server.uid != server.owner)
+		node->kept->mode &= ~(uint32_t)(S_ISUID | S_ISGID);
 	set_copied(node, true);
 }
 

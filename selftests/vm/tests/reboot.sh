@@ -847,6 +847,21 @@ test_reboot_odd_modes() {
 		on n1 chmod 700 "$dir/closed" && ctl n1 drain --check && reboots n1 && stop
 }
 
+# One file has room for its whole size, and one beyond its end. The last one is open.
+test_reboot_set_id_and_room() {
+	local away job='mkdir $1; cd $1; exec 3>open; echo x >setid; fallocate -l 2M whole; echo x >beyond
+		fallocate -n -l 1M beyond; fallocate -l 64K open; truncate -s 1M sparse; chmod 6755 setid; chmod 4700 open
+		look() { stat -c "%n %a %s %b" *; }; first=$(look); echo ready
+		until [ -e $0.2 ]; do sleep 0.5; done; look; [ "$(look)" = "$first" ] && exit 7'
+
+	needs_disks && step_dirs &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c "$job" "$STEP" "/tmp/away.$count") && away=$GPID &&
+		poll 90 has_logged ready && move n2 &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c "$job" "$STEP" "/tmp/saved.$count") &&
+		poll 90 has_logged ready && reboots n1 && allow_step 2 || return
+	for GPID in "$GPID" "$away"; do home_status 7 || { logged_lines; return 1; }; done
+}
+
 # A file of the host's own /usr and one of /sys, both opened there, do not tie the job to that host.
 # The first is mapped too, and n1 cannot confirm its contents, because it is open for writing there.
 test_reboot_host_files() {
@@ -1168,6 +1183,7 @@ reboot_tests() {
 	add slow "reboot: another program appends to an open file in /tmp first" test_reboot_shared_log
 	add slow "reboot: the working directory is renamed after the boot" test_reboot_later_rename
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes
+	add slow "reboot: temporary files keep set-ID bits and reserved room" test_reboot_set_id_and_room
 	add slow "reboot: temporary files keep their extended attributes" test_reboot_attributes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add slow "reboot: the clock was set back" test_reboot_clock_set_back
