@@ -313,6 +313,15 @@ void ctm_usage_digest_add(struct ctm_usage_digest *d, const struct ctm_usage *u)
  */
 bool ctm_usage_sealed(const struct ctm_usage_digest *d, const u8 *seal);
 
+/**
+ * ctm_pipe_note_open() - remember the last named pipes that a job has opened for writing
+ * @p: the job
+ * @f: any file that one of its members opens
+ *
+ * Context: Any.
+ */
+void ctm_pipe_note_open(struct ctm_process *p, const struct file *f);
+
 struct ctm_explain_ctx {
 	struct ctm_process *p;
 	struct task_struct *leader;	/* the leader; during the walk, the current member's */

@@ -81,6 +81,46 @@ static bool awaits_writer(const struct ctm_open *o)
 	       !(vfs_poll(o->file, NULL) & EPOLLHUP);
 }
 
+static u64 pipe_tag(const struct inode *inode)
+{
+	return inode->i_ino ^ (u64)(inode->i_sb->s_dev ^ inode->i_generation) << 32;
+}
+
+static bool is_fed_by(const struct ctm_process *p, const struct inode *inode)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(p->fed_pipes); i++)
+		if (READ_ONCE(p->fed_pipes[i]) == pipe_tag(inode))
+			return true;
+	return false;
+}
+
+static bool is_fifo(const struct inode *inode)
+{
+	return S_ISFIFO(inode->i_mode) && inode->i_sb->s_magic != PIPEFS_MAGIC;
+}
+
+/* The restorer opens each named pipe with O_RDWR, so that does not count. */
+void ctm_pipe_note_open(struct ctm_process *p, const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+	unsigned int i;
+
+	if (!is_fifo(inode) || (f->f_mode & BOTH) != FMODE_WRITE || is_fed_by(p, inode))
+		return;
+	for (i = ARRAY_SIZE(p->fed_pipes) - 1; i; i--)
+		WRITE_ONCE(p->fed_pipes[i], READ_ONCE(p->fed_pipes[i - 1]));
+	WRITE_ONCE(p->fed_pipes[0], pipe_tag(inode));
+}
+
+/* Nothing tells a writer that has finished from one that a shutdown has ended. */
+bool ctm_pipe_is_cut(const struct ctm_process *p, struct file *f)
+{
+	return is_fifo(file_inode(f)) && vfs_poll(f, NULL) & EPOLLHUP &&
+	       !is_fed_by(p, file_inode(f));
+}
+
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	struct inode *inode = file_inode(o->file);
@@ -92,7 +132,7 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 		return false;
 	readers = READ_ONCE(pipe->readers);
 	writers = READ_ONCE(pipe->writers);
-	fifo = inode->i_sb->s_magic != PIPEFS_MAGIC;
+	fifo = is_fifo(inode);
 	if (readers != count_member_ends(t, inode, FMODE_READ, FMODE_READ) ||
 	    writers != count_member_ends(t, inode, FMODE_WRITE, FMODE_WRITE)) {
 		t->unsure = true;	/* a member may be opening or closing an end */
@@ -150,6 +190,7 @@ int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 
 	r->peer = o->peer;
 	r->u[0] = o->again;
+	r->u[4] = ctm_pipe_is_cut(c->p, o->file);
 	if (o->named) {
 		r->u[3] = awaits_writer(o);
 		r->mode = file_inode(o->file)->i_mode;

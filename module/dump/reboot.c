@@ -290,7 +290,7 @@ static bool comes_back(const struct ctm_explain_ctx *x, struct file *f, const ch
 {
 	const struct inode *inode = file_inode(f);
 
-	if (ctm_file_has_lock(f) || sock_from_file(f))
+	if (ctm_file_has_lock(f) || sock_from_file(f) || ctm_pipe_is_cut(x->p, f))
 		return false;
 	if (ctm_is_removed(file_user_path(f)))
 		return S_ISREG(inode->i_mode) || S_ISFIFO(inode->i_mode);

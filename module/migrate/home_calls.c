@@ -26,6 +26,7 @@
 
 #include "base/redirect.h"
 #include "compat/compat.h"
+#include "dump/dump.h"
 #include "dump/file_id.h"
 #include "dump/mounts.h"
 #include "migrate/home_calls.h"
@@ -875,6 +876,7 @@ static bool opens_file(const struct home_call *c, struct ctm_process *p, struct 
 	struct file *f = (struct file *)regs->di;
 
 	ctm_home_disk_open(p, f);
+	ctm_pipe_note_open(p, f);
 	return f->f_flags & O_CREAT && !(f->f_mode & FMODE_CREATED) &&
 	       is_protected(file_inode(f)) && !uid_eq(file_inode(f)->i_uid, current_fsuid());
 }

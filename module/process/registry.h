@@ -236,6 +236,7 @@ struct ctm_process {
 	struct ctm_recall recall;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */
 	bool made_queue;		/* at home: it has called mq_open(O_CREAT); no lock */
+	u64 fed_pipes[16];		/* at home: see ctm_pipe_note_open(); no lock */
 	u64 mounts;			/* dump/mounts.c; changed by cmpxchg() */
 	unsigned long ipc_shared;	/* sysv.c: the last shared object that it has used, or 0 */
 

@@ -424,6 +424,27 @@ test_reboot_ended_input() {
 		poll 90 has_logged ready && reboots n1 && allow_step 1 && home_status 135
 }
 
+# reads_pipe NAME COMMAND: the job runs COMMAND, and copies the named pipe $1 from step 1 on.
+reads_pipe() {
+	GPID=$(as n1 "$ctl" run -d --pin -- sh -c "$2"' exec 3<"$1"; wait; echo ready
+		until [ -e "$0.1" ]; do sleep 0.5; done; cat <&3' "$STEP" "$DIR/$1") && poll 90 has_logged ready
+}
+
+# One writer ends as in a shutdown, and one is saved before its reader. The third is the job's own.
+test_reboot_cut_writer() {
+	local own ended
+
+	needs_disks && step_dirs && as n1 mkfifo "$DIR/"{own,ended,saved} &&
+		reads_pipe own 'echo 1 >"$1" &' && own=$GPID && check_says 'can reboot' &&
+		as n1 sh -c 'setsid sleep 1000 3<>"$0" >/dev/null 2>&1 & echo $! >"$0.pid"' "$DIR/ended" &&
+		reads_pipe ended '' && ended=$GPID && as n1 sh -c 'kill "$(cat "$0")"' "$DIR/ended.pid" &&
+		check_refuses "^$ended .*a named pipe" &&
+		as n1 "$ctl" run -d --pin -- sh -c 'exec >"$1"; echo 1
+			until [ -e "$0.1" ]; do sleep 0.5; done; echo 2' "$STEP" "$DIR/saved" &&
+		reads_pipe saved '' && reboots n1 && allow_step 1 && home_status 135 &&
+		GPID=$ended home_status 135 && GPID=$own && home_status 0 && becomes 10 'ready 1' logged_lines
+}
+
 # The reader of the job's output ends with the reboot. The rest is in the log, but that is no success.
 test_reboot_cut_output() {
 	needs_disks && step_dirs && as n1 mkfifo "$DIR/fifo" || return
@@ -1206,6 +1227,7 @@ reboot_tests() {
 		'os.mkfifo("p"); p = os.open("p", os.O_RDWR); os.write(p, b"x")' 'assert os.read(p, 9) == b"x"'
 	add slow "reboot: a drained job's input is cut, not ended" test_reboot_cut_input
 	add slow "reboot: a saved job's input is cut" test_reboot_ended_input
+	add slow "reboot: the writer of a named pipe goes before its reader is saved" test_reboot_cut_writer
 	add slow "reboot: a saved job's output is cut" test_reboot_cut_output
 	add slow "reboot: an open temporary file has lost its first name" test_reboot_first_name_gone
 	add slow "reboot: tar is about to make a symbolic link in /tmp" test_reboot_placeholder

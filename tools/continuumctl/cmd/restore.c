@@ -80,6 +80,7 @@ struct restoring {
 	bool terminal;			/* the process has a terminal */
 	bool has_children;		/* of a distributed fork, for which it may still wait */
 	bool was_piped[2];		/* its standard input or output was a pipe or a socket */
+	bool has_cut_pipe;		/* it reads a named pipe whose outside writer has gone */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
 	uint32_t *first_fd;
@@ -105,6 +106,8 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_HOME &&
 	    file->handle - CTM_STREAM(0) <= STDOUT_FILENO)
 		r->was_piped[file->handle - CTM_STREAM(0)] |= S_ISFIFO(file->mode) || S_ISSOCK(file->mode);
+	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_PIPE_R)
+		r->has_cut_pipe |= file->u[4];
 	if (rec->type == CTM_REC_HEAD)
 		r->terminal = head->flags & CTM_ADOPT_TTY;
 	else if (rec->type == CTM_REC_UNCOLLECTED)
@@ -448,6 +451,12 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 		head->flags |= CTM_ADOPT_FILE_LOSS;
 		fprintf(stderr,
 			"continuumctl: the pipe or socket on its standard input was cut, so its exit status cannot be 0\n");
+	}
+	/* The shutdown may have ended or saved the writer before it saved this job. */
+	if (r->parked && r->detach && r->has_cut_pipe) {
+		head->flags |= CTM_ADOPT_FILE_LOSS;
+		fprintf(stderr,
+			"continuumctl: the writer of a named pipe that it reads may have been cut off, so its exit status cannot be 0\n");
 	}
 	/* The reader has seen the end of its input, so the job must not report success. */
 	if (r->parked && r->detach && r->was_piped[STDOUT_FILENO]) {
