@@ -41,10 +41,14 @@ struct append {
 static LIST_HEAD(appends);
 static DEFINE_SPINLOCK(appends_lock);
 
-/* A read in progress. @repeat is set if the relay has failed a request for its pages. */
+/*
+ * A read in progress, which began at @size. @repeat is set if the relay has failed a request for
+ * its pages, or if the file has been shorter since.
+ */
 struct cached_read {
 	struct list_head link;
 	const struct inode *inode;
+	loff_t size;
 	bool repeat;
 };
 
@@ -380,15 +384,31 @@ static ssize_t read_directly(struct kiocb *iocb, struct iov_iter *to)
 	return filemap_write_and_wait(iocb->ki_filp->f_mapping) ?: in_pieces(read_piece, iocb, to);
 }
 
-void ctm_homefs_repeat_reads(const struct inode *inode)
+static void repeat_reads_beyond(const struct inode *inode, loff_t size)
 {
 	struct cached_read *r;
 
 	spin_lock(&reads_lock);
 	list_for_each_entry(r, &reads, link)
-		r->repeat |= r->inode == inode;
+		r->repeat |= r->inode == inode && r->size > size;
 	spin_unlock(&reads_lock);
 }
+
+void ctm_homefs_repeat_reads(const struct inode *inode)
+{
+	repeat_reads_beyond(inode, -1);
+}
+
+/* This clears the end of a page. The file may have its old size again when a reader checks it. */
+static int on_truncate(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct inode *inode = (void *)regs->di;
+
+	if (ctm_fs_view(inode->i_sb))
+		repeat_reads_beyond(inode, regs->si);
+	return 0;
+}
+NOKPROBE_SYMBOL(on_truncate);
 
 /*
  * FUSE fills the last page of a file with zeros, and a reader can hold that page while another
@@ -397,10 +417,10 @@ void ctm_homefs_repeat_reads(const struct inode *inode)
 static ssize_t read_cached(struct kiocb *iocb, struct iov_iter *to)
 {
 	struct cached_read r = { .inode = file_inode(iocb->ki_filp) };
-	loff_t size = i_size_read(r.inode);
 	ssize_t ret;
 
 	spin_lock(&reads_lock);
+	r.size = i_size_read(r.inode);
 	list_add(&r.link, &reads);
 	spin_unlock(&reads_lock);
 	ret = pass_on(iocb->ki_filp->f_op->read_iter, iocb, to);
@@ -409,7 +429,7 @@ static ssize_t read_cached(struct kiocb *iocb, struct iov_iter *to)
 	spin_unlock(&reads_lock);
 	if (ret <= 0)
 		return ret == -EIO && r.repeat ? read_directly(iocb, to) : ret;
-	if (!r.repeat && iocb->ki_pos <= min(size, i_size_read(r.inode)))
+	if (!r.repeat && iocb->ki_pos <= min(r.size, i_size_read(r.inode)))
 		return ret;
 	iov_iter_revert(to, ret);
 	iocb->ki_pos -= ret;
@@ -652,6 +672,7 @@ static struct kprobe *probes[] = {
 	CTM_PROBE("fuse_release", on_release),
 	CTM_PROBE("fuse_sync_fs", on_sync),
 	CTM_PROBE("fuse_file_read_iter", on_read),
+	CTM_PROBE("truncate_pagecache", on_truncate),
 	CTM_PROBE("fuse_file_write_iter", on_write),
 	CTM_PROBE("fuse_do_setattr", on_resize),
 	CTM_PROBE("vfs_copy_file_range", on_copy),

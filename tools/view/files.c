@@ -464,7 +464,7 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 		node_report(node);	/* the relay may have dropped that record */
 	info->fh = file->by_id.key;
 	if (info->flags & O_TRUNC)
-		node->size = 0;
+		sizes_empty(node);
 	if (node_stat(node, &st) || !S_ISREG(node->mode))
 		return;
 	if (adopted && (info->flags & O_ACCMODE) != O_RDONLY)

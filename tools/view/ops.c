@@ -353,7 +353,7 @@ static void do_setattr(fuse_req_t req, fuse_ino_t id, struct stat *to, int valid
 	else if (!result && valid & (FUSE_SET_ATTR_ATIME | FUSE_SET_ATTR_MTIME))
 		result = checked(utimensat(AT_FDCWD, fd_path(fd), times, 0));
 	if (!result && valid & FUSE_SET_ATTR_SIZE)
-		node_of(id)->size = 0;
+		sizes_empty(node_of(id));
 	reply_attributes(req, result, node_of(id));
 }
 

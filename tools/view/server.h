@@ -53,6 +53,7 @@
  * @ctime: the same
  * @stale: those pages may be out of date although the times are the same
  * @size: as the host was last told; the job's own truncation sets it to 0
+ * @largest: the largest size that the host may still have
  * @unsettled_until: until then, the host must not cache its pages; see sizes.c
  * @hides_writers: see writers_may_hide(); valid while the host caches pages
  * @watch: the state of writers_have_passed()
@@ -91,7 +92,7 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
-	off_t size;
+	off_t size, largest;
 	uint64_t unsettled_until;
 	struct { struct node *next; uint64_t generation, blind_until; } watch;
 	bool stale, hides_writers, locked, mapped, held, protected, generated, unguarded, alone;
@@ -369,6 +370,8 @@ void removed_discard(const struct kept_file *copy);
 
 /* The host gets this @size of the file, or has written up to there. */
 void sizes_tell(struct node *node, off_t size);
+/* The job truncates the file, so the host takes the next size for certain. */
+void sizes_empty(struct node *node);
 /* Should the host not cache the data of a read that has @got so many bytes? */
 bool sizes_are_unsettled(const struct node *node, off_t offset, size_t wanted, size_t got);
 

@@ -6,9 +6,8 @@
  * come meanwhile. A reader would get those zeros when a program at home empties the file. The
  * relay therefore fails such a read, and the module repeats it without the cache.
  *
- * For a while after a file has shrunk, all cached reads fail. FUSE may have dropped that size,
- * because another reply has overtaken it. Or it may apply it late, and clear the end of a page that
- * a reader is using.
+ * FUSE may have dropped a smaller size, because another reply has overtaken it. So the host may
+ * still have any size that it was told since the job last had the file closed.
  */
 #include "server.h"
 
@@ -19,9 +18,17 @@ void sizes_tell(struct node *node, off_t size)
 	if (size < node->size)
 		node->unsettled_until = now_ms() + UNSETTLED_MS;
 	node->size = size;
+	if (size > node->largest || (!node->files && now_ms() >= node->unsettled_until))
+		node->largest = size;
+}
+
+void sizes_empty(struct node *node)
+{
+	node->size = node->largest = 0;
 }
 
 bool sizes_are_unsettled(const struct node *node, off_t offset, size_t wanted, size_t got)
 {
-	return (got < wanted && offset + (off_t)got < node->size) || now_ms() < node->unsettled_until;
+	return (got < wanted && offset + (off_t)got < node->largest) ||
+	       now_ms() < node->unsettled_until;
 }
