@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#define UNFINISHED_INFIX ".unfinished-"	/* and six characters: a checkpoint being written */
 #define RESERVE_FILE	STATE_DIR "/reserve"	/* keeps room for the jobs that a stop saves */
 #define PARK_DIR	STATE_DIR "/parked"	/* has their images, named by number */
 /* Gives their restores three descriptors, as "MEMFD RECEIVE SEND"; see saved_shares.h. */

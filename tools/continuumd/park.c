@@ -427,10 +427,9 @@ static void remove_unfinished(__u64 gpid)
 	char pattern[PATH_ROOM];
 	glob_t found = { 0 };
 
-	glob(image_path(gpid, ".??????", pattern), 0, NULL, &found);
+	glob(image_path(gpid, UNFINISHED_INFIX "??????", pattern), 0, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++)
-		if (strcmp(strrchr(found.gl_pathv[i], '.'), PINNED))
-			unlink(found.gl_pathv[i]);
+		unlink(found.gl_pathv[i]);
 	globfree(&found);
 }
 

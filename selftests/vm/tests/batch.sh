@@ -328,6 +328,26 @@ test_batch_foreign_state() {
 		batch_refused 'another user' true
 }
 
+test_batch_users_files() {
+	step_dirs && as n1 sh -c 'mkdir "$0" && echo data >"$0/input"' "$DIR/state" &&
+		batch_refused 'input would be overwritten' true && as n1 mv "$DIR/state/input" "$DIR/state/data" &&
+		as n1 "$ctl" batch --state "$DIR/state" -- cp "$DIR/state/data" "$DIR/state/checkpoint.pickle" &&
+		has_lines "$DIR/state/checkpoint.pickle" data
+}
+
+# To restore a member of another user, the command takes that user's ids for a while.
+test_batch_killed_as_root() {
+	local USER=root member="setpriv --reuid 4242 --regid 4242 --clear-groups"
+
+	step_dirs && on n1 chown 4242 "$DIR" || return
+	local steps="exec $member sh -c 'exec >>$DIR/own; echo 1; until [ -e $STEP.2 ]; do sleep 0.2; done
+		echo 2; exec sleep 1000'"
+
+	begin_batch && has_lines "$DIR/own" 1 && signal_batch USR1 && batch_exits 85 && allow_step 2 &&
+		begin_batch && has_lines "$DIR/own" '1 2' && signal_batch KILL && batch_exits 137 &&
+		poll 30 fails on n1 pgrep -u 4242
+}
+
 test_batch_unsaved() {
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch KILL && batch_exits 137 &&
 		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && says "$DIR/said" 'never saved'
@@ -483,7 +503,7 @@ test_scratch_squatted() {
 test_scratch_killed_command() {
 	step_dirs && SCRATCH=/tmp/scratch.$count && start_after "head -c 32M /dev/urandom >$SCRATCH" &&
 		as n1 bash -c 'set -m; "$0" checkpoint --kill "$1" "$2" &
-			until set -- "$1" "$2" "$2".??????; [ $# = 4 ] || ! kill -0 $!; do sleep 0.02; done
+			until set -- "$1" "$2" "$2".unfinished-*; [ $# = 4 ] || ! kill -0 $!; do sleep 0.02; done
 			kill -KILL -- -$!; wait $!; [ $? = 137 ]' "$ctl" "$GPID" "$STEP.image" &&
 		becomes 30 running state && stop && as n1 rm "$SCRATCH"
 }
@@ -961,6 +981,8 @@ batch_tests() {
 	add -     "batch: the same command in another directory" test_batch_elsewhere
 	add -     "batch: resumed with other files as its streams" test_batch_other_files
 	add -     "batch: another user has made its state directory" test_batch_foreign_state
+	add -     "batch: the state directory has files of the user" test_batch_users_files
+	add -     "batch: killed after it has resumed another user's process" test_batch_killed_as_root
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add debug "batch: closed temporary files come back" test_batch_temporary
 	add -     "batch: temporary files that their owner may not read" test_batch_unreadable

@@ -46,7 +46,7 @@
 #define STOPPED		"stopped"	/* the job has not run since the checkpoint */
 #define APPENDS		"appends"	/* a copy of the journal, in case that is lost with the node */
 
-#define UNFINISHED	CHECKPOINT ".??????"	/* left by a crash during a checkpoint */
+#define UNFINISHED	CHECKPOINT UNFINISHED_INFIX "??????"	/* left by a crash */
 #define MESSAGE_MAX	1024
 #define PROBE_BYTES	(1 << 20)	/* a disk with less room counts as full */
 #define RETRY_MS	10000
@@ -135,6 +135,30 @@ static int check_state(const struct batch *b)
 	return DONE;
 }
 
+/* In the order of their removal. */
+static const char *const state_files[] = {
+	CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK, STREAMS, BATCH_INPUT,
+	LOCK, NULL,
+};
+
+/* A state has an empty LOCK from first to last. A copy of one may have only the checkpoint's files. */
+static int check_names(const struct batch *b)
+{
+	struct stat st;
+
+	if ((!fstatat(b->directory, LOCK, &st, 0) && !st.st_size) ||
+	    (has_file(b, CHECKPOINT) && has_file(b, COMMAND)))
+		return DONE;
+	for (const char *const *name = state_files; *name; name++) {
+		if (!has_file(b, *name))
+			continue;
+		fail(-EEXIST, "%s/%s would be overwritten: give --state a directory of its own",
+		     b->state, *name);
+		return RUN_FAILED;
+	}
+	return DONE;
+}
+
 static int lock_state(struct batch *b)
 {
 	struct stat held, named;
@@ -144,7 +168,7 @@ static int lock_state(struct batch *b)
 	b->directory = open(b->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (b->directory < 0)
 		return state_error(b, "");
-	if (check_state(b))
+	if (check_state(b) || check_names(b))
 		return RUN_FAILED;
 	b->lock = openat(b->directory, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (b->lock < 0)
@@ -177,10 +201,6 @@ static int sync_results(void)
  */
 static int remove_state(const struct batch *b)
 {
-	static const char *const names[] = {
-		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK, STREAMS,
-		BATCH_INPUT, LOCK,
-	};
 	int error = has_file(b, CHECKPOINT) ? sync_results() : 0;
 
 	if (error) {
@@ -190,9 +210,9 @@ static int remove_state(const struct batch *b)
 	}
 	remove_matches(b, UNFINISHED);
 	remove_matches(b, APPENDS SAVED_TEMPORARY_LEFT "*");
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (unlinkat(b->directory, names[i], 0) && errno != ENOENT)
-			state_error(b, names[i]);
+	for (const char *const *name = state_files; *name; name++)
+		if (unlinkat(b->directory, *name, 0) && errno != ENOENT)
+			state_error(b, *name);
 	fsync(b->directory);
 	close(b->lock);
 	rmdir(b->state);	/* unless the user has other files there */

@@ -173,7 +173,7 @@ static int file_create(const char *path, char temporary[PATH_MAX])
 {
 	int fd;
 
-	if (snprintf(temporary, PATH_MAX, "%s.XXXXXX", path) >= PATH_MAX)
+	if (snprintf(temporary, PATH_MAX, "%s" UNFINISHED_INFIX "XXXXXX", path) >= PATH_MAX)
 		return -ENAMETOOLONG;
 	fd = mkostemp(temporary, O_CLOEXEC);
 	if (fd < 0)
