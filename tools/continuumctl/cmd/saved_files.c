@@ -19,6 +19,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
@@ -76,6 +77,8 @@ static char piece[PIECE];
 static gid_t own_gid, own_groups[NGROUPS_MAX];
 static int own_group_count = -1;	/* while the rights are the caller's */
 static const struct ctm_rec_creds *taken_rights;
+static int death_signal;		/* a change of ids clears it */
+static pid_t own_parent;
 static bool (*cut_guard)(void);
 
 int saved_files_use_capabilities(uint64_t wanted)
@@ -102,6 +105,8 @@ int saved_files_take_rights(const struct ctm_rec_creds *c)
 	taken_rights = c;
 	own_group_count = getgroups(NGROUPS_MAX, own_groups);
 	own_gid = getegid();
+	own_parent = getppid();
+	prctl(PR_GET_PDEATHSIG, &death_signal);
 	if (syscall(SYS_setgroups, c->ngroups, c->groups) ||
 	    syscall(SYS_setresgid, -1, c->fsgid, -1) || syscall(SYS_setresuid, -1, c->fsuid, -1))
 		return -errno;
@@ -119,6 +124,8 @@ void saved_files_return_rights(void)
 	syscall(SYS_setresgid, -1, own_gid, -1);
 	syscall(SYS_setgroups, own_group_count, own_groups);
 	own_group_count = -1;
+	if (death_signal && !prctl(PR_SET_PDEATHSIG, death_signal) && getppid() != own_parent)
+		raise(death_signal);
 }
 
 int saved_files_act_as(const struct saved_files *s, uint32_t fsuid)
