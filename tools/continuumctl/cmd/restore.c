@@ -806,6 +806,7 @@ static int put_files_back(struct restoring *r)
 	if (undone < 0 || (undone && check_mappings(r)))
 		return RUN_FAILED;
 	made = saved_temporary_revive(&r->saved, mode, is_at_home(r), r->force);
+	r->error = made < 0 ? made : 0;
 	if (made < 0 || ((returned || undone || made) && scan_files_again(r)))
 		return RUN_FAILED;
 	note_journal(r);
@@ -820,10 +821,9 @@ static int cut_output(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
 
-	if (r->has_rival)
-		return saved_files_cut(&r->saved, OUTPUT_KEEP) ? RUN_FAILED : DONE;
-	if (saved_files_cut(&r->saved, r->output))
-		return RUN_FAILED;
+	r->error = saved_files_cut(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output);
+	if (r->error || r->has_rival)
+		return r->error ? RUN_FAILED : DONE;
 	if (r->streams)
 		saved_journal_doubt(head);
 	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
