@@ -471,15 +471,17 @@ static bool keeps_installed(struct ctm_dump *c, const struct ctm_open *o, struct
 static int write_back(struct ctm_dump *c, const struct ctm_open *o)
 {
 	struct file *f = o->file;
+	struct super_block *sb = file_inode(f)->i_sb;
+	bool shared = ctm_fs_shared(sb) && ctm_may_wait_for(sb);
 	int err;
 
 	if (!(f->f_mode & FMODE_WRITE) || !S_ISREG(file_inode(f)->i_mode) ||
-	    !ctm_fs_shared(file_inode(f)->i_sb) || !ctm_may_wait_for(file_inode(f)->i_sb))
+	    !(shared || (c->checkpoint && ctm_fs_disk(sb))))
 		return 0;
-	err = filemap_write_and_wait(f->f_mapping) ?:
+	err = (shared ? filemap_write_and_wait(f->f_mapping) : 0) ?:
 	      filemap_check_wb_err(f->f_mapping, READ_ONCE(f->f_wb_err));
-	return err ? ctm_fail(c, err, "%pD: its data cannot be written to its server: %s", f,
-			      ctm_error_string(err)) : 0;
+	return err ? ctm_fail(c, err, "%pD: its data cannot be written to its %s: %s", f,
+			      shared ? "server" : "disk", ctm_error_string(err)) : 0;
 }
 
 static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *room)
