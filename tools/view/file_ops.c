@@ -311,6 +311,7 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 		return;
 	}
 	file_set_dirty(file, true);
+	sizes_grow(file->node, offset + put);
 	if (!(info->flags & O_APPEND) && offset + put > file->node->size)
 		sizes_tell(file->node, offset + put);
 	if (!info->writepage && (file_bypasses_cache(file) || info->flags & O_DIRECT))
@@ -349,12 +350,15 @@ static void do_fallocate(fuse_req_t req, fuse_ino_t id, int mode, off_t offset, 
 			 struct fuse_file_info *info)
 {
 	int fd = fd_or_reply(req, info);
+	long result;
 
-	(void)id;
 	if (fd < 0)
 		return;
 	file_set_dirty(file_of(info->fh), true);
-	reply_result(req, checked(fallocate(fd, mode, offset, length)));
+	result = checked(fallocate(fd, mode, offset, length));
+	if (!result && !(mode & FALLOC_FL_KEEP_SIZE))
+		sizes_grow(node_of(id), offset + length);
+	reply_result(req, result);
 	close(fd);
 }
 
@@ -396,6 +400,7 @@ static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_fil
 		} else {
 			file_set_dirty(file_of(to_info->fh), true);
 			node_of(to_id)->stale = true;
+			sizes_grow(node_of(to_id), to_offset);
 			kept_withdraw(node_of(to_id));
 			fuse_reply_write(req, (size_t)put);
 		}

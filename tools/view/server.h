@@ -370,6 +370,8 @@ void removed_discard(const struct kept_file *copy);
 
 /* The host gets this @size of the file, or has written up to there. */
 void sizes_tell(struct node *node, off_t size);
+/* The host raises its own size to @end, which may not be that of the file. */
+void sizes_grow(struct node *node, off_t end);
 /* The job truncates the file, so the host takes the next size for certain. */
 void sizes_empty(struct node *node);
 /* Should the host not cache the data of a read that has @got so many bytes? */

@@ -22,6 +22,12 @@ void sizes_tell(struct node *node, off_t size)
 		node->largest = size;
 }
 
+void sizes_grow(struct node *node, off_t end)
+{
+	if (end > node->largest)
+		node->largest = end;
+}
+
 void sizes_empty(struct node *node)
 {
 	node->size = node->largest = 0;
