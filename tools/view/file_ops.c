@@ -389,6 +389,7 @@ static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_fil
 
 	(void)id;
 	if (to >= 0) {
+		match_flags(to, 0);	/* the host has refused a file that still appends */
 		/* A short copy keeps this server responsive. */
 		size = size < 64 * FRAME_DATA_MAX ? size : 64 * FRAME_DATA_MAX;
 		put = checked(

@@ -943,6 +943,15 @@ def test_socket_details(job):
     job.is_on(AWAY)
 
 
+def test_append_cleared(job):
+    """copy_file_range(2) works on a file whose O_APPEND has been cleared."""
+    job.move(AWAY)
+    job("import fcntl; out = os.open('out', os.O_WRONLY | os.O_CREAT | os.O_APPEND)")
+    job("fd = os.open('in', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 10)")
+    job("fcntl.fcntl(out, fcntl.F_SETFL, 0), os.copy_file_range(fd, out, 10)", (0, 10))
+    job.is_on(AWAY)
+
+
 def test_closed(job):
     """A lock ends with close, however many other files were closed just before."""
     job("import fcntl; os.mknod('lock'); other = open('lock')")

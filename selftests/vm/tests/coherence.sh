@@ -191,6 +191,7 @@ coherence_tests() {
 	add wide       "coherence: flags of a write to an inherited file" test_coherence call_flags
 	add debug      "coherence: O_NONBLOCK changes at home" test_coherence shared_mode
 	add -          "coherence: a tight control buffer, a renamed socket" test_coherence socket_details
+	add -          "coherence: a copy after O_APPEND is cleared" test_coherence append_cleared
 	add debug      "coherence: a lock after many closes" test_coherence closed
 	add debug      "coherence: the mount table" test_coherence_on_disk mounts
 	add -          "coherence: the status of a child that has dumped core" test_coherence core
