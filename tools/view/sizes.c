@@ -7,7 +7,8 @@
  * relay therefore fails such a read, and the module repeats it without the cache.
  *
  * FUSE may have dropped a smaller size, because another reply has overtaken it. So the host may
- * still have any size that it was told since the job last had the file closed.
+ * still have any size that it was told since the job last had the file closed. For a second after a
+ * file has shrunk, all cached reads fail, and a close forgets no size.
  */
 #include "server.h"
 
