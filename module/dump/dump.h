@@ -322,6 +322,16 @@ bool ctm_usage_sealed(const struct ctm_usage_digest *d, const u8 *seal);
  */
 void ctm_pipe_note_open(struct ctm_process *p, const struct file *f);
 
+struct pid_namespace;
+/**
+ * ctm_pipe_note_restored() - do the same for the named pipes that a job has after a restore
+ * @p: the job
+ * @ns: its pid namespace
+ *
+ * One without a writer counts too, because the restore has already judged how it lost that.
+ */
+void ctm_pipe_note_restored(struct ctm_process *p, struct pid_namespace *ns);
+
 struct ctm_explain_ctx {
 	struct ctm_process *p;
 	struct task_struct *leader;	/* the leader; during the walk, the current member's */

@@ -12,11 +12,14 @@
  */
 #include <linux/cred.h>
 #include <linux/dcache.h>
+#include <linux/fdtable.h>
 #include <linux/fs.h>
 #include <linux/highmem.h>
 #include <linux/magic.h>
+#include <linux/pid_namespace.h>
 #include <linux/pipe_fs_i.h>
 #include <linux/poll.h>
+#include <linux/sched/task.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -101,17 +104,21 @@ static bool is_fifo(const struct inode *inode)
 	return S_ISFIFO(inode->i_mode) && inode->i_sb->s_magic != PIPEFS_MAGIC;
 }
 
-/* The restorer opens each named pipe with O_RDWR, so that does not count. */
-void ctm_pipe_note_open(struct ctm_process *p, const struct file *f)
+static void note_fed(struct ctm_process *p, const struct inode *inode)
 {
-	const struct inode *inode = file_inode(f);
 	unsigned int i;
 
-	if (!is_fifo(inode) || (f->f_mode & BOTH) != FMODE_WRITE || is_fed_by(p, inode))
-		return;
 	for (i = ARRAY_SIZE(p->fed_pipes) - 1; i; i--)
 		WRITE_ONCE(p->fed_pipes[i], READ_ONCE(p->fed_pipes[i - 1]));
 	WRITE_ONCE(p->fed_pipes[0], pipe_tag(inode));
+}
+
+void ctm_pipe_note_open(struct ctm_process *p, const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	if (is_fifo(inode) && f->f_mode & FMODE_WRITE && !is_fed_by(p, inode))
+		note_fed(p, inode);
 }
 
 /* Nothing tells a writer that has finished from one that a shutdown has ended. */
@@ -119,6 +126,38 @@ bool ctm_pipe_is_cut(const struct ctm_process *p, struct file *f)
 {
 	return is_fifo(file_inode(f)) && vfs_poll(f, NULL) & EPOLLHUP &&
 	       !is_fed_by(p, file_inode(f));
+}
+
+static int note_restored(const void *arg, struct file *f, unsigned int fd)
+{
+	struct ctm_process *p = (struct ctm_process *)arg;
+
+	/* A remote pipe is no pipe of this kernel, and its poll would sleep. */
+	if (!is_fifo(file_inode(f)) || !file_inode(f)->i_pipe || f->f_mode & FMODE_PATH)
+		return 0;
+	if (ctm_pipe_is_cut(p, f))
+		note_fed(p, file_inode(f));
+	else
+		ctm_pipe_note_open(p, f);
+	return 0;
+}
+
+void ctm_pipe_note_restored(struct ctm_process *p, struct pid_namespace *ns)
+{
+	struct task_struct *t;
+	struct pid *pid;
+	int nr;
+
+	rcu_read_lock();
+	idr_for_each_entry(&ns->idr, pid, nr) {
+		t = pid_task(pid, PIDTYPE_TGID);
+		if (!t)
+			continue;
+		task_lock(t);
+		iterate_fd(t->files, 0, note_restored, p);
+		task_unlock(t);
+	}
+	rcu_read_unlock();
 }
 
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)

@@ -22,6 +22,7 @@
 
 #include "base/strerror.h"
 #include "base/trace.h"
+#include "dump/dump.h"
 #include "lifecycle/exit.h"
 #include "lifecycle/location.h"
 #include "lifecycle/record.h"
@@ -180,6 +181,8 @@ static void do_release(struct ctm_mig_dst *l)
 	else if (p->term)
 		ctm_term_lost_pos(p);
 	ctm_signals_hold(p);		/* a SIGCONT would be lost until stopped tasks stop again */
+	if (ctm_process_is_home(p))
+		ctm_pipe_note_restored(p, ns_of_pid(l->leader));
 	ctm_process_host(p, l->leader, &l->capsule, k);
 	ctm_pids_confine(p, c && c->next_pid ? le32_to_cpu(c->next_pid) :
 			    l->next_pid ?: le32_to_cpu(l->begin.leader));

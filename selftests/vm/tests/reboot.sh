@@ -435,13 +435,13 @@ test_reboot_cut_writer() {
 	local own ended
 
 	needs_disks && step_dirs && as n1 mkfifo "$DIR/"{own,ended,saved} &&
-		reads_pipe own 'echo 1 >"$1" &' && own=$GPID && check_says 'can reboot' &&
+		reads_pipe own 'exec 4<>"$1" 5<"$1"; echo 1 >&4; { sleep 1 & } >&4; exec 4>&-;' && own=$GPID && check_says 'can reboot' &&
 		as n1 sh -c 'setsid sleep 1000 3<>"$0" >/dev/null 2>&1 & echo $! >"$0.pid"' "$DIR/ended" &&
 		reads_pipe ended '' && ended=$GPID && as n1 sh -c 'kill "$(cat "$0")"' "$DIR/ended.pid" &&
 		check_refuses "^$ended .*a named pipe" &&
 		as n1 "$ctl" run -d --pin -- sh -c 'exec >"$1"; echo 1
 			until [ -e "$0.1" ]; do sleep 0.5; done; echo 2' "$STEP" "$DIR/saved" &&
-		reads_pipe saved '' && reboots n1 && allow_step 1 && home_status 135 &&
+		reads_pipe saved '' && reboots n1 && GPID=$own home_finds 'n1 running' && reboots n1 && allow_step 1 && home_status 135 &&
 		GPID=$ended home_status 135 && GPID=$own && home_status 0 && becomes 10 'ready 1' logged_lines
 }
 
