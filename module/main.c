@@ -40,6 +40,7 @@
 #include "process/timeouts.h"
 #include "process/sysv.h"
 #include "process/times.h"
+#include "remote/epoll.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
@@ -127,6 +128,7 @@ static const struct part parts[] = {
 	{ "signals",	ctm_signals_init,	ctm_signals_exit },
 	{ "store",	ctm_store_init,		ctm_store_exit },
 	{ "rfile",	ctm_rfile_init,		ctm_rfile_exit },
+	{ "epoll",	ctm_epoll_wait_init,	ctm_epoll_wait_exit },
 	{ "sockhook",	ctm_sockhook_init,	ctm_sockhook_exit },
 	{ "socksave",	ctm_sock_save_init,	ctm_sock_save_exit },
 	{ "landlock",	ctm_landlock_init,	ctm_landlock_exit },

@@ -17,6 +17,7 @@
 #include <linux/uaccess.h>
 
 #include "compat/compat.h"
+#include "compat/eventpoll.h"
 #include "dump/internal.h"
 #include "process/clock.h"
 #include "process/deadline.h"
@@ -353,26 +354,6 @@ int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 }
 
 /* ---- epoll ---- */
-
-/* The start of the kernel's private struct eventpoll. */
-struct eventpoll_start {
-	struct mutex mtx;
-	wait_queue_head_t wq, poll_wait;
-	struct list_head rdllist;
-};
-
-/* The end of the kernel's private struct epitem. is_watched() checks the layout by @file. */
-struct epitem_end {
-	struct list_head rdllink;
-	void *next;
-	struct file *file;
-	int fd;
-	void *pwqlist;
-	void *ep;
-	struct hlist_node fllink;
-	void *ws;
-	struct epoll_event event;
-};
 
 /*
  * Is @f the file of entry @r of @epoll? The inode number cannot tell, because anonymous files share

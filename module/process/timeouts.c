@@ -408,6 +408,9 @@ int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *re
 	u64 at = timeout_slot(sp);
 	s64 v[2];
 
+	/* With no time left, epoll_wait(2) would not wait for a home that is away. */
+	if (!to->updated)
+		ns = max_t(s64, ns, NSEC_PER_MSEC);
 	if (to->form == CTM_TIMEOUT_MS) {
 		*reg = ctm_timeout_ms(ns);
 		return 0;

@@ -218,6 +218,13 @@ static struct ctm_rhost *get_rhost(struct ctm_rfiles *rf, bool make)
 	return host;
 }
 
+struct ctm_rhost *ctm_rfiles_host(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = READ_ONCE(p->rfiles);
+
+	return rf ? get_rhost(rf, false) : NULL;
+}
+
 static u32 read_epoch(struct ctm_process *p)
 {
 	u32 epoch;

@@ -595,11 +595,6 @@ static bool may_time_out(struct ctm_rnode *n, struct poll_table_struct *pt)
 	return false;
 }
 
-static bool is_paused(struct ctm_rhost *host)
-{
-	return ctm_rhost_cut_off(host) && !READ_ONCE(host->expired) && !ctm_rhost_lost(host);
-}
-
 /*
  * Home may have data, so an outage must not end the call. After a freeze, select(2) is restarted
  * with no time left, and has to go on waiting. Returns true if this has waited.
@@ -608,10 +603,11 @@ static bool await_home(struct ctm_rnode *n, struct poll_table_struct *pt)
 {
 	bool again = READ_ONCE(n->restarter) == current && xchg(&n->restarter, NULL);
 
-	if ((!may_time_out(n, pt) && !again) || !is_paused(n->host) || !ctm_rhost_member(n->host))
+	if ((!may_time_out(n, pt) && !again) || !ctm_rhost_paused(n->host) ||
+	    !ctm_rhost_member(n->host))
 		return false;
 	ctm_rhost_enter(n->host);
-	while (!ctm_must_leave_call() && is_paused(n->host))
+	while (!ctm_must_leave_call() && ctm_rhost_paused(n->host))
 		schedule_timeout_killable(HZ / 4);
 	ctm_rhost_leave(n->host);
 	if (ctm_must_leave_call())

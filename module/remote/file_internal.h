@@ -12,6 +12,7 @@
  *   file_host.c  host: the pseudo file system
  *   file_outage.c host: waiting for home, and going on when it returns
  *   file_log.c   host: the buffer of a detached process's log
+ *   epoll.c      host: epoll_wait(2)
  *   sock*.c      the same for sockets (see sock.h)
  *
  * Lock order at home: ctm_rfiles.send, ctm_hfile.watch_lock, ctm_process.lock, ctm_rfiles.lock. On
@@ -668,6 +669,7 @@ struct ctm_rlog {
  * @has_closed: a file was closed since the last poll, which may have made another one ready
  * @late_close: ID of the last CLOSE that a task has waited for in vain, or 0
  * @watching: a task has polled a file, so the connection must stay up
+ * @epoll_held: jiffies when an outage last kept an epoll_wait(2) from timing out, or 0; no lock
  * @expected: the process is being restored, so connect before the first operation
  * @wake: the link thread waits here
  * @kick: sends on behalf of callers that were killed or must not wait
@@ -712,6 +714,7 @@ struct ctm_rhost {
 	bool has_closed;
 	u64 late_close;
 	bool watching;
+	unsigned long epoll_held;
 	bool expected;
 	wait_queue_head_t wake;
 	struct work_struct kick;
@@ -798,6 +801,8 @@ static inline bool ctm_rhost_lost(struct ctm_rhost *host)
  * ERR_PTR(-ENOMEM) if memory is short.
  */
 struct ctm_rhost *ctm_rfiles_live(struct ctm_process *p);
+/* Returns the host state of @p with a reference, or NULL if it has never needed one. */
+struct ctm_rhost *ctm_rfiles_host(struct ctm_process *p);
 struct ctm_rhost *ctm_rhost_new(struct ctm_process *p);
 void ctm_rhost_put(struct ctm_rhost *host);
 /**
@@ -961,6 +966,8 @@ void ctm_outage_refused(struct ctm_rhost *host, const struct ctm_rop *op);
 bool ctm_rhost_needs_home(struct ctm_rhost *host);
 /* Returns true if home is away, or at least suspected. */
 bool ctm_rhost_cut_off(struct ctm_rhost *host);
+/* Returns true if it is cut off, and calls still wait for it. */
+bool ctm_rhost_paused(struct ctm_rhost *host);
 /* Returns true unless this host has output for home, or files to open again there. */
 bool ctm_rhost_settled(struct ctm_rhost *host);
 /* May this host have the only copy of some output? The caller holds host->lock. */

@@ -84,6 +84,18 @@ bool ctm_rhost_cut_off(struct ctm_rhost *host)
 	       home.state != CTM_PEER_ALIVE;
 }
 
+bool ctm_rhost_paused(struct ctm_rhost *host)
+{
+	return ctm_rhost_cut_off(host) && !READ_ONCE(host->expired) && !ctm_rhost_lost(host);
+}
+
+static bool has_callers(struct ctm_rhost *host)
+{
+	unsigned long held = READ_ONCE(host->epoll_held);
+
+	return atomic_read(&host->callers) || (held && jiffies - held < HZ);
+}
+
 /* A process that has exited waits until its output is delivered, which keeps this node up. */
 void ctm_rhost_show_waiting(struct ctm_rhost *host)
 {
@@ -97,7 +109,7 @@ void ctm_rhost_show_waiting(struct ctm_rhost *host)
 	patient = !READ_ONCE(p->here) && !ctm_peer_by_id(ctm_home_of(host->gpid), &home);
 	spin_lock(&host->lock);
 	if (READ_ONCE(p->here))
-		waits = host->away && atomic_read(&host->callers);
+		waits = host->away && has_callers(host);
 	else
 		waits = host->away ? ctm_rhost_keeps_output(host) : ctm_rlog_owes(host);
 	assign_bit(CTM_AWAITS_FILES, &p->awaits,

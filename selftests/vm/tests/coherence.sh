@@ -223,4 +223,5 @@ coherence_tests() {
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
 	add slow       "coherence: home crashes after a rename" test_coherence_crash
 	add slow       "coherence: home crashes after a move" test_coherence_earlier_node
+	add -          "coherence: a split mapping merges again" test_coherence split_mapping
 }

@@ -304,6 +304,28 @@ outage_unit_stops() {
 	lines_to_log 50 1 && unit_stops && lines_advance && move n3 && lines_end && log_whole
 }
 
+# One epoll watches a pipe that gets data twice a second. Another has only a local file.
+outage_epoll() {
+	local STEP=$SHARED/epoll.$count
+
+	GPID=$(as n1 bash -c 'exec 3< <(exec setsid sh -c "while echo; do sleep 0.5; done" 2>/dev/null)
+		exec "$@"' - "$ctl" run -d -- python3 -c 'import os, select, sys, threading
+step, remote, local = sys.argv[1], select.epoll(), select.epoll()
+remote.register(3, select.EPOLLIN); local.register(os.eventfd(0), select.EPOLLIN)
+def tick():
+    while not local.poll(.2) and not os.path.exists(step + ".1"): pass
+    os.close(os.open(step + ".ticks", os.O_CREAT))
+threading.Thread(target=tick, daemon=True).start()
+print("ready", flush=True)
+while remote.poll(int(sys.argv[2])):
+    os.read(3, 4096)
+    if os.path.exists(step + ".2"): sys.exit(7)' "$STEP" $((20 * SLOW))) &&
+		poll 60 has_logged ready && move n2 && lab net n1 cut && sees n2 n1 dead 90 &&
+		poll 90 lines_waits && allow_step 1 && appears "$STEP.ticks" &&
+		as n2 "$ctl" suspend "$GPID" && sleep 1 && as n2 "$ctl" resume "$GPID" && poll 30 lines_waits &&
+		lab net n1 heal && all_alive && allow_step 2 && home_status 7
+}
+
 outage_tests() {
 	add debug            "outage: init stops the deputy while the node stays up" outage_unit_stops
 	add gate,debug       "outage: home goes down and up under a job's log" test_outage_down
@@ -320,4 +342,5 @@ outage_tests() {
 	add slow             "outage: home crashes just after a move" healed outage_crash_after_move
 	add slow,outages     "outage: home crashes at random moments" healed outage_at_random crash "${OUTAGES:-2}"
 	add slow,outages     "outage: home is cut off at random moments" healed outage_at_random cut "${OUTAGES:-2}"
+	add slow,debug       "outage: the timeout of epoll_wait waits for home" healed outage_epoll
 }

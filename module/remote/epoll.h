@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * epoll_wait(2) on remote files.
+ */
+#ifndef CTM_REMOTE_EPOLL_H
+#define CTM_REMOTE_EPOLL_H
+
+int ctm_epoll_wait_init(void);
+void ctm_epoll_wait_exit(void);
+
+#endif /* CTM_REMOTE_EPOLL_H */
