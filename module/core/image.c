@@ -697,7 +697,7 @@ static int check_pty(struct ctm_image_state *st, const void *data, u32 len, cons
 	return 0;
 }
 
-#define VMA_FLAGS_KNOWN	(2 * CTM_VMA_STAGED - 1)
+#define VMA_FLAGS_KNOWN	(2 * CTM_VMA_JOINS - 1)
 
 static int check_vma(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {

@@ -760,6 +760,7 @@ enum ctm_vma_kind {
 #define CTM_VMA_READ_ONLY	(1u << 14)	/* shared memory that cannot become writable */
 #define CTM_VMA_COMMON		(1u << 16)	/* part of a COMMON range, whose pages it keeps */
 #define CTM_VMA_STAGED		(1u << 17)	/* ANON: its pages are in the window @off */
+#define CTM_VMA_JOINS		(1u << 18)	/* ANON: it can merge with both neighbours */
 
 /*
  * VMA: one memory area. Areas come in ascending order and do not overlap. With CTM_VMA_CONTENT,

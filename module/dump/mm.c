@@ -485,6 +485,18 @@ int ctm_dump_mm(struct ctm_dump *c)
 	return ctm_put_buf(c, CTM_REC_MM, struct_size(r, auxv, r->nauxv));
 }
 
+static bool are_parts(const struct ctm_area *a, const struct ctm_area *b)
+{
+	return a->kind == CTM_VMA_ANON && a->end == b->start && a->origin && a->origin == b->origin;
+}
+
+static bool joins_neighbours(const struct ctm_areas *as, const struct ctm_area *a)
+{
+	return a > as->a && a + 1 < as->a + as->n && !(a->prot & PROT_WRITE) &&
+	       a->vm_flags & (VM_ACCOUNT | VM_NORESERVE) && are_parts(a - 1, a) &&
+	       are_parts(a, a + 1);
+}
+
 static int put_piece(struct ctm_dump *c, const struct ctm_area *a, u64 start, u64 end, u32 flags)
 {
 	struct ctm_rec_vma r = {
@@ -493,6 +505,8 @@ static int put_piece(struct ctm_dump *c, const struct ctm_area *a, u64 start, u6
 		.off = a->id ? a->off + (start - a->start) : 0,
 	};
 
+	if (joins_neighbours(&ctm_present(c)->areas, a))
+		r.flags |= CTM_VMA_JOINS;
 	if (a->flags & CTM_VMA_STAGED)
 		r.off = a->window;
 	if (a->is_data && !(r.flags & (CTM_VMA_COMMON | CTM_VMA_GUARD)))

@@ -4,6 +4,9 @@
  *
  * Each area is mapped with its final protection.  A read-only area is made writable only if pages
  * arrive for it, and is protected again at the end.
+ *
+ * The parts of one mapping can merge later only if they were merged when their first page came, and
+ * mremap(2) fails across parts.  So whatever would split them is also applied at the end.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -36,6 +39,7 @@ struct area {
 	__u8 mergeable : 1;
 	__u8 pkey : 4;
 	__u8 guard : 1;
+	__u8 advice : 5;	/* a bit for each of late_advice[] */
 };
 _Static_assert(sizeof(struct area) == 16, "area");
 
@@ -188,6 +192,17 @@ long mm_make_writable(__u64 at, __u64 len)
 	return ret;
 }
 
+static const struct {
+	__u32 flag;
+	int advice;
+} late_advice[] = {
+	{ CTM_VMA_DONTDUMP, MADV_DONTDUMP }, { CTM_VMA_DONTFORK, MADV_DONTFORK },
+	{ CTM_VMA_WIPEONFORK, MADV_WIPEONFORK }, { CTM_VMA_SEQ_READ, MADV_SEQUENTIAL },
+	{ CTM_VMA_RAND_READ, MADV_RANDOM },
+};
+
+#define LATE_ADVICES	(sizeof(late_advice) / sizeof(late_advice[0]))
+
 static void area_add(struct restore *r, const struct ctm_rec_vma *rec)
 {
 	struct area *a = restore_grow(r, sizeof(*a));
@@ -204,23 +219,16 @@ static void area_add(struct restore *r, const struct ctm_rec_vma *rec)
 	a->mergeable = !!(rec->flags & CTM_VMA_MERGEABLE);
 	a->pkey = rec->pkey;
 	a->guard = !!(rec->flags & CTM_VMA_GUARD);
+	for (unsigned int i = 0; i < LATE_ADVICES; i++)
+		a->advice |= !!(rec->flags & late_advice[i].flag) << i;
+	/* This can fail for a huge reservation, which then stays split. */
+	if (rec->flags & CTM_VMA_JOINS && rec->kind == CTM_VMA_ANON && !a->guard)
+		a->opened = !SYS(mprotect, a->start, area_len(a), PROT_READ | PROT_WRITE);
 }
 
-static void area_advise(struct restore *r, const struct ctm_rec_vma *rec, __u32 flag, int advice)
+/* Only a hint, which a kernel without huge pages rejects.  It must precede the pages. */
+static void area_limit_pages(const struct ctm_rec_vma *rec)
 {
-	if (rec->flags & flag)
-		restore_must(r, SYS(madvise, rec->start, rec->end - rec->start, advice),
-			     "memory at %llx: madvise %d", rec->start, advice);
-}
-
-static void area_advise_all(struct restore *r, const struct ctm_rec_vma *rec)
-{
-	area_advise(r, rec, CTM_VMA_DONTDUMP, MADV_DONTDUMP);
-	area_advise(r, rec, CTM_VMA_DONTFORK, MADV_DONTFORK);
-	area_advise(r, rec, CTM_VMA_WIPEONFORK, MADV_WIPEONFORK);
-	area_advise(r, rec, CTM_VMA_SEQ_READ, MADV_SEQUENTIAL);
-	area_advise(r, rec, CTM_VMA_RAND_READ, MADV_RANDOM);
-	/* Only a hint, which a kernel without huge pages rejects. */
 	if (rec->flags & CTM_VMA_NOHUGEPAGE)
 		SYS(madvise, rec->start, rec->end - rec->start, MADV_NOHUGEPAGE);
 }
@@ -325,7 +333,7 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 		restore_must(r, mm_map(rec->start, rec->end - rec->start, rec->prot, flags, fd,
 				       anon ? 0 : rec->off),
 			     "memory at %llx, file %u", rec->start, rec->id);
-	area_advise_all(r, rec);
+	area_limit_pages(rec);
 	if (rec->flags & CTM_VMA_CONTENT && !rec->id && rec->off)
 		copy_note(r, rec);
 	if (rec->flags & CTM_VMA_GUARD)
@@ -458,7 +466,7 @@ static void copy_back(struct restore *r, const struct ctm_rec_vma *rec)
 			    F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE),
 		     "memory at %llx: seals", rec->start);
 	SYS(close, fd);
-	area_advise_all(r, rec);
+	area_limit_pages(rec);
 }
 
 /* ---- final protection ------------------------------------------------------- */
@@ -491,6 +499,10 @@ static void area_close(struct restore *r, const struct area *a)
 {
 	long ret = 0;
 
+	for (unsigned int i = 0; i < LATE_ADVICES; i++)
+		if (a->advice >> i & 1)
+			restore_must(r, SYS(madvise, a->start, area_len(a), late_advice[i].advice),
+				     "memory at %llx: madvise %d", a->start, late_advice[i].advice);
 	if (a->huge)
 		SYS(madvise, a->start, area_len(a), MADV_HUGEPAGE);
 	if (a->mergeable)

@@ -1381,4 +1381,19 @@ def test_split_mapping(job):
         job("error_of(m.resize, 1 << 20), m[0], m[3 * 4096 - 1]", (None, 7, 7))
 
 
+def test_split_mapping(job):
+    """A mapping that is in three parts during a move can become one again, and can then grow."""
+    for call, split, join in (("mprotect", 0, 3), ("mprotect", 1, 3),
+                              ("madvise", mmap.MADV_DONTDUMP, mmap.MADV_DODUMP),
+                              ("madvise", mmap.MADV_DONTFORK, mmap.MADV_DOFORK)):
+        job("import mmap; m = mmap.mmap(-1, 3 << 12, mmap.MAP_PRIVATE); m[0] = m[-1] = 7")
+        job("at = ctypes.addressof(ctypes.c_char.from_buffer(m)) + 4096")
+        job(f"libc.{call}(ctypes.c_void_p(at), 4096, {split})", 0)
+        for node in AWAY, HOME:
+            assert "downtime_us" in job.ctl("migrate", "--stop-and-copy", job.gpid, node)
+        job("f'{at:x}-{at + 4096:x} ' in open('/proc/self/maps').read()", True)
+        job(f"libc.{call}(ctypes.c_void_p(at), 4096, {join})", 0)
+        job("error_of(m.resize, 1 << 20), m[0], m[3 * 4096 - 1]", (None, 7, 7))
+
+
 run_test(globals()["test_" + sys.argv[1]])
