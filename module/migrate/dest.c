@@ -181,7 +181,7 @@ static void do_release(struct ctm_mig_dst *l)
 	else if (p->term)
 		ctm_term_lost_pos(p);
 	ctm_signals_hold(p);		/* a SIGCONT would be lost until stopped tasks stop again */
-	if (ctm_process_is_home(p))
+	if (l->from_checkpoint)
 		ctm_pipe_note_restored(p, ns_of_pid(l->leader));
 	ctm_process_host(p, l->leader, &l->capsule, k);
 	ctm_pids_confine(p, c && c->next_pid ? le32_to_cpu(c->next_pid) :

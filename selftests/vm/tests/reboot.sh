@@ -1190,6 +1190,14 @@ test_reboot_fork_waits() {
 	lab net n1 heal && all_alive && stop && return $status
 }
 
+# The job is away for a while after the writer has gone.
+test_reboot_cut_before_move() {
+	needs_disks && step_dirs && as n1 mkfifo "$DIR/pipe" &&
+		as n1 sh -c 'setsid sleep 1000 3<>"$0" >/dev/null 2>&1 & echo $! >"$0.pid"' "$DIR/pipe" &&
+		reads_pipe pipe '' && move n2 && as n1 sh -c 'kill "$(cat "$0")"' "$DIR/pipe.pid" &&
+		move n1 && reboots n1 && allow_step 1 && home_status 135
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1275,4 +1283,5 @@ reboot_tests() {
 	add slow "reboot: the blocks of a parked job survive" test_reboot_blocks
 	add slow "reboot: a parent waits through an outage" test_reboot_parent_waits
 	add slow "reboot: a fork waits through an outage" test_reboot_fork_waits
+	add slow "reboot: a job comes home after its named pipe was cut" test_reboot_cut_before_move
 }
