@@ -658,6 +658,20 @@ struct ctm_rec_lock {
 	__u64 start, len;
 };
 
+/*
+ * The System V objects that a job creates get random ids. An id has an index in its lower 15 or 24
+ * bits, and the kernel itself uses low indexes.
+ */
+#define CTM_IPC_INDEX_FIRST	1024u
+#define CTM_IPC_INDEXES		16384u
+#define CTM_IPC_SEQUENCE_SHIFT	24
+
+static inline bool ctm_ipc_id_is_random(__u32 id)
+{
+	return id >> CTM_IPC_SEQUENCE_SHIFT &&
+	       id % (1u << CTM_IPC_SEQUENCE_SHIFT) - CTM_IPC_INDEX_FIRST < CTM_IPC_INDEXES;
+}
+
 #define CTM_SEMAPHORES_MAX	32000u	/* SEMMSL */
 #define CTM_SEMAPHORES_USED	01000u	/* in mode: sem_otime is set; programs may wait for that */
 /* SEMAPHORES: a System V semaphore set with @n values. */

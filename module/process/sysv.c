@@ -11,16 +11,21 @@
 #include <linux/kprobes.h>
 #include <linux/nsproxy.h>
 #include <linux/pid_namespace.h>
+#include <linux/random.h>
 #include <linux/sched/task.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/xarray.h>
 
+#include "base/redirect.h"
 #include "compat/compat.h"
+#include "core/image.h"
 #include "process/sysv.h"
 
 #define CLAIMS_MAX	4096u		/* for each process */
 #define SEMGETS_MAX	256		/* calls at once */
+#define ID_TRIES	16
+#define SEQUENCES	126
 #define INDEX_MASK	0xffffff	/* of an id, with the boot option ipcmni_extend */
 #define INDEX_MASK_OLD	0x7fff		/* without it */
 
@@ -332,10 +337,39 @@ static struct kretprobe show_probe = {
 	.data_size	= sizeof(struct shown),
 };
 
+/*
+ * Each boot and each node counts ids from 0, so a job that returns or is restored would find those
+ * of its objects taken. This sets what /proc/sys/kernel/shm_next_id does. The kernel holds
+ * ids->rwsem, so no other task can get that id.
+ */
+static int choose_id(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct ipc_ids *ids = (struct ipc_ids *)regs->di, *node = ctm_ipc_node()->ids;
+	unsigned int tries;
+
+	if (ids != &node[CTM_IPC_SEMAPHORES] && ids != &node[CTM_IPC_SEGMENTS])
+		return 0;
+	rcu_read_lock();
+	tries = ctm_process_under(current) ? ID_TRIES : 0;
+	for (; tries && ids->next_id < 0; tries--) {
+		u32 index = CTM_IPC_INDEX_FIRST + get_random_u32() % CTM_IPC_INDEXES;
+		u32 sequence = 1 + get_random_u32() % SEQUENCES;
+
+		if (!idr_find(&ids->ipcs_idr, index))
+			ids->next_id = sequence << CTM_IPC_SEQUENCE_SHIFT | index;
+	}
+	rcu_read_unlock();
+	return 0;
+}
+NOKPROBE_SYMBOL(choose_id);
+
+CTM_DEFINE_REDIRECTS(id_probe, CTM_PROBE("ipc_addid", choose_id));
+
 static bool semget_probed, show_probed;
 
 int ctm_ipc_init(void)
 {
+	ctm_redirects_try(&id_probe, "new System V objects", "a job may find their ids taken");
 	semget_probed = !register_kretprobe(&semget_probe);
 	if (!semget_probed)
 		pr_notice("continuum: cannot probe semget(2): a checkpoint lacks semaphores that were never used\n");
@@ -347,6 +381,7 @@ int ctm_ipc_init(void)
 
 void ctm_ipc_exit(void)
 {
+	ctm_redirects_unregister(&id_probe);
 	if (show_probed)
 		unregister_kretprobe(&show_probe);
 	if (semget_probed)

@@ -103,7 +103,7 @@ static bool segment_reuse(struct restore *r, const struct ctm_rec_file *rec)
 
 	for (int tries = DETACH_TRIES; ; tries--) {
 		if (!segment_stat(id, &ds) || !is_original(&ds.shm_perm, rec->u[1]) ||
-		    ds.shm_segsz != rec->size)
+		    ds.shm_segsz != rec->size || ds.shm_perm.mode & SHM_DEST)
 			return false;
 		if (!ds.shm_nattch)
 			break;
@@ -126,7 +126,8 @@ __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
 	bool removed = rec->u[2] & SHM_DEST;
 	long id = rec->u[0];
 
-	if (removed || !segment_reuse(r, rec)) {
+	/* An aborted restore can leave a segment that it has not yet removed. */
+	if ((removed && !ctm_ipc_id_is_random(id)) || !segment_reuse(r, rec)) {
 		id_choose(r, "/proc/sys/kernel/shm_next_id", id);
 		id = SYS(shmget, (int)rec->u[1], rec->size, IPC_CREAT | IPC_EXCL | (rec->u[2] & IPC_RIGHTS));
 		/* A removed segment leaves no original at home that would reserve its id. */

@@ -1198,6 +1198,21 @@ test_reboot_cut_before_move() {
 		move n1 && reboots n1 && allow_step 1 && home_status 135
 }
 
+# Each boot gives the first semaphore set the same id.
+test_reboot_semaphore_id() {
+	local start='import ctypes, os, sys, time; c = ctypes.CDLL(None)' other
+
+	needs_disks && reboots n1 && step_dirs || return
+	GPID=$(as n1 "$ctl" run -d -- python3 -c "$start"'
+own = c.semget(0, 1, 0o600); c.semctl(own, 0, 16, 7); print("ready", flush=True)
+while not os.path.exists(sys.argv[1]): time.sleep(.2)
+sys.exit(c.semctl(own, 0, 12) + c.semctl(own, 0, 0))' "$STEP.1") &&
+		poll 90 has_logged ready && ctl n1 drain && reboots n1 && [ "$(host n2)" != n1 ] &&
+		other=$(as n1 python3 -c "$start; print(c.semget(0, 1, 0o600))") &&
+		allow_step 1 && home_status 7 &&
+		as n1 python3 -c "$start; sys.exit(c.semctl($other, 0, 12) or c.semctl($other, 0, 0))"
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1284,4 +1299,5 @@ reboot_tests() {
 	add slow "reboot: a parent waits through an outage" test_reboot_parent_waits
 	add slow "reboot: a fork waits through an outage" test_reboot_fork_waits
 	add slow "reboot: a job comes home after its named pipe was cut" test_reboot_cut_before_move
+	add slow "reboot: another program makes semaphores while the job is away" test_reboot_semaphore_id
 }

@@ -64,7 +64,7 @@ int saved_ipc_check_ids(void)
 	union { struct semid_ds set; struct shmid_ds segment; } found;
 
 	for (const struct object *o = saved; o < saved + saved_count; o++) {
-		if (o->key != IPC_PRIVATE ||
+		if (o->key != IPC_PRIVATE || ctm_ipc_id_is_random((__u32)o->id) ||
 		    (o->kind == SEMAPHORES ? semctl(o->id, 0, IPC_STAT, &found.set) :
 					     shmctl(o->id, IPC_STAT, &found.segment)))
 			continue;
