@@ -13,6 +13,7 @@
 #include <linux/kernfs.h>
 #include <linux/mman.h>
 #include <linux/mount.h>
+#include <linux/msg.h>
 #include <linux/namei.h>
 #include <linux/nsproxy.h>
 #include <linux/pid_namespace.h>
@@ -23,6 +24,7 @@
 #include <asm/ioctls.h>
 #include <asm/sockios.h>
 #include <net/net_namespace.h>
+#include <uapi/linux/shm.h>
 
 #include "base/redirect.h"
 #include "compat/compat.h"
@@ -801,6 +803,23 @@ static bool controls_original(const struct home_call *c, struct ctm_process *p,
 	return borrowed(p);
 }
 
+/* These commands take an index or nothing, and show only what /proc/sysvipc does. */
+static bool lists_ipc(const struct pt_regs *a)
+{
+	int cmd = a->si;
+
+	switch ((u32)a->orig_ax) {
+	case __NR_shmctl:
+		return cmd == IPC_INFO || cmd == SHM_INFO || cmd == SHM_STAT_ANY;
+	case __NR_msgctl:
+		return cmd == IPC_INFO || cmd == MSG_INFO || cmd == MSG_STAT_ANY;
+	case __NR_semctl:
+		cmd = a->dx;
+		return cmd == IPC_INFO || cmd == SEM_INFO || cmd == SEM_STAT_ANY;
+	}
+	return false;
+}
+
 /* An operation with SEM_UNDO would keep the process on the remote host. */
 static bool operates_at_home(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
@@ -1124,7 +1143,7 @@ static struct ctm_process *check_call(const struct home_call *c, struct pt_regs 
 		ctm_recall_note(p, c->why);
 	}
 	if (!c->by_id || current->nsproxy->ipc_ns != ctm_ipc_node() ||
-	    arguments(regs)->r9 == CTM_IPC_RESTORER)
+	    arguments(regs)->r9 == CTM_IPC_RESTORER || lists_ipc(arguments(regs)))
 		return NULL;
 	return ctm_ipc_use(p, c->kind, arguments(regs)->di);
 }

@@ -997,4 +997,16 @@ def test_fixed_addresses(job):
     job("two.communicate(b'\\n')[0]", address)
 
 
+def test_listed_objects(job):
+    """Neither ipcs nor the restore of another job counts as a use of the job's semaphores."""
+    job("sem = must(libc.semget(0, 1, 0o600)); add(sem, 1)")
+    job.move(AWAY)
+    subprocess.run(["sh", "-ec", """ipcs -u
+        other=$("$0" run -d sleep 1000); "$0" checkpoint $other image; "$0" kill $other
+        "$0" wait $other || "$0" restore -d image; "$0" kill $other; "$0" wait $other || :""",
+                    sys.argv[2]], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
+    job.is_on(AWAY)
+    job("libc.semctl(sem, 0, IPC_RMID)", 0)
+
+
 run_test(globals()["test_" + sys.argv[1]])

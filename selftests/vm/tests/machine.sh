@@ -148,4 +148,5 @@ machine_tests() {
 	add debug "machine: two files of local_paths never look like one" test_local_inodes
 	add -     "security: a remount holds for a job that comes home" test_machine root remount
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
+	add -     "machine: a listing of System V objects recalls no job" test_machine "$USER" listed_objects
 }

@@ -10,12 +10,18 @@
 #include <sys/msg.h>
 #include <sys/sem.h>
 #include <sys/shm.h>
+#include <sys/syscall.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "continuumctl/util/ctl.h"
 #include "saved_ipc.h"
 
 #define NS_PER_S	1000000000
+
+/* A plain call would count as a use, and would keep the job that has the object at home. */
+#define PEEK(call, a, b, c, d) \
+	((int)syscall(SYS_##call, (long)(a), (long)(b), (long)(c), (long)(d), 0l, CTM_IPC_RESTORER))
 
 /* Each value is also the option of ipcrm(1) for that kind. */
 enum kind { SEGMENT = 'm', SEMAPHORES = 's', QUEUE = 'q' };
@@ -59,14 +65,18 @@ int saved_ipc_scan(const struct ctm_rec *rec)
 	return 0;
 }
 
-int saved_ipc_check_ids(void)
+static bool exists(const struct object *o)
 {
 	union { struct semid_ds set; struct shmid_ds segment; } found;
 
+	return !(o->kind == SEMAPHORES ? PEEK(semctl, o->id, 0, IPC_STAT, &found.set) :
+					 PEEK(shmctl, o->id, IPC_STAT, &found.segment, 0));
+}
+
+int saved_ipc_check_ids(void)
+{
 	for (const struct object *o = saved; o < saved + saved_count; o++) {
-		if (o->key != IPC_PRIVATE || ctm_ipc_id_is_random((__u32)o->id) ||
-		    (o->kind == SEMAPHORES ? semctl(o->id, 0, IPC_STAT, &found.set) :
-					     shmctl(o->id, IPC_STAT, &found.segment)))
+		if (o->key != IPC_PRIVATE || ctm_ipc_id_is_random((__u32)o->id) || !exists(o))
 			continue;
 		fail(-EEXIST, "another program has the id of its System V %s; if that has ended, run ipcrm -%c %d",
 		     name_of(o->kind), o->kind, o->id);
@@ -107,7 +117,7 @@ static bool get_object(enum kind kind, int index, struct object *o)
 	case SEMAPHORES:
 		id = semctl(index, 0, SEM_STAT_ANY, &s);
 		*o = (struct object){ kind, id, s.sem_perm.__key, s.sem_perm.cuid, s.sem_ctime,
-				      s.sem_otime, is_alive(semctl(id, 0, GETPID)) };
+				      s.sem_otime, id >= 0 && is_alive(PEEK(semctl, id, 0, GETPID, 0)) };
 		break;
 	default:
 		id = msgctl(index, MSG_STAT_ANY, &q);
