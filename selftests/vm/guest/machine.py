@@ -1009,4 +1009,17 @@ def test_listed_objects(job):
     job("libc.semctl(sem, 0, IPC_RMID)", 0)
 
 
+def test_copied_objects(job):
+    """A copy does not set the semaphores of its original back."""
+    job("sem = must(libc.semget(0, 1, 0o600)); add(sem, 1)")
+    assert "bytes=" in job.ctl("checkpoint", job.gpid, "image")
+    job("add(sem, 6)")
+    for options in [], ["--keep-output"]:
+        said = job.ctl("restore", "--as-new", *options, "image")
+        job("libc.semctl(sem, 0, GETVAL)", 7)
+        assert "has the same System V semaphores" in said, said
+    job.move(AWAY)
+    job("libc.semctl(sem, 0, IPC_RMID)", 0)
+
+
 run_test(globals()["test_" + sys.argv[1]])

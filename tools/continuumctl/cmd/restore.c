@@ -72,7 +72,8 @@ struct restoring {
 	struct saved_files saved;
 	struct saved_journal changes;
 	sigset_t mask;			/* of signals, before defer_signals() */
-	bool has_rival;			/* the original or another copy still runs */
+	const char *rival;		/* names the original or another copy that still runs */
+	bool has_rival;			/* for that reason, no output is cut back */
 	bool reported;			/* the error has been printed */
 	struct image_source source;
 	void *buffer;
@@ -342,6 +343,8 @@ static int check_ipc(const struct restoring *r)
 	const struct image_head *head = &r->source.reader.head;
 	int error = is_same_boot(r) ? 0 : saved_ipc_check_ids();
 
+	if (!error && r->rival)
+		error = saved_ipc_check_rival(r->rival);
 	if (error || r->force || r->has_rival || r->output != OUTPUT_CUT || is_unattended(r))
 		return error;
 	if (has_local_journal(r) && r->changes.ended_ns)
@@ -673,6 +676,7 @@ static void look_for_rival(struct restoring *r)
 	    info.state != CTM_STATE_ENDED)
 		rival = "the original";
 	r->has_rival = rival && r->output == OUTPUT_CUT;
+	r->rival = rival;
 	if (r->has_rival)
 		fprintf(stderr, "continuumctl: %s still runs, so no output is cut back\n", rival);
 }

@@ -85,6 +85,18 @@ int saved_ipc_check_ids(void)
 	return 0;
 }
 
+int saved_ipc_check_rival(const char *rival)
+{
+	for (const struct object *o = saved; o < saved + saved_count; o++) {
+		if (!exists(o))
+			continue;
+		fail(-EEXIST, "%s still runs and has the same System V %s (id %d); end it first, or restore on another node",
+		     rival, name_of(o->kind), o->id);
+		return -EEXIST;
+	}
+	return 0;
+}
+
 /* Return the highest index in the kernel's table of @kind, or -1. */
 static int last_index(enum kind kind)
 {

@@ -24,6 +24,14 @@ int saved_ipc_scan(const struct ctm_rec *rec);
 int saved_ipc_check_ids(void);
 
 /**
+ * saved_ipc_check_rival() - refuse a restore that would overwrite the objects of a running copy
+ * @rival: names that copy
+ *
+ * Return: 0, or -EEXIST after printing an error.
+ */
+int saved_ipc_check_rival(const char *rival);
+
+/**
  * saved_ipc_check_later() - refuse a restore that would find its own later objects
  * @head: of the checkpoint
  * @ended_ns: when the process ended, or 0 if that is unknown
