@@ -238,7 +238,8 @@ struct ctm_process {
 	bool made_queue;		/* at home: it has called mq_open(O_CREAT); no lock */
 	u64 fed_pipes[16];		/* at home: see ctm_pipe_note_open(); no lock */
 	u64 mounts;			/* dump/mounts.c; changed by cmpxchg() */
-	unsigned long ipc_shared;	/* sysv.c: the last shared object that it has used, or 0 */
+	unsigned long ipc_shared[16];	/* sysv.c: shared objects that it has used, or 0 */
+	unsigned long ipc_overflow;	/* sysv.c: the kinds of those that did not fit */
 
 	/* what continuumd keeps on disk: lifecycle/record.c */
 	u32 entry;			/* CTM_ENTRY_*, except TAKEN */

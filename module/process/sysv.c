@@ -51,6 +51,11 @@ static unsigned long key_of(enum ctm_ipc_kind kind, int id)
 	return (kind + 1ul) << 32 | (u32)id;
 }
 
+static enum ctm_ipc_kind kind_of(unsigned long key)
+{
+	return (key >> 32) - 1;
+}
+
 struct ipc_namespace *ctm_ipc_node(void)
 {
 	return init_task.nsproxy->ipc_ns;
@@ -72,7 +77,7 @@ static bool exists(unsigned long key, const struct claim *c)
 	bool ret;
 
 	rcu_read_lock();
-	o = ctm_ipc_find(ctm_ipc_node(), (key >> 32) - 1, (u32)key);
+	o = ctm_ipc_find(ctm_ipc_node(), kind_of(key), (u32)key);
 	ret = o && (!c || uid_eq(o->cuid, c->creator));
 	rcu_read_unlock();
 	return ret;
@@ -173,6 +178,21 @@ static bool may_use(const struct kern_ipc_perm *o)
 	return READ_ONCE(o->mode) & (in_group_p(o->gid) || in_group_p(o->cgid) ? 0070 : 0007);
 }
 
+static void note_shared(struct ctm_process *p, unsigned long key)
+{
+	unsigned long *slot, *end = p->ipc_shared + ARRAY_SIZE(p->ipc_shared);
+
+	for (slot = p->ipc_shared; slot < end; slot++)
+		if (*slot == key)
+			return;
+	for (slot = p->ipc_shared; slot < end && *slot && exists(*slot, NULL); slot++)
+		;
+	if (slot < end)
+		WRITE_ONCE(*slot, key);
+	else
+		set_bit(kind_of(key), &p->ipc_overflow);
+}
+
 struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, int id)
 {
 	unsigned long key = key_of(kind, id);
@@ -201,13 +221,13 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 		borrower = ERR_PTR(-EIDRM);
 	} else if (c && c->p != p) {
 		c->shared = true;
-		WRITE_ONCE(c->p->ipc_shared, key);
+		note_shared(c->p, key);
 		if (READ_ONCE(c->p->here) && !READ_ONCE(c->p->under_way))
 			c->lent = false;
 		borrower = c->lent ? c->p : NULL;
 	}
 	if (p && (!c || c->shared))
-		WRITE_ONCE(p->ipc_shared, key);
+		note_shared(p, key);
 	xa_unlock(&claims);
 	return borrower;
 }
@@ -414,12 +434,35 @@ bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool l
 	return ret;
 }
 
+/* Return the key of an object that the user of @p has created, or 0. */
+static unsigned long find_of_user(const struct ctm_process *p, enum ctm_ipc_kind kind)
+{
+	const struct kern_ipc_perm *o;
+	unsigned long key = 0;
+	int i;
+
+	rcu_read_lock();
+	idr_for_each_entry(&ctm_ipc_node()->ids[kind].ipcs_idr, o, i)
+		if (__kuid_val(o->cuid) == READ_ONCE(p->uid))
+			key = key_of(kind, o->id);
+	rcu_read_unlock();
+	return key;
+}
+
 int ctm_ipc_shared(const struct ctm_process *p, int *id)
 {
-	unsigned long key = READ_ONCE(p->ipc_shared);
+	unsigned long key = 0;
+	unsigned int i;
 
+	for (i = 0; !key && i < ARRAY_SIZE(p->ipc_shared); i++) {
+		key = READ_ONCE(p->ipc_shared[i]);
+		if (key && !exists(key, NULL))
+			key = 0;
+	}
+	for_each_set_bit(i, &p->ipc_overflow, CTM_IPC_SEGMENTS + 1)
+		key = key ?: find_of_user(p, i);
 	*id = (u32)key;
-	return key && exists(key, NULL) ? (key >> 32) - 1 : -ENOENT;
+	return key ? (int)kind_of(key) : -ENOENT;
 }
 
 bool ctm_ipc_return(struct ctm_process *p, u32 kind, int id, bool test)
@@ -476,7 +519,7 @@ bool ctm_ipc_next_lost(u32 *kind, u64 *id, u64 *gpid)
 			continue;
 		if (!c->told && exists(key, c)) {
 			c->told = true;
-			*kind = (key >> 32) - 1;
+			*kind = kind_of(key);
 			*id = (u32)key;
 			*gpid = c->lost_with;
 			break;

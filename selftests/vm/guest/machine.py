@@ -1022,4 +1022,16 @@ def test_copied_objects(job):
     job("libc.semctl(sem, 0, IPC_RMID)", 0)
 
 
+def test_many_queues(job):
+    """A queue prevents a checkpoint, whichever others the job has used and removed."""
+    for kept in 0, 19:
+        job("queues = [must(libc.msgget(0, 0o600)) for _ in range(20)]")
+        job("for queue in queues: must(libc.msgsnd(queue, struct.pack('qq', 1, 1), 8, 0))")
+        job(f"kept = queues.pop({kept}); [libc.msgctl(queue, IPC_RMID, 0) for queue in queues]")
+        said = job.ctl("checkpoint", job.gpid, "image")
+        job("libc.msgctl(kept, IPC_RMID, 0)", 0)
+        assert "message queue" in said, said
+    job.move(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -150,4 +150,5 @@ machine_tests() {
 	add debug "security: no path leads through a closed directory" test_machine "$USER" closed
 	add -     "machine: a listing of System V objects recalls no job" test_machine "$USER" listed_objects
 	add -     "machine: a copy leaves the System V objects of its original" test_machine "$USER" copied_objects
+	add debug "machine: one of many System V queues is left" test_machine "$USER" many_queues
 }
