@@ -17,11 +17,13 @@
 #include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/sysv.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 
 #define INOTIFY		"anon_inode:inotify"
+#define SYSV		"System V objects that have a key or are still unused"
 #define MENDED_MAX	256	/* lines; they must not crowd out a loss */
 
 /* Debian 12 has /tmp on the disk, and empties it at boot, except for what is mounted in it. */
@@ -323,6 +325,11 @@ int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
 	if (ctm_deputy_is_foreground(x->p))
 		ctm_note(x, "reboot",
 			 "the command that started it, with which it ends (see run -d)");
+	if (ctm_ipc_needs_originals(x->p)) {
+		ctm_note(x, "reboot", SYSV);
+		ctm_note(x, "save", SYSV);
+		ctm_note(x, "mended", SYSV);
+	}
 	while ((f = ctm_deputy_next_file(x->p, &handle))) {
 		ctm_explain_file_reboot(x, NULL, f, handle >= CTM_VIEW_HANDLE_FIRST, buf);
 		fput(f);

@@ -34,7 +34,7 @@ struct claim {
 	kuid_t creator;			/* the id may pass to another user's object */
 	bool shared, lent;
 	unsigned long attached;		/* how often @p had a segment attached when it was lent */
-	bool dormant;			/* @p has only created or restored it; it stays at home */
+	bool dormant;			/* @p has only created it; it stays at home */
 	u64 lost_with;			/* a process; @p is NULL from then on */
 	bool told;			/* ctm_ipc_next_lost() has returned it */
 };
@@ -246,8 +246,16 @@ void ctm_ipc_attached(struct ctm_process *p, int id)
 	rcu_read_unlock();
 }
 
+/* A restorer that has filled @o counts as a user. */
+static bool was_used(struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
+{
+	if (kind == CTM_IPC_SEGMENTS)
+		return READ_ONCE(container_of(o, struct ctm_ipc_segment, perm)->last);
+	return READ_ONCE(container_of(o, struct ctm_ipc_set, perm)->one[0].pid);
+}
+
 /* Return false if there is no memory for the claim. */
-static bool add_dormant(struct ctm_process *p, enum ctm_ipc_kind kind, struct kern_ipc_perm *o)
+static bool add_created(struct ctm_process *p, enum ctm_ipc_kind kind, struct kern_ipc_perm *o)
 {
 	unsigned long key = key_of(kind, o->id);
 	bool done = true;
@@ -257,7 +265,7 @@ static bool add_dormant(struct ctm_process *p, enum ctm_ipc_kind kind, struct ke
 		struct claim *c = add_claim(p, key, o->cuid);
 
 		if (c)
-			c->dormant = true;
+			c->dormant = !was_used(o, kind);
 		done = c || p->ipc_claims == CLAIMS_MAX;
 	}
 	xa_unlock(&claims);
@@ -273,7 +281,7 @@ static int note_created(struct ctm_process *p, enum ctm_ipc_kind kind,
 	rcu_read_lock();
 	idr_for_each_entry(&ctm_ipc_node()->ids[kind].ipcs_idr, o, i)
 		if (from_kuid(&init_user_ns, o->cuid) == READ_ONCE(p->uid) &&
-		    is_last_in(o, kind, ns, false) && !add_dormant(p, kind, o))
+		    is_last_in(o, kind, ns, false) && !add_created(p, kind, o))
 			err = -ENOMEM;
 	rcu_read_unlock();
 	return err;
@@ -301,7 +309,7 @@ static int semget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 	if (p)
 		o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEMAPHORES, id);
 	if (o && is_unused(o, CTM_IPC_SEMAPHORES))
-		add_dormant(p, CTM_IPC_SEMAPHORES, o);
+		add_created(p, CTM_IPC_SEMAPHORES, o);
 	rcu_read_unlock();
 	return 0;
 }
@@ -463,6 +471,26 @@ int ctm_ipc_shared(const struct ctm_process *p, int *id)
 		key = key ?: find_of_user(p, i);
 	*id = (u32)key;
 	return key ? (int)kind_of(key) : -ENOENT;
+}
+
+bool ctm_ipc_needs_originals(const struct ctm_process *p)
+{
+	const struct kern_ipc_perm *o;
+	const struct claim *c;
+	unsigned long key;
+	bool ret = false;
+
+	if (!READ_ONCE(p->ipc_claims))
+		return false;
+	rcu_read_lock();
+	xa_lock(&claims);
+	xa_for_each(&claims, key, c) {
+		o = c->p == p ? ctm_ipc_find(ctm_ipc_node(), kind_of(key), (u32)key) : NULL;
+		ret |= o && (c->dormant || o->key != IPC_PRIVATE);
+	}
+	xa_unlock(&claims);
+	rcu_read_unlock();
+	return ret;
 }
 
 bool ctm_ipc_return(struct ctm_process *p, u32 kind, int id, bool test)

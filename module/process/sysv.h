@@ -128,6 +128,15 @@ bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool l
 int ctm_ipc_shared(const struct ctm_process *p, int *id);
 
 /**
+ * ctm_ipc_needs_originals() - check whether a reboot of this node would harm a process that is away
+ * @p: a process whose home this is
+ *
+ * Return: true if one of its objects does not migrate with it, or has a key by which other programs
+ * would look for it.
+ */
+bool ctm_ipc_needs_originals(const struct ctm_process *p);
+
+/**
  * ctm_ipc_return() - record that a lent object has its present contents again
  * @p: the process that has borrowed it
  * @kind: an enum ctm_ipc_kind

@@ -1034,4 +1034,18 @@ def test_many_queues(job):
     job.move(AWAY)
 
 
+def test_restored_objects(job):
+    """Semaphores that the job has not touched since its restore migrate with it."""
+    job("sem = must(libc.semget(0, 1, 0o600)); add(sem, 5)")
+    assert "bytes=" in job.ctl("checkpoint", "--kill", job.gpid, "image")
+    job.run.wait()
+    job.run = subprocess.Popen([sys.argv[2], "restore", "image"], stdin=subprocess.PIPE,
+                               stdout=subprocess.PIPE, text=True)
+    job("1", 1)
+    job.move(AWAY)
+    job("libc.semctl(sem, 0, GETVAL)", 5)
+    job.is_on(AWAY)
+    job("libc.semctl(sem, 0, IPC_RMID)", 0)
+
+
 run_test(globals()["test_" + sys.argv[1]])

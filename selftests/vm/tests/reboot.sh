@@ -1300,4 +1300,9 @@ reboot_tests() {
 	add slow "reboot: a fork waits through an outage" test_reboot_fork_waits
 	add slow "reboot: a job comes home after its named pipe was cut" test_reboot_cut_before_move
 	add slow "reboot: another program makes semaphores while the job is away" test_reboot_semaphore_id
+	add slow "reboot: a drained job keeps its unused System V memory" test_reboot_drained \
+		'import ctypes; c = ctypes.CDLL(None); m = c.shmget(0, 1, 0o600)' 'assert not c.shmctl(m, 0, 0)'
+	add slow "reboot: a drained job keeps its System V key" test_reboot_drained \
+		'import ctypes; c = ctypes.CDLL(None); s = c.semget(77, 1, 0o1600); c.semctl(s, 0, 16, 5)' \
+		'assert c.semctl(s, 0, 12) == 5 and not c.semctl(s, 0, 0)'
 }
