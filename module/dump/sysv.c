@@ -177,6 +177,9 @@ void ctm_segment_classify(struct ctm_files *t, struct ctm_open *o)
 		strscpy(o->refused, "System V shared memory in huge pages", sizeof(o->refused));
 	else if (s->mode & SHM_LOCKED)
 		strscpy(o->refused, "System V shared memory that is locked", sizeof(o->refused));
+	else if (t->at_home && READ_ONCE(ctm_ipc_node()->shm_rmid_forced))
+		strscpy(o->refused, "System V shared memory under kernel.shm_rmid_forced",
+			sizeof(o->refused));
 	else if (s->maker != from_kuid(&init_user_ns, task_euid(leader)))
 		strscpy(o->refused, "System V shared memory that another user created",
 			sizeof(o->refused));

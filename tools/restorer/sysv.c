@@ -123,13 +123,16 @@ __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
 	struct shmid64_ds ds = {
 		.shm_perm = { .uid = rec->u[3], .gid = rec->u[4], .mode = rec->u[2] & IPC_RIGHTS },
 	};
+	int flags = IPC_CREAT | IPC_EXCL | (rec->u[2] & IPC_RIGHTS);
 	bool removed = rec->u[2] & SHM_DEST;
 	long id = rec->u[0];
 
 	/* An aborted restore can leave a segment that it has not yet removed. */
 	if ((removed && !ctm_ipc_id_is_random(id)) || !segment_reuse(r, rec)) {
 		id_choose(r, "/proc/sys/kernel/shm_next_id", id);
-		id = SYS(shmget, (int)rec->u[1], rec->size, IPC_CREAT | IPC_EXCL | (rec->u[2] & IPC_RIGHTS));
+		id = SYS(shmget, (int)rec->u[1], rec->size, flags);
+		if (id == -ENOMEM)
+			id = SYS(shmget, (int)rec->u[1], rec->size, flags | SHM_NORESERVE);
 		/* A removed segment leaves no original at home that would reserve its id. */
 		if (!removed && id >= 0 && id != (long)rec->u[0])
 			IPC(shmctl, id, IPC_RMID, 0, 0);

@@ -1048,4 +1048,16 @@ def test_restored_objects(job):
     job("libc.semctl(sem, 0, IPC_RMID)", 0)
 
 
+def test_odd_segments(job):
+    """A sparse segment moves. One that the home would destroy on its return does not leave."""
+    job("shm = must(libc.shmget(0, ctypes.c_long(8 << 30), 0o10600)); words = attach(shm)")
+    job("words[0] = 7; libc.shmctl(shm, IPC_RMID, 0)")
+    job.move(AWAY, HOME)
+    job("words[0]", 7)
+    subprocess.run(["sysctl", "kernel.shm_rmid_forced=1"], check=True)
+    said = job.ctl("migrate", job.gpid, AWAY)
+    subprocess.run(["sysctl", "kernel.shm_rmid_forced=0"], check=True)
+    assert "shm_rmid_forced" in said, said
+
+
 run_test(globals()["test_" + sys.argv[1]])

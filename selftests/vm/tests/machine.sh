@@ -152,4 +152,5 @@ machine_tests() {
 	add -     "machine: a copy leaves the System V objects of its original" test_machine "$USER" copied_objects
 	add debug "machine: one of many System V queues is left" test_machine "$USER" many_queues
 	add -     "machine: restored System V objects migrate" test_machine "$USER" restored_objects
+	add -     "machine: sparse and short-lived System V memory" test_machine root odd_segments
 }
