@@ -58,7 +58,7 @@ static bool id_ok(const struct ctm_sig_id *id)
 
 /*
  * A node may attach any siginfo, when it forwards a signal that one of its processes received. A
- * user's signal has that of kill(2), whose si_code is 0, and goes to a whole member.
+ * user's signal has that of kill(2), whose si_code is 0, and goes to a whole member or group.
  */
 static bool info_ok(const struct ctm_sig *s)
 {
@@ -67,7 +67,8 @@ static bool info_ok(const struct ctm_sig *s)
 	if (!s->has_info)
 		return true;
 	memcpy(head, s->info.siginfo, sizeof(head));
-	return s->what >= 1 && s->what <= 64 && head[0] == (s32)s->what && !s->flags &&
+	return s->what >= 1 && s->what <= 64 && head[0] == (s32)s->what &&
+	       (!s->flags || s->info.tid & CTM_PENDING_GROUP) &&
 	       (s->info.tid & ~CTM_PENDING_GROUP) <= CTM_TID_MAX &&
 	       (s->caller & CALLER_KILL || (!head[2] && s->info.tid & CTM_PENDING_GROUP));
 }

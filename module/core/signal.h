@@ -66,7 +66,7 @@ static inline bool ctm_sig_id_equal(const struct ctm_sig_id *a, const struct ctm
 /**
  * struct ctm_sig_info - details of a signal that reached an old copy of a migrated process
  * @tid: the target thread; 0 for the whole process; or CTM_PENDING_GROUP plus the pid of another
- *       process in the capsule
+ *       process in the capsule. With CTM_SIGNAL_GROUP, that pid names a process group.
  * @siginfo: the kernel's siginfo, in x86-64 layout
  */
 struct ctm_sig_info {

@@ -74,8 +74,7 @@ static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 		return -EHOSTUNREACH;
 	if (!ctm_deputy_may_signal(p))
 		return -EPERM;
-	return nr < 0 ? ctm_members_signal_group(p->gpid, -nr, sig) :
-			ctm_signal_member(p->gpid, nr, sig);
+	return ctm_signal_member(p->gpid, nr, sig);
 }
 
 /* Return false if @p does not run here. Otherwise *@pid is its member @nr, or NULL. */

@@ -18,9 +18,6 @@
 #include "lifecycle/members.h"
 #include "process/route.h"
 #include "process/usage.h"
-#include "signal/deliver.h"
-
-#define GROUP_ROUNDS	3
 
 static_assert(sizeof(struct ctm_tree_process) == 56);
 static_assert(sizeof(struct ctm_tree_answer) + CTM_TREE_MAX * sizeof(struct ctm_tree_process) <=
@@ -175,39 +172,4 @@ int ctm_member_exists(u64 gpid, pid_t nr)
 			ret = 1;
 	kvfree(a);
 	return ret;
-}
-
-/* Return how many members of the group are new in @seen, or a negative errno. */
-static int signal_unseen(u64 gpid, u32 pgid, int sig, struct xarray *seen, int *result)
-{
-	struct ctm_tree_answer *a = ask_host(gpid);
-	int err, count = 0;
-	unsigned int i;
-
-	if (IS_ERR(a))
-		return PTR_ERR(a);
-	for (i = 0; i < min(a->count, CTM_TREE_MAX) && !fatal_signal_pending(current); i++) {
-		if (a->list[i].pgid != pgid ||
-		    xa_insert(seen, a->list[i].pid, xa_mk_value(0), GFP_KERNEL_ACCOUNT))
-			continue;
-		count++;
-		err = ctm_signal_member(gpid, a->list[i].pid, sig);
-		*result = *result ? err : 0;	/* as for kill(2), one success is enough */
-	}
-	kvfree(a);
-	return count;
-}
-
-int ctm_members_signal_group(u64 gpid, u32 pgid, int sig)
-{
-	int result = -ESRCH, rounds = GROUP_ROUNDS, count;
-	struct xarray seen;
-
-	xa_init(&seen);
-	/* A member may fork before its signal arrives. */
-	do
-		count = signal_unseen(gpid, pgid, sig, &seen, &result);
-	while (count > 0 && --rounds);
-	xa_destroy(&seen);
-	return count < 0 && result == -ESRCH ? -EHOSTUNREACH : result;
 }

@@ -25,15 +25,4 @@ int ctm_tree(struct ctm_tree *arg);
  */
 int ctm_member_exists(u64 gpid, pid_t nr);
 
-/**
- * ctm_members_signal_group() - signal a process group of a process on another node
- * @gpid: the process
- * @pgid: the group, in its namespace
- * @sig: the signal, which the host checks against the caller's ids for each member
- *
- * Context: Sleeps.
- * Return: 0 if any member has got it, or a negative errno.
- */
-int ctm_members_signal_group(u64 gpid, u32 pgid, int sig);
-
 #endif /* CTM_TREE_H */

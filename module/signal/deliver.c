@@ -155,8 +155,14 @@ static int may_signal(struct ctm_process *p, struct task_struct *t, const struct
 	return may ? 0 : -EPERM;
 }
 
+/* A SIGALRM from the kernel would be taken for a timer's and left out of a migration. */
+static bool is_from_kernel(const struct ctm_sig *s)
+{
+	return s->what != SIGALRM;
+}
+
 /* Check each member of the group, because some may have changed user, for example with sudo. */
-static int send_group(struct ctm_process *p, struct pid *group, const struct ctm_sig *s, int kernel)
+static int send_group(struct ctm_process *p, struct pid *group, const struct ctm_sig *s)
 {
 	struct task_struct *t;
 	int err = -ESRCH, one;
@@ -168,12 +174,12 @@ static int send_group(struct ctm_process *p, struct pid *group, const struct ctm
 	} while_each_pid_task(group, PIDTYPE_PGID, t);
 	rcu_read_unlock();
 	if (all)			/* this also reaches a child that is being forked */
-		return kill_pgrp(group, s->what, kernel);
+		return kill_pgrp(group, s->what, is_from_kernel(s));
 	rcu_read_lock();
 	do_each_pid_task(group, PIDTYPE_PGID, t) {
 		one = may_signal(p, t, s);
 		if (!one)
-			one = kill_pid(task_tgid(t), s->what, kernel);
+			one = kill_pid(task_tgid(t), s->what, is_from_kernel(s));
 		if (err)
 			err = one;
 	} while_each_pid_task(group, PIDTYPE_PGID, t);
@@ -185,8 +191,6 @@ static int send_plain(struct ctm_process *p, struct task_struct *leader, const s
 {
 	bool group = s->flags & CTM_SIGNAL_GROUP;
 	int sig = s->what;
-	/* A SIGALRM from the kernel would be taken for a timer's and left out of a migration. */
-	int kernel = sig != SIGALRM;
 	struct pid *to;
 	int err;
 
@@ -195,7 +199,7 @@ static int send_plain(struct ctm_process *p, struct task_struct *leader, const s
 	to = get_task_pid(leader, group ? PIDTYPE_PGID : PIDTYPE_TGID);
 	if (!to)
 		return -ESRCH;		/* the leader is being reaped */
-	err = group ? send_group(p, to, s, kernel) : kill_pid(to, sig, kernel);
+	err = group ? send_group(p, to, s) : kill_pid(to, sig, is_from_kernel(s));
 	put_pid(to);
 	return err;
 }
@@ -250,11 +254,12 @@ static int send_info(struct ctm_process *p, struct task_struct *leader, const st
 	memcpy(&info, i->siginfo, sizeof(info));
 	pid = i->tid ? pid_in_capsule(leader, i->tid & ~CTM_PENDING_GROUP) :
 	      get_task_pid(leader, PIDTYPE_TGID);
-	err = may_signal_pid(p, pid, s);
-	if (!err && i->tid && !(i->tid & CTM_PENDING_GROUP))
-		err = send_to_thread(pid, sig, &info);
-	else if (!err)
-		err = ctm_kill_info(pid, sig, &info);
+	if (s->flags & CTM_SIGNAL_GROUP)
+		err = send_group(p, pid, s);
+	else if (i->tid && !(i->tid & CTM_PENDING_GROUP))
+		err = may_signal_pid(p, pid, s) ?: send_to_thread(pid, sig, &info);
+	else
+		err = may_signal_pid(p, pid, s) ?: ctm_kill_info(pid, sig, &info);
 	put_pid(pid);
 	/* A signal for a member or thread that has exited is simply dropped. */
 	return i->tid && err == -ESRCH ? 0 : err;
@@ -1126,10 +1131,11 @@ int ctm_signal(struct ctm_signal *arg)
 	return err;
 }
 
-int ctm_signal_member(u64 gpid, u32 pid, int sig)
+int ctm_signal_member(u64 gpid, pid_t nr, int sig)
 {
 	struct ctm_sig s = {
-		.gpid = gpid, .what = sig, .has_info = true, .info.tid = CTM_PENDING_GROUP | pid,
+		.gpid = gpid, .what = sig, .flags = nr < 0 ? CTM_SIGNAL_GROUP : 0,
+		.has_info = true, .info.tid = CTM_PENDING_GROUP | abs(nr),
 	};
 	kernel_siginfo_t info;
 

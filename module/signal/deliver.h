@@ -23,12 +23,13 @@ int ctm_signal(struct ctm_signal *arg);
 /**
  * ctm_signal_member() - like ctm_signal(), for any member of a process
  * @gpid: the process
- * @pid: the member's pid in the capsule. If it has exited, the signal is dropped.
+ * @nr: the member's pid in the capsule, or a process group negated. If that is gone, the signal is
+ *	dropped.
  * @sig: the signal number, not 0
  *
  * Return: As for ctm_signal().
  */
-int ctm_signal_member(u64 gpid, u32 pid, int sig);
+int ctm_signal_member(u64 gpid, pid_t nr, int sig);
 
 /**
  * ctm_target() - handle CTM_IOC_DESTROY, CTM_IOC_SUSPEND or CTM_IOC_RESUME

@@ -1381,19 +1381,17 @@ def test_split_mapping(job):
         job("error_of(m.resize, 1 << 20), m[0], m[3 * 4096 - 1]", (None, 7, 7))
 
 
-def test_split_mapping(job):
-    """A mapping that is in three parts during a move can become one again, and can then grow."""
-    for call, split, join in (("mprotect", 0, 3), ("mprotect", 1, 3),
-                              ("madvise", mmap.MADV_DONTDUMP, mmap.MADV_DODUMP),
-                              ("madvise", mmap.MADV_DONTFORK, mmap.MADV_DOFORK)):
-        job("import mmap; m = mmap.mmap(-1, 3 << 12, mmap.MAP_PRIVATE); m[0] = m[-1] = 7")
-        job("at = ctypes.addressof(ctypes.c_char.from_buffer(m)) + 4096")
-        job(f"libc.{call}(ctypes.c_void_p(at), 4096, {split})", 0)
-        for node in AWAY, HOME:
-            assert "downtime_us" in job.ctl("migrate", "--stop-and-copy", job.gpid, node)
-        job("f'{at:x}-{at + 4096:x} ' in open('/proc/self/maps').read()", True)
-        job(f"libc.{call}(ctypes.c_void_p(at), 4096, {join})", 0)
-        job("error_of(m.resize, 1 << 20), m[0], m[3 * 4096 - 1]", (None, 7, 7))
+def test_group_once(job):
+    """A signal to the job's process group misses the child that its handler starts."""
+    job("import signal; saved = []")
+    job("for _ in range(20): os.posix_spawnp('sleep', ['sleep', '99'], {})")
+    job("def save(*_): saved.append(os.posix_spawnp('sleep', ['sleep', '3'], {}))")
+    job("old = signal.signal(signal.SIGUSR1, save)")
+    group = job.value("os.getpgrp()")
+    job.move(AWAY)
+    os.killpg(group, signal.SIGUSR1)
+    job("sorted(os.wait()[1] for _ in range(21))", [0] + 20 * [signal.SIGUSR1.value])
+    job.is_on(AWAY)
 
 
 run_test(globals()["test_" + sys.argv[1]])
