@@ -953,11 +953,18 @@ static bool is_confirmed(const struct signal_request *p)
 	return ctm_sig_final(READ_ONCE(p->out.outcome));
 }
 
+/* Only kill(2) sends a siginfo for a user, and no program expects EINTR from it. */
+static long await_answer(struct signal_request *p, long timeout)
+{
+	if (p->sig.has_info && !p->by_module)
+		return wait_event_killable_timeout(p->wait, is_confirmed(p), timeout);
+	return wait_event_interruptible_timeout(p->wait, is_confirmed(p), timeout);
+}
+
 /* Send and retry until the signal is acknowledged, it times out, or the caller is interrupted. */
 static int send_and_wait(struct signal_request *p, unsigned int timeout_ms)
 {
 	u64 now;
-	long ret;
 	int err;
 
 	err = add_request(p, timeout_ms);
@@ -970,9 +977,7 @@ static int send_and_wait(struct signal_request *p, unsigned int timeout_ms)
 		now = ktime_get_ns();
 		if (p->out.due <= now)
 			continue;
-		ret = wait_event_interruptible_timeout(p->wait, is_confirmed(p),
-						       nsecs_to_jiffies(p->out.due - now) + 1);
-		if (ret < 0) {
+		if (await_answer(p, nsecs_to_jiffies(p->out.due - now) + 1) < 0) {
 			err = -EINTR;	/* no restart: it may have been delivered */
 			break;
 		}

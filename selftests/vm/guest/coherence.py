@@ -1394,4 +1394,15 @@ def test_group_once(job):
     job.is_on(AWAY)
 
 
+def test_kill_under_timer(job):
+    """The sender's own signals do not interrupt kill(2)."""
+    pid = job.value("os.getpid()")
+    job.move(AWAY)
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, .005, .005)
+    errors = {error_of(os.kill, pid, signal.SIGWINCH) for _ in range(100)}
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    assert errors == {None}, errors
+
+
 run_test(globals()["test_" + sys.argv[1]])

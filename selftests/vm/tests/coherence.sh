@@ -225,4 +225,5 @@ coherence_tests() {
 	add slow       "coherence: home crashes after a move" test_coherence_earlier_node
 	add -          "coherence: a split mapping merges again" test_coherence split_mapping
 	add debug      "coherence: a signal to a process group comes at one moment" test_coherence group_once
+	add -          "coherence: kill does not fail with EINTR" test_coherence kill_under_timer
 }
