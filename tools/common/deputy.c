@@ -248,6 +248,7 @@ static void resume(struct session *s, bool signals)
 }
 
 static void handle_event(struct session *s, const struct ctm_event *event);
+static void handle_signals(struct session *s);
 
 /*
  * The process has stopped, so stop the deputy too, as the shell expects.  Ctrl-Z normally stops
@@ -260,6 +261,7 @@ static void stop_self(struct session *s, int sig)
 	struct ctm_event event;
 	struct waker waker;
 	sigset_t stop, old;
+	pid_t by;
 
 	if (s->tty)
 		tty_restore(s->tty);
@@ -276,7 +278,9 @@ static void stop_self(struct session *s, int sig)
 	}
 	while (waker_collect(&waker, &event))
 		handle_event(s, &event);
-	resume(s, take_continue() != waker.pid);
+	by = take_continue();
+	handle_signals(s);	/* "kill %1" sends SIGTERM first, and the process must not run on */
+	resume(s, by != waker.pid);
 }
 
 /* ---- events and signals ---- */

@@ -72,6 +72,16 @@ def elsewhere(job):
     expect(job.run.wait(), 128 + signal.SIGKILL)
 
 
+def terminated(job):
+    """A shell ends a stopped job with SIGTERM and SIGCONT. The job does not run again."""
+    os.killpg(job.run.pid, signal.SIGTSTP)
+    job.change(os.WUNTRACED)
+    os.killpg(job.run.pid, signal.SIGTERM)
+    os.killpg(job.run.pid, signal.SIGCONT)
+    expect(job.run.stdout.read(), "")
+    expect(job.run.wait(), -signal.SIGTERM)
+
+
 def killed(job):
     """The job must not outlive a stopped "run" that is killed."""
     os.killpg(job.run.pid, signal.SIGTSTP)

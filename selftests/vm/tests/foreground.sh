@@ -189,4 +189,5 @@ foreground_tests() {
 	add -    "foreground: /dev/tty after a migration" test_password_after_move
 	add -     "run: under a small ulimit -f" test_small_file_limit
 	add debug "run: a job survives a hangup, and moves" test_move_after_hangup
+	add -    "foreground: a stopped job that is terminated does not run again" follows_stops terminated
 }
