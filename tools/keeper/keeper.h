@@ -51,6 +51,8 @@ struct keeper {
 	bool paused;		/* the terminal state was saved, so input is held back */
 	bool hangs_up;		/* the deputy's HANG_UP is yet to be carried out */
 	struct grace grace;
+	int change;		/* the wait status of the leader's last stop or continuation */
+	__s64 retell_at;	/* when to report that again, or 0 */
 	__u64 watch;		/* WATCH_*, from the deputy */
 	enum demand demand;	/* as last reported */
 	__s64 look_at;		/* when to look for a demand again */

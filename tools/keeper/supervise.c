@@ -20,6 +20,7 @@
 #define LOOK_SHARE	50		/* looking takes 1/50 of the time, if that is rarer */
 #define LOOK_MAX_MS	1000
 #define REPEAT_MS	5000		/* a note to an unreachable home is lost */
+#define RETELL_MS	1000
 #define GRACE_MS	10000
 #define GRACE_IDLE_MS	2000
 #define ASK_HOME_MS	500
@@ -396,14 +397,22 @@ static void grace_check(struct keeper *k)
 		kill_leftovers(k);
 }
 
+/* The deputy stops with the leader.  If it missed the end of that, the job's output would hang. */
+static void tell_change(struct keeper *k)
+{
+	long err = W_CONTINUED(k->change) ? send_event(k, CTM_EV_CONTINUED, 0, 0, NULL, 0) :
+		   send_event(k, CTM_EV_STOPPED, k->change >> 8 & 0xff, 0, NULL, 0);
+
+	k->retell_at = err && err != -ESRCH ? sys_clock_ns(CLOCK_MONOTONIC) + RETELL_MS * MS : 0;
+}
+
 static void leader_changed(struct keeper *k, int status)
 {
-	if (W_CONTINUED(status)) {
+	k->retell_at = 0;
+	if (W_CONTINUED(status) || W_STOPPED(status)) {
+		k->change = status;
 		if (!is_restoring(k))
-			send_event(k, CTM_EV_CONTINUED, 0, 0, NULL, 0);
-	} else if (W_STOPPED(status)) {
-		if (!is_restoring(k))
-			send_event(k, CTM_EV_STOPPED, status >> 8 & 0xff, 0, NULL, 0);
+			tell_change(k);
 	} else if (!grace_begin(k, status)) {
 		leader_ended(k, status);
 	}
@@ -461,7 +470,7 @@ void keeper_supervise(struct keeper *k)
 {
 	for (;;) {
 		bool relay = is_relaying(k);
-		bool ticks = k->grace.until || is_watching(k);
+		bool ticks = k->grace.until || k->retell_at || is_watching(k);
 		struct sys_pollfd p[4] = {
 			{ .fd = k->leader_ended ? -1 : KEEPER_DEVICE_FD, .events = POLLPRI },
 			{ .fd = k->sigfd, .events = POLLIN },
@@ -498,6 +507,8 @@ void keeper_supervise(struct keeper *k)
 			handle_signals(k);
 		if (k->gone)
 			exit_capsule(k);
+		if (k->retell_at && sys_clock_ns(CLOCK_MONOTONIC) >= k->retell_at)
+			tell_change(k);
 		if (k->grace.until)
 			grace_check(k);
 	}

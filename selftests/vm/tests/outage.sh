@@ -326,6 +326,15 @@ while remote.poll(int(sys.argv[2])):
 		lab net n1 heal && all_alive && allow_step 2 && home_status 7
 }
 
+# "run" has stopped with its job, which is continued on its host while home is cut off.
+outage_continued() {
+	lines_in_front pipe && as n2 "$ctl" kill -s STOP "$GPID" && poll 30 on n1 pgrep -r T -x continuumctl &&
+		lab net n1 cut && sees n2 n1 dead 90 && as n2 "$ctl" kill -s CONT "$GPID" &&
+		poll 90 lines_waits && sleep 3 && lab net n1 heal && all_alive && lines_advance && lines_end || return
+	wait "$FRONT"
+	lines_whole <"$work/pipe"
+}
+
 outage_tests() {
 	add debug            "outage: init stops the deputy while the node stays up" outage_unit_stops
 	add gate,debug       "outage: home goes down and up under a job's log" test_outage_down
@@ -343,4 +352,5 @@ outage_tests() {
 	add slow,outages     "outage: home crashes at random moments" healed outage_at_random crash "${OUTAGES:-2}"
 	add slow,outages     "outage: home is cut off at random moments" healed outage_at_random cut "${OUTAGES:-2}"
 	add slow,debug       "outage: the timeout of epoll_wait waits for home" healed outage_epoll
+	add slow             "outage: a stopped job is continued meanwhile" healed outage_continued
 }
