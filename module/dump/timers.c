@@ -276,8 +276,9 @@ static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runti
 	r->id = tmr->it_id;
 	r->clock = clock_type(tmr->it_clock) == CLOCK_CPU_PROCESS ?
 		   CLOCK_PROCESS_CPUTIME_ID : tmr->it_clock;
-	r->notify = tmr->it_sigev_notify;
-	r->signo = ctm_timer_info(tmr)->si_signo;
+	/* The kernel treats SIGEV_THREAD as SIGEV_SIGNAL, and checks no signal for SIGEV_NONE. */
+	r->notify = tmr->it_sigev_notify == SIGEV_THREAD ? SIGEV_SIGNAL : tmr->it_sigev_notify;
+	r->signo = r->notify == SIGEV_NONE ? 0 : ctm_timer_info(tmr)->si_signo;
 	r->sigval = (unsigned long)ctm_timer_info(tmr)->si_value.sival_ptr;
 	if (tmr->it_sigev_notify & SIGEV_THREAD_ID) {
 		rcu_read_lock();

@@ -1405,4 +1405,12 @@ def test_kill_under_timer(job):
     assert errors == {None}, errors
 
 
+def test_odd_timers(job):
+    """The kernel accepts any signal number with SIGEV_NONE, and SIGEV_THREAD from a raw call."""
+    for signo, notify in (0x55555555, 1), (signal.SIGUSR1, 2):
+        event = struct.pack("qii48x", 0, signo, notify)
+        job(f"libc.syscall(222, 1, {event}, ctypes.byref(ctypes.c_int()))", 0)
+        job.move(AWAY, HOME)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -226,4 +226,5 @@ coherence_tests() {
 	add -          "coherence: a split mapping merges again" test_coherence split_mapping
 	add debug      "coherence: a signal to a process group comes at one moment" test_coherence group_once
 	add -          "coherence: kill does not fail with EINTR" test_coherence kill_under_timer
+	add -          "coherence: timers with unusual notifications" test_coherence odd_timers
 }
