@@ -485,11 +485,31 @@ static int put_fork(struct ctm_dump *c)
 	return put_steps(c, steps, ARRAY_SIZE(steps));
 }
 
+/* A restore sets the clocks back to HEAD, so a timer that expires in the dump would be early. */
+static int take_all_timers(struct ctm_dump *c)
+{
+	struct ctm_tgroups *tree = &ctm_state(c)->tree;
+	struct ctm_tgroup *m;
+	int err = 0;
+
+	for (m = tree->m; c->checkpoint && !err && m; m = ctm_tgroups_next(tree, m)) {
+		select_member(c, m);
+		err = ctm_timers_take(c);
+	}
+	select_member(c, tree->m);
+	return err;
+}
+
+static int put_timers(struct ctm_dump *c)
+{
+	return (c->checkpoint ? 0 : ctm_timers_take(c)) ?: ctm_dump_timers(c);
+}
+
 static int put_all(struct ctm_dump *c)
 {
 	static const step_fn first[] = {
-		put_last_child, put_uncollected, put_next_pid, put_cpuset, ctm_dump_tree,
-		ctm_dump_creds,
+		take_all_timers, put_last_child, put_uncollected, put_next_pid, put_cpuset,
+		ctm_dump_tree, ctm_dump_creds,
 	};
 	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {
@@ -498,7 +518,7 @@ static int put_all(struct ctm_dump *c)
 	};
 	static const step_fn other_files[] = { ctm_dump_fds };
 	static const step_fn memory[] = {
-		ctm_dump_vmas, ctm_dump_sighand, ctm_timers_take, ctm_dump_timers,
+		ctm_dump_vmas, ctm_dump_sighand, put_timers,
 		ctm_dump_usage, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages,
 		ctm_dump_texts, ctm_dump_pending,
 	};

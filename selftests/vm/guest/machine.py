@@ -1060,4 +1060,17 @@ def test_odd_segments(job):
     assert "shm_rmid_forced" in said, said
 
 
+def test_timer_in_dump(job):
+    """A child's timer expires while its parent's memory is saved. It is not early afterwards."""
+    job("import signal, time; signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])")
+    job("def watch():\n"
+        "    while not os.path.exists('image'):\n"
+        "        due = time.monotonic() + .5; signal.setitimer(signal.ITIMER_REAL, .5)\n"
+        "        if signal.sigtimedwait([signal.SIGALRM], .05) and time.monotonic() < due:\n"
+        "            os._exit(1)\n"
+        "    os._exit(0)")
+    job("child = os.fork() or watch(); big = b'x' * (150 << 20)")
+    restored(job, "os.waitpid(child, 0)[1]", 0)
+
+
 run_test(globals()["test_" + sys.argv[1]])

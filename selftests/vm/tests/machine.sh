@@ -153,4 +153,5 @@ machine_tests() {
 	add debug "machine: one of many System V queues is left" test_machine "$USER" many_queues
 	add -     "machine: restored System V objects migrate" test_machine "$USER" restored_objects
 	add -     "machine: sparse and short-lived System V memory" test_machine root odd_segments
+	add slow  "machine: a timer expires during a checkpoint" test_machine "$USER" timer_in_dump
 }
