@@ -29,7 +29,7 @@ struct ctm_pending_mark {
 	/* Signals pending without a queue entry (allocation failed), per queue. [0] is shared. */
 	unsigned int nqueues;
 	sigset_t *bare;
-	unsigned long stops;		/* the stop signals in the shared queue */
+	unsigned long stops;		/* the stop signals and SIGCONT in the shared queue */
 };
 
 struct sighand_struct *ctm_lock_sighand(struct task_struct *t, unsigned long *flags)
@@ -238,7 +238,8 @@ int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_dump *c)
 	memset(m->bare, 0, m->nqueues * sizeof(*m->bare));
 	err = gather_all(&g, ctm_present(c), 0, ctm_state(c)->ns);
 	m->n = g.n;
-	m->stops = c->leader->signal->shared_pending.signal.sig[0] & SIG_KERNEL_STOP_MASK;
+	m->stops = c->leader->signal->shared_pending.signal.sig[0] &
+		   (SIG_KERNEL_STOP_MASK | sigmask(SIGCONT));
 	return err;
 }
 
@@ -281,8 +282,11 @@ static bool is_dying(const struct ctm_tgroup *of)
 	return false;
 }
 
-/* SIGCONT ends a stop and discards the stop signals, but is usually not queued itself. */
-static bool was_continued(const struct ctm_tgroup *of)
+/*
+ * SIGCONT ends a stop and discards the stop signals, but is usually not queued itself. A stop
+ * signal discards SIGCONT, and can get the address of its entry.
+ */
+static bool has_changed_stop(const struct ctm_tgroup *of)
 {
 	const struct signal_struct *sig = of->leader->signal;
 
@@ -354,7 +358,7 @@ int ctm_pending_new(struct ctm_dump *c, struct ctm_rec_pending *out, unsigned in
 		g.m = m->mark;
 		if (is_dying(m))
 			err = -ESRCH;
-		else if (was_continued(m))
+		else if (has_changed_stop(m))
 			err = -EAGAIN;
 		else
 			err = gather_new(&g, m, s->ns, rest, watched++);
