@@ -53,7 +53,8 @@ static void may_protect(const struct config *config, const struct will *will, ch
 
 	if (will->flags & WILL_ORPHAN && (ioctl(device, CTM_IOC_ARBITER, &state) || !state.left_ms))
 		strcpy(why, "it has no permit from the arbiter");
-	if (will->flags & WILL_ORPHAN && home_describe(device, will->entry.gpid, &entry) != -ESRCH)
+	/* A home thaws its own copy, of whatever term. */
+	if (home_describe(device, will->entry.gpid, &entry) != -ESRCH)
 		strcpy(why, "it still has an outdated copy");
 	close(device);
 	if (!(will->entry.protection.flags & CTM_PROTECTION_IN_DIR))
