@@ -315,6 +315,7 @@ static int call_on_process(struct ctm_process *p, struct ctm_protect *arg)
 	case CTM_PROTECT_PROBLEM:
 		return ask_home(p, arg);
 	case CTM_PROTECT_ENTRY:
+		arg->count = READ_ONCE(p->held);
 		ctm_record_describe(p, &arg->entry);
 		return 0;
 	case CTM_PROTECT_PLACE:

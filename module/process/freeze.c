@@ -370,8 +370,10 @@ static void let_settle(unsigned int tries)
 	usleep_range(us, 2 * us);
 }
 
+enum freeze_kind { UNNOTICED, AS_STOP, SUSPENSION };
+
 static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
-		  bool unnoticed, char *why)
+		  enum freeze_kind kind, char *why)
 {
 	ktime_t deadline = ktime_add_ms(ktime_get(), timeout_ms);
 	unsigned int tries;
@@ -382,12 +384,12 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		p->freezers++;
 		return 0;
 	}
-	if (READ_ONCE(p->held)) {	/* it may be outdated, so it must not be copied */
+	if (READ_ONCE(p->held) && kind != SUSPENSION) {	/* it may be outdated */
 		strscpy(why, "it is held: its host cannot reach the arbiter", CTM_REASON_MAX);
 		return -EBUSY;
 	}
 	for (tries = 1; ; tries++) {
-		err = begin_freeze(p, unnoticed, why);
+		err = begin_freeze(p, kind == UNNOTICED, why);
 		if (err)
 			return err;
 		err = wait_frozen(p, caller, deadline, why) ?:
@@ -414,13 +416,18 @@ err_thaw:
 int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		   char *why)
 {
-	return freeze(p, caller, timeout_ms, true, why);
+	return freeze(p, caller, timeout_ms, UNNOTICED, why);
 }
 
 int ctm_freeze_as_stop(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		       char *why)
 {
-	return freeze(p, caller, timeout_ms, false, why);
+	return freeze(p, caller, timeout_ms, AS_STOP, why);
+}
+
+int ctm_freeze_to_suspend(struct ctm_process *p, unsigned int timeout_ms, char *why)
+{
+	return freeze(p, NULL, timeout_ms, SUSPENSION, why);
 }
 
 int ctm_reused_fd(struct ctm_process *p)

@@ -24,6 +24,8 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why);
 /* Like ctm_freeze_but(), even if a call will restart on another file, as it does after SIGSTOP. */
 int ctm_freeze_as_stop(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		       char *why);
+/* The same, and also for a process that is held; see permit.h. */
+int ctm_freeze_to_suspend(struct ctm_process *p, unsigned int timeout_ms, char *why);
 /* Return the descriptor of such a call, or -1. The caller holds p->op_lock. */
 int ctm_reused_fd(struct ctm_process *p);
 #define CTM_REUSED_FD	"fd %d: a thread still waits for a closed file that had this number"

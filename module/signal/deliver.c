@@ -567,7 +567,7 @@ static int suspend_process(struct ctm_process *p, const struct ctm_sig *s, char 
 
 	if (p->state == CTM_STATE_SUSPENDED)
 		return 0;
-	err = may_freeze(p, s, why) ?: ctm_freeze_as_stop(p, NULL, FREEZE_MS, why);
+	err = may_freeze(p, s, why) ?: ctm_freeze_to_suspend(p, FREEZE_MS, why);
 	if (err)
 		return err;
 	err = may_freeze(p, s, why);	/* a member may have changed its user meanwhile */

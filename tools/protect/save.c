@@ -443,6 +443,14 @@ static bool is_launcher(const struct ctm_info *info)
 	       libexec_find("launch", launcher) && !strcmp(path, launcher);
 }
 
+/* The state of a suspended job does not show this. */
+static bool is_held(void)
+{
+	struct ctm_protect arg = { .size = sizeof(arg), .op = CTM_PROTECT_ENTRY, .gpid = job.gpid };
+
+	return !ioctl(job.device, CTM_IOC_PROTECT, &arg) && arg.count;
+}
+
 static int ask_home(struct ctm_info *info)
 {
 	const struct ctm_protection *known = &job.known.entry.protection;
@@ -450,7 +458,7 @@ static int ask_home(struct ctm_info *info)
 
 	if (error || info->epoch != job.epoch || !info->pid)
 		return job_fail(-ESRCH, "it has left or ended");
-	if (info->state == CTM_STATE_HELD)
+	if (is_held())
 		return job_fail(-EBUSY, "it is held: its host cannot reach the arbiter, or its home");
 	error = job_call(CTM_PROTECT_GET);
 	will_start_watching(info->home == info->host);	/* the job's changes may wait for that */

@@ -2224,7 +2224,7 @@ struct ctm_fence {
  * @node: out: this node's id
  * @timeout_ms: in and out: the length of a permit; 0 if the node has no arbiter
  * @left_ms: out: the rest of the permit
- * @held: out: the number of processes in CTM_STATE_HELD
+ * @held: out: the number of processes that are held, including suspended ones
  * @problem: in and out: what is wrong with the arbiter, or ""
  * @incident: in and out: when and why this node last gave up its protected processes, or ""
  */
@@ -2361,7 +2361,8 @@ struct ctm_duty {
 /**
  * enum ctm_protect_op - the operations of CTM_IOC_PROTECT
  * @CTM_PROTECT_LIST: Stores up to count struct ctm_duty at list, and sets count to their total.
- * @CTM_PROTECT_ENTRY: Fills entry with what this node knows.
+ * @CTM_PROTECT_ENTRY: Fills entry with what this node knows. count becomes 1 if the process is
+ *	held, even if it is also suspended, and otherwise 0.
  * @CTM_PROTECT_GET: Asks home for the protection, and fills entry, home_ns, node and silent_ns.
  *	entry.epoch must be the epoch that the caller works for. Like the next two, it fails with
  *	ESTALE unless this node is the host in that epoch, with EAGAIN if home does not know that
