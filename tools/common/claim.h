@@ -9,7 +9,8 @@
  *
  * - A home makes a claim before it restarts the job, or thaws it after a lapse of its permit.
  * - A node that gives the job another home reads the last claim, then checks that it may do so, and
- *   then makes the next claim. If the home has acted meanwhile, that fails.
+ *   then makes the next claim. If the home has acted meanwhile, that fails. Only the host of a copy
+ *   that is still valid tries again.
  *
  * Functions that return an int return 0 or a descriptor, or -errno.
  */

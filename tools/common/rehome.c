@@ -144,11 +144,32 @@ static int send_will(int stream, enum call_type type, const struct will *will, c
 	return error;
 }
 
+/*
+ * A host cannot turn its job back to the former home. If that has returned meanwhile and has only
+ * confirmed the same copy, the host's claim goes behind its claim.
+ */
+static int place_claim(int directory, struct will *will)
+{
+	struct claim *own = &will->claim, last;
+	int error;
+
+	while ((error = claim_make(directory, own)) == -EEXIST && !(will->flags & WILL_ORPHAN)) {
+		if (claim_read_last(directory, will->entry.gpid, &last) || last.number < own->number)
+			return -EAGAIN;
+		if (last.forward.tenure == own->forward.tenure && last.forward.home == own->forward.home)
+			return 0;
+		if (last.forward.tenure >= own->forward.tenure || last.epoch > own->epoch || last.parked)
+			break;
+		own->number = last.number + 1;
+	}
+	return error;
+}
+
 /* -ESTALE: another node has acted first, or the job has ended. */
 static int make_claim(const struct config *config, struct will *will, char *why)
 {
 	int directory = claim_open(config, &will->entry);
-	int error = directory < 0 ? directory : claim_make(directory, &will->claim);
+	int error = directory < 0 ? directory : place_claim(directory, will);
 
 	close(directory);
 	if (error == -EEXIST || error == -ENOENT)
