@@ -354,6 +354,8 @@ void will_leave(struct storage *s)
 	int error = 0;
 
 	if (estate < 0 && !tie[0]) {
+		/* Nothing would freeze this copy, but an earlier host may have had an arbiter. */
+		will_revoke(s->dir);
 		keep_up();
 		return;
 	}
