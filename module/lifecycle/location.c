@@ -56,6 +56,10 @@ int ctm_process_consent(struct ctm_process *p, u32 target, u32 from)
 	/* An heir asks each node for the process, which must not move meanwhile. */
 	if (target && ctm_process_is_protected(p) && !ctm_permit_valid())
 		return -ENOLINK;
+	/* Home would restart it at once, although the node may have a permit of another arbiter. */
+	if (target && ctm_process_is_protected(p) && target != ctm_node_id() &&
+	    ctm_node_fenced(target, 0))
+		return -EKEYREVOKED;
 	spin_lock(&p->lock);
 	v = get_view(p);
 	err = ctm_home_consent(&v, from, target);

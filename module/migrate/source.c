@@ -179,6 +179,9 @@ static void do_ask_home(struct ctm_mig_src *j)
 		snprintf(j->why, sizeof(j->why),
 			 "its home %s cannot write its state database in /var/lib/continuum: %s",
 			 home, err == -ENOSPC ? "the disk is full" : "see continuumd's log there");
+	else if (err == -EKEYREVOKED)
+		snprintf(j->why, sizeof(j->why),
+			 "%s cannot take protected processes: it is fenced", j->target.name);
 	else if (err == -ENOLINK)
 		snprintf(j->why, sizeof(j->why), "its home %s cannot reach the arbiter", home);
 	else
