@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -257,7 +258,7 @@ static bool is_lost(const struct list *peers, uint32_t node, uint64_t age_ms)
 
 	for (size_t i = 0; i < peers->count; i++)
 		if (peer[i].id == node && peer[i].state == CTM_NL_PEER_LEFT)
-			return age_ms / 1000 >= configuration->home_timeout / 2;
+			return MIN(age_ms, peer[i].age_ms) / 1000 >= configuration->home_timeout / 2;
 	return !answers(peers, node);
 }
 
