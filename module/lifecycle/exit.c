@@ -342,6 +342,9 @@ static bool record_expired(struct ctm_process *p, void *arg)
 	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT :
 			     (unsigned long)READ_ONCE(exit_record_s) * HZ;
 
+	/* Its will is still in protect_dir, and the next crash of this node would restart it. */
+	if (ctm_process_is_home(p) && READ_ONCE(p->protection.flags) & CTM_PROTECTION_IN_DIR)
+		return false;
 	/* A host that was only unreachable must learn on its return that its copy is void. */
 	if (p->ended && p->exit.end == CTM_END_HOST_LOST &&
 	    (p->leaving_to || p->entry & CTM_ENTRY_UNSURE || !ctm_process_host_gone(p, true)))
