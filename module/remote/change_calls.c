@@ -329,6 +329,51 @@ static bool has_acl(struct inode *inode)
 	return true;
 }
 
+/* Only "user." attributes are data. The job cannot depend on an unreadable one. */
+static int note_xattr(struct ctm_writer *w, const struct path *path, const char *name, bool changes)
+{
+	struct ctm_append *a;
+	ssize_t len;
+
+	if (!str_has_prefix(name, XATTR_USER_PREFIX) || strlen(name) > XATTR_NAME_MAX ||
+	    ctm_changes_is_gone(path->dentry))
+		return 0;
+	a = ctm_changes_describe(w, path, CTM_CHANGE_ATTRIBUTES);
+	if (IS_ERR_OR_NULL(a))
+		return PTR_ERR_OR_ZERO(a);
+	add_text(a, name);
+	len = vfs_getxattr(ctm_mnt_idmap(path->mnt), path->dentry, name, a->path + a->path_len,
+			   CTM_APPEND_PATH_MAX - a->path_len - 1);
+	if (len == -ERANGE && changes)
+		ctm_changes_give_up(w, CTM_GAP_FULL);
+	if (len < 0 && len != -ENODATA) {
+		kvfree(a);
+		return len == -ENOMEM ? len : 0;
+	}
+	a->len = len < 0 ? CTM_XATTR_ABSENT : CTM_XATTR_PRESENT;
+	a->path_len += max(len, 0l);
+	a->path[a->path_len++] = '\0';
+	return add(w, a);
+}
+
+static int note_all_xattrs(struct ctm_writer *w, const struct path *path)
+{
+	ssize_t len = min_t(ssize_t, vfs_listxattr(path->dentry, NULL, 0), XATTR_LIST_MAX), at;
+	char *names;
+	int err = 0;
+
+	if (len <= 0)
+		return 0;
+	names = kvzalloc(len + 1, GFP_KERNEL_ACCOUNT);
+	if (!names)
+		return -ENOMEM;
+	len = min(len, vfs_listxattr(path->dentry, names, len));
+	for (at = 0; !err && at < len; at += strlen(names + at) + 1)
+		err = note_xattr(w, path, names + at, false);
+	kvfree(names);
+	return err;
+}
+
 static int note_removal(struct ctm_writer *w, const struct path *path)
 {
 	DEFINE_DELAYED_CALL(done);
@@ -340,6 +385,7 @@ static int note_removal(struct ctm_writer *w, const struct path *path)
 		return 0;
 	note_parent(w, path);
 	err = d_is_reg(path->dentry) ? ctm_changes_save_path(w, path, 0, true) : 0;
+	err = err ?: note_all_xattrs(w, path);
 	if (err)
 		return err;
 	a = ctm_changes_describe(w, path, CTM_CHANGE_REMOVE);
@@ -398,17 +444,6 @@ static int note_truncation(struct ctm_writer *w, const struct path *path, u64 si
 	       ctm_changes_save_path(w, path, size, false) : 0;
 }
 
-/* Return ACL_TYPE_* if the extended attribute is an access control list, or 0. */
-static int acl_type(const char __user *attribute)
-{
-	char name[sizeof(XATTR_NAME_POSIX_ACL_DEFAULT) + 1] = "";
-
-	if (strncpy_from_user(name, attribute, sizeof(name) - 1) < 0)
-		return 0;
-	return !strcmp(name, XATTR_NAME_POSIX_ACL_ACCESS) ? ACL_TYPE_ACCESS :
-	       !strcmp(name, XATTR_NAME_POSIX_ACL_DEFAULT) ? ACL_TYPE_DEFAULT : 0;
-}
-
 /* Add the entries of @acl as getxattr(2) has them, and a NUL. Return false if they do not fit. */
 static bool add_acl(struct ctm_append *a, const struct posix_acl *acl)
 {
@@ -454,10 +489,22 @@ static int note_attributes(struct ctm_writer *w, const struct path *path, int ty
 	return add(w, a);
 }
 
+static int note_named(struct ctm_writer *w, const struct path *path, const char __user *attribute)
+{
+	char name[XATTR_NAME_MAX + 1] = "";
+
+	if (strncpy_from_user(name, attribute, XATTR_NAME_MAX) < 0)
+		return 0;
+	if (!strcmp(name, XATTR_NAME_POSIX_ACL_ACCESS))
+		return note_attributes(w, path, ACL_TYPE_ACCESS);
+	if (!strcmp(name, XATTR_NAME_POSIX_ACL_DEFAULT))
+		return note_attributes(w, path, ACL_TYPE_DEFAULT);
+	return note_xattr(w, path, name, true);
+}
+
 static int note_existing(struct ctm_writer *w, const struct request *r, const struct path *path)
 {
 	struct path other;
-	int type;
 
 	switch (r->op) {
 	case OPEN:
@@ -479,8 +526,7 @@ static int note_existing(struct ctm_writer *w, const struct request *r, const st
 	case ATTRIBUTES:
 		return note_attributes(w, path, 0);
 	case XATTR:
-		type = acl_type(r->other.text);
-		return type ? note_attributes(w, path, type) : 0;
+		return note_named(w, path, r->other.text);
 	default:
 		return 0;
 	}

@@ -363,10 +363,11 @@ static bool continues_appending(const struct journal *j, const struct ctm_append
 	return false;
 }
 
-/* After a gap the restore refuses anyway. Attributes are set again when the work is repeated. */
+/* After a gap the restore refuses anyway. Repeated work sets modes and times again. */
 static bool needs_copy(const struct journal *j, const struct ctm_append *a)
 {
-	return j->kept && !(j->gaps & ~CTM_GAP_RIGHTS) && a->kind != CTM_CHANGE_ATTRIBUTES &&
+	return j->kept && !(j->gaps & ~CTM_GAP_RIGHTS) &&
+	       (a->kind != CTM_CHANGE_ATTRIBUTES || ctm_append_has_xattr(a)) &&
 	       a->kind != CTM_CHANGE_DIRECTORY && !continues_appending(j, a);
 }
 

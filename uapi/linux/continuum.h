@@ -1005,6 +1005,8 @@ struct ctm_increment {
 #define CTM_APPENDS_AWAIT_MS	200
 #define CTM_APPENDS_SHIFT	32		/* see &ctm_appends.serial */
 #define CTM_APPEND_PATH_MAX	8192
+#define CTM_XATTR_ABSENT	1
+#define CTM_XATTR_PRESENT	2
 
 /**
  * enum ctm_change - the kinds of entries in a journal
@@ -1016,7 +1018,9 @@ struct ctm_increment {
  * @CTM_CHANGE_EXCHANGE: The path and the one that follows it are about to be exchanged.
  * @CTM_CHANGE_ATTRIBUTES: The file's mode or times are about to change. If the length is
  *	ACL_TYPE_ACCESS or ACL_TYPE_DEFAULT, so is that access control list. If the file has one,
- *	its struct posix_acl_xattr_entry follow the path, and then a NUL.
+ *	its struct posix_acl_xattr_entry follow the path, and then a NUL. If the length is
+ *	CTM_XATTR_ABSENT or CTM_XATTR_PRESENT, a user's extended attribute is about to change or to
+ *	go with the file. Its name and its old value follow the path, each with a NUL.
  * @CTM_CHANGE_SIZE: The file's contents are about to change, for the first time since the mark.
  * @CTM_CHANGE_DATA: Its old bytes in a range follow the path. If none follow, they were zeros.
  * @CTM_CHANGE_LOST: Its old bytes from the position on could not be saved.
@@ -1120,6 +1124,12 @@ struct ctm_append {
 #define ctm_append_size(a)	(sizeof(*(a)) + (((a)->path_len + 7u) & ~7u))
 /* For CTM_APPENDS_OPEN. Other entries than appends can be large. */
 #define ctm_append_weight(a)	((a)->kind == CTM_CHANGE_APPEND ? 1u : 16u)
+
+static inline int ctm_append_has_xattr(const struct ctm_append *a)
+{
+	return a->kind == CTM_CHANGE_ATTRIBUTES &&
+	       (a->len == CTM_XATTR_ABSENT || a->len == CTM_XATTR_PRESENT);
+}
 
 /**
  * enum ctm_appends_op - what CTM_IOC_APPENDS does

@@ -220,6 +220,31 @@ def access_lists():
         yield
 
 
+def marks():
+    """The job keeps its progress in extended attributes, and moves one from file to file."""
+    for name in "marks", "marks.0":
+        write(name, b"")
+        os.setxattr(name, "user.count", b"")
+    os.mkdir("marks.dir")
+    os.setxattr("marks.dir", "user.a", b"b")
+    os.chmod("marks.dir", 0o555)
+    for i in range(5):
+        if i == 2:
+            write("marks", os.getxattr("marks.dir", "user.a") + b"%o" % os.stat("marks.dir")[0])
+            os.rmdir("marks.dir")
+        os.setxattr("marks", f"user.step{i}", b"", os.XATTR_CREATE)
+        if i:
+            os.removexattr("marks", f"user.step{i - 1}")
+        with open("marks") as f:
+            os.setxattr(f.fileno(), "user.count", os.getxattr("marks", "user.count") + b"\0x")
+        count = os.getxattr(f"marks.{i}", "user.count") + b"y"
+        write(f"marks.{i + 1}", count + os.getxattr("marks", "user.count"))
+        os.setxattr(f"marks.{i + 1}", "user.count", count)
+        os.chmod(f"marks.{i + 1}", 0o444)
+        os.remove(f"marks.{i}")
+        yield
+
+
 def large_in_place():
     write("large_in_place", b"\1" * LARGE)
     while True:

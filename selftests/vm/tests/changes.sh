@@ -585,6 +585,8 @@ changes_tests() {
 	add -     "changes: output that is cut back gets its old time" test_changes_output_time n1
 	add -     "changes: such output of a guest" test_changes_output_time n2
 	add -     "changes: such output that stays at home" test_changes_remote_output_time
+	add -     "changes: extended attributes" test_changes disk n1 marks
+	add -     "changes: extended attributes of a guest" test_changes disk n2 marks
 	add -     "changes: another program takes a mkdir lock" test_changes_directory_lock
 	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE

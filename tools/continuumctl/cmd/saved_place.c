@@ -124,6 +124,26 @@ int place_set_mode(const struct place *p, const struct ctm_append *a, bool priva
 	return result;
 }
 
+/* Remove the attribute if @value is NULL. Return 1 if that has changed anything, 0, or -1. */
+static int set_attribute(const struct place *p, const char *name, const void *value, size_t size)
+{
+	static char now[XATTR_SIZE_MAX];
+	int fd = place_open(p, O_PATH), result;
+	char link[32];
+	ssize_t got;
+
+	if (fd < 0)
+		return -1;
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	got = getxattr(link, name, now, sizeof(now));
+	if (value ? got == (ssize_t)size && !memcmp(value, now, size) : got < 0)
+		result = 0;
+	else
+		result = (value ? setxattr(link, name, value, size, 0) : removexattr(link, name)) ?: 1;
+	close(fd);
+	return result;
+}
+
 /* The old list would give another group the rights of the old one. */
 int place_set_acl(const struct place *p, const struct ctm_append *a)
 {
@@ -133,26 +153,25 @@ int place_set_acl(const struct place *p, const struct ctm_append *a)
 	struct {
 		struct posix_acl_xattr_header head;
 		char entries[UINT16_MAX];
-	} old = { .head = { POSIX_ACL_XATTR_VERSION } }, now;
-	char link[32];
-	int fd, result;
-	ssize_t got;
+	} old = { .head = { POSIX_ACL_XATTR_VERSION } };
 
 	if (size && a->len != ACL_TYPE_DEFAULT && p->st.st_gid != a->gid)
 		return 0;
-	fd = place_open(p, O_PATH);
-	if (fd < 0)
-		return -1;
 	memcpy(old.entries, a->path + start, size);
-	size += size ? sizeof(old.head) : 0;
-	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	got = getxattr(link, name, &now, sizeof(now));
-	if (size ? got == (ssize_t)size && !memcmp(&old, &now, size) : got <= 0)
-		result = 0;
-	else
-		result = (size ? setxattr(link, name, &old, size, 0) : removexattr(link, name)) ?: 1;
-	close(fd);
-	return result;
+	return set_attribute(p, name, size ? &old : NULL, sizeof(old.head) + size);
+}
+
+int place_set_xattr(const struct place *p, const struct ctm_append *a)
+{
+	const char *end = a->path + a->path_len, *name = a->path + strlen(a->path) + 1;
+	const char *value = name < end ? name + strlen(name) + 1 : end;
+
+	if (value >= end || strncmp(name, "user.", strlen("user."))) {
+		errno = EBADMSG;
+		return -1;
+	}
+	return set_attribute(p, name, a->len == CTM_XATTR_PRESENT ? value : NULL,
+			     (size_t)(end - value - 1));
 }
 
 /* Return a descriptor for the new file. It has no permissions, by which it is recognized. */

@@ -41,6 +41,8 @@ int place_set_mode(const struct place *p, const struct ctm_append *a, bool priva
 
 /* Give it the access control list of the ATTRIBUTES entry @a. Return 1 if it had another, or 0. */
 int place_set_acl(const struct place *p, const struct ctm_append *a);
+/* The same for an entry with another extended attribute. */
+int place_set_xattr(const struct place *p, const struct ctm_append *a);
 
 /* Make the file that @a has removed, without contents, and update @p->st. */
 int place_make(struct place *p, const struct ctm_append *a);

@@ -858,6 +858,22 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 					   exchange ? RENAME_EXCHANGE : 0));
 }
 
+static int undo_xattr(struct undo *u, const struct ctm_append *a, struct file *f)
+{
+	PLACE(p, a->path);
+	struct ctm_append writable = *a;
+	int result;
+
+	if (!has_file(&p, f) || f->stand_in || f->created || f->foreign)
+		return 0;
+	result = place_set_xattr(&p, a);
+	/* A directory has got its mode when it was made again. */
+	writable.mode |= S_IWUSR;
+	if (result < 0 && f->remade && S_ISDIR(a->mode) && !place_set_mode(&p, &writable, f->lost_acl))
+		result = place_set_xattr(&p, a) < 0 ? -1 : place_set_mode(&p, a, f->lost_acl) ?: 1;
+	return result ? note_result(u, f, result) : 0;
+}
+
 static int undo_attributes(struct undo *u, const struct ctm_append *a, struct file *f, size_t index)
 {
 	PLACE(p, a->path);
@@ -980,7 +996,8 @@ static int undo_entry(struct undo *u, size_t index)
 	case CTM_CHANGE_EXCHANGE:
 		return undo_rename(u, a, f, index);
 	case CTM_CHANGE_ATTRIBUTES:
-		return undo_attributes(u, a, f, index);
+		return ctm_append_has_xattr(a) ? undo_xattr(u, a, f) :
+						 undo_attributes(u, a, f, index);
 	case CTM_CHANGE_DATA:
 		return f->left || !f->sized || a->pos >= f->size ? 0 : undo_data(u, a, f, a->path);
 	case CTM_CHANGE_SIZE:
