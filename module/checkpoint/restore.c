@@ -833,6 +833,8 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	r->p->uid = s->uid;
 	r->p->took = s->took;
 	r->p->last_child = s->last_child;
+	if (old && (old->exit.end == CTM_END_HOST_LOST || old->entry & CTM_ENTRY_SUPERSEDES))
+		r->p->entry |= CTM_ENTRY_SUPERSEDES;
 	if (parked) {		/* it has not run since its checkpoint, and keeps its children */
 		r->p->protection = old->protection;
 		r->p->take_nr = old->take_nr;

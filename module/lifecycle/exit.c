@@ -337,6 +337,14 @@ bool ctm_exit_is_awaited(const struct ctm_process *p)
 	return ret;
 }
 
+/* A host that was only unreachable must learn on its return that its copy is void. */
+static bool may_have_void_copy(struct ctm_process *p)
+{
+	return p->entry & CTM_ENTRY_SUPERSEDES ||
+	       (p->exit.end == CTM_END_HOST_LOST &&
+		(p->leaving_to || p->entry & CTM_ENTRY_UNSURE || !ctm_process_host_gone(p, true)));
+}
+
 static bool record_expired(struct ctm_process *p, void *arg)
 {
 	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT :
@@ -345,9 +353,7 @@ static bool record_expired(struct ctm_process *p, void *arg)
 	/* Its will is still in protect_dir, and the next crash of this node would restart it. */
 	if (ctm_process_is_home(p) && READ_ONCE(p->protection.flags) & CTM_PROTECTION_IN_DIR)
 		return false;
-	/* A host that was only unreachable must learn on its return that its copy is void. */
-	if (p->ended && p->exit.end == CTM_END_HOST_LOST &&
-	    (p->leaving_to || p->entry & CTM_ENTRY_UNSURE || !ctm_process_host_gone(p, true)))
+	if (p->ended && may_have_void_copy(p))
 		kept = REPORT_KEPT;
 	return p->ended && !p->here && time_after(jiffies, p->ended_at + kept) &&
 	       !ctm_exit_is_awaited(p);

@@ -63,6 +63,7 @@ static void begin_restart(struct ctm_process *p, bool undone)
 		p->leaving_to = 0;
 		p->unconfirmed = false;
 		p->entry &= ~CTM_ENTRY_UNSURE;
+		p->entry |= CTM_ENTRY_SUPERSEDES;
 		p->restarting = true;
 		p->protection.restarts++;
 		p->protection.restarted_ns = ktime_get_real_ns();

@@ -2178,6 +2178,7 @@ struct ctm_entry {
 #define CTM_ENTRY_PARKED	(1u << 5)	/* it waits in a checkpoint on this node's disk */
 #define CTM_ENTRY_HELD		(1u << 6)	/* an exit that this node holds for another home */
 #define CTM_ENTRY_PAUSED	(1u << 7)	/* it needs a deputy, after CTM_EV_PAUSE */
+#define CTM_ENTRY_SUPERSEDES	(1u << 8)	/* a lost host may still have an earlier copy */
 
 /*
  * If continuumd cannot save a consent in time, the module creates this file, with the process's

@@ -592,6 +592,18 @@ while True: old.join(0.2)'
 		{ on n2 tail /var/log/continuum/continuumd.log; return 1; }
 }
 
+has_expired() { [[ $(ctl n1 ps -a -j) != *"\"$1\""* ]]; }
+
+# A restored copy has ended long before the lost host returns. A later job shows when records expire.
+test_home_superseded() {
+	local later status=0
+
+	home_job && keep && move n2 && lab net n2 cut && home_finds "n2 limbo" &&
+		as n1 "$ctl" recover "$GPID" && bring_back n1 && home_ends &&
+		later=$(as n1 "$ctl" run -d true) && poll 90 has_expired "$later" || status=1
+	lab net n2 heal && all_alive && [ $status = 0 ] && poll 60 has_no_copy n2
+}
+
 home_tests() {
 	add wide             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -639,4 +651,6 @@ home_tests() {
 	add -                "home: a damaged database" test_home_damaged
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk
+	add slow "home: a copy stays given up after its successor has ended" \
+		with_parameter exit_record_s 1 test_home_superseded
 }
