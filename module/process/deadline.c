@@ -162,3 +162,15 @@ bool ctm_access_memory(struct task_struct *t, unsigned long addr, void *buf, siz
 	mmput_async(mm);	/* the last reference would write mapped files back */
 	return done;
 }
+
+u64 ctm_read_memory(struct task_struct *t, u64 start, void *buf, u64 len)
+{
+	u64 done, part;
+
+	for (done = 0; done < len; done += part) {
+		part = min_t(u64, len - done, PAGE_SIZE - offset_in_page(start + done));
+		if (!ctm_access_memory(t, start + done, buf + done, part, FOLL_FORCE))
+			break;
+	}
+	return done;
+}

@@ -94,4 +94,7 @@ int ctm_mmap_lock(struct mm_struct *mm);
 bool ctm_access_memory(struct task_struct *t, unsigned long addr, void *buf, size_t len,
 		       unsigned int flags);
 
+/* Return the number of bytes before the first page that cannot be read without a user's help. */
+u64 ctm_read_memory(struct task_struct *t, u64 start, void *buf, u64 len);
+
 #endif /* CTM_PROCESS_DEADLINE_H */
