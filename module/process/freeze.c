@@ -26,10 +26,12 @@
 
 #include "base/strerror.h"
 #include "compat/compat.h"
+#include "core/image.h"
 #include "process/capsule.h"
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/partial.h"
+#include "process/sigframe.h"
 #include "process/timeouts.h"
 
 /* Limit on repeating a freeze because a thread stopped where it cannot be dumped. */
@@ -370,6 +372,25 @@ static void let_settle(unsigned int tries)
 	usleep_range(us, 2 * us);
 }
 
+/*
+ * A suspension often precedes a checkpoint, which cannot let the process run on. No other kernel
+ * build could restore it.
+ */
+static bool has_interrupted_vdso(struct ctm_process *p, ktime_t deadline)
+{
+	void *buf = kvmalloc(CTM_SIGFRAME_SCAN, GFP_KERNEL);
+	struct task_struct **tasks;
+	int i, n = buf ? ctm_tasks(p, &tasks) : 0;
+	bool found = false;
+
+	for (i = 0; i < n && !found && ktime_before(ktime_get(), deadline); i++)
+		found = ctm_sigframes(tasks[i], buf) & CTM_PLATFORM_IN_VDSO;
+	if (n > 0)
+		ctm_tasks_put(tasks, n);
+	kvfree(buf);
+	return found;
+}
+
 enum freeze_kind { UNNOTICED, AS_STOP, SUSPENSION };
 
 static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
@@ -399,7 +420,8 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		hide_interrupts(p);
 		ctm_waits_settle(p->waits);
 		/* An unsettled task prevents only a migration, and the dump checks again. */
-		if (all_settled(p) || tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline))
+		if (tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline) ||
+		    (all_settled(p) && (kind != SUSPENSION || !has_interrupted_vdso(p, deadline))))
 			break;
 		thaw_capsule(p);
 		let_settle(tries);

@@ -2,10 +2,11 @@
 /*
  * Workload that compares every function of the vDSO with its system call.
  *
- *   clocks STOP [orphans|handler|interrupted]
+ *   clocks STOP [orphans|handler|interrupted|ticking]
  *
  * With "orphans" the main thread exits. With "handler" it waits in a signal handler. With
- * "interrupted" that handler has interrupted time() in the vDSO; STOP.go lets it return.
+ * "interrupted" that handler has interrupted time() in the vDSO; STOP.go lets it return. With
+ * "ticking" it is in such a handler for half of the time, until STOP.go.
  */
 #include "workload.h"
 #include <dlfcn.h>
@@ -118,6 +119,27 @@ static void wait_in_handler(int sig)
 	mprotect(guarded, 4096, PROT_READ | PROT_WRITE);
 }
 
+static void nap_in_handler(int sig)
+{
+	(void)sig;
+	usleep(20000);
+	mprotect(guarded, sizeof(*guarded), PROT_READ | PROT_WRITE);
+}
+
+static void tick_until_go(const char *stop)
+{
+	char go[4096];
+
+	snprintf(go, sizeof(go), "%s.go", stop);
+	signal(SIGSEGV, nap_in_handler);
+	work_ready();
+	while (access(go, F_OK)) {
+		MUST(!mprotect(guarded, sizeof(*guarded), PROT_NONE));
+		VERIFY(time(guarded) > 0);
+		usleep(20000);
+	}
+}
+
 int main(int argc, char **argv)
 {
 	void *vdso = dlopen("linux-vdso.so.1", RTLD_LAZY | RTLD_NOLOAD);
@@ -134,6 +156,8 @@ int main(int argc, char **argv)
 		raise(SIGSEGV);
 	else if (!strcmp(mode, "interrupted"))
 		VERIFY(time(guarded) > 0);
+	else if (!strcmp(mode, "ticking"))
+		tick_until_go(argv[1]);
 	else
 		work_ready();
 	signal(SIGSEGV, SIG_DFL);
