@@ -33,7 +33,8 @@ static bool may_handle(struct task_struct *t, u64 blocked, const struct frame *f
 	bool ret = false;
 	unsigned int i;
 
-	if (f)
+	/* After sigsuspend(2) and the like, the frame has the mask from before that call. */
+	if (f && f->uc.uc_mcontext.ax != -EINTR)
 		blocked &= ~f->uc.uc_sigmask.sig[0];
 	rcu_read_lock();
 	sighand = rcu_dereference(t->sighand);

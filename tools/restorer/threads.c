@@ -124,7 +124,8 @@ static void frames_check(struct restore *r, const struct ctm_rec_thread *t)
 	if (!r->platform || !(r->platform->flags & CTM_PLATFORM_IN_HANDLER))
 		return;
 	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
-		if (old[i].size && !(XFEATURE_DYNAMIC >> i & 1) && memcmp(&old[i], &r->xstate[i], sizeof(*old)))
+		if (end != old_end ||
+		    (old[i].size && !(XFEATURE_DYNAMIC >> i & 1) && memcmp(&old[i], &r->xstate[i], sizeof(*old))))
 			restore_fail(r, EAGAIN, "a signal handler is running, and this CPU saves its registers in another layout");
 }
 
