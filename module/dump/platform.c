@@ -10,12 +10,46 @@
 
 #include "base/abi.h"
 #include "dump/internal.h"
+#include "process/deadline.h"
 #include "process/sigframe.h"
 #include "process/usage.h"
+
+#define HWCAPS	"glibc.cpu.hwcaps="
 
 static bool same_build(const struct ctm_dump *c, const struct ctm_abi *self)
 {
 	return c->to && !memcmp(c->to->vdso_id, self->vdso_id, sizeof(self->vdso_id));
+}
+
+/* Did @m start without the tunable? A process title may have replaced its environment. */
+static bool ignores_baseline(struct ctm_dump *c, const struct ctm_tgroup *m)
+{
+	unsigned long start = m->areas.mm->env_start, len = m->areas.mm->env_end - start;
+	char *text = c->buf, *at;
+
+	if (len >= CTM_REC_MAX || ctm_read_memory(m->leader, start, text, len) != len)
+		return false;
+	text[len] = '\0';
+	for (at = text; at < text + len; at += strlen(at) + 1)
+		if (!strchr(at, '=') || strstr(at, HWCAPS))
+			return false;
+	return true;
+}
+
+/* glibc learns of a baseline from the environment. Otherwise it uses all that the CPU has. */
+static int check_baseline(struct ctm_dump *c)
+{
+	struct ctm_tgroup *m;
+
+	if (!c->to || c->forced || !(c->p->flags & CTM_ADOPT_CPU) ||
+	    !ctm_abi_may_send(c->to, CTM_NEEDS_FORCED, NULL))
+		return 0;
+	ctm_each_tgroup(m, &ctm_state(c)->tree)
+		if (ignores_baseline(c, m))
+			return ctm_fail(c, -EXDEV,
+					"%.16s has started without GLIBC_TUNABLES, so it may use CPU features beyond its baseline; --force overrides this",
+					m->leader->comm);
+	return 0;
 }
 
 int ctm_platform_check(struct ctm_dump *c)
@@ -27,6 +61,8 @@ int ctm_platform_check(struct ctm_dump *c)
 	c->platform = 0;
 	/* A thread may have been bound since the OFFER. */
 	if (c->to && ctm_abi_may_send(c->to, ctm_process_needs(c->p, true) | c->forced, c->why))
+		return -EXDEV;
+	if (check_baseline(c))
 		return -EXDEV;
 	if (same_build(c, &self) && c->to->xfeatures == self.xfeatures &&
 	    c->to->xstate_size == self.xstate_size)
