@@ -26,6 +26,21 @@
 static struct ctm_abi self;
 static struct ctm_xfeature layout[CTM_XFEATURES];
 
+/* Bits of EAX and then EDX in CPUID leaf 7, subleaf 1. The kernel knows few of them. */
+#define LEAF_7_1	0x8000
+enum {
+	X86_FEATURE_7_1_SHA512 = LEAF_7_1 + 0,
+	X86_FEATURE_7_1_SM3 = LEAF_7_1 + 1,
+	X86_FEATURE_7_1_SM4 = LEAF_7_1 + 2,
+	X86_FEATURE_7_1_CMPCCXADD = LEAF_7_1 + 7,
+	X86_FEATURE_7_1_AMX_FP16 = LEAF_7_1 + 21,
+	X86_FEATURE_7_1_AVX_IFMA = LEAF_7_1 + 23,
+	X86_FEATURE_7_1_AVX_VNNI_INT8 = LEAF_7_1 + 36,
+	X86_FEATURE_7_1_AVX_NE_CONVERT = LEAF_7_1 + 37,
+	X86_FEATURE_7_1_AVX_VNNI_INT16 = LEAF_7_1 + 42,
+	X86_FEATURE_7_1_AVX10 = LEAF_7_1 + 51,
+};
+
 static const u16 features[] = {
 #define CPU_FEATURE(id, name, level) X86_FEATURE_##id,
 #include "core/cpu_features.h"
@@ -60,13 +75,25 @@ int ctm_abi_may_take(const struct ctm_abi *from, u32 needs, char *why)
 	return ctm_abi_check(from, &to, needs, why);
 }
 
+static bool has_feature(unsigned int feature)
+{
+	u32 eax, ebx, ecx, edx;
+
+	if (feature < LEAF_7_1)
+		return test_cpu_cap(&boot_cpu_data, feature);
+	if (boot_cpu_data.cpuid_level < 7)
+		return false;
+	asm("cpuid" : "=a"(eax), "=b"(ebx), "=c"(ecx), "=d"(edx) : "a"(7), "c"(1));
+	return ((u64)edx << 32 | eax) >> (feature - LEAF_7_1) & 1;
+}
+
 static void probe_cpu(struct ctm_abi *a)
 {
 	unsigned int i;
 
 	BUILD_BUG_ON(ARRAY_SIZE(features) > 64 * ARRAY_SIZE(a->cpu));
 	for (i = 0; i < ARRAY_SIZE(features); i++)
-		if (test_cpu_cap(&boot_cpu_data, features[i]))
+		if (has_feature(features[i]))
 			a->cpu[i / 64] |= 1ull << (i % 64);
 	if (test_cpu_cap(&boot_cpu_data, X86_FEATURE_OSXSAVE))
 		a->xfeatures = xgetbv(XCR_XFEATURE_ENABLED_MASK);
