@@ -604,6 +604,17 @@ test_home_superseded() {
 	lab net n2 heal && all_alive && [ $status = 0 ] && poll 60 has_no_copy n2
 }
 
+# Opening /dev/stderr empties the log. It is then shorter than before, and later longer.
+test_home_log_truncated() {
+	local STEP=$SHARED/truncated.$count
+
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'step() { until [ -e "$0.$1" ]; do sleep 0.2; done; }
+		seq 9; step 1; echo a >/dev/stderr; step 2; echo bcd >/dev/stderr' "$STEP") || return
+	as "$1" "$ctl" logs -f "$GPID" >"$work/$count" &
+	poll 60 grep -qx 9 "$work/$count" && allow_step 1 && poll 30 grep -qx a "$work/$count" &&
+		allow_step 2 && wait $! && [ "$(xargs <"$work/$count")" = "1 2 3 4 5 6 7 8 9 a bcd" ]
+}
+
 home_tests() {
 	add wide             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -653,4 +664,6 @@ home_tests() {
 	add -                "home: a full disk" test_home_full_disk
 	add slow "home: a copy stays given up after its successor has ended" \
 		with_parameter exit_record_s 1 test_home_superseded
+	add - "home: logs -f follows a truncated log" test_home_log_truncated n1
+	add - "home: logs -f follows a truncated log from another node" test_home_log_truncated n3
 }

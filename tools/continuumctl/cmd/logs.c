@@ -14,6 +14,14 @@
 #include "continuumctl/util/output.h"
 
 #define FOLLOW_US	200000
+#define SAMPLE_MAX	64
+
+/* Some bytes that were printed. */
+struct sample {
+	uint64_t at;
+	size_t length;
+	char bytes[SAMPLE_MAX];
+};
 
 struct log {
 	const char *name;		/* the GPID as given */
@@ -23,6 +31,7 @@ struct log {
 	int fd;				/* the file, or the stream to home; -1 if closed */
 	uint32_t tenure, bridged;	/* of that home, and of the one whose gap is passed */
 	uint64_t offset;
+	struct sample first, last;
 	char bytes[CALL_LOG_MAX];
 };
 
@@ -100,6 +109,18 @@ static int choose_source(struct log *log)
 	return log->home ? 0 : open_file(log, forward.issuer, CTM_GPID_SEQ(log->gpid));
 }
 
+static void take_samples(struct log *log, size_t printed)
+{
+	size_t length = printed < SAMPLE_MAX ? printed : SAMPLE_MAX;
+
+	log->last = (struct sample){ .at = log->offset + printed - length, .length = length };
+	memcpy(log->last.bytes, log->bytes + printed - length, length);
+	if (log->offset)
+		return;
+	log->first.length = length;
+	memcpy(log->first.bytes, log->bytes, length);
+}
+
 /* Print up to @end or the present end. A write error is left for main() to report. */
 static int print_until(struct log *log, uint64_t end)
 {
@@ -110,6 +131,7 @@ static int print_until(struct log *log, uint64_t end)
 
 		if (fwrite(log->bytes, 1, n, stdout) != n)
 			break;
+		take_samples(log, n);
 		log->offset += n;
 	}
 	fflush(stdout);
@@ -176,13 +198,45 @@ static int check_ended(uint64_t gpid)
 	return error == -ESRCH ? 0 : error;
 }
 
+enum match { SAME, SHORTER, DIFFERENT };
+
+/* Return an enum match, or -errno. NUL bytes stand for what a crash or a new home lacks. */
+static int compare_sample(struct log *log, const struct sample *s)
+{
+	uint64_t offset = log->offset;
+	ssize_t got;
+
+	log->offset = s->at;
+	got = s->length ? read_some(log) : 0;
+	log->offset = offset;
+	for (ssize_t i = 0; i < got && (size_t)i < s->length; i++)
+		if (log->bytes[i] && log->bytes[i] != s->bytes[i])
+			return DIFFERENT;
+	return got < 0 ? (int)got : (size_t)got < s->length ? SHORTER : SAME;
+}
+
+/* After a restart or a crash of home, a shorter log usually gets the same bytes again. */
+static int rewind_if_truncated(struct log *log, bool ended)
+{
+	int match = choose_source(log) ?: compare_sample(log, &log->last);
+
+	if (match == SHORTER)
+		match = ended && !log->gap ? DIFFERENT : compare_sample(log, &log->first);
+	if (match != DIFFERENT)
+		return match < 0 ? match : 0;
+	fprintf(stderr, "continuumctl: %s: its log was truncated, and is printed from its start\n",
+		log->name);
+	log->offset = log->first.length = log->last.length = 0;
+	return 0;
+}
+
 static int follow(struct log *log)
 {
 	time_t since = 0;
 
 	for (;;) {
 		int ended = check_ended(log->gpid);
-		int error = print_rest(log) ?: ended;
+		int error = rewind_if_truncated(log, !ended) ?: print_rest(log) ?: ended;
 
 		if (ferror(stdout))
 			return 0;
