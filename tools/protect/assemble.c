@@ -212,12 +212,16 @@ static int read_piece(struct storage *s, size_t index, uint64_t previous, struct
 	return error;
 }
 
-/* EIO may be a timeout of NFS. Only if it lasts is an older checkpoint better than waiting. */
+/*
+ * EIO may be a timeout of NFS, and the node of a missing block may be cut off. Only if that lasts is
+ * an older checkpoint better than waiting.
+ */
 static bool is_damage(int error, bool has_older)
 {
+	bool in_blocks = job.known.entry.protection.flags & CTM_PROTECTION_IN_BLOCKS;
 	static uint64_t since;
 
-	if (error != -EIO)
+	if (error != -EIO && !(error == -ENOENT && in_blocks && has_older))
 		return error == -EBADMSG || error == -ENOENT || error == -EUCLEAN;
 	since = since ?: clock_ns(CLOCK_MONOTONIC);
 	return has_older && clock_ns(CLOCK_MONOTONIC) - since > UNREADABLE_NS;
