@@ -296,6 +296,17 @@ static struct in6_addr address_of(const struct ctm_inet_name *n)
 	return a;
 }
 
+/* Return 0 if @o is NULL or the option is not set. */
+static u32 option_of(const struct ctm_open *o, int level, int name)
+{
+	u32 value = 0;
+
+	for (u32 i = 0; o && o->sock && i < o->sock->options; i++)
+		if (o->sock->option[i].level == level && o->sock->option[i].name == name)
+			memcpy(&value, o->sock->option[i].value, sizeof(value));
+	return value;
+}
+
 /* Is @o a UDP socket that has the address @arg, or the wildcard with its port? */
 static bool sends_from(const struct ctm_open *o, const void *arg)
 {
@@ -304,7 +315,8 @@ static bool sends_from(const struct ctm_open *o, const void *arg)
 
 	if (o->kind != CTM_FILE_INET || o->sock->type != SOCK_DGRAM ||
 	    o->sock->name.inet.port != source->port ||
-	    (o->sock->family != AF_INET6 && source->family != AF_INET))
+	    (ipv6_addr_v4mapped(&other) ? option_of(o, IPPROTO_IPV6, IPV6_V6ONLY) :
+					  o->sock->family != AF_INET6))
 		return false;
 	own = address_of(&o->sock->name.inet);
 	return ipv6_addr_any(&own) || (ipv6_addr_v4mapped(&own) && !own.s6_addr32[3]) ||
@@ -391,12 +403,7 @@ static bool has_ino(const struct ctm_open *o, const void *arg)
 
 static u32 fixed_rcvbuf(const struct ctm_open *o)
 {
-	u32 value = 0;
-
-	for (u32 i = 0; o && o->sock && i < o->sock->options; i++)
-		if (o->sock->option[i].level == SOL_SOCKET && o->sock->option[i].name == SO_RCVBUF)
-			memcpy(&value, o->sock->option[i].value, sizeof(value));
-	return value & INT_MAX;
+	return option_of(o, SOL_SOCKET, SO_RCVBUF) & INT_MAX;
 }
 
 static void fill_inet(const struct ctm_files *t, const struct ctm_open *o, struct ctm_rec_file *r)

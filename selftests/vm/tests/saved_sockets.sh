@@ -141,6 +141,17 @@ print("PASS" if now == [option[2] for option in options] + [2 << 24] else now)'
 		says "$OUT" '^ready $|Error' && keep && put_down && bring_back n1 && stop
 }
 
+# A server has one socket for each protocol, on one port. It has answered over IPv4.
+test_sockets_two_protocols() {
+	on n1 test -e /proc/net/if_inet6 || { echo "this kernel has no IPv6"; return 4; }
+	start_python 'import signal
+six, four, client = (s.socket(family, s.SOCK_DGRAM) for family in (s.AF_INET6, s.AF_INET, s.AF_INET))
+six.setsockopt(s.IPPROTO_IPV6, s.IPV6_V6ONLY, 1); six.bind(("", 4715)); four.bind(("", 4715))
+client.bind(("127.0.0.1", 4716)); four.sendto(b"\7", client.getsockname())
+signal.signal(signal.SIGUSR1, lambda *_: os._exit(client.recv(1, s.MSG_DONTWAIT)[0]))' &&
+		keep && put_down && bring_back n1 && as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7
+}
+
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
@@ -160,4 +171,5 @@ saved_sockets_tests() {
 	add -     "saved sockets: a directory that is closed" test_sockets_directory
 	add -     "restored: a named pipe that has had no writer" test_restored_fifo
 	add -     "restored: a temporary file, on another node" test_restored_temporary
+	add -     "saved sockets: UDP over IPv4 and IPv6 on one port" test_sockets_two_protocols
 }
