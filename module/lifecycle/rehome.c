@@ -274,16 +274,12 @@ int ctm_serve_seek(u32 from, const void *req, size_t len, void *resp, size_t *re
 int ctm_rehome_seek(const struct ctm_home *arg)
 {
 	struct ctm_void_call c = { .gpid = arg->gpid, .epoch = arg->count };
-	struct ctm_peer_info peer;
 	struct ctm_fence home;
 	size_t none = 0;
 	int err = 0;
 
 	if (copy_from_user(&home, u64_to_user_ptr(arg->entries), sizeof(home)))
 		return -EFAULT;
-	/* It has started again without lifting its fence, so it may have no arbiter any more. */
-	if (!ctm_peer_by_id(home.node, &peer) && peer.boot && peer.boot != home.boot)
-		return -EAGAIN;
 	if (arg->serial != home.node && !ctm_node_fenced(arg->serial, 0))
 		err = ctm_rpc(arg->serial, CTM_RPC_SEEK, &c, sizeof(c), NULL, &none, CALL_MS);
 	return err ?: ctm_node_fenced(home.node, home.boot) ? 0 : -EAGAIN;

@@ -252,29 +252,35 @@ static bool rescue(uint64_t gpid)
  * A fence may mean only that the node cannot reach the arbiter.  One that has stopped in order is
  * probably rebooting, and a new home would take its disk from its jobs for good.
  */
-static bool is_lost(const struct list *peers, uint32_t node, uint64_t age_ms)
+static bool is_lost(const struct list *peers, const struct ctm_fence *fence, uint64_t age_ms)
 {
 	const struct peer *peer = peers->items;
 
-	for (size_t i = 0; i < peers->count; i++)
-		if (peer[i].id == node && peer[i].state == CTM_NL_PEER_LEFT)
+	for (size_t i = 0; i < peers->count; i++) {
+		if (peer[i].id != fence->node)
+			continue;
+		/* It has started again without lifting its fence, so it may have no arbiter now. */
+		if (peer[i].boot && peer[i].boot != fence->boot)
+			return false;
+		if (peer[i].state == CTM_NL_PEER_LEFT)
 			return MIN(age_ms, peer[i].age_ms) / 1000 >= configuration->home_timeout / 2;
-	return !answers(peers, node);
+	}
+	return !answers(peers, fence->node);
 }
 
-static void rescue_guests(uint32_t node, uint64_t age_ms)
+static void rescue_guests(const struct ctm_fence *fence, uint64_t age_ms)
 {
 	static struct ctm_entry guests[GUESTS_MAX];
 	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .serial = node, .count = GUESTS_MAX,
+		.op = CTM_HOME_DESCRIBE, .serial = fence->node, .count = GUESTS_MAX,
 		.entries = (uintptr_t)guests,
 	};
 	struct list peers = { 0 };
 	bool tied = false;
 
-	if (rehome_call(-1, &arg) || !arg.count || !start_task("fenced", node, LOCK_NB))
+	if (rehome_call(-1, &arg) || !arg.count || !start_task("fenced", fence->node, LOCK_NB))
 		return;
-	if (cluster_survey(NULL, &peers) || !is_lost(&peers, node, age_ms))
+	if (cluster_survey(NULL, &peers) || !is_lost(&peers, fence, age_ms))
 		_exit(0);
 	for (__u32 i = 0; i < arg.count; i++)
 		tied |= guests[i].family == guests[i].gpid && !rescue(guests[i].gpid);
@@ -339,11 +345,11 @@ void rehome_fenced(const struct ctm_fence *fence)
 	self = node_id(configuration);
 	if (fence->node == self)
 		return;
-	rescue_guests(fence->node, age_ms);
+	rescue_guests(fence, age_ms);
 	if (!configuration->protect_dir[0] || !search_is_due(search) ||
 	    !start_task("orphans", fence->node, LOCK_NB))
 		return;
-	if (!cluster_survey(NULL, &peers) && is_lost(&peers, fence->node, age_ms) &&
+	if (!cluster_survey(NULL, &peers) && is_lost(&peers, fence, age_ms) &&
 	    should_search(&peers, fence, self, age_ms))
 		orphans_adopt(configuration, fence, &peers, self);
 	_exit(0);
