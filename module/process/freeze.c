@@ -421,6 +421,7 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		ctm_waits_settle(p->waits);
 		/* An unsettled task prevents only a migration, and the dump checks again. */
 		if (tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline) ||
+		    READ_ONCE(p->held) ||
 		    (all_settled(p) && (kind != SUSPENSION || !has_interrupted_vdso(p, deadline))))
 			break;
 		thaw_capsule(p);
