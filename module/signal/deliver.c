@@ -162,7 +162,8 @@ static bool is_from_kernel(const struct ctm_sig *s)
 }
 
 /* Check each member of the group, because some may have changed user, for example with sudo. */
-static int send_group(struct ctm_process *p, struct pid *group, const struct ctm_sig *s)
+static int send_group(struct ctm_process *p, struct pid *group, const struct ctm_sig *s,
+		      const kernel_siginfo_t *info)
 {
 	struct task_struct *t;
 	int err = -ESRCH, one;
@@ -174,7 +175,8 @@ static int send_group(struct ctm_process *p, struct pid *group, const struct ctm
 	} while_each_pid_task(group, PIDTYPE_PGID, t);
 	rcu_read_unlock();
 	if (all)			/* this also reaches a child that is being forked */
-		return kill_pgrp(group, s->what, is_from_kernel(s));
+		return info ? ctm_kill_info(group, PIDTYPE_PGID, s->what, info) :
+			      kill_pgrp(group, s->what, is_from_kernel(s));
 	rcu_read_lock();
 	do_each_pid_task(group, PIDTYPE_PGID, t) {
 		one = may_signal(p, t, s);
@@ -199,7 +201,7 @@ static int send_plain(struct ctm_process *p, struct task_struct *leader, const s
 	to = get_task_pid(leader, group ? PIDTYPE_PGID : PIDTYPE_TGID);
 	if (!to)
 		return -ESRCH;		/* the leader is being reaped */
-	err = group ? send_group(p, to, s) : kill_pid(to, sig, is_from_kernel(s));
+	err = group ? send_group(p, to, s, NULL) : kill_pid(to, sig, is_from_kernel(s));
 	put_pid(to);
 	return err;
 }
@@ -255,11 +257,11 @@ static int send_info(struct ctm_process *p, struct task_struct *leader, const st
 	pid = i->tid ? pid_in_capsule(leader, i->tid & ~CTM_PENDING_GROUP) :
 	      get_task_pid(leader, PIDTYPE_TGID);
 	if (s->flags & CTM_SIGNAL_GROUP)
-		err = send_group(p, pid, s);
+		err = send_group(p, pid, s, &info);
 	else if (i->tid && !(i->tid & CTM_PENDING_GROUP))
 		err = may_signal_pid(p, pid, s) ?: send_to_thread(pid, sig, &info);
 	else
-		err = may_signal_pid(p, pid, s) ?: ctm_kill_info(pid, sig, &info);
+		err = may_signal_pid(p, pid, s) ?: ctm_kill_info(pid, PIDTYPE_TGID, sig, &info);
 	put_pid(pid);
 	/* A signal for a member or thread that has exited is simply dropped. */
 	return i->tid && err == -ESRCH ? 0 : err;

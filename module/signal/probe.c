@@ -235,7 +235,7 @@ static void attach_siginfo(struct task_struct *t)
 		e->info = inject.info;
 }
 
-int ctm_kill_info(struct pid *pid, int sig, const kernel_siginfo_t *info)
+int ctm_kill_info(struct pid *pid, enum pid_type type, int sig, const kernel_siginfo_t *info)
 {
 	int err;
 
@@ -244,7 +244,7 @@ int ctm_kill_info(struct pid *pid, int sig, const kernel_siginfo_t *info)
 	inject.sig = sig;
 	inject.info = *info;
 	WRITE_ONCE(inject.by, current);
-	err = kill_pid(pid, sig, 1);
+	err = type == PIDTYPE_PGID ? kill_pgrp(pid, sig, 1) : kill_pid(pid, sig, 1);
 	WRITE_ONCE(inject.by, NULL);
 	mutex_unlock(&inject_lock);
 	return err;
@@ -269,7 +269,8 @@ static void on_signal(void *data, int sig, struct kernel_siginfo *info, struct t
 
 	/* in_task() excludes a signal that an interrupt sends during our kill_pid(). */
 	if (READ_ONCE(inject.by) == current && in_task() && info == SEND_SIG_PRIV && group &&
-	    sig == inject.sig && task_tgid(t) == inject.to && result == TRACE_SIGNAL_DELIVERED)
+	    sig == inject.sig && result == TRACE_SIGNAL_DELIVERED &&
+	    (task_tgid(t) == inject.to || task_pgrp(t) == inject.to))
 		attach_siginfo(t);
 	rcu_read_lock();
 	if (sig == SIGTERM && result != TRACE_SIGNAL_IGNORED)
@@ -305,7 +306,7 @@ static bool siginfo_arrives(void)
 	siginitset(&only, sigmask(SIGURG));
 	siginitsetinv(&others, sigmask(SIGURG));
 	sigprocmask(SIG_BLOCK, &only, &old);
-	ctm_kill_info(task_tgid(current), SIGURG, &sent);
+	ctm_kill_info(task_tgid(current), PIDTYPE_TGID, SIGURG, &sent);
 	spin_lock_irq(&hand->siglock);
 	dequeue_signal(&others, &got, &type);
 	spin_unlock_irq(&hand->siglock);

@@ -90,15 +90,16 @@ void ctm_sigwatch_del(struct ctm_sigwatch *w);
 bool ctm_sigwatch_over(const struct ctm_sigwatch *w);
 
 /**
- * ctm_kill_info() - send a signal with a given siginfo to a thread group
- * @pid: the thread group
+ * ctm_kill_info() - send a signal with a given siginfo
+ * @pid: the thread group or process group
+ * @type: PIDTYPE_TGID or PIDTYPE_PGID
  * @sig: the signal number
  * @info: the siginfo; the signal arrives without it if the kernel cannot queue one
  *
  * Context: May sleep.
  * Return: As for kill_pid().
  */
-int ctm_kill_info(struct pid *pid, int sig, const kernel_siginfo_t *info);
+int ctm_kill_info(struct pid *pid, enum pid_type type, int sig, const kernel_siginfo_t *info);
 
 /**
  * ctm_pending_fill() - build the image record for a pending signal

@@ -1391,6 +1391,9 @@ def test_group_once(job):
     job.move(AWAY)
     os.killpg(group, signal.SIGUSR1)
     job("sorted(os.wait()[1] for _ in range(21))", [0] + 20 * [signal.SIGUSR1.value])
+    job("old = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR2])")
+    os.killpg(group, signal.SIGUSR2)
+    job("(info := signal.sigwaitinfo([signal.SIGUSR2])).si_code, info.si_uid", (0, os.getuid()))
     job.is_on(AWAY)
 
 
