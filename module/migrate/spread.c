@@ -159,7 +159,9 @@ static int await_cpu(struct placement *c, struct ctm_process *p)
 	bool first;
 	int err;
 
-	list_add_tail(&c->list, &waiting);
+	/* A job that a node has refused keeps its turn, but not its CPU there. */
+	p->placed_on = 0;
+	list_add(&c->list, c->arg->refused[0] ? &waiting : waiting.prev);
 	for (;;) {
 		first = first_in_queue(c) == c;
 		err = signal_pending(current) ? -ERESTARTSYS : first ? choose_node(c, p) : -EAGAIN;

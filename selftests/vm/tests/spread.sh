@@ -363,6 +363,19 @@ test_nested_limits() {
 	poll 20 on n1 rmdir "$group" && [ "$said" = 55 ] || { echo "pids.max: $said"; return 1; }
 }
 
+# Only n2 accepts jobs. It refuses root's for a while, when four of them are queued.
+test_queue_after_refusal() {
+	local USER=root jobs=() i status=0
+
+	poll 60 is_idle && ctl n1 set accept off && ctl n3 set accept off && ctl n2 set accept off &&
+		sleep 3 || status=1
+	for i in 1 2 3 4; do jobs+=("$(ctl n1 run -d --queue true)"); done
+	GPID=${jobs[-1]} configured n2 'allow_root = no' accepts_and n2 home_status 0 || status=1
+	for i in "${NODES[@]}"; do ctl "$i" set accept on; done
+	return $status
+}
+accepts_and() { ctl "$1" set accept on && "${@:2}"; }
+
 spread_tests() {
 	add gate   "run --to starts the command there" test_run_to
 	add -      "identity: names and addresses on every node" \
@@ -390,4 +403,5 @@ spread_tests() {
 	add -      "nested: at home" test_nested n1
 	add -      "nested: on another node" test_nested n2
 	add -      "nested: limits" test_nested_limits
+	add -      "spread: the queue goes on after a refusal" test_queue_after_refusal
 }
