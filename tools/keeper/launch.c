@@ -23,6 +23,7 @@
 #define BUSY_US		20000
 #define BUSY_TRIES	3000
 #define UNKNOWN_US	500000
+#define SHORTAGE_TRIES	1200	/* with UNKNOWN_US between them */
 
 enum { ARG_GATE = 1, ARG_REPORT, ARG_WHEN, ARG_NODE, ARG_COMMAND };
 
@@ -80,6 +81,23 @@ static long migrate(int device, const char *node, struct ctm_migrate *move)
 	return ret;
 }
 
+static bool mentions(const char *text, const char *words)
+{
+	for (size_t length = strlen(words); strlen(text) >= length; text++)
+		if (!memcmp(text, words, length))
+			return true;
+	return false;
+}
+
+/* EXDEV stands for all refusals of a destination. */
+static bool may_pass(long error, const char *reason)
+{
+	if (error == -EXDEV)
+		return mentions(reason, "no room") || mentions(reason, "does not accept");
+	return error == -ENOMEM || error == -ETIMEDOUT || error == -EHOSTUNREACH ||
+	       error == -ECONNREFUSED || error == -ECONNRESET;
+}
+
 static void travel(int device, const char *node, bool queue)
 {
 	struct ctm_place place = { .size = sizeof(place), .flags = queue ? CTM_PLACE_QUEUE : 0 };
@@ -98,6 +116,11 @@ static void travel(int device, const char *node, bool queue)
 		if (ret && ret != -EREMOTE)
 			fail(125, "cannot start the command on %s: %s", node, text_errno(-ret));
 		ret = migrate(device, place.node, &move);
+		/* Otherwise all jobs of the queue would fail, one after the other. */
+		for (int i = 0; queue && !any && i < SHORTAGE_TRIES && may_pass(ret, move.reason); i++) {
+			sys_nap(UNKNOWN_US);
+			ret = migrate(device, place.node, &move);
+		}
 		if (!ret)
 			return;
 		if (!any || place.at_home)

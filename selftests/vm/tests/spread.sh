@@ -376,6 +376,14 @@ test_queue_after_refusal() {
 }
 accepts_and() { ctl "$1" set accept on && "${@:2}"; }
 
+# The home has not noticed the crash when the job gets its turn.
+test_queue_meets_crash() {
+	poll 60 is_idle && lab crash n2 && GPID=$(as n1 "$ctl" run -d --queue --to n2 true) &&
+		sees n1 n2 dead 90
+	local status=$?
+	boots n2 && [ $status = 0 ] && home_status 0
+}
+
 spread_tests() {
 	add gate   "run --to starts the command there" test_run_to
 	add -      "identity: names and addresses on every node" \
@@ -404,4 +412,5 @@ spread_tests() {
 	add -      "nested: on another node" test_nested n2
 	add -      "nested: limits" test_nested_limits
 	add -      "spread: the queue goes on after a refusal" test_queue_after_refusal
+	add slow   "spread: the queue outlasts a crash of its node" test_queue_meets_crash
 }
