@@ -384,6 +384,11 @@ test_queue_meets_crash() {
 	boots n2 && [ $status = 0 ] && home_status 0
 }
 
+test_script_in_recipe() {
+	printf 'x:; @%s -c "$$SCRIPT"\n' "$ctm_sh" >"$(here "$SHARED/script.$count")" &&
+		prints -5 env SCRIPT=$'cat <<E\n-5\nE' make -f "$SHARED/script.$count" SHELL=/bin/bash
+}
+
 spread_tests() {
 	add gate   "run --to starts the command there" test_run_to
 	add -      "identity: names and addresses on every node" \
@@ -413,4 +418,5 @@ spread_tests() {
 	add -      "nested: limits" test_nested_limits
 	add -      "spread: the queue goes on after a refusal" test_queue_after_refusal
 	add slow   "spread: the queue outlasts a crash of its node" test_queue_meets_crash
+	add -      "spread: a recipe gives continuum-sh a script" test_script_in_recipe
 }

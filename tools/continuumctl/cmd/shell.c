@@ -65,7 +65,9 @@ bool is_run_by_make(void)
 	name = getenv("MAKELEVEL") ? fopen(text, "re") : NULL;
 	if (!name)
 		return false;
-	found = fgets(text, sizeof(text), name) && strstr(text, "make");
+	found = fgets(text, sizeof(text), name) &&
+		(!strcmp(text, "make\n") || !strcmp(text, "gmake\n") || !strcmp(text, "remake\n") ||
+		 !strncmp(text, "make-", 5));
 	fclose(name);
 	return found;
 }
@@ -100,6 +102,17 @@ static bool is_known_to_make(const char *shell)
 	return false;
 }
 
+/*
+ * bash executes the last command of a recipe in its own place, and names it in $_. The variable is
+ * removed, because dash would pass it on to a nested make.
+ */
+static bool is_called_by_shell(const char *name)
+{
+	const char *called = getenv("_");
+
+	return called && !strcmp(basename(called), basename(name)) && !unsetenv("_");
+}
+
 int command_shell(int argc, char **argv)
 {
 	struct run_options opts = { .to = "any", .dies_alike = true };
@@ -111,8 +124,8 @@ int command_shell(int argc, char **argv)
 		return first == argc ? USAGE : DONE;
 	}
 	shell = shell && *shell ? shell : (char *)"/bin/sh";
-	if (strchr(argv[argc - 1], '\n') && argv[argc - 2][0] == '-' && is_known_to_make(shell) &&
-	    is_run_by_make())
+	if (!is_called_by_shell(argv[0]) && strchr(argv[argc - 1], '\n') &&
+	    argv[argc - 2][0] == '-' && is_known_to_make(shell) && is_run_by_make())
 		strip_prefixes(argv[argc - 1]);
 	argv += first - 1;
 	argv[0] = shell;
