@@ -210,8 +210,10 @@ static int set_frozen(struct ctm_process *p, bool frozen)
 void ctm_hold(struct ctm_process *p, bool hold)
 {
 	mutex_lock(&p->freeze_lock);
-	if (!hold && !p->frozen)
+	if (!hold && !p->frozen) {
 		hide_interrupts(p);
+		WRITE_ONCE(p->thawed_at, jiffies);
+	}
 	if (!ctm_cgroup_write(p->freeze_file, hold || p->frozen ? "1" : "0"))
 		WRITE_ONCE(p->held, hold);
 	mutex_unlock(&p->freeze_lock);
@@ -283,6 +285,7 @@ static void thaw_capsule(struct ctm_process *p)
 	ctm_waits_go_on(p->waits);
 	ctm_waits_free(p->waits);
 	p->waits = NULL;
+	WRITE_ONCE(p->thawed_at, jiffies);
 	err = set_frozen(p, false);
 	if (err)
 		pr_err("continuum: process %s: cannot be thawed: %s\n",

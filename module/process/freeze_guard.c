@@ -9,10 +9,14 @@
  */
 #include <linux/cgroup.h>
 #include <linux/cred.h>
+#include <linux/delay.h>
 #include <linux/sched/signal.h>
+#include <linux/sched/task_stack.h>
 
 #include "base/redirect.h"
 #include "process/freeze.h"
+
+#define MAIN_THREAD_WAIT	HZ
 
 static long refuse_move(void)
 {
@@ -48,6 +52,31 @@ NOKPROBE_SYMBOL(on_attach);
 CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("cgroup_attach_task", on_attach));
 
 /*
+ * Programs rely on their main thread getting a signal that it does not block. After a thaw, the
+ * first thread to run would take it. The caller holds RCU.
+ */
+static bool must_yield(const struct ctm_process *p)
+{
+	const struct task_struct *leader = READ_ONCE(current->group_leader);
+	u32 nr = task_pt_regs(current)->orig_ax & ~__X32_SYSCALL_BIT;
+
+	/* The parent of a vfork comes here too, but not from the loop of get_signal(). */
+	if (leader == current || leader->flags & PF_EXITING || current->flags & PF_IO_WORKER ||
+	    in_ia32_syscall() || nr == __NR_vfork || nr == __NR_clone || nr == __NR_clone3)
+		return false;
+	return READ_ONCE(current->signal->shared_pending.signal.sig[0]) &
+	       ~READ_ONCE(leader->blocked.sig[0]) &&
+	       jiffies - READ_ONCE(p->thawed_at) < MAIN_THREAD_WAIT;
+}
+
+/* The task still counts as frozen, so get_signal() repeats the call. */
+static long nap_instead(void)
+{
+	usleep_range(200, 1000);
+	return ctm_redirect_end(0);
+}
+
+/*
  * cgroup_leave_frozen() does the same if the cgroup is freezing again. The last thaw takes the
  * siglock after the end of the stepping, so it clears the flag for good.
  */
@@ -56,6 +85,7 @@ static int on_leave(struct kprobe *kp, struct pt_regs *regs)
 	bool always_leave = (u8)regs->di;
 	struct ctm_process *p;
 	unsigned long flags;
+	bool yields;
 
 	if (always_leave)	/* the caller may hold the siglock */
 		return 0;
@@ -71,8 +101,9 @@ static int on_leave(struct kprobe *kp, struct pt_regs *regs)
 		}
 		spin_unlock_irqrestore(&hand->siglock, flags);
 	}
+	yields = p && !READ_ONCE(p->stepping) && must_yield(p);
 	rcu_read_unlock();
-	return 0;
+	return yields && ctm_redirect(regs, nap_instead);
 }
 NOKPROBE_SYMBOL(on_leave);
 

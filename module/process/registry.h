@@ -143,6 +143,7 @@ struct ctm_process {
 	unsigned int freezers;		/* freeze.c, under @op_lock */
 	struct mutex freeze_lock;	/* freeze.c: protects cgroup.freeze and the next two */
 	bool frozen;			/* by the holder of @op_lock */
+	unsigned long thawed_at;	/* jiffies; no lock */
 	bool stepping;			/* a thaw is only for the threads in the vDSO */
 	bool held;			/* frozen for lack of a permit */
 	u32 permit_term;		/* the term in which this copy arrived; see core/fence.h */

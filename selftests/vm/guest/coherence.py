@@ -1416,4 +1416,18 @@ def test_odd_timers(job):
         job.move(AWAY, HOME)
 
 
+def test_signal_in_freeze(job):
+    """The main thread gets a signal that comes while the job is frozen, and leaves its wait."""
+    job("import signal, threading; old = signal.signal(signal.SIGUSR1, lambda *_: None)")
+    job("def rest():\n    while True: libc.pause()")
+    job("for _ in range(8): threading.Thread(target=rest, daemon=True).start()")
+    job("os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))")
+    for _ in range(5):
+        job("print(1, flush=True) or libc.poll(None, 0, 20000)", 1)
+        time.sleep(.5)
+        for command in ["suspend"], ["kill", "-s", "USR1"], ["resume"]:
+            job.ctl(*command, job.gpid)
+        assert job.result() == "-1"
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -227,4 +227,5 @@ coherence_tests() {
 	add debug      "coherence: a signal to a process group comes at one moment" test_coherence group_once
 	add -          "coherence: kill does not fail with EINTR" test_coherence kill_under_timer
 	add -          "coherence: timers with unusual notifications" test_coherence odd_timers
+	add debug      "coherence: the main thread gets a signal from a freeze" test_coherence signal_in_freeze
 }
