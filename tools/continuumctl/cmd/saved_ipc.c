@@ -76,7 +76,7 @@ static bool exists(const struct object *o)
 int saved_ipc_check_ids(void)
 {
 	for (const struct object *o = saved; o < saved + saved_count; o++) {
-		if (o->key != IPC_PRIVATE || ctm_ipc_id_is_random((__u32)o->id) || !exists(o))
+		if (o->key != IPC_PRIVATE || !exists(o))
 			continue;
 		fail(-EEXIST, "another program has the id of its System V %s; if that has ended, run ipcrm -%c %d",
 		     name_of(o->kind), o->kind, o->id);

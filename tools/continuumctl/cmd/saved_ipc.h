@@ -17,7 +17,7 @@ int saved_ipc_scan(const struct ctm_rec *rec);
  * saved_ipc_check_ids() - refuse a restore that would overwrite another program's object
  *
  * The restorer takes a private object with the same id for the original. Call this if the process
- * has not made its checkpoint in this kernel. A random id proves that the object is its own.
+ * cannot have left any objects in this kernel.
  *
  * Return: 0, or -EEXIST after printing an error.
  */
