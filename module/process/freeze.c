@@ -52,6 +52,17 @@ static bool in_capsule(struct task_struct *t, const struct ctm_process *p)
 }
 
 /*
+ * A parent in vfork(2) counts as frozen until it runs, and has no result yet. So does a thread that
+ * naps in freeze_guard.c.
+ */
+static bool has_stopped(struct task_struct *t)
+{
+	unsigned int state = READ_ONCE(t->__state);
+
+	return t->frozen && state != TASK_RUNNING && state != TASK_UNINTERRUPTIBLE;
+}
+
+/*
  * Return 1 if all live tasks except @caller are frozen and none is on a CPU, 0 if not (@why names
  * one), or -ESRCH if there are no tasks.
  */
@@ -68,8 +79,7 @@ static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *w
 		if (!in_capsule(t, p) || (!is_live(t) && !READ_ONCE(t->mm)))
 			continue;
 		n++;
-		/* A parent in vfork(2) counts as frozen until it runs, and has no result yet. */
-		stopped = t == caller || (t->frozen && !task_is_running(t));
+		stopped = t == caller || has_stopped(t);
 		/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 		if (stopped && !smp_load_acquire(&t->on_cpu))
 			continue;

@@ -64,8 +64,10 @@ static bool must_yield(const struct ctm_process *p)
 	if (leader == current || leader->flags & PF_EXITING || current->flags & PF_IO_WORKER ||
 	    in_ia32_syscall() || nr == __NR_vfork || nr == __NR_clone || nr == __NR_clone3)
 		return false;
+	if (task_is_traced(leader) || (!leader->frozen && !task_is_running(leader)))
+		return false;
 	return READ_ONCE(current->signal->shared_pending.signal.sig[0]) &
-	       ~READ_ONCE(leader->blocked.sig[0]) &&
+	       ~(READ_ONCE(leader->blocked.sig[0]) | current->blocked.sig[0]) &&
 	       jiffies - READ_ONCE(p->thawed_at) < MAIN_THREAD_WAIT;
 }
 
