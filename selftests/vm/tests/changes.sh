@@ -524,7 +524,8 @@ test_changes_other_semaphores() {
 
 	GPID=$(as n1 "$ctl" run -d -- perl -e "$make; sleep" 1) && poll 60 has_logged '^[0-9]' &&
 		id=$(as n1 "$ctl" logs "$GPID") && keep && put_down && on n1 ipcrm -s "$id" &&
-		on n2 sysctl -q kernel.sem_next_id="$id" && [ "$(as n2 perl -e "$make" 5)" = "$id" ] &&
+		on n2 sh -c 'echo "$0" >/proc/sys/kernel/sem_next_id' "$id" &&
+		[ "$(as n2 perl -e "$make" 5)" = "$id" ] &&
 		refused n2 "ipcrm -s $id" "$IMAGE" &&
 		[ "$(as n2 perl -e 'print semctl($ARGV[0], 0, 12, 0)' "$id")" = 5 ] && on n2 ipcrm -s "$id" &&
 		bring_back n2 && ctl n2 kill -s KILL "$GPID" && ! ctl n2 wait "$GPID" && on n2 ipcrm -s "$id"
