@@ -55,28 +55,30 @@ static bool is_frame(const struct frame *f, u64 addr)
 	       f->uc.uc_mcontext.cs == __USER_CS && f->uc.uc_mcontext.fpstate - addr < PAGE_SIZE;
 }
 
-/* Return how many bytes are mapped from @start on, in one area. */
-static u64 stack_left(struct mm_struct *mm, u64 start)
+/* Return how many bytes are mapped from @start on, in one area, or -errno. */
+static s64 stack_left(struct mm_struct *mm, u64 start)
 {
 	const struct vm_area_struct *vma;
-	u64 len;
+	s64 len = ctm_mmap_lock(mm);
 
-	if (ctm_mmap_lock(mm))
-		return 0;
+	if (len)
+		return len;
 	vma = vma_lookup(mm, start);
 	len = vma ? vma->vm_end - start : 0;
 	mmap_read_unlock(mm);
 	return len;
 }
 
-/* Find the first frame of a running handler from @sp upwards. The result is in @buf. */
+/* Return the first frame of a running handler from @sp upwards, in @buf; NULL; or an ERR_PTR(). */
 static const struct frame *find_frame(struct task_struct *t, struct mm_struct *mm, u64 sp,
 				      u64 blocked, void *buf)
 {
 	/* In the sigreturn trampoline, the handler has already popped the frame's first word. */
 	u64 start = ALIGN(sp, 16) - 8, at;
-	u64 len = min_t(u64, stack_left(mm, start), CTM_SIGFRAME_SCAN);
+	s64 len = min_t(s64, stack_left(mm, start), CTM_SIGFRAME_SCAN);
 
+	if (len < 0)
+		return ERR_PTR(len);
 	len = ctm_read_memory(t, start, buf, len);
 	for (at = 0; at + sizeof(struct frame) <= len; at += 16)
 		if (is_frame(buf + at, start + at) && may_handle(t, blocked, buf + at))
@@ -101,7 +103,9 @@ u32 ctm_sigframes(struct task_struct *t, void *buf)
 		blocked = t->saved_sigmask.sig[0];
 	for (n = 0; n < FRAMES_MAX && may_handle(t, blocked, NULL); n++) {
 		f = find_frame(t, mm, sp, blocked, buf);
-		if (!f)
+		if (IS_ERR(f))
+			flags = CTM_PLATFORM_IN_HANDLER | CTM_PLATFORM_IN_VDSO;
+		if (IS_ERR_OR_NULL(f))
 			break;
 		flags |= CTM_PLATFORM_IN_HANDLER;
 		if (mm->context.vdso_image && f->uc.uc_mcontext.ip -

@@ -15,7 +15,8 @@
  * @buf: CTM_SIGFRAME_SCAN bytes of scratch space
  *
  * Context: Sleeps, with a deadline.
- * Return: 0, or CTM_PLATFORM_IN_HANDLER and perhaps CTM_PLATFORM_IN_VDSO.
+ * Return: 0, or CTM_PLATFORM_IN_HANDLER and perhaps CTM_PLATFORM_IN_VDSO. Both are set if the
+ * address space stays locked.
  */
 u32 ctm_sigframes(struct task_struct *t, void *buf);
 
