@@ -666,12 +666,6 @@ struct ctm_rec_lock {
 #define CTM_IPC_INDEXES		16384u
 #define CTM_IPC_SEQUENCE_SHIFT	24
 
-static inline bool ctm_ipc_id_is_random(__u32 id)
-{
-	return id >> CTM_IPC_SEQUENCE_SHIFT &&
-	       id % (1u << CTM_IPC_SEQUENCE_SHIFT) - CTM_IPC_INDEX_FIRST < CTM_IPC_INDEXES;
-}
-
 #define CTM_SEMAPHORES_MAX	32000u	/* SEMMSL */
 #define CTM_SEMAPHORES_USED	01000u	/* in mode: sem_otime is set; programs may wait for that */
 /* SEMAPHORES: a System V semaphore set with @n values. */

@@ -133,12 +133,10 @@ void files_finish(struct restore *r)
 		/* The last member seals it, after all have mapped it. */
 		if (f->kind == CTM_FILE_MEMFD && f->peer && tree_last(r))
 			memfd_seal(r, f);
-		if (f->mode >= 0 || f->removed)
+		if (f->mode >= 0) {
 			creds_use(r, f->set);
-		if (f->mode >= 0)
 			mode_set(r, f);
-		if (f->removed && tree_last(r))
-			sysv_remove(r, f->peer);
+		}
 		if (f->fd >= 0)
 			close_in_runs(r, &run, f->fd);
 		if (f->other_free)

@@ -965,7 +965,6 @@ static void segment_take(struct restore *r, struct file_obj *f, const struct ctm
 	f->peer = sysv_segment(r, rec);
 	if (rec->handle)
 		sysv_early(r, f->peer, rec);
-	f->removed = !!(rec->u[2] & SHM_DEST);
 }
 
 /*

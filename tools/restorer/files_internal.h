@@ -18,7 +18,6 @@ struct file_obj {
 	__u32 peer; /* by kind: pipe or pair id, seals, pid, next watch, see proc_rec() */
 	__u8 kind;
 	__u8 other_free;	/* no FILE has claimed @other */
-	__u8 removed;		/* SEGMENT (id in @peer): the last member removes it */
 	__u8 reachable;		/* SOCKET: can be reached by its name */
 	__u8 nonblock;		/* pidfds */
 	__u8 again;		/* pipes: @other is open for reading and writing */

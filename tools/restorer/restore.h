@@ -347,7 +347,6 @@ __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec);	/* return
 void sysv_early(struct restore *r, __u32 id, const struct ctm_rec_file *rec);
 void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec);
 void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec);
-void sysv_remove(struct restore *r, __u32 id);	/* takes effect at the last detach */
 void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec);
 
 /* unix.c */

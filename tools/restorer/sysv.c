@@ -118,6 +118,21 @@ static bool segment_reuse(struct restore *r, const struct ctm_rec_file *rec)
 	return true;
 }
 
+/*
+ * Remove a segment before an abort can leave it behind. Linux still lets the members attach it, and
+ * one page in the hole keeps it until the restorer is unmapped.
+ */
+static void segment_remove(struct restore *r, __u32 id)
+{
+	long at = segment_map(r, id, 0, SHM_RDONLY);
+
+	restore_must(r, IPC(shmctl, id, IPC_RMID, 0, 0), "shared memory %u: removed", id);
+	restore_must(r, at, "shared memory %u", id);
+	restore_must(r, SYS(mremap, at, segment_of(r, id)->size, CTM_PAGE,
+			    MREMAP_MAYMOVE | MREMAP_FIXED, restore_pages(r, 0)),
+		     "shared memory %u", id);
+}
+
 __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
 {
 	struct shmid64_ds ds = {
@@ -127,8 +142,7 @@ __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
 	bool removed = rec->u[2] & SHM_DEST;
 	long id = rec->u[0];
 
-	/* An aborted restore can leave a segment that it has not yet removed. */
-	if ((removed && !ctm_ipc_id_is_random(id)) || !segment_reuse(r, rec)) {
+	if (removed || !segment_reuse(r, rec)) {
 		id_choose(r, "/proc/sys/kernel/shm_next_id", id);
 		id = SYS(shmget, (int)rec->u[1], rec->size, flags);
 		if (id == -ENOMEM)
@@ -139,6 +153,8 @@ __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
 		id_check(r, "shared memory", removed && id >= 0 ? id : (long)rec->u[0], id);
 		segment_add(r, id, rec->size);
 	}
+	if (removed)
+		segment_remove(r, id);
 	restore_must(r, IPC(shmctl, id, IPC_SET, &ds, 0), "shared memory %u: owner", (__u32)id);
 	return id;
 }
@@ -248,11 +264,6 @@ void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec)
 	}
 	part_place(r, rec, at, rec->off, all);
 	attachment_add(r, id, base, rec->start);
-}
-
-void sysv_remove(struct restore *r, __u32 id)
-{
-	restore_must(r, IPC(shmctl, id, IPC_RMID, 0, 0), "shared memory %u: removed", id);
 }
 
 /* ---- semaphores --------------------------------------------------------------- */
