@@ -5,7 +5,6 @@
  */
 #include "signal.h"
 
-#define FLAGS_KNOWN	CTM_SIGNAL_GROUP
 #define CALLER_KILL	2u			/* CTM_CALLER_KILL */
 #define CALLER_KNOWN	3u			/* CTM_CALLER_KILL | CTM_CALLER_ADMIN */
 
@@ -77,8 +76,8 @@ static bool sig_ok(const struct ctm_sig *s)
 {
 	return id_ok(&s->id) && s->floor && s->floor <= s->id.seq &&
 	       s->id.seq - s->floor < CTM_SIG_WINDOW && s->gpid &&
-	       s->what <= CTM_SIG_WHAT_MAX && !(s->flags & ~FLAGS_KNOWN) &&
-	       !(s->flags && s->what > 64) && !(s->caller & ~CALLER_KNOWN) &&
+	       s->what <= CTM_SIG_WHAT_MAX && !(s->caller & ~CALLER_KNOWN) &&
+	       !(s->flags & ~(s->what > 64 ? CTM_TARGET_FLAGS : CTM_SIGNAL_GROUP)) &&
 	       s->left_ms <= CTM_SIG_LIFE_MAX_MS && s->hops <= CTM_SIG_HOPS_MAX &&
 	       s->wave <= CTM_SIG_WAVES && info_ok(s);
 }

@@ -80,7 +80,7 @@ struct ctm_sig_info {
  * @floor: lowest number that the origin is waiting for; at most CTM_SIG_WINDOW - 1 below id.seq
  * @gpid: the target process
  * @what: signal number, CTM_SIG_SUSPEND, CTM_SIG_RESUME or CTM_SIG_DESTROY
- * @flags: 0 or CTM_SIGNAL_GROUP
+ * @flags: 0, CTM_SIGNAL_GROUP for a signal, or CTM_TARGET_* for another request
  * @uid: the sender's real uid
  * @euid: the sender's effective uid
  * @gid: the sender's gid

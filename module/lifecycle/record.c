@@ -24,6 +24,7 @@
 #include "process/gpid.h"
 #include "remote/deputy.h"
 #include "remote/file_log.h"
+#include "signal/deliver.h"
 
 #define SYNC_MS		2000
 #define AGE_MAX_S	(366 * 24 * 3600)
@@ -413,9 +414,11 @@ static void note_saved(const struct ctm_home *arg)
 	wake_up_all(&saved_wait);
 }
 
-static int park(struct ctm_process *p)
+static int park(struct ctm_process *p, bool if_saved)
 {
-	if (READ_ONCE(p->state) != CTM_STATE_SUSPENDED || !ctm_process_discard(p))
+	if (if_saved && ctm_signals_close_if_saved(p))
+		return -ESTALE;
+	if ((!if_saved && READ_ONCE(p->state) != CTM_STATE_SUSPENDED) || !ctm_process_discard(p))
 		return -EINVAL;
 	spin_lock(&p->lock);
 	p->entry |= CTM_ENTRY_PARKED;
@@ -433,7 +436,7 @@ static int act_on_process(const struct ctm_home *arg)
 	if (!p || !ctm_process_is_home(p))
 		err = -ESRCH;
 	else if (arg->op == CTM_HOME_PARK)
-		err = park(p);
+		err = park(p, arg->count);
 	else if (!ctm_process_is_parked(p))
 		err = -EINVAL;
 	else if (arg->op == CTM_HOME_GUARD)

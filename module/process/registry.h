@@ -145,6 +145,7 @@ struct ctm_process {
 	bool frozen;			/* by the holder of @op_lock */
 	unsigned long thawed_at;	/* jiffies; no lock */
 	bool stepping;			/* a thaw is only for the threads in the vDSO */
+	bool as_saved;			/* see CTM_TARGET_IF_SAVED; no lock */
 	bool held;			/* frozen for lack of a permit */
 	u32 permit_term;		/* the term in which this copy arrived; see core/fence.h */
 	u32 permit_stint;		/* the stint in which it may run */

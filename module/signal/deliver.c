@@ -430,6 +430,18 @@ int ctm_signals_close(struct ctm_process *p, int (*gather)(void *arg), void *arg
 	return ret;
 }
 
+static int check_saved(void *process)
+{
+	struct ctm_process *p = process;
+
+	return READ_ONCE(p->as_saved) ? 0 : -ESTALE;
+}
+
+int ctm_signals_close_if_saved(struct ctm_process *p)
+{
+	return ctm_signals_close(p, check_saved, p);
+}
+
 void ctm_signals_hold(struct ctm_process *p)
 {
 	mutex_lock(&p->signal_lock);
@@ -587,6 +599,7 @@ static int resume_process(struct ctm_process *p)
 {
 	if (p->state != CTM_STATE_SUSPENDED)
 		return 0;
+	WRITE_ONCE(p->as_saved, false);
 	ctm_thaw(p);
 	spin_lock(&p->lock);
 	p->state = CTM_STATE_RUNNING;
@@ -611,6 +624,24 @@ static int destroy_process(struct ctm_process *p)
 	return err;
 }
 
+static int run_control(struct ctm_process *p, const struct ctm_sig *s, char *why)
+{
+	bool if_saved = s->flags & CTM_TARGET_IF_SAVED;
+	int err = if_saved ? ctm_signals_close_if_saved(p) : 0;
+
+	if (err) {
+		strscpy(why, "it was resumed or signalled during its checkpoint", CTM_REASON_MAX);
+		return err;
+	}
+	err = s->what == CTM_SIG_SUSPEND ? suspend_process(p, s, why) :
+	      s->what == CTM_SIG_RESUME ? resume_process(p) : destroy_process(p);
+	if (!err && s->flags & CTM_TARGET_SAVING)
+		WRITE_ONCE(p->as_saved, p->state == CTM_STATE_SUSPENDED);
+	if (if_saved)
+		ctm_signals_open(p);
+	return err;
+}
+
 /* The caller holds p->op_lock. @why has room for CTM_REASON_MAX bytes. */
 static enum ctm_sig_outcome apply_control(struct ctm_process *p, const struct ctm_sig *s, char *why,
 					  int *error)
@@ -632,8 +663,7 @@ static enum ctm_sig_outcome apply_control(struct ctm_process *p, const struct ct
 		strscpy(why, text, CTM_REASON_MAX);
 	if (o != CTM_SIG_OUTCOME_MAX)
 		return o;
-	err = s->what == CTM_SIG_SUSPEND ? suspend_process(p, s, why) :
-	      s->what == CTM_SIG_RESUME ? resume_process(p) : destroy_process(p);
+	err = run_control(p, s, why);
 	*error = -err;
 	return !err ? CTM_SIG_DELIVERED : err == -ESRCH ? CTM_SIG_GONE : CTM_SIG_FAILED;
 }
@@ -739,7 +769,8 @@ static void forbid_restart(struct ctm_process *p, const struct ctm_sig *s)
 	bool news;
 
 	/* A SIGKILL with details is for one member or thread, and the job may well survive it. */
-	if (!ctm_process_is_protected(p) || !is_fatal(s) || s->has_info)
+	if (!ctm_process_is_protected(p) || !is_fatal(s) || s->has_info ||
+	    s->flags & CTM_TARGET_IF_SAVED)
 		return;
 	spin_lock(&p->lock);
 	news = !(p->protection.flags & CTM_PROTECTION_KILLED) &&
@@ -1158,7 +1189,7 @@ int ctm_signal_member(u64 gpid, pid_t nr, int sig)
 int ctm_target(unsigned int nr, struct ctm_target *arg)
 {
 	struct ctm_sig s = {
-		.gpid = arg->gpid,
+		.gpid = arg->gpid, .flags = arg->flags,
 		.what = nr == CTM_IOC_SUSPEND ? CTM_SIG_SUSPEND :
 			nr == CTM_IOC_RESUME ? CTM_SIG_RESUME : CTM_SIG_DESTROY,
 	};

@@ -107,6 +107,14 @@ unsigned int ctm_signals_save(struct ctm_process *p, struct ctm_rec_applied *out
 int ctm_signals_close(struct ctm_process *p, int (*gather)(void *arg), void *arg);
 
 /**
+ * ctm_signals_close_if_saved() - stop applying signals to a copy that its checkpoint replaces
+ * @p: the process
+ *
+ * Return: 0, or -ESTALE as for CTM_TARGET_IF_SAVED. The copy then stays open.
+ */
+int ctm_signals_close_if_saved(struct ctm_process *p);
+
+/**
  * ctm_signals_hold() - apply no signals during a restore, until ctm_signals_open()
  * @p: the process
  */

@@ -3,13 +3,14 @@
  * The probe on the signal_generate tracepoint.
  *
  * The probe runs for every signal on the machine, in any context. When it has nothing to do, it
- * only reads two words.
+ * only reads a few words.
  *
  * A watch holds references to the leaders of its thread groups, which keeps alive the
  * signal_structs that identify them. The list of watches is read under RCU. A watch's lock
  * protects the signals that it has recorded, and nests inside the siglock that the probe's caller
  * holds.
  */
+#include <linux/cgroup.h>
 #include <linux/cred.h>
 #include <linux/mutex.h>
 #include <linux/pid_namespace.h>
@@ -261,6 +262,18 @@ static void note_termination(struct task_struct *t)
 		WRITE_ONCE(p->terminated, jiffies ?: 1);
 }
 
+/* The checkpoint has the timers, so it makes their signals itself. The caller holds RCU. */
+static void outdate_checkpoint(struct task_struct *t, int sig, const kernel_siginfo_t *info,
+			       int result)
+{
+	struct ctm_process *p = ctm_process_under(t);
+
+	if (p && !ctm_pending_of_timer(sig, info) &&
+	    (result == TRACE_SIGNAL_DELIVERED || result == TRACE_SIGNAL_LOSE_INFO ||
+	     sig == SIGCONT))
+		WRITE_ONCE(p->as_saved, false);
+}
+
 static void on_signal(void *data, int sig, struct kernel_siginfo *info, struct task_struct *t,
 		      int group, int result)
 {
@@ -275,6 +288,8 @@ static void on_signal(void *data, int sig, struct kernel_siginfo *info, struct t
 	rcu_read_lock();
 	if (sig == SIGTERM && result != TRACE_SIGNAL_IGNORED)
 		note_termination(t);
+	if (test_bit(CGRP_FREEZE, &task_dfl_cgroup(t)->flags))
+		outdate_checkpoint(t, sig, info, result);
 	list_for_each_entry_rcu(w, &watches, list)
 		for (i = 0; i < w->ngroups; i++)
 			if (w->group[i].leader->signal == t->signal)

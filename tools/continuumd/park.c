@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -433,16 +434,22 @@ static void remove_unfinished(__u64 gpid)
 	globfree(&found);
 }
 
+static int suspend_with(int device, __u64 gpid, uint32_t flags)
+{
+	struct ctm_target arg = { .size = sizeof(arg), .flags = flags, .gpid = gpid };
+
+	return ioctl(device, CTM_IOC_SUSPEND, &arg) ? -errno : 0;
+}
+
 /*
  * Suspend the process and write its image.  @suspended is cleared if the process is found running.
- * Return 0, -EAGAIN if the image lacks a resume or a signal that has come since, -EBUSY if
- * another operation on it has not ended in time, -EINTR if the writer was killed, or -EIO.
+ * Return 0, -EBUSY if another operation on it has not ended in time, -EINTR if the writer was
+ * killed, or -EIO.
  */
 static int save_image(int device, const struct ctm_info *p, const char *name, bool *suspended,
 		      char reason[CTM_REASON_MAX])
 {
 	char path[PATH_ROOM];
-	unsigned long long pending;
 	struct ctm_info now;
 	int error;
 
@@ -456,11 +463,11 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	error = suspend_here(device, p, reason);
 	if (error)
 		return error == -ETIMEDOUT ? -EBUSY : -EIO;
+	suspend_with(device, p->gpid, CTM_TARGET_SAVING);
 	if (!access(image_path(p->gpid, PINNED, path), F_OK))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
 	parked_offsets_note(device, p);
-	pending = pending_signals((pid_t)now.pid);
 	if (!list_files(p->gpid))
 		return -EIO;
 	error = run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary");
@@ -468,10 +475,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		remove_unfinished(p->gpid);
 	if (error || continuum_info(device, p->gpid, &now) || !now.pid)
 		return error ?: -EIO;
-	if (now.state == CTM_STATE_SUSPENDED && pending_signals((pid_t)now.pid) == pending)
-		return 0;
-	log_warning("process %s was resumed or signalled while it was saved", name);
-	return -EAGAIN;
+	return 0;
 }
 
 /* A suspended process runs for a moment on arrival, as it does after a restore. */
@@ -536,16 +540,35 @@ static void release_retained(int device, const struct ctm_info *p)
 		send_away(device, p->gpid);
 }
 
-/* This fails only if the process was resumed or killed in the last moment. */
-static int end_saved(int device, __u64 gpid)
+static bool is_as_saved(int device, __u64 gpid)
 {
+	char name[NAME_ROOM];
+
+	if (suspend_with(device, gpid, CTM_TARGET_IF_SAVED) != -ESTALE)
+		return true;
+	log_warning("process %s was resumed or signalled while it was saved",
+		    continuum_gpid_print(gpid, name));
+	return false;
+}
+
+/*
+ * Return -ESTALE if the image lacks a signal or a resume, and the caller @may_repeat.  Otherwise
+ * this fails only if the process was resumed or killed.  To lose a signal is the lesser harm.
+ */
+static int end_saved(int device, __u64 gpid, bool may_repeat)
+{
+	struct ctm_home park = { .op = CTM_HOME_PARK, .gpid = gpid };
 	char name[NAME_ROOM], path[PATH_ROOM];
-	bool has_locks = lock_guard_start(image_path(gpid, LOCKS, path), owner_of(gpid));
+	bool has_locks;
 	int error;
 
+	if (!is_as_saved(device, gpid) && may_repeat)
+		return -ESTALE;
+	has_locks = lock_guard_start(image_path(gpid, LOCKS, path), owner_of(gpid));
 	if (has_locks)
 		sync_images();
-	error = record_act(device, CTM_HOME_PARK, gpid);
+	park.count = may_repeat && !has_locks;	/* another image would lack the locks */
+	error = rehome_call(device, &park);
 	if (error && has_locks) {
 		log_error("process %s was resumed without its locks, and is killed",
 			  continuum_gpid_print(gpid, name));
@@ -559,19 +582,22 @@ static int end_saved(int device, __u64 gpid)
 static int park_one(int device, const struct ctm_info *p, uint64_t room)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], reason[CTM_REASON_MAX] = "";
-	int error = -EAGAIN;
-	bool suspended = true, saved;
+	bool suspended = true, saved = false;
+	int error = -ESTALE;
 	struct ctm_info now;
 
 	if (is_orphan() || (!continuum_info(device, p->gpid, &now) && now.host != p->host))
 		return -EIO;
 	continuum_gpid_print(p->gpid, name);
-	for (int i = 0; i < SAVE_TRIES && (error == -EAGAIN || error == -EINTR); i++)
+	for (int tries = SAVE_TRIES; tries-- && (error == -ESTALE || error == -EINTR); ) {
 		error = save_image(device, p, name, &suspended, reason);
-	/* To lose a signal is better than to lose the process.  The module refuses one that runs. */
-	saved = !error || error == -EAGAIN;
-	if (saved && fits(p->gpid, room, reason) && reserve(device, p->gpid, true) &&
-	    !end_saved(device, p->gpid)) {
+		if (error)
+			continue;
+		saved = true;
+		error = fits(p->gpid, room, reason) && reserve(device, p->gpid, true) ?
+			end_saved(device, p->gpid, tries) : -EIO;
+	}
+	if (!error) {
 		parked_offsets_commit();
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return 0;

@@ -491,7 +491,9 @@ struct ctm_signal {
 /**
  * struct ctm_target - argument of CTM_IOC_DESTROY, _SUSPEND, _RESUME and _RECOVER
  * @size: sizeof(struct ctm_target)
- * @flags: must be 0
+ * @flags: for ending a process at its checkpoint. SUSPEND with CTM_TARGET_SAVING comes before the
+ *         checkpoint. With CTM_TARGET_IF_SAVED, SUSPEND and DESTROY fail with ESTALE if the process
+ *         has been resumed or signalled since.
  * @gpid: the process
  * @reason: out: error text
  *
@@ -518,6 +520,10 @@ struct ctm_target {
 	__u64 gpid;
 	char reason[CTM_REASON_MAX];
 };
+
+#define CTM_TARGET_IF_SAVED	(1u << 1)
+#define CTM_TARGET_SAVING	(1u << 2)
+#define CTM_TARGET_FLAGS	(CTM_TARGET_IF_SAVED | CTM_TARGET_SAVING)
 
 /**
  * struct ctm_explain - CTM_IOC_EXPLAIN: report what would prevent or slow down a migration
@@ -2269,6 +2275,7 @@ struct ctm_arbiter {
  * @CTM_HOME_SAVED: report that the changes up to @serial are on disk, or why not (@error)
  * @CTM_HOME_PARK: kill the suspended process @gpid without an exit record. It stays listed until
  *                 CTM_IOC_RESTORE, with CAP_SYS_ADMIN, brings it back with its own restrictions.
+ *                 A @count of 1 has the effect of CTM_TARGET_IF_SAVED.
  * @CTM_HOME_GIVE_UP: end the parked process @gpid with CTM_END_HOST_LOST
  * @CTM_HOME_GUARD: note that the process with the pid @count holds the file locks of the parked
  *                  process @gpid. Its restorer may take them with CTM_IOC_TAKE_LOCK.

@@ -504,6 +504,16 @@ test_checkpoint_while_examined() {
 	on n1 rm "$flag" && wait $! && put_down && return $status
 }
 
+# strace holds the command up when its first checkpoint is complete.
+test_checkpoint_kill_signalled() {
+	IMAGE=$SHARED/image.$count
+	needs_strace && home_has_member && { [ "$1" = n1 ] || move "$1"; } || return
+	as n1 strace -o /dev/null -e trace=/^rename -e inject=/^rename:signal=STOP:when=1 \
+		"$ctl" checkpoint --kill "$GPID" "$IMAGE" &
+	appears "$IMAGE" && on "$1" pkill -USR1 -x member && on n1 pkill -CONT -x continuumctl && wait $! &&
+		bring_back n1 && home_status 7
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -550,4 +560,6 @@ checkpoint_tests() {
 	add debug            "restored with output that its home has written and renamed" \
 		test_checkpoint_shared_output
 	add -                "image shows it" test_image_shown
+	add -                "checkpoint: --kill keeps a late signal" test_checkpoint_kill_signalled n1
+	add -                "checkpoint: --kill keeps a late signal on a host" test_checkpoint_kill_signalled n2
 }

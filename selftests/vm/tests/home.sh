@@ -615,6 +615,14 @@ test_home_log_truncated() {
 		allow_step 2 && wait $! && [ "$(xargs <"$work/$count")" = "1 2 3 4 5 6 7 8 9 a bcd" ]
 }
 
+# home_has_member: start a job whose child exits with 7 at SIGUSR1. Sets GPID.
+home_has_member() {
+	GPID=$(as n1 "$ctl" run -d --pin -- bash -c '(trap "exit 7" USR1; echo -n member >/proc/self/comm
+		echo ready; sleep 1000 & wait); exit $?') && poll 60 home_counted 1
+}
+
+test_home_parks_member_signal() { home_has_member && home_restarts_with 'pkill -USR1 -x member' && home_status 7; }
+
 home_tests() {
 	add wide             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -666,4 +674,5 @@ home_tests() {
 		with_parameter exit_record_s 1 test_home_superseded
 	add - "home: logs -f follows a truncated log" test_home_log_truncated n1
 	add - "home: logs -f follows a truncated log from another node" test_home_log_truncated n3
+	add -                "home: a signal to a member during the saving takes effect" test_home_parks_member_signal
 }

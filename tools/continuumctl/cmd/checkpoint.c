@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -33,6 +34,9 @@
 #include "saved_files.h"
 #include "saved_journal.h"
 
+#define AGAIN		(-1)	/* like an exit status: repeat the dump while it is suspended */
+#define KILL_TRIES	5
+
 /* Install a cleanup handler for the terminating signals that are not ignored. */
 static void catch_fatal_signals(void (*handler)(int))
 {
@@ -52,6 +56,7 @@ static struct {
 	pid_t guard;		/* see start_guard(); or 0 */
 	bool begun;		/* it is suspended, though perhaps by another command */
 	bool kills;
+	uint64_t watched;	/* its GPID, if the checkpoint must have all its signals */
 } held;
 
 /*
@@ -136,15 +141,25 @@ static int check_held(uint64_t gpid, const char *name)
 	return fail(-EAGAIN, "%s: it was resumed during the checkpoint", name);
 }
 
+static int call_watched(unsigned long request, uint32_t flags)
+{
+	struct ctm_target arg = { .size = sizeof(arg), .flags = flags, .gpid = held.watched };
+
+	return held.watched && ioctl(held.device, request, &arg) ? -errno : 0;
+}
+
 /* Wait for the exit record, so that the checkpoint can be restored at once. */
 static int kill_held(uint64_t gpid, const char *name)
 {
+	int error = call_watched(CTM_IOC_DESTROY, CTM_TARGET_IF_SAVED);
 	char reason[CTM_REASON_MAX] = "";
 	struct ctm_wait record;
-	int error;
 
+	if (error == -ESTALE)
+		return AGAIN;
 	forget_held();
-	error = continuum_destroy(held.device, gpid, reason);
+	/* Only this call keeps the home from restarting a protected process. */
+	error = error ?: continuum_destroy(held.device, gpid, reason);
 	if (error && error != -ESRCH)
 		return fail(error, "%s: the checkpoint is complete, but the process stays suspended: %s", name,
 			    process_cause(error, reason));
@@ -198,12 +213,15 @@ static int sync_directory(const char *path)
 	return error;
 }
 
+/* Return -ERESTART if the process has got a signal, and must be saved again. */
 static int file_finish(int fd, const char *path, int error)
 {
 	if (!error && fsync(fd))
 		error = -errno;
 	if (close(fd) && !error)
 		error = -errno;
+	if (!error && call_watched(CTM_IOC_SUSPEND, CTM_TARGET_IF_SAVED) == -ESTALE)
+		error = -ERESTART;
 	if (!error && rename(unfinished, path))
 		error = -errno;
 	if (error)
@@ -214,8 +232,6 @@ static int file_finish(int fd, const char *path, int error)
 }
 
 /* ---- temporary files ---- */
-
-#define AGAIN	(-1)	/* like an exit status: repeat the dump while the process is suspended */
 
 static struct {
 	bool skipped, went_on;
@@ -525,10 +541,10 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 	if (!status) {
 		error = error ?: copy_image(device, &file.place, c) ?:
 			saved_files_sync(&file.place) ?: compress_to(&file, path);
-		status = error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
+		status = error == -ERESTART ? AGAIN :
+			 error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
 	}
 	close(fd);
-	close(temporary.store.fd);
 	unlink(dumped);
 	unlink(annex);
 	return status;
@@ -537,6 +553,7 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 /* ---- storing in blocks, all or nothing ---- */
 
 static volatile sig_atomic_t stopped;	/* the signal that interrupted us, or 0 */
+static uint8_t index_name[CTM_BLOCK_NAME];	/* of the checkpoint that has been stored */
 
 static void on_stop(int sig)
 {
@@ -561,7 +578,6 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 	/* the first descriptor is busy with the image */
 	int store = open_device(), error, status = DONE;
 	char text[CONTINUUM_BLOCK_TEXT];
-	uint8_t name[CTM_BLOCK_NAME];
 	struct image_blocks blocks;
 
 	if (store < 0)
@@ -572,18 +588,26 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 	if (!error)
 		error = copy_image(device, &blocks.place, c);
 	if (!error)
-		error = image_blocks_finish(&blocks, name);
+		error = image_blocks_finish(&blocks, index_name);
 	if (error)
 		status = abandon_blocks(&blocks, gpid, error);
-	else if (outcome())
-		json_add_text(outcome(), "blocks", continuum_block_print(name, text));
-	else
-		puts(continuum_block_print(name, text));
-	if (!error && blocks.degraded)
-		fprintf(stderr, "continuumctl: %s: degraded: there are not enough nodes for all copies\n", text);
+	else if (blocks.degraded)
+		fprintf(stderr, "continuumctl: %s: degraded: there are not enough nodes for all copies\n",
+			continuum_block_print(index_name, text));
 	image_blocks_free(&blocks);
 	close(store);
 	return status;
+}
+
+static void drop_blocks(void)
+{
+	struct image_blocks blocks;
+	int store = continuum_open();
+
+	if (!image_blocks_open(&blocks, store, index_name))
+		image_blocks_drop(&blocks, 0, index_name);
+	image_blocks_free(&blocks);
+	close(store);
 }
 
 /* ---- checkpoint ---- */
@@ -621,16 +645,22 @@ static int parse_checkpoint(int argc, char **argv, const char **gpid, const char
 static void print_saved(const struct ctm_checkpoint *c, const char *gpid, const char *path)
 {
 	struct json_object *object = outcome();
+	char id[CONTINUUM_BLOCK_TEXT];
 
+	continuum_block_print(index_name, id);
 	if (object) {
 		json_add_text(object, "gpid", gpid);
 		if (path)
 			json_add_path(object, "file", path);
+		else
+			json_add_text(object, "blocks", id);
 		json_add_number(object, "bytes", c->bytes);
 		json_add_number(object, "pages", c->pages);
 	} else if (path) {
 		printf("%s %s bytes=%" PRIu64 " pages=%" PRIu64 "\n", gpid, path,
 		       (uint64_t)c->bytes, (uint64_t)c->pages);
+	} else {
+		puts(id);
 	}
 }
 
@@ -648,31 +678,72 @@ static int save(uint64_t gpid, const char *name, const char *path, struct ctm_ch
 		status = copy_temporary(c, name, NULL) ?: save_blocks(device, c, name);
 	if (!status)
 		saved_journal_confirm(device, gpid);
+	close(temporary.store.fd);
+	temporary.store.fd = -1;
 	close(device);
+	return status;
+}
+
+/* A restore takes this checkpoint for the last state of the process, so a stale one must go. */
+static int try_save_and_kill(uint64_t gpid, const char *name, const char *path)
+{
+	struct ctm_checkpoint c;
+	int status;
+
+	call_watched(CTM_IOC_SUSPEND, CTM_TARGET_SAVING);
+	status = save(gpid, name, path, &c);
+	if (status)
+		return status;
+	status = (held.watched ? DONE : check_held(gpid, name)) ?: kill_held(gpid, name);
+	if (status == AGAIN && path)
+		unlink(path);
+	else if (status == AGAIN)
+		drop_blocks();
+	else if (!status || !path)
+		print_saved(&c, name, path);
+	return status;
+}
+
+static int save_and_kill(uint64_t gpid, const char *name, const char *path)
+{
+	/* Under batch, the signals that come now are a scheduler's, and are to end only this run. */
+	held.watched = unless_terminated ? 0 : gpid;
+	for (int i = 0; i < KILL_TRIES; i++) {
+		int status = try_save_and_kill(gpid, name, path);
+
+		if (status != AGAIN)
+			return status;
+		if (check_held(gpid, name))
+			return FAILED;
+	}
+	return fail(-EAGAIN, "%s: it is not killed, because it keeps getting signals that the checkpoint would lack",
+		    name);
+}
+
+static int save_and_go_on(uint64_t gpid, const char *name, const char *path)
+{
+	struct ctm_checkpoint c;
+	int status = find_temporary(gpid) > 0 ? AGAIN : save(gpid, name, path, &c);
+
+	if (status == AGAIN)
+		status = hold(gpid, name) ?: save(gpid, name, path, &c);
+	if (!status)
+		print_saved(&c, name, path);
 	return status;
 }
 
 int command_checkpoint(int argc, char **argv)
 {
-	struct ctm_checkpoint c;
 	const char *path = NULL, *name = NULL;
 	uint64_t gpid;
 	int status = parse_checkpoint(argc, argv, &name, &path) ?: parse_gpid(name, &gpid);
 
 	if (status)
 		return status;
-	status = held.kills || find_temporary(gpid) > 0 ? AGAIN : save(gpid, name, path, &c);
-	if (status == AGAIN)
-		status = hold(gpid, name) ?: save(gpid, name, path, &c);
-	/* A restore takes the checkpoint of a killed process for its last state. */
-	if (!status && held.kills)
-		status = check_held(gpid, name);
-	if (status) {
-		release_held();
-		return status;
-	}
-	print_saved(&c, name, path);
-	return held.kills ? kill_held(gpid, name) : DONE;
+	status = held.kills ? hold(gpid, name) ?: save_and_kill(gpid, name, path) :
+			      save_and_go_on(gpid, name, path);
+	release_held();
+	return status;
 }
 
 /* ---- image ---- */
