@@ -71,6 +71,7 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @gpid: GPID that the restored process will get
  * @abi: ABI of the node that made the image
  * @needs: CTM_NEEDS_* of the process
+ * @suspended: see CTM_RESTORE_SUSPENDED
  * @pages_last: the page data comes through @feed
  * @feed: see CTM_RESTORE_PAGES_LAST
  * @due: bytes of page data expected before the next record
@@ -113,6 +114,7 @@ struct ctm_image_file {
 	u64 gpid;
 	struct ctm_abi abi;
 	u32 needs;
+	bool suspended;
 	bool pages_last;
 	struct ctm_feed feed;
 	u64 due;

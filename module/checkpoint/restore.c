@@ -540,6 +540,7 @@ static int take_abi(struct ctm_image_file *s, struct ctm_restore *arg)
 	}
 	memcpy(&s->abi, arg->abi, sizeof(s->abi));
 	s->needs = arg->flags & CTM_RESTORE_FORCE ? CTM_NEEDS_FORCED : 0;
+	s->suspended = arg->flags & CTM_RESTORE_SUSPENDED;
 	return 0;
 }
 
@@ -740,7 +741,8 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 	struct ctm_ho_offer *o = &r->offer;
 
 	o->abi = s->abi;
-	o->flags = cpu_to_le32((s->head.flags & ~lost) | s->needs);
+	o->flags = cpu_to_le32((s->head.flags & ~lost) | s->needs |
+			       (s->suspended ? CTM_HO_OFFER_SUSPENDED : 0));
 	o->uid = cpu_to_le32(s->uid);
 	o->gid = cpu_to_le32(s->gid);
 	o->threads = cpu_to_le32(s->head.threads);

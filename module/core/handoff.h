@@ -555,7 +555,9 @@ static_assert(sizeof(struct ctm_ho_frame) == 40, "wire");
 #define CTM_HO_OFFER_PRECOPY	(1u << 22)	/* early pages precede the image */
 #define CTM_HO_OFFER_FETCH	(1u << 23)	/* see CTM_MIGRATE_FETCH */
 #define CTM_HO_OFFER_RECALL	(1u << 28)	/* a call of the process works only at home */
+#define CTM_HO_OFFER_SUSPENDED	(1u << 29)	/* it arrives suspended */
 #define CTM_HO_OFFER_OWN_FLAGS	(CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF | \
+				 CTM_HO_OFFER_SUSPENDED | \
 				 CTM_HO_OFFER_PRIVILEGED | CTM_HO_OFFER_TRIAL | \
 				 CTM_HO_OFFER_PRECOPY | CTM_HO_OFFER_FETCH | CTM_HO_OFFER_RECALL)
 #define CTM_HO_OFFER_FLAGS	(CTM_ADOPT_FLAGS | CTM_HO_OFFER_OWN_FLAGS | CTM_NEEDS_FLAGS)

@@ -23,6 +23,9 @@
 #include "dump/dump.h"
 #include "migrate/dest_internal.h"
 #include "process/clock.h"
+#include "process/deadline.h"
+#include "process/format.h"
+#include "process/freeze.h"
 #include "process/partial.h"
 #include "process/timeouts.h"
 #include "remote/changes.h"
@@ -449,6 +452,11 @@ static void yield_to_main_thread(void)
 		usleep_range(200, 1000);
 }
 
+static bool arrives_suspended(const struct ctm_mig_dst *l)
+{
+	return le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_SUSPENDED;
+}
+
 static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, struct file *file,
 			    struct last_wait *w)
 {
@@ -466,7 +474,7 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	/* Without its index, the child would repeat the work of another. */
 	if (l->index_at && copy_to_user(u64_to_user_ptr(l->index_at), &l->index, sizeof(l->index)))
 		send_sig(SIGKILL, current, 1);
-	set_regs_and_timeout(t, g->stops);
+	set_regs_and_timeout(t, g->stops || arrives_suspended(l));
 	if (t->restart == CTM_RESTART_PARTIAL)
 		t->regs.ax = resume_partial(t);
 	if (!thread_group_leader(current) && !g->stops)
@@ -716,6 +724,35 @@ static bool has_stopped(const struct restored_group *g)
 	return all;
 }
 
+static void release_threads(void *restore)
+{
+	struct ctm_mig_dst *l = restore;
+
+	WRITE_ONCE(l->stopped, true);
+	wake_up_all(&l->wait);
+}
+
+/* The freezer takes each thread on its way out of the last wait, so none may be in the restorer. */
+static void suspend_arrival(struct ctm_mig_dst *l)
+{
+	char why[CTM_REASON_MAX] = "its restore is too slow";
+	struct ctm_process *p = l->p;
+	int err = -ETIMEDOUT;
+
+	if (wait_event_timeout(l->wait, !READ_ONCE(l->queuers), msecs_to_jiffies(GO_MS)) &&
+	    ctm_op_lock(p, GO_MS)) {
+		err = p->here ? ctm_freeze_arrival(p, release_threads, l, GO_MS, why) : -ESRCH;
+		spin_lock(&p->lock);
+		if (!err)
+			p->state = CTM_STATE_SUSPENDED;
+		spin_unlock(&p->lock);
+		mutex_unlock(&p->op_lock);
+	}
+	if (err && err != -ESRCH)
+		pr_warn_ratelimited("continuum: process %s: it was suspended, but runs now: %s\n",
+				    ctm_gpid_string(p->gpid), why);
+}
+
 void ctm_dest_resume(struct ctm_mig_dst *l)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(STOP_MS);
@@ -725,8 +762,9 @@ void ctm_dest_resume(struct ctm_mig_dst *l)
 	list_for_each_entry(g, &l->groups, list)
 		while (g->stops && !has_stopped(g) && time_before(jiffies, until))
 			usleep_range(100, 500);
-	WRITE_ONCE(l->stopped, true);
-	wake_up_all(&l->wait);
+	if (arrives_suspended(l))
+		suspend_arrival(l);
+	release_threads(l);
 }
 
 /* POSIX locks belong to a descriptor table, so handle each shared table only once. */

@@ -113,7 +113,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->shallow = who == SURVEY || (j->trial && is_member(p));
 	j->more = !late;
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
-	j->resume = out->flags & CTM_MIGRATE_RESUME;
+	j->resume = out->flags & (CTM_MIGRATE_RESUME | CTM_MIGRATE_SUSPENDED);
 	j->flags = out->flags;
 	j->max_downtime_ms = out->max_downtime_ms;
 	j->bandwidth = out->bandwidth;

@@ -466,6 +466,19 @@ int ctm_freeze_to_suspend(struct ctm_process *p, unsigned int timeout_ms, char *
 	return freeze(p, NULL, timeout_ms, SUSPENSION, why);
 }
 
+int ctm_freeze_arrival(struct ctm_process *p, void (*release)(void *arg), void *arg,
+		       unsigned int timeout_ms, char *why)
+{
+	int err;
+
+	set_frozen(p, true);		/* freeze() tries again, and reports an error */
+	release(arg);
+	err = freeze(p, NULL, timeout_ms, SUSPENSION, why);
+	if (err)
+		set_frozen(p, false);
+	return err;
+}
+
 int ctm_reused_fd(struct ctm_process *p)
 {
 	struct ctm_waits *waits;

@@ -26,6 +26,9 @@ int ctm_freeze_as_stop(struct ctm_process *p, struct task_struct *caller, unsign
 		       char *why);
 /* The same, and also for a process that is held; see permit.h. */
 int ctm_freeze_to_suspend(struct ctm_process *p, unsigned int timeout_ms, char *why);
+/* The same for restored threads, which wait in the module until @release is called with @arg. */
+int ctm_freeze_arrival(struct ctm_process *p, void (*release)(void *arg), void *arg,
+		       unsigned int timeout_ms, char *why);
 /* Return the descriptor of such a call, or -1. The caller holds p->op_lock. */
 int ctm_reused_fd(struct ctm_process *p);
 #define CTM_REUSED_FD	"fd %d: a thread still waits for a closed file that had this number"

@@ -231,13 +231,14 @@ static const struct command commands[] = {
 	  "mapped ones, such as libraries, are saved with their contents, and so are its\n"
 	  "temporary files.\n",
 	  command_checkpoint, ACTS },
-	{ "restore", "[--as-new] [--force] [--keep-output] [--protect T|off]\n                           [-d [-j]] FILE | --blocks ID",
+	{ "restore", "[--as-new] [--force] [--keep-output] [--protect T|off]\n                           [--suspended] [-d [-j]] FILE | --blocks ID",
 	  "start a process from a checkpoint",
 	  "  --blocks ID   restore a checkpoint made with checkpoint --blocks on any node\n"
 	  "  --force       allow an older kernel, or fewer CPUs although threads are bound\n"
 	  "  --as-new      give it a new GPID; this works while the original still runs\n"
 	  "  --keep-output do not put files back as they were at the checkpoint\n"
 	  "  --protect T   as for run, or \"off\"; by default, a protected process stays protected\n"
+	  "  --suspended   do not let it run until \"continuumctl resume\"\n"
 	  "  -d, --detach  print the GPID and do not wait; input is /dev/null, and output to\n"
 	  "                a terminal or pipe goes to a log (see \"logs\")\n"
 	  "  -j, --json    with -d, print the GPID as JSON\n"

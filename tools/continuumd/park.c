@@ -215,13 +215,9 @@ static bool find_replaced_ctl(char path[PATH_MAX])
 }
 
 /* Run continuumctl, which logs its own errors.  Return 0, -EINTR if it was killed, or -EIO. */
-static int run_ctl(uid_t uid, const char *command, const char *first, const char *second,
-		   const char *third)
+static int run_ctl(uid_t uid, const char *const *words)
 {
-	char path[PATH_MAX] = "", *const arguments[] = {
-		(char *)"continuumctl", (char *)command, (char *)first, (char *)second,
-		(char *)third, NULL,
-	};
+	char path[PATH_MAX] = "", *const *arguments = (char *const *)words;
 	bool found = find_replaced_ctl(path) || find_own_ctl(path);
 	pid_t pid = fork();
 
@@ -470,7 +466,8 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	parked_offsets_note(device, p);
 	if (!list_files(p->gpid))
 		return -EIO;
-	error = run_ctl(p->uid, "checkpoint", name, image_path(p->gpid, "", path), "--skip-temporary");
+	error = run_ctl(p->uid, (const char *[]){ "continuumctl", "checkpoint", name,
+			image_path(p->gpid, "", path), "--skip-temporary", NULL });
 	if (error == -EINTR)
 		remove_unfinished(p->gpid);
 	if (error || continuum_info(device, p->gpid, &now) || !now.pid)
@@ -478,19 +475,12 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	return 0;
 }
 
-/* A suspended process runs for a moment on arrival, as it does after a restore. */
 static int move(int device, const struct ctm_info *p, const char *node, uint32_t flags,
 		struct ctm_migrate *result)
 {
-	bool suspended = p->state == CTM_STATE_SUSPENDED && !(flags & CTM_MIGRATE_RESUME);
-	int error = continuum_migrate_as(device, p->gpid, node, flags | CTM_MIGRATE_STOP_AND_COPY |
-					 (suspended ? CTM_MIGRATE_RESUME : 0), result);
-	char name[NAME_ROOM];
-
-	/* After some errors it has moved all the same. */
-	if (suspended && continuum_suspend(device, p->gpid, NULL) && !error)
-		log_warning("process %s was suspended, but runs now", continuum_gpid_print(p->gpid, name));
-	return error;
+	if (p->state == CTM_STATE_SUSPENDED && !(flags & CTM_MIGRATE_RESUME))
+		flags |= CTM_MIGRATE_SUSPENDED;
+	return continuum_migrate_as(device, p->gpid, node, flags | CTM_MIGRATE_STOP_AND_COPY, result);
 }
 
 static void migrate_patiently(__u64 gpid, uint64_t retries_end)
@@ -1150,7 +1140,8 @@ static int offer_locks(int device, __u64 gpid, char why[LOCK_GUARD_WHY_MAX])
 }
 
 /* Return 0, -ESTALE with the cause in @why if no attempt can succeed, or another error. */
-static int try_restore(int device, __u64 gpid, const char *image, char why[LOCK_GUARD_WHY_MAX])
+static int try_restore(int device, __u64 gpid, const char *image, bool suspended,
+		       char why[LOCK_GUARD_WHY_MAX])
 {
 	struct ctm_info info;
 	int error;
@@ -1170,7 +1161,8 @@ static int try_restore(int device, __u64 gpid, const char *image, char why[LOCK_
 		return error == -EBUSY ? -ESTALE : error;
 	record_load_journal(device, gpid);
 	/* The process has not run since, so what its logs have gained is the output of others. */
-	return run_ctl(info.uid, "restore", "-d", image, "--keep-output");
+	return run_ctl(info.uid, (const char *[]){ "continuumctl", "restore", "-d", image,
+		       "--keep-output", suspended ? "--suspended" : NULL, NULL });
 }
 
 /* The checkpoint stays root's: it may have the memory of a member that its user may not trace. */
@@ -1187,7 +1179,7 @@ static void give_up(int device, __u64 gpid, const char *why)
 /* If it fails and the image is still in PARK_DIR, the process has not run. */
 static void restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
-	char name[NAME_ROOM], path[PATH_ROOM], kept[PATH_ROOM], reason[CTM_REASON_MAX];
+	char name[NAME_ROOM], path[PATH_ROOM], kept[PATH_ROOM];
 	bool suspended = !unlink(image_path(gpid, SUSPENDED, path)), again;
 	char why[LOCK_GUARD_WHY_MAX];
 	struct ctm_info info;
@@ -1198,11 +1190,9 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 		log_error("process %s stays saved in %s: %s", name, path, strerror(errno));
 		return;
 	}
-	error = try_restore(device, gpid, kept, why);
+	error = try_restore(device, gpid, kept, suspended, why);
 	/* The command can fail after it has started the process. */
 	if (!error || (error != -ESTALE && !continuum_info(device, gpid, &info) && info.pid)) {
-		if (suspended)
-			continuum_suspend(device, gpid, reason);
 		unlink(kept);
 		log_info("process %s is restored", name);
 		return;

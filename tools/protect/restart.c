@@ -4,7 +4,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -194,7 +193,7 @@ static int restore(void)
 		dup2(said, STDERR_FILENO);
 		saved_files_set_guard(job_is_claimed);
 		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, &revived, streams,
-					     state.damage[0]));
+					     state.damage[0], state.end.suspended));
 	}
 	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status)) {
 		close(said);
@@ -237,16 +236,12 @@ static void tell_restart(void)
 		 job.config.protect_restarts);
 }
 
-/* A task that waits for the copy of the journal cannot be frozen, and the next helper comes later. */
-static void suspend_again(void)
+static void tell_suspension(void)
 {
-	char reason[CTM_REASON_MAX] = "";
-	pthread_t watcher;
+	struct ctm_info info;
 
-	will_start_watching(true);
-	if (pthread_create(&watcher, NULL, will_watcher, NULL) ||
-	    continuum_suspend(job.device, job.gpid, reason))
-		job_tell(CTM_PROTECT_NOTE, "it was suspended, but runs now: %s", reason);
+	if (!continuum_info(job.device, job.gpid, &info) && info.state == CTM_STATE_RUNNING)
+		job_tell(CTM_PROTECT_NOTE, "it was suspended, but runs now");
 	else
 		job_tell(CTM_PROTECT_NOTE,
 			 "it is suspended, as at its last checkpoint; continuumctl resume %s continues it",
@@ -258,7 +253,7 @@ static int finish(void)
 	struct ctm_protection *known = &job.known.entry.protection;
 
 	if (state.end.suspended)
-		suspend_again();
+		tell_suspension();
 	tell_restart();
 	unlink(path);
 	job.epoch++;

@@ -209,10 +209,11 @@ struct ctm_where {
 #define CTM_MIGRATE_PROGRESS	(1u << 9)
 #define CTM_MIGRATE_CANCEL	(1u << 10)
 #define CTM_MIGRATE_FETCH	(1u << 11)
+#define CTM_MIGRATE_SUSPENDED	(1u << 12)
 #define CTM_MIGRATE_FLAGS	(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_RESUME | CTM_MIGRATE_FORCE | \
 				 CTM_MIGRATE_STOP_AND_COPY | CTM_MIGRATE_THROTTLE | \
 				 CTM_MIGRATE_STRICT | CTM_MIGRATE_VERIFY | CTM_MIGRATE_PROGRESS | \
-				 CTM_MIGRATE_CANCEL | CTM_MIGRATE_FETCH)
+				 CTM_MIGRATE_CANCEL | CTM_MIGRATE_FETCH | CTM_MIGRATE_SUSPENDED)
 #define CTM_BANDWIDTH_MIN	(256u << 10)
 
 /**
@@ -238,6 +239,7 @@ struct ctm_progress {
  *         initiated by the cluster, which uses one hop of the time to live. CTM_MIGRATE_FORCE
  *         allows an older kernel release, and fewer CPUs for a process with bound threads.
  *         With CTM_MIGRATE_RESUME a suspended process migrates too, and runs if that succeeds.
+ *         With CTM_MIGRATE_SUSPENDED it migrates and stays suspended.
  *         With CTM_MIGRATE_FETCH its home takes it even during a drain, and the drain leaves it
  *         there. That needs CAP_SYS_ADMIN (EPERM).
  * @gpid: the process, or 0 for the caller
@@ -1284,6 +1286,7 @@ struct ctm_restore {
 #define CTM_RESTORE_PAGES_LAST	(1u << 3)	/* with BEGIN */
 #define CTM_RESTORE_FORCE	(1u << 6)	/* with BEGIN: as CTM_MIGRATE_FORCE */
 #define CTM_RESTORE_RESTART	(1u << 9)	/* with BEGIN */
+#define CTM_RESTORE_SUSPENDED	(1u << 10)	/* with BEGIN: it waits for CTM_IOC_RESUME */
 
 #define CTM_UNLIMITED		(~0ull)
 

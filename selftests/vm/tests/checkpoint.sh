@@ -514,6 +514,12 @@ test_checkpoint_kill_signalled() {
 		bring_back n1 && home_status 7
 }
 
+# The second checkpoint finds the threads as the restore has left them.
+test_restored_suspended() {
+	start "$@" && keep && put_down && bring_back n1 --suspended && home_shows "n1 suspended" &&
+		keep b && put_down && bring_back n1 --suspended && as n1 "$ctl" resume "$GPID" && stop
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -562,4 +568,7 @@ checkpoint_tests() {
 	add -                "image shows it" test_image_shown
 	add -                "checkpoint: --kill keeps a late signal" test_checkpoint_kill_signalled n1
 	add -                "checkpoint: --kill keeps a late signal on a host" test_checkpoint_kill_signalled n2
+	add -                "restored suspended: threads" test_restored_suspended threads
+	add -                "restored suspended: signals" test_restored_suspended signals
+	add -                "restored suspended: timers" test_restored_suspended timers
 }

@@ -1213,6 +1213,14 @@ sys.exit(c.semctl(own, 0, 12) + c.semctl(own, 0, 0))' "$STEP.1") &&
 		as n1 python3 -c "$start; sys.exit(c.semctl($other, 0, 12) or c.semctl($other, 0, 0))"
 }
 
+# The job has a signal pending, so it ends as soon as it runs.
+test_reboot_stays_suspended() {
+	needs_disks && home_job n2 && as n1 "$ctl" suspend "$GPID" && as n1 "$ctl" kill -s USR1 "$GPID" &&
+		reboots n2 && home_finds "n1 suspended" && home_restarts && poll 60 home_logged "$GPID is restored" &&
+		on n1 grep -q '^ShdPnd:.*200$' "/proc/$(field pid)/status" && as n1 "$ctl" resume "$GPID" &&
+		home_status 7
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1305,4 +1313,5 @@ reboot_tests() {
 	add slow "reboot: a drained job keeps its System V key" test_reboot_drained \
 		'import ctypes; c = ctypes.CDLL(None); s = c.semget(77, 1, 0o1600); c.semctl(s, 0, 16, 5)' \
 		'assert c.semctl(s, 0, 12) == 5 and not c.semctl(s, 0, 0)'
+	add slow "reboot: a suspended job does not run on its way" test_reboot_stays_suspended
 }

@@ -59,6 +59,7 @@ struct restoring {
 	const char *path;		/* the file, or the name of the index block */
 	bool as_new, detach, json, parked;
 	bool force;
+	bool suspended;
 	uid_t caller;			/* before become_owner() */
 	bool sets_protection;		/* @protect_ms takes the place of the checkpoint's interval */
 	uint32_t protect_ms;
@@ -589,6 +590,7 @@ static int call_begin(struct restoring *r)
 	};
 	r->call.flags |= r->force ? CTM_RESTORE_FORCE : 0;
 	r->call.flags |= r->streams ? CTM_RESTORE_RESTART : 0;
+	r->call.flags |= r->suspended ? CTM_RESTORE_SUSPENDED : 0;
 	memcpy(r->call.abi, head->abi, sizeof(r->call.abi));
 	return continuum_restore(r->device, &r->call);
 }
@@ -1145,7 +1147,7 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 }
 
 int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
-			  const int streams[CTM_STREAMS], bool is_outdated)
+			  const int streams[CTM_STREAMS], bool is_outdated, bool suspended)
 {
 	static struct restoring r = { .device = -1, .log = -1 };
 
@@ -1154,6 +1156,7 @@ int restore_protected_job(const char *path, const char *journal, const struct re
 	r.revived = revived;
 	r.streams = streams;
 	r.is_outdated = is_outdated;
+	r.suspended = suspended;
 	return open_and_restore(&r, false) ? r.error ?: -EINVAL : 0;
 }
 
@@ -1165,6 +1168,7 @@ int command_restore(int argc, char **argv)
 		{ "as-new", no_argument, NULL, 'n' },
 		{ "keep-output", no_argument, NULL, 'k' },
 		{ "protect", required_argument, NULL, 'P' },
+		{ "suspended", no_argument, NULL, 's' },
 		{ "detach", no_argument, NULL, 'd' },
 		{ 0 }
 	};
@@ -1177,6 +1181,7 @@ int command_restore(int argc, char **argv)
 		r.detach |= option == 'd';
 		r.force |= option == 'F';
 		r.json |= option == 'j';
+		r.suspended |= option == 's';
 		r.output = option == 'k' ? OUTPUT_KEEP : r.output;
 		blocks = option == 'b' ? optarg : blocks;
 		r.sets_protection |= option == 'P';

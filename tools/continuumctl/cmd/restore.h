@@ -28,10 +28,11 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
  * @revived: from temporary_revive()
  * @streams: the standard streams that the checkpoint lacks, or -1
  * @is_outdated: there are later checkpoints, which are damaged
+ * @suspended: as the option of restore
  *
  * Return: 0, or -errno after printing an error.
  */
 int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
-			  const int streams[CTM_STREAMS], bool is_outdated);
+			  const int streams[CTM_STREAMS], bool is_outdated, bool suspended);
 
 #endif /* CONTINUUMCTL_RESTORE_H */

@@ -59,7 +59,7 @@ _continuumctl_options() {
 	metrics) echo -p --processes -o --output ;;
 	run) echo --to --queue --cpu --pin --ttl --lease --protect --linger --fs -d --detach -j --json ;;
 	batch) echo --state --every --cpu --force --keep-output --skip-temporary ;;
-	restore) echo --force --as-new --keep-output --protect -d --detach -j --json --blocks ;;
+	restore) echo --force --as-new --keep-output --protect --suspended -d --detach -j --json --blocks ;;
 	migrate) echo -j --json --bandwidth --cluster --force --max-downtime --stop-and-copy --strict --throttle --verify ;;
 	kill) echo -j --json -s -u --user --family --all ;;
 	put) echo -j --json --copies --chunk --family ;;
