@@ -9,12 +9,11 @@
 #include <asm/vdso.h>
 
 #include "base/abi.h"
+#include "core/baseline.h"
 #include "dump/internal.h"
 #include "process/deadline.h"
 #include "process/sigframe.h"
 #include "process/usage.h"
-
-#define HWCAPS	"glibc.cpu.hwcaps="
 
 static bool same_build(const struct ctm_dump *c, const struct ctm_abi *self)
 {
@@ -31,12 +30,12 @@ static bool ignores_baseline(struct ctm_dump *c, const struct ctm_tgroup *m)
 		return false;
 	text[len] = '\0';
 	for (at = text; at < text + len; at += strlen(at) + 1)
-		if (!strchr(at, '=') || strstr(at, HWCAPS))
+		if (!strchr(at, '=') || strstr(at, CTM_BASELINE_HWCAPS))
 			return false;
 	return true;
 }
 
-/* glibc learns of a baseline from the environment. Otherwise it uses all that the CPU has. */
+/* ctm_baseline_exec() leaves out another user's programs. Their glibc uses all that the CPU has. */
 static int check_baseline(struct ctm_dump *c)
 {
 	struct ctm_tgroup *m;

@@ -21,6 +21,7 @@
 #include "compat/compat.h"
 #include "migrate/home_disk.h"
 #include "migrate/home_exec.h"
+#include "process/baseline.h"
 #include "process/recall.h"
 
 #define LOAD_ADDRESS	0x400000
@@ -141,6 +142,8 @@ static int check_program(struct linux_binprm *bprm)
 		else
 			ret = ctm_recall(p, WHY);
 	}
+	if (ret == -ENOEXEC)
+		ret = ctm_baseline_exec(p, bprm) ?: ret;
 	ctm_process_put(p);
 	return ret;
 }

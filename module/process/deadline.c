@@ -144,21 +144,31 @@ static bool access_page(struct mm_struct *mm, unsigned long addr, void *buf, siz
 	return true;
 }
 
+bool ctm_access_mm(struct mm_struct *mm, unsigned long addr, void *buf, size_t len,
+		   unsigned int flags)
+{
+	size_t done, part;
+
+	if (ctm_mmap_lock(mm))
+		return false;
+	for (done = 0; done < len; done += part) {
+		part = min_t(size_t, len - done, PAGE_SIZE - offset_in_page(addr + done));
+		if (!access_page(mm, addr + done, buf + done, part, flags))
+			break;
+	}
+	mmap_read_unlock(mm);
+	return done == len;
+}
+
 bool ctm_access_memory(struct task_struct *t, unsigned long addr, void *buf, size_t len,
 		       unsigned int flags)
 {
-	size_t first = min_t(size_t, len, PAGE_SIZE - offset_in_page(addr));
 	struct mm_struct *mm = get_task_mm(t);
-	bool done = false;
+	bool done;
 
 	if (!mm)
 		return false;
-	if (len <= PAGE_SIZE && !ctm_mmap_lock(mm)) {
-		done = access_page(mm, addr, buf, first, flags) &&
-		       (first == len ||
-			access_page(mm, addr + first, buf + first, len - first, flags));
-		mmap_read_unlock(mm);
-	}
+	done = len <= PAGE_SIZE && ctm_access_mm(mm, addr, buf, len, flags);
 	mmput_async(mm);	/* the last reference would write mapped files back */
 	return done;
 }

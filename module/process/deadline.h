@@ -94,6 +94,10 @@ int ctm_mmap_lock(struct mm_struct *mm);
 bool ctm_access_memory(struct task_struct *t, unsigned long addr, void *buf, size_t len,
 		       unsigned int flags);
 
+/* The same for an address space that the caller holds, and for any length. */
+bool ctm_access_mm(struct mm_struct *mm, unsigned long addr, void *buf, size_t len,
+		   unsigned int flags);
+
 /* Return the number of bytes before the first page that cannot be read without a user's help. */
 u64 ctm_read_memory(struct task_struct *t, u64 start, void *buf, u64 len);
 

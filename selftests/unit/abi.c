@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Test which processes may move between kernels and CPUs, and the load balancer's use of that. */
+#include "../../module/core/baseline.h"
 #include "../../module/core/policy.h"
 #include "../lib/ktap.h"
 
@@ -139,11 +140,37 @@ static void no_stranding(void)
 		CHECK(!ctm_po_spares(&po, 1, &busy, &peers[i], &p, CTM_PO_WATCHDOG));
 }
 
+/* A space ends each variable. A second call must change nothing. */
+static bool completes(const char *before, const char *after)
+{
+	size_t len = strlen(before);
+	char env[len + CTM_BASELINE_ROOM];
+
+	for (size_t i = 0; i < len; i++)
+		env[i] = before[i] == ' ' ? '\0' : before[i];
+	len = ctm_baseline_environment(env, len, 4);
+	if (len != strlen(after) || ctm_baseline_environment(env, len, 4) != len)
+		return false;
+	for (size_t i = 0; i < len; i++)
+		env[i] = env[i] ?: ' ';
+	return !memcmp(env, after, len);
+}
+
+static void environments(void)
+{
+	CHECK(completes("", "GLIBC_TUNABLES=glibc.cpu.hwcaps=-RTM,-FMA4 LD_BIND_NOW=1 "));
+	CHECK(completes(" GLIBC_TUNABLES=a=1 LD_BIND_NOW= ",
+			" GLIBC_TUNABLES=a=1:glibc.cpu.hwcaps=-RTM,-FMA4 LD_BIND_NOW= "));
+	CHECK(completes("GLIBC_TUNABLES=glibc.cpu.hwcaps=-RTM,-FMA4:glibc.cpu.hwcaps=-ERMS:a=1 B=2 ",
+			"GLIBC_TUNABLES=glibc.cpu.hwcaps=-RTM,-FMA4:glibc.cpu.hwcaps=-ERMS,-RTM,-FMA4:a=1 B=2 LD_BIND_NOW=1 "));
+}
+
 static const struct ktap_test tests[] = {
 	{ "abi: kernel builds and releases", kernels },
 	{ "abi: image versions", versions },
 	{ "abi: CPU features and baselines", baselines },
 	{ "abi: glibc's area for registers", lazy_binding },
+	{ "abi: the environment for a baseline", environments },
 	{ "abi: bound threads", bound_threads },
 	{ "abi: the load balancer strands no process", no_stranding },
 };

@@ -835,7 +835,7 @@ int command_batch(int argc, char **argv)
 		fprintf(stderr,
 			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
 	status = resumes ? check_checkpoint(&b) :
-			   baseline_apply(b.cpu, &b.cpu_level) ?: write_command(&b);
+			   baseline_choose(b.cpu, &b.cpu_level) ?: write_command(&b);
 	if (!status && begin_input(&b, resumes)) {
 		b.deputy_status = W_EXITCODE(RUN_FAILED, 0);	/* like a restore that is refused */
 		return finish(&b);

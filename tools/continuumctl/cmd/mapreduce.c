@@ -313,7 +313,7 @@ static int by_name(const void *a, const void *b)
 static int run_with(struct job *job, char **argv, const int fds[3])
 {
 	struct run_options opts = { .pin = true, .fds = fds };
-	int status = baseline_apply(NULL, &opts.cpu_level);
+	int status = baseline_choose(NULL, &opts.cpu_level);
 	pthread_t thread;
 
 	if (status)

@@ -467,7 +467,7 @@ int command_run(int argc, char **argv)
 	int status = parse_run_options(argc, argv, &opts);
 
 	if (!status)
-		status = baseline_apply(opts.cpu, &opts.cpu_level);
+		status = baseline_choose(opts.cpu, &opts.cpu_level);
 	if (status)
 		return status;
 	/* make removes a half-written target only if a signal has killed its child. */

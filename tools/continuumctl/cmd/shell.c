@@ -136,5 +136,5 @@ int command_shell(int argc, char **argv)
 		return RUN_NOT_EXEC;
 	}
 	/* Many of these run at once, so none may take over the terminal. It stays a plain file. */
-	return baseline_apply(NULL, &opts.cpu_level) ?: run_process(&opts, NULL, argv);
+	return baseline_choose(NULL, &opts.cpu_level) ?: run_process(&opts, NULL, argv);
 }

@@ -9,13 +9,13 @@ struct list;
 struct netlink;
 
 /**
- * baseline_apply() - prepare this program's environment for a command with a baseline
+ * baseline_choose() - choose a command's baseline, and check that this node has it
  * @option: the argument of --cpu, or NULL for the default in continuum.conf
  * @level: receives the level, or 0 for no baseline
  *
  * Return: DONE, or an exit status after printing the error.
  */
-int baseline_apply(const char *option, unsigned int *level);
+int baseline_choose(const char *option, unsigned int *level);
 
 /* Like cluster_peers(), for processes that have the default baseline of this node. */
 int baseline_peers(struct netlink *nl, struct list *peers);
