@@ -810,6 +810,11 @@ attribute-sets:
         type: u64
         value: 3
         doc: GPID of the first process of the owning family.
+      -
+        name: sealed
+        type: flag
+        value: 4
+        doc: The block is part of a checkpoint of that protected process.
   -
     name: event
     enum-name: ctm-event-attr

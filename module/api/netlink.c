@@ -850,9 +850,11 @@ static int block_done(struct netlink_callback *cb)
 static int put_owner(struct sk_buff *skb, const struct ctm_bw_owner *owner)
 {
 	struct nlattr *nest = nla_nest_start(skb, CTM_BLOCK_A_OWNER);
+	bool sealed = le32_to_cpu(owner->kind) == CTM_BW_SEALED;
 
 	if (!nest || nla_put_u32(skb, CTM_OWNER_A_UID, le32_to_cpu(owner->uid)) ||
-	    (le32_to_cpu(owner->kind) == CTM_BW_FAMILY &&
+	    (sealed && nla_put_flag(skb, CTM_OWNER_A_SEALED)) ||
+	    ((sealed || le32_to_cpu(owner->kind) == CTM_BW_FAMILY) &&
 	     nla_put_u64_64bit(skb, CTM_OWNER_A_FAMILY, le64_to_cpu(owner->family),
 			       CTM_OWNER_A_PAD)))
 		return -EMSGSIZE;

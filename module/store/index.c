@@ -1036,7 +1036,8 @@ static size_t fill_list_row(struct ctm_bw_row *r, const struct ctm_block_here *b
 	memcpy(r->name, b->name, sizeof(r->name));
 	list_for_each_entry(o, &b->owners, by_block)
 		r->owner[n++] = (struct ctm_bw_owner){
-			.kind = cpu_to_le32(o->a->kind), .uid = cpu_to_le32(o->uid),
+			.kind = cpu_to_le32(o->sealed ? CTM_BW_SEALED : o->a->kind),
+			.uid = cpu_to_le32(o->uid),
 			.family = cpu_to_le64(o->a->kind == CTM_BW_FAMILY ? o->a->who : 0),
 		};
 	return ctm_bw_row_len(r);

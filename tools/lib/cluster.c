@@ -301,6 +301,7 @@ static int take_block_owner(const struct nlattr *item, struct list *owners)
 	netlink_parse_nested(item, a, CTM_OWNER_A_MAX);
 	owner->uid = netlink_u32(a[CTM_OWNER_A_UID]);
 	owner->family = netlink_u64(a[CTM_OWNER_A_FAMILY]);
+	owner->sealed = a[CTM_OWNER_A_SEALED];
 	return 0;
 }
 

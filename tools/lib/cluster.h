@@ -92,6 +92,7 @@ struct holding {
 /* If @family is 0, user @uid has pinned the block. Otherwise @uid stored it for that family. */
 struct block_owner {
 	uint32_t uid;
+	bool sealed;			/* see CTM_OWNER_A_SEALED */
 	uint64_t family;
 };
 

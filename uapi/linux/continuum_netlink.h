@@ -263,6 +263,7 @@
  *   CTM_BLOCK_A_OWNER:      nested, one for each owner, 1 to 64
  *     CTM_OWNER_A_UID:      u32       the user who pinned it or, with FAMILY, who stored it
  *     CTM_OWNER_A_FAMILY:   u64       GPID of the owning family's first process
+ *     CTM_OWNER_A_SEALED:   flag      it is part of a checkpoint of that protected process
  *
  *   The third kind reports a node that failed to send a page within 2 s. Its remaining blocks are
  *   not listed:
@@ -518,6 +519,7 @@ enum ctm_owner_attr {
 	CTM_OWNER_A_PAD,
 	CTM_OWNER_A_UID,
 	CTM_OWNER_A_FAMILY,
+	CTM_OWNER_A_SEALED,
 	__CTM_OWNER_A_LAST
 };
 #define CTM_OWNER_A_MAX		(__CTM_OWNER_A_LAST - 1)
