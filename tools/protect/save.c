@@ -39,6 +39,7 @@
 #define FUTILE_SKIPS	16		/* checkpoints without rounds, before they are tried again */
 #define CHAIN_PIECES	100
 #define PIPE_BYTES	(1 << 20)
+#define SWEEP_NS	(600 * NS_PER_S)
 #define RETRY_MS	250
 #define LOOK_MS		250
 #define ASK_MS		5000		/* between questions to home, whether a checkpoint is due */
@@ -650,6 +651,19 @@ static int try_checkpoint(void)
 	return error;
 }
 
+/* A helper or a host that dies leaves blocks behind.  To find them, all nodes must be asked. */
+static void make_room(void)
+{
+	static uint64_t due;
+
+	if (!(job.known.entry.protection.flags & CTM_PROTECTION_IN_BLOCKS) ||
+	    clock_ns(CLOCK_MONOTONIC) < due)
+		return;
+	end_series();
+	store_sweep_blocks();
+	due = clock_ns(CLOCK_MONOTONIC) + SWEEP_NS;
+}
+
 int save_regularly(void)
 {
 	uint64_t interval = job.known.entry.protection.interval_ms, failing_since = 0;
@@ -670,6 +684,8 @@ int save_regularly(void)
 					   start > failing_since + PATIENCE_NS :
 					   failures >= FAILURES_TOLD))
 			job_tell(CTM_PROTECT_PROBLEM, "%s", job.why);
+		if (error == -ENOSPC)
+			make_room();
 		if (error && failures < 16 && (uint64_t)RETRY_MS << failures < interval)
 			wait = (uint64_t)RETRY_MS << (usually_passes(error) && failures > 2 ?
 						      2 : failures);

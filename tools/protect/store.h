@@ -81,6 +81,9 @@ int store_publish(struct storage *s);
 /* Drop the pieces that the checkpoint which home knows of does not need. */
 void store_trim(struct storage *s);
 
+/* Drop the blocks of the job that belong to no checkpoint.  No store may be open. */
+void store_sweep_blocks(void);
+
 /* Open a piece, which closes the one before, and read from it. */
 int store_select(struct storage *s, size_t index);
 int store_read(struct storage *s, void *to, size_t length, uint64_t at);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "job.h"
+#include "lib/cluster.h"
 #include "store.h"
 
 static const uint8_t no_block[CTM_BLOCK_NAME];
@@ -104,6 +105,69 @@ static void blocks_published(struct storage *s)
 {
 	if (memcmp(s->old_list, no_block, CTM_BLOCK_NAME))
 		continuum_drop(job.device, CTM_BLOCKS_ALL, s->old_list, NULL);
+}
+
+/* ---- what interrupted checkpoints have left ---- */
+
+static int by_name(const void *a, const void *b)
+{
+	return memcmp(a, b, CTM_BLOCK_NAME);
+}
+
+static void add_names(struct list *names, const void *from, size_t count)
+{
+	memcpy(grow(&names->items, names->count, count, CTM_BLOCK_NAME), from, count * CTM_BLOCK_NAME);
+	names->count += count;
+}
+
+/* List the blocks of the checkpoints that home knows, sorted by name. */
+static int list_needed(struct list *names)
+{
+	struct storage s = { 0 };
+	int error = job_call(CTM_PROTECT_GET) ?: store_open(&s);
+
+	if (!error)	/* the list may still name pieces that are gone */
+		store_trim(&s);
+	add_names(names, job.known.entry.protection.block, 1);
+	for (size_t i = 0; !error && i < s.count; i++) {
+		add_names(names, s.pieces[i].block, 1);
+		error = store_select(&s, i);
+		if (!error)
+			add_names(names, s.blocks.index->name, s.blocks.index->count);
+	}
+	store_close(&s);
+	qsort(names->items, names->count, CTM_BLOCK_NAME, by_name);
+	return error;
+}
+
+static bool is_of_job(const struct holdings *all, const struct holding *copy)
+{
+	const struct block_owner *owner = (const struct block_owner *)all->owners.items + copy->first;
+
+	return !copy->error && copy->owners == 1 && owner->sealed && owner->family == job.gpid;
+}
+
+/* Home confirms this host after the listing, so that has no block of the job's next host. */
+void store_sweep_blocks(void)
+{
+	struct holdings all = { 0 };
+	struct list needed = { 0 };
+	struct netlink nl;
+	int error = netlink_open(&nl);
+
+	if (error)
+		return;
+	error = cluster_holdings(&nl, 0, &all) ?: list_needed(&needed);
+	for (size_t i = 0; !error && !stopping && i < all.items.count; i++) {
+		const struct holding *copy = (const struct holding *)all.items.items + i;
+
+		if (is_of_job(&all, copy) &&
+		    !bsearch(copy->name, needed.items, needed.count, CTM_BLOCK_NAME, by_name))
+			continuum_drop(job.device, CTM_BLOCKS_ALL, copy->name, NULL);
+	}
+	free(needed.items);
+	holdings_free(&all);
+	netlink_close(&nl);
 }
 
 const struct store_kind store_in_blocks = {

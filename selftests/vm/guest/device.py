@@ -3,13 +3,14 @@
 """Calls on /dev/continuum that no command makes: device.py MODE ARGUMENT..."""
 
 import ctypes
+import errno
 import fcntl
 import os
 import struct
 import sys
 import time
 
-INFO, DIST_FORK, WAIT, RESULT = 0x4310, 0x4312, 0x4313, 0x431e
+INFO, DIST_FORK, WAIT, PUT, RESULT = 0x4310, 0x4312, 0x4313, 0x4318, 0x431e
 DEVICE = os.open("/dev/continuum", os.O_RDWR)
 
 
@@ -60,6 +61,19 @@ def hold_path(path, step):
     os.open(path, os.O_PATH)
     print("ready", flush=True)
     await_file(step)
+
+
+def leak(family):
+    """Store sealed blocks for a job until its quota is used up."""
+    size = 1 << 20
+    while size >= 1024:
+        data = ctypes.create_string_buffer(os.urandom(size))
+        block = ctypes.create_string_buffer(struct.pack("32xQI12x", ctypes.addressof(data), size))
+        try:
+            call(PUT, "QI268xQ", ctypes.addressof(block), 1, int(family))
+        except OSError as error:
+            assert error.errno == errno.ENOSPC, error
+            size //= 2
 
 
 if __name__ == "__main__":

@@ -626,6 +626,21 @@ test_protect_hot() {
 		stop
 }
 
+# Use up the quota with sealed blocks of the job, as helpers do that die in a checkpoint.
+leaks_blocks() {
+	on n1 sh -c 'exec python3 "$0" leak $(pgrep -ax continuum-prote | cut -d " " -f 4)' \
+		"$top/selftests/vm/guest/device.py"
+}
+
+test_protect_blocks_leaked() {
+	local run_options=(--protect 1s --pin) status=0
+
+	quota 0 16 && protect_sets n1 'protect_dir =' start heap 1 warm && is_saved &&
+		on n1 pkill -STOP -x continuum-prote && leaks_blocks && on n1 pkill -KILL -x continuum-prote &&
+		is_saved && move n2 && loses n2 && protect_recovers && regains n2 && stop || status=1
+	quota 0 0 && poll 30 sees_no_blocks on && return $status
+}
+
 protect_tests() {
 	add slow "protect: memory that always changes is stored once" test_protect_hot
 	add slow "protect: pages that are made to collide" test_protect_unseen twins
@@ -672,4 +687,5 @@ protect_tests() {
 	add - "protect: quotas" test_protect_quotas
 	add - "protect: a wrong protect_dir" test_protect_bad_directory
 	add - "protect: chains are folded" test_protect_folds
+	add slow "protect: interrupted checkpoints have filled its quota of blocks" test_protect_blocks_leaked
 }
