@@ -206,17 +206,19 @@ static int send_plain(struct ctm_process *p, struct task_struct *leader, const s
 	return err;
 }
 
-/* Look up PID @nr in the capsule of @leader, excluding the keeper. Returns a reference or NULL. */
-static struct pid *pid_in_capsule(struct task_struct *leader, u32 nr)
+/* Look up PID @nr in the capsule, excluding the keeper, or the leader for 0. May return NULL. */
+static struct pid *get_pid_in_capsule(struct ctm_process *p, u32 nr)
 {
-	struct pid_namespace *ns;
 	struct pid *pid = NULL;
 
+	spin_lock(&p->lock);
 	rcu_read_lock();
-	ns = task_active_pid_ns(leader);
-	if (ns && ns != &init_pid_ns && nr > 1 && nr <= CTM_TID_MAX)
-		pid = get_pid(find_pid_ns(nr, ns));
+	if (p->here && !nr)
+		pid = get_pid(p->leader);
+	else if (p->here && ns_of_pid(p->leader) != &init_pid_ns && nr > 1 && nr <= CTM_TID_MAX)
+		pid = get_pid(find_pid_ns(nr, ns_of_pid(p->leader)));
 	rcu_read_unlock();
+	spin_unlock(&p->lock);
 	return pid;
 }
 
@@ -245,7 +247,7 @@ static int may_signal_pid(struct ctm_process *p, struct pid *pid, const struct c
 }
 
 /* Deliver a signal that has a siginfo and a target, such as one that reached an old copy. */
-static int send_info(struct ctm_process *p, struct task_struct *leader, const struct ctm_sig *s)
+static int send_info(struct ctm_process *p, const struct ctm_sig *s)
 {
 	const struct ctm_sig_info *i = &s->info;
 	int sig = s->what, err;
@@ -254,8 +256,7 @@ static int send_info(struct ctm_process *p, struct task_struct *leader, const st
 
 	BUILD_BUG_ON(sizeof(info) != sizeof(i->siginfo));
 	memcpy(&info, i->siginfo, sizeof(info));
-	pid = i->tid ? pid_in_capsule(leader, i->tid & ~CTM_PENDING_GROUP) :
-	      get_task_pid(leader, PIDTYPE_TGID);
+	pid = get_pid_in_capsule(p, i->tid & ~CTM_PENDING_GROUP);
 	if (s->flags & CTM_SIGNAL_GROUP)
 		err = send_group(p, pid, s, &info);
 	else if (i->tid && !(i->tid & CTM_PENDING_GROUP))
@@ -299,23 +300,28 @@ static int end_members(struct ctm_process *p, int sig)
 	return err;
 }
 
-/* The caller holds p->signal_lock. The process is on this node and accepts signals. */
-static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct ctm_sig *s)
+static int signal_leader(struct ctm_process *p, const struct ctm_sig *s)
 {
 	struct task_struct *leader = ctm_process_leader(p);
 	int err = leader ? may_signal(p, leader, s) : -ESRCH;
 	bool allowed = leader ? !err : s->caller & CTM_CALLER_KILL || s->uid == p->uid;
 
-	if (allowed && s->what == SIGKILL && !s->has_info)
+	if (allowed && s->what == SIGKILL)
 		mark_killed(p);
-	if (!err && s->has_info)
-		err = send_info(p, leader, s);
-	else if (!err)
+	if (!err)
 		err = send_plain(p, leader, s);
-	else if (!leader && allowed && !s->has_info)
+	else if (!leader && allowed)
 		err = end_members(p, s->what);
 	if (leader)
 		put_task_struct(leader);
+	return err;
+}
+
+/* The caller holds p->signal_lock. The process is on this node and accepts signals. */
+static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct ctm_sig *s)
+{
+	int err = s->has_info ? send_info(p, s) : signal_leader(p, s);
+
 	if (!err)
 		ctm_count(CTM_CNT_SIGNALS);
 	return !err ? CTM_SIG_DELIVERED : err == -EPERM ? CTM_SIG_DENIED : CTM_SIG_GONE;

@@ -365,6 +365,16 @@ test_pid_files_from_host() {
 		[ "$(field hops)" = 1 ]
 }
 
+# The leader becomes root, as sudo does. Its child stays the user's.
+test_pid_file_of_member() {
+	step_dirs && on n1 install -m 4755 /usr/bin/setpriv "$DIR/sudo" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c '(trap "echo child >$0/got; exit" TERM; sleep 1000 & wait) &
+			echo $! >$0/child; exec $0/sudo --reuid 0 sh -c "echo ready; exec sleep 1000"' "$DIR") &&
+		USER=root poll 60 has_logged ready && on n1 rm "$DIR/sudo" && USER=root move n2 &&
+		as n1 sh -c 'kill "$(cat $0/child)"' "$DIR" && has_lines "$DIR/got" child &&
+		fails as n1 "$ctl" kill "$GPID" && ctl n1 kill "$GPID"
+}
+
 signals_tests() {
 	add gate,debug,versions "signals while it moves" test_signals_while_moving
 	add -                "signals with its home cut off" test_signals_home_cut_off
@@ -383,4 +393,5 @@ signals_tests() {
 	add slow             "signals: the job of a killed run dies after an outage" test_signals_run_killed
 	add -                "signals: a member that runs as root" with_setuid_copy n1 root_members
 	add -                "suspend with its home cut off" test_suspend_home_cut_off
+	add - "signals: kill reaches a member whose leader has another user" test_pid_file_of_member
 }
