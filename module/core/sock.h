@@ -28,6 +28,55 @@ struct ctm_sock_option {
 	__u8 value[24];
 };
 
+/* Not a real level: the value names an interface whose index other options of the socket have. */
+#define CTM_SOL_INTERFACE	0xffffu
+
+struct ctm_sock_interface {
+	__u32 index;
+	char name[16];
+};
+
+/**
+ * ctm_option_interface() - find the index of an interface in the value of an option
+ * @o: the option
+ * @swapped: is set if the index is in network byte order
+ *
+ * The kernel and the C library both define the constants, in headers that exclude each other.
+ *
+ * Return: the address of the index, or NULL.
+ */
+static inline void *ctm_option_interface(struct ctm_sock_option *o, bool *swapped)
+{
+	static const struct { __u8 level, name, offset, swapped; } places[] = {
+		{ 0, 32, 8, false },	/* IP_MULTICAST_IF */
+		{ 0, 35, 8, false },	/* IP_ADD_MEMBERSHIP */
+		{ 0, 50, 0, true },	/* IP_UNICAST_IF */
+		{ 41, 17, 0, false },	/* IPV6_MULTICAST_IF */
+		{ 41, 20, 16, false },	/* IPV6_ADD_MEMBERSHIP */
+		{ 41, 76, 0, true },	/* IPV6_UNICAST_IF */
+	};
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(places); i++) {
+		*swapped = places[i].swapped;
+		if (o->level == places[i].level && o->name == places[i].name)
+			return o->value + places[i].offset;
+	}
+	return NULL;
+}
+
+/* Return the name that @options have for the interface @index, or NULL. It may lack its NUL. */
+static inline const char *ctm_interface_name(const struct ctm_sock_option *options, __u32 count,
+					     __u32 index)
+{
+	const struct ctm_sock_option *o;
+
+	for (o = options; o < options + count; o++)
+		if (o->level == CTM_SOL_INTERFACE && !memcmp(o->value, &index, sizeof(index)))
+			return (const char *)o->value + offsetof(struct ctm_sock_interface, name);
+	return NULL;
+}
+
 /**
  * enum ctm_inet_state - what becomes of a network socket
  * @CTM_INET_IDLE: It has no connection. It may be bound, and a UDP socket may have a peer. Each

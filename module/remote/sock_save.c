@@ -154,6 +154,35 @@ static void add_groups(struct ctm_sock_state *s, struct sock *sk)
 	rcu_read_unlock();
 }
 
+static void add_interface(struct ctm_sock_state *s, struct sock *sk, u32 index)
+{
+	struct ctm_sock_interface named = { .index = index };
+	const struct net_device *dev;
+
+	rcu_read_lock();
+	dev = dev_get_by_index_rcu(sock_net(sk), index);
+	if (dev && !ctm_interface_name(s->option, s->options, index)) {
+		strscpy(named.name, dev->name, sizeof(named.name));
+		add_option(s, CTM_SOL_INTERFACE, 0, &named, sizeof(named));
+	}
+	rcu_read_unlock();
+}
+
+/* Each boot numbers the interfaces anew. */
+static void add_interfaces(struct ctm_sock_state *s, struct sock *sk)
+{
+	const u32 *index;
+	bool swapped;
+	u32 i;
+
+	for (i = 0; i < s->options; i++) {
+		index = ctm_option_interface(&s->option[i], &swapped);
+		if (index)
+			add_interface(s, sk, swapped ? swab32(*index) : *index);
+	}
+	add_interface(s, sk, READ_ONCE(sk->sk_bound_dev_if));
+}
+
 static void add_device(struct ctm_sock_state *s, struct sock *sk)
 {
 	const struct net_device *dev;
@@ -595,6 +624,7 @@ static int describe_inet(struct ctm_sock_state *s, struct socket *sock, void __u
 	if (add_protocol_options(s, sock, scratch))
 		return -EFAULT;
 	add_groups(s, sk);
+	add_interfaces(s, sk);
 	add_socket_options(s, sk);		/* last, because IP_TOS changes SO_PRIORITY */
 	return 0;
 }

@@ -124,6 +124,8 @@ static void option_take(struct restore *r, int fd, const struct ctm_sock_option 
 	ret = SYS(setsockopt, fd, o->level, o->name, o->value, o->len);
 	if (ret == -ENOPROTOOPT && k->how & CTM_OPT_NEW)
 		return;
+	if (ret == -EADDRINUSE)		/* two interfaces of a multicast group have become one */
+		return;
 	/* This may have been the default of the other node, and only affects the speed. */
 	if (o->level != IPPROTO_TCP || o->name != TCP_CONGESTION)
 		restore_must(r, ret, "socket: option %u of level %u", o->name, o->level);
@@ -143,7 +145,8 @@ static bool is_late(const struct inet_sock *s, const struct ctm_sock_option *o)
 static void options_take(struct restore *r, const struct inet_sock *s, int fd, bool late)
 {
 	for (__u32 i = 0; i < s->rec.options; i++)
-		if (is_late(s, &s->rec.option[i]) == late)
+		if (s->rec.option[i].level != CTM_SOL_INTERFACE &&
+		    is_late(s, &s->rec.option[i]) == late)
 			option_take(r, fd, &s->rec.option[i]);
 }
 

@@ -152,6 +152,25 @@ signal.signal(signal.SIGUSR1, lambda *_: os._exit(client.recv(1, s.MSG_DONTWAIT)
 		keep && put_down && bring_back n1 && as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7
 }
 
+# makes_interfaces NAME...: they get their indexes in this order.
+makes_interfaces() {
+	on n1 sh -c 'ip link del one 2>/dev/null; ip link del two 2>/dev/null; i=70
+		for name; do ip link add "$name" index $((i += 1)) up type dummy || exit; done' - "$@"
+}
+
+test_sockets_interfaces() {
+	local status=0
+
+	on n1 modprobe dummy numdummies=0 || { echo "this kernel has no dummy interfaces"; return 4; }
+	makes_interfaces one two && start_python 'index = s.if_nametoindex("one").to_bytes(4, "little")
+a, b = s.socket(s.AF_INET, s.SOCK_DGRAM), s.socket(s.AF_INET6, s.SOCK_DGRAM)
+a.setsockopt(s.IPPROTO_IP, s.IP_ADD_MEMBERSHIP, s.inet_aton("239.1.2.3") + bytes(4) + index)
+b.setsockopt(s.IPPROTO_IPV6, s.IPV6_JOIN_GROUP, s.inet_pton(s.AF_INET6, "ff02::123") + index)' &&
+		keep && put_down && makes_interfaces two one && bring_back n1 &&
+		[ "$(on n1 ip maddress show dev one | grep -cE '239.1.2.3|ff02::123')" = 2 ] && put_down || status=1
+	makes_interfaces && return $status
+}
+
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
@@ -172,4 +191,5 @@ saved_sockets_tests() {
 	add -     "restored: a named pipe that has had no writer" test_restored_fifo
 	add -     "restored: a temporary file, on another node" test_restored_temporary
 	add -     "saved sockets: UDP over IPv4 and IPv6 on one port" test_sockets_two_protocols
+	add - "saved sockets: the interfaces have other indexes" test_sockets_interfaces
 }

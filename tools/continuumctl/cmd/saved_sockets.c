@@ -5,6 +5,7 @@
  * Nothing here grants anything: the restorer binds the sockets with the rights of the process.
  */
 #include <arpa/inet.h>
+#include <net/if.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -115,11 +116,59 @@ static void await_port(const struct ctm_inet_name *n, int fd)
 	}
 }
 
+/* Return this node's index of the interface that had @index. With 0, the routes choose one. */
+static uint32_t index_here(const struct ctm_rec_inet *s, uint32_t index, int fd)
+{
+	const char *saved = ctm_interface_name(s->option, s->options, index);
+	char name[IF_NAMESIZE] = "";
+
+	if (!saved)
+		return index;
+	index = if_nametoindex(memcpy(name, saved, sizeof(name) - 1));
+	text_clean(name);
+	if (!index)
+		fprintf(stderr,
+			"continuumctl: fd %d: this node has no interface %s: the socket gets the default one\n",
+			fd, name);
+	return index;
+}
+
+/* A struct ip_mreqn may also have the old node's address, from which this one cannot send. */
+static void edit_source(struct ctm_sock_option *o)
+{
+	uint8_t *address = o->value + offsetof(struct ip_mreqn, imr_address);
+	struct ctm_inet_name n = { .family = AF_INET };
+
+	memcpy(n.v4, address, sizeof(n.v4));
+	if (try_bind(&n, SOCK_DGRAM) == -EADDRNOTAVAIL)
+		memset(address, 0, sizeof(n.v4));
+}
+
+static void edit_interfaces(struct ctm_rec_inet *s, int fd)
+{
+	for (struct ctm_sock_option *o = s->option; o < s->option + s->options; o++) {
+		bool swapped;
+		void *at = ctm_option_interface(o, &swapped);
+		uint32_t index;
+
+		if (!at)
+			continue;
+		memcpy(&index, at, sizeof(index));
+		index = swapped ? htonl(index_here(s, ntohl(index), fd)) : index_here(s, index, fd);
+		memcpy(at, &index, sizeof(index));
+		if (o->level == IPPROTO_IP && o->len == sizeof(struct ip_mreqn))
+			edit_source(o);
+	}
+	s->name.scope = index_here(s, s->name.scope, fd);
+	s->peer.scope = index_here(s, s->peer.scope, fd);
+}
+
 static void edit_inet(struct ctm_rec_file *f, int fd)
 {
 	struct ctm_rec_inet *s = (void *)f->path;
 	char was[NAME_TEXT_MAX], now[NAME_TEXT_MAX];
 
+	edit_interfaces(s, fd);
 	if (s->state == CTM_INET_RESET) {
 		if (s->flags & CTM_INET_OUTSIDE)
 			fprintf(stderr, "continuumctl: fd %d: the connection to %s is reset\n", fd,
