@@ -122,17 +122,18 @@ static bool awaits_nodes(const struct placement *c)
 	return c->queue && !c->unfit && c->only != ctm_node_id() && !c->arg->refused[0];
 }
 
-/* Return 0 with the choice in p->placed_on, -EAGAIN if no CPU is free, or -ENOMEM. */
+/* Return 0 with the choice in p->placed_on, -EAGAIN if no CPU is free, or another error. */
 static int choose_node(struct placement *c, struct ctm_process *p)
 {
 	int i, err = list_nodes(c, READ_ONCE(p->flags));
+	bool all_refuse = c->queue && !c->count && !c->only && c->arg->refused[0];
 
 	if (err)
 		return err;
 	p->placed_on = 0;
 	ctm_process_each(count_job, c);
 	i = ctm_spread_choose(c->nodes, c->count, c->queue, get_random_u32());
-	if (i >= 0 || (!c->count && !awaits_nodes(c))) {
+	if (i >= 0 || (!c->count && !all_refuse && !awaits_nodes(c))) {
 		/* If a named node is unusable, the migration says why. */
 		p->placed_on = i >= 0 ? c->nodes[i].id : c->only ?: ctm_node_id();
 		p->placed_at = jiffies;
@@ -140,7 +141,7 @@ static int choose_node(struct placement *c, struct ctm_process *p)
 		p->queued = c->queue;
 	}
 	kvfree(c->nodes);
-	return p->placed_on ? 0 : -EAGAIN;
+	return p->placed_on ? 0 : all_refuse ? -ECONNREFUSED : -EAGAIN;
 }
 
 static struct placement *first_in_queue(const struct placement *like)

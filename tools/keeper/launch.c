@@ -98,10 +98,11 @@ static bool may_pass(long error, const char *reason)
 	       error == -ECONNREFUSED || error == -ECONNRESET;
 }
 
-static void travel(int device, const char *node, bool queue)
+/* Return false if a queued job has found no node, but @may_repeat and may find one later. */
+static bool try_nodes(int device, const char *node, bool queue, bool may_repeat)
 {
 	struct ctm_place place = { .size = sizeof(place), .flags = queue ? CTM_PLACE_QUEUE : 0 };
-	bool any = text_equal(node, "any");
+	bool any = text_equal(node, "any"), repeats = false;
 	struct ctm_migrate move;
 
 	for (unsigned int refused = 0; ; refused++) {
@@ -112,7 +113,13 @@ static void travel(int device, const char *node, bool queue)
 		while ((ret = SYS(ioctl, device, CTM_IOC_PLACE, &place)) == -EHOSTUNREACH && queue)
 			sys_nap(UNKNOWN_US);
 		if (ret == -EREMOTE && any)
-			return;
+			return true;
+		if (ret == -ECONNREFUSED && repeats)
+			return false;
+		if (ret == -ECONNREFUSED) {
+			node = "home";
+			continue;
+		}
 		if (ret && ret != -EREMOTE)
 			fail(125, "cannot start the command on %s: %s", node, text_errno(-ret));
 		ret = migrate(device, place.node, &move);
@@ -122,16 +129,25 @@ static void travel(int device, const char *node, bool queue)
 			ret = migrate(device, place.node, &move);
 		}
 		if (!ret)
-			return;
+			return true;
 		if (!any || place.at_home)
 			fail(125, "cannot start the command on %s: %s", place.node,
 			     move.reason[0] ? move.reason : text_errno(-ret));
+		repeats |= queue && may_repeat && may_pass(ret, move.reason);
+		if (refused == CTM_PLACE_REFUSED && repeats)
+			return false;
 		/* EOPNOTSUPP is about a descriptor of the job, so no other node would take it. */
-		if (refused == CTM_PLACE_REFUSED || ret == -EOPNOTSUPP)
+		if (refused >= CTM_PLACE_REFUSED || ret == -EOPNOTSUPP)
 			node = "home";
 		else
 			place.refused[refused] = place.id;
 	}
+}
+
+static void travel(int device, const char *node, bool queue)
+{
+	for (int i = 0; !try_nodes(device, node, queue, i < SHORTAGE_TRIES); i++)
+		sys_nap(UNKNOWN_US);
 }
 
 static void set_name(const char *command)

@@ -310,7 +310,8 @@ struct ctm_migrate {
  * With CTM_PLACE_QUEUE the call waits, interruptibly, behind the user's earlier calls for the same
  * @node. The process then keeps one CPU from that user's later calls until it ends, or until it
  * starts a process itself. Such a call also waits while no node accepts processes, and brings
- * a process that has left its home back there.
+ * a process that has left its home back there. For "any", it fails with ECONNREFUSED if @refused
+ * leaves no node.
  *
  * ESRCH means that the caller is not a Continuum process, EREMOTE that it is not on its home node,
  * and EHOSTUNREACH that there is no such node.

@@ -389,6 +389,15 @@ test_script_in_recipe() {
 		prints -5 env SCRIPT=$'cat <<E\n-5\nE' make -f "$SHARED/script.$count" SHELL=/bin/bash
 }
 
+# The only node that accepts jobs has just crashed.
+test_queue_spares_home() {
+	poll 60 is_idle && ctl n1 set accept off && ctl n3 set accept off && poll 30 home_sees_one_taker &&
+		lab crash n2 && GPID=$(as n1 "$ctl" run -d --queue true) && sees n1 n2 dead 90
+	local status=$?
+	boots n2 && home_status 0 && [ "$(host)" = n2 ] || status=1
+	ctl n1 set accept on && ctl n3 set accept on && return $status
+}
+
 spread_tests() {
 	add gate   "run --to starts the command there" test_run_to
 	add -      "identity: names and addresses on every node" \
@@ -419,4 +428,5 @@ spread_tests() {
 	add -      "spread: the queue goes on after a refusal" test_queue_after_refusal
 	add slow   "spread: the queue outlasts a crash of its node" test_queue_meets_crash
 	add -      "spread: a recipe gives continuum-sh a script" test_script_in_recipe
+	add slow   "spread: a queue does not fall back to a home that accepts nothing" test_queue_spares_home
 }
