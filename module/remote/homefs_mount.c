@@ -8,6 +8,7 @@
  * that are probed below; without them, this node refuses to make a view.
  */
 #include <linux/cgroup.h>
+#include <linux/cred.h>
 #include <linux/file.h>
 #include <linux/jhash.h>
 #include <linux/memcontrol.h>
@@ -18,6 +19,7 @@
 #include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task_stack.h>
+#include <linux/uaccess.h>
 #include <linux/unistd.h>
 #include <linux/xattr.h>
 
@@ -449,6 +451,26 @@ int ctm_homefs_task(struct ctm_homefs *arg)
 	}
 	rcu_read_unlock();
 	return t ? 0 : -ESRCH;
+}
+
+int ctm_homefs_rights(struct ctm_homefs *arg)
+{
+	const struct cred *cred;
+	struct task_struct *t;
+	bool failed;
+
+	rcu_read_lock();
+	t = pid_task(find_vpid(arg->pid), PIDTYPE_PID);
+	cred = t ? get_task_cred(t) : NULL;
+	rcu_read_unlock();
+	if (!cred)
+		return -ESRCH;
+	arg->handle = cred->user_ns == &init_user_ns ? ctm_cap_u64(cred->cap_effective) : 0;
+	arg->end = min_t(u64, arg->end, cred->group_info->ngroups);
+	failed = copy_to_user(u64_to_user_ptr(arg->start), cred->group_info->gid,
+			      arg->end * sizeof(kgid_t));
+	put_cred(cred);
+	return failed ? -EFAULT : 0;
 }
 
 /* ---- the process ---- */

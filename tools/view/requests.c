@@ -511,7 +511,7 @@ static void send_credentials(const struct fuse_in_header *in)
 	struct {
 		struct creds_frame ids;
 		uint32_t groups[CREDS_GROUPS_MAX];
-	} now = { .ids = { .uid = in->uid, .gid = in->gid } };
+	} now;
 	size_t size;
 
 	if (!relay.privileged && (creds || in->uid != relay.uid))
@@ -519,6 +519,7 @@ static void send_credentials(const struct fuse_in_header *in)
 	/* Other users can reach root's view through /proc, by a member that has their uid. */
 	if (relay.privileged ? !in->pid : !task_member(in->pid))
 		return;
+	now.ids = (struct creds_frame){ .uid = in->uid, .gid = in->gid };
 	size = sizeof(now.ids) +
 	       task_rights(in->pid, &now.ids.capabilities, now.groups) * sizeof(now.groups[0]);
 	if (creds && creds->head.size == size && !memcmp(creds->data, &now, size))

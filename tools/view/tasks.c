@@ -5,11 +5,7 @@
  * FUSE names the owner of a lock by a hash, which is another on each host, and does not say whether
  * that is a process or an open file. Home needs the member's pid.
  */
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "relay.h"
 
@@ -173,27 +169,12 @@ bool task_is_exiting(uint32_t tid)
 
 size_t task_rights(uint32_t tid, uint64_t *capabilities, uint32_t groups[CREDS_GROUPS_MAX])
 {
-	static char text[16384];
-	char path[32], *at;
-	size_t count = 0;
-	ssize_t got;
-	int fd;
+	struct ctm_homefs task = {
+		.pid = (int32_t)tid, .start = (uintptr_t)groups, .end = CREDS_GROUPS_MAX,
+	};
 
-	snprintf(path, sizeof(path), "/proc/%u/status", tid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
+	if (homefs_call(relay.device, CTM_HOMEFS_RIGHTS, &task))
 		return 0;
-	got = read(fd, text, sizeof(text) - 1);
-	close(fd);
-	text[got > 0 ? got : 0] = '\0';
-	at = strstr(text, "\nCapEff:");
-	*capabilities = at ? strtoull(at + strlen("\nCapEff:"), NULL, 16) : 0;
-	at = strstr(text, "\nGroups:");
-	if (!at)
-		return 0;
-	at += strlen("\nGroups:");
-	for (at += strspn(at, "\t "); count < CREDS_GROUPS_MAX && *at >= '0' && *at <= '9';
-	     at += strspn(at, " "))
-		groups[count++] = (uint32_t)strtoul(at, &at, 10);
-	return count;
+	*capabilities = task.handle;
+	return task.end;
 }

@@ -2557,6 +2557,9 @@ struct ctm_serve {
  *	there is no such task. If start is not 0, it describes instead the member with that pid in
  *	the capsule of the task; if there is none, the task's F_GETLK reports that pid. type is set
  *	to a hash of the registers of its system call, and gpid to its Continuum process, or 0.
+ * @CTM_HOMEFS_RIGHTS: Host. Returns in handle the effective capabilities of the task whose id is
+ *	pid, or 0 if it has another user namespace. Stores up to end of its supplementary groups at
+ *	the user address start, as __u32, and sets end to their number. ESRCH as above.
  * @CTM_HOMEFS_UNSYNCED: On a table. Records whether the process has made changes that are not on
  *	disk yet (type 1) or not (0). Only the descriptor that has last set the mark can clear it.
  *	Running at home sets it too. With CTM_HOMEFS_TEST, the mark is returned in type.
@@ -2628,6 +2631,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_MOUNTS	= 23,
 	CTM_HOMEFS_ASSIGN	= 25,
 	CTM_HOMEFS_COPIES	= 26,
+	CTM_HOMEFS_RIGHTS	= 27,
 };
 
 #define CTM_DEVICES_MAX		512
