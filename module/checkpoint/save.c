@@ -31,6 +31,7 @@
 #include "process/freeze.h"
 #include "process/origin.h"
 #include "process/route.h"
+#include "process/timeouts.h"
 #include "process/usage.h"
 #include "remote/tty.h"
 
@@ -388,6 +389,7 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 
 	if (err)
 		return err;
+	ctm_waits_stop_alarms(m->p->waits);
 	m->frozen_at = jiffies;
 	err = ctm_may_act(m->p, &m->by);
 	if (err)

@@ -23,6 +23,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/clock.h"
+#include "process/timeouts.h"
 
 #define TIMERS_MAX	4096u
 #define READ_TRIES	100
@@ -322,7 +323,8 @@ static int read_all_timers(struct ctm_dump *c, struct ctm_timer_snap *snap)
 
 	ctm_cpu_times(c->leader, &user, &all, &runtime);
 	read_itimers(c->leader, &snap->it, user, all);
-	snap->it.it[ITIMER_REAL].value = ctm_from_head(c, snap->it.it[ITIMER_REAL].value);
+	snap->it.it[ITIMER_REAL].value = ctm_from_head(c, snap->it.it[ITIMER_REAL].value ?:
+						       ctm_waits_alarm(c->p->waits, c->leader));
 	for (int i = 0; i < ARRAY_SIZE(snap->it.it); i++)
 		ctm_limit_timer(&snap->it.it[i].value, &snap->it.it[i].interval);
 	snap->n = 0;

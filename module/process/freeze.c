@@ -440,6 +440,8 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		thaw_capsule(p);
 		let_settle(tries);
 	}
+	if (kind == SUSPENSION)
+		ctm_waits_stop_alarms(p->waits);
 	p->freezers = 1;
 	return 0;
 err_thaw:

@@ -520,6 +520,15 @@ test_restored_suspended() {
 		keep b && put_down && bring_back n1 --suspended && as n1 "$ctl" resume "$GPID" && stop
 }
 
+# The job is frozen for longer than its alarm allows. At last it really waits for the alarm.
+test_checkpoint_watchdog() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- perl -e '$| = 1; alarm 8; print "ready\n";
+		until (-e "$ARGV[0].1") { alarm 8; sleep 1 } print "waits\n"; sleep 1000' "$STEP") &&
+		poll 60 has_logged ready && as n1 "$ctl" suspend "$GPID" && sleep 10 && keep && put_down &&
+		allow_step 1 && bring_back n1 --suspended && sleep 10 && as n1 "$ctl" resume "$GPID" &&
+		home_status 142 && has_logged waits
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -571,4 +580,5 @@ checkpoint_tests() {
 	add -                "restored suspended: threads" test_restored_suspended threads
 	add -                "restored suspended: signals" test_restored_suspended signals
 	add -                "restored suspended: timers" test_restored_suspended timers
+	add debug            "checkpoint: a watchdog does not kill the frozen job" test_checkpoint_watchdog
 }
