@@ -444,7 +444,8 @@ struct ctm_rec_text {
  * @CTM_FILE_HOME: A file that stays on the home node; pass handle to CTM_IOC_LAND_FILE. In a
  *      checkpoint, handle must be a CTM_STREAM(). In an increment, u[0] is then the handle of the
  *      remote file that it stands for, or else u[1] is its inode number at home. In a migration,
- *      u[2] has bit N if the process has got the file as its standard stream N.
+ *      u[2] has bit N if the process has got the file as its standard stream N. In a checkpoint,
+ *      u[3] is 1 for a regular file other than the log.
  * @CTM_FILE_PIPE_R: The read end of pipe number peer. The first FILE of a pipe creates it with
  *      pipe2(), and size is its capacity (F_SETPIPE_SZ). The contents are FILEDATA of the write
  *      end, or of the read end if no write end is left. If u[0] is 1, the pipe may have more than

@@ -912,6 +912,9 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_files *t,
 			 o->locked ? ", which is locked" : "");
 	if (x->at_home && (o->kind == CTM_FILE_HOME || o->held) && !o->refused[0])
 		ctm_explain_file_reboot(x, t, o->file, o->held, buf);
+	if (x->reboot && x->at_home && o->fd >= 0 && S_ISREG(file_inode(o->file)->i_mode) &&
+	    !o->refused[0] && !ctm_may_reopen(t, o))
+		ctm_explain_file_denied(x, o->file, buf);
 	if (x->stop && o->kind != CTM_FILE_HOME && !o->refused[0] && !o->mapped)
 		ctm_explain_file_saved(x, o->file, path);
 	x->leader = x->top;

@@ -89,6 +89,7 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	if (o->kind == CTM_FILE_HOME) {
 		r->mode = ctm_home_type(f);
 		r->u[2] = c->checkpoint ? 0 : ctm_open_streams(&ctm_state(c)->files, o);
+		r->u[3] = c->checkpoint && S_ISREG(r->mode) && !ctm_is_job_log(c->p, f);
 	} else if (o->ident && c->checkpoint) {
 		/* A file that has no writer now must be unchanged at restore. */
 		bool same = !(o->ident->flags & CTM_IDENT_DIR) &&
@@ -484,6 +485,26 @@ static int write_back(struct ctm_dump *c, const struct ctm_open *o)
 			      shared ? "server" : "disk", ctm_error_string(err)) : 0;
 }
 
+/* Write the file back, and give it a handle if it begins to stay at home. */
+static int export_file(struct ctm_dump *c, struct ctm_open *o)
+{
+	bool is_remote = o->kind == CTM_FILE_HOME && !o->handle && !c->checkpoint;
+	int err = is_remote ? ctm_rfile_export(c->p, o->file, &o->handle) : 0;
+	bool is_held;
+
+	if (err)
+		return ctm_fail(c, err, "fd %d: cannot be kept at home: %s", o->fd,
+				ctm_error_string(err));
+	err = write_back(c, o);
+	is_held = !err && o->held && !o->handle;
+	if (is_held)
+		err = ctm_view_export(c, o);
+	if (!err && (is_remote || (is_held && ctm_process_is_home(c->p))) &&
+	    S_ISREG(file_inode(o->file)->i_mode) && !ctm_may_reopen(&ctm_state(c)->files, o))
+		ctm_rfile_set_inherited(c->p, o->handle);
+	return err;
+}
+
 static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *room)
 {
 	struct ctm_rec_file *r = c->buf + sizeof(struct ctm_rec);
@@ -492,16 +513,7 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 	bool contents;
 	int err;
 
-	if (o->kind == CTM_FILE_HOME && !o->handle && !c->checkpoint) {
-		bool inherited = S_ISREG(file_inode(o->file)->i_mode) &&
-				 !ctm_may_reopen(&ctm_state(c)->files, o);
-
-		err = ctm_rfile_export(c->p, o->file, inherited, &o->handle);
-		if (err)
-			return ctm_fail(c, err, "fd %d: cannot be kept at home: %s", o->fd,
-					ctm_error_string(err));
-	}
-	err = write_back(c, o) ?: o->held && !o->handle ? ctm_view_export(c, o) : 0;
+	err = export_file(c, o);
 	if (err)
 		return err;
 	fill_common(c, o, r);

@@ -1063,6 +1063,8 @@ int ctm_use_creds_anew(struct ctm_dump *c);	/* a member's restorer saw no earlie
  * Return: true if it is permitted; false also if a user serves the file and may never answer.
  */
 bool ctm_task_may(struct task_struct *t, const struct path *path, int mask);
+/* Name an open file at home that the process has no right to open after a reboot. */
+void ctm_explain_file_denied(struct ctm_explain_ctx *x, struct file *f, char *buf);
 void ctm_explain_ns(struct ctm_explain_ctx *x);
 
 /* ---- the state of a dump, c->priv ---- */

@@ -287,6 +287,15 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, const struct ctm_files *
 		note_offset(x, f);
 }
 
+void ctm_explain_file_denied(struct ctm_explain_ctx *x, struct file *f, char *buf)
+{
+	const char *path = ctm_path(file_user_path(f), buf);
+
+	if (S_ISREG(file_inode(f)->i_mode) && !IS_ERR(path) && !why_lost(f, path) &&
+	    !ctm_is_job_log(x->p, f))
+		ctm_note(x, "reboot", "a file that its user may not open again: %s", path);
+}
+
 /* A lock is not among these: another program can take it first. Nor is a socket, for its peers. */
 static bool comes_back(const struct ctm_explain_ctx *x, struct file *f, const char *path)
 {
@@ -332,6 +341,8 @@ int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
 	}
 	while ((f = ctm_deputy_next_file(x->p, &handle))) {
 		ctm_explain_file_reboot(x, NULL, f, handle >= CTM_VIEW_HANDLE_FIRST, buf);
+		if (ctm_rfile_is_inherited(x->p, handle))
+			ctm_explain_file_denied(x, f, buf);
 		fput(f);
 		cond_resched();
 	}

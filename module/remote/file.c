@@ -160,21 +160,38 @@ struct mem_cgroup *ctm_home_charge(struct ctm_rfiles *rf)
 	return set_active_memcg(READ_ONCE(rf->memcg) ?: READ_ONCE(rf->job_memcg));
 }
 
-int ctm_rfile_export(struct ctm_process *p, struct file *f, bool inherited, u64 *handle)
+void ctm_rfile_set_inherited(struct ctm_process *p, u64 handle)
+{
+	struct ctm_rfiles *rf = ctm_rfiles_of(p);
+	struct ctm_hfile *hf = rf ? ctm_hfile_find(rf, handle) : NULL;
+
+	if (hf) {
+		WRITE_ONCE(hf->inherited, true);
+		ctm_hfile_put(hf);
+	}
+}
+
+bool ctm_rfile_is_inherited(struct ctm_process *p, u64 handle)
+{
+	struct ctm_rfiles *rf = ctm_rfiles_of(p);
+	struct ctm_hfile *hf = rf ? ctm_hfile_find(rf, handle) : NULL;
+	bool ret = hf && READ_ONCE(hf->inherited);
+
+	if (hf)
+		ctm_hfile_put(hf);
+	return ret;
+}
+
+int ctm_rfile_export(struct ctm_process *p, struct file *f, u64 *handle)
 {
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 	int err = rf ? ctm_home_export(rf, f, handle) : -ENOMEM;
-	struct ctm_hfile *hf = err || !inherited ? NULL : ctm_hfile_find(rf, *handle);
 
 	if (!err && !READ_ONCE(ctm_home_server(rf)->job_memcg)) {
 		struct mem_cgroup *memcg = ctm_process_memcg(p);
 
 		if (cmpxchg(&ctm_home_server(rf)->job_memcg, NULL, memcg))
 			mem_cgroup_put(memcg);
-	}
-	if (hf) {
-		WRITE_ONCE(hf->inherited, true);
-		ctm_hfile_put(hf);
 	}
 	return err;
 }

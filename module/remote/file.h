@@ -41,7 +41,6 @@ struct poll_table_struct;
  * ctm_rfile_export() - add an open file to the home node's table
  * @p: process that owns the file
  * @f: open file
- * @inherited: @p could not open it by its path, so a checkpoint must not rely on that
  * @handle: receives the handle; the same file always gets the same handle
  *
  * The table holds a reference to @f until the process runs at home again or exits.
@@ -50,7 +49,14 @@ struct poll_table_struct;
  * Return: 0, -EMFILE if the table is full, -EOPNOTSUPP for a directory, an O_PATH file or an
  * unsupported socket, -ESRCH if the process has exited, or -ENOMEM.
  */
-int ctm_rfile_export(struct ctm_process *p, struct file *f, bool inherited, u64 *handle);
+int ctm_rfile_export(struct ctm_process *p, struct file *f, u64 *handle);
+
+/* At home: @p could not open the file @handle by its path, as after a checkpoint or a reboot. */
+void ctm_rfile_set_inherited(struct ctm_process *p, u64 handle);
+bool ctm_rfile_is_inherited(struct ctm_process *p, u64 handle);
+
+/* At home: is @f the log of "run -d", which continuumd names after the process? */
+bool ctm_is_job_log(const struct ctm_process *p, const struct file *f);
 /**
  * ctm_rfiles_keep_mounts() - keep the mount namespaces that the exported files were opened in
  * @p: frozen process, all of whose files have been exported

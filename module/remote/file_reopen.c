@@ -56,24 +56,28 @@ static const char *choose_path(const char *first, const char *now)
 	       first : now;
 }
 
+bool ctm_is_job_log(const struct ctm_process *p, const struct file *f)
+{
+	char name[CTM_GPID_TEXT + 1];
+
+	snprintf(name, sizeof(name), "%pd", f->f_path.dentry);
+	return f->f_flags & O_APPEND && !(f->f_mode & FMODE_READ) &&
+	       !strcmp(name, ctm_gpid_string(p->family));
+}
+
 void ctm_hfile_classify(struct ctm_hfile *hf)
 {
 	struct file *f = hf->file;
-	char name[CTM_GPID_TEXT + 1];
 
 	INIT_LIST_HEAD(&hf->reopened);
 	hf->regular = S_ISREG(ctm_home_type(f));
 	hf->path = hf->regular ? copy_path(f) : NULL;
 	if (!hf->regular || !(f->f_mode & FMODE_WRITE))
 		return;
-	if (f->f_flags & O_APPEND) {
-		/* continuumd names the log of "run -d" after the process. */
-		snprintf(name, sizeof(name), "%pd", f->f_path.dentry);
-		hf->log = hf->rf->p && !(f->f_mode & FMODE_READ) &&
-			  !strcmp(name, ctm_gpid_string(hf->rf->p->family));
-	} else {
+	if (f->f_flags & O_APPEND)
+		hf->log = hf->rf->p && ctm_is_job_log(hf->rf->p, f);
+	else
 		hf->rewritten = f->f_mode & FMODE_READ || f->f_pos != i_size_read(file_inode(f));
-	}
 }
 
 void ctm_hfile_sync_log(struct ctm_hfile *hf)

@@ -1221,6 +1221,17 @@ test_reboot_stays_suspended() {
 		home_status 7
 }
 
+# Root opens the output for a user's job, as with "sudo -u user command >file".
+test_reboot_foreign_output() {
+	step_dirs && GPID=$(on n1 "$ctl" run -d --pin -- sh -c 'exec setpriv --reuid "$1" --regid nogroup --clear-groups \
+		sh -c "echo ready; until [ -e $2 ]; do sleep 0.5; done; echo more" >$0/out' "$DIR" "$USER" "$STEP.1") &&
+		says "$DIR/out" ready || return
+	local USER=root named="would lose.*may not open again: $DIR/out"
+
+	says_and_fails "$named" ctl n1 drain --check && move n2 && says_and_fails "$named" ctl n1 drain --check &&
+		move n1 && restarts_daemon && home_finds "n1 running" && allow_step 1 && home_status 135
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1314,4 +1325,5 @@ reboot_tests() {
 		'import ctypes; c = ctypes.CDLL(None); s = c.semget(77, 1, 0o1600); c.semctl(s, 0, 16, 5)' \
 		'assert c.semctl(s, 0, 12) == 5 and not c.semctl(s, 0, 0)'
 	add slow "reboot: a suspended job does not run on its way" test_reboot_stays_suspended
+	add slow "reboot: output that the job may not open again is not lost in silence" test_reboot_foreign_output
 }

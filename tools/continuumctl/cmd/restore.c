@@ -81,7 +81,7 @@ struct restoring {
 	char log_dir[PATH_MAX];
 	bool terminal;			/* the process has a terminal */
 	bool has_children;		/* of a distributed fork, for which it may still wait */
-	bool was_piped[2];		/* its standard input or output was a pipe or a socket */
+	bool was_cut[2];		/* its standard input or output cannot be opened again */
 	bool has_cut_pipe;		/* it reads a named pipe whose outside writer has gone */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
@@ -107,7 +107,8 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_HOME &&
 	    file->handle - CTM_STREAM(0) <= STDOUT_FILENO)
-		r->was_piped[file->handle - CTM_STREAM(0)] |= S_ISFIFO(file->mode) || S_ISSOCK(file->mode);
+		r->was_cut[file->handle - CTM_STREAM(0)] |=
+			S_ISFIFO(file->mode) || S_ISSOCK(file->mode) || file->u[3];
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_PIPE_R)
 		r->has_cut_pipe |= file->u[4];
 	if (rec->type == CTM_REC_HEAD)
@@ -451,10 +452,10 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 	if (r->started)
 		head->flags |= CTM_ADOPT_PIN;
 	/* A shell takes the failure of a read for the end of its input. */
-	if (r->parked && r->detach && r->was_piped[STDIN_FILENO]) {
+	if (r->parked && r->detach && r->was_cut[STDIN_FILENO]) {
 		head->flags |= CTM_ADOPT_FILE_LOSS;
 		fprintf(stderr,
-			"continuumctl: the pipe or socket on its standard input was cut, so its exit status cannot be 0\n");
+			"continuumctl: the file, pipe or socket on its standard input was cut, so its exit status cannot be 0\n");
 	}
 	/* The shutdown may have ended or saved the writer before it saved this job. */
 	if (r->parked && r->detach && r->has_cut_pipe) {
@@ -463,10 +464,10 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 			"continuumctl: the writer of a named pipe that it reads may have been cut off, so its exit status cannot be 0\n");
 	}
 	/* The reader has seen the end of its input, so the job must not report success. */
-	if (r->parked && r->detach && r->was_piped[STDOUT_FILENO]) {
+	if (r->parked && r->detach && r->was_cut[STDOUT_FILENO]) {
 		head->flags |= CTM_ADOPT_FILE_LOSS;
 		fprintf(stderr,
-			"continuumctl: the pipe or socket on its standard output was cut; the rest goes to its log, and its exit status cannot be 0\n");
+			"continuumctl: the file, pipe or socket on its standard output was cut; the rest goes to its log, and its exit status cannot be 0\n");
 	}
 }
 
