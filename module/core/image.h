@@ -374,7 +374,7 @@ struct ctm_rec_mm {
 #define CTM_XFEATURES		32u
 #define CTM_VDSO_MAX		(64u * 1024)
 #define CTM_PLATFORM_IN_HANDLER	(1u << 0)	/* a thread runs a signal handler */
-#define CTM_PLATFORM_IN_VDSO	(1u << 1)	/* that handler will return into the vDSO */
+#define CTM_PLATFORM_IN_VDSO	(1u << 1)	/* a thread will go on inside the vDSO */
 
 /**
  * struct ctm_rec_platform - PLATFORM: what a restore on another kernel or CPU needs to know

@@ -12,6 +12,7 @@
 #include "core/baseline.h"
 #include "dump/internal.h"
 #include "process/deadline.h"
+#include "process/freeze.h"
 #include "process/sigframe.h"
 #include "process/usage.h"
 
@@ -66,11 +67,14 @@ int ctm_platform_check(struct ctm_dump *c)
 	if (same_build(c, &self) && c->to->xfeatures == self.xfeatures &&
 	    c->to->xstate_size == self.xstate_size)
 		return 0;
-	for (i = 0; i < s->ntasks; i++)
+	for (i = 0; i < s->ntasks; i++) {
 		c->platform |= ctm_sigframes(s->tasks[i], c->buf);
+		if (ctm_runs_vdso(s->tasks[i]))
+			c->platform |= CTM_PLATFORM_IN_VDSO;
+	}
 	if (c->platform & CTM_PLATFORM_IN_VDSO && (c->to ? !same_build(c, &self) : c->may_wait))
 		return ctm_fail(c, -EAGAIN,
-				"a signal handler has interrupted a call of the vDSO, which another kernel build cannot continue: try again");
+				"a stop or a signal handler has interrupted a call of the vDSO, which another kernel build cannot continue: try again");
 	return 0;
 }
 

@@ -25,6 +25,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/freeze.h"
 #include "process/usage.h"
 #include "remote/homefs.h"
 
@@ -112,6 +113,7 @@ static void check_threads(struct ctm_explain_ctx *x)
 	struct task_struct *t;
 	const char *why = NULL;
 	unsigned int n = 0, bound = 0;
+	bool needs_build = false;
 	char comm[TASK_COMM_LEN] = "";
 
 	rcu_read_lock();
@@ -120,6 +122,7 @@ static void check_threads(struct ctm_explain_ctx *x)
 			continue;
 		n++;
 		bound += ctm_thread_is_bound(x->p, t);
+		needs_build |= x->reboot && x->at_home && task_is_stopped(t) && ctm_runs_vdso(t);
 		if (!why)
 			why = find_thread_blocker(t);
 		if (why && !comm[0])
@@ -129,6 +132,9 @@ static void check_threads(struct ctm_explain_ctx *x)
 	rcu_read_unlock();
 	if (why)
 		ctm_stop(x, "thread %s %s: cannot move", comm, why);
+	if (needs_build)
+		ctm_note(x, "reboot",
+			 "with another kernel, a thread that is stopped in the vDSO: continue it for a moment");
 	/* A restored srun only fails, and a script would go on without the results. */
 	if (x->checkpoint && !strcmp(x->leader->comm, "srun"))
 		ctm_stop(x,

@@ -176,17 +176,20 @@ bool ctm_in_vdso(struct task_struct *t)
 	return ip - start < size;
 }
 
-const char *ctm_unsettled(struct task_struct *t)
+/* A main thread that had exited calls exit(2) from the vDSO after a restore. */
+bool ctm_runs_vdso(struct task_struct *t)
 {
 	struct pt_regs regs;
 
+	return ctm_in_vdso(t) && !(ctm_task_regs(t, &regs) && regs.orig_ax == __NR_exit);
+}
+
+const char *ctm_unsettled(struct task_struct *t)
+{
 	if (t->vfork_done)
 		return "is between vfork and exec";
-	/* A main thread that had exited calls exit(2) from the vDSO after a restore. */
-	if (!ctm_in_vdso(t) || (ctm_task_regs(t, &regs) && regs.orig_ax == __NR_exit))
-		return NULL;
-	return task_is_stopped(t) ? "was stopped in the vDSO, and must be continued for a moment" :
-	       "is reading the clock in the vDSO";
+	/* A stopped thread will not get any further; see ctm_platform_check(). */
+	return task_is_stopped(t) || !ctm_runs_vdso(t) ? NULL : "is reading the clock in the vDSO";
 }
 
 static bool all_settled(struct ctm_process *p)

@@ -119,6 +119,8 @@ bool ctm_task_regs(struct task_struct *t, struct pt_regs *regs);
 
 /* Would @t, which is frozen or current, go on inside the vDSO? */
 bool ctm_in_vdso(struct task_struct *t);
+/* The same, unless it only exits there. Only this kernel build can continue such a thread. */
+bool ctm_runs_vdso(struct task_struct *t);
 
 /* Does ctm_process.stepping work on this kernel? */
 bool ctm_freeze_can_step(void);

@@ -148,7 +148,7 @@ static void vdso_replace(struct restore *r)
 	char why[PROXY_WHY];
 
 	if (r->platform && r->platform->flags & CTM_PLATFORM_IN_VDSO)
-		restore_fail(r, EXDEV, "on another kernel build: a signal handler has interrupted a call of the vDSO");
+		restore_fail(r, EXDEV, "on another kernel build: a stop or a signal handler has interrupted a call of the vDSO");
 	if (!p || !proxy_remove(r, p)) {
 		p = p ?: proxy_create(r);
 		own_move(r, r->land.hole - BELOW_HOLE, 0);

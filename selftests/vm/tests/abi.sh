@@ -75,6 +75,18 @@ test_spinners() {
 		as n1 "$ctl" restore -d "$image" && stop
 }
 
+stops_in_vdso() {
+	on n1 bash -c 'IFS="- " read -r from to _ < <(grep -F "[vdso]" /proc/$0/maps)
+		while kill -CONT $0 && sleep 0.1 && kill -STOP $0 && sleep 0.1; do
+			ip=$(</proc/$0/syscall) && ((${ip##* } >= 0x$from && ${ip##* } < 0x$to)) && exit
+		done; exit 1' "$(field pid)"
+}
+
+test_stopped_in_vdso() {
+	start counter vdso && stops_in_vdso && says_and_fails 'stopped in the vDSO' ctl n1 drain --check &&
+		move n2 && keep && put_down && bring_back n1 && as n1 "$ctl" kill -s CONT "$GPID" && stop
+}
+
 abi_tests() {
 	add debug "abi: many threads in the vDSO" test_spinners
 	add gate,debug "abi: a checkpoint of another kernel build" test_other_build
@@ -82,4 +94,5 @@ abi_tests() {
 	add - "abi: another layout of the extended state" test_other_layout
 	add - "abi: the images of released versions" test_released_images
 	add - "abi: run --cpu limits the C library" test_baseline_option
+	add - "abi: a thread is stopped in the vDSO" test_stopped_in_vdso
 }
