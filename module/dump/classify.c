@@ -631,12 +631,12 @@ static void count_area(struct ctm_open *o)
 	o->own++;
 }
 
-/* The restorer has its own way to open a program that may only be executed. */
+/* Only root can save a program that may only be executed, and can make it readable later. */
 static bool may_map_again(struct ctm_files *t, const struct file *f)
 {
 	struct ctm_tgroup *m;
 
-	if (is_user_fs(f) || file_inode(f)->i_mode & 0111)
+	if (is_user_fs(f) || (file_inode(f)->i_mode & 0111 && !t->c->increment))
 		return true;
 	ctm_each_tgroup(m, t->tree)
 		if (ctm_task_may(m->leader, file_user_path(f), MAY_READ))

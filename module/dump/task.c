@@ -186,12 +186,30 @@ static void check_cwd(struct ctm_explain_ctx *x)
 	path_put(&pwd);
 }
 
+/* The restore opens the program with the rights of the process. */
+static void check_program(struct ctm_explain_ctx *x)
+{
+	struct mm_struct *mm = get_task_mm(x->leader);
+	struct file *exe = mm ? ctm_mm_exe_file(mm) : NULL;
+
+	if (exe && !ctm_fs_users(file_inode(exe)->i_sb) && !ctm_is_removed(file_user_path(exe)) &&
+	    !ctm_task_may(x->leader, file_user_path(exe), MAY_READ) &&
+	    !ctm_task_may(x->top, file_user_path(exe), MAY_READ))
+		ctm_note(x, "reboot", "a program that its user may not read: %pD", exe);
+	if (exe)
+		fput(exe);
+	if (mm)
+		mmput_async(mm);
+}
+
 void ctm_explain_task(struct ctm_explain_ctx *x)
 {
 	check_cwd(x);
 	if (!x->fork)
 		check_sharing(x);
 	check_threads(x);
+	if (x->reboot && x->at_home)
+		check_program(x);
 }
 
 /* ---- records ---- */

@@ -1232,6 +1232,11 @@ test_reboot_foreign_output() {
 		move n1 && restarts_daemon && home_finds "n1 running" && allow_step 1 && home_status 135
 }
 
+test_check_unreadable_program() {
+	step_dirs && on n1 install -m 711 /bin/sleep "$DIR/hidden" && GPID=$(as n1 "$ctl" run -d --pin "$DIR/hidden" 1000) &&
+		says_and_fails 'would lose.*may not read: hidden' ctl n1 drain --check && put_down
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1326,4 +1331,5 @@ reboot_tests() {
 		'assert c.semctl(s, 0, 12) == 5 and not c.semctl(s, 0, 0)'
 	add slow "reboot: a suspended job does not run on its way" test_reboot_stays_suspended
 	add slow "reboot: output that the job may not open again is not lost in silence" test_reboot_foreign_output
+	add - "reboot: drain names a program that may only be executed" test_check_unreadable_program
 }
