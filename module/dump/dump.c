@@ -321,6 +321,9 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	/* Only this node could find out later whether the silent home has kept its changes. */
 	if (c->checkpoint && !c->increment && READ_ONCE(c->p->loss_unknown))
 		h.flags |= CTM_ADOPT_LOSS;
+	/* Privileged programs start at home, so that is the CPU which they may rely on. */
+	if (c->checkpoint && ctm_process_is_home(c->p) && ctm_beyond_baseline(c))
+		h.flags &= ~CTM_ADOPT_CPU;
 	h.xfeatures = ctm_xstate_features(xstate, len);
 	h.xstate_size = len;
 	kvfree(xstate);

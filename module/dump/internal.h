@@ -40,6 +40,8 @@ struct ctm_tgroups;
  * Return: 0, or a negative errno with c->why set.
  */
 int ctm_platform_check(struct ctm_dump *c);
+/* Return a member whose C library does not know the baseline, or NULL. This uses c->buf. */
+const struct ctm_tgroup *ctm_beyond_baseline(struct ctm_dump *c);
 int ctm_dump_platform(struct ctm_dump *c);
 
 /* ---- mm.c: the areas of an address space ---- */

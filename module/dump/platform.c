@@ -5,6 +5,7 @@
  * The restorer replaces the vDSO and converts the threads' registers. It cannot do that for the
  * registers that a signal frame holds on a stack, so this file reports such frames.
  */
+#include <linux/auxvec.h>
 #include <linux/mm.h>
 #include <asm/vdso.h>
 
@@ -21,12 +22,25 @@ static bool same_build(const struct ctm_dump *c, const struct ctm_abi *self)
 	return c->to && !memcmp(c->to->vdso_id, self->vdso_id, sizeof(self->vdso_id));
 }
 
+/* glibc ignores the tunable in a program that has gained privileges. */
+static bool is_secure(const struct mm_struct *mm)
+{
+	unsigned int i;
+
+	for (i = 0; i + 1 < ARRAY_SIZE(mm->saved_auxv) && mm->saved_auxv[i]; i += 2)
+		if (mm->saved_auxv[i] == AT_SECURE)
+			return mm->saved_auxv[i + 1];
+	return false;
+}
+
 /* Did @m start without the tunable? A process title may have replaced its environment. */
 static bool ignores_baseline(struct ctm_dump *c, const struct ctm_tgroup *m)
 {
 	unsigned long start = m->areas.mm->env_start, len = m->areas.mm->env_end - start;
 	char *text = c->buf, *at;
 
+	if (is_secure(m->areas.mm))
+		return true;
 	if (len >= CTM_REC_MAX || ctm_read_memory(m->leader, start, text, len) != len)
 		return false;
 	text[len] = '\0';
@@ -36,20 +50,26 @@ static bool ignores_baseline(struct ctm_dump *c, const struct ctm_tgroup *m)
 	return true;
 }
 
-/* ctm_baseline_exec() leaves out another user's programs. Their glibc uses all that the CPU has. */
-static int check_baseline(struct ctm_dump *c)
+const struct ctm_tgroup *ctm_beyond_baseline(struct ctm_dump *c)
 {
 	struct ctm_tgroup *m;
 
-	if (!c->to || c->forced || !(c->p->flags & CTM_ADOPT_CPU) ||
-	    !ctm_abi_may_send(c->to, CTM_NEEDS_FORCED, NULL))
-		return 0;
 	ctm_each_tgroup(m, &ctm_state(c)->tree)
-		if (ignores_baseline(c, m))
-			return ctm_fail(c, -EXDEV,
-					"%.16s has started without GLIBC_TUNABLES, so it may use CPU features beyond its baseline; --force overrides this",
-					m->leader->comm);
-	return 0;
+		if (c->p->flags & CTM_ADOPT_CPU && ignores_baseline(c, m))
+			return m;
+	return NULL;
+}
+
+static int check_baseline(struct ctm_dump *c)
+{
+	bool is_lesser = c->to && !c->forced && ctm_abi_may_send(c->to, CTM_NEEDS_FORCED, NULL);
+	const struct ctm_tgroup *m = is_lesser ? ctm_beyond_baseline(c) : NULL;
+
+	if (!m)
+		return 0;
+	return ctm_fail(c, -EXDEV,
+			"%.16s is privileged or has started without GLIBC_TUNABLES, so it may use CPU features beyond its baseline; --force overrides this",
+			m->leader->comm);
 }
 
 int ctm_platform_check(struct ctm_dump *c)
