@@ -56,6 +56,7 @@
 #define LOOK_MS		200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
+#define PASSING_TRIES	8		/* within PATIENCE_MS, for an obstacle that may pass */
 #define RESTORE_TRIES	3
 #define RESTORE_PAUSE_S	10
 #define SHARE_QUEUE_BYTES (16 << 20)
@@ -475,6 +476,23 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	return 0;
 }
 
+/* The process may have been suspended at a bad moment, such as in the handshake of a connection. */
+static int save_patiently(int device, const struct ctm_info *p, const char *name, bool *suspended,
+			  char reason[CTM_REASON_MAX])
+{
+	uint64_t until = loop_now_ms() + PATIENCE_MS;
+
+	for (unsigned int tries = 1; ; tries++) {
+		int error = save_image(device, p, name, suspended, reason);
+
+		if (error != -EIO || !shuts_down || *suspended || tries == PASSING_TRIES ||
+		    loop_now_ms() >= until || loop_now_ms() >= waits_end || is_orphan() ||
+		    continuum_resume(device, p->gpid, NULL) || !reboot_can_save(device, p))
+			return error;
+		usleep(tries * LOOK_MS * 1000 / 4);
+	}
+}
+
 static int move(int device, const struct ctm_info *p, const char *node, uint32_t flags,
 		struct ctm_migrate *result)
 {
@@ -580,7 +598,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 		return -EIO;
 	continuum_gpid_print(p->gpid, name);
 	for (int tries = SAVE_TRIES; tries-- && (error == -ESTALE || error == -EINTR); ) {
-		error = save_image(device, p, name, &suspended, reason);
+		error = save_patiently(device, p, name, &suspended, reason);
 		if (error)
 			continue;
 		saved = true;

@@ -1237,6 +1237,16 @@ test_check_unreadable_program() {
 		says_and_fails 'would lose.*may not read: hidden' ctl n1 drain --check && put_down
 }
 
+# The job has half a datagram in a socket until three checkpoints have failed.
+test_reboot_passing_obstacle() {
+	start_python 'a = s.socket(s.AF_INET, s.SOCK_DGRAM); a.connect(("127.0.0.1", 9)); a.send(b"x", s.MSG_MORE)
+print("ready", file=open(sys.argv[1], "w"), flush=True)
+while not os.path.exists(sys.argv[1] + ".go"): time.sleep(.02)
+a.close()' && as n1 "$ctl" set "$GPID" pin on || return
+	on n1 sh -c 'tail -n 0 -f /var/log/continuum/continuumd.log | { grep -m 3 "half a datagram"; : >"$0"; }' "$OUT.go" &
+	restarts_daemon && home_logged "$GPID is saved" && home_finds "n1 running" && put_down && wait $!
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1332,4 +1342,5 @@ reboot_tests() {
 	add slow "reboot: a suspended job does not run on its way" test_reboot_stays_suspended
 	add slow "reboot: output that the job may not open again is not lost in silence" test_reboot_foreign_output
 	add - "reboot: drain names a program that may only be executed" test_check_unreadable_program
+	add slow "reboot: an obstacle to the saving passes" test_reboot_passing_obstacle
 }
