@@ -489,7 +489,8 @@ struct ctm_rec_text {
  * @CTM_FILE_SEGMENT: A System V shared memory segment of size bytes, with its contents in
  *      FILEDATA. It has no open file or FD. u[0] is the id, u[1]
  *      the key, u[2] the mode, u[3] the uid, u[4] the gid. SHM_DEST (01000) in the mode means
- *      that the last detach removes the segment.
+ *      that the last detach removes the segment. peer is 1 if the process is at home, and has
+ *      created the segment since it came there.
  * @CTM_FILE_PTM: The master end of PTY record number peer. Each PTY has only one.
  * @CTM_FILE_PTS: An open file for the slave end of PTY record number peer. With peer 0, the
  *      terminal is hung up.

@@ -346,6 +346,7 @@ struct ctm_segment {
 	struct file *file;		/* referenced */
 	int id, key;
 	u32 mode, uid, gid, maker;
+	bool is_own;			/* it was created in this capsule, at home */
 	u64 size, attached;
 };
 

@@ -80,7 +80,8 @@ static struct kern_ipc_perm *next_locked(const struct ctm_files *t, struct ipc_n
 
 /* ---- segments ---- */
 
-static void copy_segment(struct ctm_segment *to, const struct ctm_ipc_segment *s)
+static void copy_segment(struct ctm_segment *to, const struct ctm_ipc_segment *s,
+			 const struct pid_namespace *own)
 {
 	to->file = get_file(s->file);
 	to->id = s->perm.id;
@@ -89,6 +90,7 @@ static void copy_segment(struct ctm_segment *to, const struct ctm_ipc_segment *s
 	to->uid = from_kuid(&init_user_ns, s->perm.uid);
 	to->gid = from_kgid(&init_user_ns, s->perm.gid);
 	to->maker = from_kuid(&init_user_ns, s->perm.cuid);
+	to->is_own = own && ns_of_pid(s->creator) == own;
 	to->size = s->size;
 	to->attached = s->attached;
 }
@@ -104,7 +106,8 @@ static int read_segments(struct ctm_files *t, struct task_struct *leader, unsign
 	for (; (p = next_locked(t, ns, CTM_IPC_SEGMENTS, &at, &err)); at++) {
 		if (t->nsegments < room)
 			copy_segment(&t->segment[t->nsegments++],
-				     container_of(p, struct ctm_ipc_segment, perm));
+				     container_of(p, struct ctm_ipc_segment, perm),
+				     t->at_home ? READ_ONCE(t->p->pid_ns) : NULL);
 		else
 			err = -ENOBUFS;
 		unlock(&p->lock);
@@ -198,6 +201,7 @@ void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 	r->oflags = 0;
 	r->pos = 0;
 	r->size = s->size;
+	r->peer = s->is_own;
 	r->u[0] = s->id;
 	r->u[1] = (u32)s->key;
 	r->u[2] = s->mode & (0777 | CTM_SHM_DEST);

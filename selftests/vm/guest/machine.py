@@ -1073,4 +1073,22 @@ def test_timer_in_dump(job):
     restored(job, "os.waitpid(child, 0)[1]", 0)
 
 
+def test_saved_objects(job):
+    """The job could remove them on another node, and must not find them when it returns."""
+    key = os.getpid()
+    job(f"shm = must(libc.shmget({key}, 4096, 0o1600)); words = attach(shm); words[0] = 7")
+    sem = job.value("(sem := must(libc.semget(0, 1, 0o600)))")
+    others = int(job.ctl("run", "ipcmk", "-M", "4096").split()[-1])
+    job(f"add(sem, 5); foreign = attach({others})")
+    assert "to itself" in job.ctl("checkpoint", "--kill", job.gpid, "image")
+    job(f"libc.shmdt(foreign), libc.shmctl({others}, IPC_RMID, 0)", (0, 0))
+    assert "bytes=" in job.ctl("checkpoint", "--kill", job.gpid, "image")
+    job.run.wait()
+    assert libc.shmget(key, 0, 0) == -1 and f" {sem} " not in open("/proc/sysvipc/sem").read()
+    job.run = subprocess.Popen([sys.argv[2], "restore", "image"], stdin=subprocess.PIPE,
+                               stdout=subprocess.PIPE, text=True)
+    job("words[0], libc.semctl(sem, 0, GETVAL)", (7, 5))
+    job("libc.shmctl(shm, IPC_RMID, 0), libc.semctl(sem, 0, IPC_RMID)", (0, 0))
+
+
 run_test(globals()["test_" + sys.argv[1]])

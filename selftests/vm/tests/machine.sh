@@ -154,4 +154,5 @@ machine_tests() {
 	add -     "machine: restored System V objects migrate" test_machine "$USER" restored_objects
 	add -     "machine: sparse and short-lived System V memory" test_machine root odd_segments
 	add slow  "machine: a timer expires during a checkpoint" test_machine "$USER" timer_in_dump
+	add -     "machine: System V objects go into a checkpoint with their job" test_machine "$USER" saved_objects
 }

@@ -28,10 +28,12 @@
 #include "continuumctl/util/image_source.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
+#include "lib/cluster.h"
 #include "lib/imageblocks.h"
 #include "checkpoint.h"
 #include "image_info.h"
 #include "saved_files.h"
+#include "saved_ipc.h"
 #include "saved_journal.h"
 
 #define AGAIN		(-1)	/* like an exit status: repeat the dump while it is suspended */
@@ -345,7 +347,7 @@ static int copy_record(struct image_writer *w, int device, char *buffer)
 	if (!error)
 		error = read_whole(device, rec + 1, rec->len);
 	if (!error)
-		error = image_write_record(w, rec);
+		error = image_write_record(w, rec) ?: saved_ipc_scan(rec);
 	if (error || rec->type != CTM_REC_PAGES)
 		return error;
 	count = ((struct ctm_rec_pages *)(rec + 1))->count;
@@ -684,17 +686,28 @@ static int save(uint64_t gpid, const char *name, const char *path, struct ctm_ch
 	return status;
 }
 
+static bool is_home_of(const struct ctm_checkpoint *c)
+{
+	struct ctm_forward forward;
+	struct node self;
+
+	return !cluster_survey(&self, NULL) && self.id == continuum_where(c->gpid, &forward);
+}
+
 /* A restore takes this checkpoint for the last state of the process, so a stale one must go. */
 static int try_save_and_kill(uint64_t gpid, const char *name, const char *path)
 {
 	struct ctm_checkpoint c;
 	int status;
 
+	saved_ipc_free();
 	call_watched(CTM_IOC_SUSPEND, CTM_TARGET_SAVING);
 	status = save(gpid, name, path, &c);
 	if (status)
 		return status;
 	status = (held.watched ? DONE : check_held(gpid, name)) ?: kill_held(gpid, name);
+	if (!status && is_home_of(&c))
+		saved_ipc_remove(c.uid);
 	if (status == AGAIN && path)
 		unlink(path);
 	else if (status == AGAIN)

@@ -33,6 +33,7 @@
 #include "core/inodes.h"
 #include "lib/text.h"
 #include "saved_files.h"
+#include "saved_ipc.h"
 #include "saved_progress.h"
 #include "saved_temporary.h"
 #include "view/mounts.h"
@@ -1354,7 +1355,7 @@ int saved_files_sync(struct image_place *place)
 			say_unsaved(file);
 		if (rec->type == CTM_REC_FILE && !was_written(file))
 			file->mode = 0;
-		error = saved_files_scan(&s, rec);
+		error = saved_files_scan(&s, rec) ?: saved_ipc_scan(rec);
 	}
 	if (error >= 0)
 		error = each_written(&s, sync_file, OUTPUT_KEEP);

@@ -33,6 +33,7 @@ struct object {
 	uid_t creator;
 	time_t changed, used;
 	bool has_user;		/* that is alive */
+	bool is_own;		/* the saved process has created it */
 };
 
 static struct object *saved;
@@ -41,6 +42,12 @@ static size_t saved_count;
 static const char *name_of(enum kind kind)
 {
 	return kind == SEGMENT ? "shared memory" : kind == QUEUE ? "message queue" : "semaphores";
+}
+
+static bool is_made_by_job(uint32_t id)
+{
+	return id >> CTM_IPC_SEQUENCE_SHIFT &&
+	       id % (1u << CTM_IPC_SEQUENCE_SHIFT) - CTM_IPC_INDEX_FIRST < CTM_IPC_INDEXES;
 }
 
 int saved_ipc_scan(const struct ctm_rec *rec)
@@ -55,6 +62,8 @@ int saved_ipc_scan(const struct ctm_rec *rec)
 		o = (struct object){ SEGMENT, .id = (int)f->u[0], .key = (key_t)f->u[1] };
 	else
 		return 0;
+	/* Semaphores do not record their creator. Those with a key may be another job's. */
+	o.is_own = o.kind == SEGMENT ? f->peer : o.key == IPC_PRIVATE && is_made_by_job(set->id);
 	all = reallocarray(saved, saved_count + 1, sizeof(*all));
 	if (!all) {
 		fail(-ENOMEM, "%s", strerror(ENOMEM));
@@ -124,18 +133,19 @@ static bool get_object(enum kind kind, int index, struct object *o)
 	case SEGMENT:
 		id = shmctl(index, SHM_STAT_ANY, &m);
 		*o = (struct object){ kind, id, m.shm_perm.__key, m.shm_perm.cuid, m.shm_ctime,
-				      m.shm_atime, m.shm_nattch || is_alive(m.shm_cpid) };
+				      m.shm_atime, m.shm_nattch || is_alive(m.shm_cpid), false };
 		break;
 	case SEMAPHORES:
 		id = semctl(index, 0, SEM_STAT_ANY, &s);
 		*o = (struct object){ kind, id, s.sem_perm.__key, s.sem_perm.cuid, s.sem_ctime,
-				      s.sem_otime, id >= 0 && is_alive(PEEK(semctl, id, 0, GETPID, 0)) };
+				      s.sem_otime, id >= 0 && is_alive(PEEK(semctl, id, 0, GETPID, 0)),
+				      false };
 		break;
 	default:
 		id = msgctl(index, MSG_STAT_ANY, &q);
 		*o = (struct object){ kind, id, q.msg_perm.__key, q.msg_perm.cuid, q.msg_ctime,
 				      q.msg_stime > q.msg_rtime ? q.msg_stime : q.msg_rtime,
-				      is_alive(q.msg_lspid) || is_alive(q.msg_lrpid) };
+				      is_alive(q.msg_lspid) || is_alive(q.msg_lrpid), false };
 	}
 	return id >= 0;
 }
@@ -168,6 +178,21 @@ int saved_ipc_check_later(const struct image_head *head, int64_t ended_ns)
 		}
 	}
 	return 0;
+}
+
+void saved_ipc_remove(uid_t creator)
+{
+	for (const struct object *o = saved; o < saved + saved_count; o++) {
+		struct object now;
+
+		if (!o->is_own || !get_object(o->kind, o->id, &now) ||
+		    now.id != o->id || now.key != o->key || now.creator != creator || now.has_user)
+			continue;
+		if (o->kind == SEGMENT)
+			shmctl(o->id, IPC_RMID, NULL);
+		else
+			semctl(o->id, 0, IPC_RMID);
+	}
 }
 
 void saved_ipc_free(void)

@@ -44,6 +44,15 @@ int saved_ipc_check_rival(const char *rival);
  */
 int saved_ipc_check_later(const struct image_head *head, int64_t ended_ns);
 
+/**
+ * saved_ipc_remove() - remove the originals, at the home of a process that has ended at its checkpoint
+ * @creator: the user of the process
+ *
+ * The process may change or remove its objects on another node, and would find the old ones when it
+ * returns. Objects stay if another program may have made them, or if somebody uses them.
+ */
+void saved_ipc_remove(uid_t creator);
+
 /* Forget what saved_ipc_scan() has noted. */
 void saved_ipc_free(void);
 
