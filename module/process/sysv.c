@@ -296,17 +296,20 @@ int ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
 static int semget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 {
 	const struct pt_regs *a = task_pt_regs(current);
+	bool is_queue = (u32)a->orig_ax == __NR_msgget;
 	int id = regs_return_value(regs);
 	struct kern_ipc_perm *o = NULL;
 	struct ctm_process *p;
 
-	if (id < 0 || (u32)a->orig_ax != __NR_semget ||
-	    ((int)a->di != IPC_PRIVATE && !(a->dx & IPC_CREAT)) ||
+	if (id < 0 || (!is_queue && (u32)a->orig_ax != __NR_semget) ||
+	    ((int)a->di != IPC_PRIVATE && !((is_queue ? a->si : a->dx) & IPC_CREAT)) ||
 	    current->nsproxy->ipc_ns != ctm_ipc_node())
 		return 0;
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	if (p)
+	if (p && is_queue)	/* no image has queues, so the process must stay with this one */
+		ctm_ipc_use(p, CTM_IPC_MESSAGES, id);
+	else if (p)
 		o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEMAPHORES, id);
 	if (o && is_unused(o, CTM_IPC_SEMAPHORES))
 		add_created(p, CTM_IPC_SEMAPHORES, o);

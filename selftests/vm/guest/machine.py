@@ -1091,4 +1091,11 @@ def test_saved_objects(job):
     job("libc.shmctl(shm, IPC_RMID, 0), libc.semctl(sem, 0, IPC_RMID)", (0, 0))
 
 
+def test_unused_queue(job):
+    job("queue = must(libc.msgget(0, 0o600))")
+    said = job.ctl("checkpoint", job.gpid, "image")
+    job("libc.msgctl(queue, IPC_RMID, 0)", 0)
+    assert "message queue" in said, said
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -155,4 +155,5 @@ machine_tests() {
 	add -     "machine: sparse and short-lived System V memory" test_machine root odd_segments
 	add slow  "machine: a timer expires during a checkpoint" test_machine "$USER" timer_in_dump
 	add -     "machine: System V objects go into a checkpoint with their job" test_machine "$USER" saved_objects
+	add -     "machine: an unused System V queue prevents a checkpoint" test_machine "$USER" unused_queue
 }
