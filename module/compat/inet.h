@@ -16,9 +16,8 @@
 #endif
 
 /* Returns the socket that has the addresses of @sk the other way round, for sock_gen_put(). */
-static inline struct sock *ctm_tcp_lookup_peer(const struct sock *sk, bool ipv6)
+static inline struct sock *ctm_tcp_lookup_peer(const struct sock *sk, bool ipv6, int dif)
 {
-	int dif = sk->sk_bound_dev_if ?: LOOPBACK_IFINDEX;
 	__be16 port = inet_sk(sk)->inet_sport;
 	struct net *net = &init_net;	/* a checkpoint refuses all other sockets */
 	struct sock *peer = NULL;

@@ -334,6 +334,16 @@ static bool is_rival(const struct ctm_open *o, const void *arg)
 	       !memcmp(&o->sock->peer.inet, &to->sock->peer.inet, sizeof(o->sock->peer.inet));
 }
 
+/* Could the socket @o reject a datagram that the restore sends in the name of @source? */
+static bool may_reject(const struct ctm_open *o, const struct ctm_inet_name *source)
+{
+	struct in6_addr address = address_of(source);
+
+	return option_of(o, SOL_SOCKET, SO_BINDTODEVICE) ||
+	       address.s6_addr16[0] == htons(0xfe80) ||	/* link-local */
+	       (o->sock->peer.inet.port && o->sock->peer.inet.port != source->port);
+}
+
 /* The restore sends the datagrams again. It can be sure only of those from members. */
 static int check_datagrams(struct sock_table *st, struct ctm_open *o)
 {
@@ -349,7 +359,8 @@ static int check_datagrams(struct sock_table *st, struct ctm_open *o)
 		if (!m->from && has_rival)
 			return refuse(st->c, o, -EAGAIN,
 				      "a UDP socket with datagrams in it that shares its port");
-		if (m->from || !find_by(st->t, o, sends_from, &m->source))
+		if (m->from || !find_by(st->t, o, sends_from, &m->source) ||
+		    may_reject(o, &m->source))
 			o->sock->flags |= CTM_INET_OUTSIDE;
 	}
 	return 0;

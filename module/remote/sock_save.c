@@ -294,10 +294,26 @@ static bool has_local_peer(const struct sock *sk)
 	return ipv4_is_loopback(sk->sk_daddr) || sk->sk_daddr == sk->sk_rcv_saddr;
 }
 
+/* The other end may be bound to any device. */
+static struct sock *look_up_peer(const struct sock *sk)
+{
+	int own = READ_ONCE(sk->sk_bound_dev_if);
+	struct sock *peer = ctm_tcp_lookup_peer(sk, is_ipv6(sk), own ?: LOOPBACK_IFINDEX);
+	const struct net_device *dev;
+
+	if (peer || own || !has_local_peer(sk))
+		return peer;
+	rcu_read_lock();
+	for_each_netdev_rcu(&init_net, dev)
+		peer = peer ?: ctm_tcp_lookup_peer(sk, is_ipv6(sk), dev->ifindex);
+	rcu_read_unlock();
+	return peer;
+}
+
 /* Returns the other end with a reference, if that is on this node and has not ended. */
 static struct sock *get_tcp_peer(struct sock *sk)
 {
-	struct sock *peer = sk->sk_state == TCP_CLOSE ? NULL : ctm_tcp_lookup_peer(sk, is_ipv6(sk));
+	struct sock *peer = sk->sk_state == TCP_CLOSE ? NULL : look_up_peer(sk);
 
 	if (!peer || (sk_fullsock(peer) && READ_ONCE(peer->sk_state) != TCP_CLOSE))
 		return peer;

@@ -16,6 +16,8 @@
 #define SHUT_WR		1
 #define MSG_PEEK	2
 #define WAIT_MS		5000		/* for a packet on the loopback device */
+#define BACKLOG_ANY	(-1)		/* the most that the node allows */
+#define SMALL_BUFFER	(100 << 10)	/* an SO_RCVBUF below the usual default */
 #define STRANGERS_MAX	16
 #define DRAIN_TRIES	100
 #define DRAIN_ROUNDS	10
@@ -100,6 +102,18 @@ static long set_int(int fd, int level, int name, int value)
 	return SYS(setsockopt, fd, level, name, &value, sizeof(value));
 }
 
+/* A link-local address has bound the socket already, and a second time needs a privilege. */
+static void device_take(struct restore *r, int fd, const struct ctm_sock_option *o)
+{
+	char name[sizeof(o->value) + 1] = "", now[sizeof(name)] = "";
+	int len = sizeof(now);
+
+	memcpy(name, o->value, o->len);
+	if (SYS(getsockopt, fd, o->level, o->name, now, &len) || !text_equal(now, name))
+		restore_must(r, SYS(setsockopt, fd, o->level, o->name, name, o->len),
+			     "socket: its interface %s", name);
+}
+
 static void option_take(struct restore *r, int fd, const struct ctm_sock_option *o)
 {
 	const struct ctm_known_option *k = ctm_known_options;
@@ -112,6 +126,10 @@ static void option_take(struct restore *r, int fd, const struct ctm_sock_option 
 		k++;
 	if (k == end)
 		restore_fail(r, EBADMSG, "socket: option %u of level %u", o->name, o->level);
+	if (o->level == SOL_SOCKET && o->name == SO_BINDTODEVICE) {
+		device_take(r, fd, o);
+		return;
+	}
 	/* Leave a default alone, so that it goes on following the node's settings. */
 	if (k->how & CTM_OPT_ALWAYS && !SYS(getsockopt, fd, o->level, o->name, now, &len) &&
 	    !memcmp(now, o->value, o->len))
@@ -139,6 +157,11 @@ static bool is_reuse(const struct ctm_sock_option *o)
 /* Would the option get in the way of binding, or of sending the data again? */
 static bool is_late(const struct inet_sock *s, const struct ctm_sock_option *o)
 {
+	int bytes;
+
+	memcpy(&bytes, o->value, sizeof(bytes));
+	if (s->udp && o->level == SOL_SOCKET && o->name == SO_RCVBUF)
+		return bytes < SMALL_BUFFER;
 	return s->udp ? o->level == IPPROTO_UDP : s->rec.state > CTM_INET_LISTENS || is_reuse(o);
 }
 
@@ -286,7 +309,7 @@ static bool may_share_port(const struct inet_sock *s)
 
 static long claim(int fd, const struct inet_sock *s, bool listen)
 {
-	return listen ? SYS(listen, fd, s->rec.number) : bind_to(fd, &s->rec.name);
+	return listen ? SYS(listen, fd, BACKLOG_ANY) : bind_to(fd, &s->rec.name);
 }
 
 static void reuse_port_set(int fd, const struct inet_sock *s, bool on)
@@ -519,7 +542,10 @@ void inet_finish(struct restore *r)
 			reset(r, f, s->rec.flags);
 		else if (f->other_free)
 			other_close(f);
-		if (s->rec.state != CTM_INET_LISTENS)
+		/* The program may have lowered its backlog while clients were waiting. */
+		if (s->rec.state == CTM_INET_LISTENS)
+			restore_must(r, SYS(listen, f->fd, s->rec.number), "socket: backlog");
+		else
 			options_take(r, s, f->fd, true);
 		if (s->udp && s->rec.peer.family)
 			restore_must(r, SYS(connect, f->fd, &s->rec.peer, sizeof(s->rec.peer)),

@@ -1098,4 +1098,22 @@ def test_unused_queue(job):
     assert "message queue" in said, said
 
 
+def test_narrowed_sockets(job):
+    """Connections through a device, and queues that exceed their present limits."""
+    job("from socket import *")
+    job("probe = socket(AF_INET6, SOCK_DGRAM); probe.connect(('fe80::99', 9, 0, 2))")
+    job("local = create_server(probe.getsockname(), family=AF_INET6); a = socket(AF_INET6)")
+    job("a.connect(local.getsockname()); b, _ = local.accept(); a.send(b'1')")
+    job("bound = create_server(('10.77.0.1', 0))")
+    job("bound.setsockopt(SOL_SOCKET, SO_BINDTODEVICE, b'eth0')")
+    job("c = create_connection(bound.getsockname()); d, _ = bound.accept(); c.send(b'2')")
+    job("full = create_server(('127.0.0.1', 0))")
+    job("clients = [create_connection(full.getsockname()) for _ in range(4)]; full.listen(1)")
+    job("u = socket(AF_INET, SOCK_DGRAM); u.bind(('127.0.0.1', 0))")
+    job("for _ in range(100): u.sendto(b'x', u.getsockname())")
+    job("u.setsockopt(SOL_SOCKET, SO_RCVBUF, 4096); u.settimeout(5)")
+    restored(job, "b.recv(1) + d.recv(1), len([full.accept() for _ in clients]), "
+             "len([u.recv(1) for _ in range(100)])", (b"12", 4, 100))
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -156,4 +156,5 @@ machine_tests() {
 	add slow  "machine: a timer expires during a checkpoint" test_machine "$USER" timer_in_dump
 	add -     "machine: System V objects go into a checkpoint with their job" test_machine "$USER" saved_objects
 	add -     "machine: an unused System V queue prevents a checkpoint" test_machine "$USER" unused_queue
+	add -     "machine: sockets with devices and lowered limits are restored" test_machine "$USER" narrowed_sockets
 }
