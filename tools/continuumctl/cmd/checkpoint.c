@@ -664,6 +664,8 @@ static void print_saved(const struct ctm_checkpoint *c, const char *gpid, const 
 	} else {
 		puts(id);
 	}
+	if (!path && (fflush(stdout) || ferror(stdout)))	/* the process may be gone */
+		fprintf(stderr, "continuumctl: %s: its checkpoint is %s\n", gpid, id);
 }
 
 static int save(uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
