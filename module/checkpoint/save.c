@@ -31,7 +31,6 @@
 #include "process/freeze.h"
 #include "process/origin.h"
 #include "process/route.h"
-#include "process/timeouts.h"
 #include "process/usage.h"
 #include "remote/tty.h"
 
@@ -389,7 +388,6 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 
 	if (err)
 		return err;
-	ctm_waits_stop_alarms(m->p->waits);
 	m->frozen_at = jiffies;
 	err = ctm_may_act(m->p, &m->by);
 	if (err)

@@ -23,6 +23,7 @@
 #include "compat/compat.h"
 #include "core/rwire.h"
 #include "dump/internal.h"
+#include "process/freeze.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/proc.h"

@@ -972,15 +972,6 @@ char *ctm_path(const struct path *path, char *buf);
 struct file *ctm_open_proc(struct task_struct *member, const char *name);
 
 /* ---- sig.c ---- */
-/**
- * ctm_lock_sighand() - take a task's siglock
- * @t: task
- * @flags: receives the interrupt state
- *
- * Return: the locked sighand, for ctm_unlock_sighand(), or NULL if the task has been released.
- */
-struct sighand_struct *ctm_lock_sighand(struct task_struct *t, unsigned long *flags);
-void ctm_unlock_sighand(struct sighand_struct *h, unsigned long *flags);
 struct ctm_pending_mark *ctm_pending_mark_new(struct ctm_tgroup *m);
 void ctm_pending_mark_free(struct ctm_pending_mark *m);
 /**

@@ -16,6 +16,7 @@
 
 #include "compat/seccomp.h"
 #include "dump/internal.h"
+#include "process/freeze.h"
 
 static const struct ctm_filter *newest_filter(const struct task_struct *t)
 {

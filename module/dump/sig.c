@@ -18,6 +18,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/freeze.h"
 #include "signal/probe.h"
 
 struct ctm_pending_mark {
@@ -31,36 +32,6 @@ struct ctm_pending_mark {
 	sigset_t *bare;
 	unsigned long stops;		/* the stop signals and SIGCONT in the shared queue */
 };
-
-struct sighand_struct *ctm_lock_sighand(struct task_struct *t, unsigned long *flags)
-{
-	struct sighand_struct *h;
-
-	rcu_read_lock();
-	for (;;) {
-		h = rcu_dereference(t->sighand);
-		if (!h)
-			break;
-		/*
-		 * sighand_struct is SLAB_TYPESAFE_BY_RCU, so another group may reuse it at any
-		 * time. Lock it, then check that it still belongs to @t.
-		 */
-		spin_lock_irqsave(&h->siglock, *flags);
-		if (h == rcu_access_pointer(t->sighand)) {
-			__release(&h->siglock);	/* for sparse; see ctm_unlock_sighand() */
-			break;
-		}
-		spin_unlock_irqrestore(&h->siglock, *flags);
-	}
-	rcu_read_unlock();
-	return h;
-}
-
-void ctm_unlock_sighand(struct sighand_struct *h, unsigned long *flags)
-{
-	__acquire(&h->siglock);
-	spin_unlock_irqrestore(&h->siglock, *flags);
-}
 
 /*
  * A SIGSTOP would come after the other pending signals. The kernel acts on these bits before it

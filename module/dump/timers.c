@@ -23,9 +23,9 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/clock.h"
-#include "process/timeouts.h"
+#include "process/freeze.h"
+#include "process/watchdog.h"
 
-#define TIMERS_MAX	4096u
 #define READ_TRIES	100
 
 struct timer_copy {
@@ -111,8 +111,8 @@ void ctm_explain_timers(struct ctm_explain_ctx *x)
 
 	if (bad)
 		ctm_stop(x, "%s: cannot move", bad);
-	if (n > TIMERS_MAX)
-		ctm_stop(x, "has %u timers: at most %u can move", n, TIMERS_MAX);
+	if (n > CTM_TIMERS_MAX)
+		ctm_stop(x, "has %u timers: at most %u can move", n, CTM_TIMERS_MAX);
 }
 
 /* ---- reading; siglock held ---- */
@@ -267,6 +267,11 @@ static u64 thread_timer_left(const struct ctm_dump *c, struct k_itimer *tmr, s32
 	return left;
 }
 
+static u64 left_at_head(const struct ctm_dump *c, struct hrtimer *t, u64 left)
+{
+	return ctm_watchdog_left(t, ctm_state(c)->head_ns) ?: ctm_from_head(c, left);
+}
+
 static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runtime,
 		       struct timer_copy *to)
 {
@@ -298,7 +303,7 @@ static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runti
 			r->flags = CTM_TIMER_WALL;
 			r->value += ktime_get_real_ns();
 		} else {
-			r->value = ctm_from_head(c, r->value);
+			r->value = left_at_head(c, &tmr->it.real.timer, r->value);
 		}
 		break;
 	case CLOCK_CPU_THREAD:
@@ -323,8 +328,8 @@ static int read_all_timers(struct ctm_dump *c, struct ctm_timer_snap *snap)
 
 	ctm_cpu_times(c->leader, &user, &all, &runtime);
 	read_itimers(c->leader, &snap->it, user, all);
-	snap->it.it[ITIMER_REAL].value = ctm_from_head(c, snap->it.it[ITIMER_REAL].value ?:
-						       ctm_waits_alarm(c->p->waits, c->leader));
+	snap->it.it[ITIMER_REAL].value = left_at_head(c, &c->leader->signal->real_timer,
+						      snap->it.it[ITIMER_REAL].value);
 	for (int i = 0; i < ARRAY_SIZE(snap->it.it); i++)
 		ctm_limit_timer(&snap->it.it[i].value, &snap->it.it[i].interval);
 	snap->n = 0;

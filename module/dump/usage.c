@@ -22,6 +22,7 @@
 #include "dump/internal.h"
 #include "net/transport.h"
 #include "process/clock.h"
+#include "process/freeze.h"
 
 #define KIB_PER_PAGE	(PAGE_SIZE / 1024)
 #define CORE_FLAG	0x80	/* in a wait(2) status */

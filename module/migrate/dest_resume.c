@@ -28,6 +28,7 @@
 #include "process/freeze.h"
 #include "process/partial.h"
 #include "process/timeouts.h"
+#include "process/watchdog.h"
 #include "remote/changes.h"
 #include "remote/file.h"
 
@@ -468,6 +469,8 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 		set_syscall_work(SECCOMP);
 	remove_restorer(l, g, file);
 	await_other_members(l, g);
+	if (thread_group_leader(current))
+		ctm_watchdogs_set(current, CTM_WATCHDOG_START);
 	install_pointers(w);
 	update_cached_tid(l);
 	queue_thread_signals(l);
@@ -674,6 +677,8 @@ loff_t ctm_mig_dst_seek(struct ctm_mig_dst *l, struct file *file, loff_t arg)
 		/* This makes setpgid(2) fail for the parent, which may resume first. */
 		if (w.arg.thread.flags & CTM_LAND_EXECED)
 			current->flags &= ~PF_FORKNOEXEC;
+		if (thread_group_leader(current))	/* the other members can take long */
+			ctm_watchdogs_set(current, CTM_WATCHDOG_STOP_ALL);
 		g = enter_last_wait(l);
 	} else {			/* back from queueing a signal, or too late */
 		mutex_lock(&l->todo.lock);

@@ -33,6 +33,7 @@
 #include "process/partial.h"
 #include "process/sigframe.h"
 #include "process/timeouts.h"
+#include "process/watchdog.h"
 
 /* Limit on repeating a freeze because a thread stopped where it cannot be dumped. */
 #define SETTLE_TRIES	20
@@ -130,6 +131,36 @@ bool ctm_task_regs(struct task_struct *t, struct pt_regs *regs)
 	return alive;
 }
 
+struct sighand_struct *ctm_lock_sighand(struct task_struct *t, unsigned long *flags)
+{
+	struct sighand_struct *h;
+
+	rcu_read_lock();
+	for (;;) {
+		h = rcu_dereference(t->sighand);
+		if (!h)
+			break;
+		/*
+		 * sighand_struct is SLAB_TYPESAFE_BY_RCU, so another group may reuse it at any
+		 * time. Lock it, then check that it still belongs to @t.
+		 */
+		spin_lock_irqsave(&h->siglock, *flags);
+		if (h == rcu_access_pointer(t->sighand)) {
+			__release(&h->siglock);	/* for sparse; see ctm_unlock_sighand() */
+			break;
+		}
+		spin_unlock_irqrestore(&h->siglock, *flags);
+	}
+	rcu_read_unlock();
+	return h;
+}
+
+void ctm_unlock_sighand(struct sighand_struct *h, unsigned long *flags)
+{
+	__acquire(&h->siglock);
+	spin_unlock_irqrestore(&h->siglock, *flags);
+}
+
 static bool is_tcdrain(const struct pt_regs *regs)
 {
 	return (u32)regs->orig_ax == __NR_ioctl && (u32)regs->si == TCSBRK && regs->dx;
@@ -208,13 +239,34 @@ static bool all_settled(struct ctm_process *p)
 	return ret;
 }
 
+static void set_watchdogs(struct ctm_process *p, enum ctm_watchdog_op op)
+{
+	struct task_struct *g, *t;
+
+	rcu_read_lock();
+	for_each_process(g) {
+		t = ctm_thread_of(g);
+		if (t && in_capsule(t, p))
+			ctm_watchdogs_set(t, op);
+	}
+	rcu_read_unlock();
+}
+
+static int write_freezer(struct ctm_process *p, bool frozen)
+{
+	lockdep_assert_held(&p->freeze_lock);
+	if (!frozen)
+		set_watchdogs(p, CTM_WATCHDOG_START);
+	return ctm_cgroup_write(p->freeze_file, frozen ? "1" : "0");
+}
+
 /* The cgroup is frozen while an operation or the lack of a permit requires it. */
 static int set_frozen(struct ctm_process *p, bool frozen)
 {
 	int err;
 
 	mutex_lock(&p->freeze_lock);
-	err = ctm_cgroup_write(p->freeze_file, frozen || p->held ? "1" : "0");
+	err = write_freezer(p, frozen || p->held);
 	p->frozen = frozen && !err;
 	mutex_unlock(&p->freeze_lock);
 	return err;
@@ -227,7 +279,7 @@ void ctm_hold(struct ctm_process *p, bool hold)
 		hide_interrupts(p);
 		WRITE_ONCE(p->thawed_at, jiffies);
 	}
-	if (!ctm_cgroup_write(p->freeze_file, hold || p->frozen ? "1" : "0"))
+	if (!write_freezer(p, hold || p->frozen))
 		WRITE_ONCE(p->held, hold);
 	mutex_unlock(&p->freeze_lock);
 }
@@ -417,10 +469,8 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 	int err;
 
 	lockdep_assert_held(&p->op_lock);
-	if (p->freezers) {
-		p->freezers++;
-		return 0;
-	}
+	if (p->freezers)
+		goto frozen;
 	if (READ_ONCE(p->held) && kind != SUSPENSION) {	/* it may be outdated */
 		strscpy(why, "it is held: its host cannot reach the arbiter", CTM_REASON_MAX);
 		return -EBUSY;
@@ -443,9 +493,10 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		thaw_capsule(p);
 		let_settle(tries);
 	}
-	if (kind == SUSPENSION)
-		ctm_waits_stop_alarms(p->waits);
-	p->freezers = 1;
+frozen:
+	/* A user who suspends a process expects its timers to run on, as after SIGSTOP. */
+	set_watchdogs(p, kind == SUSPENSION ? CTM_WATCHDOG_STOP_FATAL : CTM_WATCHDOG_STOP_ALL);
+	p->freezers++;
 	return 0;
 err_thaw:
 	hide_interrupts(p);

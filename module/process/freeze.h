@@ -117,6 +117,16 @@ const char *ctm_unsettled(struct task_struct *t);
  */
 bool ctm_task_regs(struct task_struct *t, struct pt_regs *regs);
 
+/**
+ * ctm_lock_sighand() - take a task's siglock
+ * @t: task
+ * @flags: receives the interrupt state
+ *
+ * Return: the locked sighand, for ctm_unlock_sighand(), or NULL if the task has been released.
+ */
+struct sighand_struct *ctm_lock_sighand(struct task_struct *t, unsigned long *flags);
+void ctm_unlock_sighand(struct sighand_struct *h, unsigned long *flags);
+
 /* Would @t, which is frozen or current, go on inside the vDSO? */
 bool ctm_in_vdso(struct task_struct *t);
 /* The same, unless it only exits there. Only this kernel build can continue such a thread. */

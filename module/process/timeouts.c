@@ -71,7 +71,6 @@ struct wait {
 	unsigned int fd;
 	unsigned long switches;
 	long holders;			/* the references to that file */
-	s64 alarm_left, alarm_due;	/* of its process's alarm, if that is stopped */
 };
 
 struct ctm_waits {
@@ -374,58 +373,6 @@ bool ctm_waits_deadline(struct ctm_waits *ws, struct task_struct *t, s64 *ns)
 	return false;
 }
 
-/* ---- alarms ---- */
-
-static bool dies_of_alarm(struct task_struct *t)
-{
-	struct sighand_struct *hand;
-	bool ret;
-
-	rcu_read_lock();
-	hand = rcu_dereference(t->sighand);
-	ret = hand && hand->action[SIGALRM - 1].sa.sa_handler == SIG_DFL &&
-	      !sigismember(&t->blocked, SIGALRM);
-	rcu_read_unlock();
-	return ret;
-}
-
-void ctm_waits_stop_alarms(struct ctm_waits *ws)
-{
-	unsigned int i;
-
-	for (i = 0; ws && i < ws->n; i++) {
-		struct hrtimer *timer = &ws->tasks[i]->signal->real_timer;
-		struct wait *w = &ws->w[i];
-
-		if (!dies_of_alarm(ws->tasks[i]) || !hrtimer_cancel(timer))
-			continue;
-		w->alarm_due = hrtimer_get_expires(timer);
-		w->alarm_left = max_t(s64, w->alarm_due - ktime_get(), 1);
-	}
-}
-
-u64 ctm_waits_alarm(const struct ctm_waits *ws, const struct task_struct *t)
-{
-	unsigned int i;
-
-	for (i = 0; ws && i < ws->n; i++)
-		if (ws->w[i].alarm_left && ws->tasks[i]->signal == t->signal)
-			return ws->w[i].alarm_left;
-	return 0;
-}
-
-/* A distant alarm keeps its time, so that regular checkpoints do not add up. */
-static void restart_alarm(struct task_struct *t, const struct wait *w)
-{
-	s64 now = ktime_get(), pause = now - (w->alarm_due - w->alarm_left);
-
-	hrtimer_start(&t->signal->real_timer, max(w->alarm_due, now + min(w->alarm_left, pause)),
-		      HRTIMER_MODE_ABS);
-	smp_mb();	/* do_exit() counts the last thread out, and then cancels the timer */
-	if (!atomic_read(&t->signal->live))
-		hrtimer_cancel(&t->signal->real_timer);
-}
-
 /* ---- the remaining time ---- */
 
 /* Return where the time goes if the call's own memory cannot take it. */
@@ -539,9 +486,6 @@ void ctm_waits_go_on(struct ctm_waits *ws)
 		store_remaining(ws->tasks[i], &ws->w[i]);
 		up_read(no_exec);
 	}
-	for (i = 0; ws && i < ws->n; i++)
-		if (ws->w[i].alarm_left)
-			restart_alarm(ws->tasks[i], &ws->w[i]);
 }
 
 void ctm_waits_free(struct ctm_waits *ws)

@@ -46,18 +46,6 @@ int ctm_waits_reused_fd(struct ctm_waits *ws);
 void ctm_waits_settle(struct ctm_waits *w);
 
 /**
- * ctm_waits_stop_alarms() - stop each ITIMER_REAL that would kill a frozen member
- * @w: the list
- *
- * Programs use alarm(2) as a watchdog, and a checkpoint can take longer than that allows.
- * ctm_waits_go_on() starts the timers again.
- */
-void ctm_waits_stop_alarms(struct ctm_waits *w);
-
-/* Return the nanoseconds that the stopped alarm of @t's process has left, or 0. */
-u64 ctm_waits_alarm(const struct ctm_waits *w, const struct task_struct *t);
-
-/**
  * ctm_waits_go_on() - rewrite the timeouts of the interrupted calls, before the thaw
  * @w: the list
  */

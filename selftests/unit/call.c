@@ -2,6 +2,7 @@
 /* Test the table of system calls against the system's own numbers, and the timeout conversions. */
 #include <sys/syscall.h>
 #include "../../module/core/call.h"
+#include "../../module/core/watchdog.h"
 #include "../lib/ktap.h"
 
 static void numbers(void)
@@ -92,11 +93,29 @@ static void not_times(void)
 	CHECK(ctm_timeout_get(ms, (s64[]){ 0xdeadll << 32 | 7, 0 }) == 7000000);
 }
 
+static void watchdogs(void)
+{
+	const s64 second = CTM_WATCHDOG_MIN_NS;
+
+	for (s64 pause = 0; pause < 100 * second; pause += second / 3) {
+		s64 shorter = 0;
+
+		for (s64 left = second; left < 500 * second; left += second / 7) {
+			s64 after = ctm_watchdog_after(left, pause);
+
+			CHECK(after > shorter && after >= second && after <= left && after >= left - pause);
+			shorter = after;
+		}
+		CHECK(ctm_watchdog_after(500 * second, pause) == 500 * second - pause);
+	}
+}
+
 static const struct ktap_test tests[] = {
 	{ "call: numbers", numbers },
 	{ "call: repeated", repeated },
 	{ "call: milliseconds", milliseconds },
 	{ "call: there and back", there_and_back },
 	{ "call: not times", not_times },
+	{ "call: watchdogs after a pause", watchdogs },
 };
 KTAP_MAIN(tests)

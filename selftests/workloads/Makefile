@@ -16,7 +16,7 @@ modes := channels tree:zombies tree:groups,deserted tree:daemons tree:stopped,or
 	shares:pipes shares:sockets shares:events shares:offset,memory,proc \
 	rights:queued,nested,relay tables:family,stopped,lock exact:mapping,removed,closed,timer,netlink,filter,pool=8
 RUNS := 20
-programs := $(moved) tree shares bad_input ballast blocks borrower channels clocks corners dfork epochs events exact forks greedy heap home hostile huge identity late lines locks mapped odd percpu policy refuse rights rtcount sandbox self socks spinners tables team unseen watches worked
+programs := $(moved) tree shares bad_input ballast blocks borrower channels clocks corners dfork epochs events exact forks greedy heap home hostile huge identity late lines locks mapped odd percpu policy refuse rights rtcount sandbox self socks spinners tables team unseen watchdogs watches worked
 static := $(addsuffix .static,$(moved) home dfork socks where)
 
 all: $(addprefix $(out)/,$(programs) $(static) refuse32) examples

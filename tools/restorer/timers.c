@@ -2,12 +2,13 @@
 /*
  * Restores POSIX timers and interval timers.
  *
- * The time since the dump counts towards expiry, except on CPU-time clocks.
+ * The time since the dump counts towards expiry, except on CPU-time clocks and for watchdogs.
  *
  * A timer whose signal was pending fires again.  A copy of the signal would not be linked to it, so
  * the timer would queue a second one instead of counting overruns.
  */
 #include "restore.h"
+#include "core/watchdog.h"
 #include <asm/errno.h>
 
 #define NS		1000000000ull
@@ -40,6 +41,20 @@ static __u64 time_left(struct restore *r, __u64 ns)
 	__u64 gone = restore_elapsed(r);
 
 	return ns > gone ? ns - gone : !!ns;
+}
+
+/* Return @ns, a time from the dump to an expiry, with the delay that a watchdog is allowed. */
+static __u64 put_off(struct restore *r, __u64 ns, __u64 interval)
+{
+	__s64 gone = restore_elapsed(r);
+
+	return interval || ns < CTM_WATCHDOG_MIN_NS ? ns : (__u64)gone + ctm_watchdog_after(ns, gone);
+}
+
+static bool may_be_watchdog(const struct ctm_rec_posix_timer *t)
+{
+	return t->notify != SIGEV_NONE && !(t->flags & CTM_TIMER_WALL) &&
+	       (t->clock == CLOCK_REALTIME || t->clock == CLOCK_MONOTONIC || t->clock == CLOCK_BOOTTIME);
 }
 
 /*
@@ -175,7 +190,7 @@ static void itimers_arm(struct restore *r)
 	for (int which = 0; which < 3; which++) {
 		__u64 every = r->itimers->it[which].interval;
 		__u64 value = r->itimers->it[which].value;
-		__u64 left = which ? value : time_left(r, value);
+		__u64 left = which ? value : time_left(r, put_off(r, value, every));
 		__u64 us = (left + 999) / 1000;
 		__u64 v[4] = { every / NS, every % NS / 1000, us / 1000000, us % 1000000 };
 
@@ -189,8 +204,13 @@ void timers_arm(struct restore *r)
 	bool choose = r->ntimers && !sys_prctl(PR_TIMER_CREATE_RESTORE_IDS, 1, 0, 0, 0);
 	unsigned int i;
 
-	for (i = 0; i < r->ntimers; i++)
-		timer_make_at(r, &r->timers[i].rec, choose);
+	for (i = 0; i < r->ntimers; i++) {
+		struct ctm_rec_posix_timer *t = &r->timers[i].rec;
+
+		timer_make_at(r, t, choose);
+		if (may_be_watchdog(t))
+			t->value = put_off(r, t->value, t->interval);
+	}
 	if (choose)
 		sys_prctl(PR_TIMER_CREATE_RESTORE_IDS, 0, 0, 0, 0);
 	for (i = 0; i < r->npending; i++) {

@@ -529,6 +529,18 @@ test_checkpoint_watchdog() {
 		home_status 142 && has_logged waits
 }
 
+test_watchdogs_migrate() {
+	start watchdogs && as n1 "$ctl" migrate --stop-and-copy --bandwidth 256K "$GPID" n2 | tee "$work/said" &&
+		grep -qE 'downtime_us=[0-9]{8}' "$work/said" && stop
+}
+
+# The job stays frozen after the dump, as it does while its temporary files are copied.
+test_watchdogs_checkpoint() {
+	IMAGE=$SHARED/image.$count
+	start watchdogs && as n1 sh -c '"$0" suspend $1 && "$0" checkpoint $1 $2 && sleep 11 && "$0" checkpoint $1 $2 &&
+		"$0" resume $1' "$ctl" "$GPID" "$IMAGE" && stop && rm "$(here "$STOP")" && bring_back n2 && stop
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -581,4 +593,6 @@ checkpoint_tests() {
 	add -                "restored suspended: signals" test_restored_suspended signals
 	add -                "restored suspended: timers" test_restored_suspended timers
 	add debug            "checkpoint: a watchdog does not kill the frozen job" test_checkpoint_watchdog
+	add -                "watchdogs outlast a slow migration" test_watchdogs_migrate
+	add debug            "watchdogs outlast a slow checkpoint" test_watchdogs_checkpoint
 }
