@@ -44,7 +44,7 @@ protect_is() { poll 90 protect_shows "$1" || { echo "$GPID: not $1"; ctl n1 ps -
 # loses NODE: cut it off until home shows the job in limbo. regains NODE: the opposite.
 loses() { lab net "$1" cut && protect_is "$1 limbo"; }
 regains() { lab net "$1" heal && all_alive; }
-protect_recovers() { as n1 "$ctl" recover "$GPID" && protect_is "n1 running"; }
+protect_recovers() { as n1 "$ctl" recover "$GPID" && protect_is "n1 ${1:-running}"; }
 has_no_copy() { ! on "$1" pgrep -u "$USER" >/dev/null; }
 
 # protect_sets NODE LINE COMMAND...: run COMMAND with one more line in the node's configuration.
@@ -444,7 +444,7 @@ test_protect_others_temporary_files() {
 		becomes 10 '1 2 new' logged_lines
 }
 
-# The home's daemon dies when a suspended job has been restored, but not suspended again.
+# The home's daemon dies when a suspended job has been restored, but the restart is not reported.
 test_protect_daemon_dies_in_restart() {
 	local begin catcher helper='continuum-protect restart'
 
@@ -455,7 +455,7 @@ test_protect_daemon_dies_in_restart() {
 		until read -r child <"/proc/$pid/task/$pid/children"; [ "$child" ]; do sleep 0.02; done
 		kill -STOP "$pid"' "$helper" "$STEP.watched" &
 	catcher=$!
-	poll 30 test -e "$(here "$STEP.watched")" && protect_recovers &&
+	poll 30 test -e "$(here "$STEP.watched")" && protect_recovers suspended &&
 		wait $catcher && on n1 pkill -KILL -ox continuumd && goes_up n1 &&
 		on n1 pkill -CONT -f "^$helper" && told_event restarted 'n2 was lost' &&
 		protect_is "n1 suspended" && regains n2 && as n1 "$ctl" resume "$GPID" && is_saved &&
