@@ -197,6 +197,15 @@ sweep() {
 	drop_blocks
 }
 
+# A test that fails may leave a node cut off, and all later ones would fail too.
+heal_network() {
+	local n
+
+	[ -e "$work/disturbed" ] || return 0
+	for n in "${NODES[@]}"; do lab net "$n" heal; done
+	all_alive
+} >/dev/null 2>&1
+
 # Drop all blocks, whatever pins them. The blocks of an exiting process may vanish meanwhile.
 drop_blocks() {
 	on n1 sh -c '"$0" blocks --list -j | python3 -c "import json, sys
@@ -273,7 +282,7 @@ try() {
 	ktap_note <"$work/notes"
 	: >"$work/notes"
 	ktap_result $status "$name" "$work/log"
-	[ $status = 0 ] || [ $status = 4 ] || sweep
+	[ $status = 0 ] || [ $status = 4 ] || { heal_network; sweep; }
 	[ -z "${TIMES:-}" ] ||
 		printf '%s\t%s\t%s\n' "$((SECONDS - begin))" "${KERNEL:-}" "$name" >>"$TIMES"
 	return $status
