@@ -10,7 +10,7 @@
 #define BEYOND_V4	"-RTM,-FMA4"
 #define BEYOND_V3	BEYOND_V4 ",-AVX512F,-AVX512BW,-AVX512CD,-AVX512DQ,-AVX512VL"
 #define BEYOND_V2	BEYOND_V3 ",-AVX,-AVX2,-AVX_Fast_Unaligned_Load" \
-			",-BMI1,-BMI2,-FMA,-LZCNT,-MOVBE"
+			",-BMI1,-BMI2,-FMA,-LZCNT,-MOVBE,-XSAVE,-XSAVEC"
 
 static_assert(sizeof(TUNABLES CTM_BASELINE_HWCAPS BEYOND_V2) + sizeof(BIND_NOW "1") <=
 	      CTM_BASELINE_ROOM, "the additions must fit");
@@ -71,7 +71,11 @@ size_t ctm_baseline_environment(char *env, size_t len, unsigned int level)
 
 	if (!found || found > end)
 		insert(&e, insert(&e, end, end > hwcaps ? "," : ""), hidden);
-	/* Lazy binding saves the registers in an area that is sized for the first CPU. */
-	get_variable(&e, BIND_NOW, "1");
+	/*
+	 * Lazy binding saves the registers in an area that is sized for the first CPU. Without
+	 * XSAVE that size is constant, but glibc then gives up AVX too.
+	 */
+	if (level > 2)
+		get_variable(&e, BIND_NOW, "1");
 	return e.end - env;
 }
