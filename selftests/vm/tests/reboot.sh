@@ -1221,10 +1221,11 @@ test_reboot_stays_suspended() {
 		home_status 7
 }
 
-# Root opens the output for a user's job, as with "sudo -u user command >file".
+# Root opens descriptor $1 for a user's job, as with "sudo -u user command >file".
 test_reboot_foreign_output() {
 	step_dirs && GPID=$(on n1 "$ctl" run -d --pin -- sh -c 'exec setpriv --reuid "$1" --regid nogroup --clear-groups \
-		sh -c "echo ready; until [ -e $2 ]; do sleep 0.5; done; echo more" >$0/out' "$DIR" "$USER" "$STEP.1") &&
+		sh -c "echo ready >&$3; until [ -e $2 ]; do sleep 0.5; done; echo more >&$3" '"$1"'>$0/out' \
+		"$DIR" "$USER" "$STEP.1" "$1") &&
 		says "$DIR/out" ready || return
 	local USER=root named="would lose.*may not open again: $DIR/out"
 
@@ -1340,7 +1341,8 @@ reboot_tests() {
 		'import ctypes; c = ctypes.CDLL(None); s = c.semget(77, 1, 0o1600); c.semctl(s, 0, 16, 5)' \
 		'assert c.semctl(s, 0, 12) == 5 and not c.semctl(s, 0, 0)'
 	add slow "reboot: a suspended job does not run on its way" test_reboot_stays_suspended
-	add slow "reboot: output that the job may not open again is not lost in silence" test_reboot_foreign_output
+	add slow "reboot: output that the job may not open again is not lost in silence" test_reboot_foreign_output 1
+	add slow "reboot: errors that the job may not open again are not lost in silence" test_reboot_foreign_output 2
 	add - "reboot: drain names a program that may only be executed" test_check_unreadable_program
 	add slow "reboot: an obstacle to the saving passes" test_reboot_passing_obstacle
 }

@@ -81,7 +81,7 @@ struct restoring {
 	char log_dir[PATH_MAX];
 	bool terminal;			/* the process has a terminal */
 	bool has_children;		/* of a distributed fork, for which it may still wait */
-	bool was_cut[2];		/* its standard input or output cannot be opened again */
+	bool was_cut[CTM_STREAMS];	/* see is_cut() */
 	bool has_cut_pipe;		/* it reads a named pipe whose outside writer has gone */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
@@ -99,6 +99,13 @@ static int bad_file(struct restoring *r, int error)
 
 /* ---- first pass: validation ---- */
 
+/* Can the standard stream not be opened again? Messages for a pipe may as well go to the log. */
+static bool is_cut(const struct ctm_rec_file *file)
+{
+	return file->u[3] || (file->handle != CTM_STREAM(STDERR_FILENO) &&
+			      (S_ISFIFO(file->mode) || S_ISSOCK(file->mode)));
+}
+
 static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_head *head = (const void *)(rec + 1);
@@ -106,9 +113,8 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 	const struct ctm_rec_fd *fd = (const void *)(rec + 1);
 
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_HOME &&
-	    file->handle - CTM_STREAM(0) <= STDOUT_FILENO)
-		r->was_cut[file->handle - CTM_STREAM(0)] |=
-			S_ISFIFO(file->mode) || S_ISSOCK(file->mode) || file->u[3];
+	    file->handle - CTM_STREAM(0) < CTM_STREAMS)
+		r->was_cut[file->handle - CTM_STREAM(0)] |= is_cut(file);
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_PIPE_R)
 		r->has_cut_pipe |= file->u[4];
 	if (rec->type == CTM_REC_HEAD)
@@ -447,28 +453,30 @@ static int check_listings(const struct restoring *r)
 	return 0;
 }
 
+static void forbid_success(struct ctm_rec_head *head, const char *why)
+{
+	head->flags |= CTM_ADOPT_FILE_LOSS;
+	fprintf(stderr, "continuumctl: %s, so its exit status cannot be 0\n", why);
+}
+
 static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
 	if (r->started)
 		head->flags |= CTM_ADOPT_PIN;
+	if (!r->parked || !r->detach)
+		return;
 	/* A shell takes the failure of a read for the end of its input. */
-	if (r->parked && r->detach && r->was_cut[STDIN_FILENO]) {
-		head->flags |= CTM_ADOPT_FILE_LOSS;
-		fprintf(stderr,
-			"continuumctl: the file, pipe or socket on its standard input was cut, so its exit status cannot be 0\n");
-	}
+	if (r->was_cut[STDIN_FILENO])
+		forbid_success(head, "the file, pipe or socket on its standard input was cut");
 	/* The shutdown may have ended or saved the writer before it saved this job. */
-	if (r->parked && r->detach && r->has_cut_pipe) {
-		head->flags |= CTM_ADOPT_FILE_LOSS;
-		fprintf(stderr,
-			"continuumctl: the writer of a named pipe that it reads may have been cut off, so its exit status cannot be 0\n");
-	}
-	/* The reader has seen the end of its input, so the job must not report success. */
-	if (r->parked && r->detach && r->was_cut[STDOUT_FILENO]) {
-		head->flags |= CTM_ADOPT_FILE_LOSS;
-		fprintf(stderr,
-			"continuumctl: the file, pipe or socket on its standard output was cut; the rest goes to its log, and its exit status cannot be 0\n");
-	}
+	if (r->has_cut_pipe)
+		forbid_success(head, "the writer of a named pipe that it reads may have been cut off");
+	/* The reader has seen the end of its input. */
+	if (r->was_cut[STDOUT_FILENO])
+		forbid_success(head,
+			       "the file, pipe or socket on its standard output was cut; the rest goes to its log");
+	if (r->was_cut[STDERR_FILENO])
+		forbid_success(head, "the file on its standard error was cut; the rest goes to its log");
 }
 
 /* Each protected job has checkpoints of its own, so a restart cannot join them again. */
