@@ -13,6 +13,7 @@
 #define USER_END	0x7ffffffff000ull	/* TASK_SIZE with four levels of page tables */
 #define USER_BOTTOM	0x10000ull		/* the default of vm.mmap_min_addr */
 #define TIME_LIMIT	(1ull << 62)
+#define TAI_CLOCK	11		/* CLOCK_TAI */
 #define XSTATE_MIN	576u			/* legacy area and header */
 #define XSTATE_MAX	(64u * 1024)
 #define FILEDATA_MAX	(128u * 1024)
@@ -863,7 +864,7 @@ static int check_posix_timer(struct ctm_image_state *st, const void *data, u32 l
 	if (t->signo > 64 || t->signo < (t->notify == 1 ? 0 : 1))
 		return reject(why, "timer: invalid signal");
 	if (t->tid < 0 || t->tid > (s32)CTM_TID_MAX || t->overrun < 0 ||
-	    t->flags > (t->clock ? 0 : CTM_TIMER_WALL) ||
+	    t->flags > (t->clock && t->clock != TAI_CLOCK ? 0 : CTM_TIMER_WALL) ||
 	    t->interval >= TIME_LIMIT || t->value >= TIME_LIMIT)
 		return reject(why, "timer: value out of range");
 	st->next_timer = (s64)t->id + 1;

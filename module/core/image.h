@@ -902,7 +902,7 @@ struct ctm_rec_itimers {
 	struct { __u64 interval, value; } it[3];
 };
 
-#define CTM_TIMER_WALL	1	/* the value is an absolute time on CLOCK_REALTIME */
+#define CTM_TIMER_WALL	1	/* the value is an absolute time on CLOCK_REALTIME or CLOCK_TAI */
 
 /*
  * POSIX_TIMER: one timer_create(2) timer. The restored timer must get the same id. If it has fired

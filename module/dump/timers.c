@@ -302,6 +302,9 @@ static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runti
 		if (r->value && tmr->it.real.timer.base->clockid == CLOCK_REALTIME) {
 			r->flags = CTM_TIMER_WALL;
 			r->value += ktime_get_real_ns();
+		} else if (r->value && r->clock == CLOCK_TAI && c->checkpoint) {
+			r->flags = CTM_TIMER_WALL;
+			r->value += ktime_get_clocktai_ns();
 		} else {
 			r->value = left_at_head(c, &tmr->it.real.timer, r->value);
 		}

@@ -541,6 +541,15 @@ test_watchdogs_checkpoint() {
 		"$0" resume $1' "$ctl" "$GPID" "$IMAGE" && stop && rm "$(here "$STOP")" && bring_back n2 && stop
 }
 
+# The timer is on CLOCK_TAI, which runs on while the job is saved.
+test_restored_tai_timer() {
+	scale_job 'import ctypes as c; libc = c.CDLL(None); timer = c.c_void_p(); due = int(time.clock_gettime(11)) + 999
+spec = (c.c_long * 4)(0, 0, due, 0)
+assert not libc.timer_create(11, None, c.byref(timer)) and not libc.timer_settime(timer, 1, spec, None)' pass \
+		'now = time.clock_gettime(11); libc.timer_gettime(timer, spec); assert 0 < spec[2] <= due - now + 1' &&
+		keep && put_down && sleep 3 && bring_back n1 && stop
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -595,4 +604,5 @@ checkpoint_tests() {
 	add debug            "checkpoint: a watchdog does not kill the frozen job" test_checkpoint_watchdog
 	add -                "watchdogs outlast a slow migration" test_watchdogs_migrate
 	add debug            "watchdogs outlast a slow checkpoint" test_watchdogs_checkpoint
+	add -                "restored: a timer on CLOCK_TAI" test_restored_tai_timer
 }
