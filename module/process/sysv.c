@@ -23,7 +23,7 @@
 #include "process/sysv.h"
 
 #define CLAIMS_MAX	4096u		/* for each process */
-#define SEMGETS_MAX	256		/* calls at once */
+#define IPCGETS_MAX	256		/* calls at once */
 #define ID_TRIES	16
 #define SEQUENCES	126
 #define INDEX_MASK	0xffffff	/* of an id, with the boot option ipcmni_extend */
@@ -293,7 +293,7 @@ int ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
 }
 
 /* A semaphore set does not record its creator. One that nobody has used yet counts as new. */
-static int semget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
+static int ipcget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 {
 	const struct pt_regs *a = task_pt_regs(current);
 	bool is_queue = (u32)a->orig_ax == __NR_msgget;
@@ -318,10 +318,10 @@ static int semget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 }
 
 /* The system call itself has a redirect, which should have its address to itself. */
-static struct kretprobe semget_probe = {
+static struct kretprobe ipcget_probe = {
 	.kp.symbol_name	= "ipcget",
-	.handler	= semget_ends,
-	.maxactive	= SEMGETS_MAX,
+	.handler	= ipcget_ends,
+	.maxactive	= IPCGETS_MAX,
 };
 
 /* The kernel holds the lock of @segment while it prints a line, so nobody else sees the change. */
@@ -396,13 +396,13 @@ NOKPROBE_SYMBOL(choose_id);
 
 CTM_DEFINE_REDIRECTS(id_probe, CTM_PROBE("ipc_addid", choose_id));
 
-static bool semget_probed, show_probed;
+static bool ipcget_probed, show_probed;
 
 int ctm_ipc_init(void)
 {
 	ctm_redirects_try(&id_probe, "new System V objects", "a job may find their ids taken");
-	semget_probed = !register_kretprobe(&semget_probe);
-	if (!semget_probed)
+	ipcget_probed = !register_kretprobe(&ipcget_probe);
+	if (!ipcget_probed)
 		pr_notice("continuum: cannot probe semget(2): a checkpoint lacks semaphores that were never used\n");
 	show_probed = CTM_LAYOUTS_KNOWN && !register_kretprobe(&show_probe);
 	if (CTM_LAYOUTS_KNOWN && !show_probed)
@@ -415,8 +415,8 @@ void ctm_ipc_exit(void)
 	ctm_redirects_unregister(&id_probe);
 	if (show_probed)
 		unregister_kretprobe(&show_probe);
-	if (semget_probed)
-		unregister_kretprobe(&semget_probe);
+	if (ipcget_probed)
+		unregister_kretprobe(&ipcget_probe);
 }
 
 /* Context: under rcu_read_lock(). */
