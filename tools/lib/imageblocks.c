@@ -359,3 +359,12 @@ int image_blocks_drop(struct image_blocks *b, uint32_t flags, const uint8_t name
 	error = continuum_drop(b->device, flags, name, reason);
 	return error ? image_place_bad(&b->place, error, "index: %s", describe_error(error, reason)) : 0;
 }
+
+void image_blocks_discard(int device, uint32_t flags, const uint8_t name[CTM_BLOCK_NAME])
+{
+	struct image_blocks b;
+
+	if (!image_blocks_open(&b, device, name))
+		image_blocks_drop(&b, flags, name);
+	image_blocks_free(&b);
+}

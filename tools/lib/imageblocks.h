@@ -133,6 +133,9 @@ int image_blocks_open(struct image_blocks *b, int device, const uint8_t name[CTM
  */
 int image_blocks_drop(struct image_blocks *b, uint32_t flags, const uint8_t name[CTM_BLOCK_NAME]);
 
+/* Open, drop and free the checkpoint whose index is @name, as far as that is possible. */
+void image_blocks_discard(int device, uint32_t flags, const uint8_t name[CTM_BLOCK_NAME]);
+
 void image_blocks_free(struct image_blocks *b);
 
 #endif /* CONTINUUM_IMAGEBLOCKS_H */

@@ -77,12 +77,8 @@ static int blocks_read(struct storage *s, const struct stored *piece)
 
 static void blocks_drop(struct storage *s, const struct stored *piece)
 {
-	struct image_blocks blocks;
-
 	(void)s;
-	if (!image_blocks_open(&blocks, job.device, piece->block))
-		image_blocks_drop(&blocks, CTM_BLOCKS_ALL, piece->block);
-	image_blocks_free(&blocks);
+	image_blocks_discard(job.device, CTM_BLOCKS_ALL, piece->block);
 }
 
 static int blocks_publish(struct storage *s)

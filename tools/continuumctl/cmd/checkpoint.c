@@ -601,17 +601,6 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 	return status;
 }
 
-static void drop_blocks(void)
-{
-	struct image_blocks blocks;
-	int store = continuum_open();
-
-	if (!image_blocks_open(&blocks, store, index_name))
-		image_blocks_drop(&blocks, 0, index_name);
-	image_blocks_free(&blocks);
-	close(store);
-}
-
 /* ---- checkpoint ---- */
 
 /* Parse "GPID FILE" or "GPID --blocks". @path is NULL for blocks. Return: DONE or USAGE. */
@@ -713,7 +702,7 @@ static int try_save_and_kill(uint64_t gpid, const char *name, const char *path)
 	if (status == AGAIN && path)
 		unlink(path);
 	else if (status == AGAIN)
-		drop_blocks();
+		image_blocks_discard(held.device, 0, index_name);
 	else if (!status || !path)
 		print_saved(&c, name, path);
 	return status;
