@@ -239,6 +239,7 @@ static bool all_settled(struct ctm_process *p)
 	return ret;
 }
 
+/* A hold does not wait for the tasks, and none may see a stopped timer. */
 static void set_watchdogs(struct ctm_process *p, enum ctm_watchdog_op op)
 {
 	struct task_struct *g, *t;
@@ -246,7 +247,8 @@ static void set_watchdogs(struct ctm_process *p, enum ctm_watchdog_op op)
 	rcu_read_lock();
 	for_each_process(g) {
 		t = ctm_thread_of(g);
-		if (t && in_capsule(t, p))
+		if (t && in_capsule(t, p) && (op == CTM_WATCHDOG_START || p->frozen ||
+					      test_bit(CGRP_FROZEN, &task_dfl_cgroup(t)->flags)))
 			ctm_watchdogs_set(t, op);
 	}
 	rcu_read_unlock();
@@ -281,6 +283,14 @@ void ctm_hold(struct ctm_process *p, bool hold)
 	}
 	if (!write_freezer(p, hold || p->frozen))
 		WRITE_ONCE(p->held, hold);
+	mutex_unlock(&p->freeze_lock);
+}
+
+void ctm_hold_watchdogs(struct ctm_process *p)
+{
+	mutex_lock(&p->freeze_lock);
+	if (p->held && !p->frozen)
+		set_watchdogs(p, CTM_WATCHDOG_STOP_ALL);
 	mutex_unlock(&p->freeze_lock);
 }
 

@@ -66,6 +66,8 @@ void ctm_thaw_around(struct ctm_process *p);
  * Context: may sleep.
  */
 void ctm_hold(struct ctm_process *p, bool hold);
+/* Stop the watchdogs of a held process, if its tasks have frozen by now. May sleep. */
+void ctm_hold_watchdogs(struct ctm_process *p);
 /**
  * ctm_recapture() - move back some of the tasks that the user has moved out of a capsule's cgroup
  * @p: the process

@@ -122,8 +122,10 @@ static void recapture(struct work_struct *work)
 	struct ctm_process **v;
 	unsigned int i, n = ctm_process_collect(is_held, NULL, &v);
 
-	for (i = 0; i < n; i++)
+	for (i = 0; i < n; i++) {
+		ctm_hold_watchdogs(v[i]);
 		ctm_recapture(v[i]);
+	}
 	ctm_process_collect_put(v, n);
 }
 
