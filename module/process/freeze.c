@@ -450,26 +450,29 @@ static void let_settle(unsigned int tries)
 	usleep_range(us, 2 * us);
 }
 
+enum freeze_kind { UNNOTICED, AS_STOP, SUSPENSION };
+
 /*
- * A suspension often precedes a checkpoint, which cannot let the process run on. No other kernel
- * build could restore it.
+ * A signal frame ties a process to its kind of CPU, which one with a baseline is meant to leave. A
+ * frame above the vDSO also ties it to the kernel build. A checkpoint waits for that to pass,
+ * unless it follows a suspension.
  */
-static bool has_interrupted_vdso(struct ctm_process *p, ktime_t deadline)
+static bool is_tied_by_handler(struct ctm_process *p, enum freeze_kind kind, ktime_t deadline)
 {
-	void *buf = kvmalloc(CTM_SIGFRAME_SCAN, GFP_KERNEL);
+	u32 ties = READ_ONCE(p->flags) & CTM_ADOPT_CPU ? CTM_PLATFORM_IN_HANDLER :
+		   kind == SUSPENSION ? CTM_PLATFORM_IN_VDSO : 0;
+	void *buf = ties ? kvmalloc(CTM_SIGFRAME_SCAN, GFP_KERNEL) : NULL;
 	struct task_struct **tasks;
 	int i, n = buf ? ctm_tasks(p, &tasks) : 0;
 	bool found = false;
 
 	for (i = 0; i < n && !found && ktime_before(ktime_get(), deadline); i++)
-		found = ctm_sigframes(tasks[i], buf) & CTM_PLATFORM_IN_VDSO;
+		found = ctm_sigframes(tasks[i], buf) & ties;
 	if (n > 0)
 		ctm_tasks_put(tasks, n);
 	kvfree(buf);
 	return found;
 }
-
-enum freeze_kind { UNNOTICED, AS_STOP, SUSPENSION };
 
 static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		  enum freeze_kind kind, char *why)
@@ -498,7 +501,7 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		/* An unsettled task prevents only a migration, and the dump checks again. */
 		if (tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline) ||
 		    READ_ONCE(p->held) ||
-		    (all_settled(p) && (kind != SUSPENSION || !has_interrupted_vdso(p, deadline))))
+		    (all_settled(p) && !is_tied_by_handler(p, kind, deadline)))
 			break;
 		thaw_capsule(p);
 		let_settle(tries);
