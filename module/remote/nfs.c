@@ -309,17 +309,19 @@ static int try_begin(struct append *a, u32 home, struct inode *inode)
 static int begin_append(struct append *a, struct inode *inode)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
-	bool again = false;
+	bool again;
 	int err;
 
 	do {
 		err = try_begin(a, p ? ctm_home_of(p->gpid) : ctm_node_id(), inode);
-		again = p && (err || again) && ctm_await_home(p, &err);
+		again = p && ctm_await_home(p, &err);
 		if (err && signal_pending(current))
 			err = -ERESTARTSYS;
 		else if (err == -EAGAIN)
 			schedule_timeout_interruptible(HZ / 20);
 	} while (err != -ERESTARTSYS && (again || err == -EAGAIN));
+	if (p && err && err != -ERESTARTSYS)	/* few programs check each write */
+		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	ctm_process_put(p);
 	return err == -ERESTARTSYS ? restart_syscall() : err ? -EIO : 0;
 }

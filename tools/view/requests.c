@@ -232,14 +232,23 @@ static bool close_later(struct request *request, int error)
 	return true;
 }
 
+/*
+ * Scripts ignore a failed write or rename, take a failed read for the end of their input, and a
+ * failed lookup for a missing file. The next call succeeds when home is back.
+ */
+static bool is_loss(const struct fuse_in_header *in)
+{
+	return relay.expired &&
+	       (in->opcode == FUSE_WRITE || (in->opcode != FUSE_FLUSH && task_member(in->pid)));
+}
+
 static void fail_request(struct request *request, int error)
 {
 	if (is_late_close(request) || close_later(request, error))
 		return;
 	if (is_writeback(header_of(request)))
 		recall_report_loss(error);
-	/* Few programs check each write, and the next one succeeds when home is back. */
-	relay.file_lost |= relay.expired && header_of(request)->opcode == FUSE_WRITE;
+	relay.file_lost |= is_loss(header_of(request));
 	if (!request->answered)
 		answer(request->by_unique.key, error, NULL, 0);
 	remove_request(request);

@@ -131,14 +131,15 @@ outage_timeout() {
 	poll 60 move n1 && lines_end 8 && as n1 grep -q '^one end' "/local/timeout.$count"
 }
 
-# outage_hole SECONDS: a script goes on after a failed write. It must not end as if all were well.
+# outage_hole SECONDS [CALL]: a script goes on after a failed call. It must not end as if all were well.
 # A program at home shares the open file for that long, which makes it a remote file.
 outage_hole() {
 	local path=/local/hole.$count STEP=$SHARED/hole.$count
 
-	GPID=$(as n1 sh -c 'exec 3>>"$0"; setsid sleep "$1" >/dev/null 2>&1 & shift; "$@"' "$path" "$1" \
+	GPID=$(as n1 sh -c 'exec 3>>"$0" 4<"$0"; setsid sleep "$1" >/dev/null 2>&1 & shift; "$@"' "$path" "$1" \
 		"$ctl" run -d -- bash -c 'echo 1 >&3; until [ -e "$0.1" ]; do :; done
-			echo 2 >&3; : >"$0.2"; until [ -e "$0.3" ]; do :; done; echo 3 >&3; true' "$STEP") &&
+			eval "$1"; : >"$0.2"; until [ -e "$0.3" ]; do :; done; echo 3 >&3; true' \
+		"$STEP" "${2:-echo 2 >&3}" "$path") &&
 		says "$path" '^1$' && move n2 && ctl n2 set home_timeout 2 && lab net n1 cut &&
 		allow_step 1 && poll 90 test -e "$(here "$STEP.2")"
 	local status=$?
@@ -342,6 +343,8 @@ outage_tests() {
 	add slow             "outage: kill and home_timeout end a wait" healed outage_timeout
 	add slow             "outage: a write fails at home_timeout, in the view" healed outage_hole 0
 	add slow             "outage: a write fails at home_timeout, to a remote file" healed outage_hole 1000
+	add slow             "outage: an open fails at home_timeout" healed outage_hole 0 'echo 2 >>"$2"'
+	add slow             "outage: a read fails at home_timeout" healed outage_hole 1000 'read -u 4'
 	add slow             "outage: a write fails at home_timeout, to a socket" healed outage_socket_hole
 	add slow,debug       "outage: timers and timeouts wait with their calls" healed outage_timers
 	add debug            "outage: a timer does not fail a write while the deputy is slow" healed outage_slow_deputy

@@ -563,7 +563,7 @@ test_view_killed_locker() {
 
 test_view_late_close() {
 	ctl n2 set home_timeout 5 &&
-		in_outage 0 'fd = os.open("lock", os.O_RDWR | os.O_CREAT); fcntl.flock(fd, fcntl.LOCK_EX)' \
+		in_outage 135 'fd = os.open("lock", os.O_RDWR | os.O_CREAT); fcntl.flock(fd, fcntl.LOCK_EX)' \
 			'assert not os.path.exists("lock"); os.closerange(fd, fd + 1)' \
 			'while not os.path.exists("lock"): time.sleep(1)
 fcntl.flock(open("lock"), fcntl.LOCK_EX | fcntl.LOCK_NB)'
