@@ -70,7 +70,7 @@ static int set_loss(struct ctm_process *p, u64 loss, char *why)
 	spin_lock(&p->lock);
 	if (loss == CTM_LOSS_LIKELY)
 		p->flags |= CTM_ADOPT_LOSS;
-	if (loss == CTM_LOSS_FILE)
+	if (loss == CTM_LOSS_FILE || loss == CTM_LOSS_CALL)
 		p->flags |= CTM_ADOPT_FILE_LOSS;
 	p->host_stops |= loss == CTM_LOSS_HOST;
 	if (loss < CTM_LOSS_CALL)

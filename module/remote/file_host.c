@@ -202,6 +202,18 @@ static void advance_pos(struct kiocb *iocb, size_t done)
 		iocb->ki_pos += done;
 }
 
+/*
+ * A file or pipe gives EIO if it was lost with its home or its deputy. A shell takes that for the
+ * end of its input, or goes on after the write. For a terminal, EIO is an ordinary result.
+ */
+static void note_transfer(struct file *f, ssize_t ret)
+{
+	struct ctm_rnode *n = ctm_rnode_of(f);
+
+	if (ret == -EIO && !S_ISCHR(file_inode(f)->i_mode) && ctm_rhost_member(n->host))
+		ctm_outage_loss(n->host);
+}
+
 static ssize_t read_once(struct kiocb *iocb, struct iov_iter *to, u32 len, size_t done)
 {
 	struct ctm_rnode *n = ctm_rnode_of(iocb->ki_filp);
@@ -213,6 +225,7 @@ static ssize_t read_once(struct kiocb *iocb, struct iov_iter *to, u32 len, size_
 	set_pos(op, iocb, done);
 	op->restartable = !done && is_plain_call();
 	ret = ctm_rop_call(n->host, op, n->stream);
+	note_transfer(iocb->ki_filp, ret);
 	if (ret > (ssize_t)op->got)
 		ret = -EIO;
 	if (ret > 0 && copy_to_iter(op->data, ret, to) != ret)
@@ -318,6 +331,7 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 		ret = ctm_rlog_write(n->host, op);
 	else
 		ret = ctm_rop_call(n->host, op, n->stream);
+	note_transfer(iocb->ki_filp, ret);
 	if (ret > (ssize_t)got)
 		ret = -EIO;
 	if (got > max_t(ssize_t, ret, 0))

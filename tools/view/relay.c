@@ -269,9 +269,14 @@ static void report_state(void)
 		     relay.file_lost ? CTM_LOSS_FILE : CTM_LOSS_NONE, &loss);
 }
 
-void relay_report_lost_call(void)
+void relay_report_lost_call(uint32_t tid)
 {
-	set_property(CTM_SET_LOSS, CTM_LOSS_CALL, &(unsigned int){ CTM_LOSS_NONE });
+	uint64_t gpid = task_job(tid);
+
+	if (gpid)
+		continuum_set(relay.device, gpid, CTM_SET_LOSS, CTM_LOSS_CALL, NULL);
+	else
+		set_property(CTM_SET_LOSS, CTM_LOSS_CALL, &(unsigned int){ CTM_LOSS_NONE });
 }
 
 /* ---- the connection ---- */

@@ -87,8 +87,8 @@ uint32_t relay_jobs(uint64_t **gpids, uint32_t *all);
 /* Is no task left that could want home's answers? */
 bool relay_abandoned(void);
 
-/* A call is about to fail because its outcome is unknown. A protected job restarts instead. */
-void relay_report_lost_call(void);
+/* A call of @tid is about to fail, so its job cannot succeed. A protected job restarts instead. */
+void relay_report_lost_call(uint32_t tid);
 
 /* ---- requests.c ---- */
 
@@ -137,6 +137,8 @@ int64_t records_birth(uint64_t node);
 
 /* Return the pid in its capsule of the task's process, or 0 if it is in no capsule. */
 uint32_t task_member(uint32_t tid);
+/* Return the GPID of the task's job, or 0. */
+uint64_t task_job(uint32_t tid);
 /**
  * task_lock_owner() - get the number under which home knows the POSIX locks of a task
  * @tid: the task

@@ -236,10 +236,14 @@ static bool close_later(struct request *request, int error)
  * Scripts ignore a failed write or rename, take a failed read for the end of their input, and a
  * failed lookup for a missing file. The next call succeeds when home is back.
  */
-static bool is_loss(const struct fuse_in_header *in)
+static bool is_loss(const struct request *request)
 {
-	return relay.expired &&
-	       (in->opcode == FUSE_WRITE || (in->opcode != FUSE_FLUSH && task_member(in->pid)));
+	const struct fuse_in_header *in = header_of(request);
+
+	if ((!relay.expired && !request->unpaid) || in->opcode == FUSE_FLUSH ||
+	    gets_xattr(in, CTM_VIEW_XATTR_PATH))	/* getcwd(2) does without */
+		return false;
+	return in->opcode == FUSE_WRITE || task_member(in->pid);
 }
 
 static void fail_request(struct request *request, int error)
@@ -248,7 +252,8 @@ static void fail_request(struct request *request, int error)
 		return;
 	if (is_writeback(header_of(request)))
 		recall_report_loss(error);
-	relay.file_lost |= is_loss(header_of(request));
+	if (error == EIO && is_loss(request))
+		relay_report_lost_call(header_of(request)->pid);
 	if (!request->answered)
 		answer(request->by_unique.key, error, NULL, 0);
 	remove_request(request);
@@ -883,7 +888,7 @@ static void repeat_request(struct request *request)
 		log_warning(
 			"process %s: a call fails with EIO: its home's file server was lost before it answered",
 			relay.job);
-		relay_report_lost_call();
+		relay_report_lost_call(header_of(request)->pid);
 		fail_request(request, EIO);
 		return;
 	}

@@ -44,6 +44,13 @@ uint32_t task_member(uint32_t tid)
 	return (uint32_t)find_task(tid).start;
 }
 
+uint64_t task_job(uint32_t tid)
+{
+	struct ctm_homefs task = find_task(tid);
+
+	return task.start ? task.gpid : 0;
+}
+
 /* ---- owners of POSIX locks ---- */
 
 static struct claim *next_claim(uint64_t table, const struct claim *after)

@@ -660,7 +660,7 @@ enum ctm_property {
  * @CTM_LOSS_UNKNOWN: home is away with unwritten changes. The process does not migrate meanwhile.
  * @CTM_LOSS_LIKELY: sets CTM_ADOPT_LOSS for good
  * @CTM_LOSS_FILE: sets CTM_ADOPT_FILE_LOSS for good
- * @CTM_LOSS_CALL: a call is about to fail because its outcome is unknown; the state stays as it is
+ * @CTM_LOSS_CALL: a call is about to fail. This sets that flag too, but keeps CTM_LOSS_UNKNOWN.
  * @CTM_LOSS_HOST: the host shuts down. The state stays as it is; only for a protected process.
  *
  * The last four end a protected process, and its home restarts it from its checkpoint.

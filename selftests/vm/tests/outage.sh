@@ -336,6 +336,29 @@ outage_continued() {
 	lines_whole <"$work/pipe"
 }
 
+# Both scripts go on after the error of a pipe that the reboot of their home has cut.
+outage_cut_pipes() {
+	local STEP=$SHARED/pipes.$count call jobs=()
+
+	for call in 'while read -u 3; do :; done' 'echo result >&4'; do
+		GPID=$(as n1 bash -c 'exec 3< <(exec setsid sleep 1000 2>&-) 4> >(exec setsid sleep 1000 &>/dev/null)
+			exec "$@"' - "$ctl" run -d -- bash -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
+			eval "$1"; true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
+	done
+	needs_disks && reboots n1 && allow_step 1 || return
+	for GPID in "${jobs[@]}"; do home_status 135 || return; done
+}
+
+# outage_killed NODE PATTERN CALL: a script on n2 makes CALL after that helper has been killed.
+outage_killed() {
+	local STEP=$SHARED/killed.$count
+
+	GPID=$(as n1 "$ctl" run -d -- bash -c 'trap "$1; exit 0" USR1; : >"$0"; sleep 1000 & wait' \
+		"$STEP" "kill %1; $3") && appears "$STEP" && move n2 &&
+		on "$1" sh -c 'pkill -KILL $0 && while pgrep $0; do sleep 0.1; done' "$2" &&
+		as n2 "$ctl" kill -s USR1 "$GPID" && home_status 135
+}
+
 outage_tests() {
 	add debug            "outage: init stops the deputy while the node stays up" outage_unit_stops
 	add gate,debug       "outage: home goes down and up under a job's log" test_outage_down
@@ -343,7 +366,7 @@ outage_tests() {
 	add slow             "outage: kill and home_timeout end a wait" healed outage_timeout
 	add slow             "outage: a write fails at home_timeout, in the view" healed outage_hole 0
 	add slow             "outage: a write fails at home_timeout, to a remote file" healed outage_hole 1000
-	add slow             "outage: an open fails at home_timeout" healed outage_hole 0 'echo 2 >>"$2"'
+	add slow             "outage: an open fails at home_timeout" healed outage_hole 0 'echo 2 >>"$2"; : >"$0.2"; exit 0'
 	add slow             "outage: a read fails at home_timeout" healed outage_hole 1000 'read -u 4'
 	add slow             "outage: a write fails at home_timeout, to a socket" healed outage_socket_hole
 	add slow,debug       "outage: timers and timeouts wait with their calls" healed outage_timers
@@ -356,4 +379,6 @@ outage_tests() {
 	add slow,outages     "outage: home is cut off at random moments" healed outage_at_random cut "${OUTAGES:-2}"
 	add slow,debug       "outage: the timeout of epoll_wait waits for home" healed outage_epoll
 	add slow             "outage: a stopped job is continued meanwhile" healed outage_continued
+	add slow             "outage: a script does not succeed with a cut pipe" healed outage_cut_pipes
+	add -                "outage: a script does not succeed without its deputy" outage_killed n1 '-f ^continuumd.--deputy' 'echo result'
 }
