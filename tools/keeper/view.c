@@ -199,5 +199,8 @@ bool view_settle(struct keeper *k, int status)
 	struct view_msg m = { .type = VIEW_SETTLE, .error = (__u32)status };
 	int unused;
 
-	return k->view < 0 || ask_relay(k, &m, &unused) < 0 || !m.error;
+	if (k->view < 0)
+		return true;
+	/* Since the death of the relay, each call on a file of the home has failed. */
+	return ask_relay(k, &m, &unused) < 0 ? status != 0 : !m.error;
 }

@@ -381,4 +381,5 @@ outage_tests() {
 	add slow             "outage: a stopped job is continued meanwhile" healed outage_continued
 	add slow             "outage: a script does not succeed with a cut pipe" healed outage_cut_pipes
 	add -                "outage: a script does not succeed without its deputy" outage_killed n1 '-f ^continuumd.--deputy' 'echo result'
+	add -                "outage: a script does not succeed without its relay" outage_killed n2 '-x continuum-relay' 'echo result >/tmp/lost'
 }
