@@ -315,11 +315,13 @@ static int notify_deputy(struct ctm_process *p, u32 type, u64 value)
  */
 static void flush_terminal(struct ctm_process *p)
 {
+	bool had_hangup = p->term && ctm_term_hung_up(p);	/* then the process knew */
 	unsigned int tries = 0;
 
-	while (ctm_term_flush(p, TTY_FLUSH_MS) == -ETIMEDOUT && !ctm_term_hung_up(p)) {
+	while (ctm_term_flush(p, TTY_FLUSH_MS) == -ETIMEDOUT && !had_hangup) {
 		tries = ctm_term_awaits_home(p) ? 0 : tries + 1;
-		if (tries == TTY_FLUSH_TRIES || READ_ONCE(p->killed) || !READ_ONCE(p->here)) {
+		if (tries == TTY_FLUSH_TRIES || READ_ONCE(p->killed) || !READ_ONCE(p->here) ||
+		    ctm_term_hung_up(p)) {
 			ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 			return;
 		}

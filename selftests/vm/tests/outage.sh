@@ -359,6 +359,18 @@ outage_killed() {
 		as n2 "$ctl" kill -s USR1 "$GPID" && home_status 135
 }
 
+# The job prints its result and exits during a partition. Its terminal is then given up.
+outage_last_words() {
+	local STEP=$SHARED/words.$count front
+
+	timeout $((600 * SLOW)) "${lab_exec[@]}" -u "$USER" -t n1 -- "$ctl" run --to n2 -- sh -c \
+		': >"$0.0"; until [ -e "$0.1" ]; do :; done; echo result' "$STEP" < <(exec sleep $((600 * SLOW))) &
+	front=$!
+	appears "$STEP.0" && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }') && lab net n1 cut && allow_step 1 &&
+		poll 90 lines_waits && ctl n2 set home_timeout 2 && poll 90 lines_left &&
+		lab net n1 heal && all_alive && lines_exits 135 && ! wait $front
+}
+
 outage_tests() {
 	add debug            "outage: init stops the deputy while the node stays up" outage_unit_stops
 	add gate,debug       "outage: home goes down and up under a job's log" test_outage_down
@@ -382,4 +394,5 @@ outage_tests() {
 	add slow             "outage: a script does not succeed with a cut pipe" healed outage_cut_pipes
 	add -                "outage: a script does not succeed without its deputy" outage_killed n1 '-f ^continuumd.--deputy' 'echo result'
 	add -                "outage: a script does not succeed without its relay" outage_killed n2 '-x continuum-relay' 'echo result >/tmp/lost'
+	add slow             "outage: output to a terminal is lost at home_timeout" healed outage_last_words
 }
