@@ -57,6 +57,13 @@ static void send_message(struct restore *r, int fd, struct unix_name *to, const 
 	if (n)
 		r->rights->n = 0;
 	sent = SYS(sendmsg, fd, &msg, urgent | MSG_DONTWAIT | MSG_NOSIGNAL);
+	/* A datagram socket takes any number of messages from its own peer. */
+	if (sent == -EAGAIN && to && rec->off && rec->off == obj_of(r, rec->id)->peer) {
+		unix_connect(r, obj_of(r, rec->id)->fd, fd);
+		sent = SYS(sendmsg, fd, &msg, MSG_DONTWAIT | MSG_NOSIGNAL);
+	}
+	if (sent == -EAGAIN && to)
+		restore_fail(r, ENOBUFS, "unix socket: contents (see net.unix.max_dgram_qlen)");
 	restore_must(r, sent >= 0 && sent != rec->len ? -ENOBUFS : sent, "unix socket: %s",
 		     n ? "descriptors in flight" : "contents");
 }

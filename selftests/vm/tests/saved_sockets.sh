@@ -171,6 +171,32 @@ b.setsockopt(s.IPPROTO_IPV6, s.IPV6_JOIN_GROUP, s.inet_pton(s.AF_INET6, "ff02::1
 	makes_interfaces && return $status
 }
 
+# start_asked CODE EXPRESSION: as start_python. "answers TEXT" then compares the expression's value.
+start_asked() {
+	start_python "import errno, select, signal
+def attempt(call, *arguments):
+	try: return call(*arguments)
+	except OSError as error: return errno.errorcode[error.errno]
+def unread(a): return list(iter(lambda: attempt(a.recvmsg, 9999, 99, s.MSG_DONTWAIT), 'EAGAIN'))
+$1
+def answer(*_): print('answer', $2, file=open(sys.argv[1], 'a'), flush=True); os._exit(7)
+signal.signal(signal.SIGUSR1, answer)"
+}
+
+answers() {
+	as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7 && grep -Fx "answer $1" "$(here "$OUT")" ||
+		{ cat "$(here "$OUT")"; return 1; }
+}
+
+# net.unix.max_dgram_qlen does not hold for the peer of a socket.
+test_sockets_long_queue() {
+	start_asked 'a, b = (s.socket(s.AF_UNIX, s.SOCK_DGRAM) for _ in "ab")
+a.bind("\0long.a"); b.bind("\0long.b"); a.connect("\0long.b"); b.setsockopt(1, s.SO_SNDBUF, 1 << 20)
+for i in range(530): b.sendto(b"%d" % i, "\0long.a")' \
+		'[int(m[0]) for m in unread(a)] == list(range(530))' &&
+		keep && put_down && bring_back n1 && answers True
+}
+
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
@@ -192,4 +218,5 @@ saved_sockets_tests() {
 	add -     "restored: a temporary file, on another node" test_restored_temporary
 	add -     "saved sockets: UDP over IPv4 and IPv6 on one port" test_sockets_two_protocols
 	add - "saved sockets: the interfaces have other indexes" test_sockets_interfaces
+	add -     "saved sockets: a long queue of unix datagrams" test_sockets_long_queue
 }
