@@ -765,6 +765,7 @@ int ctm_saved_socks_prepare(struct ctm_dump *c, struct ctm_files *t);
 void ctm_saved_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 int ctm_saved_sock_data(struct ctm_dump *c, const struct ctm_open *o);
 int ctm_sock_make_room(struct sock *sk);	/* see CTM_LAND_SOCKET_ROOM */
+int ctm_sock_set_peer(struct sock *sk, const void *name);	/* see CTM_LAND_SOCKET_PEER */
 
 /* ---- dir.c ---- */
 /**

@@ -11,6 +11,7 @@
 #include <linux/mman.h>
 #include <linux/slab.h>
 #include <net/tcp.h>
+#include <net/transp_v6.h>
 
 #include "base/strerror.h"
 #include "compat/compat.h"
@@ -574,6 +575,27 @@ int ctm_sock_make_room(struct sock *sk)
 	lock_sock(sk);
 	sk->sk_userlocks |= SOCK_SNDBUF_LOCK;
 	WRITE_ONCE(sk->sk_sndbuf, min_t(s64, both + both / 4, INT_MAX / 2));
+	release_sock(sk);
+	return 0;
+}
+
+/* Each send then looks for a route, as it does when that of a connected socket has gone. */
+int ctm_sock_set_peer(struct sock *sk, const void *name)
+{
+	const struct ctm_inet_name *peer = name;
+	struct in6_addr a = address_of(peer);
+
+	if (!ctm_inet_family_ok(peer->family) || sk->sk_family != peer->family ||
+	    sk->sk_type != SOCK_DGRAM || sk->sk_protocol != IPPROTO_UDP || !sk->sk_num)
+		return -EINVAL;
+	lock_sock(sk);
+	sk->sk_daddr = ipv6_addr_v4mapped(&a) ? a.s6_addr32[3] : LOOPBACK4_IPV6;
+#if IS_ENABLED(CONFIG_IPV6)
+	if (sk->sk_family == AF_INET6)
+		sk->sk_v6_daddr = a;
+#endif
+	sk->sk_dport = peer->port;
+	sk->sk_state = TCP_ESTABLISHED;
 	release_sock(sk);
 	return 0;
 }

@@ -569,6 +569,8 @@ int ctm_sock_complete(const struct ctm_land_socket *arg)
 	peer = sk && sk->sk_family == AF_UNIX ? ctm_unix_peer(sk) : NULL;
 	if (arg->flags & CTM_LAND_SOCKET_ROOM)
 		err = sk ? ctm_sock_make_room(sk) : err;
+	else if (arg->flags & CTM_LAND_SOCKET_PEER)
+		err = sk ? ctm_sock_set_peer(sk, arg->name) : err;
 	else if (peer && arg->name_len <= sizeof(arg->name) && arg->of_peer <= 1)
 		err = complete_end(sk, peer, arg);
 	if (peer)

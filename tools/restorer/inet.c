@@ -343,6 +343,25 @@ static long port_claim(struct restore *r, int fd, const struct inet_sock *s, boo
 	return ret;
 }
 
+/* @what is a CTM_LAND_SOCKET_* flag that takes a value. */
+static long module_set(struct restore *r, int fd, __u32 what, const void *value, __u32 len)
+{
+	struct ctm_land_socket arg = { .size = sizeof(arg), .flags = what, .fd = fd };
+
+	memcpy(arg.name, value, len);
+	return SYS(ioctl, r->dev, CTM_IOC_LAND_SOCKET, &arg);
+}
+
+/* A UDP socket keeps its peer while there is no route. */
+static void peer_take(struct restore *r, int fd, const struct ctm_inet_name *peer)
+{
+	long ret = SYS(connect, fd, peer, sizeof(*peer));
+
+	if (ret == -ENETUNREACH || ret == -EHOSTUNREACH || ret == -EADDRNOTAVAIL)
+		ret = module_set(r, fd, CTM_LAND_SOCKET_PEER, peer, sizeof(*peer));
+	restore_must(r, ret, "UDP socket: its peer at port %u", port_of(peer));
+}
+
 static int single_make(struct restore *r, const struct inet_sock *s)
 {
 	struct ctm_inet_name n = s->rec.name;
@@ -360,8 +379,7 @@ static int single_make(struct restore *r, const struct inet_sock *s)
 	restore_must(r, ret, "%s port %u", s->udp ? "UDP" : "TCP", port_of(&n));
 	/* Only its peer tells it from the others when the datagrams are sent again. */
 	if (s->udp && s->rec.peer.family && may_share_port(s))
-		restore_must(r, SYS(connect, fd, &s->rec.peer, sizeof(s->rec.peer)),
-			     "UDP socket: its peer at port %u", port_of(&s->rec.peer));
+		peer_take(r, fd, &s->rec.peer);
 	return fd;
 }
 
@@ -548,8 +566,7 @@ void inet_finish(struct restore *r)
 		else
 			options_take(r, s, f->fd, true);
 		if (s->udp && s->rec.peer.family)
-			restore_must(r, SYS(connect, f->fd, &s->rec.peer, sizeof(s->rec.peer)),
-				     "UDP socket: its peer at port %u", port_of(&s->rec.peer));
+			peer_take(r, f->fd, &s->rec.peer);
 		if (s->shutdown)	/* without a peer this fails, but has its effect */
 			SYS(shutdown, f->fd, s->shutdown - 1);
 	}

@@ -1806,7 +1806,7 @@ struct ctm_take_lock {
 /**
  * struct ctm_land_socket - CTM_IOC_LAND_SOCKET: complete one end of a unix socket pair (restorer)
  * @size: sizeof(struct ctm_land_socket)
- * @flags: CTM_LAND_SOCKET_ROOM, or CTM_LAND_SOCKET_AWAITS_ROOM if a send has found the end full
+ * @flags: CTM_LAND_SOCKET_AWAITS_ROOM if a send has found the end full, or one of those below
  * @fd: the end
  * @peer_pid: the PID for SO_PEERCRED, or 0 for none
  * @sender_pid: the PID for the credentials of the queued messages, or 0 to leave them alone
@@ -1820,6 +1820,9 @@ struct ctm_take_lock {
  * With CTM_LAND_SOCKET_ROOM, @fd is a TCP socket and the other fields are ignored. Its send buffer
  * gets room for as much as the kernel lets the two ends of any connection hold. That of a unix
  * socket grows by a quarter.
+ *
+ * With CTM_LAND_SOCKET_PEER, @fd is a bound UDP socket, and @name has a socket address of its
+ * family. The socket gets that peer, although connect(2) has found no route to it.
  *
  * The call fails with EBADF, ENOMEM, ESRCH (no such sender) or EINVAL.
  */
@@ -1835,6 +1838,7 @@ struct ctm_land_socket {
 };
 #define CTM_LAND_SOCKET_ROOM		(1u << 0)
 #define CTM_LAND_SOCKET_AWAITS_ROOM	(1u << 1)
+#define CTM_LAND_SOCKET_PEER		(1u << 2)
 
 /**
  * struct ctm_land_epoll - CTM_IOC_LAND_EPOLL: disarm an entry of an epoll (restorer)

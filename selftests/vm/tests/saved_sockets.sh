@@ -197,6 +197,33 @@ for i in range(530): b.sendto(b"%d" % i, "\0long.a")' \
 		keep && put_down && bring_back n1 && answers True
 }
 
+# far_peers add|del TYPE [DEVICE]: change the routes of test_sockets_unreachable.
+far_peers() {
+	on n1 sh -c 'ip route $0 $1 192.0.2.1 $2 && ip route $0 $1 2001:db8::1 $2' "$1" "$2" "${3:-}"
+}
+
+far_addresses() {
+	on n1 sh -c 'ip address $0 192.0.2.1/32 dev lo && ip address $0 2001:db8::1/128 dev lo' "$1"
+}
+
+test_sockets_unreachable() {
+	local status=0
+
+	on n1 test -e /proc/net/if_inet6 || { echo "this kernel has no IPv6"; return 4; }
+	far_peers add unicast 'dev lo' && start_asked 'peers = "192.0.2.1", "::ffff:192.0.2.1", "2001:db8::1"
+ends = [s.socket(s.AF_INET6 if ":" in p else s.AF_INET, s.SOCK_DGRAM) for p in peers]
+for a, p in zip(ends, peers): a.connect((p, 4717))
+def echo(a):
+	with s.socket(a.family, a.type) as b:
+		a.settimeout(9); b.settimeout(9); b.bind(a.getpeername())
+		a.send(b"x"); b.sendto(*b.recvfrom(9)); return a.recvfrom(9)[1][0]' \
+		'*(attempt(echo, a) for a in ends)' && keep && put_down || status=1
+	far_peers del unicast && far_peers add unreachable && bring_back n1 || status=1
+	far_peers del unreachable && far_addresses add && [ $status = 0 ] &&
+		answers '192.0.2.1 ::ffff:192.0.2.1 2001:db8::1' || status=1
+	far_addresses del && return $status
+}
+
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
@@ -219,4 +246,5 @@ saved_sockets_tests() {
 	add -     "saved sockets: UDP over IPv4 and IPv6 on one port" test_sockets_two_protocols
 	add - "saved sockets: the interfaces have other indexes" test_sockets_interfaces
 	add -     "saved sockets: a long queue of unix datagrams" test_sockets_long_queue
+	add -     "saved sockets: no route to a UDP peer" test_sockets_unreachable
 }
