@@ -482,6 +482,8 @@ static bool socket_ok(const struct ctm_rec_file *f)
 	if (flags > (saved ? 2 * CTM_SOCKET_SAVED - 1 : CTM_SOCKET_SHUTDOWN) ||
 	    (f->size && datagrams) || (has_path && !path_ok(f->path, len)))
 		return false;
+	if (f->mtime_ns && (!has_path || (u64)f->mtime_ns >= len))
+		return false;
 	return f->size <= 0x80000000 && f->peer <= (datagrams || saved ? CTM_FILES_MAX : 0);
 }
 

@@ -482,7 +482,8 @@ struct ctm_rec_text {
  *      With CTM_SOCKET_SAVED in u[4], missing directories are created, and more is allowed. A
  *      stream socket with a peer waits at position isize in the queue of that listener, and
  *      FILEDATA has what it has sent. A datagram socket with CTM_SOCKET_RESET is connected to the
- *      name in the last handle bytes of path, or else to a closed socket.
+ *      name in the last handle bytes of path, or else to a closed socket. Unless mtime_ns is 0,
+ *      the program has bound a relative name, which is so many bytes at the end of the full one.
  * @CTM_FILE_MAPPED: A file that is opened by path only for VMA records. It has no FD. If u[0]
  *      is 1, the path is the host's own, even if the process has the view of its home's files.
  *      u[3] is LOCK_SH or LOCK_EX if the open file has a flock(2) lock, else 0.

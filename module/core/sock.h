@@ -206,6 +206,8 @@ enum ctm_sock_link {
  * @member: the PID in the capsule that SO_PEERCRED reports to its peers, or 0
  * @name_len: bytes in @name.path
  * @peer_len: bytes in @peer.path
+ * @relative: the program has bound only so many bytes at the end of @name.path, or 0
+ * @pad: zero
  * @name: its address
  * @peer: the address of its peer
  * @refusal: why it cannot be saved, or ""
@@ -226,6 +228,7 @@ struct ctm_sock_state {
 	__u32 mode;
 	__u32 member;
 	__u32 name_len, peer_len;
+	__u32 relative, pad;
 	union ctm_sock_name {
 		struct ctm_inet_name inet;
 		char path[CTM_SOCKET_NAME_MAX];

@@ -463,6 +463,7 @@ static void fill_single(const struct ctm_open *o, struct ctm_rec_file *r)
 
 	r->u[4] |= CTM_SOCKET_SAVED;
 	r->mode = s->mode;
+	r->mtime_ns = s->relative;
 	if (s->mode && s->options) {
 		memcpy(&r->ino, s->option[0].value, sizeof(r->ino));
 		r->ino++;

@@ -17,6 +17,7 @@
 #include "process/deadline.h"
 #include "process/origin.h"
 #include "remote/file_internal.h"
+#include "remote/sock.h"
 
 /* An entry in ctm_rfiles.mounts, which rf->send protects. */
 struct kept_mounts {
@@ -25,6 +26,16 @@ struct kept_mounts {
 	struct file *ns;
 };
 
+/* A checkpoint needs the full path of a unix socket that has a relative name. */
+static const struct path *path_of(struct file *f)
+{
+	struct sock *sk = ctm_rfile_handle(f) ? NULL : ctm_sock_of(f);
+	const struct unix_address *a = sk && sk->sk_family == AF_UNIX ? ctm_unix_address(sk) : NULL;
+
+	return a && a->name->sun_path[0] != '/' && unix_sk(sk)->path.dentry ? &unix_sk(sk)->path :
+									      &f->f_path;
+}
+
 static bool has_file_below(struct ctm_rfiles *rf, const struct path *root)
 {
 	struct ctm_hfile *hf;
@@ -32,7 +43,7 @@ static bool has_file_below(struct ctm_rfiles *rf, const struct path *root)
 
 	spin_lock(&rf->lock);
 	list_for_each_entry(hf, &rf->files, link) {
-		ret = path_is_under(&hf->file->f_path, root);
+		ret = path_is_under(path_of(hf->file), root);
 		if (ret)
 			break;
 	}

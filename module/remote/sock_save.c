@@ -664,6 +664,24 @@ static bool has_whole_path(const struct path *path)
 	return ret;
 }
 
+/* Replace the name by @full. Return the length of a relative name with which that ends, or 0. */
+static u32 complete_name(struct ctm_sock_state *s, const char *full, u32 len)
+{
+	char *name = s->name.path;
+	u32 own = s->name_len, dot = own > 2 && !memcmp(name, "./", 2) ? 2 : 0;
+	int start = len - (own - dot);
+
+	if (start < 1 || full[start - 1] != '/' || len + dot > sizeof(s->name.path) ||
+	    memcmp(full + start, name + dot, own - dot)) {
+		start = len;
+		own = 0;
+	}
+	memmove(name + start, name, own);
+	memcpy(name, full, start);
+	s->name_len = start + own;
+	return own;
+}
+
 /* A name that is bound again must lead to the file from any directory, and after a rename. */
 static void resolve_name(struct ctm_sock_state *s, struct sock *sk)
 {
@@ -690,8 +708,7 @@ static void resolve_name(struct ctm_sock_state *s, struct sock *sk)
 	add_option(s, 0, 0, ids, sizeof(ids));
 	len = strlen(now);
 	if (has_whole_path(path)) {
-		s->name_len = len;
-		memcpy(s->name.path, now, len);
+		s->relative = complete_name(s, now, len);
 	} else if (s->name.path[0] != '/' || len > s->name_len ||
 		   memcmp(s->name.path + s->name_len - len, now, len)) {
 		refuse(s, "a unix socket whose relative or changed name dates from before a move");

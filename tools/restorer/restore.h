@@ -127,6 +127,7 @@ struct restore {
 	struct sock_later *socks;
 	struct inet_sock *inets;
 	struct sock_waiting *waiting;	/* clients that are not accepted yet, in order */
+	struct full_name *full_names;	/* of the unix sockets that have relative ones */
 	bool listening;		/* sock_listen() has run */
 	struct lock *locks;
 	struct proc_fd *proc_fds;

@@ -13,6 +13,12 @@
 #define BIND_TRIES	50	/* a copy that just migrated away may still hold an abstract name */
 #define BIND_PAUSE_US	20000
 
+struct full_name {
+	struct full_name *next;
+	__u32 id;
+	struct unix_name name;
+};
+
 static long must(struct restore *r, long ret, const struct unix_name *name)
 {
 	const char *path = name->addr.path;
@@ -34,6 +40,9 @@ void unix_name_of(struct restore *r, int fd, struct unix_name *name)
 	restore_must(r, SYS(getsockname, fd, &name->addr, &name->len), "unix socket: getsockname");
 	if (name->addr.path[0])
 		name->len--;		/* the NUL */
+	for (const struct full_name *n = r->full_names; n; n = n->next)
+		if (obj_of(r, n->id)->fd == fd)
+			*name = n->name;
 }
 
 static int socket_new(struct restore *r, int type)
@@ -70,17 +79,43 @@ static void name_give(struct restore *r, const struct unix_name *name, __u32 uid
 	SYS(close, fd);
 }
 
-static void name_take(struct restore *r, int fd, const struct unix_name *name, __u32 mode,
-		      __u32 owner)
+/* Bind as much of @name as the program did, because its peers and getsockname(2) see that. */
+static long name_bind(struct restore *r, int fd, const struct unix_name *name,
+		      const struct ctm_rec_file *rec)
 {
-	long ret, before = SYS(umask, mode ? ~mode & 0777 : 0077);
+	__u64 len = rec->mtime_ns;
+	long ret, back = len && len < rec->path_len && name->addr.path[0] ?
+			 sys_open(".", O_PATH | O_CLOEXEC) : -1;
+	struct unix_name part = *name;
+	struct full_name *full;
+
+	if (back < 0)
+		return SYS(bind, fd, &name->addr, name->len);
+	part.addr.path[rec->path_len - len] = 0;
+	must(r, SYS(chdir, part.addr.path), name);
+	memcpy(part.addr.path, name->addr.path + rec->path_len - len, len);
+	/* A forged split must not lead to another place than the one that was checked. */
+	ret = name->addr.path[rec->path_len - len - 1] != '/' || part.addr.path[0] == '/' ?
+	      -EBADMSG : SYS(bind, fd, &part.addr, sizeof(part.addr.family) + len);
+	must(r, SYS(fchdir, back), name);
+	SYS(close, back);
+	full = restore_alloc(r, sizeof(*full));
+	*full = (struct full_name){ r->full_names, rec->id, *name };
+	r->full_names = full;
+	return ret;
+}
+
+static void name_take(struct restore *r, int fd, const struct unix_name *name,
+		      const struct ctm_rec_file *rec)
+{
+	long ret, before = SYS(umask, rec->mode ? ~rec->mode & 0777 : 0077);
 	int tries = BIND_TRIES;
 
 	if (name->addr.path[0])
 		path_check(r, name->addr.path);
-	if (name->addr.path[0] && is_stale(r, name, owner))
+	if (name->addr.path[0] && is_stale(r, name, rec->ino - 1))
 		SYS(unlink, name->addr.path);
-	while ((ret = SYS(bind, fd, &name->addr, name->len)) == -EADDRINUSE && !name->addr.path[0] && --tries)
+	while ((ret = name_bind(r, fd, name, rec)) == -EADDRINUSE && !name->addr.path[0] && --tries)
 		sys_nap(BIND_PAUSE_US);
 	must(r, ret, name);
 	if (name->addr.path[0])
@@ -129,7 +164,7 @@ int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 		files_parents_make(r, name.addr.path);
 	text_format(aside, sizeof(aside), "%s.restore", name.addr.path);
 	moved = is_passed_on(r, rec, name.addr.path) && !name_move(name.addr.path, aside);
-	name_take(r, fd, &name, rec->mode, rec->ino - 1);
+	name_take(r, fd, &name, rec);
 	if (name.addr.path[0] && rec->ino)
 		name_give(r, &name, rec->ino - 1, (rec->ino - 1) >> 32);
 	if (rec->size)

@@ -224,6 +224,19 @@ def echo(a):
 	far_addresses del && return $status
 }
 
+# sockets_keep_relative DIRECTORY [NODE...]: the job binds there, and visits the nodes.
+sockets_keep_relative() {
+	local node
+
+	start_asked "os.makedirs('$1/names.$count/in'); os.chdir('$1/names.$count')
+a, b = (s.socket(s.AF_UNIX, s.SOCK_DGRAM) for _ in 'ab'); a.bind('in/a'); b.bind('./b')
+b.connect('in/a'); b.send(b'x'); os.chdir('/usr')" \
+		"b.getpeername(), b.sendto(b'x', '$1/names.$count/in/a'), *(m[3] for m in unread(a)),
+		os.getcwd()" || return
+	for node in "${@:2}"; do move "$node" || return; done
+	keep && put_down && bring_back n1 && answers 'in/a 1 ./b ./b /usr'
+}
+
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
@@ -247,4 +260,7 @@ saved_sockets_tests() {
 	add - "saved sockets: the interfaces have other indexes" test_sockets_interfaces
 	add -     "saved sockets: a long queue of unix datagrams" test_sockets_long_queue
 	add -     "saved sockets: no route to a UDP peer" test_sockets_unreachable
+	add -     "saved sockets: relative names stay" sockets_keep_relative /tmp
+	add -     "saved sockets: relative names, after a move" sockets_keep_relative /dev/shm n2
+	add -     "saved sockets: relative names, back at home" sockets_keep_relative /tmp n2 n1
 }
