@@ -10,6 +10,7 @@
 #include "core/sock.h"
 #include "core/sock_options.h"
 #include <asm/errno.h>
+#include <linux/sock_diag.h>
 #include <linux/sockios.h>
 
 #define SOCK_STREAM	1
@@ -17,7 +18,7 @@
 #define MSG_PEEK	2
 #define WAIT_MS		5000		/* for a packet on the loopback device */
 #define BACKLOG_ANY	(-1)		/* the most that the node allows */
-#define SMALL_BUFFER	(100 << 10)	/* an SO_RCVBUF below the usual default */
+#define RCVBUF_MOST	(1 << 30)	/* the kernel caps this at its limit */
 #define STRANGERS_MAX	16
 #define DRAIN_TRIES	100
 #define DRAIN_ROUNDS	10
@@ -28,6 +29,8 @@ struct inet_sock {
 	__u32 id;
 	bool udp;
 	__u8 shutdown;
+	int usual_rcvbuf;	/* see room_lend() */
+	unsigned int naps;	/* of datagram_await() */
 	struct ctm_rec_inet rec;
 };
 
@@ -157,11 +160,8 @@ static bool is_reuse(const struct ctm_sock_option *o)
 /* Would the option get in the way of binding, or of sending the data again? */
 static bool is_late(const struct inet_sock *s, const struct ctm_sock_option *o)
 {
-	int bytes;
-
-	memcpy(&bytes, o->value, sizeof(bytes));
-	if (s->udp && o->level == SOL_SOCKET && o->name == SO_RCVBUF)
-		return bytes < SMALL_BUFFER;
+	if (s->udp && o->level == SOL_SOCKET)
+		return o->name == SO_RCVBUF || o->name == SO_SNDBUF;
 	return s->udp ? o->level == IPPROTO_UDP : s->rec.state > CTM_INET_LISTENS || is_reuse(o);
 }
 
@@ -362,7 +362,31 @@ static void peer_take(struct restore *r, int fd, const struct ctm_inet_name *pee
 	restore_must(r, ret, "UDP socket: its peer at port %u", port_of(peer));
 }
 
-static int single_make(struct restore *r, const struct inet_sock *s)
+/*
+ * The buffer may have been larger when the datagrams came, so it is as large as possible until they
+ * are back. The node's default can exceed what a program may ask for.
+ */
+static void room_lend(struct restore *r, int fd, struct inet_sock *s)
+{
+	int usual = buffer_get(r, fd, SO_RCVBUF), probe = socket_new(r, CTM_AF_INET, SOCK_DGRAM);
+
+	buffer_set(r, probe, SO_RCVBUF, RCVBUF_MOST);
+	if (buffer_get(r, probe, SO_RCVBUF) > usual) {
+		s->usual_rcvbuf = usual;
+		buffer_set(r, fd, SO_RCVBUF, RCVBUF_MOST);
+	}
+	SYS(close, probe);
+}
+
+static void room_return(struct restore *r, int fd, const struct inet_sock *s)
+{
+	if (!s->usual_rcvbuf)
+		return;
+	buffer_set(r, fd, SO_RCVBUF, s->usual_rcvbuf);
+	restore_must(r, set_int(fd, SOL_SOCKET, SO_BUF_LOCK, 0), "UDP socket: buffer");
+}
+
+static int single_make(struct restore *r, struct inet_sock *s)
 {
 	struct ctm_inet_name n = s->rec.name;
 	int fd = socket_new(r, n.family, s->udp ? SOCK_DGRAM : SOCK_STREAM);
@@ -371,6 +395,8 @@ static int single_make(struct restore *r, const struct inet_sock *s)
 	options_take(r, s, fd, false);
 	if (!n.port && is_wildcard(&n))
 		return fd;
+	if (s->udp)
+		room_lend(r, fd, s);
 	ret = port_claim(r, fd, s, false);
 	/* connect(2) has chosen this port, and another one is as good. */
 	if (ret == -EADDRINUSE && s->udp && s->rec.peer.family && is_wildcard(&n) &&
@@ -455,6 +481,34 @@ void inet_connect(struct restore *r, int fd, int listener, const struct ctm_rec_
 
 /* ---- data ---- */
 
+static void memory_get(struct restore *r, int fd, __u32 info[SK_MEMINFO_VARS])
+{
+	int len = SK_MEMINFO_VARS * sizeof(*info);
+
+	restore_must(r, SYS(getsockopt, fd, SOL_SOCKET, SO_MEMINFO, info, &len), "UDP socket");
+}
+
+/* A send does not tell if FILE @id has had room. With CTM_INET_OUTSIDE, the user is warned. */
+static void datagram_await(struct restore *r, __u32 id, const __u32 *before)
+{
+	struct inet_sock *s = r->inets;
+	__u32 now[SK_MEMINFO_VARS];
+
+	while (s->id != id)
+		s = s->next;
+	for (int i = 0; i < DRAIN_TRIES && !(s->rec.flags & CTM_INET_OUTSIDE); i++) {
+		memory_get(r, obj_of(r, id)->fd, now);
+		if (now[SK_MEMINFO_RMEM_ALLOC] != before[SK_MEMINFO_RMEM_ALLOC])
+			return;
+		if (now[SK_MEMINFO_DROPS] != before[SK_MEMINFO_DROPS])
+			restore_fail(r, ENOBUFS, "UDP port %u: its data (see net.core.rmem_max)",
+				     port_of(&s->rec.name));
+		if (s->naps++ >= DRAIN_ROUNDS * DRAIN_TRIES)	/* a firewall may drop them all */
+			return;
+		sys_nap(DRAIN_US);
+	}
+}
+
 /* A datagram whose sender cannot be imitated is lost, as the network could have lost it. */
 static void datagram_send(struct restore *r, int fd, const struct ctm_rec_filedata *rec)
 {
@@ -498,7 +552,11 @@ void inet_data(struct restore *r, const struct file_obj *f, const struct ctm_rec
 	int fd = f->other >= 0 ? f->other : f->fd;
 
 	if (f->packets) {
+		__u32 before[SK_MEMINFO_VARS];
+
+		memory_get(r, f->fd, before);
 		datagram_send(r, f->fd, rec);
+		datagram_await(r, rec->id, before);
 		return;
 	}
 	for (__u32 done = 0; done < rec->len; ) {
@@ -554,6 +612,7 @@ void inet_finish(struct restore *r)
 		struct file_obj *f = obj_of(r, s->id);
 
 		creds_use(r, f->set);
+		room_return(r, f->fd, s);
 		if (s->rec.state == CTM_INET_CLOSED && f->other_free)
 			drain(f);	/* the old peer too may have had more than fits */
 		if (s->rec.state == CTM_INET_RESET && f->other_free)

@@ -237,6 +237,20 @@ b.connect('in/a'); b.send(b'x'); os.chdir('/usr')" \
 	keep && put_down && bring_back n1 && answers 'in/a 1 ./b ./b /usr'
 }
 
+test_sockets_lowered_buffer() {
+	local status=0 limit=/proc/sys/net/core/rmem_max before
+
+	start_asked 'a, b = (s.socket(type=s.SOCK_DGRAM) for _ in "ab"); a.bind(("127.0.0.1", 0))
+def buffer(a): return a.getsockopt(1, s.SO_RCVBUF), a.getsockopt(1, 72)  # SO_BUF_LOCK
+a.setsockopt(1, s.SO_RCVBUF, 200000); usual = buffer(b)
+for i in range(150): b.sendto(bytes(1000), a.getsockname())
+a.setsockopt(1, s.SO_RCVBUF, 110000)' 'len(unread(a)), *buffer(a), buffer(b) == usual' &&
+		keep && put_down && bring_back n1 && answers '150 220000 2 True' &&
+		before=$(on n1 cat $limit) || return
+	on n1 sh -c "echo 110000 >$limit" && refused n1 'net.core.rmem_max' "$IMAGE" || status=1
+	on n1 sh -c "echo $before >$limit" && return $status
+}
+
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
@@ -263,4 +277,5 @@ saved_sockets_tests() {
 	add -     "saved sockets: relative names stay" sockets_keep_relative /tmp
 	add -     "saved sockets: relative names, after a move" sockets_keep_relative /dev/shm n2
 	add -     "saved sockets: relative names, back at home" sockets_keep_relative /tmp n2 n1
+	add -     "saved sockets: a UDP buffer that was lowered" test_sockets_lowered_buffer
 }
