@@ -493,7 +493,8 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_TIMER, ctm_land_timer, next,		call_land_timer, .needs = RESTORER),
 	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name, .needs = RESTORER),
 	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket, .needs = RESTORER,
-	     .flags = CTM_LAND_SOCKET_ROOM | CTM_LAND_SOCKET_AWAITS_ROOM | CTM_LAND_SOCKET_PEER),
+	     .flags = CTM_LAND_SOCKET_ROOM | CTM_LAND_SOCKET_AWAITS_ROOM | CTM_LAND_SOCKET_PEER |
+		      CTM_LAND_SOCKET_ERROR),
 	CALL(CTM_IOC_LAND_EPOLL, ctm_land_epoll, pad,		call_land_epoll, .needs = RESTORER),
 	CALL(CTM_IOC_TAKE_LOCK,	ctm_take_lock,	len,		call_take_lock, .needs = ANY_UID),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event, .needs = ANY_UID),

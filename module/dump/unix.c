@@ -557,6 +557,14 @@ static int complete_end(struct sock *sk, struct sock *peer, const struct ctm_lan
 	return err ?: arg->sender_pid ? set_sender(sk, arg->sender_pid) : 0;
 }
 
+static int set_error(struct sock *sk, u32 error)
+{
+	if (error >= ERESTARTSYS)
+		return -EINVAL;
+	WRITE_ONCE(sk->sk_err, error);
+	return 0;
+}
+
 int ctm_sock_complete(const struct ctm_land_socket *arg)
 {
 	struct file *f = fget(arg->fd);
@@ -571,6 +579,8 @@ int ctm_sock_complete(const struct ctm_land_socket *arg)
 		err = sk ? ctm_sock_make_room(sk) : err;
 	else if (arg->flags & CTM_LAND_SOCKET_PEER)
 		err = sk ? ctm_sock_set_peer(sk, arg->name) : err;
+	else if (arg->flags & CTM_LAND_SOCKET_ERROR)
+		err = sk ? set_error(sk, *(const u32 *)arg->name) : err;
 	else if (peer && arg->name_len <= sizeof(arg->name) && arg->of_peer <= 1)
 		err = complete_end(sk, peer, arg);
 	if (peer)

@@ -617,6 +617,7 @@ static int describe_inet(struct ctm_sock_state *s, struct socket *sock, void __u
 {
 	struct sock *sk = sock->sk;
 	bool connected = s->type == SOCK_STREAM && sock->state != SS_UNCONNECTED;
+	u32 error;
 	u16 port;
 
 	refuse(s, check_inet(sk));
@@ -639,6 +640,9 @@ static int describe_inet(struct ctm_sock_state *s, struct socket *sock, void __u
 		add_int(s, IPPROTO_TCP, TCP_MAXSEG, tcp_sk(sk)->rx_opt.user_mss);
 	if (add_protocol_options(s, sock, scratch))
 		return -EFAULT;
+	error = READ_ONCE(sk->sk_err);
+	if (error < ERESTARTSYS && (!connected || s->link == CTM_LINK_BROKEN))
+		add_int(s, SOL_SOCKET, SO_ERROR, error);
 	add_groups(s, sk);
 	add_interfaces(s, sk);
 	add_socket_options(s, sk);		/* last, because IP_TOS changes SO_PRIORITY */

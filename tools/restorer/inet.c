@@ -105,6 +105,15 @@ static long set_int(int fd, int level, int name, int value)
 	return SYS(setsockopt, fd, level, name, &value, sizeof(value));
 }
 
+/* @what is a CTM_LAND_SOCKET_* flag that takes a value. */
+static long module_set(struct restore *r, int fd, __u32 what, const void *value, __u32 len)
+{
+	struct ctm_land_socket arg = { .size = sizeof(arg), .flags = what, .fd = fd };
+
+	memcpy(arg.name, value, len);
+	return SYS(ioctl, r->dev, CTM_IOC_LAND_SOCKET, &arg);
+}
+
 /* A link-local address has bound the socket already, and a second time needs a privilege. */
 static void device_take(struct restore *r, int fd, const struct ctm_sock_option *o)
 {
@@ -131,6 +140,11 @@ static void option_take(struct restore *r, int fd, const struct ctm_sock_option 
 		restore_fail(r, EBADMSG, "socket: option %u of level %u", o->name, o->level);
 	if (o->level == SOL_SOCKET && o->name == SO_BINDTODEVICE) {
 		device_take(r, fd, o);
+		return;
+	}
+	if (o->level == SOL_SOCKET && o->name == SO_ERROR) {
+		restore_must(r, module_set(r, fd, CTM_LAND_SOCKET_ERROR, o->value, o->len),
+			     "socket: its pending error");
 		return;
 	}
 	/* Leave a default alone, so that it goes on following the node's settings. */
@@ -161,7 +175,7 @@ static bool is_reuse(const struct ctm_sock_option *o)
 static bool is_late(const struct inet_sock *s, const struct ctm_sock_option *o)
 {
 	if (s->udp && o->level == SOL_SOCKET)
-		return o->name == SO_RCVBUF || o->name == SO_SNDBUF;
+		return o->name == SO_RCVBUF || o->name == SO_SNDBUF || o->name == SO_ERROR;
 	return s->udp ? o->level == IPPROTO_UDP : s->rec.state > CTM_INET_LISTENS || is_reuse(o);
 }
 
@@ -341,15 +355,6 @@ static long port_claim(struct restore *r, int fd, const struct inet_sock *s, boo
 	ret = claim(fd, s, listen);
 	port_share(r, fd, s, false);
 	return ret;
-}
-
-/* @what is a CTM_LAND_SOCKET_* flag that takes a value. */
-static long module_set(struct restore *r, int fd, __u32 what, const void *value, __u32 len)
-{
-	struct ctm_land_socket arg = { .size = sizeof(arg), .flags = what, .fd = fd };
-
-	memcpy(arg.name, value, len);
-	return SYS(ioctl, r->dev, CTM_IOC_LAND_SOCKET, &arg);
 }
 
 /* A UDP socket keeps its peer while there is no route. */

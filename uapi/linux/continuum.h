@@ -1824,6 +1824,8 @@ struct ctm_take_lock {
  * With CTM_LAND_SOCKET_PEER, @fd is a bound UDP socket, and @name has a socket address of its
  * family. The socket gets that peer, although connect(2) has found no route to it.
  *
+ * With CTM_LAND_SOCKET_ERROR, @name has an errno as a __u32, which becomes the SO_ERROR of @fd.
+ *
  * The call fails with EBADF, ENOMEM, ESRCH (no such sender) or EINVAL.
  */
 struct ctm_land_socket {
@@ -1839,6 +1841,7 @@ struct ctm_land_socket {
 #define CTM_LAND_SOCKET_ROOM		(1u << 0)
 #define CTM_LAND_SOCKET_AWAITS_ROOM	(1u << 1)
 #define CTM_LAND_SOCKET_PEER		(1u << 2)
+#define CTM_LAND_SOCKET_ERROR		(1u << 3)
 
 /**
  * struct ctm_land_epoll - CTM_IOC_LAND_EPOLL: disarm an entry of an epoll (restorer)

@@ -251,6 +251,17 @@ a.setsockopt(1, s.SO_RCVBUF, 110000)' 'len(unread(a)), *buffer(a), buffer(b) == 
 	on n1 sh -c "echo $before >$limit" && return $status
 }
 
+# sockets_errors [NODE]: the job has taken the errors of the last two sockets.
+sockets_errors() {
+	start_asked 'ends = [s.socket(type=t | s.SOCK_NONBLOCK) for t in (s.SOCK_STREAM, s.SOCK_DGRAM) * 2]
+for a in ends: a.connect_ex(("127.0.0.1", 1)) or a.send(b"x"); select.select([a], [], [])
+def error(a): return a.getsockopt(1, s.SO_ERROR)
+def take(*_): print("taken", *map(error, ends[2:]), file=open(sys.argv[1], "a"), flush=True)
+signal.signal(signal.SIGUSR2, take)' '*map(error, ends * 2)' && { [ -z "${1:-}" ] || move "$1"; } &&
+		as n1 "$ctl" kill -s USR2 "$GPID" && says "$OUT" 'taken 111 111' &&
+		keep && put_down && bring_back n1 && answers '111 111 0 0 0 0 0 0'
+}
+
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
@@ -278,4 +289,6 @@ saved_sockets_tests() {
 	add -     "saved sockets: relative names, after a move" sockets_keep_relative /dev/shm n2
 	add -     "saved sockets: relative names, back at home" sockets_keep_relative /tmp n2 n1
 	add -     "saved sockets: a UDP buffer that was lowered" test_sockets_lowered_buffer
+	add -     "saved sockets: pending errors" sockets_errors
+	add -     "saved sockets: pending errors, on a remote host" sockets_errors n2
 }
