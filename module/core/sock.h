@@ -80,8 +80,8 @@ static inline const char *ctm_interface_name(const struct ctm_sock_option *optio
 /**
  * enum ctm_inet_state - what becomes of a network socket
  * @CTM_INET_IDLE: It has no connection. It may be bound, and a UDP socket may have a peer. Each
- *	FILEDATA is a struct ctm_inet_name, the sender, and a datagram. Its off is the sender's
- *	FILE, or 0.
+ *	FILEDATA has a struct ctm_inet_name for the sender, one for the destination, and a datagram.
+ *	Its off is the sender's FILE, or 0.
  * @CTM_INET_LISTENS: It listens.
  * @CTM_INET_PAIR: The FILE in peer is the other end. FILEDATA has all that this end has yet to
  *	read, as in the next two states.
@@ -254,14 +254,13 @@ static inline bool ctm_sock_state_ok(const struct ctm_sock_state *s, u32 len)
  * struct ctm_sock_message - a queued message
  * @from: unix: the inode number of a sender with a name, CTM_SOCK_GONE if that is closed, or 0.
  *	UDP: CTM_SOCK_GONE unless it was sent on this node to an address of this node, or 0.
- * @pad: zero
  * @source: UDP: the sender
+ * @target: UDP: the address that it was sent to, without the port
  * @data: the contents
  */
 struct ctm_sock_message {
 	__u64 from;
-	__u32 pad;
-	struct ctm_inet_name source;
+	struct ctm_inet_name source, target;
 	__u8 data[];
 };
 

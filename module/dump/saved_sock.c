@@ -533,7 +533,7 @@ static int put_message(struct ctm_dump *c, const struct ctm_open *o, enum ctm_so
 		if (m->from)
 			return 0;	/* the network could have lost it too */
 		from = find_by(t, o, sends_from, &m->source);
-		skip -= sizeof(m->source);
+		skip = offsetof(struct ctm_sock_message, source);
 	} else if (m->from && o->kind == CTM_FILE_SOCKET) {
 		from = find_by(t, o, has_ino, &m->from);
 		if (!from || from->kind != CTM_FILE_SOCKET)

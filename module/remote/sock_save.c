@@ -461,10 +461,13 @@ static void fill_source(const struct sk_buff *skb, struct ctm_sock_message *m)
 	if (skb->protocol == htons(ETH_P_IP)) {
 		from->family = AF_INET;
 		memcpy(from->v4, &ip_hdr(skb)->saddr, sizeof(from->v4));
+		memcpy(m->target.v4, &ip_hdr(skb)->daddr, sizeof(from->v4));
 	} else {
 		from->family = AF_INET6;
 		memcpy(from->v6, &ipv6_hdr(skb)->saddr, sizeof(from->v6));
+		memcpy(m->target.v6, &ipv6_hdr(skb)->daddr, sizeof(from->v6));
 	}
+	m->target.family = from->family;
 	if (skb->pkt_type != PACKET_HOST || skb_is_gso(skb) || skb->skb_iif != LOOPBACK_IFINDEX)
 		m->from = CTM_SOCK_GONE;
 }

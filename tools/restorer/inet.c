@@ -455,13 +455,15 @@ void inet_listen(struct restore *r)
 			options_take(r, s, obj_of(r, s->id)->fd, true);
 }
 
+/* bind(2) also takes the address of a group or a broadcast. connect(2) refuses the latter. */
 static bool is_here(struct restore *r, struct ctm_inet_name n)
 {
 	int fd = socket_new(r, n.family, SOCK_DGRAM);
 	bool ret;
 
 	n.port = 0;
-	ret = !bind_to(fd, &n);
+	ret = (is_v4(&n) ? name_for(n, CTM_AF_INET).v4[0] >> 4 != 0xe : n.v6[0] != 0xff) &&
+	      !bind_to(fd, &n) && !SYS(connect, fd, &n, sizeof(n));
 	SYS(close, fd);
 	return ret;
 }
@@ -514,23 +516,50 @@ static void datagram_await(struct restore *r, __u32 id, const __u32 *before)
 	}
 }
 
+/* Without a control message, the routes would choose the source for a socket with no address. */
+static void send_from(struct restore *r, int fd, struct ctm_inet_name source,
+		      struct ctm_inet_name to, struct sys_iovec data)
+{
+	struct {
+		struct sys_cmsghdr head;
+		union {
+			struct { __u8 address[16]; __u32 interface; } v6;
+			struct in_pktinfo v4;
+		};
+	} c = { .head = { sizeof(c.head) + sizeof(c.v6), IPPROTO_IPV6, IPV6_PKTINFO } };
+	struct sys_msghdr msg = {
+		.name = &to, .namelen = sizeof(to), .iov = &data, .iovlen = 1, .control = &c,
+	};
+
+	if (source.family == CTM_AF_INET) {
+		c.head = (typeof(c.head)){ sizeof(c.head) + sizeof(c.v4), IPPROTO_IP, IP_PKTINFO };
+		memcpy(&c.v4.ipi_spec_dst, source.v4, sizeof(source.v4));
+	} else {
+		memcpy(c.v6.address, source.v6, sizeof(source.v6));
+	}
+	msg.controllen = is_here(r, source) ? c.head.len : 0;
+	SYS(sendmsg, fd, &msg, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
 /* A datagram whose sender cannot be imitated is lost, as the network could have lost it. */
 static void datagram_send(struct restore *r, int fd, const struct ctm_rec_filedata *rec)
 {
 	struct ctm_inet_name source, to;
+	const __u32 skip = sizeof(source) + sizeof(to);
 	int from;
 
-	if (rec->len < sizeof(source) || rec->off > r->nfiles)
+	if (rec->len < skip || rec->off > r->nfiles)
 		restore_fail(r, EBADMSG, "file %u: datagram", rec->id);
 	memcpy(&source, rec->data, sizeof(source));
-	if (!ctm_inet_family_ok(source.family) ||
+	memcpy(&to, rec->data + sizeof(source), sizeof(to));
+	if (!ctm_inet_family_ok(source.family) || to.family != source.family ||
 	    (rec->off && (obj_of(r, rec->off)->kind != CTM_FILE_INET || !obj_of(r, rec->off)->packets)))
 		restore_fail(r, EBADMSG, "file %u: sender of a datagram", rec->id);
 	from = rec->off ? obj_of(r, rec->off)->fd : socket_new(r, source.family, SOCK_DGRAM);
-	to = name_for(name_reaching(r, fd, source), name_of(r, from).family);
+	to = name_for(name_reaching(r, fd, to), name_of(r, from).family);
 	if (rec->off || !bind_to(from, &source))
-		SYS(sendto, from, rec->data + sizeof(source), rec->len - sizeof(source),
-		    MSG_DONTWAIT | MSG_NOSIGNAL, &to, sizeof(to));
+		send_from(r, from, source, to,
+			  (struct sys_iovec){ (void *)(rec->data + skip), rec->len - skip });
 	if (!rec->off)
 		SYS(close, from);
 }

@@ -262,6 +262,19 @@ signal.signal(signal.SIGUSR2, take)' '*map(error, ends * 2)' && { [ -z "${1:-}" 
 		keep && put_down && bring_back n1 && answers '111 111 0 0 0 0 0 0'
 }
 
+# 8 is IP_PKTINFO.
+test_sockets_packet_info() {
+	on n1 test -e /proc/net/if_inet6 || { echo "this kernel has no IPv6"; return 4; }
+	start_asked 'a, six, four = (s.socket(f, s.SOCK_DGRAM) for f in (s.AF_INET6, s.AF_INET6, s.AF_INET))
+a.setsockopt(0, 8, 1); a.setsockopt(s.IPPROTO_IPV6, s.IPV6_RECVPKTINFO, 1); a.bind(("", 4718))
+def send():
+	for b, to in (four, "127.0.0.5"), (six, "::ffff:127.0.0.6"), (six, "::1"): b.sendto(b"x", (to, 4718))
+	source = bytes(4) + s.inet_aton("127.0.0.7") + bytes(4)
+	four.sendmsg([b"y"], [(0, 8, source)], 0, (s.gethostname(), 4718))
+send(); first = [a.recvmsg(9, 99) for _ in range(4)]; send()' '(now := unread(a)) == first or now' &&
+		keep && put_down && bring_back n1 && answers True
+}
+
 saved_sockets_tests() {
 	add - "saved sockets: rare options" sockets_rare_options
 	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
@@ -291,4 +304,5 @@ saved_sockets_tests() {
 	add -     "saved sockets: a UDP buffer that was lowered" test_sockets_lowered_buffer
 	add -     "saved sockets: pending errors" sockets_errors
 	add -     "saved sockets: pending errors, on a remote host" sockets_errors n2
+	add -     "saved sockets: datagrams keep their destination" test_sockets_packet_info
 }
