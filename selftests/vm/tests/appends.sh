@@ -173,7 +173,7 @@ test_appends_batch() {
 	step_dirs && begin_appending && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
 		allow_step 2 && begin_appending && has_lines "$DIR/out" '1 2' &&
 		as n1 "$ctl" explain "$(running_gpid)" | grep -q pinned &&
-		poll 60 as n1 grep -aqs "$DIR/out[^.]" "$DIR/state/appends" && signal_batch KILL &&
+		poll 60 as n1 grep -aqs "$DIR/out[^.]" "$DIR/state/continuum.appends" && signal_batch KILL &&
 		batch_exits 137 && left_running && ctl n1 down && goes_up n1 && all_alive && allow_step 3 &&
 		begin_appending && batch_exits 7 && has_lines "$DIR/out" '1 2 3' &&
 		on n1 test ! -e "$DIR/state"

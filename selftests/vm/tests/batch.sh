@@ -287,8 +287,8 @@ test_batch_deputy_fails() {
 # The command is killed while it writes a checkpoint that is not its first.
 test_batch_crash() {
 	step_dirs && begin_batch --every 100ms && has_lines "$DIR/out" 1 && allow_step 2 &&
-		as n1 timeout $((60 * SLOW)) sh -c 'cd "$0"; until [ -e state/checkpoint ] && grep -q 2 out &&
-			set -- state/checkpoint.* && [ -e "$1" ]; do :; done; kill -KILL "$(cat pid)"' "$DIR" &&
+		as n1 timeout $((60 * SLOW)) sh -c 'cd "$0"; until [ -e state/continuum.checkpoint ] && grep -q 2 out &&
+			set -- state/continuum.checkpoint.* && [ -e "$1" ]; do :; done; kill -KILL "$(cat pid)"' "$DIR" &&
 		batch_exits 137 && allow_step 3 && begin_batch && batch_exits 7 &&
 		has_lines "$DIR/out" '1 2 3' && on n1 test ! -e "$DIR/state"
 }
@@ -329,10 +329,21 @@ test_batch_foreign_state() {
 }
 
 test_batch_users_files() {
-	step_dirs && as n1 sh -c 'mkdir "$0" && echo data >"$0/input"' "$DIR/state" &&
-		batch_refused 'input would be overwritten' true && as n1 mv "$DIR/state/input" "$DIR/state/data" &&
-		as n1 "$ctl" batch --state "$DIR/state" -- cp "$DIR/state/data" "$DIR/state/checkpoint.pickle" &&
-		has_lines "$DIR/state/checkpoint.pickle" data
+	step_dirs && as n1 sh -c 'mkdir "$0" && echo data >"$0/continuum.input"' "$DIR/state" &&
+		batch_refused 'input would be overwritten' true && as n1 mv "$DIR/state/continuum.input" "$DIR/state/data" &&
+		as n1 "$ctl" batch --state "$DIR/state" -- cp "$DIR/state/data" "$DIR/state/continuum.checkpoint.pickle" &&
+		has_lines "$DIR/state/continuum.checkpoint.pickle" data
+}
+
+test_batch_jobs_files() {
+	local names='appends checkpoint command directory input lock stopped streams task'
+
+	step_dirs || return
+	local steps="for name in $names; do echo \$name >$DIR/state/\$name; done; $steps"
+
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 &&
+		[ "$(as n1 sh -c 'cat "$0"/*' "$DIR/state" | xargs)" = "$names" ]
 }
 
 # To restore a member of another user, the command takes that user's ids for a while.
@@ -810,7 +821,7 @@ test_batch_piped_input() {
 # A loop resumes the job with the same pipe. After SIGKILL, some of the input is gone.
 test_batch_same_pipe() {
 	step_dirs && batch_in_shell 'seq 4000 | for i in 1 2 3; do batch; done >>out' "$sums" &&
-		has_lines "$DIR/out" 2000 && signal_batch USR1 && poll 60 on n1 test -e "$DIR/state/checkpoint" &&
+		has_lines "$DIR/out" 2000 && signal_batch USR1 && poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" &&
 		allow_step 2000 && has_lines "$DIR/out" '2000 3000' && signal_batch KILL && batch_exits 125 &&
 		on n1 grep 'since its checkpoint is gone' "$DIR/said" && allow_step 3000 &&
 		batch_in_shell 'seq 4000 | batch >>out' "$sums" && batch_exits 7 &&
@@ -846,7 +857,7 @@ test_batch_shared_input() {
 test_batch_shared_offsets() {
 	step_dirs && batch_in_shell 'seq 3 >in; { batch; batch; echo "status $?"; cat <&3; } >out 3<in' \
 		'read -u 3 a; echo $a; until [ -e "$0.2" ]; do sleep 0.2; done; read -u 3 a; echo $a; exit 7' &&
-		has_lines "$DIR/out" 1 && signal_batch USR1 && poll 60 on n1 test -e "$DIR/state/checkpoint" &&
+		has_lines "$DIR/out" 1 && signal_batch USR1 && poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" &&
 		allow_step 2 && batch_exits 0 && has_lines "$DIR/out" '1 2 status 7 3'
 }
 
@@ -916,7 +927,7 @@ test_batch_redirected() {
 		exec "$ctl" batch --state state -- bash -c "$job" "$step" <<<"$(seq 20000)") | cat >out'; do
 		rm -f "$(here "$STEP.1")" && as n1 rm -f "$DIR/loop" &&
 			batch_in_shell "$line" "$loop" && has_lines "$DIR/loop" 1 && signal_batch USR1 &&
-			poll 60 on n1 test -e "$DIR/state/checkpoint" && batch_exits 85 && allow_step 1 &&
+			poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" && batch_exits 85 && allow_step 1 &&
 			batch_in_shell "$line" "$loop" && batch_exits 7 && has_lines "$DIR/out" 19999 || return
 	done
 }
@@ -982,6 +993,7 @@ batch_tests() {
 	add -     "batch: resumed with other files as its streams" test_batch_other_files
 	add -     "batch: another user has made its state directory" test_batch_foreign_state
 	add -     "batch: the state directory has files of the user" test_batch_users_files
+	add -     "batch: the job makes files in the state directory" test_batch_jobs_files
 	add -     "batch: killed after it has resumed another user's process" test_batch_killed_as_root
 	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add debug "batch: closed temporary files come back" test_batch_temporary

@@ -70,7 +70,7 @@ test_changes_batch() {
 	changes_dirs disk && as n1 mkdir "$DIR/job" &&
 		begin_changing && reached_step 1 && signal_batch USR1 && batch_exits 85 &&
 		begin_changing && allow_step 2 && reached_step 3 &&
-		poll 60 as n1 grep -aqs "$STEP.3" "$DIR/state/appends" && signal_batch KILL &&
+		poll 60 as n1 grep -aqs "$STEP.3" "$DIR/state/continuum.appends" && signal_batch KILL &&
 		batch_exits 137 && left_running && ctl n1 down && goes_up n1 && all_alive && allow_step 4 &&
 		begin_changing && batch_exits 7 && on n1 cat "$DIR/said" >"$work/restore" &&
 		DIR=$DIR/job has_plain_result
@@ -84,7 +84,7 @@ test_changes_batch_large() {
 
 	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
 		allow_step 2 && has_lines "$DIR/out" '1 4194304' &&
-		poll 60 on n1 test "$DIR/state/checkpoint" -nt "$DIR/out" && signal_batch KILL &&
+		poll 60 on n1 test "$DIR/state/continuum.checkpoint" -nt "$DIR/out" && signal_batch KILL &&
 		batch_exits 137 && left_running && allow_step 3 && begin_batch && batch_exits 7 &&
 		has_lines "$DIR/out" '1 4194304'
 }
@@ -479,7 +479,7 @@ test_changes_lost_rename() {
 	steps="cd $DIR; $steps"
 	as n1 sh -c 'mkdir "$0.state" && ln -s "$0.state" "$1/state"' "$STEP" "$DIR" && begin_batch &&
 		has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
-		poll 60 test -e "$(here "$STEP.state/appends")" && on n1 sync && allow_step 2 &&
+		poll 60 test -e "$(here "$STEP.state/continuum.appends")" && on n1 sync && allow_step 2 &&
 		reached_step 3 && lab crash n1 && boots n1 && allow_step 4 && begin_batch &&
 		batch_exits 7 && has_lines "$DIR/out" '1 A B'
 }

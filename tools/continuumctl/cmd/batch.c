@@ -36,15 +36,15 @@
 #include "restore.h"
 #include "saved_temporary.h"
 
-/* The files in the state directory. */
-#define LOCK		"lock"
-#define CHECKPOINT	"checkpoint"
-#define COMMAND		"command"	/* the arguments, each with its NUL */
-#define DIRECTORY	"directory"	/* the working directory of that command, likewise */
-#define TASK		"task"		/* its index in a Slurm array, likewise */
-#define STREAMS		"streams"	/* the paths of its standard streams, or "", likewise */
-#define STOPPED		"stopped"	/* the job has not run since the checkpoint */
-#define APPENDS		"appends"	/* a copy of the journal, in case that is lost with the node */
+/* The files in the state directory. The job may keep its own there, such as a "checkpoint". */
+#define LOCK		"continuum.lock"
+#define CHECKPOINT	"continuum.checkpoint"
+#define COMMAND		"continuum.command"	/* the arguments, each with its NUL */
+#define DIRECTORY	"continuum.directory"	/* its working directory, likewise */
+#define TASK		"continuum.task"	/* its index in a Slurm array, likewise */
+#define STREAMS		"continuum.streams"	/* its standard streams' paths, or "", likewise */
+#define STOPPED		"continuum.stopped"	/* the job has not run since the checkpoint */
+#define APPENDS		"continuum.appends"	/* a copy of the journal, which a crash loses */
 
 #define UNFINISHED	CHECKPOINT UNFINISHED_INFIX "??????"	/* left by a crash */
 #define MESSAGE_MAX	1024

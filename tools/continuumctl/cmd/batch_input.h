@@ -18,7 +18,7 @@
 #include <poll.h>
 #include <stdbool.h>
 
-#define BATCH_INPUT	"input"		/* a file in the state directory */
+#define BATCH_INPUT	"continuum.input"	/* a file in the state directory */
 
 /**
  * batch_input_begin() - bring standard input to where the job has left it
