@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "homefs.h"
+#include "kept_attributes.h"
 #include "kept_writer.h"
 #include "temporary_annex.h"
 #include "temporary_store.h"
@@ -87,12 +88,15 @@ static bool write_bare(const char *path, const struct stat *st, void *data)
 {
 	struct kept_file name = {
 		.mode = KEPT_LOST | KEPT_OWN | KEPT_LASTING | KEPT_BARE | (st->st_mode & ALLPERMS),
+		.times = { st->st_atim, st->st_mtim },
 	};
 	struct writer *w = data;
 
 	if (w->bare_count++ >= LOST_MAX)
 		return w->bare_count > LOST_MAX + 1 || write_lasting(path, NULL, w);
 	strcpy(name.path, path);
+	if (kept_attributes_save(name.path) < 0)
+		return write_lasting(path, st, w);
 	kept_write_record(&w->out, &name, "", 0);
 	return !w->out.error;
 }

@@ -623,6 +623,16 @@ test_own_disk_empty() {
 		on n1 rm -r "$DISK/a" && allow_step 2 && scratch_prints n1 'a 710 602'
 }
 
+test_own_disk_empty_times() {
+	needs_disks || return
+	DISK=/local/scratch.$count
+	on n1 install -d -o "$USER" "$DISK" && on n2 install -d -o "$USER" "$DISK" &&
+		start_asked "os.makedirs('$DISK/a/b'); both = '$DISK/a', '$DISK/a/b'
+for d in both: os.setxattr(d, 'user.n', b'7'); os.utime(d, (5, 1234.5)); os.chmod(d, 0o550)" \
+		"*{(os.stat(d).st_mtime, attempt(os.getxattr, d, 'user.n')) for d in both}" &&
+		keep && put_down && bring_back n2 && answers "(1234.5, b'7')"
+}
+
 test_own_disk_cleared() {
 	own_disks && scratch_job n1 "echo 1 >$DISK/a; rm $DISK/a; pause; echo 2" && scratch_prints n2 2
 }
@@ -1032,6 +1042,7 @@ batch_tests() {
 	add debug "restored: closed files in very many directories" test_own_disk_crowded
 	add -     "restored: empty directories of its home's disk" test_own_disk_empty n1
 	add -     "restored: empty directories that a guest has made" test_own_disk_empty n3
+	add -     "restored: empty directories keep times and attributes" test_own_disk_empty_times
 	add -     "restored: closed files of which another node has older ones" test_own_disk_outdated
 	add -     "restored: a guest's closed files on its home's disk" test_own_disk --to n2
 	add -     "restored: a renamed file on its home's disk" test_own_disk_renamed

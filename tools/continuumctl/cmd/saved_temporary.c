@@ -16,6 +16,7 @@
 
 #include "common/homefs.h"
 #include "common/io.h"
+#include "common/kept_attributes.h"
 #include "common/kept_file.h"
 #include "common/temporary_store.h"
 #include "continuumctl/util/output.h"
@@ -619,6 +620,20 @@ static int make_bare(struct item *i)
 	return 0;
 }
 
+static int complete_bare(const struct item *i)
+{
+	int fd = open(i->path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), error;
+	struct kept_file copy;
+
+	if (fd < 0)
+		return refuse(i, -errno, strerror(errno));
+	error = read_head(i->at, &copy) ?:
+		kept_attributes_restore(copy.path, fd, i->mode & ALLPERMS) ?:
+		futimens(fd, copy.times) ? -errno : 0;
+	close(fd);
+	return error ? refuse(i, error, strerror(-error)) : 0;
+}
+
 /* This comes last: check_lasting() takes a directory that exists for one that has stayed. */
 static int revive_bare(void)
 {
@@ -629,7 +644,7 @@ static int revive_bare(void)
 		error = i->mode & KEPT_BARE ? make_bare(i) : 0;
 	while (i-- > annex.item)
 		if (i->mode & KEPT_BARE && i->made)
-			fchmodat(AT_FDCWD, i->path, i->mode & ALLPERMS, AT_SYMLINK_NOFOLLOW);
+			error = complete_bare(i) ?: error;
 	return error;
 }
 
