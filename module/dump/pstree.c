@@ -325,7 +325,8 @@ static int plan_group(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 
 	if (has_left_group(tree, m) && !group_has_anchor(tree, m->e.pid))
 		m->refused = "has left its process group to former leaders of other groups";
-	if (m->refused || m->e.pgid == KEEPER)
+	/* The TASK record is enough for the group of a single process. */
+	if (m->refused || m->e.pgid == KEEPER || tree->n == 1)
 		return 0;
 	group = find_entry(tree, m->e.pgid);
 	if (group) {
@@ -386,6 +387,9 @@ static int plan_restore(struct ctm_tgroups *tree)
 		plan_sharing(tree, &tree->m[i]);
 		err = plan_group(tree, &tree->m[i]);
 	}
+	/* Only a TREE record has sessions, and it needs two entries. There is room for that. */
+	if (tree->n == 1 && tree->m[0].e.sid == tree->m[0].e.pid)
+		add_helper_task(tree, spare_pid(tree), tree->m[0].e.sid, tree->m[0].e.pid);
 	return err;
 }
 
@@ -534,8 +538,6 @@ void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 			ctm_stop(x, "%s: cannot move", tree->m[i].refused);
 	}
 	x->leader = x->top;
-	if (tree->n == 1 && !x->fork && tree->m[0].e.sid == tree->m[0].e.pid)
-		ctm_stop(x, "its only process leads a session: cannot move");
 	if (tree->n > 1 && threads > CTM_THREADS_MAX)
 		ctm_stop(x, "has %u threads in all: at most %u can move", threads, CTM_THREADS_MAX);
 }

@@ -2,6 +2,7 @@
 /*
  * Restores per-process state: the process group, working directory and resource limits.
  */
+#include "group.h"
 #include "restore.h"
 #include <asm/errno.h>
 #include <asm/ioctls.h>
@@ -113,6 +114,19 @@ static void limits_prepare(struct restore *r)
 		limit_set(r, RLIMIT_NPROC, tasks, tasks);
 }
 
+/* For a process without a TREE record. */
+static void group_enter(struct restore *r, __u32 pgid)
+{
+	bool leaderless = pgid > 1 && pgid != r->pid;
+
+	if (leaderless)
+		restore_must(r, with_cap(r, CAP_CHECKPOINT_RESTORE, group_open(pgid, CLONE_VM)),
+			     "process group %u", pgid);
+	restore_must(r, SYS(setpgid, 0, pgid), "process group %u", pgid);
+	if (leaderless)
+		group_close(pgid);
+}
+
 void task_take(struct restore *r, const struct ctm_rec_task *rec)
 {
 	if (rec->cwd_len >= CTM_PATH_MAX || rec->exe_len >= CTM_PATH_MAX)
@@ -122,7 +136,7 @@ void task_take(struct restore *r, const struct ctm_rec_task *rec)
 	oom_score_adj(r, rec->oom_score_adj, rec->oom_score_adj_min);
 	/* The group must exist before a terminal is given to it. */
 	if (!r->tree)
-		restore_must(r, SYS(setpgid, 0, rec->pgid), "process group %u", rec->pgid);
+		group_enter(r, rec->pgid);
 }
 
 static __u64 cwd_inode(struct restore *r, const char *path)
