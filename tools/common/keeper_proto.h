@@ -112,6 +112,7 @@ struct keeper_msg {
  * @priority: the real-time priority
  * @ioprio: for ioprio_set(2)
  * @thp_disable: as from PR_GET_THP_DISABLE
+ * @joins_group: 1 if the command must not lead its process group, so that setsid(2) works
  * @coredump_filter: as in /proc, or -1
  *
  * The CPU affinity is left out. The caller's mask names CPUs of one node and one allocation, but
@@ -123,7 +124,8 @@ struct keeper_inherited {
 	__u32 personality;
 	__s32 policy, priority;
 	__s32 ioprio;
-	__u32 thp_disable;
+	__u16 thp_disable;
+	__u16 joins_group;
 	__s32 coredump_filter;
 };
 

@@ -6,6 +6,7 @@
  * It reports errors through a second pipe, which a successful exec closes.
  */
 #include "common/bounding_set.h"
+#include "restorer/group.h"
 #include "restorer/pty.h"
 #include "restorer/str.h"
 #include "exec.h"
@@ -227,7 +228,6 @@ static __attribute__((noreturn)) void child_run(struct keeper *k, struct start_r
 {
 	char byte;
 
-	SYS(setpgid, 0, 0);
 	child_fds(k, req);
 	child_credentials(req);
 	child_inherit(&req->start->inherited);
@@ -266,8 +266,10 @@ static void leader_clone(struct keeper *k, struct start_request *req)
 		.exit_signal = SIGCHLD,
 		.cgroup = KEEPER_CGROUP_FD,
 	};
-	long ret;
+	long group = req->start->inherited.joins_group ? group_open(0, 0) : 0, ret;
 
+	if (group < 0)
+		keeper_fail(k, -group, "%s", keeper_clone_error(-group));
 	pipe_make(k, req->go);
 	pipe_make(k, req->status);
 	ret = SYS(clone3, &args, sizeof(args));
@@ -276,7 +278,9 @@ static void leader_clone(struct keeper *k, struct start_request *req)
 	if (ret < 0)
 		keeper_fail(k, -ret, "%s", keeper_clone_error(-ret));
 	k->leader = ret;
-	SYS(setpgid, ret, ret);
+	SYS(setpgid, ret, group);
+	if (group)
+		group_close(group);
 	SYS(close, req->go[0]);
 	SYS(close, req->status[1]);
 }
@@ -363,7 +367,7 @@ void keeper_run(struct keeper *k)
 	pids_reserve(k);
 	leader_clone(k, &req);
 	if (k->slave >= 0)
-		pty_foreground(k->slave, k->leader);
+		pty_foreground(k->slave, SYS(getpgid, k->leader));
 	leader_adopt(k, &req);
 	leader_announce(k);
 	leader_await(k, &req);

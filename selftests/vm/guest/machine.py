@@ -104,6 +104,31 @@ def test_remount(job):
     assert error == "EROFS", error
 
 
+def test_session(job):
+    """The first process leads no group, because "run" does not. Its group and session move."""
+    ids = "os.getpid(), os.getpgrp(), os.getsid(0), error_of(os.waitpid, -1, 0x40000001)"
+    pid, group, _, _ = before = job.value(ids)
+    assert group not in (1, pid), before
+    job.move(AWAY, HOME, AWAY)
+    job(ids, before)
+    job("os.setsid()")
+    job.move(HOME, AWAY)
+    restored(job, ids, (pid, pid, pid, "ECHILD"))
+
+
+def test_session_terminal(job):
+    """With a terminal, a new session moves too, and a shell can return to its first group."""
+    import pty
+    ctl = sys.argv[2]
+    home = f"{ctl} migrate $({ctl} whereami -j | grep -o '{HOME}[.][0-9]*' | head -n 1) {HOME}"
+    for command in ["sh", "-i"], ["setsid", "sh", "-c", home + " && read line && $line"]:
+        pid, master = pty.fork()
+        if not pid:
+            os._exit(subprocess.call([ctl, "run", "--to", AWAY, *command]))
+        os.write(master, b"exit 3\n")
+        assert os.waitpid(pid, 0)[1] == 3 << 8, (command, os.read(master, 4096))
+
+
 def test_keys(job):
     """The user's keyring is home's."""
     key = must(libc.syscall(ADD_KEY, b"user", b"ticket", b"secret", ctypes.c_long(6), USER_KEYRING))

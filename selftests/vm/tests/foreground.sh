@@ -151,6 +151,17 @@ test_group_signals() {
 	done
 }
 
+# setsid(1) waits for its command unless it leads a process group.
+test_setsid() {
+	local way said
+
+	for way in '"$0" run' '"$0" run --to n2' '"${0%/*}/continuum-sh" -c "exec \"\$@\"" -'; do
+		said=$(as n1 sh -c "$way"' setsid sh -c "sleep 3; echo done; exit 3"; echo $?' "$ctl" 2>&1)
+		[ "$said" = $'done\n3' ] || { echo "$way: $said"; return 1; }
+	done
+	as n1 setsid -w "$ctl" run perl -e 'exit(getpgrp != $$)'
+}
+
 # The script's next line does not go over the message of run.
 test_message_in_log() {
 	as n1 sh -c '{ "$0" run sh -c "sleep 600 &"; seq 1000; } >"$1" 2>&1
@@ -170,6 +181,9 @@ test_small_file_limit() {
 }
 
 foreground_tests() {
+	add -    "foreground: setsid in a script" test_setsid
+	add -    "foreground: setsid in a job that moves" test_machine "$USER" session
+	add -    "foreground: setsid and a shell on a script's terminal" test_machine "$USER" session_terminal
 	add -    "foreground: a signal to the process group" test_group_signals
 	add -    "foreground: a message in a script's log" test_message_in_log
 	add -    "foreground: an inherited fcntl lock is refused" test_inherited_lock

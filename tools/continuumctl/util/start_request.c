@@ -150,10 +150,24 @@ static void add_attributes(struct keeper_inherited *to)
 	sched_getparam(0, &param);
 	to->priority = param.sched_priority;
 	to->ioprio = (__s32)syscall(SYS_ioprio_get, IOPRIO_WHO_PROCESS, 0);
-	to->thp_disable = (__u32)prctl(PR_GET_THP_DISABLE, 0L, 0L, 0L, 0L);
+	to->thp_disable = (__u16)prctl(PR_GET_THP_DISABLE, 0L, 0L, 0L, 0L);
 	to->coredump_filter = filter && fscanf(filter, "%x", &bits) == 1 ? (__s32)bits : -1;
 	if (filter)
 		fclose(filter);
+}
+
+/*
+ * An interactive dash leaves its process group, and fails if it cannot return there at its end. A
+ * group without a leader would be gone by then.
+ */
+static bool ends_in_dash(char **argv)
+{
+	const char *name = "";
+
+	for (; *argv; argv++)
+		if (**argv != '-')
+			name = basename(*argv);
+	return !strcmp(name, "sh") || !strcmp(name, "dash") || !strcmp(name, "ash");
 }
 
 /* A write cursor into the request's packed strings. */
@@ -235,6 +249,7 @@ int start_request_build(struct start_request *req, const struct run_options *opt
 	start->protect_ms = opts->protect_ms;
 	add_limits(start);
 	add_attributes(&start->inherited);
+	start->inherited.joins_group = getpgrp() != getpid() && !(tty && ends_in_dash(argv));
 	result = add_strings(req, start, argv);
 	if (result)
 		goto out;
