@@ -24,6 +24,7 @@ struct ctm_deputy_file {
 	struct ctm_rfiles *rf;		/* lives as long as @p */
 	struct pid *trusted;		/* a reference: the process that may pause, or NULL */
 	bool foreground;
+	bool served;			/* under rf->lock; a later server may be the waker */
 	bool relieves;			/* it was bound during a pause, which it ends */
 };
 
@@ -472,7 +473,9 @@ long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg)
 	spin_lock(&rf->lock);
 	rf->servers++;
 	/* The task that has bound the file was continuumd, not the deputy. */
-	WRITE_ONCE(rf->deputy_tgid, task_tgid_nr(current));
+	if (!d->served)
+		WRITE_ONCE(rf->deputy_tgid, task_tgid_nr(current));
+	d->served = true;
 	rf->asked = 0;
 	if (!rf->memcg)
 		WRITE_ONCE(rf->memcg, get_mem_cgroup_from_mm(current->mm));

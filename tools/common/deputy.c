@@ -224,6 +224,23 @@ static void write_output(struct session *s)
 
 /* ---- stops ---- */
 
+#define BLOCKED_MS	1000	/* a terminal that takes nothing for so long is not waited for */
+
+static bool flush_output(struct session *s, int timeout_ms)
+{
+	struct pollfd terminal = { .fd = s->tty->out, .events = POLLOUT };
+
+	while (!is_empty(&s->output) && poll(&terminal, 1, timeout_ms) > 0)
+		write_output(s);
+	return is_empty(&s->output);
+}
+
+static void pass_output(void *session)
+{
+	read_output(session);
+	flush_output(session, -1);
+}
+
 /* Take the SIGCONT that has continued the deputy.  Returns its sender, or 0. */
 static pid_t take_continue(void)
 {
@@ -259,10 +276,13 @@ static void stop_self(struct session *s, int sig)
 {
 	bool whole_job = s->tty && s->tty->raw && sig == SIGTSTP;
 	struct ctm_event event;
-	struct waker waker;
+	struct waker waker = { .data = s };
 	sigset_t stop, old;
 	pid_t by;
 
+	/* The other signals stop a whole group, whose last output must not follow the prompt. */
+	if (s->tty && sig == SIGSTOP && flush_output(s, BLOCKED_MS))
+		waker.pass_output = pass_output;
 	if (s->tty)
 		tty_restore(s->tty);
 	waker_start(&waker, s->deputy->device);

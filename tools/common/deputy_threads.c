@@ -3,14 +3,17 @@
  * The deputy's threads that run CTM_IOC_SERVE.
  *
  * They block in that ioctl, or in the operations that it performs, such as reading a pipe.  They
- * block all signals and run until the program exits.
+ * block all signals and run until the program exits.  Only those of the waker can be stopped.
  */
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/ioctl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <linux/continuum.h>
 
@@ -19,8 +22,12 @@
 #define SERVERS_MAX	64
 #define STACK_SIZE	(64 * 1024)
 #define LENT		(16 * 1024)	/* scratch memory for the arguments of forwarded ioctls */
+#define STOP_SIGNAL	SIGUSR1
+#define STOP_US		2000
 
-static unsigned int servers;	/* only the main thread starts them */
+static atomic_uint servers;	/* only the main thread starts them */
+static atomic_bool stopping;
+static bool stoppable;
 
 static void *serve(void *argument)
 {
@@ -36,7 +43,8 @@ static void *serve(void *argument)
 		};
 
 		result = ioctl(device, CTM_IOC_SERVE, &serve);
-	} while (result < 0 && errno == EINTR);
+	} while (result < 0 && errno == EINTR && !stopping);
+	servers--;
 	return NULL;
 }
 
@@ -62,6 +70,8 @@ int servers_start(int device)
 	if (!servers)
 		raise_file_size_limit();
 	sigfillset(&all);
+	if (stoppable)
+		sigdelset(&all, STOP_SIGNAL);
 	pthread_attr_init(&attributes);
 	pthread_attr_setstacksize(&attributes, STACK_SIZE);
 	pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
@@ -73,4 +83,22 @@ int servers_start(int device)
 		return -1;
 	servers++;
 	return 0;
+}
+
+static void interrupt(int sig)
+{
+	(void)sig;
+}
+
+void servers_after_fork(void)
+{
+	servers = 0;
+	stoppable = true;
+	sigaction(STOP_SIGNAL, &(struct sigaction){ .sa_handler = interrupt }, NULL);
+}
+
+void servers_stop(void)
+{
+	for (stopping = true; servers; usleep(STOP_US))
+		kill(getpid(), STOP_SIGNAL);
 }

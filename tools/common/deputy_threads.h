@@ -16,4 +16,10 @@
  */
 int servers_start(int device);
 
+/* In a child of the deputy: prepare for threads of its own, which servers_stop() can end. */
+void servers_after_fork(void);
+
+/* End those threads between two operations.  An exit could cut a write to a file short. */
+void servers_stop(void);
+
 #endif /* COMMON_DEPUTY_THREADS_H */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The waker: a child that continues a stopped deputy when its process continues or ends.
+ * The waker: a child that stands in for a stopped deputy, and continues it when its process
+ * continues or ends.
  */
 #ifndef COMMON_DEPUTY_WAKER_H
 #define COMMON_DEPUTY_WAKER_H
@@ -13,6 +14,8 @@ struct ctm_event;
 struct waker {
 	pid_t pid;		/* -1 if it could not be started */
 	int socket;
+	void (*pass_output)(void *data);	/* called when the pty has output, or NULL */
+	void *data;
 };
 
 /* Start the waker, which reads the events of @device from now on.  All signals must be blocked. */

@@ -82,6 +82,24 @@ def terminated(job):
     expect(job.run.wait(), -signal.SIGTERM)
 
 
+def first_only(job):
+    """A child writes more than any buffer holds, and then continues its parent."""
+    program = """$| = 1; for (1, 2) { if (fork) { kill STOP => $$; wait; print "."; next }
+        sleep 2; print "x" x 500000; kill CONT => getppid; exit } exit 3"""
+    for ours, theirs in os.pipe(), os.openpty():
+        run = subprocess.Popen([ctl, "run", "--to", node, "perl", "-e", program], stdout=theirs,
+                               stdin=theirs, process_group=0)
+        try:
+            expect(os.WSTOPSIG(os.waitpid(run.pid, os.WUNTRACED)[1]), signal.SIGSTOP)
+            with open(ours, closefd=False) as output:
+                expect([len(part) for part in output.read(1000002).split(".")], [500000, 500000, 0])
+            expect(run.wait(), 3)
+        finally:
+            run.kill()
+    job.run.terminate()
+    job.run.wait()
+
+
 def killed(job):
     """The job must not outlive a stopped "run" that is killed."""
     os.killpg(job.run.pid, signal.SIGTSTP)

@@ -192,6 +192,7 @@ foreground_tests() {
 	add -    "foreground: fg continues a stopped job" follows_stops foreground
 	add -    "foreground: a stopped run follows signals from elsewhere" follows_stops elsewhere
 	add -    "foreground: a stopped run takes its job along when killed" follows_stops killed
+	add -    "foreground: members write while the first is stopped" follows_stops first_only
 	add -    "foreground: children that outlive the command" test_leftovers
 	add -    "foreground: a drain waits for such children" test_leftovers_drained
 	add -    "foreground: an inherited real-time priority is restored" test_realtime_restored
