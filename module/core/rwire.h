@@ -343,7 +343,9 @@ static inline int ctm_rw_file_check(const struct ctm_rw_file *f, u32 len)
 	return ((const char *)f)[len - 1] ? -EBADMSG : 0;
 }
 
-/* File attributes, as from statx(2). @mask holds STATX_*. */
+#define CTM_RW_ANONYMOUS	(1u << 31)	/* it is no FIFO, but a file such as an inotify */
+
+/* File attributes, as from statx(2). @mask holds STATX_* and CTM_RW_ANONYMOUS. */
 struct ctm_rw_attr {
 	__le32 mask;
 	__le32 mode;

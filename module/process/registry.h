@@ -180,6 +180,7 @@ struct ctm_process {
 	u32 precopy_failures;		/* failed attempts with rounds since the last request */
 	struct ctm_mig_src *under_way;	/* the outgoing handoff; holds no reference */
 	bool fetched;			/* no lock: it has come by CTM_MIGRATE_FETCH */
+	bool polls_changes;		/* no lock: it has had a remote inotify on this node */
 	bool sockets_saved;		/* no lock: a checkpoint has sockets of it that are here */
 	bool landlock_used;		/* landlock.c, no lock: by a task with no_new_privs */
 	bool landlock_used_by_admin;	/* by a privileged task without no_new_privs */

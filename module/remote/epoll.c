@@ -4,6 +4,8 @@
  *
  * Unlike poll(2), the call does not look at its files when it times out. So this takes the place of
  * its sleep, and moves the deadline. Local events and signals still end the call.
+ *
+ * A call with a timeout of 0 first fetches the inotify events that the job has caused.
  */
 #include <linux/fdtable.h>
 #include <linux/file.h>
@@ -16,6 +18,7 @@
 #include "remote/file_internal.h"
 
 #define LOOK_MS		250	/* how soon the end of an outage is noticed */
+#define FETCHED		BIT(56)	/* in orig_ax, whose upper half the kernel ignores */
 
 /* A nested epoll counts too, whatever it watches. */
 static int is_remote_entry(const void *arg, struct file *f, unsigned int fd)
@@ -107,15 +110,61 @@ static int on_sleep(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_sleep);
 
+static int find_inotify(const void *unused, struct file *f, unsigned int fd)
+{
+	return ctm_rfile_reports_changes(f) ? fd + 1 : 0;
+}
+
+/* Runs in place of do_epoll_wait(). Home sends all READY frames before it answers a poll. */
+static int fetch_instead(int epoll)
+{
+	struct file *f = fget(iterate_fd(current->files, 0, find_inotify, NULL) - 1);
+
+	if (f && watches_remote_file(epoll))
+		vfs_poll(f, NULL);
+	if (f)
+		fput(f);
+	/* epoll_pwait(2) would do this later, and so cancel the restart. */
+	if (test_and_clear_restore_sigmask())
+		sigprocmask(SIG_SETMASK, &current->saved_sigmask, NULL);
+	task_pt_regs(current)->orig_ax |= FETCHED;
+	return ctm_redirect_end(restart_syscall());
+}
+
+static int on_wait(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct timespec64 *until = (void *)regs->cx;
+
+	return until && !until->tv_sec && !until->tv_nsec && !in_ia32_syscall() &&
+	       !(task_pt_regs(current)->orig_ax & FETCHED) && ctm_polls_changes() &&
+	       ctm_redirect(regs, fetch_instead);
+}
+NOKPROBE_SYMBOL(on_wait);
+
+bool ctm_polls_changes(void)
+{
+	const struct ctm_process *p;
+	bool ret;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	ret = p && READ_ONCE(p->polls_changes) && !ctm_process_is_home(p);
+	rcu_read_unlock();
+	return ret;
+}
+
 CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("schedule_hrtimeout_range", on_sleep));
+CTM_DEFINE_REDIRECTS(waits, CTM_PROBE("do_epoll_wait", on_wait));
 
 int ctm_epoll_wait_init(void)
 {
 	ctm_redirects_try(&redirects, "epoll_wait(2)", "its timeout expires while a home is away");
+	ctm_redirects_try(&waits, "epoll_wait(2)", "it can report an inotify event late");
 	return 0;
 }
 
 void ctm_epoll_wait_exit(void)
 {
+	ctm_redirects_unregister(&waits);
 	ctm_redirects_unregister(&redirects);
 }

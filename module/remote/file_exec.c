@@ -110,6 +110,8 @@ int ctm_hfile_attr(struct ctm_hfile *hf, struct ctm_rw_attr *out, unsigned int s
 	if (err)
 		return err;
 	out->mask = cpu_to_le32(st.result_mask);
+	if (file_inode(hf->file)->i_sb->s_magic == ANON_INODE_FS_MAGIC)
+		out->mask |= cpu_to_le32(CTM_RW_ANONYMOUS);
 	out->mode = cpu_to_le32((st.mode & ~S_IFMT) | ctm_home_type(hf->file));
 	out->nlink = cpu_to_le32(st.nlink);
 	out->blksize = cpu_to_le32(st.blksize);

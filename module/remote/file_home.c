@@ -22,6 +22,7 @@
 
 #include "compat/compat.h"
 #include "remote/file_internal.h"
+#include "remote/pipe_close.h"
 #include "remote/sock.h"
 
 #define TRY_MS		500u		/* for a stopped deputy, before a call is interrupted */
@@ -693,9 +694,13 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 	if (op->hf && op->op == CTM_RW_POLL)
 		subscribe_poll(op);
 	if (op->hf && op->op == CTM_RW_CLOSE) {
+		bool is_pipe = S_ISFIFO(file_inode(op->hf->file)->i_mode);
+
 		ctm_hfile_close(rf, op->hf->handle);
 		ctm_hfile_put(op->hf);		/* this wakes its peer before the result */
 		op->hf = NULL;
+		if (is_pipe)
+			ctm_pipe_close_flush();
 	}
 	if (op->hf && op->op == CTM_RW_INFO) {
 		if (!l->full)		/* a restore, which commits only after this answer */

@@ -629,15 +629,9 @@ static bool await_home(struct ctm_rnode *n, struct poll_table_struct *pt)
 	return true;
 }
 
-/*
- * Is @f a file such as an inotify?  The job changes the watched files through another connection,
- * whose results can overtake a READY frame.
- */
-static bool reports_changes(const struct file *f)
+bool ctm_rfile_reports_changes(struct file *f)
 {
-	umode_t mode = file_inode(f)->i_mode;
-
-	return !S_ISSOCK(mode) && !S_ISFIFO(mode) && !S_ISCHR(mode);
+	return is_remote(f) && ctm_rnode_of(f)->anonymous;
 }
 
 /*
@@ -662,7 +656,7 @@ __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_s
 	mask = n->mask;
 	good = n->armed && n->armed == READ_ONCE(n->host->gen) && !(mask & want) &&
 	       !n->host->stop && !n->host->dead && !n->host->expired;
-	good &= !reports_changes(f);
+	good &= !ctm_rfile_reports_changes(f);
 	good &= !xchg(&n->host->has_closed, false);	/* the answer follows the close's READY */
 	spin_unlock(&n->host->lock);
 	return good ? mask : poll_home(f, n);
@@ -681,6 +675,16 @@ static void set_size(struct inode *inode, u64 size)
 		i_size_write(inode, FILE_END + min_t(u64, size, 1ull << 59));
 }
 
+static void note_anonymous(struct ctm_rnode *n)
+{
+	struct ctm_process *p = ctm_process_find(n->host->gpid);
+
+	n->anonymous = true;
+	if (p)
+		WRITE_ONCE(p->polls_changes, true);
+	ctm_process_put(p);
+}
+
 static void cache_attr(struct inode *inode, const struct ctm_rw_attr *a)
 {
 	struct ctm_rnode *n = inode->i_private;
@@ -691,6 +695,8 @@ static void cache_attr(struct inode *inode, const struct ctm_rw_attr *a)
 	inode->i_gid = make_kgid(&init_user_ns, le32_to_cpu(a->gid));
 	set_size(inode, le64_to_cpu(a->size));
 	ctm_rlog_note_attr(n, a);
+	if (le32_to_cpu(a->mask) & CTM_RW_ANONYMOUS)
+		note_anonymous(n);
 }
 
 static dev_t get_rdev(const struct ctm_rw_attr *a)

@@ -1033,6 +1033,7 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
  * @handle: handle of the file at home
  * @reopens: its open files besides the first; negative when none is left
  * @stream: I/O can block indefinitely
+ * @anonymous: see CTM_RW_ANONYMOUS
  * @transfers: a read or write of several operations holds it exclusively, and others shared
  * @wait: pollers wait here
  * @mask: last poll mask from home, protected by host->lock
@@ -1051,6 +1052,7 @@ struct ctm_rnode {
 	u64 handle;
 	atomic_t reopens;
 	bool stream;
+	bool anonymous;
 	struct rw_semaphore transfers;
 	wait_queue_head_t wait;
 	__poll_t mask;
@@ -1062,6 +1064,12 @@ struct ctm_rnode {
 	dev_t dev;
 	bool inherited;
 };
+
+/*
+ * Is @f a remote file such as an inotify?  The job changes the watched files through another
+ * connection, whose results can overtake a READY frame.
+ */
+bool ctm_rfile_reports_changes(struct file *f);
 
 /* Returns the handle if @inode is a remote pipe or terminal of the current process, or 0. */
 u64 ctm_rfile_stream_handle(const struct inode *inode);

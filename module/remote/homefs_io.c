@@ -22,6 +22,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "process/recall.h"
+#include "remote/epoll.h"
 #include "remote/file.h"
 #include "remote/homefs_internal.h"
 #include "remote/proc.h"
@@ -611,12 +612,12 @@ void ctm_homefs_send_changes(struct dentry *dentry)
 
 /*
  * FUSE closes a file in the background. But the job may tell another program at once, which would
- * then find the file locked, or get ETXTBSY for it.
+ * then find the file locked, or get ETXTBSY for it. Or the job may look for its own IN_CLOSE.
  */
 static int release_instead(struct inode *inode, struct file *f)
 {
 	int (*release)(struct inode *inode, struct file *f, u64 pass) = (void *)f->f_op->release;
-	bool busy = f->f_mode & FMODE_WRITE && inode->i_mode & 0111;
+	bool busy = (f->f_mode & FMODE_WRITE && inode->i_mode & 0111) || ctm_polls_changes();
 	char none;
 
 	release(inode, f, CTM_PASS);

@@ -15,16 +15,26 @@
 #include "remote/pipe_close.h"
 
 #define RETRY	(HZ / 10)
+#define FLUSH	(HZ / 2)
 
 struct closing {
 	struct delayed_work work;
 	struct file *file;
+	bool tried;
 };
 
 static struct workqueue_struct *closers;
 static DECLARE_WAIT_QUEUE_HEAD(all_closed);
 static atomic_t pending;
+static atomic_t untried;	/* those of them that have not found their pipe locked */
 static bool unloading;
+
+static void note_tried(struct closing *c)
+{
+	if (!c->tried && atomic_dec_and_test(&untried))
+		wake_up(&all_closed);
+	c->tried = true;
+}
 
 static void close_work(struct work_struct *work)
 {
@@ -35,9 +45,11 @@ static void close_work(struct work_struct *work)
 	} else if (READ_ONCE(unloading)) {
 		fput(c->file);
 	} else {
+		note_tried(c);
 		queue_delayed_work(closers, &c->work, RETRY);
 		return;
 	}
+	note_tried(c);
 	kfree(c);
 	if (atomic_dec_and_test(&pending))
 		wake_up(&all_closed);
@@ -50,15 +62,21 @@ void ctm_fput_pipe(struct file *f)
 
 	if (current->flags & PF_KTHREAD && S_ISFIFO(inode->i_mode) && file_count(f) == 1 &&
 	    f->private_data && f->private_data == inode->i_pipe)
-		c = kmalloc(sizeof(*c), GFP_NOWAIT | __GFP_NOWARN);
+		c = kzalloc(sizeof(*c), GFP_NOWAIT | __GFP_NOWARN);
 	if (!c) {
 		fput(f);
 		return;
 	}
 	c->file = f;
 	atomic_inc(&pending);
+	atomic_inc(&untried);
 	INIT_DELAYED_WORK(&c->work, close_work);
 	queue_delayed_work(closers, &c->work, 0);
+}
+
+void ctm_pipe_close_flush(void)
+{
+	wait_event_timeout(all_closed, !atomic_read(&untried), FLUSH);
 }
 
 int ctm_pipe_close_init(void)

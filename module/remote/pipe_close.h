@@ -13,6 +13,9 @@ struct file;
  */
 void ctm_fput_pipe(struct file *f);
 
+/* Wait up to half a second until those pipes are closed, except for the locked ones. */
+void ctm_pipe_close_flush(void);
+
 int ctm_pipe_close_init(void);
 void ctm_pipe_close_exit(void);
 

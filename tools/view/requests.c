@@ -240,8 +240,11 @@ static bool is_loss(const struct request *request)
 {
 	const struct fuse_in_header *in = header_of(request);
 
-	if ((!relay.expired && !request->unpaid) || in->opcode == FUSE_FLUSH ||
-	    gets_xattr(in, CTM_VIEW_XATTR_PATH))	/* getcwd(2) does without */
+	if (!relay.expired && !request->unpaid)
+		return false;
+	/* A close takes effect later, and the module does without the others. */
+	if (in->opcode == FUSE_FLUSH || gets_xattr(in, CTM_VIEW_XATTR_CLOSED) ||
+	    gets_xattr(in, CTM_VIEW_XATTR_PATH) || gets_xattr(in, CTM_VIEW_XATTR_HOLD))
 		return false;
 	return in->opcode == FUSE_WRITE || task_member(in->pid);
 }

@@ -406,6 +406,31 @@ def test_ready(job):
     job.is_on(AWAY)
 
 
+def test_epoll_inotify(job):
+    """epoll_wait() without a timeout reports each change of the job at once, and only once."""
+    job("fd = libc.inotify_init(); must(libc.inotify_add_watch(fd, b'.', IN_CREATE | 8))")
+    job("e = select.epoll(); e.register(fd, select.EPOLLIN | select.EPOLLET)")
+    job("def seen():\n found = len(e.poll(0)), len(e.poll(0)); os.read(fd, 99); return found")
+    job("def make(name):\n f = os.open(name, os.O_WRONLY | os.O_CREAT, 0o600)\n"
+        " return seen(), os.close(f) or seen()")
+    job.move(AWAY)
+    job("{make(str(i)) for i in range(100)}", {((1, 0), (1, 0))})
+    job("must(libc.epoll_pwait(e.fileno(), bytes(12), 1, 0, b'\\1' * 128))", 0)
+    job.is_on(AWAY)
+
+
+def test_epoll_fifo(job):
+    """The same for the close of a named pipe."""
+    job("def ends(name):\n os.mkfifo(name)\n"
+        " return os.open(name, os.O_NONBLOCK), os.open(name, os.O_WRONLY)")
+    job("pipes = [ends(str(i)) for i in range(100)]")
+    job.move(AWAY)
+    job("def hang_up(r, w):\n e = select.epoll(); e.register(r, select.EPOLLIN)\n"
+        " return len(e.poll(0)), os.close(w), len(e.poll(0))")
+    job("{hang_up(*pipe) for pipe in pipes}", {(0, None, 1)})
+    job.is_on(AWAY)
+
+
 def test_room_again(job):
     """Socket pairs are full of small messages. epoll and SIGIO report when they have room."""
     job("import fcntl, signal; signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])")

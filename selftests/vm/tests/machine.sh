@@ -108,6 +108,8 @@ machine_tests() {
 	add -     "machine: a 32-bit program" test_machine "$USER" i386
 	add wide,debug "machine: errors and options of connections" test_machine "$USER" reset
 	add debug "machine: poll follows the job's own calls" test_machine "$USER" ready
+	add debug "machine: epoll follows the job's own changes" test_machine "$USER" epoll_inotify
+	add debug "machine: epoll follows the close of a named pipe" test_machine "$USER" epoll_fifo
 	add -     "machine: the port of a netlink socket" test_machine "$USER" netlink
 	add -     "machine: the owner of a socket file in a checkpoint" test_machine root socket_owner
 	add debug "machine: O_NONBLOCK of a shared pipe" test_machine "$USER" blocking
