@@ -66,8 +66,8 @@ static bool info_ok(const struct ctm_sig *s)
 	if (!s->has_info)
 		return true;
 	memcpy(head, s->info.siginfo, sizeof(head));
-	return s->what >= 1 && s->what <= 64 && head[0] == (s32)s->what &&
-	       (!s->flags || s->info.tid & CTM_PENDING_GROUP) &&
+	return s->what <= 64 && head[0] == (s32)s->what &&
+	       ((s->what && !s->flags) || s->info.tid & CTM_PENDING_GROUP) &&
 	       (s->info.tid & ~CTM_PENDING_GROUP) <= CTM_TID_MAX &&
 	       (s->caller & CALLER_KILL || (!head[2] && s->info.tid & CTM_PENDING_GROUP));
 }

@@ -57,6 +57,14 @@ static bool caller_has_uid(u32 uid)
 	return uid_eq(current_uid(), KUIDT_INIT(uid)) || uid_eq(current_euid(), KUIDT_INIT(uid));
 }
 
+/* Answer kill(@nr, 0) for a live member of @owner's job. Only root's job may hold the caller up. */
+static long probe_foreign(u64 gpid, u32 owner, pid_t nr)
+{
+	if (capable(CAP_KILL))
+		return 0;
+	return gpid && !owner && !ctm_signal_member(gpid, nr, 0) ? 0 : -EPERM;
+}
+
 /*
  * For its owner, a job that is saved to disk or whose host is silent is alive with all of its pids.
  * The deputy stands in for the job in the checks of security modules; the host checks the ids.
@@ -69,7 +77,7 @@ static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 	if (!exists || (exists < 0 && !own) || READ_ONCE(p->ended))
 		return -ESRCH;
 	if (!sig)
-		return own || capable(CAP_KILL) ? 0 : -EPERM;
+		return own ? 0 : probe_foreign(p->gpid, READ_ONCE(p->uid), nr);
 	if (exists < 0)
 		return -EHOSTUNREACH;
 	if (!ctm_deputy_may_signal(p))
@@ -191,7 +199,7 @@ static long probe_from_host(struct ctm_process *p, u32 nr)
 	exists = answer.gpid ? ctm_member_exists(answer.gpid, nr) : 1;
 	if (!exists || (exists < 0 && !own))
 		return -ESRCH;
-	return own || capable(CAP_KILL) ? 0 : -EPERM;
+	return own ? 0 : probe_foreign(answer.gpid, answer.uid, nr);
 }
 
 /* A copy that was restored beside its original must not take the original's tasks for its own. */

@@ -7,6 +7,7 @@
  * pointers to it. A thread in CTM_IOC_SERVE is such a call, so none is left when the file is
  * released. Events are queued in struct ctm_rfiles, so they can be posted before a deputy is bound.
  */
+#include <linux/cred.h>
 #include <linux/memcontrol.h>
 #include <linux/poll.h>
 #include <linux/sched/signal.h>
@@ -244,11 +245,23 @@ bool ctm_deputy_may_signal(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
 	pid_t deputy = rf ? READ_ONCE(ctm_home_server(rf)->deputy_tgid) : 0;
-	bool may;
+	struct cred *as = prepare_creds();
+	const struct cred *own;
+	struct task_struct *t;
+	bool may = false;
 
+	if (!as)
+		return false;
 	rcu_read_lock();
-	may = !kill_pid(find_pid_ns(deputy, &init_pid_ns), 0, 0);
+	t = pid_task(find_pid_ns(deputy, &init_pid_ns), PIDTYPE_PID);
+	if (t) {
+		as->euid = __task_cred(t)->uid;		/* the caller keeps its labels */
+		own = override_creds(as);
+		may = !kill_pid(task_pid(t), 0, 0);
+		revert_creds(own);
+	}
 	rcu_read_unlock();
+	put_cred(as);
 	return may;
 }
 

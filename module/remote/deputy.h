@@ -53,7 +53,7 @@ int ctm_deputy_pause(struct ctm_deputy_file *d);
  * Return: true if it does.
  */
 bool ctm_deputy_is_foreground(struct ctm_process *p);
-/* May the current task signal the deputy of @p? This is false if there is none. */
+/* Do the security modules let the caller signal the deputy of @p? False if there is none. */
 bool ctm_deputy_may_signal(struct ctm_process *p);
 /**
  * ctm_deputy_next_file() - iterate over the open files that home holds for a process

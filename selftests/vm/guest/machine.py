@@ -559,6 +559,24 @@ def test_foreign_group(job):
     job.is_on(AWAY)
 
 
+def test_own_member(job):
+    """A user can signal their own member of root's job, and no other."""
+    def kill(user, pid, sig):
+        return subprocess.call(["perl", "-e", f"exit(kill({sig}, {pid}) ? 0 : $!)"], user=user)
+
+    for node in HOME, AWAY:
+        job("child = subprocess.Popen(['sleep', '600'], user=1000, cwd='/', process_group=0)")
+        first, child = job.value("os.getpid(), child.pid")
+        job.move(node)
+        for sig in 0, 9:
+            got = kill(1000, first, sig), kill(1001, child, sig), kill(1001, -child, sig)
+            assert got == (errno.EPERM,) * 3, (node, sig, got)
+        got = kill(1000, child, 0), kill(1000, -child, 0), kill(1000, child, 15)
+        assert got == (0, 0, 0), (node, got)
+        job("child.wait()", -15)
+        job.is_on(node)
+
+
 def test_foreign_pidfd(job):
     """pidfd_open() does not call a live process dead."""
     gone = subprocess.Popen(["true"])

@@ -118,6 +118,7 @@ machine_tests() {
 	add wide,debug "machine: signals to a process group outside the job" test_machine "$USER" foreign_group
 	add wide  "machine: a pidfd for a process outside the job" test_machine "$USER" foreign_pidfd
 	add wide,debug "machine: the time of a file that is mapped" test_machine "$USER" mapped_time
+	add debug "machine: a user signals their member of root's job" test_machine root own_member
 	add -     "machine: sendmmsg stops at a short message" test_machine "$USER" short_message
 	add debug "machine: what an event loop relies on" test_machine "$USER" event_loop
 	add -     "machine: home's /proc in a checkpoint after a return" test_machine "$USER" proc_returned
