@@ -25,7 +25,8 @@
 
 #define FILES_KEPT	256
 #define FILE_KEPT_MS	1000
-#define DIRS_KEPT	8192	/* without a time limit: any of them may be a working directory */
+#define DIRS_KEPT	8192	/* without a time limit, so that they follow renames */
+#define ENTERED_KEPT	4096	/* apart from those: any of these may be a working directory */
 #define DEPTH_MAX	(PATH_MAX / 2)
 #define STABLE_SECONDS	1.0
 #define PROC_ROOT_INODE	1
@@ -40,7 +41,7 @@ struct lru {
 };
 
 static struct map by_id, by_ino;
-static struct lru files, directories;
+static struct lru files, directories, entered;
 
 const char *format_fd_path(int fd, char path[32])
 {
@@ -52,7 +53,7 @@ const char *format_fd_path(int fd, char path[32])
 
 static struct lru *lru_of(const struct node *node)
 {
-	return S_ISDIR(node->mode) ? &directories : &files;
+	return !S_ISDIR(node->mode) ? &files : node->held ? &entered : &directories;
 }
 
 static void lru_remove(struct node *node)
@@ -73,7 +74,7 @@ static void note_use(struct node *node)
 	struct lru *lru = lru_of(node);
 
 	lru_remove(node);
-	if (node->fd < 0 || node->files || node->held || !node->parent)
+	if (node->fd < 0 || node->files || (node->held && lru == &files) || !node->parent)
 		return;
 	node->used = now_ms();
 	node->older = lru->newest;
@@ -89,11 +90,31 @@ void node_files_changed(struct node *node)
 
 int node_hold(struct node *node)
 {
+	lru_remove(node);
 	node->held = true;
 	note_use(node);
-	if (node->parent && !S_ISDIR(node->mode))
+	if (node->parent)
 		node_report(node);
 	return 0;
+}
+
+/* With the next reply, the host forgets the directory unless it is in use. */
+static void ask_to_forget(const struct node *node)
+{
+	server.hint = (struct frame_head){
+		.flags = FRAME_F_STALE, .node = node->by_id.key, .ino = node->by_ino.key,
+	};
+}
+
+void node_note_entered(struct node *node)
+{
+	if (!S_ISDIR(node->mode) || node->held)
+		return;
+	node_hold(node);
+	if (entered.count > ENTERED_KEPT / 2) {
+		ask_to_forget(entered.oldest);
+		note_use(entered.oldest);
+	}
 }
 
 static void close_node(struct node *node)
@@ -110,6 +131,8 @@ bool nodes_trim(void)
 
 	while (directories.count > DIRS_KEPT)
 		close_node(directories.oldest);
+	while (entered.count > ENTERED_KEPT)
+		close_node(entered.oldest);
 	while (files.count > FILES_KEPT ||
 	       (files.oldest && now - files.oldest->used > FILE_KEPT_MS))
 		close_node(files.oldest);
@@ -588,9 +611,7 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	if (S_ISDIR(st.stx_mode) && !node->born_ns && node->parent && !node->files)
 		close_node(node);
 	if (S_ISDIR(st.stx_mode) && parent && node->parent && node->parent != parent)
-		server.hint = (struct frame_head){
-			.flags = FRAME_F_STALE, .node = node->by_id.key, .ino = node->by_ino.key,
-		};
+		ask_to_forget(node);
 	if (node->fd < 0)
 		node->fd = fd;
 	else

@@ -361,6 +361,8 @@ static void do_access(fuse_req_t req, fuse_ino_t id, int mask)
 {
 	int fd = fd_or_reply(req, id);
 
+	if (fd >= 0 && mask == X_OK)		/* chdir(2) asks this */
+		node_note_entered(node_of(id));
 	if (fd >= 0)
 		reply_result(req, checked(faccessat(AT_FDCWD, fd_path(fd), mask, AT_EACCESS)));
 }

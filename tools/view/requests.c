@@ -826,7 +826,7 @@ static bool is_direct_write(const struct fuse_in_header *in)
 static bool may_purge(const struct fuse_in_header *in)
 {
 	return in->opcode == FUSE_GETATTR || in->opcode == FUSE_GETXATTR || in->opcode == FUSE_LOOKUP ||
-	       is_direct_write(in);
+	       in->opcode == FUSE_ACCESS || is_direct_write(in);
 }
 
 static void pass_reply(const struct fuse_in_header *in, const struct frame_head *hint,

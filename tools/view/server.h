@@ -59,7 +59,7 @@
  * @watch: the state of writers_have_passed()
  * @locked: the job may hold locks on it
  * @mapped: the job may have a mapping of it
- * @held: the job may have an O_PATH descriptor of it, so @fd stays open
+ * @held: the job may have an O_PATH descriptor of it, or work in it, so @fd stays open
  * @protected: the host was last told CTM_VIEW_PROTECTED
  * @generated: a read has shown that it has contents although its size is 0
  * @guard: which processes the service should hold up when they open it
@@ -226,6 +226,8 @@ void node_set_locked(struct node *node, bool locked);
 void node_set_mapped(struct node *node, bool mapped);
 /* Keep the node's descriptor until the host forgets it. Return 0. */
 int node_hold(struct node *node);
+/* The same for a directory that may be a working directory. This can set server.hint. */
+void node_note_entered(struct node *node);
 /* Close descriptors that have not been used lately. Return true if more will have to be. */
 bool nodes_trim(void);
 /* Take over a record of an earlier server. Call nodes_connect() after the last. */

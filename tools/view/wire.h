@@ -129,7 +129,7 @@ struct object_frame {
  * @type: the S_IFMT bits
  * @locked: 1 if the job may hold locks on it
  * @mapped: 1 if the job may have a mapping of it
- * @held: 1 if the job may have opened it with O_PATH
+ * @held: 1 if the job may have opened it with O_PATH, or have it as a working directory
  * @name: its name in @parent, with a NUL
  */
 struct node_record {

@@ -188,6 +188,20 @@ def test_lock_at_end(job):
     job.is_on(AWAY)
 
 
+def test_long_scan(job):
+    """The working directory is renamed after a scan. To home, access() looks like chdir()."""
+    for name in "work/part", "new", *(f"{i}/a" for i in range(4200)):
+        os.makedirs(name)
+    job("top = os.open('.', 0); os.chdir('work')")
+    job.move(AWAY)
+    job("if not os.fork():\n"
+        " for i in range(4200): os.access(f'{i}/a', os.X_OK, dir_fd=top)\n os._exit(0)")
+    job("os.wait()[1]", 0)
+    os.rename("work", "new/moved")
+    job("os.listdir('.'), os.listdir('..')", (["part"], ["moved"]))
+    job.is_on(AWAY)
+
+
 def test_parent(job):
     """The parent of the working directory and of an open one follows a rename at home."""
     for name in "abcd":

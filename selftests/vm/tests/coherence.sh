@@ -14,6 +14,8 @@ test_coherence_on_disk() {
 
 test_coherence_as_root() { USER=root test_coherence "$@"; }
 
+test_coherence_long_scan() { LIMIT=$((900 * SLOW)) test_coherence long_scan; }
+
 test_coherence_fuse_link() {
 	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
 	USER=root test_coherence_on_disk fuse_link
@@ -145,6 +147,7 @@ coherence_tests() {
 	add gate,smoke "coherence: a file that has just shrunk" test_coherence shrunk
 	add debug      "coherence: a lock at the end of a file that has grown" test_coherence lock_at_end
 	add debug      "coherence: the parent after a rename" test_coherence parent
+	add slow       "coherence: a rename after a long scan" test_coherence_long_scan
 	add slow       "coherence: a rename during a move" test_coherence swapped
 	add -          "coherence: a directory is replaced just after a move" test_coherence replaced_directory
 	add debug      "coherence: a mapping of a file that has grown" test_coherence grown_mapping
