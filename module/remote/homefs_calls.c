@@ -157,7 +157,7 @@ long ctm_homefs_statfs(const struct path *path, void __user *to)
 
 /* ---- paths that lead upwards ---- */
 
-/* A task in ctm_homefs_find_parent(). Its own lookup must not start another. */
+/* A task in a lookup that moves the dentry of a directory. That must not start another. */
 struct climber {
 	struct list_head list;
 	struct task_struct *task;
@@ -165,6 +165,20 @@ struct climber {
 
 static LIST_HEAD(climbers);
 static DEFINE_SPINLOCK(climbers_lock);
+
+static void begin_climb(struct climber *c)
+{
+	spin_lock(&climbers_lock);
+	list_add(&c->list, &climbers);
+	spin_unlock(&climbers_lock);
+}
+
+static void end_climb(struct climber *c)
+{
+	spin_lock(&climbers_lock);
+	list_del(&c->list);
+	spin_unlock(&climbers_lock);
+}
 
 static bool is_climbing(void)
 {
@@ -257,18 +271,57 @@ int ctm_homefs_find_parent(struct dentry *dir)
 		return -ENOMEM;
 	get_fs_root(current->fs, &root);
 	if (root.dentry == dir->d_sb->s_root && !is_climbing()) {
-		spin_lock(&climbers_lock);
-		list_add(&self.list, &climbers);
-		spin_unlock(&climbers_lock);
+		begin_climb(&self);
 		ctm_homefs_present_path(&(struct path){ .mnt = root.mnt, .dentry = dir }, buf,
 					&removed);
-		spin_lock(&climbers_lock);
-		list_del(&self.list);
-		spin_unlock(&climbers_lock);
+		end_climb(&self);
 	}
 	path_put(&root);
 	kfree(buf);
 	return 0;
+}
+
+/* ---- renames of directories that have been moved at home ---- */
+
+#define RETRY_TIME	(5 * HZ)
+
+/* FUSE does not use i_private. */
+void ctm_homefs_note_stale_rename(struct super_block *sb)
+{
+	WRITE_ONCE(d_inode(sb->s_root)->i_private, (void *)(jiffies + RETRY_TIME));
+}
+
+bool ctm_homefs_retries_rename(const struct super_block *sb)
+{
+	u32 nr = task_pt_regs(current)->orig_ax;
+
+	return (nr == __NR_rename || nr == __NR_renameat || nr == __NR_renameat2) &&
+	       time_before(jiffies, (unsigned long)READ_ONCE(d_inode(sb->s_root)->i_private)) &&
+	       !(current->flags & (PF_KTHREAD | PF_IO_WORKER)) && !in_ia32_syscall() &&
+	       !is_climbing();
+}
+
+static void find_name(int dir, unsigned long name)
+{
+	struct nameidata *outer = current->nameidata;
+	struct path found;
+
+	current->nameidata = NULL;	/* or the links would count towards the rename's ELOOP */
+	if (!user_path_at(dir, (const char __user *)name, 0, &found))
+		path_put(&found);
+	current->nameidata = outer;
+}
+
+void ctm_homefs_find_names(void)
+{
+	const struct pt_regs *a = task_pt_regs(current);
+	bool at = (u32)a->orig_ax != __NR_rename;
+	struct climber self = { .task = current };
+
+	begin_climb(&self);
+	find_name(at ? a->di : AT_FDCWD, at ? a->si : a->di);
+	find_name(at ? a->dx : AT_FDCWD, at ? a->r10 : a->si);
+	end_climb(&self);
 }
 
 /* ---- mappings ---- */

@@ -60,4 +60,11 @@ bool ctm_homefs_climbs_from(const struct inode *dir);
 /* Ask home where that directory is now, and move its dentry there. Returns 0 or -ENOMEM. */
 int ctm_homefs_find_parent(struct dentry *dir);
 
+/* A rename in the view @sb may be about to get ESTALE, after which it is tried once more. */
+void ctm_homefs_note_stale_rename(struct super_block *sb);
+/* Can the current system call be that rename? Does not sleep. */
+bool ctm_homefs_retries_rename(const struct super_block *sb);
+/* Look up both of its paths, which moves their dentries. The rename must not hold its locks yet. */
+void ctm_homefs_find_names(void);
+
 #endif /* CTM_HOMEFS_INTERNAL_H */

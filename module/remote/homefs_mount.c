@@ -95,6 +95,8 @@ static int search_instead(void *idmap, struct inode *dir, int mask)
 
 	if (mask & MAY_NOT_BLOCK)
 		return ctm_redirect_end(-ECHILD);
+	if (ctm_homefs_retries_rename(dir->i_sb))
+		ctm_homefs_find_names();
 	err = dir->i_op->permission(idmap, dir, mask | MAY_ACCESS);
 	dentry = !err && ctm_homefs_climbs_from(dir) ? d_find_any_alias(dir) : NULL;
 	if (dentry) {
@@ -110,7 +112,8 @@ static int on_permission(struct kprobe *kp, struct pt_regs *regs)
 	int mask = regs_get_kernel_argument(regs, 2);
 
 	return (mask & ~MAY_NOT_BLOCK) == MAY_EXEC && S_ISDIR(dir->i_mode) &&
-	       ctm_fs_view(dir->i_sb) && (may_be_closed(dir) || ctm_homefs_climbs_from(dir)) &&
+	       ctm_fs_view(dir->i_sb) && (may_be_closed(dir) || ctm_homefs_climbs_from(dir) ||
+					  ctm_homefs_retries_rename(dir->i_sb)) &&
 	       ctm_redirect(regs, search_instead);
 }
 NOKPROBE_SYMBOL(on_permission);
@@ -295,6 +298,8 @@ static void forget_name(struct inode *dir)
 		shrink_dcache_parent(name);
 	dput(name);
 	d_prune_aliases(dir);
+	if (!hlist_empty(&dir->i_dentry))
+		ctm_homefs_note_stale_rename(dir->i_sb);
 }
 
 static int purge_pages(struct super_block *sb, struct ctm_homefs *arg)

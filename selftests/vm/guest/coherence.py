@@ -102,6 +102,20 @@ def test_queue(job):
     job.is_on(AWAY)
 
 
+def test_open_queue(job):
+    """The same while the job has the directory open."""
+    job.move(AWAY)
+    job("for name in 'in', 'out', 'done', 'in/a', 'in/b': os.mkdir(name)")
+    job("a, b, out = (os.open(name, 0) for name in ('in/a', 'in/b', 'out'))")
+    os.rename("in/a", "out/a")
+    os.rename("in/b", "out/b")
+    job("os.rename('out/a', 'done/a')")
+    job("os.rename('done/a', 'b', dst_dir_fd=out)")
+    job("os.mkdir('../b/part', dir_fd=a)")
+    assert os.listdir("out/b") == ["part"]
+    job.is_on(AWAY)
+
+
 def test_parallel_readers(job):
     """Several threads read the end of a cached file that was rewritten in place."""
     size = 24 << 20

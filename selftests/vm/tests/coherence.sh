@@ -142,6 +142,7 @@ coherence_tests() {
 	add debug      "coherence: members of two users" test_coherence_two_users
 	add debug      "coherence: names after a rename" test_coherence renamed
 	add debug      "coherence: renaming a directory that another has moved" test_coherence queue
+	add debug      "coherence: renaming an open directory that another has moved" test_coherence open_queue
 	add -          "coherence: parallel readers of a rewritten file" test_coherence_on_disk parallel_readers
 	add debug      "coherence: parallel readers of a file that is being emptied" test_coherence rewritten
 	add gate,smoke "coherence: a file that has just shrunk" test_coherence shrunk
