@@ -480,6 +480,8 @@ int ctm_homefs_call(struct ctm_homefs *arg)
 		return ctm_homefs_copies(arg);
 	case CTM_HOMEFS_TASK:
 		return ctm_homefs_task(arg);
+	case CTM_HOMEFS_PATH:
+		return ctm_homefs_guess_path(arg);
 	case CTM_HOMEFS_RIGHTS:
 		return ctm_homefs_rights(arg);
 	}

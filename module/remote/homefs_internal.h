@@ -44,6 +44,7 @@ void ctm_homefs_repeat_reads(const struct inode *inode);
 int ctm_homefs_copies(struct ctm_homefs *arg);
 int ctm_homefs_task(struct ctm_homefs *arg);
 int ctm_homefs_rights(struct ctm_homefs *arg);
+int ctm_homefs_guess_path(struct ctm_homefs *arg);
 void ctm_homefs_mount_exit(void);
 void ctm_homefs_table_init(void);
 void ctm_homefs_table_exit(void);

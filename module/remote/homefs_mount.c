@@ -458,6 +458,57 @@ int ctm_homefs_task(struct ctm_homefs *arg)
 	return t ? 0 : -ESRCH;
 }
 
+/* Get the page of @t's first argument, or of the second if the first looks like a descriptor. */
+static struct page *get_argument_page(struct task_struct *t, unsigned long *at)
+{
+	struct mm_struct *mm = get_task_mm(t);
+	struct page *page;
+	long got = 0;
+
+	if (!mm)
+		return NULL;
+	task_lock(t);		/* see describe_call() */
+	if (t->files) {
+		const struct pt_regs *a = task_pt_regs(t);
+
+		*at = (int)a->di == AT_FDCWD || a->di < SZ_1M ? a->si : a->di;
+	}
+	task_unlock(t);
+	if (mmap_read_trylock(mm)) {
+		if (vma_lookup(mm, *at))
+			got = get_user_pages_remote(mm, *at & PAGE_MASK, 1, FOLL_NOFAULT, &page,
+						    NULL);
+		mmap_read_unlock(mm);
+	}
+	mmput_async(mm);	/* the last reference would wait for the relay */
+	return got == 1 ? page : NULL;
+}
+
+int ctm_homefs_guess_path(struct ctm_homefs *arg)
+{
+	struct task_struct *t;
+	unsigned long at = 0;
+	struct page *page;
+	const char *path;
+	bool failed;
+
+	rcu_read_lock();
+	t = pid_task(find_vpid(arg->pid), PIDTYPE_PID);
+	t = t && ctm_process_under(t) ? get_task_struct(t) : NULL;
+	rcu_read_unlock();
+	if (!t)
+		return -ESRCH;
+	page = get_argument_page(t, &at);
+	put_task_struct(t);
+	if (!page)
+		return -EAGAIN;
+	path = page_address(page) + offset_in_page(at);
+	arg->end = strnlen(path, min_t(u64, arg->end, PAGE_SIZE - offset_in_page(at)));
+	failed = copy_to_user(u64_to_user_ptr(arg->start), path, arg->end);
+	put_page(page);
+	return failed ? -EFAULT : 0;
+}
+
 int ctm_homefs_rights(struct ctm_homefs *arg)
 {
 	const struct cred *cred;

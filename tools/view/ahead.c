@@ -2,11 +2,13 @@
 /*
  * The next steps of a path, which home has looked up in advance.
  *
- * The kernel asks for each step of a path in turn, because it may cache none. With its reply for a
- * directory, the server therefore sends the subdirectories by which the last path went on. They
- * answer only the requests that follow at once in the same system call, so no call sees a state
- * from before its start.
+ * The kernel asks for each step of a path in turn, because it may cache none. The relay therefore
+ * adds the rest of the path to a lookup, and the server sends those steps with its reply. If the
+ * rest is unknown, it sends the subdirectories by which the last path went on. A wrong guess only
+ * costs time. The steps answer only the requests that follow at once in the same system call, so no
+ * call sees a state from before its start.
  */
+#include <limits.h>
 #include <string.h>
 
 #include "relay.h"
@@ -15,7 +17,7 @@
 
 /**
  * struct ahead - the steps from one reply
- * @step: each has its directory, its name and the result
+ * @step: each has its directory, its name and the result, whose node is 0 for ENOENT
  * @next: the first that is unused
  * @count: their number
  * @tid: the task whose request they belong to, or 0 while its reply is still to come
@@ -41,7 +43,7 @@ static void forget_node(uint64_t node)
 		struct fuse_forget_in argument;
 	} forget = { { .len = sizeof(forget), .opcode = FUSE_FORGET, .nodeid = node }, { 1 } };
 
-	if (!relay.expired)
+	if (node && !relay.expired)
 		link_send(&relay.link, FRAME_FUSE, 0, &forget, sizeof(forget));
 }
 
@@ -52,6 +54,22 @@ void ahead_drop(void)
 	ahead.next = 0;
 	ahead.count = 0;
 	ahead.tid = 0;
+}
+
+void ahead_ask(struct fuse_in_header *in)
+{
+	char path[PATH_MAX], *rest = path;
+
+	/* The server belongs to the job's user, who must not learn the paths of others. */
+	if (!relay.has_run || (!relay.privileged && in->uid != relay.uid))
+		return;
+	task_path(in->pid, path, sizeof(path));
+	while (rest) {
+		if (!strcmp(strsep(&rest, "/"), (const char *)(in + 1))) {
+			in->len += (uint32_t)strlen(strcpy((char *)in + in->len, rest ?: "")) + 1;
+			return;
+		}
+	}
 }
 
 void ahead_store(const struct frame_head *head, const struct fuse_direntplus *entry)
@@ -69,7 +87,9 @@ void ahead_store(const struct frame_head *head, const struct fuse_direntplus *en
 
 void ahead_assign(const struct fuse_in_header *in)
 {
-	if (ahead.tid || !ahead.count)
+	if (ahead.tid)		/* this reply may confirm a change that is later than those steps */
+		ahead_drop();
+	if (!ahead.count)
 		return;
 	ahead.tid = in->pid;
 	ahead.call = task_call(in->pid);

@@ -94,21 +94,37 @@ static void reply_made(fuse_req_t req, long result, fuse_ino_t parent, const cha
 	fuse_reply_entry(req, &entry);
 }
 
-/* Look up the directories by which the last path went on from @node, and send the results. */
+/* Return the name by which the path probably goes on from @node, or NULL. */
+static const char *next_step(const struct node *node)
+{
+	const struct node *likely = node_of(node->likely);
+	const char *name;
+
+	if (!server.rest)
+		return likely && likely->parent == node ? likely->name : NULL;
+	do
+		name = strtok_r(NULL, "/", &server.rest);
+	while (name && !strcmp(name, "."));
+	return name && strcmp(name, "..") && strlen(name) <= NAME_MAX ? name : NULL;
+}
+
+/* Look up the next steps of the path, and send the results. */
 static void look_ahead(fuse_req_t req, struct node *node)
 {
-	for (unsigned int i = 0; i < AHEAD_MAX; i++) {
+	for (unsigned int i = 0; i < AHEAD_MAX && node && S_ISDIR(node->mode); i++) {
 		char name[NAME_MAX + 1], found[sizeof(struct fuse_direntplus) + NAME_MAX + 8];
-		const struct node *next = node_of(node->likely);
-		struct fuse_entry_param entry;
+		struct fuse_entry_param entry = { 0 };
+		const char *next = next_step(node);
+		int result;
 
-		if (!next || next->parent != node)
+		if (!next)
 			return;
-		snprintf(name, sizeof(name), "%s", next->name);
-		if (look_up(node, name, &entry)) {
-			node->likely = 0;
+		snprintf(name, sizeof(name), "%s", next);
+		result = look_up(node, name, &entry);
+		if (!server.rest || S_ISDIR(entry.attr.st_mode))
+			node->likely = entry.ino;
+		if (result && result != -ENOENT)
 			return;
-		}
 		link_send(&server.link, FRAME_AHEAD, node->by_id.key, found,
 			  fuse_add_direntry_plus(req, found, sizeof(found), name, &entry, 0));
 		node = node_of(entry.ino);

@@ -160,6 +160,8 @@ uint32_t task_of_lock_owner(uint32_t tid, uint32_t owner);
 bool task_locks_file(uint32_t tid);
 /* Return a hash of the registers with which the task has entered its system call. */
 uint32_t task_call(uint32_t tid);
+/* Store what is probably the path in its system call, or an empty string. */
+void task_path(uint32_t tid, char *path, size_t room);
 bool task_is_killed(uint32_t tid);
 bool task_is_exiting(uint32_t tid);
 /* Get the effective capabilities and the supplementary groups. Return the number of groups. */
@@ -190,6 +192,8 @@ void recall_report_loss(int error);
 
 /* ---- ahead.c ---- */
 
+/* Append the rest of its path to a FUSE_LOOKUP, which must have room for PATH_MAX more bytes. */
+void ahead_ask(struct fuse_in_header *in);
 /* Handle a FRAME_AHEAD. */
 void ahead_store(const struct frame_head *head, const struct fuse_direntplus *entry);
 /* The entries that have just come belong to this request, whose reply follows them. */

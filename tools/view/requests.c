@@ -647,6 +647,8 @@ static void take_request(struct fuse_in_header *in)
 			link_send(&relay.link, FRAME_FUSE, 0, in, in->len);
 		return;
 	}
+	if (in->opcode == FUSE_LOOKUP)
+		ahead_ask(in);
 	name_lock_owner(in);
 	request = new_request(in);
 	map_add(&pending, &request->by_unique, in->unique);

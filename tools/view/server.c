@@ -235,6 +235,14 @@ static void refuse_request(const struct fuse_in_header *in)
 		link_send(&server.link, FRAME_FUSE, 0, &out, sizeof(out));
 }
 
+/* Return the string that follows the name in a FUSE_LOOKUP, or NULL. */
+static char *find_rest(struct fuse_in_header *in)
+{
+	char *nul = memchr(in + 1, 0, in->len - sizeof(*in)), *last = (char *)in + in->len - 1;
+
+	return nul && nul < last && !*last ? nul + 1 : NULL;
+}
+
 static void execute_request(struct fuse_in_header *in, size_t size)
 {
 	struct fuse_buf buffer = { .mem = in, .size = size };
@@ -250,6 +258,7 @@ static void execute_request(struct fuse_in_header *in, size_t size)
 	request = in;
 	opcode = in->opcode;
 	server.unique = in->unique;
+	server.rest = opcode == FUSE_LOOKUP ? find_rest(in) : NULL;
 	if (opcode == FUSE_INIT && size >= sizeof(*in) + FUSE_COMPAT_INIT_OUT_SIZE * 2)
 		kernel_flags = ((struct fuse_init_in *)(in + 1))->flags;
 	if (opcode == FUSE_INTERRUPT && size >= sizeof(*in) + sizeof(struct fuse_interrupt_in)) {

@@ -149,6 +149,7 @@ struct file {
  * @has_run: programs have used this view before this server began; the job may have left it
  * @undone: a crash has lost changes of a protected job, which will go back to its checkpoint
  * @unique: of the request that is being executed
+ * @rest: if that is a lookup, the steps of its path that follow; NULL if they are unknown
  * @hint: for the next reply: the flags, node and ino of its frame
  * @mounts: from mounts_describe()
  */
@@ -164,6 +165,7 @@ struct server {
 	uint64_t next_id;
 	bool devices, adopted, begun, runs, has_run, undone;
 	uint64_t unique;
+	char *rest;
 	struct frame_head hint;
 	char mounts[16 * VIEW_TEXT_MAX];
 };

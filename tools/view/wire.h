@@ -28,7 +28,7 @@ enum frame_type {
 	FRAME_ACK	= 2,
 	FRAME_NUMBERED	= 16,
 	/* in both directions */
-	FRAME_FUSE	= 16,	/* a request or its reply */
+	FRAME_FUSE	= 16,	/* a request or its reply; for a lookup, see also ahead_ask() */
 	FRAME_NODE	= 17,	/* struct node_record of @node; empty if the node is gone */
 	FRAME_FILE	= 18,	/* struct file_record of @node; empty if the file is closed */
 	FRAME_BYE	= 19,	/* from the server: no unanswered request has been executed */

@@ -1409,6 +1409,32 @@ def test_split_mapping(job):
         job("error_of(m.resize, 1 << 20), m[0], m[3 * 4096 - 1]", (None, 7, 7))
 
 
+def test_whole_path(job):
+    """A path costs one round trip, and each call sees the changes that have preceded it."""
+    def replies():
+        server = subprocess.check_output(["pgrep", "-nx", "continuum-files"], text=True).strip()
+        return int(open(f"/proc/{server}/io").read().split("syscw:")[1].split()[0])
+
+    for i in range(50):
+        os.makedirs(f"a/{i}/b")
+        os.mknod(f"a/{i}/b/file")
+    job.move(AWAY)
+    before = replies()
+    job("sum(os.path.exists(f'a/{i}/b/{n}') for n in ('file', 'no') for i in range(50))", 50)
+    count = replies() - before
+    assert 100 <= count < 200, count
+    job("def size(path=b'a/0/b/new'): return error_of(os.stat, path) or os.stat(path).st_size")
+    for i in range(20):
+        job("size()", "ENOENT")
+        os.mknod("a/0/b/new")
+        job("size()", 0)
+        os.truncate("a/0/b/new", i)
+        job("size()", i)
+        os.rename("a/0/b", f"old{i}")
+        os.mkdir("a/0/b")
+    job.is_on(AWAY)
+
+
 def test_group_once(job):
     """A signal to the job's process group misses the child that its handler starts."""
     job("import signal; saved = []")

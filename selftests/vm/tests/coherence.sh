@@ -154,6 +154,7 @@ coherence_tests() {
 	add debug      "coherence: a mapping of a file that has grown" test_coherence grown_mapping
 	add wide,debug "coherence: a text of /proc that has been read" test_coherence generated_text
 	add -          "coherence: a periodic timer that has died" test_coherence dead_timer
+	add debug      "coherence: one round trip for a path" test_coherence_as_root whole_path
 	add debug      "coherence: a member without the terminal" test_coherence no_terminal
 	add debug      "coherence: read-only mappings" test_coherence mapped
 	add debug      "coherence: a reader does not hold up the owner" test_coherence_foreign
