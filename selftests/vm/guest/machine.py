@@ -117,16 +117,13 @@ def test_session(job):
 
 
 def test_session_terminal(job):
-    """With a terminal, a new session moves too, and a shell can return to its first group."""
+    """On a script's terminal, a shell can return to its first group."""
     import pty
-    ctl = sys.argv[2]
-    home = f"{ctl} migrate $({ctl} whereami -j | grep -o '{HOME}[.][0-9]*' | head -n 1) {HOME}"
-    for command in ["sh", "-i"], ["setsid", "sh", "-c", home + " && read line && $line"]:
-        pid, master = pty.fork()
-        if not pid:
-            os._exit(subprocess.call([ctl, "run", "--to", AWAY, *command]))
-        os.write(master, b"exit 3\n")
-        assert os.waitpid(pid, 0)[1] == 3 << 8, (command, os.read(master, 4096))
+    pid, master = pty.fork()
+    if not pid:
+        os._exit(subprocess.call([sys.argv[2], "run", "--to", AWAY, "sh", "-i"]))
+    os.write(master, b"exit 3\n")
+    assert os.waitpid(pid, 0)[1] == 3 << 8, os.read(master, 4096)
 
 
 def test_keys(job):

@@ -183,7 +183,7 @@ test_small_file_limit() {
 foreground_tests() {
 	add -    "foreground: setsid in a script" test_setsid
 	add -    "foreground: setsid in a job that moves" test_machine "$USER" session
-	add -    "foreground: setsid and a shell on a script's terminal" test_machine "$USER" session_terminal
+	add -    "foreground: a shell on a script's terminal" test_machine "$USER" session_terminal
 	add -    "foreground: a signal to the process group" test_group_signals
 	add -    "foreground: a message in a script's log" test_message_in_log
 	add -    "foreground: an inherited fcntl lock is refused" test_inherited_lock

@@ -156,20 +156,6 @@ static void add_attributes(struct keeper_inherited *to)
 		fclose(filter);
 }
 
-/*
- * An interactive dash leaves its process group, and fails if it cannot return there at its end. A
- * group without a leader would be gone by then.
- */
-static bool ends_in_dash(char **argv)
-{
-	const char *name = "";
-
-	for (; *argv; argv++)
-		if (**argv != '-')
-			name = basename(*argv);
-	return !strcmp(name, "sh") || !strcmp(name, "dash") || !strcmp(name, "ash");
-}
-
 /* A write cursor into the request's packed strings. */
 struct text {
 	char *at, *end;
@@ -249,7 +235,8 @@ int start_request_build(struct start_request *req, const struct run_options *opt
 	start->protect_ms = opts->protect_ms;
 	add_limits(start);
 	add_attributes(&start->inherited);
-	start->inherited.joins_group = getpgrp() != getpid() && !(tty && ends_in_dash(argv));
+	/* On a terminal, dash leaves its group. It fails if that is gone when it wants to return. */
+	start->inherited.joins_group = getpgrp() != getpid() && !tty;
 	result = add_strings(req, start, argv);
 	if (result)
 		goto out;
