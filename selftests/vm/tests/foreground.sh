@@ -159,7 +159,8 @@ test_setsid() {
 		said=$(as n1 sh -c "$way"' setsid sh -c "sleep 3; echo done; exit 3"; echo $?' "$ctl" 2>&1)
 		[ "$said" = $'done\n3' ] || { echo "$way: $said"; return 1; }
 	done
-	as n1 setsid -w "$ctl" run perl -e 'exit(getpgrp != $$)'
+	as n1 setsid -w "$ctl" run perl -e 'exit(getpgrp != $$)' &&
+		as n1 sh -c '"$0" wait $("$0" run -d perl -e "$1"; :)' "$ctl" 'exit(getpgrp != $$)'
 }
 
 # The script's next line does not go over the message of run.

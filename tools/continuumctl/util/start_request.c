@@ -156,6 +156,15 @@ static void add_attributes(struct keeper_inherited *to)
 		fclose(filter);
 }
 
+/*
+ * A detached or batch job stands alone, like a service. On a terminal, dash leaves its group, and
+ * fails if that is gone when it wants to return.
+ */
+static bool leads_group(const struct run_options *opts, bool has_terminal)
+{
+	return getpgrp() == getpid() || opts->detach || opts->started || has_terminal;
+}
+
 /* A write cursor into the request's packed strings. */
 struct text {
 	char *at, *end;
@@ -235,8 +244,7 @@ int start_request_build(struct start_request *req, const struct run_options *opt
 	start->protect_ms = opts->protect_ms;
 	add_limits(start);
 	add_attributes(&start->inherited);
-	/* On a terminal, dash leaves its group. It fails if that is gone when it wants to return. */
-	start->inherited.joins_group = getpgrp() != getpid() && !tty;
+	start->inherited.joins_group = !leads_group(opts, tty);
 	result = add_strings(req, start, argv);
 	if (result)
 		goto out;
