@@ -600,7 +600,7 @@ checkpoint_tests() {
 	add -                "checkpoint: --kill keeps a late signal on a host" test_checkpoint_kill_signalled n2
 	add -                "restored suspended: threads" test_restored_suspended threads
 	add -                "restored suspended: signals" test_restored_suspended signals
-	add -                "restored suspended: timers" test_restored_suspended timers
+	add -                "restored suspended: timers" test_restored_suspended timers kept
 	add debug            "checkpoint: a watchdog does not kill the frozen job" test_checkpoint_watchdog
 	add -                "watchdogs outlast a slow migration" test_watchdogs_migrate
 	add debug            "watchdogs outlast a slow checkpoint" test_watchdogs_checkpoint
