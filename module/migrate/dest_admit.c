@@ -128,10 +128,23 @@ static int agree_on_home(u64 gpid, const struct ctm_forward *f, char *why)
 	return -EXDEV;
 }
 
+/* A host keeps an exit until the home confirms it, and the process can be restored before that. */
+static struct ctm_process *find_entry(const struct ctm_mig_dst *l)
+{
+	struct ctm_process *p = ctm_process_find(l->m.id.gpid);
+
+	if (!p || p->here || p->state != CTM_STATE_ENDED || ctm_process_is_home(p) ||
+	    p->epoch >= l->m.id.epoch || !ctm_rfiles_delivered(p, false, 0))
+		return p;
+	ctm_process_forget(p);
+	ctm_process_put(p);
+	return NULL;
+}
+
 /* A process that returns home already has an entry. */
 int ctm_dest_register(struct ctm_mig_dst *l)
 {
-	struct ctm_process *p = ctm_process_find(l->m.id.gpid);
+	struct ctm_process *p = find_entry(l);
 
 	if (p && (p->here || p->state == CTM_STATE_ENDED)) {
 		ctm_process_put(p);
