@@ -109,7 +109,18 @@ static bool may_be_watchdog(const struct k_itimer *tmr)
 		tmr->it_clock == CLOCK_BOOTTIME);
 }
 
-/* A timer's lock nests outside the siglock. Return false if a stopped timer was busy. */
+/* A timer's lock nests outside the siglock. */
+static int set_posix_timer(struct k_itimer *tmr, unsigned long fatal, enum ctm_watchdog_op op)
+{
+	if (!spin_trylock(&tmr->it_lock))
+		return -EBUSY;
+	if (hrtimer_is_queued(&tmr->it.real.timer))
+		set_timer(&tmr->it.real.timer, tmr->it_interval, is_fatal(tmr, fatal), op);
+	spin_unlock(&tmr->it_lock);
+	return 0;
+}
+
+/* Return false if a stopped timer was busy. */
 static bool set_timers(struct task_struct *t, enum ctm_watchdog_op op)
 {
 	unsigned long flags, fatal;
@@ -125,14 +136,8 @@ static bool set_timers(struct task_struct *t, enum ctm_watchdog_op op)
 	ctm_for_each_timer(tmr, t->signal) {
 		if (count++ == CTM_TIMERS_MAX)
 			break;
-		if (!may_be_watchdog(tmr))
-			continue;
-		if (!spin_trylock(&tmr->it_lock)) {
+		if (may_be_watchdog(tmr) && set_posix_timer(tmr, fatal, op))
 			done &= !slack_of(&tmr->it.real.timer);
-			continue;
-		}
-		set_timer(&tmr->it.real.timer, tmr->it_interval, is_fatal(tmr, fatal), op);
-		spin_unlock(&tmr->it_lock);
 	}
 	ctm_unlock_sighand(hand, &flags);
 	return done;
