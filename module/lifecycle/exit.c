@@ -47,6 +47,7 @@ static void end_text(const struct ctm_exit_report *r, char *text, size_t room)
 		[CTM_END_TTL] = "ttl",
 		[CTM_END_LEASE] = "lease",
 		[CTM_END_DESTROYED] = "destroyed",
+		[CTM_END_INCOMPLETE] = "incomplete",
 	};
 
 	if (r->end == CTM_END_EXIT && r->status)
@@ -166,7 +167,7 @@ static void apply_loss(struct ctm_process *p, struct ctm_exit_report *r)
 		r->end = CTM_END_HOST_LOST;
 	} else if (r->end == CTM_END_EXIT && READ_ONCE(p->flags) & losses) {
 		r->status = SIGBUS;
-		r->end = CTM_END_SIGNAL;
+		r->end = CTM_END_INCOMPLETE;
 	}
 }
 

@@ -505,6 +505,7 @@ static const char *end_text(unsigned int end)
 	case CTM_END_TTL:	return "its time to live ran out";
 	case CTM_END_LEASE:	return "its lease ran out";
 	case CTM_END_DESTROYED:	return "it was destroyed";
+	case CTM_END_INCOMPLETE: return DEPUTY_INCOMPLETE;
 	default:		return NULL;
 	}
 }

@@ -14,6 +14,11 @@
 
 #define SIGNAL_BIT(sig)	(1ull << ((sig) - 1))
 
+/* What the user is told about CTM_END_INCOMPLETE. */
+#define DEPUTY_INCOMPLETE \
+	"its results may be incomplete, because its home has lost data or could not serve a call; " \
+	"check its output, and see continuumctl events --since 0 on its hosts"
+
 struct signalfd_siginfo;
 struct tty;
 

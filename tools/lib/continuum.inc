@@ -90,6 +90,7 @@
 %assign CTM_END_TTL		4
 %assign CTM_END_LEASE		5
 %assign CTM_END_DESTROYED	6
+%assign CTM_END_INCOMPLETE	7
 
 %assign CTM_MIGRATE_CLUSTER	1
 %assign CTM_WAIT_NOHANG		1

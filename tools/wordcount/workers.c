@@ -243,6 +243,7 @@ static const char *end_text(const struct ctm_wait *record)
 		[CTM_END_EXIT] = "it ended without a result", [CTM_END_SIGNAL] = "killed by a signal",
 		[CTM_END_HOST_LOST] = "its host was lost", [CTM_END_TTL] = "its time to live expired",
 		[CTM_END_LEASE] = "its lease ran out", [CTM_END_DESTROYED] = "destroyed",
+		[CTM_END_INCOMPLETE] = "its home has failed it",
 	};
 
 	return record->end < sizeof(ends) / sizeof(ends[0]) && ends[record->end] ? ends[record->end] :

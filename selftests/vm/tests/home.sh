@@ -21,6 +21,11 @@ home_status() {
 	[ $status = "$1" ] || { echo "wait $GPID: status $status, not $1: $(cat "$work/said")"; return 1; }
 }
 
+ends_incomplete() {
+	home_status 135 "$@" && grep 'results may be incomplete' "$work/said" &&
+		[ "$(field end "$@")" = incomplete ]
+}
+
 home_ends() { as n1 "$ctl" kill -s USR1 "$GPID" && home_status 7; }
 home_shows() { [ "$(host) $(state)" = "$1" ]; }
 home_finds() { poll 60 home_shows "$1" || { echo "$GPID is not \"$1\""; ctl n1 ps -a; return 1; }; }

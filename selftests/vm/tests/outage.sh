@@ -346,7 +346,7 @@ outage_cut_pipes() {
 			eval "$1"; true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
 	done
 	needs_disks && reboots n1 && allow_step 1 || return
-	for GPID in "${jobs[@]}"; do home_status 135 || return; done
+	for GPID in "${jobs[@]}"; do ends_incomplete || return; done
 }
 
 # outage_killed NODE PATTERN CALL: a script on n2 makes CALL after that helper has been killed.

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/deputy.h"
 #include "output.h"
 
 static void out_of_memory(void)
@@ -215,6 +216,7 @@ const char *end_text(uint32_t end)
 		[CTM_END_TTL] = "ttl",
 		[CTM_END_LEASE] = "lease",
 		[CTM_END_DESTROYED] = "destroyed",
+		[CTM_END_INCOMPLETE] = "incomplete",
 	};
 
 	return lookup_text(texts, sizeof(texts) / sizeof(texts[0]), end);
@@ -231,6 +233,8 @@ const char *end_cause(uint32_t end)
 		return "destroyed: its lease expired (lease)";
 	case CTM_END_DESTROYED:
 		return "destroyed";
+	case CTM_END_INCOMPLETE:
+		return DEPUTY_INCOMPLETE;
 	default:
 		return NULL;
 	}
