@@ -210,7 +210,7 @@ static bool needs_real_pipe(const struct home_call *c, struct ctm_process *p, st
 /* Programs fall back to read(2) after EINVAL. */
 static long splice_at_home(struct ctm_process *p, const struct pt_regs *a)
 {
-	long ret = ctm_recall(p, "splices a pipe that stays at home");
+	long ret = ctm_recall_try(p, "splices a pipe that stays at home");
 
 	return ret == -EREMOTE ? -EINVAL : ret;
 }
@@ -871,6 +871,14 @@ static bool leaves_children(const struct home_call *c, struct ctm_process *p, st
 	return false;
 }
 
+/* An exit cannot fail. */
+static long exit_at_home(struct ctm_process *p, const struct pt_regs *a)
+{
+	if (ctm_recall_try(p, "ends and leaves System V objects or running children") == -EREMOTE)
+		WRITE_ONCE(p->recall.stranded, true);
+	return restart_syscall();
+}
+
 /*
  * A job that maps the cache of nscd could neither leave nor be restored. Without the descriptor,
  * the C library sends each query to nscd. remote/sock_home.c does the same for a job on a host.
@@ -1082,8 +1090,8 @@ static struct home_call calls[] = {
 	ASK("__x64_sys_getsockopt", uses_option, ask_option),
 	QUEUE("mq_open",	opens_queue),
 	QUEUE("mq_unlink",	is_on_host),
-	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),
-	CALL("exit_group",	leaves_children, "ends and leaves children running"),
+	ASK("__x64_sys_exit_group", leaves_objects, exit_at_home),
+	ASK("__x64_sys_exit_group", leaves_children, exit_at_home),
 	IPC("msgget",		is_on_host,		MESSAGES,	false),
 	IPC("msgsnd",		is_on_host,		MESSAGES,	true),
 	IPC("msgrcv",		is_on_host,		MESSAGES,	true),
@@ -1113,11 +1121,6 @@ static long recall_instead(struct ctm_process *p, const struct home_call *c)
 		ret = ctm_recall(p, NULL);
 	else
 		ret = ctm_open_or_recall(p, c->why);
-	/* An exit cannot fail. */
-	if (ret == -EREMOTE && (u32)task_pt_regs(current)->orig_ax == __NR_exit_group) {
-		WRITE_ONCE(p->recall.stranded, true);
-		ret = restart_syscall();
-	}
 	ctm_process_put(p);
 	return ctm_redirect_end(ret);
 }

@@ -207,7 +207,7 @@ int ctm_spread_place(struct ctm_place *arg)
 	if (ctm_process_is_home(p))
 		err = find_node(arg->node, &c.only);
 	else		/* a drain has moved it */
-		err = c.queue ? ctm_recall(p, "waits in a queue") : -EREMOTE;
+		err = c.queue ? ctm_recall_try(p, "waits in a queue") : -EREMOTE;
 	if (!err) {
 		ctm_process_refresh(p);
 		c.uid = READ_ONCE(p->uid);

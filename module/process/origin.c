@@ -164,7 +164,7 @@ static int check_caller(struct ctm_process *outer, char *why)
 		return -EACCES;
 	}
 	if (outer && !ctm_process_is_home(outer)) {
-		int err = ctm_recall(outer, "starts other jobs");
+		int err = ctm_recall_try(outer, "starts other jobs");
 
 		if (err == -EREMOTE)
 			strscpy(why,

@@ -22,6 +22,7 @@
 #define PAUSE_MS	100	/* the pause between two requests grows by this with each failure */
 #define FAILURES_MAX	20	/* before the pause stops growing and an outside task gives up */
 #define REFUSALS_MAX	5	/* failures for which the process itself is the cause */
+#define REFUSALS_LAST	25	/* the same for a call without an alternative: about 30 s */
 
 static struct workqueue_struct *workers;
 
@@ -104,6 +105,7 @@ static void recall_work(struct work_struct *work)
 	spin_lock(&p->lock);
 	r->failures = err ? min(r->failures + 1, FAILURES_MAX) : 0;
 	r->refusals = refused ? r->refusals + 1 : 0;
+	r->all_refusals = refused ? r->all_refusals + 1 : 0;
 	r->ended = jiffies;
 	r->running = false;
 	spin_unlock(&p->lock);
@@ -111,7 +113,7 @@ static void recall_work(struct work_struct *work)
 	ctm_process_put(p);
 }
 
-static int recall(struct ctm_process *p, const char *why, bool optional)
+static int recall(struct ctm_process *p, const char *why, bool optional, bool patient)
 {
 	struct ctm_recall *r = &p->recall;
 	unsigned long pause, since;
@@ -120,7 +122,9 @@ static int recall(struct ctm_process *p, const char *why, bool optional)
 	if (why)
 		ctm_recall_note(p, why);
 	spin_lock(&p->lock);
-	give_up = r->refusals >= REFUSALS_MAX ||
+	if (!r->running && jiffies - r->ended > msecs_to_jiffies(HOLD_MS))
+		r->all_refusals = 0;
+	give_up = (patient ? r->all_refusals >= REFUSALS_LAST : r->refusals >= REFUSALS_MAX) ||
 		  (ctm_process_is_home(p) && r->failures == FAILURES_MAX);
 	if (give_up) {
 		r->refusals = 0;
@@ -150,9 +154,33 @@ static int recall(struct ctm_process *p, const char *why, bool optional)
 	return restart_syscall();
 }
 
+int ctm_recall_try(struct ctm_process *p, const char *why)
+{
+	return recall(p, why, false, false);
+}
+
+/* No program expects this error, and a script goes on after it. */
+static void report_failed_call(struct ctm_process *p, const char *why)
+{
+	char text[CTM_REASON_MAX];
+
+	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+	snprintf(text, sizeof(text), "a call fails with EREMOTE: it cannot go home, and it %s",
+		 why ?: "must make the call there");
+	ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, p->gpid, ctm_home_of(p->gpid), text);
+}
+
 int ctm_recall(struct ctm_process *p, const char *why)
 {
-	return recall(p, why, false);
+	int err;
+
+	if (ctm_process_is_home(p) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
+		return ctm_recall_try(p, why);
+	/* The obstacle may be another member's, and pass. A child of vfork(2) is one itself. */
+	err = recall(p, why, false, !current->vfork_done);
+	if (err == -EREMOTE)
+		report_failed_call(p, why);
+	return err;
 }
 
 int ctm_recall_caller(const char *why)
@@ -167,7 +195,7 @@ int ctm_recall_caller(const char *why)
 int ctm_recall_if_movable(struct ctm_process *p, const char *why)
 {
 	struct ctm_recall *r = &p->recall;
-	int err = recall(p, why, true);
+	int err = recall(p, why, true, false);
 
 	spin_lock(&p->lock);
 	if (err == -EREMOTE || r->failures >= REFUSALS_MAX) {

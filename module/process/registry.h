@@ -70,6 +70,7 @@ struct ctm_recall {
 	bool optional;			/* @work is for ctm_recall_if_movable() */
 	bool stranded;			/* it could not be brought home for its exit; no lock */
 	int failures, refusals;		/* of consecutive requests */
+	int all_refusals;		/* the same, but no caller that gives up resets it */
 	unsigned long ended, noted;	/* jiffies of the last request and of @why */
 	unsigned long given_up;		/* when ctm_recall() last did so, or 0 */
 	unsigned long excused;		/* when ctm_recall_if_movable() gave up, or 0; no lock */

@@ -175,11 +175,15 @@ static bool overrides_append(const struct kiocb *iocb)
 /* Another program could append between the pieces. That is the lesser evil if home is no option. */
 static int avoid_pieces(struct kiocb *iocb, struct iov_iter *from)
 {
-	int err;
+	struct ctm_process *p;
+	int err = -EREMOTE;
 
 	if (iov_iter_npages(from, REQUEST_PAGES + 1) <= REQUEST_PAGES)
 		return 0;
-	err = ctm_recall_caller("appends more at once than one request to its home can carry");
+	p = ctm_process_of_task(current);
+	if (p)
+		err = ctm_recall_try(p, "appends more than one request to its home can carry");
+	ctm_process_put(p);
 	if (err != -EREMOTE)
 		return err;
 	pr_warn_ratelimited("continuum: %s cannot go home, so it appends to %pD in pieces\n",

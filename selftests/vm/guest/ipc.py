@@ -145,9 +145,9 @@ class Job:
         said = self.ctl("explain", self.gpid)
         assert words in said, said
 
-    def end(self):
+    def end(self, status=0):
         self.run.stdin.close()
-        assert self.run.wait() == 0
+        assert self.run.wait() == status
 
 
 def test_names(job):
@@ -322,6 +322,15 @@ def test_stranded(job):
     job.move(AWAY)
     job("unmovable = open('/proc/self/oom_score_adj', 'w')")
     job("error_of(lambda: must(libc.msgget(0, 0o600)))", "EREMOTE")
+    job.end(135)
+
+
+def test_delayed(job):
+    """A call that needs home waits while another member is in the way."""
+    job.move(AWAY)
+    job("other = subprocess.Popen('exec 3>/proc/self/oom_score_adj; echo; sleep 6', shell=True,"
+        " stdout=subprocess.PIPE); other.stdout.readline()")
+    job("libc.msgctl(must(libc.msgget(0, 0o600)), 0, None)", 0)
 
 
 def run_test(test):

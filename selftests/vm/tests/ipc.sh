@@ -18,6 +18,7 @@ ipc_tests() {
 	add -          "ipc: inotify watches that are added abroad" test_ipc inotify
 	add debug      "ipc: System V objects" test_ipc sysv
 	add -          "ipc: a call that needs home in a job that cannot move" test_ipc stranded
+	add -          "ipc: a call that needs home outlasts a passing obstacle" test_ipc delayed
 	add slow       "ipc: Python's multiprocessing with fork" test_ipc multiprocessing fork
 	add slow       "ipc: Python's multiprocessing with spawn" test_ipc multiprocessing spawn
 	add slow       "ipc: Python's multiprocessing with forkserver" test_ipc multiprocessing forkserver
