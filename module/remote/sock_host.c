@@ -752,12 +752,35 @@ static struct ctm_rop *new_send_op(struct socket *sock, struct msghdr *msg, u32 
 	return ERR_PTR(-EFAULT);
 }
 
+static bool is_descriptor(const struct socket *sock, unsigned int fd)
+{
+	struct file *f = fget(fd);
+
+	if (f)
+		fput(f);
+	return f && f == sock->file;
+}
+
+/*
+ * A program expects that its own connections can break. It takes its standard streams for pipes,
+ * though, and ksh, sshd and systemd put sockets there. See also note_transfer() in file_host.c.
+ */
+static void note_cut_stream(struct socket *sock)
+{
+	struct ctm_rhost *host = sock_node(sock->sk)->host;
+
+	if (ctm_rhost_member(host) && (is_descriptor(sock, 0) || is_descriptor(sock, 1)))
+		ctm_outage_loss(host);
+}
+
 /* After a partial transfer, returns the byte count and leaves a socket error for the next call. */
 static int partial_result(struct socket *sock, size_t done, int ret)
 {
 	bool own = ret == -ECONNRESET || ret == -ETIMEDOUT || ret == -EHOSTUNREACH ||
 		   ret == -ENETUNREACH;
 
+	if (ret == -EIO)
+		note_cut_stream(sock);
 	if (done && own)
 		cmpxchg(&sock->sk->sk_err, 0, -ret);
 	return done ? done : ctm_or_recall(ret);

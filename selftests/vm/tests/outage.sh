@@ -371,6 +371,20 @@ outage_last_words() {
 		lab net n1 heal && all_alive && lines_exits 135 && ! wait $front
 }
 
+# The same for sockets as standard streams. The last script handles the error of its own connection.
+outage_cut_sockets() {
+	local STEP=$SHARED/sockets.$count call jobs=()
+
+	for call in 'cat <&3' 'echo result >&3' 'read -u 3'; do
+		GPID=$(as n1 perl -MSocket -MPOSIX -e '$^F = 3; socketpair A, B, AF_UNIX, SOCK_STREAM, 0;
+			exec @ARGV if fork; setsid; close STDOUT; close STDERR; sleep' \
+			"$ctl" run -d -- bash -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
+			eval "$1"; true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
+	done
+	needs_disks && reboots n1 && allow_step 1 && home_status 0 || return
+	for GPID in "${jobs[@]::2}"; do ends_incomplete || return; done
+}
+
 outage_tests() {
 	add debug            "outage: init stops the deputy while the node stays up" outage_unit_stops
 	add gate,debug       "outage: home goes down and up under a job's log" test_outage_down
@@ -395,4 +409,5 @@ outage_tests() {
 	add -                "outage: a script does not succeed without its deputy" outage_killed n1 '-f ^continuumd.--deputy' 'echo result'
 	add -                "outage: a script does not succeed without its relay" outage_killed n2 '-x continuum-relay' 'echo result >/tmp/lost'
 	add slow             "outage: output to a terminal is lost at home_timeout" healed outage_last_words
+	add slow "outage: a reboot cuts a socket that is a standard stream" outage_cut_sockets
 }
