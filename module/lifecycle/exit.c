@@ -32,6 +32,7 @@ module_param(exit_record_s, uint, 0644);
 MODULE_PARM_DESC(exit_record_s, "Seconds for which a home keeps an exit record (default: 3600)");
 
 static struct delayed_work sweeper;	/* drops old exit records */
+static unsigned long loaded_at;		/* jiffies */
 static void (*end_hook)(struct ctm_process *p);	/* set at module init */
 
 void ctm_process_on_end(void (*fn)(struct ctm_process *p))
@@ -354,6 +355,9 @@ static bool record_expired(struct ctm_process *p, void *arg)
 	/* Its will is still in protect_dir, and the next crash of this node would restart it. */
 	if (ctm_process_is_home(p) && READ_ONCE(p->protection.flags) & CTM_PROTECTION_IN_DIR)
 		return false;
+	/* Nobody could ask for it while this node was down. */
+	if (time_before(jiffies, loaded_at + kept))
+		return false;
 	if (p->ended && may_have_void_copy(p))
 		kept = REPORT_KEPT;
 	return p->ended && !p->here && time_after(jiffies, p->ended_at + kept) &&
@@ -373,6 +377,7 @@ static void sweep(struct work_struct *work)
 
 void ctm_exit_sweeper_start(void)
 {
+	loaded_at = jiffies;
 	INIT_DELAYED_WORK(&sweeper, sweep);
 	schedule_delayed_work(&sweeper, 60 * HZ);
 }

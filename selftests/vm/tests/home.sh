@@ -628,6 +628,14 @@ home_has_member() {
 
 test_home_parks_member_signal() { home_has_member && home_restarts_with 'pkill -USR1 -x member' && home_status 7; }
 
+# The module looks for old records once a minute.
+test_home_long_downtime() {
+	home_job && home_ends && home_cycles 'python3 -c "import sqlite3
+with sqlite3.connect(\"/var/lib/continuum/state.db\") as db:
+	assert db.execute(\"UPDATE process SET ended_at = ended_at - 7200\").rowcount"' &&
+		on n1 sleep 70 && home_status 7
+}
+
 home_tests() {
 	add wide             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -680,4 +688,5 @@ home_tests() {
 	add - "home: logs -f follows a truncated log" test_home_log_truncated n1
 	add - "home: logs -f follows a truncated log from another node" test_home_log_truncated n3
 	add -                "home: a signal to a member during the saving takes effect" test_home_parks_member_signal
+	add slow "home: an exit record outlasts a long downtime" test_home_long_downtime
 }
