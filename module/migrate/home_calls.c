@@ -112,6 +112,7 @@ static bool is_protected(const struct inode *inode)
 static bool follows_protected(const struct home_call *c, struct ctm_process *p,
 			      struct pt_regs *regs)
 {
+	ctm_home_disk_link(p, (const struct inode *)regs->si);
 	return !(u8)regs->dx && is_protected((const struct inode *)regs->si);
 }
 

@@ -11,7 +11,10 @@
 #include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/mount.h>
+#include <linux/sched/task_stack.h>
+#include <linux/unistd.h>
 
+#include "compat/compat.h"
 #include "dump/file_id.h"
 #include "migrate/home_calls.h"
 #include "migrate/home_disk.h"
@@ -112,6 +115,40 @@ void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
 	if (is_homes(p, mnt->mnt_sb) &&
 	    !(ctm_fs_view(mnt->mnt_sb) && !strcmp(READ_ONCE(mnt->mnt_root->d_name.name), "dev")))
 		note_use(p, true);
+}
+
+/* cp(1) begins with O_PATH. Who makes a temporary file checks the result, and may try elsewhere. */
+static bool opens_output(unsigned int flags)
+{
+	return flags & (O_ACCMODE | O_CREAT | O_PATH) && !(flags & (O_EXCL | __O_TMPFILE));
+}
+
+static bool in_writing_call(void)
+{
+	const struct pt_regs *a = task_pt_regs(current);
+
+	switch ((u32)a->orig_ax) {
+	case __NR_open:
+		return opens_output(a->si);
+	case __NR_openat:
+		return opens_output(a->dx);
+	case __NR_creat: case __NR_mkdir: case __NR_mkdirat: case __NR_chdir:
+	case __NR_rename: case __NR_renameat: case __NR_renameat2:
+	case __NR_link: case __NR_linkat: case __NR_symlink: case __NR_symlinkat:
+		return true;
+	}
+	return false;
+}
+
+void ctm_home_disk_link(struct ctm_process *p, const struct inode *link)
+{
+	if (i_size_read(link) != sizeof(CTM_VIEW_FORMER_HOME) - 1 ||
+	    ctm_inode_mtime(link).tv_sec != CTM_VIEW_FORMER_TIME ||
+	    !ctm_is_rehomed(p->gpid) || !in_writing_call())
+		return;
+	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+	pr_warn_ratelimited("continuum: process %s: it cannot write to a path of its former home\n",
+			    ctm_gpid_string(p->gpid));
 }
 
 struct heritage {

@@ -56,4 +56,16 @@ void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt);
  */
 void ctm_home_disk_exec(struct ctm_process *p);
 
+/**
+ * ctm_home_disk_link() - note that the current task follows a symbolic link
+ * @p: its process
+ * @link: the link
+ *
+ * A process that tries to write or work on its former home's disk gets CTM_ADOPT_FILE_LOSS. Other
+ * calls do not count, because most programs search for files that they can do without.
+ *
+ * Context: Does not sleep.
+ */
+void ctm_home_disk_link(struct ctm_process *p, const struct inode *link);
+
 #endif /* CTM_MIGRATE_HOME_DISK_H */

@@ -263,6 +263,16 @@ uint64_t estate_hash(int fd)
 	return hash;
 }
 
+static int make_link(const char *target, int directory, const char *name)
+{
+	const struct timespec mark[2] = { { .tv_nsec = UTIME_OMIT }, { .tv_sec = CTM_VIEW_FORMER_TIME } };
+
+	if (symlinkat(target, directory, name) ||
+	    (!strcmp(target, ESTATE_LOST) && utimensat(directory, name, mark, AT_SYMLINK_NOFOLLOW)))
+		return -errno;
+	return 0;
+}
+
 static int make_file(int directory, const char *name, const struct item *item, int from)
 {
 	const struct timespec times[2] = { { .tv_sec = item->mtime }, { .tv_sec = item->mtime } };
@@ -272,7 +282,7 @@ static int make_file(int directory, const char *name, const struct item *item, i
 	if (S_ISLNK(item->mode))
 		return item->size >= sizeof(target) ||
 		       read_full(from, target, item->size) != (ssize_t)item->size ? -EBADMSG :
-		       symlinkat(target, directory, name) ? -errno : 0;
+		       make_link(target, directory, name);
 	if (S_ISDIR(item->mode) && mkdirat(directory, name, 0700))
 		return -errno;
 	fd = openat(directory, name, O_NOFOLLOW | O_CLOEXEC |

@@ -25,7 +25,7 @@
 #include "view_proto.h"
 
 #define ESTATE_DIR	STATE_DIR "/estates"
-#define ESTATE_LOST	"/.former-home"
+#define ESTATE_LOST	CTM_VIEW_FORMER_HOME
 #define ESTATE_PACKED	"packed"	/* in an unpacked estate: the packed file, and the root */
 #define ESTATE_ROOT	"root"
 #define ESTATE_MAX	(64u << 20)

@@ -2889,6 +2889,10 @@ static inline __u64 ctm_view_path_hash(const char *path)
 /* This one is the struct statfs of the file, with the type, id and flags that FUSE leaves out. */
 #define CTM_VIEW_XATTR_STATFS	"user.continuum.statfs"
 
+/* After a change of home, each path of the former one is a link with this target and mtime. */
+#define CTM_VIEW_FORMER_HOME	"/.former-home"
+#define CTM_VIEW_FORMER_TIME	7117
+
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"
 
