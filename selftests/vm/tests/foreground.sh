@@ -155,10 +155,12 @@ test_group_signals() {
 test_setsid() {
 	local way said
 
-	for way in '"$0" run' '"$0" run --to n2' '"${0%/*}/continuum-sh" -c "exec \"\$@\"" -'; do
+	for way in '"$0" run' '"$0" run --to n2' '"${0%/*}/continuum-sh" -c "exec \"\$@\"" -' \
+		'setsid -w "$0" run' '"$0" batch --state /tmp/setsid.$$ --'; do
 		said=$(as n1 sh -c "$way"' setsid sh -c "sleep 3; echo done; exit 3"; echo $?' "$ctl" 2>&1)
 		[ "$said" = $'done\n3' ] || { echo "$way: $said"; return 1; }
 	done
+	GPID=$(as n1 "$ctl" run -d nohup setsid sh -c 'sleep 3; exit 3') && home_status 3 || return
 	as n1 setsid -w "$ctl" run perl -e 'exit(getpgrp != $$)' &&
 		as n1 sh -c '"$0" wait $("$0" run -d perl -e "$1"; :)' "$ctl" 'exit(getpgrp != $$)'
 }

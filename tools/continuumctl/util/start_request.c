@@ -156,6 +156,14 @@ static void add_attributes(struct keeper_inherited *to)
 		fclose(filter);
 }
 
+/* In the leader of a group, setsid(1) forks and exits with 0, which would end the job. */
+static bool starts_setsid(char **argv)
+{
+	while (*argv && strcmp(basename(*argv), "setsid"))
+		argv++;
+	return *argv;
+}
+
 /*
  * A detached or batch job stands alone, like a service. On a terminal, dash leaves its group, and
  * fails if that is gone when it wants to return.
@@ -244,7 +252,7 @@ int start_request_build(struct start_request *req, const struct run_options *opt
 	start->protect_ms = opts->protect_ms;
 	add_limits(start);
 	add_attributes(&start->inherited);
-	start->inherited.joins_group = !leads_group(opts, tty);
+	start->inherited.joins_group = !leads_group(opts, tty) || starts_setsid(argv);
 	result = add_strings(req, start, argv);
 	if (result)
 		goto out;
