@@ -388,6 +388,7 @@ void ctm_rfiles_here(struct ctm_process *p)
 		return;
 	if (ctm_process_is_home(p)) {
 		ctm_hlock_leave(rf, false);
+		ctm_hlock_pass_on(rf);
 		ctm_home_drop(rf);
 		return;
 	}

@@ -197,6 +197,8 @@ struct ctm_hwait {
  * @view_user: the latest table descriptor that has used it, protected by rf->lock
  * @denies_write: it is a running program, for which deny_write_access() was called
  * @twin: see ctm_homefs_export()
+ * @successor: what the last restore at home has opened in place of @file, or NULL; rf->lock
+ * @successor_pid: the leader of that restore
  * @member: for a unix socket: the PID in the capsule that SO_PEERCRED reports to its peers, or 0
  * @pollable: reads and writes can block
  * @regular: it is a regular file
@@ -236,6 +238,8 @@ struct ctm_hfile {
 	const struct inode *view_inode;
 	u64 view_user;
 	bool denies_write, twin;
+	struct file *successor;
+	pid_t successor_pid;
 	u32 member;
 	bool pollable;
 	bool regular, log, inherited, rewritten, lost;
@@ -564,6 +568,8 @@ int ctm_hlock_serve_list(u32 from, const void *req, size_t len, void *resp, size
  * @hf: file that was removed from the table
  */
 void ctm_hlock_drop(struct ctm_hfile *hf);
+/* The process is back. Give the flock(2) lock of each file to its ctm_hfile.successor. */
+void ctm_hlock_pass_on(struct ctm_rfiles *rf);
 u64 ctm_hlock_id(void);			/* allocates a value for rf->lock_id */
 /**
  * ctm_hlock_leave() - transfer the POSIX locks of rf->lockers

@@ -150,6 +150,8 @@ static void hfile_release(struct kref *ref)
 			sock_reset_flag(sk, SOCK_LINGER);
 		release_sock(sk);
 	}
+	if (hf->successor)
+		fput(hf->successor);
 	if (hf->denies_write)
 		allow_write_access(hf->file);
 	/* fput() in a kernel thread is deferred, but the next operation may need the port. */
@@ -521,6 +523,18 @@ struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle)
 	return hf;
 }
 
+/* The lock stays with the table's file until the commit, because the restore can still fail. */
+static void set_successor(struct ctm_hfile *hf, struct file *f)
+{
+	f = f != hf->file && ctm_file_has_lock(hf->file) ? get_file(f) : NULL;
+	spin_lock(&hf->rf->lock);
+	swap(hf->successor, f);
+	hf->successor_pid = task_tgid_nr(current);
+	spin_unlock(&hf->rf->lock);
+	if (f)
+		fput(f);
+}
+
 struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflags)
 {
 	struct ctm_hfile *hf = ctm_hfile_find(rf, handle);
@@ -531,6 +545,7 @@ struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflag
 	ctm_hfile_flags(hf, oflags & CTM_RFILE_FLAGS);
 	f = hf->view_inode && ctm_home_needs_remount(hf->file) ?
 		ctm_home_remount(hf->file, hf->file->f_flags) : get_file(hf->file);
+	set_successor(hf, f);
 	ctm_hfile_put(hf);
 	return f;
 }

@@ -196,6 +196,30 @@ static void name_flock(struct file *f, struct pid *tgid)
 	spin_unlock(&ctx->flc_lock);
 }
 
+void ctm_hlock_pass_on(struct ctm_rfiles *rf)
+{
+	struct file_lock_context *ctx;
+	struct file_lock_core *l;
+	struct ctm_hfile *hf;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		if (!hf->successor)
+			continue;
+		ctx = locks_inode_context(file_inode(hf->file));
+		spin_lock(&ctx->flc_lock);
+		list_for_each_entry(l, &ctx->flc_flock, flc_list) {
+			if (l->flc_file != hf->file)
+				continue;
+			l->flc_file = hf->successor;
+			l->flc_owner = hf->successor;
+			l->flc_pid = hf->successor_pid;
+		}
+		spin_unlock(&ctx->flc_lock);
+	}
+	spin_unlock(&rf->lock);
+}
+
 /* The two locks keep files from being closed meanwhile; a later close finds the new owner. */
 static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, struct transfer *t)
 {

@@ -160,14 +160,17 @@ struct file *ctm_home_remount(struct file *f, unsigned int flags)
 /*
  * With a mount of another namespace, getcwd(2) fails in a directory, and linkat(2) for an O_TMPFILE
  * file. But locks belong to the open file, and on tmpfs before Linux 6.6 so does the place in a
- * directory from which entries were removed.
+ * directory from which entries were removed. ctm_hlock_pass_on() can move a local flock(2) lock.
  */
 bool ctm_home_needs_remount(struct file *f)
 {
 	struct inode *inode = file_inode(f);
 	struct file_lock_context *ctx = locks_inode_context(inode);
 
-	if (ctx && !(list_empty_careful(&ctx->flc_posix) && list_empty_careful(&ctx->flc_flock)))
+	if (ctx && !list_empty_careful(&ctx->flc_posix))
+		return false;
+	/* Another program that has this open file holds its lock too. */
+	if (ctm_file_has_lock(f) && (f->f_op->flock || file_count(f) > 1))
 		return false;
 	if (!S_ISDIR(inode->i_mode))
 		return (f->f_flags & O_TMPFILE) == O_TMPFILE && !inode->i_nlink;

@@ -92,6 +92,24 @@ def test_mounts(job):
     job("os.system('exec 3</proc/self/ns/net; unshare -n true')", 0)
 
 
+def test_locked_paths(job):
+    """A locked directory or O_TMPFILE file works in paths back at home, and stays locked."""
+    def is_locked(path):
+        return subprocess.call(["flock", "-n", path, "true"])
+
+    os.mkdir("dir")
+    job("import fcntl; d = os.open('dir', 0); fcntl.flock(d, fcntl.LOCK_EX)")
+    job.move(AWAY)
+    job("t = os.open('.', os.O_TMPFILE | os.O_RDWR); fcntl.flock(t, fcntl.LOCK_EX)")
+    job.move(HOME, AWAY, HOME)
+    job("os.link(f'/proc/self/fd/{t}', 'new', dst_dir_fd=d); os.rename('new', 'out', src_dir_fd=d)")
+    job("os.fchdir(d) or os.getcwd()", os.path.abspath("dir"))
+    job("open(f'/proc/self/fdinfo/{d}').read().count(f'WRITE {os.getpid()} ')", 1)
+    assert is_locked("dir") and is_locked("out")
+    job("fcntl.flock(d, fcntl.LOCK_UN); os.close(t)")
+    assert not is_locked("dir") and not is_locked("out")
+
+
 def test_remount(job):
     """A job that comes home has the options that root has set meanwhile."""
     os.mkdir("point")

@@ -160,4 +160,5 @@ machine_tests() {
 	add -     "machine: System V objects go into a checkpoint with their job" test_machine "$USER" saved_objects
 	add -     "machine: an unused System V queue prevents a checkpoint" test_machine "$USER" unused_queue
 	add -     "machine: sockets with devices and lowered limits are restored" test_machine "$USER" narrowed_sockets
+	add debug "machine: locked descriptors work in paths after a return" test_machine "$USER" locked_paths
 }
