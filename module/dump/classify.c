@@ -466,6 +466,14 @@ static void validate_locks(struct ctm_files *t, struct ctm_open *o)
 		refuse_file(o, o->relock);
 }
 
+/* GNU screen owns its listening socket. An accepted one does not inherit that. */
+static bool may_get_urgent_data(struct file *f)
+{
+	const struct socket *sock = sock_from_file(f);
+
+	return sock && sock->type == SOCK_STREAM && READ_ONCE(sock->sk->sk_state) != TCP_LISTEN;
+}
+
 /* The recipient of SIGIO must be in the image, and on the same node as the file. */
 static void validate_owner(struct ctm_open *o)
 {
@@ -484,8 +492,7 @@ static void validate_owner(struct ctm_open *o)
 		refuse_file(o, "sends signals to one thread (F_SETOWN_EX)");
 	else if (o->kind == CTM_FILE_HOME && o->file->f_flags & FASYNC)
 		refuse_file(o, "sends signals (O_ASYNC), and would have to stay at home");
-	else if (o->kind == CTM_FILE_HOME && told && !o->handle &&
-		 S_ISSOCK(file_inode(o->file)->i_mode))
+	else if (o->kind == CTM_FILE_HOME && told && !o->handle && may_get_urgent_data(o->file))
 		refuse_file(o, "sends SIGURG (F_SETOWN), and would have to stay at home");
 	else if (told && S_ISDIR(file_inode(o->file)->i_mode))
 		refuse_file(o, "a directory that it watches (F_NOTIFY)");

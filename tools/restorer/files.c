@@ -913,11 +913,12 @@ static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_f
 
 static void obj_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec)
 {
-	/* A file that stays at home is the original, or else the module knows its flags. */
-	if (rec->kind == CTM_FILE_HOME || rec->kind == CTM_FILE_MAPPED || proc_rec(r, f) ||
-	    rec->kind == CTM_FILE_SEGMENT || rec->kind == CTM_FILE_PIDFD || rec->oflags & O_PATH)
+	if (rec->kind == CTM_FILE_MAPPED || proc_rec(r, f) || rec->kind == CTM_FILE_SEGMENT ||
+	    rec->kind == CTM_FILE_PIDFD || rec->oflags & O_PATH)
 		return;
-	flags_and_position(r, f->fd, rec);
+	/* A file that stays at home is the original, or else the module knows its flags. */
+	if (rec->kind != CTM_FILE_HOME)
+		flags_and_position(r, f->fd, rec);
 	if (rec->sig)
 		restore_must(r, SYS(fcntl, f->fd, F_SETSIG, rec->sig), "file %u: signal", rec->id);
 	if (rec->owner || rec->oflags & FASYNC) {

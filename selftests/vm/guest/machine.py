@@ -110,6 +110,18 @@ def test_locked_paths(job):
     assert not is_locked("dir") and not is_locked("out")
 
 
+def test_owned_listener(job):
+    """A listening socket with F_SETOWN, as in GNU screen, keeps its owner."""
+    job("import fcntl, signal; signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])")
+    job("s = socket.socket(socket.AF_UNIX); s.bind(os.path.abspath('name')); s.listen()")
+    job("fcntl.fcntl(s, fcntl.F_SETOWN, os.getpid())", 0)
+    job.move(AWAY, OTHER)
+    job("fcntl.fcntl(s, fcntl.F_GETOWN) - os.getpid()", 0)
+    job("fcntl.fcntl(s, fcntl.F_SETFL, os.O_ASYNC)", 0)
+    socket.socket(socket.AF_UNIX).connect("name")
+    job("signal.SIGIO in signal.sigpending()", True)
+
+
 def test_remount(job):
     """A job that comes home has the options that root has set meanwhile."""
     os.mkdir("point")

@@ -161,4 +161,5 @@ machine_tests() {
 	add -     "machine: an unused System V queue prevents a checkpoint" test_machine "$USER" unused_queue
 	add -     "machine: sockets with devices and lowered limits are restored" test_machine "$USER" narrowed_sockets
 	add debug "machine: locked descriptors work in paths after a return" test_machine "$USER" locked_paths
+	add -     "machine: a listening socket keeps its owner" test_machine "$USER" owned_listener
 }
