@@ -91,7 +91,7 @@ struct ctm_lost_copy {
  * struct ctm_changes - what this node has put into a process's journal; see remote/changes.c
  * @files: the files that the process has read or changed
  * @count: their number
- * @dated: how many of them are directories that have their entry
+ * @dated: how many of them have a CTM_CHANGE_TIMES entry
  * @marks: counts the events after which each change needs a new entry. It needs no lock.
  * @valid_marks: the value of @marks for which @files is right
  * @valid_epoch: on a remote host, likewise the epoch

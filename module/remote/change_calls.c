@@ -201,20 +201,12 @@ static int add(struct ctm_writer *w, struct ctm_append *a)
 	return 0;
 }
 
-/* The restore can do without this entry, so a lack of memory does not fail the call. */
-static void note_directory(struct ctm_writer *w, const struct path *directory)
-{
-	if (!d_unlinked(directory->dentry) &&
-	    ctm_changes_needs_times(w, d_inode(directory->dentry)))
-		add(w, ctm_changes_describe(w, directory, CTM_CHANGE_DIRECTORY));
-}
-
 static void note_parent(struct ctm_writer *w, const struct path *path)
 {
 	const struct path parent = { .mnt = path->mnt, .dentry = dget_parent(path->dentry) };
 
 	if (path->dentry != path->mnt->mnt_root)
-		note_directory(w, &parent);
+		ctm_changes_note_times(w, &parent);
 	dput(parent.dentry);
 }
 
@@ -231,7 +223,7 @@ static struct ctm_append *describe_missing(struct ctm_writer *w, const struct na
 		    !inode_permission(ctm_mnt_idmap(parent.mnt), d_inode(parent.dentry), MAY_WRITE))
 			a = ctm_changes_describe(w, &parent, CTM_CHANGE_CREATE);
 		if (!IS_ERR_OR_NULL(a))
-			note_directory(w, &parent);
+			ctm_changes_note_times(w, &parent);
 		path_put(&parent);
 	}
 	if (!IS_ERR_OR_NULL(a)) {

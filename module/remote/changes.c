@@ -34,7 +34,7 @@
 #define LARGE_FILE	(1u << 20)	/* is saved whole only if it has been read */
 #define PIECE		3072		/* an entry with that many bytes fits into a page */
 #define FILES_MAX	65536		/* of a process; a quarter each for small and large reads */
-#define DATED_MAX	16384		/* directories after one mark, besides those */
+#define DATED_MAX	16384		/* TIMES entries after one mark, besides those */
 #define FILTER_BITS	12
 
 /* What is known about one file of one process. */
@@ -46,7 +46,7 @@ struct known {
 	u32 dev;			/* from ctm_inode_origin() */
 	bool read;
 	bool changed;			/* it has a SIZE entry after one of the last two marks */
-	bool dated;			/* it has a DIRECTORY entry */
+	bool dated;			/* it has a TIMES entry */
 	bool sized;			/* it has a SIZE entry; the rest is valid only then */
 	bool done;			/* it needs no more entries */
 	bool lost_part;			/* it has a LOST entry without READ, but old bytes remain */
@@ -421,7 +421,7 @@ static struct ctm_append *describe(struct ctm_writer *w, const struct path *path
 	a->pos = st.size;
 	if (kind == CTM_CHANGE_REMOVE && st.result_mask & STATX_BTIME)
 		a->len = max(timespec64_to_ns(&st.btime), 0ll);
-	if (kind == CTM_CHANGE_DIRECTORY)
+	if (kind == CTM_CHANGE_TIMES)
 		a->len = ktime_get_real_ns() - 2 * TICK_NSEC;	/* file times lag */
 	ctm_inodes_describe(w->gpid, &st, a);
 	a->mode = st.mode;
@@ -450,12 +450,12 @@ struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path 
 	return a;
 }
 
-bool ctm_changes_needs_times(const struct ctm_writer *w, const struct inode *directory)
+static bool needs_times(const struct ctm_writer *w, const struct inode *inode)
 {
 	struct ctm_process *p = lock_process(w);
 	bool has_room = p && p->changes.dated < DATED_MAX;
-	struct known *k = has_room ? add_known(p, directory, FILES_MAX) : NULL;
-	bool needs = k && !k->dated;
+	struct known *k = has_room ? add_known(p, inode, FILES_MAX) : NULL;
+	bool needs = k && !k->dated && !(k->sized && S_ISREG(inode->i_mode));
 
 	if (needs) {
 		k->dated = true;
@@ -463,6 +463,19 @@ bool ctm_changes_needs_times(const struct ctm_writer *w, const struct inode *dir
 	}
 	unlock_process();
 	return needs;
+}
+
+void ctm_changes_note_times(struct ctm_writer *w, const struct path *path)
+{
+	struct ctm_append *a;
+
+	if (d_unlinked(path->dentry) || !needs_times(w, d_inode(path->dentry)))
+		return;
+	a = describe(w, path, CTM_CHANGE_TIMES);
+	if (IS_ERR_OR_NULL(a))
+		return;
+	ctm_journal_add(w, a);
+	kvfree(a);
 }
 
 /* The owner of the process can read the journal, and must learn nothing from it. */

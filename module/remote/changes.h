@@ -56,8 +56,8 @@ struct dentry *ctm_changes_find_name(struct ctm_writer *w, const struct path *pa
 struct ctm_append *ctm_changes_describe(struct ctm_writer *w, const struct path *path,
 					enum ctm_change kind);
 
-/* Does @directory need its CTM_CHANGE_DIRECTORY entry? It says so once. It does not sleep. */
-bool ctm_changes_needs_times(const struct ctm_writer *w, const struct inode *directory);
+/* Add a CTM_CHANGE_TIMES entry, if @path needs one and there is memory. May sleep. */
+void ctm_changes_note_times(struct ctm_writer *w, const struct path *path);
 
 /**
  * ctm_changes_saved() - can a range of a regular file be changed without ctm_changes_save()?

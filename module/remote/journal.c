@@ -368,7 +368,7 @@ static bool needs_copy(const struct journal *j, const struct ctm_append *a)
 {
 	return j->kept && !(j->gaps & ~CTM_GAP_RIGHTS) &&
 	       (a->kind != CTM_CHANGE_ATTRIBUTES || ctm_append_has_xattr(a)) &&
-	       a->kind != CTM_CHANGE_DIRECTORY && !continues_appending(j, a);
+	       a->kind != CTM_CHANGE_TIMES && !continues_appending(j, a);
 }
 
 /* Copy whole entries from @e on, after @skip bytes of them. Returns the number of bytes. */
@@ -690,8 +690,12 @@ static void note_append_by_name(struct ctm_writer *w, const struct kiocb *iocb,
 	struct path path = *file_user_path(iocb->ki_filp);
 
 	path.dentry = ctm_changes_find_name(w, &path);
-	if (path.dentry)
-		note_append(w, &path, iocb, from);
+	if (!path.dentry)
+		return;
+	/* An entry of an append has no room for the ctime. FUSE would have to be asked for it. */
+	if (!ctm_fs_users(path.dentry->d_sb) && ctm_changes_concern(w, path.dentry->d_sb))
+		ctm_changes_note_times(w, &path);
+	note_append(w, &path, iocb, from);
 	dput(path.dentry);
 }
 

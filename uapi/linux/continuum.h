@@ -1039,8 +1039,8 @@ struct ctm_increment {
  * @CTM_CHANGE_FOREIGN: Another program has written to a file that has a SIZE entry. It has no path.
  * @CTM_CHANGE_END: The process has ended. It has only the time. Those without a time are notes of
  *	the program that keeps a copy of the journal.
- * @CTM_CHANGE_DIRECTORY: The directory is about to get or lose a name, for the first time since the
- *	mark. The entry only keeps its times, and may be missing.
+ * @CTM_CHANGE_TIMES: The directory is about to get or lose a name, or the file to get an append,
+ *	for the first time since the mark. The entry only keeps its times, and may be missing.
  *
  * An entry precedes its change, so the change may have failed. If an entry has no range, its
  * position is the size of the file.
@@ -1058,7 +1058,7 @@ enum ctm_change {
 	CTM_CHANGE_LOST,
 	CTM_CHANGE_FOREIGN,
 	CTM_CHANGE_END,
-	CTM_CHANGE_DIRECTORY,
+	CTM_CHANGE_TIMES,
 };
 
 /**
@@ -1067,7 +1067,7 @@ enum ctm_change {
  * @ino: the file's inode number. For a mark: the node whose disks the entries after it concern.
  * @pos: the offset of the bytes
  * @len: their number. For a removal: the time at which the file was created, or 0 if unknown.
- *	For CTM_CHANGE_DIRECTORY: the time of the entry.
+ *	For CTM_CHANGE_TIMES: the time of the entry.
  * @time_ns: the file's mtime before the change
  * @last_len: how many of them the last write had. That write may have failed.
  * @epoch: of the process. An entry with a lower one than a mark belongs before that mark.

@@ -543,6 +543,16 @@ test_changes_sysctl() {
 	[ "$(on n1 cat $setting)" = "$before" ] || { on n1 cat $setting; return 1; }
 }
 
+# test_changes_append_times NODE: git and "tar -g" take a file with another ctime for changed.
+test_changes_append_times() {
+	changes_dirs disk && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd "$0" && echo old >file && : >empty
+		was=$(stat -c "%i %s %y %z" file empty); : >"$1.1"; until [ -e "$1.2" ]; do sleep 0.2; done
+		[ "$(stat -c "%i %s %y %z" file empty)" = "$was" ] || exit 1
+		echo new >>file; echo new >>empty; exit 7' "$DIR" "$STEP") &&
+		reached_step 1 && { [ "$1" = n1 ] || move "$1"; } && keep && allow_step 2 && ends_with_7 &&
+		bring_back n1 && changes_end && bring_back n1 && changes_end
+}
+
 changes_tests() {
 	add wide  "security: root's restore writes no setting for a user" test_changes_sysctl
 	add slow,debug "changes: a busy batch job loses power" test_changes_batch_power
@@ -632,4 +642,6 @@ changes_tests() {
 	add -     "changes: a segment that is newer than the checkpoint" test_changes_later_segment n1
 	add -     "changes: such a segment on another node" test_changes_later_segment n2
 	add -     "changes: the semaphores of another program stay" test_changes_other_semaphores
+	add debug "changes: a file keeps its ctime when an append is taken back" test_changes_append_times n1
+	add - "changes: a file keeps its ctime when a remote append is taken back" test_changes_append_times n2
 }

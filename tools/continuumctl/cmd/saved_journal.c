@@ -121,7 +121,7 @@ static bool has_entry(const struct saved_journal *j, size_t at)
 	size_t name;
 
 	if (j->length - at < sizeof(*a) || j->length - at < ctm_append_size(a) ||
-	    (a->pos | a->len) >> 63 || a->kind > CTM_CHANGE_DIRECTORY)
+	    (a->pos | a->len) >> 63 || a->kind > CTM_CHANGE_TIMES)
 		return false;
 	name = strnlen(a->path, a->path_len);
 	if (name >= PATH_MAX)
@@ -205,7 +205,8 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 			j->gaps |= a->mode;
 		} else if (!a->mark && count >= 0 && a->epoch >= epoch) {
 			j->entry[count++] = a;	/* a former host may have reported late */
-			only_appends &= a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_END;
+			only_appends &= a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_END ||
+					(a->kind == CTM_CHANGE_TIMES && S_ISREG(a->mode));
 			if (a->kind == CTM_CHANGE_END)
 				take_end(j, a);
 		}

@@ -307,7 +307,7 @@ static void study_entry(struct undo *u, size_t index)
 		name_of(u, path)->emptied = false;
 		return;
 	}
-	if (a->kind == CTM_CHANGE_DIRECTORY && name_of(u, path)->created_at > u->moved_at)
+	if (a->kind == CTM_CHANGE_TIMES && name_of(u, path)->created_at > u->moved_at)
 		return;
 	f = u->file[index] = file_of(u, index, path);
 	if (!f)
@@ -1296,7 +1296,7 @@ static int go_backwards(struct undo *u)
 		error = a->kind == CTM_CHANGE_APPEND ? undo_append(u, i) : 0;
 		if (error)
 			return error;
-		if (a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_DIRECTORY || !a->path_len)
+		if (a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_TIMES || !a->path_len)
 			continue;
 		error = replay_or_do_step(u, i);
 		if (error)
@@ -1326,7 +1326,7 @@ static bool has_foreign_file(const struct undo *u, const struct file *f, const s
 	int fd = place_open(p, O_RDONLY | O_DIRECTORY);
 	DIR *list = fd < 0 ? NULL : fdopendir(fd);
 	const struct dirent *entry;
-	int64_t since_ns = f->described->kind == CTM_CHANGE_DIRECTORY ? (int64_t)f->described->len :
+	int64_t since_ns = f->described->kind == CTM_CHANGE_TIMES ? (int64_t)f->described->len :
 									u->journal->head->made_ns;
 	struct file key = { .dev = f->dev };
 	bool found = !list;
@@ -1400,7 +1400,8 @@ static void note_copy(struct undo *u, const struct file *f)
 		copy->known = (struct ctm_file_number){ a->seen_ino, a->seen_dev };
 		copy->kind = CTM_COPY_SEEN;
 	}
-	if (is_back && a->seen_ns && !f->grown && !f->touched_later) {
+	if (is_back && a->seen_ns && !f->touched_later &&
+	    (!f->grown || (uint64_t)p.st.st_size == a->pos)) {
 		copy->now_ns = timespec_ns(p.st.st_ctim);
 		copy->known_ns = a->seen_ns;
 		if (a->seen_size != p.st.st_size && (f->lost || (uint64_t)a->seen_size != a->pos))
@@ -1441,7 +1442,7 @@ static void tell_changes(struct undo *u)
 }
 
 /* The paths of another node's disk mean other files here. An append is checked by its bytes. */
-static bool drop_others(struct saved_journal *j, bool at_home)
+static bool drop_others(const struct saved_files *s, struct saved_journal *j, bool at_home)
 {
 	bool any = false;
 	ssize_t kept = 0;
@@ -1450,6 +1451,10 @@ static bool drop_others(struct saved_journal *j, bool at_home)
 		struct ctm_append *a = j->entry[i];
 
 		if (a->kind == CTM_CHANGE_END || (a->kind && a->dev && !at_home))
+			continue;
+		/* Output that was open is cut only after the module has accepted the image. */
+		if (a->kind == CTM_CHANGE_TIMES && S_ISREG(a->mode) &&
+		    (!a->path_len || saved_files_size(s, a->path) != SAVED_NOT_OPEN))
 			continue;
 		any |= a->kind != CTM_CHANGE_APPEND;
 		j->entry[kept++] = a;
@@ -1484,7 +1489,7 @@ static int check_mounts(const struct saved_journal *j, bool at_home)
 	for (ssize_t i = 0; i < j->count; i++) {
 		const struct ctm_append *a = j->entry[i];
 
-		if (a->kind == CTM_CHANGE_DIRECTORY)	/* it may be the mount point */
+		if (a->kind == CTM_CHANGE_TIMES)	/* it may be the mount point */
 			continue;
 		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
 		if (a->dev && a->kind && a->path_len && !at_home && saved_journal_mount(a).may_be_shared)
@@ -1546,7 +1551,7 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	struct undo u = { .saved = s, .journal = j, .end = &u.files };
 	int error = check_gaps(j->gaps) ?: check_mounts(j, at_home);
 
-	if (error || !drop_others(j, at_home))
+	if (error || !drop_others(s, j, at_home))
 		return error;
 	u.file = must(calloc((size_t)j->count, sizeof(*u.file)));
 	u.moves = must(calloc((size_t)j->count, sizeof(*u.moves)));
