@@ -521,8 +521,21 @@ static inline void security_task_getlsmprop_obj(struct task_struct *p, struct ls
 /* da549bdd15c2 "dentry: switch the lists of children to hlist" (6.8) */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 8, 0)
 #define ctm_for_each_child(child, dir)	list_for_each_entry(child, &(dir)->d_subdirs, d_child)
+
+/* Put the unused cursor @new of dcache_readdir() where @old is. Needs the directory's d_lock. */
+static inline void ctm_copy_cursor(struct dentry *new, struct dentry *old)
+{
+	if (!list_empty(&old->d_child))
+		list_add(&new->d_child, &old->d_child);
+}
 #else
 #define ctm_for_each_child(child, dir)	hlist_for_each_entry(child, &(dir)->d_children, d_sib)
+
+static inline void ctm_copy_cursor(struct dentry *new, struct dentry *old)
+{
+	if (!hlist_unhashed(&old->d_sib))
+		hlist_add_behind(&new->d_sib, &old->d_sib);
+}
 #endif
 
 /* 269aed7014b3 "fs: move file_start_write() into vfs_iter_write()" (6.8) */

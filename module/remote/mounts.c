@@ -139,6 +139,19 @@ static bool is_twin(const struct vfsmount *new, const struct vfsmount *old)
 		 (MNT_READONLY | MNT_NOEXEC | MNT_NOSUID | MNT_NODEV | MNT_NOSYMFOLLOW));
 }
 
+/* On tmpfs before Linux 6.6, a seek would count the entries again, and some may be gone. */
+static void copy_place(struct file *new, const struct file *old)
+{
+	struct dentry *dir = new->f_path.dentry;
+
+	if (new->f_op != old->f_op || new->f_op->iterate_shared != dcache_readdir)
+		return;
+	spin_lock(&dir->d_lock);
+	ctm_copy_cursor(new->private_data, old->private_data);
+	spin_unlock(&dir->d_lock);
+	new->f_pos = old->f_pos;
+}
+
 struct file *ctm_home_remount(struct file *f, unsigned int flags)
 {
 	struct path own, path = { .dentry = f->f_path.dentry };
@@ -154,13 +167,15 @@ struct file *ctm_home_remount(struct file *f, unsigned int flags)
 	if (is_twin(own.mnt, f->f_path.mnt) && is_subdir(path.dentry, own.mnt->mnt_root))
 		new = dentry_open(&path, flags, f->f_cred);
 	path_put(&own);
-	return IS_ERR_OR_NULL(new) ? get_file(f) : new;
+	if (IS_ERR_OR_NULL(new))
+		return get_file(f);
+	copy_place(new, f);
+	return new;
 }
 
 /*
  * With a mount of another namespace, getcwd(2) fails in a directory, and linkat(2) for an O_TMPFILE
- * file. But locks belong to the open file, and on tmpfs before Linux 6.6 so does the place in a
- * directory from which entries were removed. ctm_hlock_pass_on() can move a local flock(2) lock.
+ * file. But locks belong to the open file, and ctm_hlock_pass_on() moves only those of flock(2).
  */
 bool ctm_home_needs_remount(struct file *f)
 {
@@ -174,8 +189,7 @@ bool ctm_home_needs_remount(struct file *f)
 		return false;
 	if (!S_ISDIR(inode->i_mode))
 		return (f->f_flags & O_TMPFILE) == O_TMPFILE && !inode->i_nlink;
-	return !d_unlinked(f->f_path.dentry) &&
-	       (f->f_op->iterate_shared != dcache_readdir || !f->f_pos || !ctm_dir_unread(f));
+	return !d_unlinked(f->f_path.dentry);
 }
 
 struct dir_probe {

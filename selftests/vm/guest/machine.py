@@ -122,6 +122,21 @@ def test_owned_listener(job):
     job("signal.SIGIO in signal.sigpending()", True)
 
 
+def test_listed_paths(job):
+    """A job moves files out of a tmpfs directory that it reads, and that another has locked."""
+    top = f"/dev/shm/listed.{os.getpid()}"
+    os.makedirs(top + "/in")
+    for number in range(400):
+        os.mknod(f"{top}/in/{number:0200}")
+    must(libc.flock(os.open(top + "/in", 0), 2))
+    job(f"os.chdir('{top}'); d = os.open('in', 0); names = os.scandir(d)")
+    for _ in range(2):
+        job("for _, e in zip(range(200), names): os.rename(e.name, e.name, src_dir_fd=d)")
+        job.move(AWAY, HOME)
+    job("list(names), os.listdir('in')", ([], []))
+    subprocess.check_call(["rm", "-r", top])
+
+
 def test_remount(job):
     """A job that comes home has the options that root has set meanwhile."""
     os.mkdir("point")

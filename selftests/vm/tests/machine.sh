@@ -162,4 +162,5 @@ machine_tests() {
 	add -     "machine: sockets with devices and lowered limits are restored" test_machine "$USER" narrowed_sockets
 	add debug "machine: locked descriptors work in paths after a return" test_machine "$USER" locked_paths
 	add -     "machine: a listening socket keeps its owner" test_machine "$USER" owned_listener
+	add debug "machine: a half-read directory works in paths after a return" test_machine "$USER" listed_paths
 }
