@@ -774,4 +774,10 @@ static inline struct dentry *ctm_lookup_locked(const char *name, struct dentry *
 #define ctm_inode_mtime(inode)	inode_get_mtime(inode)
 #endif
 
+/* "fs: provide accessors for ->i_state" (6.19) */
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 19, 0)
+#define inode_state_read_once(inode)	READ_ONCE((inode)->i_state)
+#define inode_state_set(inode, flags)	((inode)->i_state |= (flags))
+#endif
+
 #endif /* CTM_COMPAT_H */

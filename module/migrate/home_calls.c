@@ -116,6 +116,19 @@ static bool follows_protected(const struct home_call *c, struct ctm_process *p,
 	return !(u8)regs->dx && is_protected((const struct inode *)regs->si);
 }
 
+/* Only home knows whether a file without a name comes from O_TMPFILE, and so may get one. */
+static bool links_unnamed(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	struct inode *inode = d_inode((const struct dentry *)regs->di);
+
+	if (inode && ctm_fs_view(inode->i_sb) && !inode->i_nlink) {
+		spin_lock(&inode->i_lock);
+		inode_state_set(inode, I_LINKABLE);
+		spin_unlock(&inode->i_lock);
+	}
+	return false;
+}
+
 /* The view does not cache a file that is open for appending. */
 static bool maps_uncached(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
@@ -1007,6 +1020,7 @@ static struct home_call calls[] = {
 #endif
 	FUNCTION("security_inode_rename", renames_file, NULL),
 	FUNCTION("drop_nlink",	drops_name,	NULL),
+	FUNCTION("vfs_link",	links_unnamed,	NULL),
 	ASK("__x64_sys_flock",	locks_host_file, lock_at_home),
 	ASK("__x64_sys_fcntl",	locks_host_file, lock_at_home),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),

@@ -188,7 +188,7 @@ bool ctm_home_needs_remount(struct file *f)
 	if (ctm_file_has_lock(f) && (f->f_op->flock || file_count(f) > 1))
 		return false;
 	if (!S_ISDIR(inode->i_mode))
-		return (f->f_flags & O_TMPFILE) == O_TMPFILE && !inode->i_nlink;
+		return inode_state_read_once(inode) & I_LINKABLE;
 	return !d_unlinked(f->f_path.dentry);
 }
 

@@ -142,6 +142,14 @@ static bool is_wanted(const struct node *node, int fd, bool spare, char path[PAT
 	return find_removed_path(fd, path) && has_no_name(fd, st, path);
 }
 
+/* A descriptor that was opened through /proc lacks O_TMPFILE, but has the name "#INODE". */
+static bool is_tmpfile_path(const char *path, const struct stat *st)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash && slash[1] == '#' && strtoull(slash + 2, NULL, 10) == st->st_ino;
+}
+
 struct kept_file *removed_describe(const struct node *node, bool spare)
 {
 	struct kept_file *copy = must_alloc(sizeof(*copy) + NAME_SIZE);
@@ -164,7 +172,7 @@ struct kept_file *removed_describe(const struct node *node, bool spare)
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
-	if (unnamed && !spare)
+	if (!spare && (unnamed || is_tmpfile_path(copy->path, &st)))
 		strrchr(copy->path, '/')[1] = '\0';
 	else
 		copy->path[0] = '\0';

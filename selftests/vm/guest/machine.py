@@ -137,6 +137,19 @@ def test_listed_paths(job):
     subprocess.check_call(["rm", "-r", top])
 
 
+def test_reopened_unnamed(job):
+    """A file of O_TMPFILE gets a name through a second descriptor. A removed file does not."""
+    job("d = os.open('.', 0); gone = os.open('gone', os.O_CREAT); os.unlink('gone')")
+    job("def link(fd, name): os.link(f'/proc/self/fd/{fd}', name, dst_dir_fd=d)")
+    for node in AWAY, OTHER, HOME:
+        job("t = os.open('.', os.O_TMPFILE | os.O_RDWR); os.write(t, b'data')")
+        job("again = os.open(f'/proc/self/fd/{t}', 0); os.close(t)")
+        job.move(node)
+        job("link(again, 'name')")
+        assert open("name").read() == "data" and job.value("error_of(link, gone, 'back')")
+        os.unlink("name")
+
+
 def test_remount(job):
     """A job that comes home has the options that root has set meanwhile."""
     os.mkdir("point")

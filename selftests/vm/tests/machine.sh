@@ -163,4 +163,5 @@ machine_tests() {
 	add debug "machine: locked descriptors work in paths after a return" test_machine "$USER" locked_paths
 	add -     "machine: a listening socket keeps its owner" test_machine "$USER" owned_listener
 	add debug "machine: a half-read directory works in paths after a return" test_machine "$USER" listed_paths
+	add debug "machine: a reopened O_TMPFILE file gets a name" test_machine "$USER" reopened_unnamed
 }
