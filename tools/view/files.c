@@ -880,24 +880,28 @@ static void find_semaphore(const struct stat *st, char path[PATH_MAX])
 		strcpy(path, name);
 }
 
-/* A removed file gets its old name if that is free, so that /proc shows the same on the host. */
+/*
+ * A removed file gets its old name if that is free, so that /proc shows the same on the host. It
+ * stays in its old directory in any case, because ".." leads there.
+ */
 static void choose_alias(char *path, bool covered)
 {
 	size_t length = strlen(path), suffix = strlen(DELETED);
 	char *slash = strrchr(path, '/');
-	bool usable = false;
+	bool is_free = false, has_parent = false;
 	struct stat st;
 
 	if (slash && !covered && length > suffix && !strcmp(path + length - suffix, DELETED)) {
 		path[length - suffix] = '\0';
-		usable = lstat(path, &st) && errno == ENOENT;
+		has_parent = !lstat(path, &st);
+		is_free = !has_parent && errno == ENOENT;
 		*slash = '\0';
-		usable &= slash == path || (!lstat(path, &st) && S_ISDIR(st.st_mode));
+		is_free &= slash == path || (!lstat(path, &st) && S_ISDIR(st.st_mode));
 		*slash = '/';
 	}
-	if (!usable)
-		sprintf(path, "/#%llu.%llu", (unsigned long long)adopting.inode,
-			(unsigned long long)adopting.handle);
+	if (!is_free)
+		sprintf(has_parent && length < PATH_MAX - NAME_MAX ? slash : path, "/#%llu.%llu",
+			(unsigned long long)adopting.inode, (unsigned long long)adopting.handle);
 	snprintf(adopting.alias, sizeof(adopting.alias), "%s", strrchr(path, '/') + 1);
 }
 

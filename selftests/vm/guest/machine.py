@@ -150,6 +150,14 @@ def test_reopened_unnamed(job):
         os.unlink("name")
 
 
+def test_replaced_parent(job):
+    """An open directory keeps its parent when another one has taken its name."""
+    job("os.mkdir('dir'); d = os.open('dir', 0); os.rmdir('dir'); os.mkdir('dir')")
+    for node in AWAY, OTHER, HOME:
+        job.move(node)
+        job("os.listdir(f'/proc/self/fd/{d}/..')", ["dir"])
+
+
 def test_remount(job):
     """A job that comes home has the options that root has set meanwhile."""
     os.mkdir("point")
