@@ -101,7 +101,7 @@ static void list_processes(unsigned int n, char *why)
 	if (ctm_process_snapshot(&all, &total, false))
 		return;
 	for (i = 0; i < total && len < CTM_REASON_MAX - 1; i++)
-		if (all[i].host == ctm_node_id())
+		if (all[i].host == ctm_node_id() && (all[i].pid || all[i].state == CTM_STATE_LIMBO))
 			len += scnprintf(why + len, CTM_REASON_MAX - len, " %s.%u (%.15s)",
 					 all[i].home_name, CTM_GPID_SEQ(all[i].gpid), all[i].comm);
 	kvfree(all);
