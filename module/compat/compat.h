@@ -780,4 +780,7 @@ static inline struct dentry *ctm_lookup_locked(const char *name, struct dentry *
 #define inode_state_set(inode, flags)	((inode)->i_state |= (flags))
 #endif
 
+/* "ipc/sem: use flexible array in 'struct sem_undo'" (6.6). Before, a pointer led to it. */
+#define CTM_UNDO_HAS_POINTER	(LINUX_VERSION_CODE < KERNEL_VERSION(6, 6, 0))
+
 #endif /* CTM_COMPAT_H */

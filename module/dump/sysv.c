@@ -13,6 +13,7 @@
 #include <linux/nsproxy.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
+#include <linux/uaccess.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -20,6 +21,7 @@
 
 #define SEGMENTS_MAX	4096u		/* SHMMNI */
 #define SHM_LOCKED	02000
+#define UNDO_MAX	64		/* sets of a task, and semaphores of one, that are read */
 
 #ifdef __CHECKER__			/* sparse cannot track trylocks */
 bool try_lock(spinlock_t *lock);
@@ -211,6 +213,67 @@ void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 
 /* ---- semaphores ---- */
 
+/* struct sem_undo_list and struct sem_undo, which are private to ipc/sem.c */
+struct undo_list {
+	refcount_t refcnt;
+	spinlock_t lock;
+	struct list_head sets;
+};
+
+struct undo {
+	struct list_head in_task;
+	struct rcu_head rcu;
+	struct undo_list *list;
+	struct list_head in_set;
+	int id;
+#if CTM_UNDO_HAS_POINTER
+	short *pointer;
+#endif
+	short adjustment[];
+};
+
+/* An entry stays when a task has released its semaphore, but has no effect then. */
+static bool is_pending(const struct undo *u, const struct ctm_ipc_set *s)
+{
+	short v[UNDO_MAX];
+	size_t size = s->n * sizeof(*v);
+
+	return size > sizeof(v) || copy_from_kernel_nofault(v, u->adjustment, size) ||
+	       memchr_inv(v, 0, size);
+}
+
+/* A running task can free its list at any time. The dump asks again when the task is frozen. */
+bool ctm_has_undo(struct task_struct *t)
+{
+	struct undo_list *l = (struct undo_list *)READ_ONCE(t->sysvsem.undo_list);
+	struct kern_ipc_perm *p;
+	struct list_head *at;
+	struct undo u;
+	int i;
+
+	if (!l || copy_from_kernel_nofault(&at, &l->sets.next, sizeof(at)))
+		return false;
+	for (i = 0; CTM_LAYOUTS_KNOWN && i < UNDO_MAX && at != &l->sets; i++, at = u.in_task.next) {
+		if (copy_from_kernel_nofault(&u, at, sizeof(u)) || u.list != l)
+			break;
+		p = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEMAPHORES, u.id);
+		if (!p || is_pending((struct undo *)at, container_of(p, struct ctm_ipc_set, perm)))
+			break;
+	}
+	return at != &l->sets && (void *)READ_ONCE(t->sysvsem.undo_list) == l;
+}
+
+/* The caller holds the lock of @s. */
+static bool has_pending(const struct ctm_ipc_set *s)
+{
+	const struct undo *u;
+
+	list_for_each_entry(u, &s->undo, in_set)
+		if (is_pending(u, s))
+			return true;
+	return false;
+}
+
 /* Read the next set from index *@at on into @r. Returns its size, 0 at the end, or -errno. */
 static int read_set(struct ctm_dump *c, struct ctm_rec_semaphores *r, int *at)
 {
@@ -232,8 +295,7 @@ static int read_set(struct ctm_dump *c, struct ctm_rec_semaphores *r, int *at)
 			.gid = from_kgid(&init_user_ns, p->gid),
 			.n = min_t(u32, s->n, CTM_SEMAPHORES_MAX),
 		};
-		awaited = !list_empty(&s->alter) || !list_empty(&s->constant) ||
-			  !list_empty(&s->undo);
+		awaited = !list_empty(&s->alter) || !list_empty(&s->constant) || has_pending(s);
 		for (i = 0; i < r->n; i++) {
 			awaited |= !list_empty(&s->one[i].alter) ||
 				   !list_empty(&s->one[i].constant);

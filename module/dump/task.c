@@ -70,39 +70,14 @@ static void check_sharing(struct ctm_explain_ctx *x)
 		ctm_stop(x, "its threads have different descriptors or directories: cannot move");
 }
 
-#ifdef CONFIG_SYSVIPC
-/*
- * A copy of struct sem_undo_list, which is private to ipc/sem.c and the same in all supported
- * kernels. Every threaded program has one (CLONE_SYSVSEM), so only a non-empty list matters. If the
- * layout changed, the list would appear non-empty and the migration would be refused.
- */
-struct undo_list {
-	refcount_t refcnt;
-	spinlock_t lock;
-	struct list_head list_proc;
-};
-
-static bool has_undo(struct task_struct *t)
-{
-	struct undo_list *l = (struct undo_list *)READ_ONCE(t->sysvsem.undo_list);
-	struct list_head *first;
-
-	/* A task that exits, or calls unshare(2), frees the list at once. */
-	return l && !copy_from_kernel_nofault(&first, &l->list_proc.next, sizeof(first)) &&
-	       first != &l->list_proc && (void *)READ_ONCE(t->sysvsem.undo_list) == l;
-}
-#endif
-
 static const char *find_thread_blocker(struct task_struct *t)
 {
 	if (t->ptrace)
 		return "is being traced (debugger, strace)";
 	if (t->flags & PF_IO_WORKER)
 		return "is a worker of io_uring";
-#ifdef CONFIG_SYSVIPC
-	if (has_undo(t))
+	if (ctm_has_undo(t))
 		return "has SysV semaphores to undo";
-#endif
 	if (t->policy == SCHED_DEADLINE)
 		return "runs under SCHED_DEADLINE";
 	return ctm_seccomp_stop(t);

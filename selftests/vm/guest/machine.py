@@ -1222,6 +1222,18 @@ def test_saved_objects(job):
     job("libc.shmctl(shm, IPC_RMID, 0), libc.semctl(sem, 0, IPC_RMID)", (0, 0))
 
 
+def test_undone(job):
+    """SEM_UNDO keeps a job at home only while its exit would change the semaphore."""
+    job("sem = must(libc.semget(0, 2, 0o600))")
+    job("def change(n, by): must(libc.semop(sem, (ctypes.c_short * 3)(n, by, 0x1000), 1))")
+    for number in 0, 1:
+        job(f"change({number}, 1)")
+        assert "to undo" in job.ctl("migrate", job.gpid, AWAY)
+        job(f"change({number}, -1)")
+        job.move(AWAY)
+    job("libc.semctl(sem, 1, GETVAL), libc.semctl(sem, 0, IPC_RMID)", (0, 0))
+
+
 def test_unused_queue(job):
     job("queue = must(libc.msgget(0, 0o600))")
     said = job.ctl("checkpoint", job.gpid, "image")

@@ -165,4 +165,5 @@ machine_tests() {
 	add debug "machine: a half-read directory works in paths after a return" test_machine "$USER" listed_paths
 	add debug "machine: a reopened O_TMPFILE file gets a name" test_machine "$USER" reopened_unnamed
 	add -     "machine: a replaced directory keeps its parent" test_machine "$USER" replaced_parent
+	add debug "machine: a semaphore with nothing left to undo" test_machine "$USER" undone
 }
