@@ -626,6 +626,15 @@ static int check_semaphores(struct ctm_image_state *st, const void *data, u32 le
 	return 0;
 }
 
+static int check_queue(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_queue *q = data;
+
+	if (!sysv_ok(q->id, q->key, q->mode, q->uid, q->gid) || q->bytes >> 31)
+		return reject(why, "message queue: value out of range");
+	return 0;
+}
+
 static int check_fd(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {
 	const struct ctm_rec_fd *f = data;
@@ -1197,6 +1206,8 @@ static const struct {
 			       sizeof(struct ctm_rec_watch) },
 	[CTM_REC_SEMAPHORES] = { check_semaphores, ST_FILES, ST_MM, false, false,
 			       sizeof(struct ctm_rec_semaphores) },
+	[CTM_REC_QUEUE]	   = { check_queue, ST_FILES, ST_MM, false, true,
+			       sizeof(struct ctm_rec_queue) },
 	[CTM_REC_FD]	   = { check_fd, ST_FDS, ST_FILES, false, true,
 			       sizeof(struct ctm_rec_fd) },
 	[CTM_REC_LOCK]	   = { check_lock, ST_EPOLL, ST_FDS, false, true,

@@ -13,7 +13,7 @@
  *   { ROUND, { WINDOW, EARLY, ALIVE }*, SYNC? }* (only in a pre-copy migration),
  *   HEAD, RAW_CLOCK?, MARK?, LAST_CHILD?, UNCOLLECTED?, NEXT_PID?, TREE?, CREDS, OTHER_CREDS*,
  *   TASK, RLIMITS, MM, PLATFORM?,
- *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES }*,
+ *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES, QUEUE }*,
  *   { COMMON, JOIN }*, PAGES*,
  *   FD*, { EPOLL, LOCK }*, TTY?,
  *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
@@ -121,6 +121,7 @@ enum ctm_rec_type {
 	CTM_REC_SOCK_FILTER	= 42,	/* a socket's classic BPF filter; after its contents */
 	CTM_REC_OTHER_CREDS	= 43,	/* struct ctm_rec_creds of some threads or members */
 	CTM_REC_USE_CREDS	= 44,	/* selects credentials for the records that follow */
+	CTM_REC_QUEUE		= 45,	/* an empty System V message queue */
 	CTM_REC_PLATFORM	= 48,	/* if absent, the kernel and CPU must be the same */
 	CTM_REC_ROUND		= 56,	/* a round of pre-copy begins */
 	CTM_REC_WINDOW		= 57,
@@ -669,6 +670,12 @@ struct ctm_rec_lock {
 #define CTM_IPC_INDEXES		16384u
 #define CTM_IPC_SEQUENCE_SHIFT	24
 
+static inline int ctm_ipc_is_made_by_job(__u32 id)
+{
+	return id >> CTM_IPC_SEQUENCE_SHIFT &&
+	       id % (1u << CTM_IPC_SEQUENCE_SHIFT) - CTM_IPC_INDEX_FIRST < CTM_IPC_INDEXES;
+}
+
 #define CTM_SEMAPHORES_MAX	32000u	/* SEMMSL */
 #define CTM_SEMAPHORES_USED	01000u	/* in mode: sem_otime is set; programs may wait for that */
 /* SEMAPHORES: a System V semaphore set with @n values. */
@@ -679,6 +686,15 @@ struct ctm_rec_semaphores {
 	__u32 uid, gid;
 	__u32 n;
 	__u16 value[];
+};
+
+/* QUEUE: an empty System V message queue with room for @bytes. Only checkpoints have it. */
+struct ctm_rec_queue {
+	__u32 id;
+	__u32 key;
+	__u32 mode;
+	__u32 uid, gid;
+	__u32 bytes;
 };
 
 #define CTM_PTYS_MAX	1024u		/* limit for numbers in the capsule's /dev/pts */

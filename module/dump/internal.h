@@ -896,6 +896,7 @@ void ctm_segments_put(struct ctm_files *t);
 void ctm_segment_classify(struct ctm_files *t, struct ctm_open *o);
 void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r);
 int ctm_dump_semaphores(struct ctm_dump *c);
+int ctm_dump_queues(struct ctm_dump *c);
 /* May the exit of @t change a semaphore (SEM_UNDO)? The caller holds RCU. */
 bool ctm_has_undo(struct task_struct *t);
 void ctm_explain_sysv(struct ctm_explain_ctx *x);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * System V shared memory and semaphores.
+ * System V shared memory, semaphores and message queues.
  *
  * At home, the objects that the capsule has claimed migrate with it (see process/sysv.h). On a
  * remote host it has an IPC namespace of its own, and all objects in it migrate. A segment is
@@ -329,6 +329,56 @@ int ctm_dump_semaphores(struct ctm_dump *c)
 	return n;
 }
 
+/* ---- message queues ---- */
+
+/* Read the next queue from index *@at on into @r. Returns 1, 0 at the end, or -errno. */
+static int read_queue(struct ctm_dump *c, struct ctm_rec_queue *r, int *at)
+{
+	struct ipc_namespace *ns = ipc_enter(c->leader);
+	const struct ctm_ipc_queue *q;
+	struct kern_ipc_perm *p;
+	int err = 0;
+
+	if (!ns)
+		return -ESRCH;
+	p = next_locked(&ctm_state(c)->files, ns, CTM_IPC_MESSAGES, at, &err);
+	if (p) {
+		q = container_of(p, struct ctm_ipc_queue, perm);
+		*r = (struct ctm_rec_queue) {
+			.id = p->id, .key = (u32)p->key, .mode = p->mode & 0777,
+			.uid = from_kuid(&init_user_ns, p->uid),
+			.gid = from_kgid(&init_user_ns, p->gid), .bytes = q->bytes,
+		};
+		/* The members are frozen, so whoever waits is another process. */
+		err = uid_eq(p->cuid, task_euid(c->leader)) && list_empty(&q->messages) &&
+		      list_empty(&q->receivers) && list_empty(&q->senders) ? 1 : -EPERM;
+		unlock(&p->lock);
+		++*at;
+	}
+	ipc_leave(c->leader);
+	return err;
+}
+
+int ctm_dump_queues(struct ctm_dump *c)
+{
+	struct ctm_rec_queue r;
+	int at = 0, err;
+
+	if (!CTM_LAYOUTS_KNOWN || !ctm_state(c)->files.checkpoint)
+		return 0;
+	while ((err = read_queue(c, &r, &at)) > 0) {
+		err = ctm_put(c, CTM_REC_QUEUE, &r, sizeof(r));
+		if (err)
+			return err;
+	}
+	/* A queue that another process has just used was left out. */
+	if (!err && ctm_ipc_shared(c->p, &at, true) == CTM_IPC_MESSAGES)
+		err = -EPERM;
+	return err != -EPERM ? err :
+	       ctm_fail(c, -EOPNOTSUPP, "a System V message queue that others use: %s",
+			ctm_refusal_text(true));
+}
+
 /* ---- migration blockers ---- */
 
 /* A POSIX message queue outlives its descriptors, and does not record who has created it. */
@@ -356,7 +406,7 @@ void ctm_explain_sysv(struct ctm_explain_ctx *x)
 		[CTM_IPC_MESSAGES] = "message queue",
 		[CTM_IPC_SEGMENTS] = "shared memory that it does not have to itself",
 	};
-	int id, kind = x->fork ? -ENOENT : ctm_ipc_shared(x->p, &id);
+	int id, kind = x->fork ? -ENOENT : ctm_ipc_shared(x->p, &id, x->checkpoint);
 
 	if (kind >= 0)
 		ctm_stop(x, "uses the node's System V %s (id %d): %s", what[kind], id,

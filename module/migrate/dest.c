@@ -33,6 +33,7 @@
 #include "process/format.h"
 #include "process/pids.h"
 #include "process/route.h"
+#include "process/sysv.h"
 #include "process/usage.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
@@ -193,6 +194,8 @@ static void do_release(struct ctm_mig_dst *l)
 	if (l->from_checkpoint)
 		p->cpu_before_ns = p->cpu_brought_ns;
 	ctm_expiry_arrived(p);
+	while (l->queues)
+		ctm_ipc_restored_queue(p, l->queue[--l->queues]);
 	ctm_dest_assign_tables(l);
 	ctm_rfiles_here(p);
 	ctm_dest_assign_signals(l);

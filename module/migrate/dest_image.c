@@ -567,6 +567,10 @@ static int handle_record(struct ctm_mig_dst *l)
 	case CTM_REC_INODES:
 	case CTM_REC_COPIES:
 		return handle_numbers(l, rec);
+	case CTM_REC_QUEUE:
+		if (l->queues < ARRAY_SIZE(l->queue))
+			l->queue[l->queues++] = ((const struct ctm_rec_queue *)p)->id;
+		return 0;
 	case CTM_REC_TEXTS:
 		return keep_texts(l, rec);
 	case CTM_REC_WINDOW:

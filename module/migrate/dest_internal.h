@@ -113,6 +113,7 @@ struct ctm_mig_dst {
 	size_t commit_len;
 	struct ctm_keeper *keeper;	/* set at GO */
 	struct ctm_keeper *next_keeper;	/* allocated early, because a COMMIT must not fail */
+	u32 queue[16], queues;		/* the ids of the QUEUE records */
 	struct ctm_copy *copies;	/* from the INODES and COPIES records */
 	u32 copy_count, copy_records;
 	void *buf;			/* one record; initially REC_USUAL bytes */

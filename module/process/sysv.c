@@ -134,14 +134,15 @@ static struct claim *add_claim(struct ctm_process *p, unsigned long key, kuid_t 
 }
 
 /*
- * Was the last user of @o, or else the creator of a segment, a task in @ns? A set that nobody has
- * used gives @if_new.
+ * Was the last user of @o, or else the creator of a segment, a task in @ns? Another object that
+ * nobody has used gives @if_new.
  */
 static bool is_last_in(struct kern_ipc_perm *o, enum ctm_ipc_kind kind,
 		       const struct pid_namespace *ns, bool if_new)
 {
 	struct ctm_ipc_segment *segment = container_of(o, struct ctm_ipc_segment, perm);
 	struct ctm_ipc_set *set = container_of(o, struct ctm_ipc_set, perm);
+	struct ctm_ipc_queue *queue = container_of(o, struct ctm_ipc_queue, perm);
 	bool ret;
 
 	spin_lock(&o->lock);
@@ -149,6 +150,10 @@ static bool is_last_in(struct kern_ipc_perm *o, enum ctm_ipc_kind kind,
 		ret = false;
 	} else if (kind == CTM_IPC_SEGMENTS) {
 		ret = ns_of_pid(segment->last ?: segment->creator) == ns;
+	} else if (kind == CTM_IPC_MESSAGES) {
+		ret = ctm_ipc_is_made_by_job(o->id) &&
+		      (queue->sender ? ns_of_pid(queue->sender) == ns : if_new) &&
+		      (!queue->receiver || ns_of_pid(queue->receiver) == ns);
 	} else {
 		spin_lock(&set->one[0].lock);
 		ret = set->one[0].pid ? ns_of_pid(set->one[0].pid) == ns : if_new;
@@ -161,7 +166,7 @@ static bool is_last_in(struct kern_ipc_perm *o, enum ctm_ipc_kind kind,
 /* Did the current task's user create @o, and was its last user a task of the same capsule? */
 static bool is_unused(struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
 {
-	return CTM_LAYOUTS_KNOWN && kind != CTM_IPC_MESSAGES && uid_eq(o->cuid, current_euid()) &&
+	return CTM_LAYOUTS_KNOWN && uid_eq(o->cuid, current_euid()) &&
 	       is_last_in(o, kind, task_active_pid_ns(current), true);
 }
 
@@ -226,7 +231,7 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 			c->lent = false;
 		borrower = c->lent ? c->p : NULL;
 	}
-	if (p && (!c || c->shared))
+	if (p && (!c || c->shared || kind == CTM_IPC_MESSAGES))
 		note_shared(p, key);
 	xa_unlock(&claims);
 	return borrower;
@@ -242,6 +247,25 @@ void ctm_ipc_attached(struct ctm_process *p, int id)
 	xa_lock(&claims);
 	if (o && from_kuid(&init_user_ns, o->cuid) == READ_ONCE(p->uid) && !find_claim(key))
 		add_claim(p, key, o->cuid);
+	xa_unlock(&claims);
+	rcu_read_unlock();
+}
+
+void ctm_ipc_restored_queue(struct ctm_process *p, int id)
+{
+	unsigned long key = key_of(CTM_IPC_MESSAGES, id);
+	struct kern_ipc_perm *o;
+	struct claim *c;
+
+	rcu_read_lock();
+	o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_MESSAGES, id);
+	xa_lock(&claims);
+	c = find_claim(key);
+	if (c && c->p && c->p->gpid == p->gpid && !c->shared)	/* it was parked */
+		drop_claim(key, c);
+	if (o && __kuid_val(o->cuid) == READ_ONCE(p->uid) && !find_claim(key))
+		add_claim(p, key, o->cuid);
+	note_shared(p, key);
 	xa_unlock(&claims);
 	rcu_read_unlock();
 }
@@ -307,7 +331,7 @@ static int ipcget_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 		return 0;
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	if (p && is_queue)	/* no image has queues, so the process must stay with this one */
+	if (p && is_queue)	/* no queue migrates, so the process must stay with this one */
 		ctm_ipc_use(p, CTM_IPC_MESSAGES, id);
 	else if (p)
 		o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEMAPHORES, id);
@@ -378,7 +402,7 @@ static int choose_id(struct kprobe *kp, struct pt_regs *regs)
 	struct ipc_ids *ids = (struct ipc_ids *)regs->di, *node = ctm_ipc_node()->ids;
 	unsigned int tries;
 
-	if (ids != &node[CTM_IPC_SEMAPHORES] && ids != &node[CTM_IPC_SEGMENTS])
+	if (ids < node || ids > &node[CTM_IPC_SEGMENTS])
 		return 0;
 	rcu_read_lock();
 	tries = ctm_process_under(current) ? ID_TRIES : 0;
@@ -460,14 +484,31 @@ static unsigned long find_of_user(const struct ctm_process *p, enum ctm_ipc_kind
 	return key;
 }
 
-int ctm_ipc_shared(const struct ctm_process *p, int *id)
+static bool is_idle_queue(struct ctm_process *p, unsigned long key)
+{
+	const struct kern_ipc_perm *o = NULL;
+	const struct ctm_ipc_queue *q;
+	bool ret;
+
+	rcu_read_lock();
+	if (kind_of(key) == CTM_IPC_MESSAGES &&
+	    ctm_ipc_owned(p, CTM_IPC_MESSAGES, key, false, true))
+		o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_MESSAGES, key);
+	q = container_of(o, struct ctm_ipc_queue, perm);
+	ret = o && !READ_ONCE(q->count) && __kuid_val(o->cuid) == READ_ONCE(p->uid) &&
+	      READ_ONCE(q->bytes) <= ctm_ipc_node()->msg_ctlmnb;
+	rcu_read_unlock();
+	return ret;
+}
+
+int ctm_ipc_shared(struct ctm_process *p, int *id, bool checkpoint)
 {
 	unsigned long key = 0;
 	unsigned int i;
 
 	for (i = 0; !key && i < ARRAY_SIZE(p->ipc_shared); i++) {
 		key = READ_ONCE(p->ipc_shared[i]);
-		if (key && !exists(key, NULL))
+		if (key && (!exists(key, NULL) || (checkpoint && is_idle_queue(p, key))))
 			key = 0;
 	}
 	for_each_set_bit(i, &p->ipc_overflow, CTM_IPC_SEGMENTS + 1)

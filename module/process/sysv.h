@@ -6,7 +6,8 @@
  * it is the only one to use. When it leaves, the node *lends* them: the process gets copies in an
  * IPC namespace of its own, and the originals keep their ids and keys. On its return the restorer
  * writes the contents back. Any other task that uses a lent object waits until then. Such an object
- * is *shared* from then on, like every message queue, and keeps its users at home.
+ * is *shared* from then on, and keeps its users at home. So does every message queue. A claim on a
+ * queue only lets it go into a checkpoint.
  *
  * If the process dies on a remote host, its file server writes the contents back. An object for
  * which that has not happened is *lost*, and continuum-view removes it.
@@ -53,6 +54,15 @@ struct ctm_ipc_set {
 	struct ctm_ipc_semaphore one[];
 };
 
+/* struct msg_queue */
+struct ctm_ipc_queue {
+	struct kern_ipc_perm perm;
+	time64_t times[3];
+	unsigned long used, count, bytes;
+	struct pid *sender, *receiver;
+	struct list_head messages, receivers, senders;
+};
+
 int ctm_ipc_init(void);
 void ctm_ipc_exit(void);
 
@@ -93,6 +103,9 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
  */
 void ctm_ipc_attached(struct ctm_process *p, int id);
 
+/* The restorer of @p has made or found the queue @id. Record that as a use by @p. */
+void ctm_ipc_restored_queue(struct ctm_process *p, int id);
+
 /**
  * ctm_ipc_note_created() - remember the objects that a process has created or restored
  * @p: the process, which is at home
@@ -122,10 +135,11 @@ bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool l
  * ctm_ipc_shared() - find a shared object that a process has used and that still exists
  * @p: a process at home
  * @id: receives the id of the object
+ * @checkpoint: leave out the empty queues that only @p uses
  *
  * Return: its enum ctm_ipc_kind, or -ENOENT.
  */
-int ctm_ipc_shared(const struct ctm_process *p, int *id);
+int ctm_ipc_shared(struct ctm_process *p, int *id, bool checkpoint);
 
 /**
  * ctm_ipc_needs_originals() - check whether a reboot of this node would harm a process that is away

@@ -405,6 +405,15 @@ static const char *semaphores(struct seen *s, const void *data, u32 len)
 	return NULL;
 }
 
+static const char *queue(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_queue *q = data;
+
+	PROMISED(!s->member && len == sizeof(*q));
+	PROMISED((s32)q->id >= 0 && (s32)q->bytes >= 0 && q->mode <= 0777);
+	return NULL;
+}
+
 static const char *fd(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_fd *f = data;
@@ -714,6 +723,8 @@ static const struct kind {
 		FIELD(ctm_rec_watch, path_len, COUNT, 1) } },
 	{ CTM_REC_SEMAPHORES, 8, 0, sizeof(struct ctm_rec_semaphores), semaphores, {
 		FIELD(ctm_rec_semaphores, id, NUMBER, 0), FIELD(ctm_rec_semaphores, n, COUNT, 2) } },
+	{ CTM_REC_QUEUE, 8, 0, sizeof(struct ctm_rec_queue), queue, {
+		FIELD(ctm_rec_queue, id, NUMBER, 0), FIELD(ctm_rec_queue, bytes, NUMBER, 0) } },
 	{ CTM_REC_SOCK_FILTER, 8, 0, sizeof(struct ctm_rec_sock_filter), sock_filter, {
 		FIELD(ctm_rec_sock_filter, id, ID, 0),
 		FIELD(ctm_rec_sock_filter, len, COUNT, 8) } },

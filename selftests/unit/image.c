@@ -268,6 +268,9 @@ static void files(void)
 	SE(n, 0x80000003);
 	SE(value[2], 32768);
 	OK(struct ctm_rec_semaphores, CTM_REC_SEMAPHORES, 0, key, -1);
+	SET(struct ctm_rec_queue, CTM_REC_QUEUE, 0, id, -1);
+	SET(struct ctm_rec_queue, CTM_REC_QUEUE, 0, mode, 01600);
+	SET(struct ctm_rec_queue, CTM_REC_QUEUE, 0, bytes, 0x80000000);
 	F(13, peer, 0);
 	F(14, peer, 2);			/* no such terminal */
 	F(15, path[0], 'x');
@@ -508,7 +511,7 @@ static void filters(void)
 static bool may_miss(u16 type)
 {
 	return type == CTM_REC_FD || type == CTM_REC_EPOLL || type == CTM_REC_TTY ||
-	       type == CTM_REC_PLATFORM ||
+	       type == CTM_REC_PLATFORM || type == CTM_REC_QUEUE ||
 	       type == CTM_REC_VMA || type == CTM_REC_POSIX_TIMER || type == CTM_REC_FILEDATA ||
 	       type == CTM_REC_PENDING || type == CTM_REC_APPLIED || type == CTM_REC_USAGE ||
 	       type == CTM_REC_SEMAPHORES || type == CTM_REC_CONFINED || type == CTM_REC_RIGHTS ||
@@ -520,7 +523,7 @@ static bool may_repeat(u16 type)
 {
 	return type == CTM_REC_FD || type == CTM_REC_EPOLL || type == CTM_REC_FILEDATA || type == CTM_REC_SEMAPHORES ||
 	       type == CTM_REC_PENDING || type == CTM_REC_APPLIED || type == CTM_REC_RIGHTS ||
-	       type == CTM_REC_WATCH || type == CTM_REC_LOCK || type == CTM_REC_PAGES;
+	       type == CTM_REC_WATCH || type == CTM_REC_LOCK || type == CTM_REC_PAGES || type == CTM_REC_QUEUE;
 }
 
 /* @order holds indices of the records of the valid image. */
@@ -615,6 +618,7 @@ static void each_swapped(void)
 
 		if (a == b || a == CTM_REC_FILEDATA || b == CTM_REC_FILEDATA || b == CTM_REC_END ||
 		    ((a == CTM_REC_FILE || a == CTM_REC_WATCH) && b == CTM_REC_SEMAPHORES) ||
+		    (a == CTM_REC_SEMAPHORES && b == CTM_REC_QUEUE) ||
 		    (a == CTM_REC_EPOLL && b == CTM_REC_LOCK))
 			continue;
 		for (j = 0; j < good.n; j++)

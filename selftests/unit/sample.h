@@ -147,6 +147,8 @@ static inline void sample_semaphores(struct sample *s)
 	e->mode = 0600;
 	e->n = 3;
 	e->value[1] = 32767;
+	*(struct ctm_rec_queue *)sample_add(s, CTM_REC_QUEUE, sizeof(struct ctm_rec_queue)) =
+		(struct ctm_rec_queue){ .id = 4, .mode = 0600, .bytes = 16384 };
 }
 
 static inline void sample_rights(struct sample *s)

@@ -266,7 +266,7 @@ void will_take(const struct ctm_rec *rec)
 		return;
 	if (rec->type == CTM_REC_FILE) {
 		check_file((const void *)(rec + 1));
-	} else if (rec->type == CTM_REC_SEMAPHORES) {
+	} else if (rec->type == CTM_REC_SEMAPHORES || rec->type == CTM_REC_QUEUE) {
 		strcpy(tie, "it has System V objects of its home");
 	} else if (rec->type == CTM_REC_TASK && will.entry.flags & CTM_ADOPT_HOMEFS) {
 		check_path("it works in", task->paths, task->cwd_len);

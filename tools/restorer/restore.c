@@ -277,6 +277,7 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	case CTM_REC_RLIMITS:	return 4;
 	case CTM_REC_MM:	return 5;
 	case CTM_REC_SEMAPHORES:
+	case CTM_REC_QUEUE:
 	case CTM_REC_PLATFORM:
 	case CTM_REC_PTY:
 	case CTM_REC_RIGHTS:
@@ -328,6 +329,7 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_WATCH:	return sizeof(struct ctm_rec_watch);
 	case CTM_REC_FILEDATA:	return sizeof(struct ctm_rec_filedata);
 	case CTM_REC_SEMAPHORES: return sizeof(struct ctm_rec_semaphores);
+	case CTM_REC_QUEUE:	return sizeof(struct ctm_rec_queue);
 	case CTM_REC_FD:	return sizeof(struct ctm_rec_fd);
 	case CTM_REC_LOCK:	return sizeof(struct ctm_rec_lock);
 	case CTM_REC_EPOLL:	return sizeof(struct ctm_rec_epoll);
@@ -556,6 +558,7 @@ static bool rec_do(struct restore *r)
 	case CTM_REC_WATCH:	files_watch(r, p);	break;
 	case CTM_REC_FILEDATA:	files_data(r, p);	break;
 	case CTM_REC_SEMAPHORES: sysv_semaphores(r, p);	break;
+	case CTM_REC_QUEUE:	sysv_queue(r, p);	break;
 	case CTM_REC_FD:	files_fd(r, p);		break;
 	case CTM_REC_EPOLL:	files_epoll(r, p);	break;
 	case CTM_REC_LOCK:	locks_take(r, p);	break;

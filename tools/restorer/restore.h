@@ -349,6 +349,7 @@ void sysv_early(struct restore *r, __u32 id, const struct ctm_rec_file *rec);
 void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec);
 void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec);
 void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec);
+void sysv_queue(struct restore *r, const struct ctm_rec_queue *rec);
 
 /* unix.c */
 struct unix_name {

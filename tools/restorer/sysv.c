@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Restores System V shared memory and semaphores.
+ * Restores System V shared memory, semaphores and message queues.
  *
  * On a remote host the IPC namespace is new, and each object is created with its old id, which is
  * requested through /proc/sys/kernel/{shm,sem}_next_id.  At home the namespace is the node's.  The
@@ -11,6 +11,7 @@
 #include "restore.h"
 #include <asm/errno.h>
 #include <linux/ipc.h>
+#include <linux/msg.h>
 #include <linux/sem.h>
 #include <linux/shm.h>
 
@@ -296,4 +297,29 @@ void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec)
 	restore_must(r, IPC(semctl, rec->id, 0, SETALL, rec->value),
 		     "semaphores %u: values", rec->id);
 	restore_must(r, IPC(semctl, rec->id, 0, IPC_SET, &ds), "semaphores %u: owner", rec->id);
+}
+
+/* ---- message queues ----------------------------------------------------------- */
+
+/* Messages in the original may be another program's, or the job's own from after the checkpoint. */
+void sysv_queue(struct restore *r, const struct ctm_rec_queue *rec)
+{
+	struct msqid64_ds old, ds = {
+		.msg_perm = { .uid = rec->uid, .gid = rec->gid, .mode = rec->mode },
+		.msg_qbytes = rec->bytes,
+	};
+	long id = rec->id, ret;
+	bool exists = IPC(msgctl, id, MSG_STAT_ANY, &old, 0) == id && is_original(&old.msg_perm, rec->key);
+
+	if (exists && old.msg_qnum)
+		restore_fail(r, EBUSY, "its message queue has later messages (ipcrm -q %u drops them)", rec->id);
+	if (!exists) {
+		id_choose(r, "/proc/sys/kernel/msg_next_id", rec->id);
+		id = SYS(msgget, (int)rec->key, IPC_CREAT | IPC_EXCL | rec->mode);
+	}
+	ret = id == rec->id ? IPC(msgctl, id, IPC_SET, &ds, 0) : -EBUSY;
+	if (ret && !exists && id >= 0)
+		IPC(msgctl, id, IPC_RMID, 0, 0);
+	id_check(r, "message queue", rec->id, id);
+	restore_must(r, ret, "message queue %u: its size of %u bytes (kernel.msgmnb)", rec->id, rec->bytes);
 }

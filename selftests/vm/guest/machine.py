@@ -1235,10 +1235,28 @@ def test_undone(job):
 
 
 def test_unused_queue(job):
-    job("queue = must(libc.msgget(0, 0o600))")
-    said = job.ctl("checkpoint", job.gpid, "image")
-    job("libc.msgctl(queue, IPC_RMID, 0)", 0)
-    assert "message queue" in said, said
+    """A queue goes into a checkpoint while it is empty, and no other program has used it."""
+    job("message = ctypes.pointer(ctypes.c_long(1))")
+    shared = job.value("must(libc.msgget(0, 0o600))")
+    libc.msgrcv(shared, None, 0, 0, 0o4000)
+    assert "message queue" in job.ctl("checkpoint", job.gpid, "image")
+    must(libc.msgctl(shared, 0, 0))
+    unused = job.value("must(libc.msgget(0, 0o640))")
+    job("used = must(libc.msgget(0, 0o600)); must(libc.msgsnd(used, message, 0, 0))")
+    assert "message queue" in job.ctl("checkpoint", job.gpid, "image")
+    job("libc.msgrcv(used, message, 0, 0, 0)", 0)
+    for _ in range(2):
+        said = job.ctl("checkpoint", "--kill", job.gpid, "image")
+        assert "bytes=" in said, said
+        job.run.wait()
+        assert f" {unused} " not in open("/proc/sysvipc/msg").read()
+        job.run = subprocess.Popen([sys.argv[2], "restore", "image"], stdin=subprocess.PIPE,
+                                   stdout=subprocess.PIPE, text=True)
+        job("used > 0", True)
+        assert "message queue" in job.ctl("migrate", job.gpid, AWAY)
+        job("error_of(lambda: must(libc.msgrcv(used, message, 0, 0, 0o4000)))", "ENOMSG")
+    assert [str(unused), "640"] in [line.split()[1:3] for line in open("/proc/sysvipc/msg")]
+    job(f"libc.msgctl({unused}, IPC_RMID, 0), libc.msgctl(used, IPC_RMID, 0)", (0, 0))
 
 
 def test_narrowed_sockets(job):

@@ -158,7 +158,7 @@ machine_tests() {
 	add -     "machine: sparse and short-lived System V memory" test_machine root odd_segments
 	add slow  "machine: a timer expires during a checkpoint" test_machine "$USER" timer_in_dump
 	add -     "machine: System V objects go into a checkpoint with their job" test_machine "$USER" saved_objects
-	add -     "machine: an unused System V queue prevents a checkpoint" test_machine "$USER" unused_queue
+	add debug "machine: an empty System V queue goes into a checkpoint" test_machine "$USER" unused_queue
 	add -     "machine: sockets with devices and lowered limits are restored" test_machine "$USER" narrowed_sockets
 	add debug "machine: locked descriptors work in paths after a return" test_machine "$USER" locked_paths
 	add -     "machine: a listening socket keeps its owner" test_machine "$USER" owned_listener

@@ -1248,6 +1248,16 @@ a.close()' && as n1 "$ctl" set "$GPID" pin on || return
 	restarts_daemon && home_logged "$GPID is saved" && home_finds "n1 running" && put_down && wait $!
 }
 
+# fakeroot talks to its daemon through two message queues, under a semaphore with SEM_UNDO.
+test_reboot_fakeroot() {
+	command -v fakeroot-sysv || { echo "needs fakeroot"; return 4; }
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- fakeroot-sysv bash -c 'cd "$1" && touch file &&
+		chown 5:6 file && echo ready && until [ -e "$0.1" ]; do sleep 0.2; done &&
+		[ "$(stat -c %u:%g file)" = 5:6 ] && exit 7' "$STEP" "$DIR") && poll 90 has_logged ready &&
+		reboots n1 && home_finds 'n1 running' && reboots n1 && allow_step 1 && home_status 7
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1345,4 +1355,5 @@ reboot_tests() {
 	add slow "reboot: errors that the job may not open again are not lost in silence" test_reboot_foreign_output 2
 	add - "reboot: drain names a program that may only be executed" test_check_unreadable_program
 	add slow "reboot: an obstacle to the saving passes" test_reboot_passing_obstacle
+	add slow "reboot: a job under fakeroot" test_reboot_fakeroot
 }

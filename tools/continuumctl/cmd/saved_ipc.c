@@ -44,26 +44,23 @@ static const char *name_of(enum kind kind)
 	return kind == SEGMENT ? "shared memory" : kind == QUEUE ? "message queue" : "semaphores";
 }
 
-static bool is_made_by_job(uint32_t id)
-{
-	return id >> CTM_IPC_SEQUENCE_SHIFT &&
-	       id % (1u << CTM_IPC_SEQUENCE_SHIFT) - CTM_IPC_INDEX_FIRST < CTM_IPC_INDEXES;
-}
-
 int saved_ipc_scan(const struct ctm_rec *rec)
 {
 	const struct ctm_rec_semaphores *set = (const void *)(rec + 1);
+	const struct ctm_rec_queue *queue = (const void *)(rec + 1);
 	const struct ctm_rec_file *f = (const void *)(rec + 1);
 	struct object o, *all;
 
 	if (rec->type == CTM_REC_SEMAPHORES)
 		o = (struct object){ SEMAPHORES, .id = (int)set->id, .key = (key_t)set->key };
+	else if (rec->type == CTM_REC_QUEUE)
+		o = (struct object){ QUEUE, .id = (int)queue->id, .key = (key_t)queue->key };
 	else if (rec->type == CTM_REC_FILE && f->kind == CTM_FILE_SEGMENT && !(f->u[2] & SHM_DEST))
 		o = (struct object){ SEGMENT, .id = (int)f->u[0], .key = (key_t)f->u[1] };
 	else
 		return 0;
-	/* Semaphores do not record their creator. Those with a key may be another job's. */
-	o.is_own = o.kind == SEGMENT ? f->peer : o.key == IPC_PRIVATE && is_made_by_job(set->id);
+	/* Only segments record their creator. Other objects with a key may be another job's. */
+	o.is_own = o.kind == SEGMENT ? f->peer : o.key == IPC_PRIVATE && ctm_ipc_is_made_by_job((uint32_t)o.id);
 	all = reallocarray(saved, saved_count + 1, sizeof(*all));
 	if (!all) {
 		fail(-ENOMEM, "%s", strerror(ENOMEM));
@@ -76,8 +73,10 @@ int saved_ipc_scan(const struct ctm_rec *rec)
 
 static bool exists(const struct object *o)
 {
-	union { struct semid_ds set; struct shmid_ds segment; } found;
+	union { struct semid_ds set; struct shmid_ds segment; struct msqid_ds queue; } found;
 
+	if (o->kind == QUEUE)
+		return !PEEK(msgctl, o->id, IPC_STAT, &found.queue, 0);
 	return !(o->kind == SEMAPHORES ? PEEK(semctl, o->id, 0, IPC_STAT, &found.set) :
 					 PEEK(shmctl, o->id, IPC_STAT, &found.segment, 0));
 }
@@ -183,6 +182,7 @@ int saved_ipc_check_later(const struct image_head *head, int64_t ended_ns)
 void saved_ipc_remove(uid_t creator)
 {
 	for (const struct object *o = saved; o < saved + saved_count; o++) {
+		struct msqid_ds queue;
 		struct object now;
 
 		if (!o->is_own || !get_object(o->kind, o->id, &now) ||
@@ -190,8 +190,10 @@ void saved_ipc_remove(uid_t creator)
 			continue;
 		if (o->kind == SEGMENT)
 			shmctl(o->id, IPC_RMID, NULL);
-		else
+		else if (o->kind == SEMAPHORES)
 			semctl(o->id, 0, IPC_RMID);
+		else if (msgctl(o->id, MSG_STAT_ANY, &queue) == o->id && !queue.msg_qnum)
+			msgctl(o->id, IPC_RMID, NULL);
 	}
 }
 
