@@ -371,6 +371,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 				o->fd, ctm_refusal_text(true));
 	r->kind = CTM_FILE_PATH;
 	r->handle = 0;
+	r->u[3] = 0;		/* for a path, it would say that the contents follow */
 	if (str_has_prefix(r->path, CTM_CGROUP_MOUNT "/") && strstr(r->path, "/continuum"))
 		name_in_own_cgroup(r->path, r->path);
 	r->path_len = strlen(r->path);

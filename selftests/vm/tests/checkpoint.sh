@@ -550,6 +550,12 @@ assert not libc.timer_create(11, None, c.byref(timer)) and not libc.timer_settim
 		keep && put_down && sleep 3 && bring_back n1 && stop
 }
 
+# The image of a guest does not have the contents of its output, which has stayed at home.
+test_checkpoint_guest_output_gone() {
+	ran_on '>>' n2 && as n1 rm "$DIR/out" && ! bring_back n1 && restore_said "$DIR/out" &&
+		on n1 test ! -e "$DIR/out"
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -605,4 +611,5 @@ checkpoint_tests() {
 	add -                "watchdogs outlast a slow migration" test_watchdogs_migrate
 	add debug            "watchdogs outlast a slow checkpoint" test_watchdogs_checkpoint
 	add -                "restored: a timer on CLOCK_TAI" test_restored_tai_timer
+	add gate             "checkpoint: the lost output of a guest is not made up" test_checkpoint_guest_output_gone
 }
