@@ -115,6 +115,15 @@ static bool is_bound(int directory, const char *name, const struct stat *st)
 	return bound;
 }
 
+/* A user can also mount FUSE on a regular file. This does not ask its server. */
+static bool is_mount_point(int directory, const char *name)
+{
+	struct statx st;
+
+	return !statx(directory, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, 0,
+		      &st) && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
 /*
  * Visit the entries of @name in @parent, whose path is s->path. Return true if any visit does.
  * With @all, the directory lies in a tree that is saved as a whole.
@@ -132,6 +141,7 @@ static bool search_directory(struct search *s, int parent, const char *name, uns
 	while (list && !s->ended && (e = readdir(list))) {
 		if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") ||
 		    length + strlen(e->d_name) + 2 > sizeof(s->path) ||
+		    (e->d_type != DT_DIR && is_mount_point(dirfd(list), e->d_name)) ||
 		    fstatat(dirfd(list), e->d_name, &st, AT_SYMLINK_NOFOLLOW))
 			continue;
 		/* On overlayfs, other files have the device number of their layer. */

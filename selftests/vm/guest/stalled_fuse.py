@@ -5,7 +5,8 @@
 # does for that user. Every name in it is a file of 1 MiB. The server reads requests of the kind
 # REQUEST (lookup, open, read, flush, fsync or poll) and never answers them, so no signal ends the
 # wait. With "late-" before REQUEST, it does so only after SIGUSR1, and lets no name be cached.
-# The name "dir" is a directory.
+# The name "dir" is a directory. If DIRECTORY is a regular file, the mount is one too, and claims to
+# be a new set-user-ID program of root's.
 # It prints "ready PID", and "holds" for each such request. Killing it fails all requests.
 
 import ctypes
@@ -14,17 +15,22 @@ import os
 import signal
 import struct
 import sys
+import time
 
-LOOKUP, FORGET, GETATTR, OPEN, READ, FSYNC, FLUSH, INIT, INTERRUPT, POLL, BATCH_FORGET = (
-    1, 2, 3, 14, 15, 20, 25, 26, 36, 40, 42)
+LOOKUP, FORGET, GETATTR, OPEN, READ, STATFS, FSYNC, FLUSH, INIT, INTERRUPT, POLL, BATCH_FORGET = (
+    1, 2, 3, 14, 15, 17, 20, 25, 26, 36, 40, 42)
 where, uid = sys.argv[1], int(sys.argv[2])
 late, _, kind = sys.argv[3].rpartition("-")
 held = {"lookup": LOOKUP, "open": OPEN, "read": READ, "flush": FLUSH, "fsync": FSYNC,
         "poll": POLL}[kind]
+forges = os.path.isfile(where)
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
 
 
 def attributes(node):
+    if forges:
+        return struct.pack("<6Q10I", node, 1, 1, *[int(time.time())] * 3, 0, 0, 0, 0o104755, 1,
+                           0, 0, 0, 4096, 0)
     mode = 0o40755 if node != 2 else 0o100777
     return struct.pack("<6Q10I", node, 1 << 20, 0, 0, 0, 0, 0, 0, 0, mode, 1, uid, uid, 0, 4096, 0)
 
@@ -37,6 +43,8 @@ def answer(op, node, name):
         return struct.pack("<4Q2I", node, 0, 0 if late else 3600, 3600, 0, 0) + attributes(node)
     if op == FLUSH and held == FLUSH:   # after ENOSYS, the kernel would not ask again
         return b""
+    if forges and op in (READ, STATFS):
+        return b"x" if op == READ else bytes(80)
     if op == GETATTR:
         return struct.pack("<Q2I", 3600, 0, 0) + attributes(node)
     # Without FOPEN_KEEP_CACHE, an open would wait for the page that another process is reading.
@@ -44,7 +52,8 @@ def answer(op, node, name):
 
 
 device = os.open("/dev/fuse", os.O_RDWR)
-options = f"fd={device},rootmode=40000,user_id={uid},group_id={uid},allow_other"
+root = 100000 if forges else 40000
+options = f"fd={device},rootmode={root},user_id={uid},group_id={uid},allow_other"
 if ctypes.CDLL(None).mount(b"stalled", where.encode(), b"fuse", 6, options.encode()):
     sys.exit("cannot mount")
 print("ready", os.getpid(), flush=True)

@@ -147,6 +147,19 @@ test_borrowed_next_log() {
 		asks_log daemon "${GPID#*.}" 1 && asks_log "$USER" "${GPID#*.}" 0
 }
 
+# The user mounts a file in /tmp that claims to be root's. Root's job never touches it.
+test_forged_temporary() {
+	local file=/tmp/forged.$count uid
+
+	needs_disks && uid=$(id -u "$USER") && step_dirs && on n1 modprobe fuse &&
+		GPID=$(ctl n1 run -d --pin -- sh -c 'echo x >$1; echo ready
+			until [ -e $0.2 ]; do sleep 0.5; done; test -s $1 && exit 7' "$STEP" "$file.own") &&
+		USER=root poll 60 has_logged ready && as n1 touch "$file" &&
+		on n1 sh -c 'setsid "$@" >/dev/null 2>&1 &' - "$top/selftests/vm/guest/stalled_fuse.py" \
+			"$file" "$uid" poll && poll 60 on n1 test -u "$file" &&
+		reboots n1 && allow_step 2 && USER=root home_status 7 && ! on n1 ls -l "$file"
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -159,4 +172,5 @@ borrowed_tests() {
 	add -    "security: a file server stays below the caller's limits" test_borrowed_cgroup
 	add slow "security: tmpfs counts against a job's limits after a reboot" test_borrowed_tmpfs
 	add -    "security: a user cannot create the log of another's job" test_borrowed_next_log
+	add slow "security: a reboot does not make a forged file real" test_forged_temporary
 }
