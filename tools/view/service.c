@@ -715,6 +715,7 @@ int main(int argc, char **argv)
 		release_openers();
 		was_serving |= service.stop_by && has_servers();
 	}
+	close(service.fanotify.fd);	/* or each open of a guarded file would wait for the sync */
 	/* The servers have told their jobs that no change can be lost any more. */
 	if (was_serving)
 		reboot_sync_disks();
