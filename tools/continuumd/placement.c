@@ -496,7 +496,8 @@ static int enter_copy(const struct keeper_place *job, struct level *own)
 	__u64 user_memory_max = CTM_UNLIMITED;
 	int result;
 
-	control_read("", KEEPER_LIMITS_FILE, text, sizeof(text));
+	if (!is_exempt(job))
+		control_read("", KEEPER_LIMITS_FILE, text, sizeof(text));
 	if (sscanf(text, "%llu %llu", &own->limits.memory_max, &user_memory_max) != 2 &&
 	    !job->caller.level[0].cgroup)
 		return 0;
@@ -519,6 +520,7 @@ int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup, const struct ctm_confin
 	    !control_write(path, "cgroup.procs", "0"))
 		return 0;
 	job.home = continuum_where(gpid, &forward);
+	job.rebooted = !cgroup && job.home == CTM_GPID_NODE(gpid);
 	sprintf(own.name, "/continuum-files-%d", getpid());
 	level = cgroup ? find_level(caller, CTM_LIMIT_LEVELS, path) : -1;
 	return level < 0 ? enter_copy(&job, &own) : enter_below(caller, level, path);

@@ -114,7 +114,7 @@ test_borrowed_cgroup() {
 
 # The caller's cgroup has gone with the reboot. The job then writes to the tmpfs of its home.
 test_borrowed_tmpfs() {
-	local file=/dev/shm/charged.$count copy='/sys/fs/cgroup/continuum-limited/user-*/from-*'
+	local file=/dev/shm/charged.$count copy='/sys/fs/cgroup/continuum-limited/user-*-home/from-*'
 
 	needs_disks || return
 	OUT=$SHARED/charged.$count STOP=$SHARED/charged.$count.stop
