@@ -480,7 +480,7 @@ int ctm_homefs_call(struct ctm_homefs *arg)
 		return ctm_homefs_copies(arg);
 	case CTM_HOMEFS_TASK:
 		return ctm_homefs_task(arg);
-	case CTM_HOMEFS_PATH:
+	case CTM_HOMEFS_GUESS:
 		return ctm_homefs_guess_path(arg);
 	case CTM_HOMEFS_RIGHTS:
 		return ctm_homefs_rights(arg);

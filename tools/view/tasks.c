@@ -168,7 +168,7 @@ void task_path(uint32_t tid, char *path, size_t room)
 {
 	struct ctm_homefs task = { .pid = (int32_t)tid, .start = (uintptr_t)path, .end = room - 1 };
 
-	path[homefs_call(relay.device, CTM_HOMEFS_PATH, &task) ? 0 : task.end] = '\0';
+	path[homefs_call(relay.device, CTM_HOMEFS_GUESS, &task) ? 0 : task.end] = '\0';
 }
 
 bool task_is_killed(uint32_t tid)

@@ -2570,7 +2570,7 @@ struct ctm_serve {
  * @CTM_HOMEFS_RIGHTS: Host. Returns in handle the effective capabilities of the task whose id is
  *	pid, or 0 if it has another user namespace. Stores up to end of its supplementary groups at
  *	the user address start, as __u32, and sets end to their number. ESRCH as above.
- * @CTM_HOMEFS_PATH: Host. Guesses the path in the system call of the task whose id is pid: copies
+ * @CTM_HOMEFS_GUESS: Host. Guesses the path in the system call of the task whose id is pid: copies
  *	up to end bytes of it, without a NUL, to the user address start, and sets end to their
  *	number. The path may be cut short. EAGAIN if this would have to wait. ESRCH unless the task
  *	is a member of a Continuum process.
@@ -2646,7 +2646,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_ASSIGN	= 25,
 	CTM_HOMEFS_COPIES	= 26,
 	CTM_HOMEFS_RIGHTS	= 27,
-	CTM_HOMEFS_PATH		= 28,
+	CTM_HOMEFS_GUESS	= 28,
 };
 
 #define CTM_DEVICES_MAX		512
