@@ -19,31 +19,38 @@
 
 #define LOOK_MS		250	/* how soon the end of an outage is noticed */
 #define FETCHED		BIT(56)	/* in orig_ax, whose upper half the kernel ignores */
+#define ENTRIES_MAX	65536	/* that a search looks at; beyond that, it assumes a match */
+
+struct search {
+	struct file *epoll;
+	unsigned int left;
+};
 
 /* A nested epoll counts too, whatever it watches. */
 static int is_remote_entry(const void *arg, struct file *f, unsigned int fd)
 {
-	const struct file *epoll = arg;
-	const struct epitem_end *e;
-	bool found = false;
+	struct search *s = (struct search *)arg;
+	const struct epitem_end *e = NULL;
 
-	if (!ctm_rfile_handle(f) && f->f_op != epoll->f_op)
+	if (!ctm_rfile_handle(f) && f->f_op != s->epoll->f_op)
 		return 0;
 	spin_lock(&f->f_lock);
 	if (f->f_ep)
 		hlist_for_each_entry(e, f->f_ep, fllink)
-			found |= !CTM_LAYOUTS_KNOWN || e->file != f || e->ep == epoll->private_data;
+			if (!CTM_LAYOUTS_KNOWN || e->file != f || e->ep == s->epoll->private_data ||
+			    !--s->left)
+				break;
 	spin_unlock(&f->f_lock);
-	return found;
+	return !!e;
 }
 
 static bool watches_remote_file(unsigned int fd)
 {
-	struct file *epoll = fget(fd);
-	bool ret = epoll && iterate_fd(current->files, 0, is_remote_entry, epoll);
+	struct search s = { fget(fd), ENTRIES_MAX };
+	bool ret = s.epoll && iterate_fd(current->files, 0, is_remote_entry, &s);
 
-	if (epoll)
-		fput(epoll);
+	if (s.epoll)
+		fput(s.epoll);
 	return ret;
 }
 

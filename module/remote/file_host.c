@@ -42,6 +42,7 @@
 #include "remote/sock.h"
 
 #define POLL_LATE_MS	1000ull
+#define POLLERS_MAX	128	/* that is_queued() looks at; one call can queue a million */
 #define CLOSE_WAIT	HZ
 #define POS_HERE	(1ll << 62)
 #define FILE_END	(3ll << 61)
@@ -579,11 +580,15 @@ static u64 poll_timeout_ms(void)
 static bool is_queued(struct ctm_rnode *n, const struct poll_table_struct *pt)
 {
 	struct wait_queue_entry *entry;
+	unsigned int left = POLLERS_MAX;
 	bool found = false;
 
 	spin_lock_irq(&n->wait.lock);
-	list_for_each_entry(entry, &n->wait.head, entry)
-		found |= entry->private == pt;		/* the start of its struct poll_wqueues */
+	list_for_each_entry(entry, &n->wait.head, entry) {
+		found = entry->private == pt || !--left;	/* @pt starts a poll_wqueues */
+		if (found)
+			break;
+	}
 	spin_unlock_irq(&n->wait.lock);
 	return found;
 }

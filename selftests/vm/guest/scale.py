@@ -36,6 +36,18 @@ def test_files(job):
     job("os.fstat(fds[-1]).st_ino", os.stat("3999").st_ino)
 
 
+def test_pollers(job):
+    """The test fails by the kernel's warning or by its time limit if a call locks a CPU up."""
+    job("import ctypes, select, struct; libc = ctypes.CDLL(None)")
+    job("libc.inotify_add_watch(libc.inotify_init(), b'.', 256)", 1)
+    job.move(AWAY)
+    job("libc.poll(ctypes.create_string_buffer(struct.pack('ii', 0, 1) * 200000), 200000, 3000)", 0)
+    job("e = os.eventfd(0); watcher = select.epoll()")
+    job("for _ in range(100000): watcher.register(os.dup(e), select.EPOLLIN)")
+    job("libc.epoll_wait(e, ctypes.create_string_buffer(12), 1, 0)", -1)
+    job.is_on(AWAY)
+
+
 def test_readers(job):
     """The main thread opens a file and appends to it, while 160 others read without end."""
     with open("file", "wb") as f:

@@ -9,6 +9,12 @@ test_scale() {
 		python3 "$top/selftests/vm/guest/scale.py" "$1" "$ctl" n2 n2 "${@:2}"
 }
 
+# test_excess TEST: the job has the most descriptors that systemd allows a user.
+test_excess() {
+	on n1 prlimit --nofile=524288 setpriv --reuid "$USER" --regid nogroup --clear-groups \
+		python3 "$top/selftests/vm/guest/scale.py" "$1" "$ctl" n2 n2
+}
+
 # with_slow_disk RATE COMMAND...: $CGROUP, which is new, writes RATE bytes a second.
 with_slow_disk() {
 	local status=0
@@ -189,4 +195,5 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 	add slow       "scale: a slow restore does not advance the clocks" test_slow_restore
 	add slow       "scale: a protected job fills its quota" protect_sets n1 'protect_user_max = 84M' folds_within_quota
 	add slow       "scale: a node reboots during a slow checkpoint" with_slow_disk 350000 stops_during_checkpoint
+	add slow       "scale: one file is polled many times at once" test_excess pollers
 }
