@@ -543,8 +543,7 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool 
 				       hf->regular || file_inode(hf->file)->i_ino != ino))
 			continue;
 		list_for_each_entry(other, &rf->files, link)
-			if (other != hf && file_inode(other->file) == file_inode(hf->file))
-				ctm_hfile_share_reads(other);
+			ctm_hfile_share_reads(other, hf);
 		hf->for_restart = hf->regular || !may_have_read(hf, input, before_ns);
 		f = hf->for_restart ? get_file(hf->file) : ERR_PTR(-ESPIPE);
 		break;

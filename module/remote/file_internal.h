@@ -547,8 +547,8 @@ void ctm_hop_set_sleeper(struct ctm_hop *op, struct task_struct *task);
 /* Performs CTM_RW_OPEN in a thread of the deputy, and returns its result. */
 s64 ctm_hop_open(struct ctm_hop *op);
 
-/* Give the other open files of a pipe the time of the last read of @hf. Needs rf->lock. */
-void ctm_hfile_share_reads(const struct ctm_hfile *hf);
+/* If both are files of one pipe, give @to the later @read_ns, and return true. Needs rf->lock. */
+bool ctm_hfile_share_reads(const struct ctm_hfile *from, struct ctm_hfile *to);
 
 /* homefs_lock.c */
 /**

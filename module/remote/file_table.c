@@ -52,17 +52,27 @@ void ctm_hfile_link(struct ctm_hfile *hf, struct list_head *before)
 }
 
 /* What was read through /dev/stdin is missing from the standard input too. */
-void ctm_hfile_share_reads(const struct ctm_hfile *hf)
+bool ctm_hfile_share_reads(const struct ctm_hfile *from, struct ctm_hfile *to)
 {
-	u64 read_ns = READ_ONCE(hf->read_ns);
+	const struct inode *inode = file_inode(from->file);
+	u64 read_ns = READ_ONCE(from->read_ns);
+
+	if (inode != file_inode(to->file) || !S_ISFIFO(inode->i_mode))
+		return false;
+	if (READ_ONCE(to->read_ns) < read_ns)
+		WRITE_ONCE(to->read_ns, read_ns);
+	return true;
+}
+
+static void pass_reads_on(const struct ctm_hfile *hf)
+{
 	struct ctm_hfile *other;
 
-	if (!read_ns || !S_ISFIFO(file_inode(hf->file)->i_mode))
+	if (!READ_ONCE(hf->read_ns) || !S_ISFIFO(file_inode(hf->file)->i_mode))
 		return;
 	list_for_each_entry(other, &hf->rf->files, link)
-		if (file_inode(other->file) == file_inode(hf->file) &&
-		    READ_ONCE(other->read_ns) < read_ns)
-			WRITE_ONCE(other->read_ns, read_ns);
+		if (ctm_hfile_share_reads(hf, other))
+			break;
 }
 
 static void hfile_unlink(struct ctm_hfile *hf)
@@ -70,7 +80,6 @@ static void hfile_unlink(struct ctm_hfile *hf)
 	struct ctm_rfiles *rf = hf->rf;
 
 	list_del(&hf->link);
-	ctm_hfile_share_reads(hf);
 	rb_erase(&hf->by_handle, &rf->by_handle);
 	rf->nfiles--;
 	if (hf->view_inode) {
@@ -598,8 +607,10 @@ void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
 
 	spin_lock(&rf->lock);
 	hf = ctm_hfile_at(rf, handle);
-	if (hf)
+	if (hf) {
 		hfile_unlink(hf);
+		pass_reads_on(hf);
+	}
 	spin_unlock(&rf->lock);
 	if (hf)
 		hfile_drop(hf);
