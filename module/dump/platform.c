@@ -17,6 +17,8 @@
 #include "process/sigframe.h"
 #include "process/usage.h"
 
+#define SCAN_SECONDS	60	/* for the stacks of all threads; a user can stall each read */
+
 static bool same_build(const struct ctm_dump *c, const struct ctm_abi *self)
 {
 	return c->to && !memcmp(c->to->vdso_id, self->vdso_id, sizeof(self->vdso_id));
@@ -76,6 +78,7 @@ int ctm_platform_check(struct ctm_dump *c)
 {
 	const struct ctm_abi self = ctm_abi_self();
 	struct ctm_dump_state *s = ctm_state(c);
+	unsigned long deadline = jiffies + SCAN_SECONDS * HZ;
 	unsigned int i;
 
 	c->platform = 0;
@@ -88,6 +91,8 @@ int ctm_platform_check(struct ctm_dump *c)
 	    c->to->xstate_size == self.xstate_size)
 		return 0;
 	for (i = 0; i < s->ntasks; i++) {
+		if (time_after(jiffies, deadline))
+			return ctm_fail(c, -ETIMEDOUT, "its stacks cannot be read in time");
 		c->platform |= ctm_sigframes(s->tasks[i], c->buf);
 		if (ctm_runs_vdso(s->tasks[i]))
 			c->platform |= CTM_PLATFORM_IN_VDSO;
