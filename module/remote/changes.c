@@ -307,16 +307,29 @@ bool ctm_changes_is_gone(const struct dentry *file)
 	       (d_unlinked(file) && (d_is_dir(file) || file->d_sb->s_magic == V9FS_MAGIC));
 }
 
+/* A user can nest directories far deeper than a path can reach. */
+static bool is_too_deep(const struct dentry *d)
+{
+	unsigned int left = PATH_MAX / 2;
+
+	rcu_read_lock();
+	while (!IS_ROOT(d) && --left)
+		d = READ_ONCE(d->d_parent);
+	rcu_read_unlock();
+	return !left;
+}
+
 /* The restore has the caller's rights, and the journal must not tell of a hidden name. */
-static bool may_reach(struct vfsmount *mnt, struct dentry *name)
+static bool may_reach(const struct path *known, struct dentry *name)
 {
 	struct dentry *at = dget(name), *parent;
 	int err = 0;
 
-	for (; !err && at != mnt->mnt_root; at = parent) {
+	for (; !err && at != known->mnt->mnt_root; at = parent) {
 		parent = dget_parent(at);
-		err = parent == at ? -EXDEV :
-		      inode_permission(ctm_mnt_idmap(mnt), d_inode(parent), MAY_EXEC);
+		err = parent == at || is_too_deep(at) || is_too_deep(known->dentry) ? -EXDEV :
+		      inode_permission(ctm_mnt_idmap(known->mnt), d_inode(parent),
+				       MAY_EXEC | (is_subdir(known->dentry, at) ? 0 : MAY_READ));
 		dput(at);
 	}
 	dput(at);
@@ -330,7 +343,7 @@ struct dentry *ctm_changes_find_name(struct ctm_writer *w, const struct path *pa
 	if (!d_unlinked(path->dentry) || ctm_changes_is_gone(path->dentry))
 		return dget(path->dentry);
 	other = d_find_alias(d_inode(path->dentry));
-	if (other && may_reach(path->mnt, other))
+	if (other && may_reach(path, other))
 		return other;
 	dput(other);
 	if (ctm_changes_concern(w, path->dentry->d_sb))
