@@ -148,20 +148,12 @@ bool kept_file_find_name(const struct stat *st, char path[PATH_MAX])
 	return e && has_name(st, path);
 }
 
-/* A user's FUSE server can claim any owner and mode for its files. Its mount is always nosuid. */
-static bool may_be_forged(int fd)
-{
-	struct statfs fs;
-
-	return fstatfs(fd, &fs) || (fs.f_type == FUSE_SUPER_MAGIC && fs.f_flags & ST_NOSUID);
-}
-
 bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 {
 	struct stat st;
 
 	memset(copy, 0, sizeof(*copy));
-	if (may_be_forged(fd) || fstat(fd, &st) || st.st_uid != geteuid() ||
+	if (trusted_may_be_forged(fd) || fstat(fd, &st) || st.st_uid != geteuid() ||
 	    (!S_ISDIR(st.st_mode) && !st.st_nlink) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
 	    !(kept_file_path(fd, copy->path) || anywhere) || copy->path[0] != '/' ||
 	    !kept_file_find_name(&st, copy->path) || !note_parents(copy, anywhere) ||

@@ -14,10 +14,11 @@
 #include <asm/errno.h>
 #include <asm/unistd.h>
 #include <linux/limits.h>
+#include <linux/magic.h>
 #include <linux/openat2.h>
 #include <linux/stat.h>
 
-static inline long trusted_call(long nr, long a, const char *path, long c, long d, void *e)
+static inline long trusted_call(long nr, long a, const void *path, long c, long d, void *e)
 {
 	register long r10 asm("r10") = d;
 	register void *r8 asm("r8") = e;
@@ -28,13 +29,44 @@ static inline long trusted_call(long nr, long a, const char *path, long c, long 
 	return ret;
 }
 
-/* Return the mode of @path if it belongs to root or @uid, or -1. */
+/* The kernel's struct statfs, whose header conflicts with that of libc. */
+struct trusted_statfs {
+	long type, others[9], flags, spare[4];
+};
+
+#define TRUSTED_NOSUID	2	/* ST_NOSUID */
+
+/* A user's FUSE server can claim any owner and mode for its files. Its mount is always nosuid. */
+static inline int trusted_may_be_forged(long fd)
+{
+	struct trusted_statfs fs;
+
+	return trusted_call(__NR_fstatfs, fd, &fs, 0, 0, 0) ||
+	       (fs.type == FUSE_SUPER_MAGIC && fs.flags & TRUSTED_NOSUID);
+}
+
+/* In the view of a home's files, everything is on FUSE. */
+static inline int trusted_is_in_view(void)
+{
+	struct trusted_statfs fs;
+
+	return !trusted_call(__NR_statfs, (long)"/", &fs, 0, 0, 0) && fs.type == FUSE_SUPER_MAGIC;
+}
+
+/* Return the mode of @path if it belongs to root or @uid, or -1. @flags is 0 or O_NOFOLLOW. */
 static inline int trusted_mode(const char *path, int flags, unsigned int uid)
 {
+	long fd = trusted_call(__NR_openat, AT_FDCWD, path, O_PATH | O_CLOEXEC | flags, 0, 0);
 	struct statx st;
+	int mode = -1;
 
-	return trusted_call(__NR_statx, AT_FDCWD, path, flags, STATX_MODE | STATX_UID, &st) ||
-	       (st.stx_uid && st.stx_uid != uid) ? -1 : st.stx_mode;
+	if (fd < 0)
+		return -1;
+	if (!trusted_call(__NR_statx, fd, "", AT_EMPTY_PATH, STATX_MODE | STATX_UID, &st) &&
+	    (!st.stx_uid || st.stx_uid == uid) && (!trusted_may_be_forged(fd) || trusted_is_in_view()))
+		mode = st.stx_mode;
+	trusted_call(__NR_close, fd, 0, 0, 0, 0);
+	return mode;
 }
 
 /**
@@ -59,7 +91,7 @@ static inline const char *trusted_prefix(const char *path, unsigned int uid, cha
 		for (end = length; path[end] && path[end] != '/'; end++)
 			prefix[end] = path[end];
 		prefix[end] = 0;
-		if (above & 0022 && trusted_mode(prefix, AT_SYMLINK_NOFOLLOW, uid) < 0)
+		if (above & 0022 && trusted_mode(prefix, O_NOFOLLOW, uid) < 0)
 			break;
 		if (!path[end])
 			return path + end;
@@ -67,6 +99,16 @@ static inline const char *trusted_prefix(const char *path, unsigned int uid, cha
 	}
 	prefix[length] = 0;
 	return path + length;
+}
+
+/* Can only root and @uid change to which directory the last name of @path belongs? */
+static inline int trusted_has_parent(const char *path, unsigned int uid)
+{
+	char prefix[PATH_MAX];
+
+	for (path = trusted_prefix(path, uid, prefix); *path && *path != '/'; path++)
+		;
+	return !*path;
 }
 
 /**

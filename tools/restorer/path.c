@@ -56,15 +56,9 @@ long path_open_saved(struct restore *r, const char *path, unsigned int flags, __
 
 void path_check(struct restore *r, const char *path)
 {
-	char prefix[PATH_MAX];
-	const char *rest = "/";
-
 	/* Root's own programs use these names in the same way. */
 	if (!is_privileged(r) || (!r->head.uid && !r->land.confinement.uid))
 		return;
-	if (path[0] == '/' && strlen(path) < PATH_MAX)
-		for (rest = trusted_prefix(path, 0, prefix); *rest && *rest != '/'; rest++)
-			;
-	if (*rest)
+	if (path[0] != '/' || strlen(path) >= PATH_MAX || !trusted_has_parent(path, 0))
 		restore_fail(r, EPERM, "%s: a privileged member's name in a user's directory", path);
 }

@@ -160,6 +160,45 @@ test_forged_temporary() {
 		reboots n1 && allow_step 2 && USER=root home_status 7 && ! on n1 ls -l "$file"
 }
 
+# ---- root's job in a user's directory, $DIR. Only root can reach $DIR.secret. ----
+
+# roots_job BEFORE AFTER: save a Python job in $DIR between the two statements, and kill it.
+roots_job() {
+	IMAGE=/tmp/roots.$count
+	GPID=$(ctl n1 run -d --pin -- python3 -Suc "import mmap, os, time
+os.chdir('$DIR'); $1
+os.chdir('/'); print('ready')
+while not os.path.exists('$STEP.2'): time.sleep(.2)
+os.chdir('$DIR'); $2
+print('changed'); time.sleep(1000)") && USER=root poll 90 has_logged ready &&
+		ctl n1 checkpoint "$GPID" "$IMAGE" && allow_step 2 &&
+		USER=root poll 60 has_logged changed && root_ends
+}
+
+users_directory() {
+	needs_disks && step_dirs && on n1 mkdir -m 700 "$DIR.secret" && as n1 mkdir "$DIR/d"
+}
+
+# forges FROM TO OPTION...: mount as a user can with user_allow_other, and call root the owner.
+forges() {
+	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
+	on n1 modprobe fuse && on n1 bindfs -u root -g root -o nosuid "${@:3}" "$1" "$2"
+}
+
+# The restore may refuse or succeed.
+tries_restore() {
+	if GPID=$(ctl n1 restore -d --suspended "$IMAGE"); then root_ends; fi
+}
+
+secret_is_empty() { ! on n1 ls -A "$DIR.secret" | grep .; }
+maps_file="fd = os.open('d/f', os.O_RDWR); m = mmap.mmap(fd, 0); os.closerange(3, 9)"
+
+test_forged_link() {
+	users_directory && as n1 sh -c 'echo evil >$0/d/f' "$DIR" && roots_job "$maps_file" pass &&
+		as n1 sh -c 'mkdir -m 755 $0.lie && ln -s $0.secret $0.lie/d' "$DIR" && forges "$DIR.lie" "$DIR" &&
+		tries_restore && on n1 umount "$DIR" && secret_is_empty
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -173,4 +212,5 @@ borrowed_tests() {
 	add slow "security: tmpfs counts against a job's limits after a reboot" test_borrowed_tmpfs
 	add -    "security: a user cannot create the log of another's job" test_borrowed_next_log
 	add slow "security: a reboot does not make a forged file real" test_forged_temporary
+	add -    "security: a restore follows no link of a user's FUSE mount" test_forged_link
 }
