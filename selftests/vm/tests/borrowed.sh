@@ -199,6 +199,24 @@ test_forged_link() {
 		tries_restore && on n1 umount "$DIR" && secret_is_empty
 }
 
+test_mapped_owner() {
+	users_directory && as n1 sh -c 'echo evil >$0/d/f' "$DIR" && roots_job "$maps_file" pass &&
+		as n1 rm "$DIR/d/f" && tries_restore && on n1 stat -c %U "$DIR/d/f" | grep -x "$USER"
+}
+
+# takes_name: the user replaces root's file with an older one, which gets its inode number.
+takes_name() {
+	as n1 sh -ec 'cd $0/d; old=$(stat -c %i f); rm -f f
+		for i in $(seq 200); do echo mine >$i; [ $(stat -c %i $i) != $old ] || break; done
+		touch -d yesterday $i; mv $i f; [ $(stat -c %i f) = $old ]' "$DIR"
+}
+
+# keeps_secret BEFORE AFTER
+keeps_secret() {
+	users_directory && on n1 sh -c 'umask 077; echo secret >$0/d/f' "$DIR" && roots_job "$@" &&
+		sleep 2 && takes_name && tries_restore && on n1 cat "$DIR/d/f" | grep -x mine
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -213,4 +231,6 @@ borrowed_tests() {
 	add -    "security: a user cannot create the log of another's job" test_borrowed_next_log
 	add slow "security: a reboot does not make a forged file real" test_forged_temporary
 	add -    "security: a restore follows no link of a user's FUSE mount" test_forged_link
+	add -    "security: a user's mapped file does not come back as root's" test_mapped_owner
+	add -    "security: a mapped file is not put back into another user's" keeps_secret "$maps_file" pass
 }

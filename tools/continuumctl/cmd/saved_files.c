@@ -200,6 +200,17 @@ static int open_directory(const struct saved_file *f, char *slash)
 	return fd;
 }
 
+static uid_t saved_owner(const struct saved_file *f)
+{
+	return f->rec->isize & CTM_FILE_OWNED_BY ? (uid_t)f->rec->isize : geteuid();
+}
+
+/* Another user may have taken the name, to get the contents. */
+static bool has_saved_owner(const struct saved_file *f, const struct stat *st)
+{
+	return st->st_uid == geteuid() || st->st_uid == saved_owner(f);
+}
+
 /* Return: a descriptor or -errno. Unless @flags has O_PATH, the file is a regular one. */
 static int open_file(const struct saved_file *f, int flags, struct stat *st)
 {
@@ -296,7 +307,7 @@ static int open_to_compare(struct saved_file *f, enum later_output how)
 	(void)how;
 	f->fd = open_file(f, O_RDONLY, &st);
 	f->gone = f->fd == -ENOENT;
-	f->unfinished = f->fd >= 0 && st.st_uid == geteuid() &&
+	f->unfinished = f->fd >= 0 && has_saved_owner(f, &st) &&
 			st.st_mode & ~f->rec->mode & SAVED_UNFINISHED;
 	f->differs = f->fd < 0 || f->unfinished || (uint64_t)st.st_size != f->rec->size ||
 		     (was_constant(f) &&
@@ -488,6 +499,7 @@ static int make_again(struct saved_file *f, enum later_output how)
 	if (!f->made)
 		errno = -f->fd;
 	if (!f->made || fchmod(f->fd, SAVED_UNFINISHED | (f->rec->mode & ACCESSPERMS)) ||
+	    (fchown(f->fd, saved_owner(f), (gid_t)-1) && errno != EPERM) ||
 	    ftruncate(f->fd, (off_t)f->rec->size))
 		return refuse(f, -errno, "it is gone, and cannot be made again");
 	fprintf(stderr, "continuumctl: %s is gone: it is made again from the checkpoint\n", f->name);
@@ -542,8 +554,12 @@ static bool predates_boot(const struct stat *st)
 static int empty_file(struct saved_file *f, bool dispensable)
 {
 	char copy[] = SAVED_CUT_COPY;
-	int error = saved_files_set_aside(f->fd, 0, copy);
+	struct stat st;
+	int error;
 
+	if (fstat(f->fd, &st) || (st.st_uid && !has_saved_owner(f, &st)))
+		return refuse(f, -ESTALE, "it belongs to another user now");
+	error = saved_files_set_aside(f->fd, 0, copy);
 	if (error && !dispensable)
 		return refuse(f, error, "it cannot be set aside and put back");
 	if (!saved_files_may_cut()) {
