@@ -217,6 +217,12 @@ keeps_secret() {
 		sleep 2 && takes_name && tries_restore && on n1 cat "$DIR/d/f" | grep -x mine
 }
 
+test_given_away() {
+	users_directory && on n1 sh -c 'echo before >$0/d/f' "$DIR" &&
+		roots_job pass "open('d/f', 'r+').write('later'); os.chown('d/f', 4242, 0)" &&
+		tries_restore && on n1 cat "$DIR/d/f" | grep -x before
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -233,4 +239,7 @@ borrowed_tests() {
 	add -    "security: a restore follows no link of a user's FUSE mount" test_forged_link
 	add -    "security: a user's mapped file does not come back as root's" test_mapped_owner
 	add -    "security: a mapped file is not put back into another user's" keeps_secret "$maps_file" pass
+	add -    "security: old contents are not put into another user's file" keeps_secret pass \
+		"open('d/f', 'r+').write('later')"
+	add -    "security: they are put into a file that the job has given away" test_given_away
 }

@@ -34,7 +34,8 @@ int place_open(const struct place *p, int flags)
 	int fd = openat(p->directory, p->base, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct stat st;
 
-	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == p->st.st_ino))
+	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == p->st.st_ino && st.st_dev == p->st.st_dev &&
+		       st.st_uid == p->st.st_uid))
 		return fd;
 	close(fd);
 	errno = ESTALE;
@@ -81,6 +82,17 @@ bool place_is_after(int64_t end_ns, const struct place *p, struct timespec t, bo
 	if (shared && saved_files_is_later(end_ns, &t, true))
 		t.tv_sec -= server_lead(p);
 	return saved_files_is_later(end_ns, &t, shared);
+}
+
+bool place_is_older(const struct place *p, int64_t ns)
+{
+	int fd = place_open(p, O_PATH);
+	struct statx st;
+	bool older = !statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &st) && st.stx_mask & STATX_BTIME &&
+		     statx_ns(st.stx_btime) <= ns;
+
+	close(fd);
+	return older;
 }
 
 bool place_has_time(const struct place *p, const struct ctm_append *a)
@@ -174,19 +186,27 @@ int place_set_xattr(const struct place *p, const struct ctm_append *a)
 			     (size_t)(end - value - 1));
 }
 
-/* Return a descriptor for the new file. It has no permissions, by which it is recognized. */
+/* Root would give the file to its old owner, with whatever another user has put into it. */
+static bool is_new(const struct stat *st, const struct ctm_append *a)
+{
+	return !((st->st_mode ^ a->mode) & S_IFMT) &&
+	       (S_ISLNK(a->mode) || !(st->st_mode & ACCESSPERMS)) &&
+	       (geteuid() || !st->st_uid || st->st_uid == a->uid);
+}
+
+/* Return a descriptor for the new file. The owner of the directory may replace it at once. */
 static int create_file(struct place *p, const struct ctm_append *a)
 {
 	int fd;
 
+	if (S_ISREG(a->mode))
+		return openat(p->directory, p->base, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0);
 	if (S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, 0) :
 	    S_ISLNK(a->mode) ? symlinkat(a->path + strlen(a->path) + 1, p->directory, p->base) :
 			       mknodat(p->directory, p->base, a->mode & S_IFMT, 0))
 		return -1;
 	fd = openat(p->directory, p->base, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	if (fd < 0 || (!fstat(fd, &p->st) && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
-		       (S_ISLNK(a->mode) || !(p->st.st_mode & ACCESSPERMS)) &&
-		       (!S_ISREG(a->mode) || !p->st.st_size)))
+	if (fd < 0 || (!fstat(fd, &p->st) && is_new(&p->st, a)))
 		return fd;
 	close(fd);
 	errno = EEXIST;

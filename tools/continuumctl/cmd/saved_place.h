@@ -31,6 +31,9 @@ int place_open_to_write(const struct place *p, const struct ctm_append *a);
 /* Is @t, which is a time of the file at @p, after @end_ns? A @shared one has its server's clock. */
 bool place_is_after(int64_t end_ns, const struct place *p, struct timespec t, bool shared);
 
+/* Is the file known to have been made by the time @ns? */
+bool place_is_older(const struct place *p, int64_t ns);
+
 /* Does the file have the type, owner, size and time of the entry @a? */
 bool place_looks_like(const struct place *p, const struct ctm_append *a);
 

@@ -14,7 +14,7 @@
 #include "common/io.h"
 #include "saved_progress.h"
 
-#define VERSION		1	/* of the steps and their results */
+#define VERSION		2	/* of the steps and their results */
 #define ANY_TIME	(-1)
 
 /* Each run of a process may leave the same entries, so the key also tells the runs apart. */

@@ -50,6 +50,7 @@ struct file {
 	struct file *heir;		/* the next with its inode; the same if its removal has failed */
 	uint64_t ino;
 	uint32_t dev, fsuid;
+	int64_t saved_ns;		/* the time of the checkpoint */
 	const char *first, *last;	/* its paths in the first and the last entry */
 	const char *former;		/* if that entry is a rename: its old path */
 	const char *origin;		/* @first as it was at the checkpoint; see find_origins() */
@@ -80,6 +81,7 @@ struct file {
 	__struct_group(state, state, /* no attributes */,
 		uint64_t now;		/* its inode number, which changes if it is made again */
 		int64_t checked_ns;	/* a later write is not this restore's */
+		uid_t owner;		/* in its last entry, or since it was made again */
 		bool stayed;		/* its @move has failed */
 		bool read;
 		bool foreign;		/* another program has written to it */
@@ -219,6 +221,7 @@ static struct file *file_of(struct undo *u, size_t index, const char *path)
 		.ino = a->ino, .dev = a->dev, .fsuid = a->fsuid, .now = a->ino, .size = NOT_SIZED,
 		.first = a->kind == CTM_CHANGE_LINK && a->nlink ? second_part(a) : path,
 		.is_directory = a->kind != CTM_CHANGE_APPEND && S_ISDIR(a->mode), .first_at = index,
+		.saved_ns = u->journal->head->made_ns,
 	};
 	struct file **found = tfind(&key, &u->by_inode, compare_inodes), *f;
 	struct name *name;
@@ -321,8 +324,10 @@ static void study_entry(struct undo *u, size_t index)
 		f->former = NULL;
 		f->move = NULL;
 	}
-	if (!f->described && path && a->kind != CTM_CHANGE_APPEND)
-		f->described = a;
+	if (path && a->kind != CTM_CHANGE_APPEND) {
+		f->described = f->described ?: a;
+		f->owner = a->uid;
+	}
 	if (path && a->kind != CTM_CHANGE_REMOVE && strcmp(path, f->first))
 		f->other = path;
 	note_contents(f, a, index);
@@ -359,9 +364,22 @@ static bool act_as(struct undo *u, uint32_t fsuid)
 }
 
 /* A name that is made again may be a copy of a file that still has other names. */
-static bool has_file(const struct place *p, const struct file *f)
+static bool has_number(const struct place *p, const struct file *f)
 {
 	return p->exists && (p->st.st_ino == f->now || (!f->removed && p->st.st_ino == f->ino));
+}
+
+/* Another user can take both the name and the number of a file that is gone, to get its contents. */
+static bool has_file(const struct place *p, const struct file *f)
+{
+	return has_number(p, f) && (f->created || !f->described || p->st.st_uid == f->owner ||
+				    p->st.st_uid == f->described->uid || place_is_older(p, f->saved_ns));
+}
+
+static void adopt_file(struct file *f, const struct place *p)
+{
+	f->now = p->st.st_ino;
+	f->owner = p->st.st_uid;
 }
 
 static void note_name(struct file *f, const char *path)
@@ -378,17 +396,15 @@ static int compare_present(const void *one, const void *other)
 }
 
 /* Another program may have removed the last name, and a new file may have the inode number. */
-static bool is_same_file(const struct undo *u, const struct file *f, const char *path)
+static bool is_same_file(const struct file *f, const char *path)
 {
 	PLACE(p, path);
-	struct statx st;
 
 	return f->remade || f->created || place_looks_like(&p, f->shed) ||
-	       (!statx(p.directory, p.base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
-		st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) <= u->journal->head->made_ns);
+	       (p.exists && place_is_older(&p, f->saved_ns));
 }
 
-static void search_tree(const struct undo *u, char *top, void *wanted, int64_t end_ms)
+static void search_tree(char *top, void *wanted, int64_t end_ms)
 {
 	FTS *tree = fts_open((char *[]){ top, NULL }, FTS_PHYSICAL | FTS_XDEV | FTS_NOCHDIR, NULL);
 	const FTSENT *entry;
@@ -400,7 +416,7 @@ static void search_tree(const struct undo *u, char *top, void *wanted, int64_t e
 		    entry->fts_info != FTS_DEFAULT)
 			continue;
 		found = tfind(&key, &wanted, compare_present);
-		if (found && is_same_file(u, *found, entry->fts_path))
+		if (found && is_same_file(*found, entry->fts_path))
 			note_name(*found, entry->fts_path);
 	}
 	if (tree)
@@ -422,9 +438,9 @@ static void search_names(struct undo *u, const char *path)
 		if (f->shed && (!f->removed || f->seen))
 			must(tsearch(f, &wanted, compare_present));
 	snprintf(top, sizeof(top), "%.*s", (int)length, path);
-	search_tree(u, top, wanted, end);
+	search_tree(top, wanted, end);
 	if (!u->searched)
-		search_tree(u, strcpy(top, u->saved->cwd), wanted, end);
+		search_tree(strcpy(top, u->saved->cwd), wanted, end);
 	tdestroy(wanted, keep_file);
 	u->searched = path;
 	u->search_ms += monotonic_ms() - start;
@@ -556,9 +572,18 @@ static void forget_loss(struct file *f)
 	f->lost_whole &= !f->intact;
 }
 
+static bool has_impostor(const struct file *f)
+{
+	PLACE(p, f->last);
+
+	return (f->sized || f->renamed_at) && has_number(&p, f) && !has_file(&p, f);
+}
+
 static int decide(struct undo *u, struct file *f)
 {
 	if (!f->removed && act_as(u, f->fsuid)) {
+		if (has_impostor(f))
+			return refuse(f->last, "it belongs to another user now");
 		look_at_file(u, f);
 		f->intact = is_intact(u, f);
 	} else if (!f->removed && !f->sized) {
@@ -762,7 +787,7 @@ static int make_stand_in(struct undo *u, struct place *p, const struct ctm_appen
 	result = note_result(u, NULL, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size));
 	close(fd);
 	place_set_time(p, a);
-	f->now = p->st.st_ino;
+	adopt_file(f, p);
 	f->stand_in = true;
 	f->left = true;
 	u->remarks |= 1 << STAND_IN;
@@ -778,7 +803,7 @@ static int undo_socket_removal(struct undo *u, struct place *p, const struct ctm
 		return 0;
 	if (!is_safe_directory(u, p, a) || make_file(p, a))
 		return 0;
-	f->now = p->st.st_ino;
+	adopt_file(f, p);
 	f->remade = true;
 	return note_result(u, f, 0);
 }
@@ -790,7 +815,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 	if (S_ISSOCK(a->mode))
 		return undo_socket_removal(u, &p, a, f);
 	if (is_still_there(u, &p, a, f)) {
-		f->now = p.st.st_ino;
+		adopt_file(f, &p);
 		f->remade |= f->heir && f->heir->remade && f->heir->now == f->now;
 		note_name(f, a->path);
 		return 0;
@@ -815,7 +840,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 		return f->created ? 0 : f->lost ? make_stand_in(u, &p, a, f) : -ENODATA;
 	if (make_file(&p, a))
 		return -errno;
-	f->now = p.st.st_ino;
+	adopt_file(f, &p);
 	f->remade = true;
 	note_name(f, a->path);
 	if (has_more_names(a) && !f->created)
@@ -835,7 +860,7 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 
 	/* The restore of a later checkpoint has made it again. */
 	if (!has_file(&from, f) && !to.exists && !S_ISDIR(a->mode) && place_looks_like(&from, a))
-		f->now = from.st.st_ino;
+		adopt_file(f, &from);
 	if (!has_file(&from, f) && f->lost && f->removed && !f->created && !to.exists &&
 	    is_safe_directory(u, &to, a))
 		return make_stand_in(u, &to, a, f);
@@ -1050,7 +1075,7 @@ static void redo_entry(const struct ctm_append *a, struct file *f)
 
 	if (!is_unchanged(&p, a, f) || f->foreign)
 		return;
-	f->now = p.st.st_ino;
+	adopt_file(f, &p);
 	if (a->kind == CTM_CHANGE_RENAME && !to.exists)
 		renameat(p.directory, p.base, to.directory, to.base);
 	else if (a->kind == CTM_CHANGE_REMOVE && f->removed && p.st.st_nlink == 1 && f->sized &&
@@ -1136,7 +1161,7 @@ static int make_unfilled_again(struct undo *u, struct file *f, size_t index)
 		return -EXDEV;
 	if (make_file(&p, f->unfilled))
 		return -errno;
-	f->now = p.st.st_ino;
+	adopt_file(f, &p);
 	for (size_t i = (size_t)u->journal->count; !error && --i > index; ) {
 		a = u->journal->entry[i];
 		if (u->file[i] == f && a->kind == CTM_CHANGE_DATA && a->pos < f->size)
