@@ -430,6 +430,7 @@ static struct ctm_append *describe(struct ctm_writer *w, const struct path *path
 	memmove(a->path, name, a->path_len);
 	a->kind = kind;
 	a->ino = d_inode(path->dentry)->i_ino;
+	a->flags = ctm_fs_users(path->dentry->d_sb) ? CTM_APPEND_FUSE : 0;
 	a->dev = ctm_journal_device(d_inode(path->dentry));
 	a->pos = st.size;
 	if (kind == CTM_CHANGE_REMOVE && st.result_mask & STATX_BTIME)
@@ -683,7 +684,7 @@ static int save(struct saving *s)
 		return PTR_ERR_OR_ZERO(s->a) ?: ctm_journal_wait(s->w);
 	begun = begin_saving(s);
 	if (begun) {
-		s->a->flags = s->read ? CTM_APPEND_READ : 0;
+		s->a->flags = (s->a->flags & CTM_APPEND_FUSE) | (s->read ? CTM_APPEND_READ : 0);
 		if (!s->sized)
 			ctm_journal_add(s->w, s->a);
 		s->to = min_t(u64, s->to, s->size);

@@ -1002,6 +1002,7 @@ struct ctm_increment {
 #define CTM_APPEND_WHOLE	(1u << 3)	/* the change concerns all of the file */
 #define CTM_APPEND_ACL		(1u << 4)	/* the file has an access control list */
 #define CTM_APPEND_SAVED	(1u << 5)	/* the checkpoint of this mark has succeeded */
+#define CTM_APPEND_FUSE		(1u << 6)	/* a FUSE server has described the file */
 #define CTM_GAP_FULL		(1u << 0)	/* the journal had no room */
 #define CTM_GAP_ROOT		(1u << 1)	/* in a chroot, or another mount namespace */
 #define CTM_GAP_PATH		(1u << 2)	/* the path is too long, or cannot be searched */

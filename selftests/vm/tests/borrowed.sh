@@ -223,6 +223,14 @@ test_given_away() {
 		tries_restore && on n1 cat "$DIR/d/f" | grep -x before
 }
 
+# The file comes back only while the mount is there.
+test_forged_journal() {
+	users_directory && as n1 sh -c 'mkdir $0.lie && install -m 4755 /dev/null $0.lie/f' "$DIR" &&
+		on n1 chown root "$DIR/d" && forges "$DIR.lie" "$DIR/d" && roots_job pass "os.unlink('d/f')" &&
+		poll 30 on n1 umount "$DIR/d" && tries_restore && ! on n1 ls -l "$DIR/d/f" &&
+		forges "$DIR.lie" "$DIR/d" && tries_restore && on n1 ls "$DIR/d/f" && poll 30 on n1 umount "$DIR/d"
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -242,4 +250,5 @@ borrowed_tests() {
 	add -    "security: old contents are not put into another user's file" keeps_secret pass \
 		"open('d/f', 'r+').write('later')"
 	add -    "security: they are put into a file that the job has given away" test_given_away
+	add -    "security: changes on FUSE are not taken back on a disk" test_forged_journal
 }

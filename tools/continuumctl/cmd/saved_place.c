@@ -4,21 +4,35 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include "common/io.h"
 #include "saved_place.h"
 
+static bool only_fuse;
+
+void place_confine(const struct ctm_append *a)
+{
+	only_fuse = a && a->flags & CTM_APPEND_FUSE;
+}
+
 struct place place_find(const char *path)
 {
+	struct statfs fs;
 	struct place p;
 
 	p.directory = saved_files_open_parent(path, &p.base);
+	if (only_fuse && (fstatfs(p.directory, &fs) || fs.f_type != FUSE_SUPER_MAGIC)) {
+		place_leave(&p);
+		p.directory = -1;
+	}
 	p.exists = p.directory >= 0 && !fstatat(p.directory, p.base, &p.st, AT_SYMLINK_NOFOLLOW);
 	return p;
 }

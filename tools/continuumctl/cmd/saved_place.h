@@ -20,6 +20,12 @@ struct place {
 struct place place_find(const char *path);
 void place_leave(struct place *p);
 
+/*
+ * From now on, find only places where the entry @a may be believed; with NULL, find all. What a
+ * user's FUSE server has claimed must not be made real on a disk.
+ */
+void place_confine(const struct ctm_append *a);
+
 /* Declare a place that is left at the end of its scope. */
 #define PLACE(name, path) \
 	struct place name __attribute__((cleanup(place_leave))) = place_find(path)

@@ -1097,10 +1097,12 @@ static void go_forwards(struct undo *u)
 	for (size_t i = 0; moved && i < (size_t)u->journal->count; i++) {
 		const struct ctm_append *a = u->journal->entry[i];
 
+		place_confine(a);
 		if ((a->kind == CTM_CHANGE_RENAME || a->kind == CTM_CHANGE_REMOVE) &&
 		    !u->file[i]->created && act_as(u, a->fsuid))
 			redo_entry(a, u->file[i]);
 	}
+	place_confine(NULL);
 }
 
 static const char *describe(int error)
@@ -1323,7 +1325,9 @@ static int go_backwards(struct undo *u)
 			return error;
 		if (a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_TIMES || !a->path_len)
 			continue;
+		place_confine(a);
 		error = replay_or_do_step(u, i);
+		place_confine(NULL);
 		if (error)
 			return error;
 		note_filling(u->file[i], a, i);
