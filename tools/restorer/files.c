@@ -360,12 +360,14 @@ static void pipe_size(struct restore *r, int fd, __u64 bytes)
 			     "pipe of %llu bytes (see fs.pipe-max-size and fs.pipe-user-pages-soft)", bytes);
 }
 
-void files_name_made(struct restore *r, const char *path)
+void files_name_made(struct restore *r, int dir, const char *path)
 {
-	struct ctm_land_name arg = { .size = sizeof(arg), .fd = sys_open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC) };
+	struct ctm_land_name arg = {
+		.size = sizeof(arg), .fd = SYS(openat, dir, path, O_PATH | O_NOFOLLOW | O_CLOEXEC),
+	};
 
 	if (arg.fd < 0)
-		SYS(unlink, path);
+		SYS(unlinkat, dir, path, 0);
 	restore_must(r, arg.fd < 0 ? arg.fd : SYS(ioctl, r->dev, CTM_IOC_LAND_NAME, &arg), "the name %s", path);
 	SYS(close, arg.fd);
 }
@@ -373,13 +375,18 @@ void files_name_made(struct restore *r, const char *path)
 /* A temporary directory may be gone, or may have been on another node. */
 void files_parents_make(struct restore *r, char *path)
 {
+	const char *base;
+	long dir;
+
 	if (path[0])
 		path_check(r, path);
 	for (char *at = path + 1; path[0] && *at; at++) {
 		if (*at != '/')
 			continue;
 		*at = 0;
-		SYS(mkdir, path, 0700);
+		dir = path_open_parent(r, path, &base);
+		SYS(mkdirat, dir, base, 0700);
+		SYS(close, dir);
 		*at = '/';
 	}
 }
@@ -391,19 +398,22 @@ void files_parents_make(struct restore *r, char *path)
  */
 static long fifo_open(struct restore *r, const struct ctm_rec_file *rec)
 {
-	long made, place, fd;
+	long dir, made, place, fd;
+	const char *base;
 	struct stat st;
 	char name[32];
 
 	path_check(r, rec->path);
-	made = SYS(mknodat, AT_FDCWD, rec->path, S_IFIFO | (rec->mode & 0777), 0);
-	if (made == -ENOENT)
-		return made;
+	dir = path_open_parent(r, rec->path, &base);
+	if (dir == -ENOENT)
+		return dir;
+	made = dir < 0 ? dir : SYS(mknodat, dir, base, S_IFIFO | (rec->mode & 0777), 0);
 	if (!made)
-		files_name_made(r, rec->path);
+		files_name_made(r, dir, base);
 	else if (made != -EEXIST)
 		restore_must(r, made, "named pipe %s", rec->path);
-	place = restore_must(r, sys_open(rec->path, O_PATH | O_NOFOLLOW | O_CLOEXEC), "named pipe %s", rec->path);
+	place = restore_must(r, SYS(openat, dir, base, O_PATH | O_NOFOLLOW | O_CLOEXEC), "named pipe %s", rec->path);
+	SYS(close, dir);
 	restore_must(r, SYS(fstat, place, &st), "named pipe %s", rec->path);
 	text_format(name, sizeof(name), "/proc/self/fd/%d", (int)place);
 	if ((st.st_mode & S_IFMT) != S_IFIFO || (made && st.st_uid != rec->u[1]))

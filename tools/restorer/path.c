@@ -43,9 +43,29 @@ long path_open_directory(struct restore *r, const char *path, __u64 ino)
 	return fd;
 }
 
+static __u32 trusted_user(const struct restore *r)
+{
+	return is_privileged(r) ? 0 : r->creds->fsuid;
+}
+
+long path_open_parent(struct restore *r, const char *path, const char **base)
+{
+	size_t length = strlen(path);
+	char parent[PATH_MAX];
+
+	while (length && path[length - 1] != '/')
+		length--;
+	*base = path + length;
+	if (length >= PATH_MAX)
+		return -ENAMETOOLONG;
+	memcpy(parent, path, length);
+	parent[length] = 0;
+	return open_trusting(parent, trusted_user(r), O_PATH | O_DIRECTORY | O_CLOEXEC);
+}
+
 long path_open_saved(struct restore *r, const char *path, unsigned int flags, __u32 owner)
 {
-	long fd = open_trusting(path, is_privileged(r) ? 0 : r->creds->fsuid, flags);
+	long fd = open_trusting(path, trusted_user(r), flags);
 	struct stat st;
 
 	if (fd >= 0 && (SYS(fstat, fd, &st) ||

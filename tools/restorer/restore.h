@@ -249,6 +249,8 @@ void creds_drop(struct restore *r, unsigned int set);	/* for good; each thread c
 long path_open(struct restore *r, const char *path, unsigned int flags);	/* or -errno */
 /* For the working directory.  At home, it is also found if a directory above it is closed. */
 long path_open_directory(struct restore *r, const char *path, __u64 ino);
+/* Open the directory of @path, without following links of other users.  @base gets the last name. */
+long path_open_parent(struct restore *r, const char *path, const char **base);
 /* Like path_open() for a checkpoint, whose paths any user may have taken.  @owner had the file then. */
 long path_open_saved(struct restore *r, const char *path, unsigned int flags, __u32 owner);
 /* Fail if a privileged member is to create or watch @path, and its user could redirect that. */
@@ -314,7 +316,8 @@ int files_map(struct restore *r, __u32 id);	/* descriptor of a mappable FILE */
 int files_map_read_only(struct restore *r, __u32 id);	/* a memfd; the caller closes it */
 /* Have home report the writers of that FILE, if it is in the view.  Return false if it cannot. */
 bool files_guard(struct restore *r, __u32 id, bool shared);
-void files_name_made(struct restore *r, const char *path); /* remove @path if the restore fails */
+/* Have @path, which starts in the directory @dir, removed if the restore fails. */
+void files_name_made(struct restore *r, int dir, const char *path);
 void files_parents_make(struct restore *r, char *path);		/* create its missing directories */
 void files_pidfds(struct restore *r);		/* call when all members exist */
 void files_proc(struct restore *r);		/* call when all threads of all members exist */

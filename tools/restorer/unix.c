@@ -119,7 +119,7 @@ static void name_take(struct restore *r, int fd, const struct unix_name *name,
 		sys_nap(BIND_PAUSE_US);
 	must(r, ret, name);
 	if (name->addr.path[0])
-		files_name_made(r, name->addr.path);
+		files_name_made(r, AT_FDCWD, name->addr.path);
 	SYS(umask, before);
 }
 

@@ -231,6 +231,11 @@ test_forged_journal() {
 		forges "$DIR.lie" "$DIR/d" && tries_restore && on n1 ls "$DIR/d/f" && poll 30 on n1 umount "$DIR/d"
 }
 
+test_linked_fifo() {
+	users_directory && as n1 mkfifo -m 666 "$DIR/d/p" && roots_job "os.open('d/p', os.O_RDWR)" pass &&
+		as n1 sh -c 'mv $0/d $0/old && ln -s $0.secret $0/d' "$DIR" && tries_restore && secret_is_empty
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -251,4 +256,5 @@ borrowed_tests() {
 		"open('d/f', 'r+').write('later')"
 	add -    "security: they are put into a file that the job has given away" test_given_away
 	add -    "security: changes on FUSE are not taken back on a disk" test_forged_journal
+	add -    "security: a named pipe is not made through a user's link" test_linked_fifo
 }
