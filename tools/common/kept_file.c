@@ -459,6 +459,14 @@ static int make_from(const struct kept_file *copy, struct kept_source *from, uns
 	return result;
 }
 
+bool kept_file_is_anchored(const struct kept_file *copy)
+{
+	char top[PATH_MAX];
+
+	return copy->path[0] == '/' && !copy->path[PATH_MAX - 1] &&
+	       ancestor(copy->path, copy->depth, top) && trusted_has_parent(top, geteuid());
+}
+
 int kept_file_extract(const struct kept_file *copy, struct kept_source *from)
 {
 	if (copy->depth > CTM_KEPT_DEPTH || copy->path[PATH_MAX - 1])
@@ -470,5 +478,5 @@ int kept_file_restore(const struct kept_file *copy, size_t size)
 {
 	if (size < sizeof(*copy) || kept_file_length(copy) != size - sizeof(*copy))
 		return -EINVAL;
-	return kept_file_extract(copy, NULL);
+	return kept_file_is_anchored(copy) ? kept_file_extract(copy, NULL) : -EACCES;
 }

@@ -125,6 +125,9 @@ bool kept_file_describe(int fd, struct kept_file *copy);
  */
 bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere);
 
+/* Is the public directory above @copy safe from other users, who could put a link in its place? */
+bool kept_file_is_anchored(const struct kept_file *copy);
+
 static inline void kept_file_set_length(struct kept_file *copy, uint64_t length)
 {
 	copy->size = (uint32_t)(sizeof(*copy) + length);

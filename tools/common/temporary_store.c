@@ -263,7 +263,7 @@ static bool is_back(const struct kept_file *copy, int store, int table, int *sho
 	struct stat st;
 	int fd;
 
-	if (copy->mode & KEPT_LOST)
+	if (copy->mode & KEPT_LOST || !kept_file_is_anchored(copy))
 		return !lstat(copy->path, &st) && st.st_uid == geteuid();
 	fd = kept_file_extract(copy, &(struct store_source){ { read_store }, store }.source);
 	if (fd == -ENOSPC || fd == -EDQUOT || fd == -ENOMEM)
