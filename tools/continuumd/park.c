@@ -1122,8 +1122,9 @@ void park_guard_locks(const struct config *config, bool with_files)
 	int64_t until;
 
 	configuration = config;
-	if (!glob(PARK_DIR "/*" LOCKS, 0, NULL, &lists) && with_files)
+	if (with_files)
 		temporary_restore_files();
+	glob(PARK_DIR "/*" LOCKS, 0, NULL, &lists);
 	for (size_t i = 0; i < lists.gl_pathc; i++) {
 		const char *list = lists.gl_pathv[i];
 

@@ -17,7 +17,7 @@ void park_init(void);
 
 /*
  * Take the file locks of the saved processes.  With @with_files, first make the temporary files
- * again, which may be among the locked ones.  This needs neither the module nor the database.
+ * again, before users can take their names.  This needs neither the module nor the database.
  */
 void park_guard_locks(const struct config *config, bool with_files);
 
