@@ -74,6 +74,19 @@ static int fetch(const struct journal_copy *c, struct excerpt *e)
 	return -ESTALE;
 }
 
+/* A user who owns a directory above it may have swapped the file. A file server can map our uid. */
+static bool is_ours(int fd, bool is_new)
+{
+	static uid_t mapped;
+	struct stat st;
+
+	if (fstat(fd, &st))
+		return false;
+	if (is_new)
+		mapped = st.st_uid;
+	return st.st_uid == geteuid() || st.st_uid == mapped;
+}
+
 /* The file ends behind @bytes. The restore relies on its time, so fdatasync() would not do. */
 static int write_at(const char *path, int flags, size_t at, const void *bytes, size_t length)
 {
@@ -81,7 +94,8 @@ static int write_at(const char *path, int flags, size_t at, const void *bytes, s
 
 	if (fd < 0)
 		return -errno;
-	error = lseek(fd, (off_t)at, SEEK_SET) < 0 ? -errno : write_full(fd, bytes, length);
+	error = !is_ours(fd, flags & O_EXCL) ? -EPERM :
+		lseek(fd, (off_t)at, SEEK_SET) < 0 ? -errno : write_full(fd, bytes, length);
 	if (!error && (ftruncate(fd, (off_t)(at + length)) || fsync(fd)))
 		error = -errno;
 	close(fd);
@@ -94,7 +108,8 @@ static int replace(const char *path, const struct excerpt *e)
 	int error, directory;
 
 	snprintf(fresh, sizeof(fresh), "%s.new", path);
-	error = write_at(fresh, O_CREAT | O_TRUNC, 0, e->bytes, e->length);
+	unlink(fresh);
+	error = write_at(fresh, O_CREAT | O_EXCL, 0, e->bytes, e->length);
 	if (!error && rename(fresh, path))
 		error = -errno;
 	if (error) {
