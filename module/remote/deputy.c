@@ -277,15 +277,13 @@ struct file *ctm_deputy_next_file(struct ctm_process *p, u64 *handle)
 {
 	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
-	struct ctm_hfile *hf, *next = NULL;
+	struct ctm_hfile *next;
 	struct file *f = NULL;
 
 	if (!rf)
 		return NULL;
 	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->handle > *handle && (!next || hf->handle < next->handle))
-			next = hf;
+	next = ctm_hfile_above(rf, *handle);
 	if (next) {
 		*handle = next->handle;
 		f = get_file(next->file);

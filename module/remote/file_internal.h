@@ -82,6 +82,7 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @files: exported files (ctm_hfile.link)
  * @by_handle: @files, sorted by handle
  * @by_inode: those of the view, sorted by ctm_hfile.view_inode
+ * @by_file: @files, sorted by the addresses of their file_inode() and of their open file
  * @nfiles: length of @files
  * @ops: all operations in order of arrival (ctm_hop.all)
  * @nops: length of @ops
@@ -133,7 +134,7 @@ struct ctm_rfiles {
 	enum ctm_pause pause;
 	u64 next_handle;
 	struct list_head files;
-	struct rb_root by_handle, by_inode;
+	struct rb_root by_handle, by_inode, by_file;
 	unsigned int nfiles;
 	struct list_head ops;
 	unsigned int nops, nfull;
@@ -189,8 +190,8 @@ struct ctm_hwait {
  * @link: entry in rf->files, protected by rf->lock
  * @by_handle: entry in rf->by_handle
  * @by_inode: entry in rf->by_inode, if it has a @view_inode
- * @transfer_node: scratch space of a lock transfer, under rf->lock
- * @new_owner_has: the same; the new owner of the locks has this file open
+ * @by_file: entry in rf->by_file
+ * @new_owner_has: during a transfer of locks, their new owner has this file open; rf->lock
  * @handle: number by which the host refers to the file
  * @file: the open file
  * @view_inode: if it is served through the view, its ctm_homefs_inode(); else NULL
@@ -230,8 +231,7 @@ struct ctm_hfile {
 	struct kref ref;
 	struct ctm_rfiles *rf;
 	struct list_head link;
-	struct rb_node by_handle, by_inode;
-	struct hlist_node transfer_node;
+	struct rb_node by_handle, by_inode, by_file;
 	bool new_owner_has;
 	u64 handle;
 	struct file *file;
@@ -405,7 +405,10 @@ bool ctm_home_needs_remount(struct file *f);
 struct file *ctm_home_remount(struct file *f, unsigned int flags);
 
 /* These need rf->lock, and take no reference. */
-void ctm_hfile_link(struct ctm_hfile *hf, struct list_head *before);
+void ctm_hfile_link(struct ctm_hfile *hf);
+struct ctm_hfile *ctm_hfile_of_file(struct ctm_rfiles *rf, const struct inode *inode,
+				    const struct file *f, bool view);
+struct ctm_hfile *ctm_hfile_by_file(struct ctm_rfiles *rf, const struct ctm_hfile *after);
 struct ctm_hfile *ctm_hfile_at(struct ctm_rfiles *rf, u64 handle);
 struct ctm_hfile *ctm_hfile_above(struct ctm_rfiles *rf, u64 handle);
 struct ctm_hfile *ctm_hfile_of_inode(struct ctm_rfiles *rf, const struct inode *inode,

@@ -18,6 +18,7 @@
 
 #define handle_entry(node)	rb_entry(node, struct ctm_hfile, by_handle)
 #define inode_entry(node)	rb_entry(node, struct ctm_hfile, by_inode)
+#define file_entry(node)	rb_entry_safe(node, struct ctm_hfile, by_file)
 
 static bool has_lower_handle(struct rb_node *a, const struct rb_node *b)
 {
@@ -36,14 +37,37 @@ static int compare_inode(const void *inode, const struct rb_node *node)
 	return (inode > other) - (inode < other);
 }
 
-/* Add @hf to its table, in front of the list entry @before. */
-void ctm_hfile_link(struct ctm_hfile *hf, struct list_head *before)
+/* The addresses are only compared. */
+struct file_key {
+	const struct inode *inode;
+	const struct file *file;
+};
+
+static int compare_file(const void *key, const struct rb_node *node)
+{
+	const struct file *f = file_entry(node)->file;
+	const struct file_key *k = key;
+
+	if (k->inode != file_inode(f))
+		return k->inode < file_inode(f) ? -1 : 1;
+	return (k->file > f) - (k->file < f);
+}
+
+static bool has_lower_file(struct rb_node *a, const struct rb_node *b)
+{
+	const struct file *f = file_entry(a)->file;
+
+	return compare_file(&(struct file_key){ file_inode(f), f }, b) < 0;
+}
+
+void ctm_hfile_link(struct ctm_hfile *hf)
 {
 	struct ctm_rfiles *rf = hf->rf;
 
 	lockdep_assert_held(&rf->lock);
-	list_add_tail(&hf->link, before);
+	list_add_tail(&hf->link, &rf->files);
 	rb_add(&hf->by_handle, &rf->by_handle, has_lower_handle);
+	rb_add(&hf->by_file, &rf->by_file, has_lower_file);
 	rf->nfiles++;
 	if (hf->view_inode) {
 		rb_add(&hf->by_inode, &rf->by_inode, has_lower_inode);
@@ -81,6 +105,7 @@ static void hfile_unlink(struct ctm_hfile *hf)
 
 	list_del(&hf->link);
 	rb_erase(&hf->by_handle, &rf->by_handle);
+	rb_erase(&hf->by_file, &rf->by_file);
 	rf->nfiles--;
 	if (hf->view_inode) {
 		rb_erase(&hf->by_inode, &rf->by_inode);
@@ -123,6 +148,49 @@ struct ctm_hfile *ctm_hfile_of_inode(struct ctm_rfiles *rf, const struct inode *
 
 	lockdep_assert_held(&rf->lock);
 	return node ? inode_entry(node) : NULL;
+}
+
+/* An open file can have two entries: one in the @view, and one as an exported file. */
+struct ctm_hfile *ctm_hfile_of_file(struct ctm_rfiles *rf, const struct inode *inode,
+				    const struct file *f, bool view)
+{
+	const struct file_key key = { inode, f };
+	struct rb_node *node;
+
+	lockdep_assert_held(&rf->lock);
+	rb_for_each(node, &key, &rf->by_file, compare_file)
+		if (!!file_entry(node)->view_inode == view)
+			break;
+	return file_entry(node);
+}
+
+/* Return the entry that follows @after, or the first. Those of one file_inode() are adjacent. */
+struct ctm_hfile *ctm_hfile_by_file(struct ctm_rfiles *rf, const struct ctm_hfile *after)
+{
+	lockdep_assert_held(&rf->lock);
+	return file_entry(after ? rb_next(&after->by_file) : rb_first(&rf->by_file));
+}
+
+/* Return the first exported file above the handle @after, with a reference; or NULL. */
+static struct ctm_hfile *next_exported(struct ctm_rfiles *rf, u64 after, bool only_due)
+{
+	struct ctm_hfile *hf;
+
+	cond_resched();
+	spin_lock(&rf->lock);
+	hf = ctm_hfile_above(rf, after);
+	while (hf && (hf->view_inode || (only_due && !READ_ONCE(hf->ready_due))))
+		hf = hf->handle > rf->next_handle ? NULL :
+		     rb_entry_safe(rb_next(&hf->by_handle), struct ctm_hfile, by_handle);
+	if (hf)
+		kref_get(&hf->ref);
+	spin_unlock(&rf->lock);
+	return hf;
+}
+
+struct ctm_hfile *ctm_hfile_next(struct ctm_rfiles *rf, u64 after)
+{
+	return next_exported(rf, after, false);
 }
 
 /* ---- the files ---- */
@@ -229,22 +297,6 @@ static void send_ready(struct ctm_hfile *hf)
 	ctm_rw_send(hf->rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0, false);
 }
 
-static struct ctm_hfile *next_due(struct ctm_rfiles *rf, u64 after)
-{
-	struct ctm_hfile *hf, *found = NULL;
-
-	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link) {
-		if (hf->handle > after && READ_ONCE(hf->ready_due)) {
-			kref_get(&hf->ref);
-			found = hf;
-			break;
-		}
-	}
-	spin_unlock(&rf->lock);
-	return found;
-}
-
 void ctm_hfiles_send_ready(struct ctm_rfiles *rf)
 {
 	struct ctm_hfile *hf;
@@ -252,7 +304,7 @@ void ctm_hfiles_send_ready(struct ctm_rfiles *rf)
 
 	if (!xchg(&rf->ready_due, false))
 		return;
-	while ((hf = next_due(rf, after))) {
+	while ((hf = next_exported(rf, after, true))) {
 		after = hf->handle;
 		send_ready(hf);
 		ctm_hfile_put(hf);
@@ -386,17 +438,17 @@ int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 		return -ENOMEM;
 	new->member = ctm_hsock_member(rf->p, f);
 	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->file == f && !hf->view_inode) {
-			*handle = hf->handle;
-			goto out;
-		}
+	hf = ctm_hfile_of_file(rf, file_inode(f), f, false);
+	if (hf) {
+		*handle = hf->handle;
+		goto out;
+	}
 	err = rf->closed ? -ESRCH : rf->nfiles - rf->nviews == CTM_RFILES_MAX ? -EMFILE : 0;
 	if (err)
 		goto out;
 	*handle = new->handle = ++rf->next_handle;
 	WRITE_ONCE(rf->passes_creds, (rf->nfiles && rf->passes_creds) || passes_creds(f));
-	ctm_hfile_link(new, &rf->files);
+	ctm_hfile_link(new);
 	new = NULL;
 out:
 	spin_unlock(&rf->lock);
@@ -408,22 +460,15 @@ out:
 int ctm_home_insert(struct ctm_hop *op, struct ctm_hfile *hf)
 {
 	struct ctm_rfiles *rf = op->rf;
-	struct ctm_hfile *next;
 	int err;
 
 	spin_lock(&rf->lock);
 	err = op->dead || rf->closed ? -EIO :
 	      rf->nfiles - rf->nviews == CTM_RFILES_MAX ? -EMFILE : 0;
-	list_for_each_entry(next, &rf->files, link) {
-		if (next->view_inode)
-			continue;
-		if (next->handle == hf->handle)
-			err = -ENOMEM;	/* an earlier attempt got there first: have it repeated */
-		if (next->handle >= hf->handle)
-			break;
-	}
+	if (ctm_hfile_at(rf, hf->handle))
+		err = -ENOMEM;		/* an earlier attempt got there first: have it repeated */
 	if (!err) {
-		ctm_hfile_link(hf, &next->link);
+		ctm_hfile_link(hf);
 		rf->next_handle = max(rf->next_handle, hf->handle);
 		kref_get(&hf->ref);
 		op->hf = hf;
@@ -488,7 +533,7 @@ static int inherit_one(struct ctm_rfiles *rf, const struct file_copy *c)
 	spin_lock(&rf->lock);
 	/* ctm_home_inherit() holds rf->send, so the handle cannot have been added meanwhile. */
 	if (!rf->closed) {
-		ctm_hfile_link(new, &rf->files);
+		ctm_hfile_link(new);
 		rf->next_handle = max(rf->next_handle, c->handle);
 		new = NULL;
 	}
@@ -557,22 +602,6 @@ struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflag
 	set_successor(hf, f);
 	ctm_hfile_put(hf);
 	return f;
-}
-
-/* The list is sorted by handle. */
-struct ctm_hfile *ctm_hfile_next(struct ctm_rfiles *rf, u64 after)
-{
-	struct ctm_hfile *hf, *found = NULL;
-
-	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->handle > after && !hf->view_inode) {
-			kref_get(&hf->ref);
-			found = hf;
-			break;
-		}
-	spin_unlock(&rf->lock);
-	return found;
 }
 
 /* Handles CTM_RPC_FORK_FILES. Each child asks separately for any file that the reply omits. */

@@ -16,7 +16,6 @@
  */
 #include <linux/fdtable.h>
 #include <linux/fs.h>
-#include <linux/hashtable.h>
 #include <linux/pid.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/task.h>
@@ -120,7 +119,7 @@ bool ctm_file_has_lock(struct file *f)
  * @numbered: @to is a numbered owner, which has all files that stay at home; else it is a table
  * @pid: what F_GETLK reports from now on
  * @tgid: the process that has the table
- * @files: the files that stay at home, by the address of their struct file
+ * @rf: has the files that stay at home
  */
 struct transfer {
 	const void *from;
@@ -128,17 +127,23 @@ struct transfer {
 	bool numbered;
 	pid_t pid;
 	struct pid *tgid;
-	DECLARE_HASHTABLE(files, 6);
+	struct ctm_rfiles *rf;
 };
 
-static struct ctm_hfile *find_hfile(struct transfer *t, const struct file *f)
+/* Return the entry of @f, if its @inode has ever had a lock. */
+static struct ctm_hfile *find_hfile(struct ctm_rfiles *rf, const struct inode *inode,
+				    const struct file *f)
 {
-	struct ctm_hfile *hf;
+	if (!locks_inode_context(inode))
+		return NULL;
+	return ctm_hfile_of_file(rf, inode, f, true) ?: ctm_hfile_of_file(rf, inode, f, false);
+}
 
-	hash_for_each_possible(t->files, hf, transfer_node, (unsigned long)f)
-		if (hf->file == f)
-			return hf;
-	return NULL;
+static bool new_owner_has(const struct transfer *t, const struct inode *inode, const struct file *f)
+{
+	const struct ctm_hfile *hf = find_hfile(t->rf, inode, f);
+
+	return hf && hf->new_owner_has;
 }
 
 /*
@@ -154,7 +159,6 @@ static void transfer_inode(struct transfer *t, struct file *f)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
 	struct file_lock_core *l;
-	struct ctm_hfile *hf;
 
 	if (!ctx)
 		return;
@@ -164,8 +168,7 @@ static void transfer_inode(struct transfer *t, struct file *f)
 	list_for_each_entry(l, &ctx->flc_posix, flc_list) {
 		if (l->flc_owner != t->from)
 			continue;
-		hf = find_hfile(t, l->flc_file);
-		if (!hf || !hf->new_owner_has)
+		if (!new_owner_has(t, file_inode(f), l->flc_file))
 			l->flc_file = f;
 		/* Deadlock detection on another file reads the owner without this lock. */
 		WRITE_ONCE(l->flc_owner, t->to);
@@ -179,9 +182,9 @@ out:
  * A flock(2) lock still has the pid of the copy that left, or the deputy's. Give it that of the
  * first member that has its file open, so that /proc shows it again in the capsule.
  */
-static void name_flock(struct file *f, struct pid *tgid)
+static void name_flocks(const struct transfer *t, struct inode *inode)
 {
-	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_context *ctx = locks_inode_context(inode);
 	struct file_lock_core *l;
 
 	if (!ctx)
@@ -189,61 +192,74 @@ static void name_flock(struct file *f, struct pid *tgid)
 	spin_lock(&ctx->flc_lock);
 	rcu_read_lock();
 	list_for_each_entry(l, &ctx->flc_flock, flc_list)
-		if (l->flc_owner == f &&
-		    ns_of_pid(find_pid_ns(l->flc_pid, &init_pid_ns)) != ns_of_pid(tgid))
-			l->flc_pid = pid_nr(tgid);
+		if (new_owner_has(t, inode, l->flc_file) &&
+		    ns_of_pid(find_pid_ns(l->flc_pid, &init_pid_ns)) != ns_of_pid(t->tgid))
+			l->flc_pid = pid_nr(t->tgid);
 	rcu_read_unlock();
+	spin_unlock(&ctx->flc_lock);
+}
+
+static void pass_flocks_on(struct ctm_rfiles *rf, struct inode *inode)
+{
+	struct file_lock_context *ctx = locks_inode_context(inode);
+	const struct ctm_hfile *hf;
+	struct file_lock_core *l;
+
+	spin_lock(&ctx->flc_lock);
+	list_for_each_entry(l, &ctx->flc_flock, flc_list) {
+		hf = find_hfile(rf, inode, l->flc_file);
+		if (!hf || !hf->successor)
+			continue;
+		l->flc_file = hf->successor;
+		l->flc_owner = hf->successor;
+		l->flc_pid = hf->successor_pid;
+	}
 	spin_unlock(&ctx->flc_lock);
 }
 
 void ctm_hlock_pass_on(struct ctm_rfiles *rf)
 {
-	struct file_lock_context *ctx;
-	struct file_lock_core *l;
-	struct ctm_hfile *hf;
+	struct ctm_hfile *hf = NULL;
+	struct inode *done = NULL;
 
 	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link) {
-		if (!hf->successor)
+	while ((hf = ctm_hfile_by_file(rf, hf))) {
+		if (!hf->successor || file_inode(hf->file) == done)
 			continue;
-		ctx = locks_inode_context(file_inode(hf->file));
-		spin_lock(&ctx->flc_lock);
-		list_for_each_entry(l, &ctx->flc_flock, flc_list) {
-			if (l->flc_file != hf->file)
-				continue;
-			l->flc_file = hf->successor;
-			l->flc_owner = hf->successor;
-			l->flc_pid = hf->successor_pid;
-		}
-		spin_unlock(&ctx->flc_lock);
+		done = file_inode(hf->file);
+		pass_flocks_on(rf, done);
 	}
 	spin_unlock(&rf->lock);
 }
 
 /* The two locks keep files from being closed meanwhile; a later close finds the new owner. */
-static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, struct transfer *t)
+static void transfer_locks(struct files_struct *table, struct transfer *t)
 {
+	struct ctm_rfiles *rf = t->rf;
+	struct inode *done = NULL;
 	struct ctm_hfile *hf;
 	unsigned int fd;
 
 	spin_lock(&rf->lock);
 	spin_lock(&table->file_lock);
-	list_for_each_entry(hf, &rf->files, link) {
+	list_for_each_entry(hf, &rf->files, link)
 		hf->new_owner_has = t->numbered;
-		hash_add(t->files, &hf->transfer_node, (unsigned long)hf->file);
-	}
 	for (fd = 0; !t->numbered && fd < files_fdtable(table)->max_fds; fd++) {
-		hf = find_hfile(t, files_lookup_fd_locked(table, fd));
+		const struct file *f = files_lookup_fd_locked(table, fd);
+
+		hf = f ? find_hfile(rf, file_inode(f), f) : NULL;
 		if (hf)
 			hf->new_owner_has = true;
 	}
 	/* Closing an O_PATH descriptor removes no locks. */
-	list_for_each_entry(hf, &rf->files, link) {
-		if (!hf->new_owner_has || hf->file->f_mode & FMODE_PATH)
+	for (hf = NULL; (hf = ctm_hfile_by_file(rf, hf)); ) {
+		if (!hf->new_owner_has || hf->file->f_mode & FMODE_PATH ||
+		    file_inode(hf->file) == done)
 			continue;
+		done = file_inode(hf->file);
 		transfer_inode(t, hf->file);
 		if (!t->numbered)
-			name_flock(hf->file, t->tgid);
+			name_flocks(t, done);
 	}
 	spin_unlock(&table->file_lock);
 	spin_unlock(&rf->lock);
@@ -319,7 +335,7 @@ static void hand_over(struct ctm_rfiles *rf, const struct ctm_locker *m, bool le
 {
 	struct task_struct *task = thread_of(m->tgid);
 	void *number = owner_of(rf, m->pid);
-	struct transfer t = { .numbered = leave, .tgid = m->tgid };
+	struct transfer t = { .numbered = leave, .tgid = m->tgid, .rf = rf };
 
 	if (!task)
 		return;
@@ -328,9 +344,10 @@ static void hand_over(struct ctm_rfiles *rf, const struct ctm_locker *m, bool le
 	t.to = leave ? number : task->files;
 	t.pid = leave ? READ_ONCE(ctm_home_server(rf)->deputy_tgid) : pid_nr(m->tgid);
 	if (task->files)
-		transfer_locks(rf, task->files, &t);
+		transfer_locks(task->files, &t);
 	task_unlock(task);
 	put_task_struct(task);
+	cond_resched();
 }
 
 static void forget_lockers(struct ctm_rfiles *rf)

@@ -48,23 +48,6 @@ struct table {
 static LIST_HEAD(tables);
 static DEFINE_MUTEX(tables_lock);
 
-static struct ctm_hfile *find_entry(struct ctm_rfiles *rf, const struct file *f)
-{
-	struct ctm_hfile *hf = NULL;
-
-	/* A file of an overlay gets another inode when it is copied up. */
-	if (ctm_homefs_inode(f) != file_inode(f)) {
-		list_for_each_entry(hf, &rf->files, link)
-			if (hf->file == f && hf->view_inode)
-				return hf;
-		return NULL;
-	}
-	do
-		hf = ctm_hfile_of_inode(rf, file_inode(f), hf);
-	while (hf && hf->file != f);
-	return hf;
-}
-
 static u64 unused_handle(struct ctm_rfiles *rf)
 {
 	u64 handle;
@@ -96,7 +79,7 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, 
 		return -ETXTBSY;
 	}
 	spin_lock(&rf->lock);
-	hf = find_entry(rf, f);
+	hf = ctm_hfile_of_file(rf, file_inode(f), f, true);
 	if (hf) {
 		*handle = hf->handle;
 	} else if (rf->closed || rf->nviews == CTM_FILES_MAX) {
@@ -104,7 +87,7 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, 
 	} else {
 		*handle = unused_handle(rf);
 		new->handle = *handle;
-		ctm_hfile_link(new, &rf->files);
+		ctm_hfile_link(new);
 		new = NULL;
 	}
 	spin_unlock(&rf->lock);
