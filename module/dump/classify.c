@@ -944,6 +944,7 @@ static bool has_epoll(struct ctm_tgroups *tree)
 	bool any = false;
 
 	ctm_each_tgroup(m, tree) {
+		cond_resched();
 		task_lock(m->leader);
 		any |= m->leader->files && iterate_fd(m->leader->files, 0, fd_of_epoll, NULL);
 		task_unlock(m->leader);

@@ -151,7 +151,7 @@ void ctm_pipe_note_restored(struct ctm_process *p, struct pid_namespace *ns)
 	rcu_read_lock();
 	idr_for_each_entry(&ns->idr, pid, nr) {
 		t = pid_task(pid, PIDTYPE_TGID);
-		if (!t)
+		if (!t || READ_ONCE(t->files) == READ_ONCE(rcu_dereference(t->real_parent)->files))
 			continue;
 		task_lock(t);
 		iterate_fd(t->files, 0, note_restored, p);

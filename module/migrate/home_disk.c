@@ -185,10 +185,12 @@ static void note_inherited(const struct heritage *h)
 	struct file *f;
 	int next = 0;
 
-	while ((next = iterate_fd(current->files, next, take_written, &f))) {
+	while (!fatal_signal_pending(current) &&
+	       (next = iterate_fd(current->files, next, take_written, &f))) {
 		if (!is_log(h, f))
 			ctm_home_disk_open(h->p, f);
 		fput(f);
+		cond_resched();
 	}
 }
 

@@ -211,13 +211,15 @@ static bool is_receiving(u32 nr)
 	       nr == __NR_accept || nr == __NR_accept4;
 }
 
-static int note_file(const void *wait, struct file *f, unsigned int fd)
+static void note_file(struct wait *w, struct files_struct *table)
 {
-	struct wait *w = (struct wait *)wait;
+	struct file *f;
 
-	w->reads = fd == w->fd ? f : NULL;
-	w->holders = file_count(f);
-	return 1;
+	spin_lock(&table->file_lock);
+	f = files_lookup_fd_locked(table, w->fd);
+	w->reads = f;
+	w->holders = f ? file_count(f) : 0;
+	spin_unlock(&table->file_lock);
 }
 
 /* Return how often @t has been switched out, if it waits for input. */
@@ -232,7 +234,7 @@ static unsigned long note_reader(struct task_struct *t, struct wait *w)
 	    user_64bit_mode(regs) && is_receiving(READ_ONCE(regs->orig_ax)) &&
 	    READ_ONCE(regs->ax) == NO_RESULT) {
 		w->fd = READ_ONCE(regs->di);
-		iterate_fd(t->files, w->fd, note_file, w);
+		note_file(w, t->files);
 	}
 	task_unlock(t);
 	return w->reads ? READ_ONCE(t->nvcsw) + READ_ONCE(t->nivcsw) : 0;
