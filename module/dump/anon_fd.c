@@ -604,7 +604,8 @@ static int put_entries(struct ctm_dump *c, const struct ctm_open *o, const char 
 	if (!all)
 		return -ENOMEM;
 	for (line = info, i = 0; !err && (line = value_of(line, "tfd:")); i++)
-		err = parse_entry(c, o, line, ranks, &all[i]);
+		err = parse_entry(c, o, line, ranks, &all[i]) ?:
+		      ctm_files_go_on(&ctm_state(c)->files);
 	sort(all, n, sizeof(*all), compare_ranks, NULL);
 	for (i = 0; !err && i < n; i++)
 		err = all[i].adder ? put_off_entry(c, o, &all[i].r, all[i].adder) :

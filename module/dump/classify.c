@@ -577,17 +577,13 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
  */
 static struct ctm_open *find_mapped(struct ctm_files *t, const struct file *f)
 {
-	unsigned int i;
+	struct ctm_open *o;
 
-	for (i = t->n; i--; ) {
-		const struct file *o = t->o[i].file;
-
-		if (t->o[i].mapped &&
-		    (o == f || (path_equal(file_user_path(o), file_user_path(f)) &&
-				!((o->f_flags ^ f->f_flags) & O_ACCMODE))))
-			return &t->o[i];
-	}
-	return NULL;
+	ctm_each_open(o, t, file_inode(f))
+		if (o->mapped && path_equal(file_user_path(o->file), file_user_path(f)) &&
+		    !((o->file->f_flags ^ f->f_flags) & O_ACCMODE))
+			break;
+	return o;
 }
 
 /*
@@ -607,7 +603,7 @@ static int make_room(struct ctm_files *t)
 	if (want > MAPPED_MAX)
 		return -EMFILE;
 	want += want - t->n - t->nsegments;
-	o = kvcalloc(want, sizeof(*o), GFP_KERNEL);
+	o = kvcalloc(want, sizeof(*o), GFP_KERNEL_ACCOUNT);
 	if (!o)
 		return -ENOMEM;
 	memcpy(o, t->o, t->n * sizeof(*o));
@@ -810,15 +806,16 @@ static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
 		ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));
 }
 
-static void map_areas(struct ctm_files *t, struct ctm_areas *as)
+static int map_areas(struct ctm_files *t, struct ctm_areas *as)
 {
 	unsigned int i;
+	int err = 0;
 
-	for (i = 0; i < as->n; i++) {
+	for (i = 0; !err && i < as->n; i++) {
 		struct ctm_area *a = &as->a[i];
 		struct ctm_open *o;
 
-		cond_resched();			/* this loop is quadratic */
+		err = ctm_files_go_on(t);
 		if (!a->file || a->refused || map_view(t, a))
 			continue;
 		if (is_carried(t, a)) {
@@ -831,6 +828,7 @@ static void map_areas(struct ctm_files *t, struct ctm_areas *as)
 		if (t->c)
 			map_area(t, a, o);
 	}
+	return err;
 }
 
 /* An address space holds a reference to its executable. */
@@ -847,40 +845,47 @@ static void count_program(struct ctm_files *t, const struct ctm_areas *as)
 	fput(exe);
 }
 
+static void classify_and_validate(struct ctm_files *t, struct ctm_open *o)
+{
+	if (o->mapped)
+		return;
+	t->unsure = false;
+	classify_one(t, o);
+	validate_owner(o);
+	validate_in_flight(o);
+	validate_locks(t, o);
+	refuse_shared(t, o);
+	o->unsure = t->unsure;
+}
+
+static int for_each_file(struct ctm_files *t, void (*step)(struct ctm_files *t, struct ctm_open *o))
+{
+	unsigned int i;
+	int err = 0;
+
+	for (i = 0; !err && i < t->n; i++) {
+		step(t, &t->o[i]);
+		err = ctm_files_go_on(t);
+	}
+	return err;
+}
+
 int ctm_files_classify(struct ctm_files *t)
 {
 	struct ctm_tgroup *m;
-	unsigned int i;
-	int err = ctm_segments_get(t) ?: ctm_view_find_removed(t);
+	int err = ctm_segments_get(t) ?: ctm_view_find_removed(t) ?: make_room(t);
 
 	t->homefs = ctm_homefs(t->p, t->fork, t->checkpoint);
-	if (!err)
-		err = make_room(t);
-	if (!err)
-		add_segments(t);
-	if (!err)
-		ctm_each_tgroup(m, t->tree)
-			map_areas(t, &m->areas);
-	if (!err)
-		ctm_each_tgroup(m, t->tree)
-			count_program(t, &m->areas);
-	for (i = 0; !err && i < t->n; i++)
-		ctm_view_separate(t, &t->o[i]);
-	for (i = 0; !err && i < t->n; i++) {
-		if (t->o[i].mapped)
-			continue;
-		cond_resched();
-		t->unsure = false;
-		classify_one(t, &t->o[i]);
-		validate_owner(&t->o[i]);
-		validate_in_flight(&t->o[i]);
-		validate_locks(t, &t->o[i]);
-		refuse_shared(t, &t->o[i]);
-		t->o[i].unsure = t->unsure;
-	}
-	for (i = 0; !err && i < t->n; i++)
-		ctm_view_validate(t, &t->o[i]);
-	return err;
+	if (err)
+		return err;
+	ctm_files_start_clock(t);
+	add_segments(t);
+	ctm_each_tgroup(m, t->tree)
+		err = err ?: map_areas(t, &m->areas);
+	ctm_each_tgroup(m, t->tree)
+		count_program(t, &m->areas);
+	return err ?: for_each_file(t, ctm_view_separate) ?:
+	       for_each_file(t, classify_and_validate) ?: for_each_file(t, ctm_view_validate);
 }
 
 /* ---- explain ---- */
@@ -989,8 +994,10 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 		err = ctm_files_get(&t, tree);
 	if (!err)
 		err = ctm_files_classify(&t);
-	for (i = 0; !err && i < t.n; i++)
+	for (i = 0; !err && i < t.n; i++) {
 		explain_one(x, &t, &t.o[i], buf);
+		err = ctm_files_go_on(&t);
+	}
 	if (!err && x->offer)
 		ctm_explain_offered(x, &t);
 	if (!err && count_home(&t) > CTM_RFILES_MAX)
@@ -999,6 +1006,8 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 	if (err == -EMFILE)
 		ctm_stop(x, "has more than %u open files or %u descriptors: %s", CTM_FILES_MAX,
 			 CTM_FDS_MAX, ctm_refusal_text(x->checkpoint));
+	else if (err == -E2BIG)
+		ctm_stop(x, CTM_FILES_TOO_MANY ": %s", ctm_refusal_text(x->checkpoint));
 	else if (err == -ESRCH && tree->n > 1)
 		ctm_stop(x, "one of its processes is exiting: try again");
 	else if (err)

@@ -27,6 +27,8 @@
 #include "remote/file.h"
 #include "remote/pipe_close.h"
 
+#define CPU_SECONDS	30	/* for examining the files of one process */
+
 struct fill {
 	struct ctm_files *t;
 	struct ctm_tgroup *of;
@@ -212,14 +214,35 @@ int ctm_files_get(struct ctm_files *t, struct ctm_tgroups *tree)
 			return -EMFILE;
 		t->fd_room = n;
 		t->room = min(n, CTM_FILES_MAX);
-		t->o = kvcalloc(t->room, sizeof(*t->o), GFP_KERNEL);
-		t->fd = kvcalloc(t->fd_room, sizeof(*t->fd), GFP_KERNEL);
+		t->o = kvcalloc(t->room, sizeof(*t->o), GFP_KERNEL_ACCOUNT);
+		t->fd = kvcalloc(t->fd_room, sizeof(*t->fd), GFP_KERNEL_ACCOUNT);
 		t->hash_bits = order_base_2(t->room);
-		t->hash = kvcalloc(2ul << t->hash_bits, sizeof(*t->hash), GFP_KERNEL);
+		t->hash = kvcalloc(2ul << t->hash_bits, sizeof(*t->hash), GFP_KERNEL_ACCOUNT);
 		t->inodes = t->hash + (1ul << t->hash_bits);
 		err = t->o && t->fd && t->hash ? files_read_all(t) : -ENOMEM;
 	} while (err == -ENOBUFS);
 	return err;
+}
+
+void ctm_files_start_clock(struct ctm_files *t)
+{
+	t->since_ns = READ_ONCE(current->se.sum_exec_runtime);
+}
+
+int ctm_files_go_on(struct ctm_files *t)
+{
+	u64 before = t->since_ns;
+
+	cond_resched();
+	ctm_files_start_clock(t);
+	t->spent_ns += t->since_ns - before;
+	if (fatal_signal_pending(current))
+		return -EINTR;
+	if (READ_ONCE(t->tree->m[0].leader->signal->flags) & SIGNAL_GROUP_EXIT)
+		return -ESRCH;
+	if (t->spent_ns < CPU_SECONDS * NSEC_PER_SEC)
+		return 0;
+	return t->c ? ctm_fail(t->c, -E2BIG, CTM_FILES_TOO_MANY) : -E2BIG;
 }
 
 void ctm_files_put(struct ctm_files *t)

@@ -668,13 +668,14 @@ static int put_fds(struct ctm_dump *c, struct ctm_files *t)
 
 		err = ctm_put(c, CTM_REC_FD, &r, sizeof(r));
 	}
+	ctm_files_start_clock(t);
 	for (e = first; !err && e < end; e++) {
 		const struct ctm_open *o = &t->o[e->open];
 
 		if (o->kind == CTM_FILE_EPOLL && o->holder == m && o->fd == e->fd)
 			err = ctm_epoll_entries(c, o);
 		if (o->relock)
-			err = ctm_put_locks(c, o, e);
+			err = ctm_put_locks(c, o, e) ?: ctm_files_go_on(t);
 	}
 	return err ?: ctm_epoll_late_entries(c);
 }

@@ -456,6 +456,7 @@ struct ctm_files {
 	u32 *hash;			/* ids hashed by file, except for mapping-only entries */
 	u32 *inodes;			/* all ids, hashed by inode; allocated with @hash */
 	unsigned int hash_bits;
+	u64 spent_ns, since_ns;		/* CPU time; see ctm_files_go_on() */
 	u64 installed_bytes;		/* of open files of packages that the checkpoint has */
 	u64 mapped_bytes[2];		/* of the saved files; [1] has those that it changes */
 	struct ctm_fdent *fd;
@@ -505,9 +506,24 @@ void ctm_files_put(struct ctm_files *t);	/* accepts a zeroed struct */
  * ctm_files_classify() - count the references from areas and decide how each file migrates
  * @t: file table. The members' areas must have been listed.
  *
- * Return: 0, -ENOMEM or -EMFILE.
+ * Return: 0, -ENOMEM, -EMFILE or an error of ctm_files_go_on().
  */
 int ctm_files_classify(struct ctm_files *t);
+
+#define CTM_FILES_TOO_MANY	"has more files, mappings or locks than can be examined in time"
+
+/* Count the current task's CPU time from now on, until the last ctm_files_go_on(). */
+void ctm_files_start_clock(struct ctm_files *t);
+/**
+ * ctm_files_go_on() - reschedule, and check that the files have not taken too much CPU time
+ * @t: file table
+ *
+ * Many steps compare one file with all others, or with all areas or locks. A user can make that
+ * take hours. Each loop over such steps calls this.
+ *
+ * Return: 0, -E2BIG if the time is used up, -ESRCH if the process was killed, or -EINTR.
+ */
+int ctm_files_go_on(struct ctm_files *t);
 
 /**
  * ctm_mem_device_path() - name a device that has no state and is the same on every node

@@ -33,11 +33,18 @@ static bool has_lock_of(struct list_head *list, const void *owner)
 /* The owner of a POSIX lock is a descriptor table. The pointer is only compared. */
 static bool owned_by_member(struct list_head *list, const struct ctm_tgroups *tree)
 {
+	const void *last = NULL;
+	struct file_lock_core *l;
 	struct ctm_tgroup *m;
 
-	ctm_each_tgroup(m, tree)
-		if (has_lock_of(list, READ_ONCE(m->leader->files)))
-			return true;
+	list_for_each_entry(l, list, flc_list) {
+		if (l->flc_owner == last || l->flc_flags & FL_OFDLCK)
+			continue;
+		last = l->flc_owner;
+		ctm_each_tgroup(m, tree)
+			if (READ_ONCE(m->leader->files) == last)
+				return true;
+	}
 	return false;
 }
 
@@ -77,11 +84,12 @@ unsigned int ctm_file_flock(struct file *f)
 	return how;
 }
 
-static bool holds_posix(const struct ctm_files *t, const void *owner)
+/* Return 1, 0 or -errno. */
+static int holds_posix(struct ctm_files *t, const void *owner)
 {
 	struct file_lock_context *ctx;
 	unsigned int i;
-	bool ret = false;
+	int ret = 0;
 
 	for (i = 0; !ret && i < t->n; i++) {
 		ctx = t->o[i].locked ? locks_inode_context(file_inode(t->o[i].file)) : NULL;
@@ -90,6 +98,7 @@ static bool holds_posix(const struct ctm_files *t, const void *owner)
 		spin_lock(&ctx->flc_lock);
 		ret = has_lock_of(&ctx->flc_posix, owner);
 		spin_unlock(&ctx->flc_lock);
+		ret = ctm_files_go_on(t) ?: ret;
 	}
 	return ret;
 }
@@ -102,10 +111,13 @@ int ctm_put_lockers(struct ctm_dump *c, struct ctm_files *t)
 	if (t->fork || t->checkpoint || !t->at_home)
 		return 0;
 	ctm_rfile_locker(c->p, 0, NULL);	/* clear what an aborted attempt left */
+	ctm_files_start_clock(t);
 	ctm_each_tgroup(m, t->tree) {
 		struct pid *tgid;
 
-		if (err || !holds_posix(t, READ_ONCE(m->leader->files)))
+		cond_resched();
+		err = err ?: holds_posix(t, READ_ONCE(m->leader->files));
+		if (err <= 0)
 			continue;
 		tgid = get_task_pid(m->leader, PIDTYPE_TGID);
 		err = tgid ? ctm_rfile_locker(c->p, m->e.pid, tgid) : -ESRCH;

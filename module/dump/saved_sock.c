@@ -280,6 +280,7 @@ static const struct ctm_open *find_by(const struct ctm_files *t, const struct ct
 {
 	const struct ctm_open *other;
 
+	cond_resched();
 	for (other = t->o; other < t->o + t->n; other++)
 		if (match(other, arg) && is_remote(other) == is_remote(o))
 			return other;
@@ -354,7 +355,7 @@ static int check_datagrams(struct sock_table *st, struct ctm_open *o)
 	int n;
 
 	for (nr = 0; nr < o->sock->unread; nr++) {
-		n = read_part(st->c, o, CTM_SOCK_UNREAD, nr, NULL);
+		n = ctm_files_go_on(st->t) ?: read_part(st->c, o, CTM_SOCK_UNREAD, nr, NULL);
 		if (n < (int)sizeof(*m))
 			return n < 0 ? n : -EIO;
 		if (!m->from && has_rival)
@@ -380,12 +381,13 @@ int ctm_saved_socks_prepare(struct ctm_dump *c, struct ctm_files *t)
 	WRITE_ONCE(c->p->sockets_saved, true);
 	xa_init(&st.by_ino);
 	err = describe_all(&st);
+	ctm_files_start_clock(t);
 	for (o = t->o; !err && o < end; o++)
 		if (o->sock && o->sock->link == CTM_LINK_LISTENS)
 			err = link_clients(&st, o);
 	for (o = t->o; !err && o < end; o++)
 		if (o->sock)
-			err = link_one(&st, o);
+			err = link_one(&st, o) ?: ctm_files_go_on(t);
 	for (o = t->o; !err && o < end; o++)
 		if (o->kind == CTM_FILE_INET && o->sock->type == SOCK_DGRAM && o->sock->unread)
 			err = check_datagrams(&st, o);

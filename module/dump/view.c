@@ -130,6 +130,9 @@ static bool has_other_users(const struct ctm_files *t, const struct ctm_open *o)
 	unsigned int i;
 
 	ctm_homefs_users(inode, &readers, &writers);
+	if (o->file->f_mode & FMODE_WRITE ? writers <= 1 && readers <= 0 :
+					    writers <= 0 && !o->changes_memory)
+		return false;
 	for (i = 0; i < t->n; i++) {
 		const struct file *f = t->o[i].file;
 

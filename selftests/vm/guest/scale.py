@@ -48,6 +48,17 @@ def test_pollers(job):
     job.is_on(AWAY)
 
 
+def test_watchers(job):
+    """The dump would compare each entry of the epoll with all others."""
+    job("e = os.eventfd(0); watcher = select.epoll()")
+    job("for _ in range(100000): watcher.register(os.dup(e), select.EPOLLIN)")
+    said = job.ctl("migrate", job.gpid, AWAY)
+    if "can be examined in time" not in said:
+        job.is_on(AWAY)
+    job("os.eventfd_write(e, 1)")
+    job("len(watcher.poll(0, 200000))", 100000)
+
+
 def test_readers(job):
     """The main thread opens a file and appends to it, while 160 others read without end."""
     with open("file", "wb") as f:

@@ -196,4 +196,5 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 	add slow       "scale: a protected job fills its quota" protect_sets n1 'protect_user_max = 84M' folds_within_quota
 	add slow       "scale: a node reboots during a slow checkpoint" with_slow_disk 350000 stops_during_checkpoint
 	add slow       "scale: one file is polled many times at once" test_excess pollers
+	add slow       "scale: an epoll watches one file many times" test_excess watchers
 }
