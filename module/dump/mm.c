@@ -190,7 +190,7 @@ int ctm_areas_get(struct ctm_areas *as, struct task_struct *t)
 			err = -E2BIG;
 			break;
 		}
-		as->a = kvcalloc(as->room, sizeof(*as->a), GFP_KERNEL);
+		as->a = kvcalloc(as->room, sizeof(*as->a), GFP_KERNEL_ACCOUNT);
 		err = as->a ? areas_read(as) : -ENOMEM;
 	} while (err == -ENOBUFS);
 	if (err)

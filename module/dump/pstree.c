@@ -478,8 +478,21 @@ struct task_struct *ctm_keeper_rcu(struct task_struct *t)
 		     NULL;
 }
 
+/* Areas of members that share an address space cost their user nothing, but are copied for each. */
+#define REPEATED_AREAS_MAX	(1u << 18)
+
+static bool repeats_areas(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
+{
+	const struct ctm_tgroup *first = tree->m;
+
+	while (first->areas.mm != m->areas.mm)
+		first++;
+	return first != m;
+}
+
 int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still)
 {
+	unsigned int repeated = 0;
 	struct ctm_tgroup *m;
 	int err;
 
@@ -487,6 +500,9 @@ int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still)
 		err = ctm_areas_get(&m->areas, m->leader);
 		if (err && (err != -ESRCH || still || m == tree->m))
 			return err;
+		repeated += repeats_areas(tree, m) ? m->areas.n : 0;
+		if (repeated > REPEATED_AREAS_MAX)
+			return -E2BIG;
 	}
 	return 0;
 }
