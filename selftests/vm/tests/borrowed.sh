@@ -179,10 +179,10 @@ users_directory() {
 	needs_disks && step_dirs && on n1 mkdir -m 700 "$DIR.secret" && as n1 mkdir "$DIR/d"
 }
 
-# forges FROM TO OPTION...: mount as a user can with user_allow_other, and call root the owner.
+# forges FROM TO: mount as a user can with user_allow_other, and call root the owner.
 forges() {
 	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
-	on n1 modprobe fuse && on n1 bindfs -u root -g root -o nosuid "${@:3}" "$1" "$2"
+	on n1 modprobe fuse && on n1 bindfs -u root -g root -o nosuid "$1" "$2"
 }
 
 # The restore may refuse or succeed.
@@ -195,8 +195,8 @@ maps_file="fd = os.open('d/f', os.O_RDWR); m = mmap.mmap(fd, 0); os.closerange(3
 
 test_forged_link() {
 	users_directory && as n1 sh -c 'echo evil >$0/d/f' "$DIR" && roots_job "$maps_file" pass &&
-		as n1 sh -c 'mkdir -m 755 $0.lie && ln -s $0.secret $0.lie/d' "$DIR" && forges "$DIR.lie" "$DIR" &&
-		tries_restore && on n1 umount "$DIR" && secret_is_empty
+		as n1 sh -c 'rm -r $0/d && mkdir -m 755 $0.lie && ln -s $0.secret $0.lie/d' "$DIR" &&
+		forges "$DIR.lie" "$DIR" && tries_restore && poll 30 on n1 umount "$DIR" && secret_is_empty
 }
 
 test_mapped_owner() {
