@@ -17,6 +17,7 @@
 #include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/continuum.h"
@@ -136,6 +137,25 @@ bool relay_abandoned(void)
 
 	relay_jobs(NULL, &all);
 	return !keeper_count || (relay.has_run && all & CTM_HOMEFS_KILLED);
+}
+
+static ino_t pid_namespace_of(pid_t tid)
+{
+	char path[32];
+	struct stat st;
+
+	snprintf(path, sizeof(path), "/proc/%d/ns/pid", tid);
+	return stat(path, &st) ? 0 : st.st_ino;
+}
+
+bool relay_serves(uint32_t tid)
+{
+	ino_t namespace = pid_namespace_of((pid_t)tid);
+
+	for (size_t i = 0; namespace && i < keeper_count; i++)
+		if (pid_namespace_of(keepers[i].pid) == namespace)
+			return true;
+	return false;
 }
 
 static void add_keeper(int fd)

@@ -83,6 +83,8 @@ void run_aside(void (*call)(void *data), void (*done)(void *data), void *data);
  * Return: the state bits that any of them has.
  */
 uint32_t relay_jobs(uint64_t **gpids, uint32_t *all);
+/* Is this task in one of the capsules that have mounted the view? */
+bool relay_serves(uint32_t tid);
 
 /* Is no task left that could want home's answers? */
 bool relay_abandoned(void);

@@ -533,8 +533,8 @@ static void send_credentials(const struct fuse_in_header *in)
 
 	if (!relay.privileged && (creds || in->uid != relay.uid))
 		return;
-	/* Other users can reach root's view through /proc, by a member that has their uid. */
-	if (relay.privileged ? !in->pid : !task_member(in->pid))
+	/* Other tasks can reach the view through /proc. One of the user's may be set-group-ID. */
+	if (relay.privileged ? !in->pid : !relay_serves(in->pid))
 		return;
 	now.ids = (struct creds_frame){ .uid = in->uid, .gid = in->gid };
 	size = sizeof(now.ids) +

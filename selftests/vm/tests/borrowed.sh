@@ -236,6 +236,19 @@ test_linked_fifo() {
 		as n1 sh -c 'mv $0/d $0/old && ln -s $0.secret $0/d' "$DIR" && tries_restore && secret_is_empty
 }
 
+# The first request to the view comes from the user's set-group-ID program in another capsule.
+test_borrowed_group() {
+	local file=tmp/groups.$count
+
+	on n1 install -m 040 -g 4242 /dev/null "/$file" &&
+		GPID=$(as n1 env -C / LC_ALL=C "$ctl" run -d -- sleep 1234) && move n2 || return
+	! on n2 unshare -pf python3 -Sc 'import os, sys
+root = os.open(f"/proc/{sys.argv[1]}/root", os.O_PATH)
+os.setgid(4242); os.setuid(int(sys.argv[2])); os.open(sys.argv[3], 0, dir_fd=root)' \
+		"$(on n2 pgrep -xf 'sleep 1234')" "$(id -u "$USER")" "$file" 2>"$work/said" &&
+		grep "Permission denied: .$file" "$work/said" && put_down
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -257,4 +270,5 @@ borrowed_tests() {
 	add -    "security: they are put into a file that the job has given away" test_given_away
 	add -    "security: changes on FUSE are not taken back on a disk" test_forged_journal
 	add -    "security: a named pipe is not made through a user's link" test_linked_fifo
+	add gate "security: a file server takes no group of another process" test_borrowed_group
 }
