@@ -218,7 +218,7 @@ void node_report(const struct node *node)
 	*record = (struct node_record){
 		.parent = node->parent ? node->parent->by_id.key : 0, .ino = node->by_ino.key,
 		.born_ns = node->born_ns, .type = node->mode & S_IFMT, .locked = node->locked,
-		.mapped = node->mapped, .held = node->held,
+		.mapped = node->mapped, .held = node->held, .own = node->uid == server.owner,
 	};
 	strcpy(record->name, node->name ?: "");
 }
@@ -329,6 +329,8 @@ void node_set_mapped(struct node *node, bool mapped)
 
 /* ---- finding a node again ---- */
 
+static bool has_restored;	/* nodes of an earlier server */
+
 static bool is_in_tmp(const struct node *node)
 {
 	while (node->parent && node->parent->parent)
@@ -347,13 +349,34 @@ static bool is_lasting(const struct node *node, int fd)
 	       (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC;
 }
 
+/* After a boot, any user can take a name in a public directory. */
+static bool is_taken(const struct node *parent, const struct statx *st)
+{
+	return st->stx_uid && st->stx_uid != server.owner && parent->mode & S_IWOTH;
+}
+
+/* Has another user's directory or link taken the place of a directory of the job's user? */
+static bool is_impostor(const struct node *parent, const char *name, const struct statx *st)
+{
+	if (!has_restored || !parent || S_ISREG(st->stx_mode) || !is_taken(parent, st))
+		return false;
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		const struct node *old = container_of(entry, struct node, by_id);
+
+		if (!old->device && old->parent == parent && S_ISDIR(old->mode) &&
+		    old->uid == server.owner && !strcmp(old->name, name) && !is_same(old, st))
+			return true;
+	}
+	return false;
+}
+
 /* A directory such as /tmp is made anew by each boot. An estate has copies of the files in /etc. */
 static bool is_successor(const struct node *node, int fd, const struct statx *st)
 {
 	if (node->device || (node->mode ^ st->stx_mode) & S_IFMT)
 		return false;
 	if (S_ISDIR(node->mode))
-		return !is_lasting(node, fd);
+		return !is_lasting(node, fd) && !is_taken(node->parent, st);
 	return server.adopted && device_of(st) == node_of(FUSE_ROOT_ID)->device;
 }
 
@@ -581,11 +604,10 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	struct node *node;
 	struct statx st;
 	bool created, other_mount;
-	int result = fd < 0			   ? fd :
-		     get_statx(fd, "", &st)	   ?:
-		     is_forbidden(fd, &st, parent) ? -EACCES :
-						     0;
+	int result = fd < 0 ? fd : get_statx(fd, "", &st);
 
+	if (!result && (is_forbidden(fd, &st, parent) || is_impostor(parent, name, &st)))
+		result = -EACCES;
 	if (result == -ENOTCONN && server.adopted && !told) {
 		told = true;
 		log_warning("process %s: it uses a path that only its former home had, and gets ENOTCONN",
@@ -734,11 +756,13 @@ void node_restore(uint64_t id, const struct node_record *record, size_t size)
 	if (size <= sizeof(*record) || ((const char *)record)[size - 1] || node_of(id))
 		return;
 	node = new_node(id, record->ino, record->type);
+	has_restored = true;
 	node->users = NEVER_FORGOTTEN;		/* the count of its lookups is lost */
 	node->born_ns = record->born_ns;
 	node->locked = record->locked;
 	node->mapped = record->mapped;
 	node->held = record->held;
+	node->uid = record->own ? server.owner : (uid_t)-1;
 	node->stale = true;
 	node->name = strcpy(must_alloc(size), record->name);
 	node->mount = record->parent;		/* until nodes_connect() */

@@ -128,6 +128,7 @@ struct object_frame {
  * @born_ns: creation time, or 0 if the file system has none
  * @type: the S_IFMT bits
  * @locked: 1 if the job may hold locks on it
+ * @own: 1 if it belongs to the job's user
  * @mapped: 1 if the job may have a mapping of it
  * @held: 1 if the job may have opened it with O_PATH, or have it as a working directory
  * @name: its name in @parent, with a NUL
@@ -137,7 +138,8 @@ struct node_record {
 	uint64_t ino;
 	int64_t born_ns;
 	uint32_t type;
-	uint16_t locked;
+	uint8_t locked;
+	uint8_t own;
 	uint8_t mapped;
 	uint8_t held;
 	char name[];

@@ -249,6 +249,18 @@ os.setgid(4242); os.setuid(int(sys.argv[2])); os.open(sys.argv[3], 0, dir_fd=roo
 		grep "Permission denied: .$file" "$work/said" && put_down
 }
 
+# A crash has removed the job's working directory, and another user makes one of that name.
+test_taken_directory() {
+	local dir=/tmp/taken.$count
+
+	needs_disks && step_dirs && as n1 mkdir "$dir" &&
+		GPID=$(as n1 env -C "$dir" "$ctl" run -d --to n2 -- sh -c 'echo ready
+			until [ -e $0.2 ]; do sleep 0.5; done; echo secret >result || echo secret >$PWD/result' "$STEP") &&
+		poll 60 has_logged ready && lab crash n1 && boots n1 &&
+		on n1 install -d -o 4242 -m 777 "$dir" && allow_step 2 && home_status 2 &&
+		! on n1 ls "$dir/result"
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -271,4 +283,5 @@ borrowed_tests() {
 	add -    "security: changes on FUSE are not taken back on a disk" test_forged_journal
 	add -    "security: a named pipe is not made through a user's link" test_linked_fifo
 	add gate "security: a file server takes no group of another process" test_borrowed_group
+	add slow "security: another user's directory does not pass for the job's" test_taken_directory
 }
