@@ -12,6 +12,7 @@
 #include "common/view_proto.h"
 #include "restorer/str.h"
 #include "keeper.h"
+#include "common/trusted_path.h"
 #include <asm/errno.h>
 #include <linux/mount.h>
 #include <linux/openat2.h>
@@ -75,13 +76,25 @@ static long attach(long tree, const char *path)
 	return ret;
 }
 
+/* A user may own a directory above a shared file system.  O_DIRECTORY triggers an automount. */
+static long clone_trusted(const char *path, unsigned int flags)
+{
+	long fd = trusted_open(path, 0, O_PATH | O_DIRECTORY | O_CLOEXEC, 0), tree;
+
+	if (fd == -ENOTDIR)
+		fd = trusted_open(path, 0, O_PATH | O_CLOEXEC, 0);
+	tree = fd < 0 ? fd : SYS(open_tree, fd, "", CLONE_TREE | AT_EMPTY_PATH | flags);
+	SYS(close, fd);
+	return tree;
+}
+
 /* A set-user-ID program would read its configuration from the view, so none is honoured. */
 static long clone_common(const char *entry)
 {
 	bool local = entry[0] == VIEW_PATH_LOCAL;
 	struct mount_attr attributes = { .attr_set = MOUNT_ATTR_NOSUID | (local ? MOUNT_ATTR_RDONLY : 0) };
 	unsigned int below = local ? AT_RECURSIVE : 0;
-	long tree = SYS(open_tree, AT_FDCWD, entry + 1, CLONE_TREE | below);
+	long tree = clone_trusted(entry + 1, below);
 	long ret = tree < 0 ? tree : SYS(mount_setattr, tree, "", AT_EMPTY_PATH | below, &attributes, sizeof(attributes));
 
 	if (ret < 0)

@@ -43,9 +43,9 @@ long path_open_directory(struct restore *r, const char *path, __u64 ino)
 	return fd;
 }
 
-static __u32 trusted_user(const struct restore *r)
+long path_open_trusted(struct restore *r, const char *path, unsigned int flags)
 {
-	return is_privileged(r) ? 0 : r->creds->fsuid;
+	return open_trusting(path, is_privileged(r) ? 0 : r->creds->fsuid, flags);
 }
 
 long path_open_parent(struct restore *r, const char *path, const char **base)
@@ -60,12 +60,12 @@ long path_open_parent(struct restore *r, const char *path, const char **base)
 		return -ENAMETOOLONG;
 	memcpy(parent, path, length);
 	parent[length] = 0;
-	return open_trusting(parent, trusted_user(r), O_PATH | O_DIRECTORY | O_CLOEXEC);
+	return path_open_trusted(r, parent, O_PATH | O_DIRECTORY | O_CLOEXEC);
 }
 
 long path_open_saved(struct restore *r, const char *path, unsigned int flags, __u32 owner)
 {
-	long fd = open_trusting(path, trusted_user(r), flags);
+	long fd = path_open_trusted(r, path, flags);
 	struct stat st;
 
 	if (fd >= 0 && (SYS(fstat, fd, &st) ||

@@ -45,17 +45,17 @@ static long levels_make(int parent, const char *rest, __u32 mode, unsigned int o
 {
 	char name[NAME_ROOM];
 	long dir = level_make(parent, &rest, name), fd, ret;
+	struct stat st;
 
 	if (dir < 0)
 		return dir;
-	if (*rest) {
-		fd = levels_make(dir, rest + 1, mode, oflags);
-	} else {
-		fd = SYS(openat, dir, ".", oflags | O_DIRECTORY | O_CLOEXEC);
-		SYS(fchmod, dir, mode & 07777);
-	}
-	SYS(close, dir);
+	fd = *rest ? levels_make(dir, rest + 1, mode, oflags) :
+		     SYS(openat, dir, ".", oflags | O_DIRECTORY | O_CLOEXEC);
 	ret = SYS(unlinkat, parent, name, AT_REMOVEDIR);
+	/* The owner of @parent may have swapped another directory in. */
+	if (!*rest && !SYS(fstat, dir, &st) && !st.st_nlink)
+		SYS(fchmod, dir, mode & 07777);
+	SYS(close, dir);
 	return ret ?: fd;
 }
 

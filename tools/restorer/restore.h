@@ -249,7 +249,9 @@ void creds_drop(struct restore *r, unsigned int set);	/* for good; each thread c
 long path_open(struct restore *r, const char *path, unsigned int flags);	/* or -errno */
 /* For the working directory.  At home, it is also found if a directory above it is closed. */
 long path_open_directory(struct restore *r, const char *path, __u64 ino);
-/* Open the directory of @path, without following links of other users.  @base gets the last name. */
+/* Like path_open(), but even an ordinary member follows no link of another user. */
+long path_open_trusted(struct restore *r, const char *path, unsigned int flags);
+/* The same for the directory of @path.  @base gets the last name. */
 long path_open_parent(struct restore *r, const char *path, const char **base);
 /* Like path_open() for a checkpoint, whose paths any user may have taken.  @owner had the file then. */
 long path_open_saved(struct restore *r, const char *path, unsigned int flags, __u32 owner);

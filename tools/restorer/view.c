@@ -19,7 +19,7 @@ long view_open(struct restore *r, const struct ctm_rec_file *rec, unsigned int f
 	reply[length] = 0;
 	if (reply[0] == VIEW_ADOPT_TMPFILE)
 		flags |= __O_TMPFILE | O_DIRECTORY;
-	fd = length > 1 ? path_open(r, reply + 1, flags) : -EIO;
+	fd = length > 1 ? path_open_trusted(r, reply + 1, flags) : -EIO;
 	restore_must(r, fd, "file %s of its home", rec->path);
 	if (reply[0] == VIEW_ADOPT_SERVED && (SYS(fstatfs, fd, &fs) || fs.f_type != FUSE_SUPER_MAGIC))
 		restore_fail(r, EAGAIN, "%s: a directory that it has locked or read in part (try again)",

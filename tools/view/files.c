@@ -19,6 +19,7 @@
 
 #include "common/io.h"
 #include "common/kept_file.h"
+#include "common/trusted_path.h"
 #include "server.h"
 #include "service.h"
 
@@ -880,6 +881,15 @@ static void find_semaphore(const struct stat *st, char path[PATH_MAX])
 		strcpy(path, name);
 }
 
+/* The restorer may not follow a link that has replaced a directory of @path. */
+static bool is_plain_directory(const char *path)
+{
+	int fd = (int)trusted_open(path, 0, O_PATH | O_DIRECTORY | O_CLOEXEC, 0);
+
+	close(fd);
+	return fd >= 0;
+}
+
 /*
  * A removed file gets its old name if that is free, so that /proc shows the same on the host. It
  * stays in its old directory in any case, because ".." leads there.
@@ -896,7 +906,8 @@ static void choose_alias(char *path, bool covered)
 		has_parent = !lstat(path, &st);
 		is_free = !has_parent && errno == ENOENT;
 		*slash = '\0';
-		is_free &= slash == path || (!lstat(path, &st) && S_ISDIR(st.st_mode));
+		if (slash != path && !is_plain_directory(path))
+			is_free = has_parent = false;
 		*slash = '/';
 	}
 	if (!is_free)

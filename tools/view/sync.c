@@ -281,15 +281,18 @@ static void search_temporaries(void)
 
 /* ---- the thread ---- */
 
+/* A user may have led the path elsewhere, and opening a device can have effects. */
 static bool sync_mount(uint64_t id, const char *path)
 {
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	int place = open(path, O_PATH | O_CLOEXEC), fd = -1;
 	struct statx st;
-	bool done = fd >= 0 && !statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &st) &&
-		    st.stx_mnt_id == id && !syncfs(fd);
+	bool done;
 
-	if (fd >= 0)
-		close(fd);
+	if (!statx(place, "", AT_EMPTY_PATH, STATX_MNT_ID, &st) && st.stx_mnt_id == id)
+		fd = open(fd_path(place), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	done = !syncfs(fd);
+	close(fd);
+	close(place);
 	return done;
 }
 
@@ -306,7 +309,7 @@ static bool sync_line(struct mounts *mounts, const char *line)
 	unescape_mount(path);
 	if (take_mount(mounts, id))	/* syncfs(2) does not reach the disk behind a FUSE server */
 		return sync_mount(id, path) && strncmp(type, "fuse", 4);
-	if (!mounts->all || strcmp(options, "rw") || !strncmp(type, "fuse.", 5) ||
+	if (!mounts->all || strcmp(options, "rw") || !strncmp(type, "fuse.", 5) || !strcmp(type, "fuse") ||
 	    (strcmp(source, "/dev/") && strcmp(type, "zfs") && strcmp(type, "overlay")))
 		return true;
 	return sync_mount(id, path) || faccessat(AT_FDCWD, path, X_OK, AT_EACCESS);
