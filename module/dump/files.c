@@ -378,10 +378,10 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 	r->pos = le64_to_cpu(state.pos);
 	r->peer = held ? CTM_HELD_STREAM(ctm_rfile_handle(o->file), stream) :
 			 CTM_OPEN_FILE(0, true);
+	r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
 	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
 		r->size = le64_to_cpu(state.size);
 		r->u[2] = st.result_mask ? timespec64_to_ns(&st.mtime) : 0;
-		r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
 		r->u[4] = CTM_SAVED_WRITTEN;
 	}
 	/* As in fill_common(), a file that has no writer must be unchanged at the restore. */

@@ -641,6 +641,7 @@ void files_sockets(struct restore *r)
 	for (const struct sock_later *s = r->socks; s; s = s->next) {
 		int fd = obj_of(r, s->id)->fd;
 
+		creds_use(r, s->outside ? obj_of(r, s->id)->set : r->own);
 		if (s->to)
 			unix_connect(r, fd, socket_named(r, s->to));
 		if (s->outside)
@@ -651,6 +652,7 @@ void files_sockets(struct restore *r)
 		if (s->shut)
 			restore_must(r, SYS(shutdown, fd, s->shut - 1), "unix socket: shutdown");
 	}
+	creds_use(r, r->own);
 	/* Later, the program would take the hangup for a new event, by epoll or SIGIO. */
 	for (struct file_obj *f = r->files; f < r->files + r->nfiles; f++)
 		if (f->other_free && f->kind != CTM_FILE_MEMFD)

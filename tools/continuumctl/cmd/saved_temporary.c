@@ -455,7 +455,7 @@ static bool has_target(const struct item *i)
 static int check_existing(const struct saved_files *s, struct item *i, const struct stat *st)
 {
 	if (st->st_uid != geteuid())
-		return i->mode & KEPT_OWN ? refuse(i, -EEXIST, "another user has that name") : 0;
+		return (i->mode & KEPT_OWN ? refuse : object)(i, -EEXIST, "another user has that name");
 	if (i->mode & KEPT_LINK)
 		return 0;
 	if ((st->st_mode & S_IFMT) != ((i->mode & S_IFMT) ?: S_IFREG) ||
