@@ -193,6 +193,14 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 	kfree(now);
 }
 
+/* A user can lead the path to /proc or to FUSE, where only the inode number would have to match. */
+static bool may_be_forged(const struct ctm_rw_file *was, const struct super_block *sb)
+{
+	return memchr_inv(was->uuid, 0, sizeof(was->uuid)) &&
+	       !memchr_inv(&sb->s_uuid, 0, sizeof(sb->s_uuid)) &&
+	       (ctm_fs_users(sb) || !ctm_fs_holds_files(sb));
+}
+
 /* O_NONBLOCK, because the path may name a FIFO by now. Each operation sets that flag anew. */
 static struct file *open_same(const struct ctm_rw_file *was, u64 gpid)
 {
@@ -206,7 +214,7 @@ static struct file *open_same(const struct ctm_rw_file *was, u64 gpid)
 		return f;
 	err = S_ISREG(file_inode(f)->i_mode) ? identify(f, &now, AT_STATX_SYNC_AS_STAT) : -ESTALE;
 	/* continuumd has made the log of an adopted process anew. */
-	if (!err && !ctm_reopen_is_same(was, &now) &&
+	if (!err && (!ctm_reopen_is_same(was, &now) || may_be_forged(was, file_inode(f)->i_sb)) &&
 	    !(ctm_is_rehomed(gpid) && ctm_rw_has(&was->state, CTM_RW_LOG)))
 		err = -ESTALE;
 	if (!err && ctm_rw_has(&was->state, CTM_RW_ADOPTED))

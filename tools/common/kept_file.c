@@ -43,6 +43,19 @@ static const char *ancestor(const char *path, unsigned int levels, char director
 	return directory;
 }
 
+int kept_file_stat(const char *path, struct stat *st)
+{
+	int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC), result;
+
+	if (fd < 0)
+		return -1;
+	result = fstat(fd, st);
+	if (!result && trusted_may_be_forged(fd))
+		st->st_uid = (uid_t)-1;
+	close(fd);
+	return result;
+}
+
 /* Is this public directory there after a boot? Root must be sure, or a user could take its name. */
 static bool outlasts_boot(const char *directory, const struct stat *st)
 {
@@ -342,7 +355,7 @@ static int make_kept_directory(const struct kept_file *copy)
 		return set_mode(copy);
 	if (errno != EEXIST)
 		return -errno;
-	if (lstat(copy->path, &st) || !S_ISDIR(st.st_mode) || st.st_uid != geteuid() ||
+	if (kept_file_stat(copy->path, &st) || !S_ISDIR(st.st_mode) || st.st_uid != geteuid() ||
 	    !(kept_attributes_exist(copy->path) || awaits_times(copy->path)))
 		return -EEXIST;
 	return set_mode(copy) ?: -EEXIST;
@@ -443,7 +456,7 @@ static int make_from(const struct kept_file *copy, struct kept_source *from, uns
 	} else if (errno == ENOSPC || errno == EDQUOT) {
 		return -errno;
 	}
-	if (lstat(directory, &st))
+	if (kept_file_stat(directory, &st))
 		return -errno;
 	if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid())
 		return -EACCES;
@@ -459,12 +472,27 @@ static int make_from(const struct kept_file *copy, struct kept_source *from, uns
 	return result;
 }
 
+/* Root may have mounted a tmpfs in the directory of a group. A mount point cannot be renamed. */
+static bool is_roots_mount(const char *path)
+{
+	int fd = (int)trusted_open(path, 0, O_PATH | O_CLOEXEC, 0);
+	struct statx st;
+	bool is = !statx(fd, "", AT_EMPTY_PATH, 0, &st) && st.stx_attributes & STATX_ATTR_MOUNT_ROOT &&
+		  !trusted_may_be_forged(fd);
+
+	close(fd);
+	return is;
+}
+
 bool kept_file_is_anchored(const struct kept_file *copy)
 {
 	char top[PATH_MAX];
 
-	return copy->path[0] == '/' && !copy->path[PATH_MAX - 1] &&
-	       ancestor(copy->path, copy->depth, top) && trusted_has_parent(top, geteuid());
+	if (copy->path[0] != '/' || copy->path[PATH_MAX - 1] || !ancestor(copy->path, copy->depth, top))
+		return false;
+	return trusted_has_parent(top, geteuid()) ||
+	       (ancestor(copy->path, copy->depth + 1, top) && trusted_has_parent(top, geteuid()) &&
+		is_roots_mount(top));
 }
 
 int kept_file_extract(const struct kept_file *copy, struct kept_source *from)

@@ -125,6 +125,9 @@ bool kept_file_describe(int fd, struct kept_file *copy);
  */
 bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere);
 
+/* Like lstat(2), but a file whose owner a FUSE server may have forged belongs to no user. */
+int kept_file_stat(const char *path, struct stat *st);
+
 /* Is the public directory above @copy safe from other users, who could put a link in its place? */
 bool kept_file_is_anchored(const struct kept_file *copy);
 

@@ -257,14 +257,20 @@ static int read_store(struct kept_source *source, void *to, size_t length)
 	return read_full(((struct store_source *)source)->fd, to, length) == (ssize_t)length ? 0 : -EIO;
 }
 
+static bool is_ours(const char *path)
+{
+	struct stat st;
+
+	return !kept_file_stat(path, &st) && st.st_uid == geteuid();
+}
+
 /* The position of @store is at the contents. @shortage receives an error that may pass. */
 static bool is_back(const struct kept_file *copy, int store, int table, int *shortage)
 {
-	struct stat st;
 	int fd;
 
 	if (copy->mode & KEPT_LOST || !kept_file_is_anchored(copy))
-		return !lstat(copy->path, &st) && st.st_uid == geteuid();
+		return is_ours(copy->path);
 	fd = kept_file_extract(copy, &(struct store_source){ { read_store }, store }.source);
 	if (fd == -ENOSPC || fd == -EDQUOT || fd == -ENOMEM)
 		*shortage = fd;
@@ -272,7 +278,7 @@ static bool is_back(const struct kept_file *copy, int store, int table, int *sho
 		temporary_note_own(table, fd);
 	close(fd);
 	/* Another user may have taken the name since the boot. */
-	return fd >= 0 || (fd == -EEXIST && !lstat(copy->path, &st) && st.st_uid == geteuid());
+	return fd >= 0 || (fd == -EEXIST && is_ours(copy->path));
 }
 
 static void read_inode(const char *path, int store, struct revived *revived)

@@ -8,6 +8,7 @@
  */
 #include "files_internal.h"
 #include "pty.h"
+#include "common/trusted_path.h"
 #include <asm/errno.h>
 #include <asm/socket.h>
 #include <asm/statfs.h>
@@ -659,9 +660,15 @@ void files_sockets(struct restore *r)
 			other_close(f);
 }
 
+/* Another user's FUSE server must not get the contents. */
 static long open_tmpfile(const char *dir)
 {
-	return SYS(openat, AT_FDCWD, dir, __O_TMPFILE | O_DIRECTORY | O_RDWR | O_CLOEXEC, 0600);
+	long fd = SYS(openat, AT_FDCWD, dir, __O_TMPFILE | O_DIRECTORY | O_RDWR | O_CLOEXEC, 0600);
+
+	if (fd < 0 || !trusted_may_be_forged(fd) || trusted_is_in_view())
+		return fd;
+	SYS(close, fd);
+	return -EXDEV;
 }
 
 /* For file systems without O_TMPFILE: create a file and unlink it at once. */

@@ -21,6 +21,7 @@
 #include "common/fdinfo.h"
 #include "common/kept_file.h"
 #include "common/temporary.h"
+#include "common/trusted_path.h"
 #include "server.h"
 
 #define BACKLOG_MAX	(8u << 20)	/* beyond this, a new copy waits for kept_refresh() */
@@ -233,7 +234,8 @@ static int make_again(const struct kept_file *copy)
 	bool large = copy->mode & KEPT_LARGE;
 	struct stat st;
 
-	if (fd >= 0 && !fstat(fd, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid()) {
+	if (!trusted_may_be_forged(fd) && !fstat(fd, &st) && S_ISREG(st.st_mode) &&
+	    st.st_uid == geteuid()) {
 		if (!is_unchanged(copy, &st)) {
 			if (!copy->lock && temporary_was_restored(copy->path))
 				return fd;

@@ -29,6 +29,8 @@
 #include "common/config.h"
 #include "common/io.h"
 #include "common/kept_file.h"
+#include "common/temporary.h"
+#include "common/trusted_path.h"
 #include "server.h"
 #include "service.h"
 
@@ -289,6 +291,10 @@ int removed_open(const struct kept_file *copy, int flags)
 	int fsuid = setfsuid(geteuid());
 	int fd = (int)checked(openat(directory, name_of(copy), O_RDWR | O_NOFOLLOW | O_CLOEXEC));
 
+	if (temporary_is_scratch(copy->path) && trusted_may_be_forged(unnamed)) {
+		close(unnamed);
+		unnamed = -1;
+	}
 	unlinkat(directory, name_of(copy), 0);
 	if (fd >= 0)
 		fd = finish_copy(copy, remake_unnamed(unnamed, fd), flags);

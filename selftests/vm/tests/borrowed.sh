@@ -261,6 +261,15 @@ test_taken_directory() {
 		! on n1 ls "$dir/result"
 }
 
+# Root's temporary directory is gone, and the user mounts one that claims to be it.
+test_forged_directory() {
+	local dir=/tmp/claimed.$count
+
+	users_directory && roots_job "os.mkdir('$dir', 0o700); open('$dir/f', 'w').write('secret')" pass &&
+		on n1 rm -r "$dir" && as n1 mkdir "$dir" && forges "$DIR/d" "$dir" &&
+		USER=root refused n1 'another user' "$IMAGE" && poll 30 on n1 umount "$dir" && ! on n1 ls "$DIR/d/f"
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -284,4 +293,5 @@ borrowed_tests() {
 	add -    "security: a named pipe is not made through a user's link" test_linked_fifo
 	add gate "security: a file server takes no group of another process" test_borrowed_group
 	add slow "security: another user's directory does not pass for the job's" test_taken_directory
+	add -    "security: temporary files are not put into a user's FUSE mount" test_forged_directory
 }

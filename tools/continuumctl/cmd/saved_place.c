@@ -14,22 +14,31 @@
 #include <unistd.h>
 
 #include "common/io.h"
+#include "common/trusted_path.h"
 #include "saved_place.h"
 
-static bool only_fuse;
+static const struct ctm_append *confining;
 
 void place_confine(const struct ctm_append *a)
 {
-	only_fuse = a && a->flags & CTM_APPEND_FUSE;
+	confining = a;
+}
+
+static bool is_off_limits(int fd)
+{
+	struct statfs fs;
+
+	if (confining && confining->flags & CTM_APPEND_FUSE)
+		return fstatfs(fd, &fs) || fs.f_type != FUSE_SUPER_MAGIC;
+	return confining && trusted_may_be_forged(fd);
 }
 
 struct place place_find(const char *path)
 {
-	struct statfs fs;
 	struct place p;
 
 	p.directory = saved_files_open_parent(path, &p.base);
-	if (only_fuse && (fstatfs(p.directory, &fs) || fs.f_type != FUSE_SUPER_MAGIC)) {
+	if (p.directory >= 0 && is_off_limits(p.directory)) {
 		place_leave(&p);
 		p.directory = -1;
 	}
@@ -49,7 +58,7 @@ int place_open(const struct place *p, int flags)
 	struct stat st;
 
 	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == p->st.st_ino && st.st_dev == p->st.st_dev &&
-		       st.st_uid == p->st.st_uid))
+		       st.st_uid == p->st.st_uid && !is_off_limits(fd)))
 		return fd;
 	close(fd);
 	errno = ESTALE;

@@ -22,7 +22,7 @@ void place_leave(struct place *p);
 
 /*
  * From now on, find only places where the entry @a may be believed; with NULL, find all. What a
- * user's FUSE server has claimed must not be made real on a disk.
+ * user's FUSE server has claimed must not be made real on a disk, and it must not get a disk's data.
  */
 void place_confine(const struct ctm_append *a);
 

@@ -374,12 +374,13 @@ static int check_parents(const struct item *top)
 {
 	char path[PATH_MAX];
 	struct stat st;
-	bool stayed = !lstat(top->path, &st) && st.st_uid == geteuid();
+	bool stayed = !kept_file_stat(top->path, &st) && st.st_uid == geteuid();
 
 	strcpy(path, top->path);
 	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
 		*slash = '\0';
-		if (lstat(path, &st) || !st.st_uid || st.st_uid == geteuid() ||
+		if ((top->mode & KEPT_BARE ? lstat(path, &st) : kept_file_stat(path, &st)) ||
+		    !st.st_uid || st.st_uid == geteuid() ||
 		    (stayed && (st.st_mode & S_ISVTX || (geteuid() && !is_volatile(top->path)))))
 			continue;
 		if (is_volatile(top->path))
@@ -540,7 +541,7 @@ static int revive_item(const struct saved_files *s, struct item *i)
 {
 	struct kept_identity now;
 	struct stat st;
-	bool exists = !lstat(i->path, &st);
+	bool exists = !kept_file_stat(i->path, &st);
 
 	if (i->mode & KEPT_BARE)
 		return 0;
@@ -551,7 +552,7 @@ static int revive_item(const struct saved_files *s, struct item *i)
 		return is_same_file(i, &now) || (!exists && saved_files_refills(s, i->path)) ? 0 :
 		       object(i, -ENOENT, "it is gone, and could not be saved");
 	}
-	if (saved_files_refills(s, i->path) &&
+	if (saved_files_refills(s, i->path) && !(exists && st.st_uid == (uid_t)-1) &&
 	    (!exists || annex.mode != TEMPORARY_EXACT ||
 	     (st.st_mode & SAVED_UNFINISHED && st.st_uid == geteuid())))
 		return 0;
