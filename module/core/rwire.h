@@ -219,8 +219,8 @@ struct ctm_rw_cred {
 	__le64 fsize;
 };
 
-/* In @pos of CTM_RW_SOCK_CREATE: the task holds other IDs or capabilities in reserve. */
-#define CTM_RW_SETID		1u
+/* In @caps: the task holds other IDs or capabilities in reserve. No deputy has this bit. */
+#define CTM_RW_SETID		(1ull << 63)
 /* Result of CTM_RW_SOCK_CREATE: the task must not depend on this deputy. */
 #define CTM_RW_STAY_LOCAL	(-ENOANO)
 /* Result of an operation that had no effect: the task must make it at home. */

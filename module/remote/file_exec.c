@@ -628,13 +628,12 @@ static struct cred *reduce_creds(struct ctm_hop *op)
 	kgid_t gid = make_kgid(&init_user_ns, le32_to_cpu(op->by.gid));
 	u64 caps = le64_to_cpu(op->by.caps), own_caps = ctm_cap_u64(own->cap_effective);
 	bool other = !uid_eq(uid, own->fsuid) || !gid_eq(gid, own->fsgid);
-	bool setid = op->op == CTM_RW_SOCK_CREATE && op->pos & CTM_RW_SETID;
 	bool privileged = can_assume_ids(own);
 	struct cred *new;
 	int cap, err;
 
 	op->stronger = !privileged &&
-		       (other || setid || caps & ~(own->user_ns == &init_user_ns ? own_caps : 0));
+		       (other || caps & ~(own->user_ns == &init_user_ns ? own_caps : 0));
 	if (!(own_caps & ~caps) && !(other && privileged))
 		return NULL;
 	new = prepare_creds();

@@ -51,15 +51,24 @@ void ctm_rop_put(struct ctm_rop *op)
 		kref_put(&op->ref, release_rop);
 }
 
+/* Returns true if the current task can switch to other IDs or raise capabilities. */
+static bool has_reserves(void)
+{
+	const struct cred *c = current_cred();
+
+	return !ctm_cred_one_identity(c) || (c->user_ns == &init_user_ns &&
+					     !cap_issubset(c->cap_permitted, c->cap_effective));
+}
+
 static struct ctm_rw_cred current_rw_cred(void)
 {
 	const struct cred *c = current_cred();
+	u64 caps = c->user_ns == &init_user_ns ? ctm_cap_u64(c->cap_effective) : 0;
 
 	return (struct ctm_rw_cred){
 		.uid = cpu_to_le32(from_kuid(&init_user_ns, c->fsuid)),
 		.gid = cpu_to_le32(from_kgid(&init_user_ns, c->fsgid)),
-		.caps = cpu_to_le64(c->user_ns == &init_user_ns ?
-				    ctm_cap_u64(c->cap_effective) : 0),
+		.caps = cpu_to_le64(caps | (has_reserves() ? CTM_RW_SETID : 0)),
 		.fsize = cpu_to_le64(rlimit(RLIMIT_FSIZE)),
 	};
 }

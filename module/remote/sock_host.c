@@ -521,15 +521,6 @@ struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int ofl
 	return sock_alloc_file(sock, oflags & O_NONBLOCK, NULL);
 }
 
-/* Returns true if the current task can switch to other IDs or raise capabilities. */
-static bool has_reserves(void)
-{
-	const struct cred *c = current_cred();
-
-	return !ctm_cred_one_identity(c) || (c->user_ns == &init_user_ns &&
-					     !cap_issubset(c->cap_permitted, c->cap_effective));
-}
-
 int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol,
 		     struct socket **res)
 {
@@ -541,7 +532,6 @@ int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol,
 		goto out;
 	op->w.a = cpu_to_le64(CTM_RW_PARTS(family, type));
 	op->w.b = cpu_to_le64(protocol);
-	op->w.pos = cpu_to_le64(has_reserves() ? CTM_RW_SETID : 0);
 	sock->type = type;
 	ret = attach_new_socket(sock, host, op, ctm_rop_call(host, op, true));
 out:
