@@ -48,6 +48,11 @@ struct table {
 static LIST_HEAD(tables);
 static DEFINE_MUTEX(tables_lock);
 
+static bool is_callers(const struct ctm_process *p)
+{
+	return p && READ_ONCE(p->uid) == from_kuid(&init_user_ns, current_uid());
+}
+
 static u64 unused_handle(struct ctm_rfiles *rf)
 {
 	u64 handle;
@@ -401,6 +406,8 @@ static int call_table(void *data, struct ctm_homefs *arg)
 	struct table *t = data;
 
 	arg->state = 0;
+	if (t->limited && !is_callers(t->member))
+		return -EPERM;
 	if (arg->op == CTM_HOMEFS_TEMPORARY)
 		return call_temporary(t, arg);
 	if (arg->op == CTM_HOMEFS_BORROW)
@@ -479,8 +486,7 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 	t->user = atomic64_inc_return(&last_user);
 	t->member = ctm_process_find(arg->gpid);
 	t->limited = !capable(CAP_SYS_ADMIN);
-	if (t->limited && (arg->flags || !t->member ||
-			   READ_ONCE(t->member->uid) != from_kuid(&init_user_ns, current_uid()))) {
+	if (t->limited && (arg->flags || !is_callers(t->member))) {
 		free_table(t);
 		return -EPERM;
 	}
