@@ -270,6 +270,11 @@ test_forged_directory() {
 		USER=root refused n1 'another user' "$IMAGE" && poll 30 on n1 umount "$dir" && ! on n1 ls "$DIR/d/f"
 }
 
+test_check_user_mounts() {
+	on n1 sh -c 'echo user_allow_other >/etc/fuse.conf' && ctl n1 check | grep '^weak.*user mounts' &&
+		on n1 sed -i 's/^/#/' /etc/fuse.conf && ctl n1 check | grep '^ok.*user mounts'
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -294,4 +299,5 @@ borrowed_tests() {
 	add gate "security: a file server takes no group of another process" test_borrowed_group
 	add slow "security: another user's directory does not pass for the job's" test_taken_directory
 	add -    "security: temporary files are not put into a user's FUSE mount" test_forged_directory
+	add -    "security: check warns of user_allow_other" test_check_user_mounts
 }

@@ -431,17 +431,35 @@ static void check_btf(const struct machine *m, struct verdict *v)
 		fail_check(v, "use a kernel with CONFIG_DEBUG_INFO_BTF", "none: continuumctl trace does not work");
 }
 
-static void check_fuse(const struct machine *m, struct verdict *v)
+/* Does a line of the file begin with @start, apart from blanks? */
+static bool has_line(const char *path, const char *start)
 {
-	FILE *file = fopen("/proc/filesystems", "re");
+	FILE *file = fopen(path, "re");
 	bool found = false;
-	char line[64];
+	char line[256];
 
-	(void)m;
 	while (file && fgets(line, sizeof(line), file))
-		found |= !strcmp(line, "nodev\tfuse\n");
+		found |= !strncmp(line + strspn(line, " \t"), start, strlen(start));
 	if (file)
 		fclose(file);
+	return found;
+}
+
+static void check_user_mounts(const struct machine *m, struct verdict *v)
+{
+	(void)m;
+	if (has_line("/etc/fuse.conf", "user_allow_other"))
+		fail_check(v, "remove user_allow_other from /etc/fuse.conf, unless all users trust each other",
+			   "a user's FUSE mount can pass for a directory of another user's restored job");
+	else
+		pass_check(v, "a user's FUSE mount serves only that user");
+}
+
+static void check_fuse(const struct machine *m, struct verdict *v)
+{
+	bool found = has_line("/proc/filesystems", "nodev\tfuse\n");
+
+	(void)m;
 	if (found || can_be_loaded("fs/fuse/fuse"))
 		pass_check(v, found ? "available" : "will be loaded when it is needed");
 	else
@@ -473,6 +491,7 @@ static const struct {
 	{ "memory", RECOMMENDED, check_memory },
 	{ "restorers", RECOMMENDED, check_restorers },
 	{ "arbiter", RECOMMENDED, check_arbiter },
+	{ "user mounts", RECOMMENDED, check_user_mounts },
 	{ "BTF", OPTIONAL, check_btf },
 	{ "fuse", OPTIONAL, check_fuse },
 };
