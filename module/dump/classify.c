@@ -858,7 +858,7 @@ static void classify_and_validate(struct ctm_files *t, struct ctm_open *o)
 	o->unsure = t->unsure;
 }
 
-static int for_each_file(struct ctm_files *t, void (*step)(struct ctm_files *t, struct ctm_open *o))
+static int visit_files(struct ctm_files *t, void (*step)(struct ctm_files *t, struct ctm_open *o))
 {
 	unsigned int i;
 	int err = 0;
@@ -884,8 +884,8 @@ int ctm_files_classify(struct ctm_files *t)
 		err = err ?: map_areas(t, &m->areas);
 	ctm_each_tgroup(m, t->tree)
 		count_program(t, &m->areas);
-	return err ?: for_each_file(t, ctm_view_separate) ?:
-	       for_each_file(t, classify_and_validate) ?: for_each_file(t, ctm_view_validate);
+	return err ?: visit_files(t, ctm_view_separate) ?:
+	       visit_files(t, classify_and_validate) ?: visit_files(t, ctm_view_validate);
 }
 
 /* ---- explain ---- */
