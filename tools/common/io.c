@@ -81,6 +81,13 @@ int make_unlisted(const char *path)
 	return error;
 }
 
+bool is_fault(int error)
+{
+	return error == EIO || error == ESTALE || error == ETIMEDOUT || error == EREMOTEIO ||
+	       error == ENOTCONN || error == EHOSTDOWN || error == ESHUTDOWN || error == EKEYEXPIRED ||
+	       error == ENOMEM || error == EMFILE || error == ENFILE;
+}
+
 bool is_open_as(int fd, const struct stat *st)
 {
 	struct stat own;

@@ -57,6 +57,9 @@ int make_directory(const char *path);
 /* The same, but also take the right to list it away if it exists. */
 int make_unlisted(const char *path);
 
+/* Does this errno value say nothing about a file, because its storage or a resource has failed? */
+bool is_fault(int error);
+
 /* Check whether @fd is open for the file that @st describes. */
 bool is_open_as(int fd, const struct stat *st);
 

@@ -134,6 +134,24 @@ test_interrupted_filling() {
 		bring_back n1 && changes_end && has_plain_result mapped
 }
 
+# sweep_faults CALL STRIDE: each STRIDEth such call fails in one restore, which may then refuse.
+sweep_faults() {
+	local at=$((RANDOM % $2 + 1)) state='cd $0; grep -r "" . | sort | xargs' saved now
+
+	needs_strace && step_dirs && as n1 sh -c 'cd $0; for f in log open count gone old; do echo $f >$f; done' "$DIR" &&
+		saved=$(on n1 sh -c "$state" "$DIR") &&
+		two_steps 'exec 3>>open' 'echo 2 >>log; echo 2 >&3; echo 2 1<>count; rm gone; mv old new; echo >made' &&
+		allow_step 2 && ends_with_7 || return
+	for ((; ; at += $2)); do
+		GPID=$(as n1 strace -o "$STEP.calls" -e "trace=$1" -e "inject=$1:error=EIO:when=$at" \
+			"$ctl" restore -d --suspended "$IMAGE" 2>"$work/restore") || bring_back n1 --suspended &&
+			now=$(on n1 sh -c "$state" "$DIR") && [ "$now" = "$saved" ] &&
+			as n1 "$ctl" resume "$GPID" >/dev/null && ends_with_7 ||
+			{ grep INJECTED "$(here "$STEP.calls")"; cat "$work/restore"; echo "call $at: ${now:-}"; return 1; }
+		grep -q INJECTED "$(here "$STEP.calls")" || { [ $at -gt "$2" ]; return; }
+	done
+}
+
 interrupted_tests() {
 	add gate "interrupted: a restore is refused halfway" test_refused_halfway
 	add -    "interrupted: another program writes to a file that is not back yet" \
@@ -151,4 +169,9 @@ interrupted_tests() {
 	add slow "interrupted: many times, after random calls" test_interrupted 30 disk at_random
 	add slow "interrupted: many times, in /tmp" test_interrupted 40 tmp
 	add slow "interrupted: many times, with shared files" test_interrupted 20 shared PORTABLE
+	add slow "interrupted: by an I/O error in a lookup" sweep_faults openat2 "${STRIDE:-4}"
+	add slow "interrupted: by an I/O error in stat" sweep_faults newfstatat "${STRIDE:-4}"
+	add slow "interrupted: by an I/O error in statx" sweep_faults statx 1
+	add slow "interrupted: by an I/O error in open" sweep_faults openat "${STRIDE:-4}"
+	add slow "interrupted: by an I/O error in a read" sweep_faults pread64 "${STRIDE:-4}"
 }

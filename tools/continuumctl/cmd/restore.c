@@ -38,6 +38,7 @@
 #include "restore.h"
 #include "saved_appends.h"
 #include "saved_changes.h"
+#include "saved_fault.h"
 #include "saved_ipc.h"
 #include "saved_limits.h"
 #include "saved_progress.h"
@@ -746,7 +747,7 @@ static void defer_signals(void)
 static int undo_changes(struct restoring *r)
 {
 	if (r->changes.error) {
-		fail(-EAGAIN, "its journal %s cannot be read: %s", r->journal,
+		fail(-EAGAIN, "its journal %s cannot be read: %s", r->journal ?: "of changes",
 		     strerror(-r->changes.error));
 		return -EAGAIN;
 	}
@@ -1166,6 +1167,7 @@ int restore_protected_job(const char *path, const char *journal, const struct re
 	r.streams = streams;
 	r.is_outdated = is_outdated;
 	r.suspended = suspended;
+	saved_fault_set_status(EAGAIN);
 	return open_and_restore(&r, false) ? r.error ?: -EINVAL : 0;
 }
 

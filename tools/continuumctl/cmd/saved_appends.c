@@ -20,6 +20,7 @@
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
 #include "saved_appends.h"
+#include "saved_fault.h"
 #include "saved_progress.h"
 #include "saved_temporary.h"
 
@@ -84,20 +85,25 @@ static void say_left(struct appended *f, const char *why)
 		f->name, why);
 }
 
-static bool has_bytes(int fd, uint64_t at, const uint8_t *bytes, size_t length)
+static ssize_t read_at(const struct appended *f, void *to, size_t length, uint64_t at)
+{
+	return saved_fault_check(pread(f->fd, to, length, (off_t)at), f->name);
+}
+
+static bool has_bytes(const struct appended *f, uint64_t at, const uint8_t *bytes, size_t length)
 {
 	uint8_t now[CTM_APPEND_SAMPLE];
 
-	return length && pread(fd, now, length, (off_t)at) == (ssize_t)length &&
+	return length && read_at(f, now, length, at) == (ssize_t)length &&
 	       !memcmp(now, bytes, length);
 }
 
 /* After a crash, a file may have its new size, but zeros in place of the new bytes. */
-static bool has_remains(int fd, uint64_t at, const uint8_t *bytes, size_t length)
+static bool has_remains(const struct appended *f, uint64_t at, const uint8_t *bytes, size_t length)
 {
 	uint8_t now[CTM_APPEND_SAMPLE] = { 0 };
 
-	if (!length || pread(fd, now, length, (off_t)at) < 0)
+	if (!length || read_at(f, now, length, at) < 0)
 		return false;
 	while (length && (!now[length - 1] || now[length - 1] == bytes[length - 1]))
 		length--;
@@ -115,22 +121,22 @@ static uint64_t length_in_file(struct appended *f, size_t i)
 
 	if (a->ino != f->st.stx_ino)
 		return 0;
-	if (f->journal->lags && has_remains(f->fd, a->pos, a->head, a->head_len) &&
-	    has_remains(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len)) {
+	if (f->journal->lags && has_remains(f, a->pos, a->head, a->head_len) &&
+	    has_remains(f, a->pos + a->len - a->tail_len, a->tail, a->tail_len)) {
 		f->torn |= a->len > room;
 		return a->len < room ? a->len : room;
 	}
-	if (!has_bytes(f->fd, a->pos, a->head, a->head_len))
+	if (!has_bytes(f, a->pos, a->head, a->head_len))
 		return 0;
 	if (a->len <= room &&
-	    has_bytes(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len))
+	    has_bytes(f, a->pos + a->len - a->tail_len, a->tail, a->tail_len))
 		return a->len;
 	/* A crash may cut several writes. Only the process has written this file since. */
 	if (a->len > room && a->pos == (uint64_t)f->open_size && f->count == 1 && room < before) {
 		f->torn = true;
 		return room;
 	}
-	if (before && !has_bytes(f->fd, a->pos + before - a->prior_len, a->prior, a->prior_len))
+	if (before && !has_bytes(f, a->pos + before - a->prior_len, a->prior, a->prior_len))
 		return 0;
 	if (i + 1 < f->count && f->entry[i + 1]->pos < f->st.stx_size)
 		room = f->entry[i + 1]->pos - a->pos;
@@ -217,7 +223,8 @@ static bool has_grown(const struct appended *f)
 {
 	struct stat now;
 
-	return fstat(f->fd, &now) || (uint64_t)now.st_size != f->st.stx_size;
+	return saved_fault_check(fstat(f->fd, &now), f->name) ||
+	       (uint64_t)now.st_size != f->st.stx_size;
 }
 
 /* A batch job's output is also that of this command and of its scheduler, which say little. */
@@ -339,7 +346,7 @@ static bool was_replaced(const struct appended *f)
 		const struct ctm_append *a = f->entry[i];
 
 		if ((int64_t)a->pos < f->open_size && a->ino == f->st.stx_ino &&
-		    has_bytes(f->fd, a->pos, a->head, a->head_len))
+		    has_bytes(f, a->pos, a->head, a->head_len))
 			return true;
 	}
 	return false;
@@ -358,7 +365,7 @@ static int open_gaps(const struct appended *f, const struct cut *cut, int copy)
 	if (fstat(copy, &st) || st.st_uid != geteuid() ||
 	    pread(copy, end, length, (off_t)(cut->size - cut->first - length)) != (ssize_t)length)
 		return -ENOENT;
-	if (!has_bytes(f->fd, cut->size - length, end, length))
+	if (!has_bytes(f, cut->size - length, end, length))
 		return -EALREADY;
 	if (!saved_files_may_cut())
 		return -EAGAIN;
@@ -404,7 +411,7 @@ static void undo_file(struct appended *f)
 	f->has_writer = f->directory >= 0 && saved_files_has_writer(f->directory, f->base);
 	f->fd = f->directory < 0 ? -1 :
 		openat(f->directory, f->base, O_RDWR | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
-	if (f->fd < 0) {
+	if (saved_fault_check(f->fd, f->name) < 0) {
 		if (errno != ENOENT)
 			say_left(f, strerror(errno));
 		else if (f->entry[0]->pos && !saved_temporary_covers(f->path))
@@ -413,7 +420,8 @@ static void undo_file(struct appended *f)
 		return;
 	}
 	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
-	if (!statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &f->st) &&
+	if (!saved_fault_check(statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS,
+				     &f->st), f->name) &&
 	    S_ISREG(f->st.stx_mode) && resume_cut(f)) {
 		f->error = was_replaced(f) ? -ESTALE : 0;
 		if (f->error)

@@ -32,6 +32,7 @@
 #include "continuumctl/util/output.h"
 #include "core/inodes.h"
 #include "lib/text.h"
+#include "saved_fault.h"
 #include "saved_files.h"
 #include "saved_ipc.h"
 #include "saved_progress.h"
@@ -145,7 +146,7 @@ int saved_files_open_parent(const char *path, const char **base)
 
 	*base = slash ? slash + 1 : path;
 	snprintf(parent, sizeof(parent), "%.*s", (int)(*base - path), path);
-	return (int)syscall(SYS_openat2, AT_FDCWD, parent, &how, sizeof(how));
+	return (int)saved_fault_check(syscall(SYS_openat2, AT_FDCWD, parent, &how, sizeof(how)), path);
 }
 
 const char *printable_path(const char *path)
@@ -165,7 +166,7 @@ bool saved_files_has_writer(int directory, const char *name)
 	struct statfs fs;
 	bool ret;
 
-	if (fd < 0)
+	if (saved_fault_check(fd, name) < 0)
 		return false;
 	before = signal(SIGIO, SIG_IGN);	/* somebody waits for the lease */
 	ret = fcntl(fd, F_SETLEASE, F_RDLCK) && errno == EAGAIN && !fstatfs(fd, &fs) &&
@@ -181,11 +182,27 @@ bool saved_files_is_later(int64_t end_ns, const struct timespec *t, bool shared)
 	return end_ns && t->tv_sec * NS + t->tv_nsec > end_ns + (shared ? SKEW_NS : LATE_NS);
 }
 
+static bool was_written(const struct ctm_rec_file *rec)
+{
+	return rec->kind == CTM_FILE_PATH && rec->u[4] == CTM_SAVED_WRITTEN;
+}
+
+/* The checkpoint's copy can stand in for a file that was only read. */
+static int check_fault(const struct saved_file *f, int result)
+{
+	if (!was_written(f->rec) && !f->maps_writable && !saved_files_lacks_memory(f->rec))
+		return result;
+	errno = -result;
+	return (int)saved_fault_check(result, f->name);
+}
+
 /* Return: a descriptor or -errno */
 static int open_path(const struct saved_file *f, int flags, mode_t mode)
 {
-	return (int)trusted_open(f->rec->path, f->creds->cap_effective ? 0 : f->creds->fsuid,
-				 (unsigned int)flags | O_CLOEXEC, mode);
+	uid_t trusted = f->creds->cap_effective ? 0 : f->creds->fsuid;
+
+	return check_fault(f, (int)trusted_open(f->rec->path, trusted, (unsigned int)flags | O_CLOEXEC,
+						mode));
 }
 
 /* Open the directory in which the name that follows @slash is. @slash points into the path. */
@@ -224,7 +241,7 @@ static int open_file(const struct saved_file *f, int flags, struct stat *st)
 	}
 	if (fd < 0)
 		return fd;
-	if (!fstat(fd, st) && S_ISREG(st->st_mode))
+	if (!check_fault(f, fstat(fd, st) ? -errno : 0) && S_ISREG(st->st_mode))
 		return fd;
 	close(fd);
 	return -ESTALE;
@@ -990,11 +1007,6 @@ int saved_files_edit(struct saved_files *s, struct ctm_rec *rec)
 
 /* ---- files that were being written ---- */
 
-static bool was_written(const struct ctm_rec_file *rec)
-{
-	return rec->kind == CTM_FILE_PATH && rec->u[4] == CTM_SAVED_WRITTEN;
-}
-
 void saved_files_forget(struct saved_files *s, uint32_t id)
 {
 	if (s->file[id - 1])
@@ -1113,7 +1125,7 @@ static bool is_successor(const struct saved_file *f, int fd)
 	int64_t born;
 
 	if (appends(f) || has_contents(f) || !f->rec->size || !f->rec->u[2] ||
-	    statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &st) ||
+	    saved_fault_check(statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &st), f->name) ||
 	    !(st.stx_mask & STATX_BTIME))
 		return false;
 	born = statx_ns(st.stx_btime);

@@ -290,7 +290,8 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	*j = (struct saved_journal){ .bytes = malloc(JOURNAL_ROOM), .count = -1, .head = head,
 				     .gpid = gpid };
 	j->entry = calloc(JOURNAL_ROOM / sizeof(**j->entry), sizeof(*j->entry));
-	if (!j->entry || !j->bytes || !call.mark)
+	j->error = call.mark && (!j->entry || !j->bytes) ? -ENOMEM : 0;
+	if (j->error || !call.mark)
 		return;
 	if (copy)		/* first, because only it has entries before the mark */
 		load_copy(j, copy);

@@ -15,6 +15,7 @@
 
 #include "common/io.h"
 #include "common/trusted_path.h"
+#include "saved_fault.h"
 #include "saved_place.h"
 
 static const struct ctm_append *confining;
@@ -28,9 +29,13 @@ static bool is_off_limits(int fd)
 {
 	struct statfs fs;
 
-	if (confining && confining->flags & CTM_APPEND_FUSE)
-		return fstatfs(fd, &fs) || fs.f_type != FUSE_SUPER_MAGIC;
-	return confining && trusted_may_be_forged(fd);
+	if (!confining)
+		return false;
+	if (saved_fault_check(fstatfs(fd, &fs), confining->path))
+		return true;
+	if (confining->flags & CTM_APPEND_FUSE)
+		return fs.f_type != FUSE_SUPER_MAGIC;
+	return fs.f_type == FUSE_SUPER_MAGIC && trusted_may_be_forged(fd);
 }
 
 struct place place_find(const char *path)
@@ -41,8 +46,11 @@ struct place place_find(const char *path)
 	if (p.directory >= 0 && is_off_limits(p.directory)) {
 		place_leave(&p);
 		p.directory = -1;
+		errno = EMEDIUMTYPE;
 	}
-	p.exists = p.directory >= 0 && !fstatat(p.directory, p.base, &p.st, AT_SYMLINK_NOFOLLOW);
+	p.exists = p.directory >= 0 &&
+		   !saved_fault_check(fstatat(p.directory, p.base, &p.st, AT_SYMLINK_NOFOLLOW), path);
+	p.error = p.exists ? 0 : -errno;
 	return p;
 }
 
@@ -57,8 +65,9 @@ int place_open(const struct place *p, int flags)
 	int fd = openat(p->directory, p->base, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct stat st;
 
-	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == p->st.st_ino && st.st_dev == p->st.st_dev &&
-		       st.st_uid == p->st.st_uid && !is_off_limits(fd)))
+	if (saved_fault_check(fd, p->base) < 0 ||
+	    (!saved_fault_check(fstat(fd, &st), p->base) && st.st_ino == p->st.st_ino &&
+	     st.st_dev == p->st.st_dev && st.st_uid == p->st.st_uid && !is_off_limits(fd)))
 		return fd;
 	close(fd);
 	errno = ESTALE;
@@ -135,7 +144,7 @@ void place_set_time(const struct place *p, const struct ctm_append *a)
 {
 	const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, saved_journal_time(a) };
 
-	utimensat(p->directory, p->base, times, AT_SYMLINK_NOFOLLOW);
+	saved_fault_check(utimensat(p->directory, p->base, times, AT_SYMLINK_NOFOLLOW), p->base);
 }
 
 /* The directory's owner may swap names meanwhile, so rights are given only through descriptors. */
@@ -170,7 +179,7 @@ static int set_attribute(const struct place *p, const char *name, const void *va
 	if (fd < 0)
 		return -1;
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	got = getxattr(link, name, now, sizeof(now));
+	got = saved_fault_check(getxattr(link, name, now, sizeof(now)), p->base);
 	if (value ? got == (ssize_t)size && !memcmp(value, now, size) : got < 0)
 		result = 0;
 	else

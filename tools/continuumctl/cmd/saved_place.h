@@ -14,6 +14,7 @@ struct place {
 	int directory;
 	const char *base;
 	bool exists;
+	int error;			/* why it does not; -EMEDIUMTYPE because of place_confine() */
 	struct stat st;
 };
 

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/io.h"
+#include "saved_fault.h"
 #include "saved_progress.h"
 
 #define VERSION		2	/* of the steps and their results */
@@ -123,8 +124,8 @@ void saved_progress_begin(uint64_t mark, const struct saved_journal *j)
 		return;
 	record.fd = open(record.path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
 	record.at = sizeof(record.head);
-	if (fstat(record.fd, &st) || st.st_uid != geteuid() || st.st_nlink != 1 ||
-	    st.st_mode != (S_IFREG | 0600)) {
+	if (saved_fault_check(record.fd < 0 ? -1 : fstat(record.fd, &st), record.path) ||
+	    st.st_uid != geteuid() || st.st_nlink != 1 || st.st_mode != (S_IFREG | 0600)) {
 		close_record();
 	} else if (read_head(&key)) {
 		record.replay_end = st.st_size;
@@ -157,7 +158,7 @@ bool saved_progress_resumes(void)
 bool saved_progress_replay(void *result, size_t size)
 {
 	if (record.at + (off_t)size > record.replay_end ||
-	    pread(record.fd, result, size, record.at) != (ssize_t)size) {
+	    saved_fault_check(pread(record.fd, result, size, record.at), record.path) != (long)size) {
 		record.replay_end = 0;
 		return false;
 	}

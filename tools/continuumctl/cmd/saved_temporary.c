@@ -20,6 +20,7 @@
 #include "common/kept_file.h"
 #include "common/temporary_store.h"
 #include "continuumctl/util/output.h"
+#include "saved_fault.h"
 #include "saved_temporary.h"
 
 #define FILES_MAX	(1u << 20)
@@ -541,7 +542,7 @@ static int revive_item(const struct saved_files *s, struct item *i)
 {
 	struct kept_identity now;
 	struct stat st;
-	bool exists = !kept_file_stat(i->path, &st);
+	bool exists = !saved_fault_check(kept_file_stat(i->path, &st), i->path);
 
 	if (i->mode & KEPT_BARE)
 		return 0;

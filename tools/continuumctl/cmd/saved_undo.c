@@ -27,6 +27,7 @@
 #include "common/kept_file.h"
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
+#include "saved_fault.h"
 #include "saved_place.h"
 #include "saved_progress.h"
 #include "saved_temporary.h"
@@ -42,6 +43,8 @@
 #define NOT_SIZED	UINT64_MAX
 #define REMOVED		"is removed: the process has made it since the checkpoint"
 #define PUT_BACK	"is put back as it was at the checkpoint"
+#define IMPOSTOR	"it belongs to another user now"
+#define NO_FUSE		"its FUSE file system is not mounted"
 #define ADVICE		"; --keep-output goes on with the files as they are"
 
 /* One file, from the checkpoint or its creation until it loses its last name. */
@@ -529,12 +532,18 @@ static bool is_later(const struct undo *u, const struct place *p, struct timespe
 	return place_is_after(u->saved->ended_ns, p, t, shared);
 }
 
-static void look_at_file(struct undo *u, struct file *f)
+static bool has_impostor(const struct place *p, const struct file *f)
+{
+	return !f->removed && (f->sized || f->renamed_at) && has_number(p, f) && !has_file(p, f);
+}
+
+/* Return 0, or -ESTALE if another user's file has taken its place. */
+static int look_at_file(struct undo *u, struct file *f)
 {
 	PLACE(p, f->former && !is_at(u, f, f->last) ? f->former : f->last);	/* that has failed */
 
 	if (!has_file(&p, f))
-		return;
+		return has_impostor(&p, f) ? -ESTALE : 0;
 	f->touched_later = is_later(u, &p, p.st.st_ctim, !f->dev);
 	f->foreign |= f->touched_later && S_ISREG(p.st.st_mode) &&
 		      is_later(u, &p, p.st.st_mtim, !f->dev);
@@ -546,6 +555,7 @@ static void look_at_file(struct undo *u, struct file *f)
 			      (p.st.st_size && (uint64_t)p.st.st_size < f->appended - f->last_len &&
 			       f->dev && !u->journal->lags) ||
 			      saved_files_has_writer(p.directory, p.base);
+	return 0;
 }
 
 static bool is_unchanged_at(const char *path, const struct file *f)
@@ -572,19 +582,11 @@ static void forget_loss(struct file *f)
 	f->lost_whole &= !f->intact;
 }
 
-static bool has_impostor(const struct file *f)
-{
-	PLACE(p, f->last);
-
-	return (f->sized || f->renamed_at) && has_number(&p, f) && !has_file(&p, f);
-}
-
 static int decide(struct undo *u, struct file *f)
 {
 	if (!f->removed && act_as(u, f->fsuid)) {
-		if (has_impostor(f))
-			return refuse(f->last, "it belongs to another user now");
-		look_at_file(u, f);
+		if (look_at_file(u, f))
+			return refuse(f->last, IMPOSTOR);
 		f->intact = is_intact(u, f);
 	} else if (!f->removed && !f->sized) {
 		f->foreign = true;	/* so that its appends are reported */
@@ -710,7 +712,8 @@ static bool link_again(const struct place *p, const struct file *f, const char *
 {
 	PLACE(other, path ?: "");
 
-	return has_file(&other, f) && !linkat(other.directory, other.base, p->directory, p->base, 0);
+	return has_file(&other, f) &&
+	       !saved_fault_check(linkat(other.directory, other.base, p->directory, p->base, 0), path);
 }
 
 /* Give @f the name at @p again, which is @path, by a link to one of its other names. */
@@ -729,7 +732,8 @@ static bool is_safe_directory(const struct undo *u, const struct place *p,
 {
 	struct stat st;
 
-	return !fstat(p->directory, &st) && (st.st_uid == a->parent_uid || st.st_uid == u->fsuid) &&
+	return !saved_fault_check(fstat(p->directory, &st), a->path) &&
+	       (st.st_uid == a->parent_uid || st.st_uid == u->fsuid) &&
 	       !(st.st_mode & ~a->parent_mode & (S_IRWXG | S_IRWXO));
 }
 
@@ -1202,16 +1206,35 @@ static int catch_up(struct undo *u, struct file *f, size_t index)
 	return 0;
 }
 
+/* Return why the step would wrongly find nothing to do, or NULL. */
+static const char *find_obstacle(const struct ctm_append *a, const struct file *f)
+{
+	PLACE(p, a->path);
+
+	if (a->kind == CTM_CHANGE_ATTRIBUTES)	/* it may be a mount point */
+		return NULL;
+	if (p.error == -EMEDIUMTYPE)
+		return a->flags & CTM_APPEND_FUSE ? NO_FUSE : "a user's FUSE mount covers it";
+	if (!f || f->created || f->left)
+		return NULL;
+	return p.error == -EACCES && writes(a) ? "its directory cannot be searched" :
+	       has_impostor(&p, f) ? IMPOSTOR : NULL;
+}
+
 /* Return 0, or -errno after printing an error. */
 static int do_step(struct undo *u, size_t index)
 {
 	const struct ctm_append *a = u->journal->entry[index];
 	struct file *f = u->file[index];
+	const char *obstacle;
 	int error;
 
 	if (!act_as(u, a->fsuid))
 		return a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_ATTRIBUTES ? 0 :
 		       refuse(a->path, "it was changed by a user that the checkpoint does not have");
+	obstacle = find_obstacle(a, f);
+	if (obstacle)
+		return refuse(a->path, obstacle);
 	error = f && saved_progress_resumes() ? catch_up(u, f, index) : 0;
 	if (!error && writes(a))
 		note_start();
@@ -1523,6 +1546,11 @@ static int check_mounts(const struct saved_journal *j, bool at_home)
 		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
 		if (a->dev && a->kind && a->path_len && !at_home && saved_journal_mount(a).may_be_shared)
 			return refuse(path, "the job has changed it on another node, and its file system is not known to be shared");
+		if (at_home && a->flags & CTM_APPEND_FUSE && a->kind != CTM_CHANGE_ATTRIBUTES &&
+		    a->path_len && !saved_journal_mount(a).may_be_shared) {
+			refuse(path, NO_FUSE);
+			return -EAGAIN;
+		}
 		if (a->dev || !a->path_len || saved_journal_mount(a).is_shared)
 			continue;
 		refuse(path, "its shared file system is not mounted, or does not answer");
@@ -1575,6 +1603,18 @@ static int undo_all(struct undo *u)
 	return 0;
 }
 
+static void clean_up(void *undo)
+{
+	struct undo *u = undo;
+
+	place_confine(NULL);
+	for (struct file *f = u->files; f; f = f->next) {
+		remove_unfilled(u, f);
+		if (f->copy[0] && !f->changed && act_as(u, f->fsuid))
+			unlink(f->copy);	/* each attempt would leave one */
+	}
+}
+
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
 {
 	struct undo u = { .saved = s, .journal = j, .end = &u.files };
@@ -1586,12 +1626,11 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 	u.moves = must(calloc((size_t)j->count, sizeof(*u.moves)));
 	for (size_t i = 0; i < (size_t)j->count; i++)
 		study_entry(&u, i);
+	saved_fault_set_cleanup(clean_up, &u);
 	error = undo_all(&u);
-	for (struct file *f = u.files; f && error; f = f->next) {
-		remove_unfilled(&u, f);
-		if (f->copy[0] && !f->changed && act_as(&u, f->fsuid))
-			unlink(f->copy);	/* each attempt would leave one */
-	}
+	saved_fault_set_cleanup(NULL, NULL);
+	if (error)
+		clean_up(&u);
 	j->count = 0;
 	saved_files_return_rights();
 	tdestroy(u.by_inode, keep_file);
