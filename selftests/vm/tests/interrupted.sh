@@ -152,6 +152,22 @@ sweep_faults() {
 	done
 }
 
+# The job is killed, and from then on the state directory gives errors.
+test_batch_io_error() {
+	local tracer
+
+	needs_strace && step_dirs || return
+	local job=(sh -c "touch $STEP.1; until [ -e $STEP.2 ]; do sleep 0.2; done; touch $STEP.3
+		until [ -e $STEP.4 ]; do sleep 0.2; done; kill -KILL \$\$")
+
+	begin_batch_of "${job[@]}" && reached_step 1 && signal_batch USR1 && batch_exits 85 &&
+		begin_batch_of "${job[@]}" && allow_step 2 && reached_step 3 || return
+	on n1 sh -c 'exec strace -o /dev/null -e inject=/^faccessat:error=EIO -p "$(cat "$0/pid")"' "$DIR" &
+	tracer=$!
+	poll 30 on n1 sh -c 'grep -q "^TracerPid:.[1-9]" "/proc/$(cat "$0/pid")/status"' "$DIR" &&
+		allow_step 4 && batch_exits 137 && wait $tracer && on n1 ls "$DIR/state/continuum.checkpoint"
+}
+
 interrupted_tests() {
 	add gate "interrupted: a restore is refused halfway" test_refused_halfway
 	add -    "interrupted: another program writes to a file that is not back yet" \
@@ -174,4 +190,5 @@ interrupted_tests() {
 	add slow "interrupted: by an I/O error in statx" sweep_faults statx 1
 	add slow "interrupted: by an I/O error in open" sweep_faults openat "${STRIDE:-4}"
 	add slow "interrupted: by an I/O error in a read" sweep_faults pread64 "${STRIDE:-4}"
+	add -    "interrupted: batch keeps its state after an I/O error" test_batch_io_error
 }

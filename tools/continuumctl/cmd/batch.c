@@ -87,6 +87,7 @@ struct batch {
 	bool refused;			/* that has failed */
 	bool cut_off;			/* its input has failed, so it was killed */
 	bool filled;			/* it, or the job, has met a full disk */
+	bool faulty;			/* a file system gives errors after the job has failed */
 	unsigned long oom_kills;	/* in our cgroup, before the job */
 };
 
@@ -101,6 +102,11 @@ static int state_error(const struct batch *b, const char *name)
 static bool has_file(const struct batch *b, const char *name)
 {
 	return !faccessat(b->directory, name, F_OK, 0);
+}
+
+static bool may_have_checkpoint(const struct batch *b)
+{
+	return has_file(b, CHECKPOINT) || errno != ENOENT;
 }
 
 /* Remove the files whose names match @pattern. */
@@ -201,13 +207,15 @@ static int sync_results(void)
  */
 static int remove_state(const struct batch *b)
 {
-	int error = has_file(b, CHECKPOINT) ? sync_results() : 0;
+	int error = may_have_checkpoint(b) ? sync_results() : 0;
 
 	if (error) {
 		fail(error, "the job's results may not be on disk, so its last checkpoint stays in %s: %s",
 		     b->state, strerror(-error));
 		return RUN_FAILED;
 	}
+	if (unlinkat(b->directory, CHECKPOINT, 0) && errno != ENOENT)
+		return state_error(b, CHECKPOINT);
 	remove_matches(b, UNFINISHED);
 	remove_matches(b, APPENDS SAVED_TEMPORARY_LEFT "*");
 	for (const char *const *name = state_files; *name; name++)
@@ -439,10 +447,12 @@ static int start_job(struct batch *b, bool resumes)
 	enum later_output output = b->keep_output ? OUTPUT_KEEP : OUTPUT_CUT;
 	int ends[2];
 
-	if (unlinkat(b->directory, STOPPED, 0))
+	if (!unlinkat(b->directory, STOPPED, 0))
+		output = b->keep_output ? output : OUTPUT_OF_OTHERS;
+	else if (errno == ENOENT)
 		b->repeats = resumes;
-	else if (!b->keep_output)
-		output = OUTPUT_OF_OTHERS;
+	else
+		return state_error(b, STOPPED);
 	if ((fsync(b->directory) && errno != EINVAL) || pipe2(ends, O_CLOEXEC))
 		return state_error(b, "");
 	b->deputy = fork_child(b);
@@ -689,7 +699,7 @@ static unsigned long count_oom_kills(void)
 }
 
 /* Only a write shows a quota. */
-static bool is_full(const char *directory)
+static void probe_disk(struct batch *b, const char *directory)
 {
 	static char zeros[PROBE_BYTES];
 	char path[PATH_MAX + 32];
@@ -702,14 +712,16 @@ static bool is_full(const char *directory)
 		close(fd);
 		unlink(path);
 	}
-	return error == -ENOSPC || error == -EDQUOT;
+	b->filled |= error == -ENOSPC || error == -EDQUOT;
+	b->faulty |= is_fault(-error);
 }
 
 /* Return what the job has lacked, if that may be why it has failed. */
 static const char *find_shortage(const struct batch *b)
 {
 	return count_oom_kills() > b->oom_kills ? "has run out of memory" :
-	       b->filled ? "has failed after the disk was full" : NULL;
+	       b->filled ? "has failed after the disk was full" :
+	       b->faulty ? "has failed while a file system gives I/O errors" : NULL;
 }
 
 /*
@@ -743,9 +755,12 @@ static int finish(struct batch *b)
 
 	if (b->cut_off)
 		return RUN_FAILED;
-	if (status && !b->saved && b->gpid && has_file(b, CHECKPOINT))
-		b->filled |= is_full(".") || is_full(b->state) || is_full(getenv("TMPDIR") ?: "/tmp");
-	if (!b->saved && (is_finished(b) || !has_file(b, CHECKPOINT)))
+	if (status && !b->saved && b->gpid && may_have_checkpoint(b)) {
+		probe_disk(b, ".");
+		probe_disk(b, b->state);
+		probe_disk(b, getenv("TMPDIR") ?: "/tmp");
+	}
+	if (!b->saved && (is_finished(b) || !may_have_checkpoint(b)))
 		return remove_state(b) && !status ? RUN_FAILED : status;
 	if (b->saved || (b->stopping && status != RUN_FAILED)) {
 		requeue(b, "requeue");

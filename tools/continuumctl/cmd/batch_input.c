@@ -222,9 +222,15 @@ static int refuse_named_pipe(bool force)
 static int find_position(mode_t type, bool force)
 {
 	uint64_t pipe = identify_pipe();
+	int64_t made_ns = checkpoint_time();
 	int error;
 
-	input.now = position_at(checkpoint_time());
+	if (!made_ns) {
+		fail(-EIO, "%s cannot be read, so the position in the job's input is unknown",
+		     input.checkpoint);
+		return -EIO;
+	}
+	input.now = position_at(made_ns);
 	if (pipe && pipe == input.record.pipe && is_named_pipe() &&
 	    (input.now.count || input.record.pipe_count))
 		return refuse_named_pipe(force);
@@ -379,7 +385,7 @@ int batch_input_save(void)
 	if (error || (input.file < 0 && !input.now.count))
 		return error;
 	made_ns = checkpoint_time();
-	if (!made_ns && !access(input.checkpoint, F_OK)) {
+	if (!made_ns && (!access(input.checkpoint, F_OK) || errno != ENOENT)) {
 		fail(-EIO, "%s cannot be read, so the job is not saved", input.checkpoint);
 		return -EIO;
 	}
