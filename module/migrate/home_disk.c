@@ -55,7 +55,7 @@ static bool is_system_file(const struct file *f)
 	return uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && !(inode->i_mode & 0002);
 }
 
-/* Runs under RCU. A probe cannot look /tmp up, so any directory with its mode counts. */
+/* Runs under RCU. A probe cannot look /tmp up, so any public sticky directory counts. */
 static bool is_below_public(const struct dentry *d)
 {
 	const struct inode *dir;
@@ -63,7 +63,7 @@ static bool is_below_public(const struct dentry *d)
 	while (!IS_ROOT(d)) {
 		d = READ_ONCE(d->d_parent);
 		dir = d_inode_rcu(d);
-		if (dir && (dir->i_mode & 01777) == 01777)
+		if (dir && (dir->i_mode & 01733) == 01733)
 			return true;
 	}
 	return false;

@@ -124,6 +124,38 @@ static bool is_mount_point(int directory, const char *name)
 		      &st) && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
+/* A call in the directory s->path has failed. On NFS, ESTALE comes from a file that was removed. */
+static void note_failure(struct search *s, int error, bool is_root)
+{
+	if (s->unlisted && is_fault(error) && error != ESTALE)
+		strcpy(s->on_disk ? s->unlisted : s->suspect, s->path);
+	else if (s->unlisted && error == EACCES && is_root)
+		strcpy(s->suspect, s->path);
+}
+
+static struct dirent *next_entry(struct search *s, DIR *list)
+{
+	struct dirent *e;
+
+	errno = 0;
+	e = readdir(list);
+	if (!e)
+		note_failure(s, errno, false);
+	return e;
+}
+
+static bool stat_entry(struct search *s, DIR *list, const struct dirent *e, struct stat *st)
+{
+	int error;
+
+	if (e->d_type != DT_DIR && is_mount_point(dirfd(list), e->d_name))
+		return false;
+	error = fstatat(dirfd(list), e->d_name, st, AT_SYMLINK_NOFOLLOW) ? errno : 0;
+	if (is_fault(error) && !is_mount_point(dirfd(list), e->d_name))
+		note_failure(s, error, false);
+	return !error;
+}
+
 /*
  * Visit the entries of @name in @parent, whose path is s->path. Return true if any visit does.
  * With @all, the directory lies in a tree that is saved as a whole.
@@ -132,17 +164,18 @@ static bool search_directory(struct search *s, int parent, const char *name, uns
 			     bool all)
 {
 	int flags = O_DIRECTORY | O_CLOEXEC | (depth ? O_NOFOLLOW : 0);
-	DIR *list = depth > DEPTH_MAX ? NULL : fdopendir(openat(parent, name, flags));
+	int fd = depth > DEPTH_MAX ? -1 : openat(parent, name, flags);
+	DIR *list = fd < 0 ? NULL : fdopendir(fd);
 	size_t length = strlen(s->path);
 	bool any = false;
 	struct dirent *e;
 	struct stat st;
 
-	while (list && !s->ended && (e = readdir(list))) {
+	if (!list && depth <= DEPTH_MAX)
+		note_failure(s, errno, !depth);
+	while (list && !s->ended && (e = next_entry(s, list))) {
 		if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") ||
-		    length + strlen(e->d_name) + 2 > sizeof(s->path) ||
-		    (e->d_type != DT_DIR && is_mount_point(dirfd(list), e->d_name)) ||
-		    fstatat(dirfd(list), e->d_name, &st, AT_SYMLINK_NOFOLLOW))
+		    length + strlen(e->d_name) + 2 > sizeof(s->path) || !stat_entry(s, list, e, &st))
 			continue;
 		/* On overlayfs, other files have the device number of their layer. */
 		if (S_ISDIR(st.st_mode) && st.st_dev != s->device)
@@ -150,8 +183,8 @@ static bool search_directory(struct search *s, int parent, const char *name, uns
 		s->path[length] = '/';
 		strcpy(s->path + length + 1, e->d_name);
 		any |= s->visit(s, dirfd(list), e->d_name, &st, depth, all);
+		s->path[length] = '\0';
 	}
-	s->path[length] = '\0';
 	if (list)
 		closedir(list);
 	return any;
@@ -182,7 +215,7 @@ static void search_root(struct search *s, const char *path)
 	s->suspect[0] = '\0';
 	s->found = 0;
 	search_directory(s, AT_FDCWD, path, 0, false);
-	if (s->suspect[0] && (st.st_mode & PUBLIC) == PUBLIC && !s->on_disk)
+	if (s->suspect[0] && !(~st.st_mode & (S_ISVTX | S_IWOTH)) && !s->on_disk)
 		check_suspect(s, path);
 }
 
@@ -469,12 +502,22 @@ static bool is_own(struct search *s, int directory, const char *name, const stru
 		is_recent(st, s->since));
 }
 
-/* libpam-tmpdir gives each user a directory in one that cannot be listed. */
+/* Return $TMPDIR without links, or /tmp. */
+static const char *own_tmpdir(void)
+{
+	static char path[PATH_MAX];
+
+	if (!path[0] && (!realpath(getenv("TMPDIR") ?: "", path) || !path[1]))
+		strcpy(path, "/tmp");
+	return path;
+}
+
+/* libpam-tmpdir gives each user a directory in one that cannot be listed. So do schedulers. */
 static void search_unlisted(struct search *s, int directory, const char *name, const struct stat *st,
 			    unsigned int depth)
 {
 	size_t length = strlen(s->path);
-	char below[NAME_MAX + 16];
+	char below[NAME_MAX + PATH_MAX];
 	struct stat own;
 
 	snprintf(below, sizeof(below), "%s/%u", name, s->uid);
@@ -482,7 +525,11 @@ static void search_unlisted(struct search *s, int directory, const char *name, c
 	    fstatat(directory, below, &own, AT_SYMLINK_NOFOLLOW) || own.st_dev != s->device) {
 		if (st->st_uid == s->uid || (!s->suspect[0] && st->st_mode & (S_IXGRP | S_IXOTH)))
 			strcpy(s->suspect, s->path);
-		return;
+		/* The suspicion stays, because the job may have another TMPDIR than the caller. */
+		if (!path_is_within(own_tmpdir(), s->path) || !own_tmpdir()[length] ||
+		    lstat(own_tmpdir(), &own) || own.st_dev != s->device)
+			return;
+		snprintf(below, sizeof(below), "%s%s", name, own_tmpdir() + length);
 	}
 	strcat(s->path, below + strlen(name));
 	s->visit(s, directory, below, &own, depth + 1, false);
@@ -511,16 +558,6 @@ void temporary_each_own(const struct ctm_entry *job, int table,
 
 	if (temporary_has_own(table))
 		search_roots(&s);
-}
-
-/* Return $TMPDIR without links, or /tmp. */
-static const char *own_tmpdir(void)
-{
-	static char path[PATH_MAX];
-
-	if (!path[0] && (!realpath(getenv("TMPDIR") ?: "", path) || !path[1]))
-		strcpy(path, "/tmp");
-	return path;
 }
 
 bool temporary_is_scratch(const char *path)

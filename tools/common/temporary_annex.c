@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "homefs.h"
+#include "io.h"
 #include "kept_attributes.h"
 #include "kept_writer.h"
 #include "temporary_annex.h"
@@ -75,6 +76,7 @@ static bool write_lasting(const char *path, const struct stat *st, void *data)
 	struct writer *w = data;
 
 	strcpy(name.path, path);
+	name.mode |= temporary_is_scratch(path) ? KEPT_NEEDED : 0;
 	if (st)
 		name.times[1] = st->st_mtim;
 	else
@@ -116,10 +118,11 @@ static bool write_file(const char *path, const struct stat *st, void *data)
 {
 	struct writer *w = data;
 	int place = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC), fd;
+	bool gone = place < 0 && !is_fault(errno);
 	bool own = temporary_is_surely_own(w->table, place), saved;
 	struct kept_file copy;
 
-	if (place < 0 || (geteuid() && st->st_uid != geteuid()) ||
+	if (gone || (geteuid() && st->st_uid != geteuid()) ||
 	    (!own && is_beside_annex(w, path))) {
 		close(place);
 		return true;

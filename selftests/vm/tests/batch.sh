@@ -975,6 +975,32 @@ test_batch_coarse_time() {
 		has_lines "$DIR/out" '1 a 2'
 }
 
+# A scheduler has made TMPDIR in a directory that cannot be listed.
+test_hidden_tmpdir() {
+	local n dir=/var/tmp/jobs/17
+
+	for n in n1 n2; do
+		on $n sh -c 'install -d -m 711 "${0%/*}"; install -d -o "$1" "$0"' $dir "$USER" || return
+	done
+	disk_job $dir && as n1 env TMPDIR=$dir "$ctl" checkpoint --kill "$GPID" "$IMAGE" && allow_step 2 &&
+		scratch_prints n2 '1 2'
+}
+
+# A hard link keeps a file from being saved. Then the scheduler empties TMPDIR.
+test_unsaved_in_tmpdir() {
+	own_disks && disk_job "$DISK" && on n1 ln "$DISK/parts/a" "$DISK.link" &&
+		as n1 env TMPDIR="$DISK" "$ctl" checkpoint --kill "$GPID" "$IMAGE" && on n1 rm -r "$DISK/parts" &&
+		refused n1 'parts/a .*could not be saved' "$IMAGE"
+}
+
+test_unlisted_shm() {
+	local status=0
+
+	on n1 chmod 1733 /dev/shm && disk_job /dev/shm && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		refused n2 '/dev/shm.*could not be saved' "$IMAGE" || status=1
+	on n1 sh -c 'chmod 1777 /dev/shm; rm -r /dev/shm/parts' && return $status
+}
+
 batch_tests() {
 	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
@@ -1078,4 +1104,7 @@ batch_tests() {
 	add -     "restored: a named semaphore that has migrated" test_named_semaphore after
 	add slow  "restored: half of the node's memory" test_large_image
 	add -     "checkpoint refuses a file that cannot be opened again" test_cannot_reopen
+	add -     "restored: TMPDIR in a directory that cannot be listed" on_var_tmp test_hidden_tmpdir
+	add -     "restored: an unsaved file in TMPDIR is missed" test_unsaved_in_tmpdir
+	add -     "restored: files in a tmpfs that cannot be listed are missed" test_unlisted_shm
 }

@@ -525,6 +525,8 @@ static int check_lasting(const struct item *i)
 {
 	struct stat st;
 
+	if (annex.at_home && i->mode & KEPT_NEEDED && lstat(i->path, &st))
+		return miss(i, "is a temporary file that could not be saved, and is gone");
 	if (annex.at_home)
 		return i->mode & KEPT_UNLISTED || is_in_directory(i) ? 0 :
 		       miss(i, "was written by the process, and its directory is gone");
