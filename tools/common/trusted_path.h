@@ -36,13 +36,74 @@ struct trusted_statfs {
 
 #define TRUSTED_NOSUID	2	/* ST_NOSUID */
 
-/* A user's FUSE server can claim any owner and mode for its files. Its mount is always nosuid. */
-static inline int trusted_may_be_forged(long fd)
+#define TRUSTED_ANYONE	(~0u)
+
+/* The state of a search in /proc/self/mountinfo. @number is the one that is being read, or NULL. */
+struct trusted_line {
+	unsigned int mount, server, matched, *number;
+};
+
+/* Only the last field of a line counts. Users choose the text of others, but cannot add spaces. */
+static inline void trusted_parse(struct trusted_line *line, char c)
+{
+	static const char key[] = ",user_id=";
+
+	if (line->number && c >= '0' && c <= '9') {
+		*line->number = *line->number * 10 + (unsigned int)(c - '0');
+		return;
+	}
+	line->matched = c == key[line->matched] ? line->matched + 1 : c == key[0];
+	line->number = line->matched == sizeof(key) - 1 ? &line->server : 0;
+	if (line->number || c == ' ')
+		line->server = line->matched = 0;
+}
+
+/* Return the user_id option of a mount, 0 if it has none (virtiofs), or TRUSTED_ANYONE. */
+static inline unsigned int trusted_mounter(unsigned long long mount)
+{
+	long got, fd = trusted_call(__NR_openat, AT_FDCWD, "/proc/self/mountinfo", O_CLOEXEC, 0, 0);
+	struct trusted_line line = { .number = &line.mount };
+	char text[1024];
+	int found = 0;
+
+	while (!found && (got = trusted_call(__NR_read, fd, text, sizeof(text), 0, 0)) > 0) {
+		for (long i = 0; i < got && !found; i++) {
+			if (text[i] != '\n')
+				trusted_parse(&line, text[i]);
+			else if (line.mount == mount)
+				found = 1;
+			else
+				line = (struct trusted_line){ .number = &line.mount };
+		}
+	}
+	trusted_call(__NR_close, fd, 0, 0, 0, 0);
+	return found ? line.server : TRUSTED_ANYONE;
+}
+
+/**
+ * trusted_server() - find out whose word the attributes of a file are
+ * @fd: the file; it may have O_PATH
+ *
+ * A user's FUSE server can claim any owner, mode and inode number. Its mount is always nosuid.
+ *
+ * Return: that user, 0 for the kernel or a server of root's, or TRUSTED_ANYONE if it is unknown.
+ */
+static inline unsigned int trusted_server(long fd)
 {
 	struct trusted_statfs fs;
+	struct statx st;
 
-	return trusted_call(__NR_fstatfs, fd, &fs, 0, 0, 0) ||
-	       (fs.type == FUSE_SUPER_MAGIC && fs.flags & TRUSTED_NOSUID);
+	if (trusted_call(__NR_fstatfs, fd, &fs, 0, 0, 0))
+		return TRUSTED_ANYONE;
+	if (fs.type != FUSE_SUPER_MAGIC || !(fs.flags & TRUSTED_NOSUID))
+		return 0;
+	return trusted_call(__NR_statx, fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &st) ?
+	       TRUSTED_ANYONE : trusted_mounter(st.stx_mnt_id);
+}
+
+static inline int trusted_may_be_forged(long fd)
+{
+	return trusted_server(fd) != 0;
 }
 
 /* In the view of a home's files, everything is on FUSE. */
@@ -51,6 +112,14 @@ static inline int trusted_is_in_view(void)
 	struct trusted_statfs fs;
 
 	return !trusted_call(__NR_statfs, (long)"/", &fs, 0, 0, 0) && fs.type == FUSE_SUPER_MAGIC;
+}
+
+/* Could a user other than @uid have forged the attributes of @fd? */
+static inline int trusted_is_foreign(long fd, unsigned int uid)
+{
+	unsigned int server = trusted_server(fd);
+
+	return server && server != uid && !trusted_is_in_view();
 }
 
 /* Return the mode of @path if it belongs to root or @uid, or -1. @flags is 0 or O_NOFOLLOW. */
@@ -63,7 +132,7 @@ static inline int trusted_mode(const char *path, int flags, unsigned int uid)
 	if (fd < 0)
 		return -1;
 	if (!trusted_call(__NR_statx, fd, "", AT_EMPTY_PATH, STATX_MODE | STATX_UID, &st) &&
-	    (!st.stx_uid || st.stx_uid == uid) && (!trusted_may_be_forged(fd) || trusted_is_in_view()))
+	    (!st.stx_uid || st.stx_uid == uid) && !trusted_is_foreign(fd, uid))
 		mode = st.stx_mode;
 	trusted_call(__NR_close, fd, 0, 0, 0, 0);
 	return mode;
@@ -109,6 +178,18 @@ static inline int trusted_has_parent(const char *path, unsigned int uid)
 	for (path = trusted_prefix(path, uid, prefix); *path && *path != '/'; path++)
 		;
 	return !*path;
+}
+
+/* Is @fd, which is open for @path, on another user's FUSE mount that any user could have put there? */
+static inline int trusted_is_squatted(long fd, const char *path, unsigned int uid)
+{
+	char prefix[PATH_MAX];
+	int mode;
+
+	if (!trusted_is_foreign(fd, uid) || !*trusted_prefix(path, uid, prefix))
+		return 0;
+	mode = trusted_mode(prefix, 0, uid);
+	return mode >= 0 && mode & 0002;
 }
 
 /**

@@ -665,7 +665,7 @@ static long open_tmpfile(const char *dir)
 {
 	long fd = SYS(openat, AT_FDCWD, dir, __O_TMPFILE | O_DIRECTORY | O_RDWR | O_CLOEXEC, 0600);
 
-	if (fd < 0 || !trusted_may_be_forged(fd) || trusted_is_in_view())
+	if (fd < 0 || !trusted_is_foreign(fd, 0))
 		return fd;
 	SYS(close, fd);
 	return -EXDEV;

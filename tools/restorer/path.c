@@ -71,6 +71,8 @@ long path_open_saved(struct restore *r, const char *path, unsigned int flags, __
 	if (fd >= 0 && (SYS(fstat, fd, &st) ||
 			(st.st_uid && st.st_uid != owner && st.st_uid != r->creds->fsuid)))
 		restore_fail(r, ESTALE, "%s: it belongs to another user now", path);
+	if (fd >= 0 && trusted_server(fd) != owner && trusted_is_squatted(fd, path, r->creds->fsuid))
+		restore_fail(r, ESTALE, "%s: another user's FUSE mount covers it", path);
 	return fd;
 }
 

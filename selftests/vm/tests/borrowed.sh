@@ -182,7 +182,8 @@ users_directory() {
 # forges FROM TO: mount as a user can with user_allow_other, and call root the owner.
 forges() {
 	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
-	on n1 modprobe fuse && on n1 bindfs -u root -g root -o nosuid "$1" "$2"
+	on n1 modprobe fuse && on n1 setpriv --ruid "$USER" bindfs -u root -g root -o nosuid "$1" "$2" &&
+		on n1 grep " $2 .*user_id=[1-9]" /proc/mounts
 }
 
 # The restore may refuse or succeed.
@@ -275,6 +276,24 @@ test_check_user_mounts() {
 		on n1 sed -i 's/^/#/' /etc/fuse.conf && ctl n1 check | grep '^ok.*user mounts'
 }
 
+# Root's job has not made its working directory, so the checkpoint has only its path and owner.
+test_forged_cwd() {
+	local dir=/tmp/worked.$count
+
+	users_directory && IMAGE=$DIR.secret/image && on n1 mkdir "$dir" &&
+		GPID=$(on n1 env -C "$dir" "$ctl" run -d -- sleep 1000) && ctl n1 checkpoint --kill "$GPID" "$IMAGE" &&
+		on n1 rmdir "$dir" && as n1 mkdir "$dir" && forges "$DIR/d" "$dir" &&
+		USER=root refused n1 "another user's FUSE mount" "$IMAGE" && poll 30 on n1 umount "$dir"
+}
+
+# libfuse mounts with nosuid for root too.
+test_roots_fuse() {
+	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
+	own_disks && on n1 sh -c 'modprobe fuse; mkdir -m 1777 $0.real; bindfs -o nosuid $0.real $0' "$DISK" &&
+		disk_job "$DISK" && as n1 env TMPDIR="$DISK" "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		on n1 rm -r "$DISK/parts" && allow_step 2 && scratch_prints n1 '1 2' && poll 30 on n1 umount "$DISK"
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -300,4 +319,6 @@ borrowed_tests() {
 	add slow "security: another user's directory does not pass for the job's" test_taken_directory
 	add -    "security: temporary files are not put into a user's FUSE mount" test_forged_directory
 	add -    "security: check warns of user_allow_other" test_check_user_mounts
+	add -    "security: a user's FUSE mount does not pass for the working directory" test_forged_cwd
+	add -    "security: temporary files on root's FUSE mount are saved" test_roots_fuse
 }

@@ -950,32 +950,6 @@ static bool are_own_blocks(const struct restoring *r)
 	return own;
 }
 
-/* A FUSE server can claim any owner for its files. */
-static bool is_served_by_user(int fd, const struct stat *st)
-{
-	unsigned int major_number, minor_number;
-	bool by_root = false;
-	char *line = NULL, *option;
-	struct statfs fs;
-	size_t room;
-	FILE *table;
-
-	if (!fstatfs(fd, &fs) && fs.f_type != FUSE_SUPER_MAGIC)
-		return false;
-	table = fopen("/proc/self/mountinfo", "re");
-	while (table && getline(&line, &room, table) > 0) {
-		if (sscanf(line, "%*u %*u %u:%u", &major_number, &minor_number) != 2 ||
-		    makedev(major_number, minor_number) != st->st_dev)
-			continue;
-		option = strstr(strrchr(line, ' '), ",user_id=");
-		by_root = !option || !atoi(option + strlen(",user_id="));
-	}
-	free(line);
-	if (table)
-		fclose(table);
-	return !by_root;
-}
-
 /* Users write the contents of some of root's files, such as logs, and can make links to those. */
 static bool is_linked_by_user(const char *name, const struct stat *st)
 {
@@ -1002,7 +976,7 @@ static int check_roots_file(const struct restoring *r, const struct stat *st)
 {
 	if ((S_ISREG(st->st_mode) || S_ISFIFO(st->st_mode)) &&
 	    (st->st_mode & (st->st_gid ? S_IWGRP | S_IWOTH : S_IWOTH) ||
-	     is_served_by_user(r->source.fd, st)))
+	     trusted_may_be_forged(r->source.fd)))
 		return failed(-EPERM, "%s: a user can change it: restore it as that user, or a private copy",
 			      r->path);
 	if (!r->streams && is_linked_by_user(r->path, st))
