@@ -46,10 +46,11 @@ struct name {
  * For XATTR, @other is the name of the attribute.
  */
 struct request {
-	enum { NOTHING, OPEN, TRUNCATE, MAKE, LINK, REMOVE, RENAME, ATTRIBUTES, XATTR } op;
+	enum { NOTHING, OPEN, TRUNCATE, MAKE, LINK, REMOVE, RENAME, ATTRIBUTES, XATTR, OWNER } op;
 	struct name name, other;
 	unsigned int flags, mode;
 	u64 size;
+	uid_t uid;
 };
 
 #define AT(fd, pointer)	{ (int)(fd), (const char __user *)(pointer) }
@@ -88,6 +89,10 @@ static struct request decode(const struct pt_regs *a)
 	case __NR_futimesat:	return REQUEST(ATTRIBUTES, AT(a->di, a->si));
 	case NR_FCHMODAT2:
 	case __NR_utimensat:	return REQUEST(ATTRIBUTES, AT(a->di, a->si), .flags = a->r10);
+	case __NR_chown:	return REQUEST(OWNER, CWD(a->di), .uid = a->si);
+	case __NR_lchown:	return REQUEST(OWNER, CWD(a->di), {}, AT_SYMLINK_NOFOLLOW, .uid = a->si);
+	case __NR_fchown:	return REQUEST(OWNER, AT(a->di, NULL), .uid = a->si);
+	case __NR_fchownat:	return REQUEST(OWNER, AT(a->di, a->si), .flags = a->r8, .uid = a->dx);
 	case __NR_setxattr:
 	case __NR_removexattr:	return REQUEST(XATTR, CWD(a->di), CWD(a->si));
 	case __NR_lsetxattr:
@@ -494,6 +499,19 @@ static int note_named(struct ctm_writer *w, const struct path *path, const char 
 	return note_xattr(w, path, name, true);
 }
 
+/* A restore would take the file for one that its new owner has put in its place. */
+static int note_owner(struct ctm_writer *w, const struct path *path, uid_t uid)
+{
+	struct ctm_append *a;
+
+	if (ctm_changes_is_gone(path->dentry) || __kuid_val(d_inode(path->dentry)->i_uid) == uid)
+		return 0;
+	a = ctm_changes_describe(w, path, CTM_CHANGE_ATTRIBUTES);
+	if (!IS_ERR_OR_NULL(a))
+		a->len = CTM_NEW_OWNER | uid;
+	return add(w, a);
+}
+
 static int note_existing(struct ctm_writer *w, const struct request *r, const struct path *path)
 {
 	struct path other;
@@ -519,6 +537,8 @@ static int note_existing(struct ctm_writer *w, const struct request *r, const st
 		return note_attributes(w, path, 0);
 	case XATTR:
 		return note_named(w, path, r->other.text);
+	case OWNER:
+		return note_owner(w, path, r->uid);
 	default:
 		return 0;
 	}
@@ -528,7 +548,7 @@ static bool follows_link(const struct request *r)
 {
 	return r->op == OPEN ? !(r->flags & O_NOFOLLOW) :
 	       r->op == LINK ? r->flags & AT_SYMLINK_FOLLOW :
-	       r->op == ATTRIBUTES || r->op == XATTR ? !(r->flags & AT_SYMLINK_NOFOLLOW) :
+	       r->op >= ATTRIBUTES ? !(r->flags & AT_SYMLINK_NOFOLLOW) :
 	       r->op == TRUNCATE;
 }
 
@@ -602,6 +622,8 @@ static bool needs_note(const struct vfsmount *mnt)
 	}
 	r = decode(task_pt_regs(current));
 	if (r.op == NOTHING || (r.op == OPEN && !(r.flags & (O_CREAT | O_TRUNC))))
+		return false;
+	if (r.op == OWNER && (r.uid == (uid_t)-1 || !uid_eq(current_fsuid(), GLOBAL_ROOT_UID)))
 		return false;
 	if (w.more_rights)
 		ctm_journal_add_gap(&w, CTM_GAP_RIGHTS);

@@ -1020,6 +1020,7 @@ struct ctm_increment {
 #define CTM_APPEND_PATH_MAX	8192
 #define CTM_XATTR_ABSENT	1
 #define CTM_XATTR_PRESENT	2
+#define CTM_NEW_OWNER		(1ull << 32)
 
 /**
  * enum ctm_change - the kinds of entries in a journal
@@ -1034,6 +1035,7 @@ struct ctm_increment {
  *	its struct posix_acl_xattr_entry follow the path, and then a NUL. If the length is
  *	CTM_XATTR_ABSENT or CTM_XATTR_PRESENT, a user's extended attribute is about to change or to
  *	go with the file. Its name and its old value follow the path, each with a NUL.
+ *	If the length has CTM_NEW_OWNER, the file is about to go to the uid in its lower half.
  * @CTM_CHANGE_SIZE: The file's contents are about to change, for the first time since the mark.
  * @CTM_CHANGE_DATA: Its old bytes in a range follow the path. If none follow, they were zeros.
  * @CTM_CHANGE_LOST: Its old bytes from the position on could not be saved.

@@ -294,6 +294,15 @@ test_roots_fuse() {
 		on n1 rm -r "$DISK/parts" && allow_step 2 && scratch_prints n1 '1 2' && poll 30 on n1 umount "$DISK"
 }
 
+# ext4 has no room for a birth time in small inodes. NFS has none either.
+test_given_away_timeless() {
+	users_directory && on n1 sh -ec 'cd $0; modprobe loop; /sbin/mkfs.ext4 -qI 128 disk 4M; mount -o loop disk d
+		mkdir d/stage; echo before >d/stage/f' "$DIR" &&
+		roots_job pass "open('d/stage/f', 'r+').write('later'); os.chown('d/stage/f', 4242, 0)
+os.rename('d/stage', 'd/live')" &&
+		tries_restore && on n1 cat "$DIR/d/stage/f" | grep -x before && poll 30 on n1 umount "$DIR/d"
+}
+
 borrowed_tests() {
 	add wide "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -321,4 +330,5 @@ borrowed_tests() {
 	add -    "security: check warns of user_allow_other" test_check_user_mounts
 	add -    "security: a user's FUSE mount does not pass for the working directory" test_forged_cwd
 	add -    "security: temporary files on root's FUSE mount are saved" test_roots_fuse
+	add -    "security: a file without a birth time is known after a chown" test_given_away_timeless
 }

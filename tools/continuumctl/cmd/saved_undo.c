@@ -84,7 +84,7 @@ struct file {
 	__struct_group(state, state, /* no attributes */,
 		uint64_t now;		/* its inode number, which changes if it is made again */
 		int64_t checked_ns;	/* a later write is not this restore's */
-		uid_t owner;		/* in its last entry, or since it was made again */
+		uid_t owner;		/* after its last entry, or since it was made again */
 		bool stayed;		/* its @move has failed */
 		bool read;
 		bool foreign;		/* another program has written to it */
@@ -164,6 +164,11 @@ static const char *second_part(const struct ctm_append *a)
 static bool has_more_names(const struct ctm_append *a)
 {
 	return a->nlink > 1 && !S_ISDIR(a->mode);
+}
+
+static bool gives_away(const struct ctm_append *a)
+{
+	return a->kind == CTM_CHANGE_ATTRIBUTES && a->len & CTM_NEW_OWNER;
 }
 
 static int refuse(const char *path, const char *why)
@@ -329,7 +334,7 @@ static void study_entry(struct undo *u, size_t index)
 	}
 	if (path && a->kind != CTM_CHANGE_APPEND) {
 		f->described = f->described ?: a;
-		f->owner = a->uid;
+		f->owner = gives_away(a) ? (uid_t)a->len : a->uid;
 	}
 	if (path && a->kind != CTM_CHANGE_REMOVE && strcmp(path, f->first))
 		f->other = path;
@@ -1026,7 +1031,7 @@ static int undo_entry(struct undo *u, size_t index)
 		return undo_rename(u, a, f, index);
 	case CTM_CHANGE_ATTRIBUTES:
 		return ctm_append_has_xattr(a) ? undo_xattr(u, a, f) :
-						 undo_attributes(u, a, f, index);
+		       gives_away(a) ? 0 : undo_attributes(u, a, f, index);
 	case CTM_CHANGE_DATA:
 		return f->left || !f->sized || a->pos >= f->size ? 0 : undo_data(u, a, f, a->path);
 	case CTM_CHANGE_SIZE:
