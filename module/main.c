@@ -42,6 +42,7 @@
 #include "process/times.h"
 #include "remote/epoll.h"
 #include "remote/file.h"
+#include "remote/fuse_locks.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
 #include "remote/lock_check.h"
@@ -133,6 +134,7 @@ static const struct part parts[] = {
 	{ "socksave",	ctm_sock_save_init,	ctm_sock_save_exit },
 	{ "landlock",	ctm_landlock_init,	ctm_landlock_exit },
 	{ "term",	ctm_term_init,		ctm_term_exit },
+	{ "fuse locks",	ctm_fuse_locks_init,	ctm_fuse_locks_exit },
 	{ "homefs",	ctm_homefs_init,	ctm_homefs_exit },
 	{ "getlk",	ctm_lock_query_init,	ctm_lock_query_exit },
 	{ "handoff",	ctm_handoff_io_init,	ctm_handoff_io_exit },

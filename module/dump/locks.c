@@ -16,6 +16,7 @@
 #include "dump/internal.h"
 #include "net/transport.h"
 #include "remote/file.h"
+#include "remote/fuse_locks.h"
 
 #define CALL_MS		2000
 #define LOCKS_MAX	4096u		/* per descriptor */
@@ -48,13 +49,27 @@ static bool owned_by_member(struct list_head *list, const struct ctm_tgroups *tr
 	return false;
 }
 
+static unsigned int held_by_fuse(struct file *f, const struct ctm_tgroups *tree, bool fork)
+{
+	unsigned int held = (ctm_fuse_flock(f) ? CTM_HELD_FLOCK : 0) |
+			    (ctm_fuse_has_range(f, f) ? CTM_HELD_FILE : 0);
+	struct ctm_tgroup *m;
+
+	if (fork || !ctm_fuse_has_lock(f))
+		return held;
+	ctm_each_tgroup(m, tree)
+		if (ctm_fuse_has_range(f, READ_ONCE(m->leader->files)))
+			return held | CTM_HELD_POSIX;
+	return held;
+}
+
 unsigned int ctm_file_locked(struct file *f, const struct ctm_tgroups *tree, bool fork)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
-	unsigned int held = 0;
+	unsigned int held = held_by_fuse(f, tree, fork);
 
 	if (!ctx)
-		return 0;
+		return held;
 	spin_lock(&ctx->flc_lock);
 	if (!fork && owned_by_member(&ctx->flc_posix, tree))
 		held |= CTM_HELD_POSIX;		/* a child does not inherit these */
@@ -72,10 +87,10 @@ unsigned int ctm_file_flock(struct file *f)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
 	struct file_lock_core *l;
-	unsigned int how = 0;
+	unsigned int how = ctm_fuse_flock(f);
 
 	if (!ctx)
-		return 0;
+		return how;
 	spin_lock(&ctx->flc_lock);
 	list_for_each_entry(l, &ctx->flc_flock, flc_list)
 		if (l->flc_owner == f)
@@ -145,10 +160,17 @@ static void collect_locks(struct held_locks *to, struct list_head *list, const v
 }
 
 /* The locks of the open file itself are collected only for its @first descriptor. */
-static void collect_here(struct held_locks *all, const struct ctm_fdent *e, bool first)
+static int collect_here(struct held_locks *all, const struct ctm_fdent *e, bool first)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(all->file));
+	int own = ctm_fuse_locks_list(all->file, e->of->files, all->lock);
+	int common = first && own >= 0 ? ctm_fuse_locks_list(all->file, all->file, all->lock + own) : 0;
 
+	if (own < 0 || common < 0)
+		return -EOPNOTSUPP;
+	all->n = own + common;
+	if (!ctx)
+		return 0;
 	spin_lock(&ctx->flc_lock);
 	collect_locks(all, &ctx->flc_posix, e->of->files);
 	if (first) {
@@ -156,6 +178,7 @@ static void collect_here(struct held_locks *all, const struct ctm_fdent *e, bool
 		collect_locks(all, &ctx->flc_flock, all->file);
 	}
 	spin_unlock(&ctx->flc_lock);
+	return 0;
 }
 
 static int collect_at_home(struct held_locks *all, const struct ctm_fdent *e, bool first,
@@ -187,8 +210,11 @@ int ctm_put_locks(struct ctm_dump *c, const struct ctm_open *o, const struct ctm
 		err = collect_at_home(all, e, first,
 				      (struct ctm_locks_call){ c->p->gpid, o->home_locks });
 	else
-		collect_here(all, e, first);
-	if (err)
+		err = collect_here(all, e, first);
+	if (err == -EOPNOTSUPP)
+		ctm_fail(c, err, "fd %d: has held more than %u file locks on a FUSE file system",
+			 e->fd, CTM_FUSE_RANGES);
+	else if (err)
 		ctm_fail(c, err, "fd %d: its home cannot list its locks: %s", e->fd,
 			 ctm_error_string(err));
 	if (all->n > LOCKS_MAX)

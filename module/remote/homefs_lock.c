@@ -24,6 +24,7 @@
 #include "compat/compat.h"
 #include "process/pids.h"
 #include "remote/file_internal.h"
+#include "remote/fuse_locks.h"
 
 #define ID_BITS		40
 #define OWNER_BITS	22	/* maximum width of a pid */
@@ -98,11 +99,11 @@ static bool has_lock(struct file_lock_context *ctx, const void *owner)
 bool ctm_file_has_lock(struct file *f)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	bool found = ctm_fuse_has_lock(f);
 	struct file_lock_core *l;
-	bool found = false;
 
 	if (!ctx)
-		return false;
+		return found;
 	spin_lock(&ctx->flc_lock);
 	list_for_each_entry(l, &ctx->flc_posix, flc_list)
 		found |= l->flc_file == f;
@@ -426,15 +427,16 @@ struct ctm_rec_lock ctm_lock_record(const struct file_lock_core *l, u32 fd)
 	};
 }
 
-/* Return the number of locks of @hf, which may be more than @room. */
-static size_t list_locks(struct ctm_hfile *hf, struct ctm_rec_lock *to, size_t room)
+/* Return the number of locks of @hf, which may be more than @room, or -errno. */
+static long list_locks(struct ctm_hfile *hf, struct ctm_rec_lock *to, long room)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(hf->file));
+	long n = room <= CTM_FUSE_RANGES ? -E2BIG : ctm_fuse_locks_list(hf->file, hf->file, to);
 	struct file_lock_core *l;
-	size_t n = 0;
 
-	if (!ctx)
-		return 0;
+	if (!ctx || n < 0)
+		return n;
+	to += n;
 	spin_lock(&ctx->flc_lock);
 	list_for_each_entry(l, &ctx->flc_posix, flc_list)
 		if (l->flc_file == hf->file &&
@@ -453,14 +455,14 @@ int ctm_hlock_serve_list(u32 from, const void *req, size_t len, void *resp, size
 	struct ctm_process *p = ctm_process_find(call->gpid);
 	struct ctm_rfiles *rf = p && ctm_process_is_home(p) ? ctm_rfiles_of(p) : NULL;
 	struct ctm_hfile *hf = rf ? ctm_hfile_find(rf, call->handle) : NULL;
-	size_t room = *resp_len / sizeof(struct ctm_rec_lock);
-	size_t n = hf ? list_locks(hf, resp, room) : 0;
+	long room = *resp_len / sizeof(struct ctm_rec_lock);
+	long n = hf ? list_locks(hf, resp, room) : -ESTALE;
 
 	if (hf)
 		ctm_hfile_put(hf);
 	ctm_process_put(p);
-	*resp_len = min(n, room) * sizeof(struct ctm_rec_lock);
-	return !hf ? -ESTALE : n > room ? -E2BIG : 0;
+	*resp_len = clamp(n, 0l, room) * sizeof(struct ctm_rec_lock);
+	return n < 0 ? n : n > room ? -E2BIG : 0;
 }
 
 /* ---- requests of the file server ---- */

@@ -173,7 +173,7 @@ static int get_descriptor(struct table *t, struct ctm_hfile *hf, struct ctm_home
 	if (ctx && !(list_empty_careful(&ctx->flc_posix) && list_empty_careful(&ctx->flc_flock)))
 		arg->state |= CTM_HOMEFS_LOCKED;
 	if (ctm_file_has_lock(hf->file))
-		arg->state |= CTM_HOMEFS_HOLDS_LOCK;
+		arg->state |= CTM_HOMEFS_LOCKED | CTM_HOMEFS_HOLDS_LOCK;
 	return 0;
 }
 

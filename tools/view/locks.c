@@ -129,6 +129,9 @@ static void *await_lock(void *argument)
 	while (result == -EINTR && !w->interrupted)
 		result = w->owner ? lock_range(w->handle, w->owner, &w->range, CTM_HOMEFS_WAIT) :
 				    lock_file(w->fd, w, true);
+	/* The module learns of a lock on FUSE only from a call that does not wait. */
+	if (!result && !w->owner && !is_local(w->fd))
+		lock_file(w->fd, w, false);
 	w->result = result;
 	server_wake();
 	return NULL;

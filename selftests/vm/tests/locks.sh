@@ -143,6 +143,50 @@ test_sqlite() {
 	[ "$said" = $'3\nok' ] || { echo "home sees: $said"; cat "$(here "$out")"; return 1; }
 }
 
+# on_locking_fuse TEST...: $DIR is a FUSE mount that locks the files in $DIR.real, as GlusterFS would.
+on_locking_fuse() {
+	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
+	step_dirs && on n1 sh -c 'modprobe fuse; install -d -o "$1" $0.real
+		bindfs --multithreaded --enable-lock-forwarding $0.real $0' "$DIR" "$USER" &&
+		"$@" && poll 30 on n1 umount "$DIR"
+}
+
+# locks_on_fuse lockf|flock [OPTION...]: the job holds such a lock until step 2.
+locks_on_fuse() {
+	GPID=$(as n1 "$ctl" run -d "${@:2}" -- python3 -Suc "import fcntl, os, time
+f = open('$DIR/f', 'a+'); fcntl.$1(f, fcntl.LOCK_EX); print('locked')
+while not os.path.exists('$STEP.2'): time.sleep(.5)
+fcntl.$1(f, fcntl.LOCK_UN); print('free'); time.sleep(1000)") && poll 120 has_logged locked
+}
+
+server_has_lock() { on n1 sh -c 'grep ":$(stat -c %i "$0") " /proc/locks' "$DIR.real/f"; }
+
+test_fuse_fcntl() {
+	locks_on_fuse lockf && says_and_fails 'that a server knows of' as n1 "$ctl" migrate "$GPID" n2 &&
+		keep && put_down && poll 30 fails server_has_lock && bring_back n1 && server_has_lock &&
+		says_and_fails 'that a server knows of' as n1 "$ctl" migrate "$GPID" n2 &&
+		allow_step 2 && poll 60 has_logged free && move n2 && put_down
+}
+
+test_fuse_flock() {
+	locks_on_fuse flock --to n2 && says_and_fails "a lock: $DIR/f" ctl n1 drain --check && keep &&
+		move n1 && server_has_lock && put_down && poll 30 fails server_has_lock && bring_back n1 &&
+		server_has_lock && put_down
+}
+
+fuse_ranges() { server_has_lock | awk '{ print $4, $7, $8 }' | sort | xargs; }
+
+# A close has released the first lock, and later calls have split the second one.
+test_fuse_ranges() {
+	local held='READ 15 16 WRITE 10 11 WRITE 13 14 WRITE 17 19'
+
+	GPID=$(as n1 "$ctl" run -d -- python3 -Suc "from fcntl import *; import time
+f = open('$DIR/f', 'a+'); lockf(f, LOCK_EX, 5); open('$DIR/f').close()
+lockf(f, LOCK_EX, 10, 10); lockf(f, LOCK_UN, 1, 12); lockf(f, LOCK_SH, 2, 15)
+print('locked'); time.sleep(1000)") && poll 120 has_logged locked && keep && put_down &&
+		poll 30 fails server_has_lock && bring_back n1 && becomes 1 "$held" fuse_ranges && put_down
+}
+
 locks_tests() {
 	add debug            "restored: locks" test_locks_kept
 	add wide,debug       "locks on files" test_locks
@@ -154,4 +198,7 @@ locks_tests() {
 	add -                "flock waits, and moves" test_flock_waits
 	add -                "sqlite in a transaction" test_sqlite
 	add -                "sqlite in a transaction, and home" test_sqlite n1
+	add gate "locks: one that a FUSE server holds keeps the job at home" on_locking_fuse test_fuse_fcntl
+	add debug "locks: a flock that a FUSE server holds is saved" on_locking_fuse test_fuse_flock
+	add debug "locks: ranges that a FUSE server holds are saved" on_locking_fuse test_fuse_ranges
 }
