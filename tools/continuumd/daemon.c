@@ -58,7 +58,8 @@
 #define JOIN_LOOK_MS	100
 #define REPORTS_MS	500	/* and then this long for the reports of its processes */
 #define DISKS_S		90	/* systemd waits as long for a device */
-#define DRAIN_EXTEND	"EXTEND_TIMEOUT_USEC=15000000"	/* systemd's limit for one drain poll */
+#define DRAIN_EXTEND	"EXTEND_TIMEOUT_USEC=300000000"	/* one poll may wait for a busy disk */
+#define STOPPING	"STOPPING=1\nWATCHDOG_USEC=300000000"
 
 static struct {
 	const char *config_path;
@@ -196,7 +197,7 @@ static void stop_late(struct timer *timer)
 static void stop_standby_and_finish(void)
 {
 	daemon_state.stopping = true;
-	notify("STOPPING=1");
+	notify(STOPPING);
 	standby_stop();
 	daemon_state.stop_timer.expired = stop_late;
 	timer_set(&daemon_state.stop_timer, STOP_MS);
@@ -206,9 +207,20 @@ static void stop_standby_and_finish(void)
 /* Is the whole machine going down?  Init systems other than systemd create /run/nologin then. */
 static bool machine_stops(void)
 {
+	static bool stops;
+	char state[16] = "";
+	FILE *answer;
+
 	if (access("/run/systemd/system", F_OK))
 		return !access("/run/nologin", F_OK);
-	return !system("[ \"$(timeout 5 systemctl is-system-running)\" = stopping ]");
+	if (stops)
+		return true;
+	notify(DRAIN_EXTEND);
+	answer = popen("timeout 50 systemctl is-system-running", "re");
+	stops = answer && fscanf(answer, "%15s", state) == 1 && !strcmp(state, "stopping");
+	if (answer)
+		pclose(answer);
+	return stops || !state[0] || !strcmp(state, "unknown");		/* it is safer to save the jobs */
 }
 
 /* If processes remain, node_down() lists them, and the node stays up for the next daemon. */
@@ -228,7 +240,7 @@ static void finish_terminating(void)
 	view_stop();
 	temporary_list(&daemon_state.config);
 	protect_finish();
-	notify("EXTEND_TIMEOUT_USEC=300000000");	/* the module writes the log of each job to disk */
+	notify(DRAIN_EXTEND);	/* the module writes the log of each job to disk */
 	if (away)
 		snprintf(error, sizeof(error), "%u of its processes on remote hosts %s on it (continuumctl drain --check)",
 			 away, away == 1 ? "depends" : "depend");
@@ -359,7 +371,7 @@ static void terminate(struct timer *timer)
 	daemon_state.draining = true;
 	daemon_state.drain_left_ms = 1000 * daemon_state.config.drain_seconds;
 	daemon_state.drain_timer.expired = look_at_retaining;
-	notify("STOPPING=1");
+	notify(STOPPING);
 	if (machine_stops())
 		park_retain(&daemon_state.config);
 	look_at_retaining(&daemon_state.drain_timer);
