@@ -51,6 +51,7 @@
 #define LOCKS		".locks"	/* suffix: its file locks; see lock_guard.h */
 #define RETAIN_S	30		/* a user can stall the examination */
 #define PATIENCE_MS	20000
+#define BUSY_MS		120000		/* for a process that cannot be frozen, or a slow home */
 #define GUARDS_MS	10000		/* for all guards to take their locks */
 #define SHARERS_MS	10000		/* to find the processes that share an open file */
 #define LOOK_MS		200
@@ -73,7 +74,6 @@
 static const struct config *configuration;
 static pid_t worker, daemon_pid;
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
-static uint64_t parking_since;
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
 static bool shuts_down;		/* a process that is not parked is lost */
 
@@ -747,6 +747,9 @@ static uint32_t insist(int device, const struct ctm_info *p, uint32_t flags, int
  */
 static bool is_worth_waiting_for(const struct ctm_info *p, int error)
 {
+	/* A slow home misses the deadlines of a migration, and the guest would be lost. */
+	if (error == -ETIMEDOUT)
+		return shuts_down && p->host == node_id(configuration);
 	return error == -EBUSY &&
 	       (p->state != CTM_STATE_MOVING || p->home == node_id(configuration));
 }
@@ -766,7 +769,8 @@ static void send_home(int device, __u64 gpid, uint32_t flags, uint64_t busy_unti
 		error = move(device, &info, "home", flags, &result);
 		if (!error)
 			return;
-		if (is_worth_waiting_for(&info, error) && loop_now_ms() < busy_until)
+		if (is_worth_waiting_for(&info, error) &&
+		    loop_now_ms() < busy_until + (error == -ETIMEDOUT ? BUSY_MS : 0))
 			i--;
 		flags = insist(device, &info, flags, error, result.reason);
 	}
@@ -937,6 +941,7 @@ struct turn {
 	struct turn *user;
 	uint64_t bytes, ms;
 	uint64_t busy_at;	/* when its last attempt found it busy, or 0 */
+	uint64_t first_at;	/* when its first attempt began */
 	bool due;
 };
 
@@ -958,13 +963,17 @@ static bool take_turn(int device, struct turn *t, const struct ctm_info *p, uint
 	uint64_t began = loop_now_ms();
 	int error = park_one(device, p, room);
 
+	t->first_at = t->first_at ?: began;
 	t->busy_at = error == -EBUSY ? loop_now_ms() : 0;
 	t->user->ms += loop_now_ms() - began;
 	t->user->bytes += saved_bytes(p->gpid);
 	return !error;
 }
 
-/* A large checkpoint takes minutes.  Its user can stall it, so the job's size sets a deadline. */
+/*
+ * A large checkpoint takes minutes, and so can the job's own fsync(2). Its user can stall both, so
+ * the job's size sets a deadline.
+ */
 static bool repeat_busy(struct turn *turns, const struct list *list)
 {
 	const struct ctm_info *p = list->items;
@@ -972,7 +981,8 @@ static bool repeat_busy(struct turn *turns, const struct list *list)
 
 	for (size_t i = 0; i < list->count; i++)
 		any |= turns[i].due = turns[i].busy_at && turns[i].busy_at < waits_end &&
-				      turns[i].busy_at - parking_since < p[i].rss / LEAVE_RATE;
+				      turns[i].busy_at - turns[i].first_at <
+				      (shuts_down ? BUSY_MS : 0) + p[i].rss / LEAVE_RATE;
 	return any;
 }
 
@@ -1074,7 +1084,6 @@ bool park_all(const struct config *config, bool shutdown)
 
 	configuration = config;
 	shuts_down = shutdown;
-	parking_since = parking_since ?: loop_now_ms();
 	leaving.any = false;
 	record_save();		/* if it fails, an earlier entry and the image are enough */
 	if (node_processes(&list))

@@ -160,6 +160,15 @@ test_extreme() {
 		bring_back n1 && move n2 && stop
 }
 
+# The job is small, and cannot be frozen for 40 s.
+stops_during_fsync() {
+	GPID=$(in_cgroup "$ctl" run -d --pin -- sh -c 'echo ready
+		dd if=/dev/zero of=$0 bs=4M count=1 oflag=direct; sleep 10; exit 7' "/local/synced.$count") &&
+		poll 60 on n1 pgrep -r D -x dd && stops_as_for_shutdown
+	local status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && home_logged "$GPID is saved to disk" && home_status 7
+}
+
 scale_tests() {
 	add debug      "scale: a timer with a high id" test_extreme 't = c.c_void_p()
 for _ in range(100001): L.timer_create(1, None, c.byref(t)); L.timer_delete(t)
@@ -197,4 +206,5 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 	add slow       "scale: a node reboots during a slow checkpoint" with_slow_disk 350000 stops_during_checkpoint
 	add slow       "scale: one file is polled many times at once" test_excess pollers
 	add slow       "scale: an epoll watches one file many times" test_excess watchers
+	add slow       "scale: a node shuts down during a slow write" with_slow_disk 100000 stops_during_fsync
 }
