@@ -340,7 +340,7 @@ enum ctm_ho_dest_state {
 
 /* State timeouts, in ns. Freezing and sending have their own timeouts outside the machine. */
 #define CTM_HO_SEC		1000000000ull
-#define CTM_HO_T_CONSENT	(5 * CTM_HO_SEC)
+#define CTM_HO_T_CONSENT	(15 * CTM_HO_SEC)
 #define CTM_HO_T_OFFER		(10 * CTM_HO_SEC)
 #define CTM_HO_T_PREPARE	(60 * CTM_HO_SEC)	/* IMAGE_SENT to PREPARED */
 #define CTM_HO_T_STARTED	(5 * CTM_HO_SEC)	/* COMMIT to STARTED, then limbo */

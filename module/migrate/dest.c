@@ -631,8 +631,10 @@ int ctm_dest_child(const struct ctm_restore_batch *o, u64 gpid, u32 index, char 
 		l = ctm_pool_take_for_child(o, &id);
 	} while (IS_ERR(l));
 	if (!l) {
-		if (o->wanted(o))
-			return ctm_pool_empty_error(why);
+		if (o->wanted(o)) {
+			ctm_pool_empty_error(why);
+			return -ETIMEDOUT;	/* unlike a refusal, this makes a restart try again */
+		}
 		snprintf(why, CTM_REASON_MAX, "%s: the restore was cancelled", ctm_node_name());
 		return -ECANCELED;
 	}

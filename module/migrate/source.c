@@ -49,8 +49,9 @@
 
 #define TTY_MS			5000
 #define KILL_MS			10000
-#define CONSENT_MS		4000
+#define CONSENT_MS		14000	/* the home writes to its disk; see CTM_HO_T_CONSENT */
 #define READY_MS		5000	/* after this, freeze and keep waiting for the restorer */
+#define SLOW_READY_S		25	/* more, if the destination is alive; its view needs the home */
 #define POLL_MS			200
 #define ATTEMPTS_MAX		64
 #define SLOW_MS			15000	/* a slower migration logs the time of each phase */
@@ -344,13 +345,29 @@ static int freeze_for_dump(struct ctm_mig_src *j)
 	return err;
 }
 
+static bool is_worth_waiting(struct ctm_mig_src *j)
+{
+	struct ctm_peer_info peer;
+
+	return !READ_ONCE(j->cancelled) && !ctm_source_check_limit(j) &&
+	       !ctm_peer_by_id(j->target.id, &peer) && peer.state != CTM_PEER_DEAD;
+}
+
 /* Consume READY before any record is sent: the sink treats any input as an abort. */
 static bool restorer_is_ready(struct ctm_mig_src *j, enum ctm_ho_source_state state)
 {
+	unsigned int i;
+
 	if (!ctm_source_await_ready(j, state, IO_MS))
 		return false;
+	for (i = 0; i < SLOW_READY_S && !j->ready && is_worth_waiting(j); i++) {
+		WRITE_ONCE(j->alive, jiffies);
+		if (!ctm_source_await_ready(j, state, MSEC_PER_SEC))
+			return false;
+	}
 	if (!j->ready)
-		source_fail(j, -ETIMEDOUT, "the destination's restorer did not start");
+		source_fail(j, -ETIMEDOUT,
+			    "the destination's restorer did not start: that node or the home is too busy");
 	return j->ready;
 }
 

@@ -51,7 +51,7 @@ static int open_view(struct keeper *k, const struct ctm_land *land, __u32 type, 
 	};
 	must(k, ask_relay(k, m, &fuse), "their relay has ended (see continuumd's log)");
 	if (m->error)
-		keeper_fail(k, 0, "home's files: %s", m->text);
+		keeper_fail(k, m->error == ETIMEDOUT ? ETIMEDOUT : 0, "home's files: %s", m->text);
 	return fuse;
 }
 

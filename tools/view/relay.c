@@ -25,7 +25,7 @@
 #include "relay.h"
 #include "service.h"
 
-#define START_MS	15000
+#define START_MS	30000
 #define RECONNECT_MS	500
 #define WATCH_MS	100
 #define WAITING_MS	1000
@@ -325,7 +325,7 @@ static void connect_done(void *unused)
 	(void)unused;
 	connection.busy = false;
 	connection.next_try = now_ms() + RECONNECT_MS;
-	if (connection.result && !started)
+	if (connection.result && connection.result != -ETIMEDOUT && !started)
 		fail_start(-connection.result, "%s", connect_error(-connection.result));
 	if (connection.result)
 		return;

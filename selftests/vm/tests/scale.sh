@@ -169,6 +169,17 @@ stops_during_fsync() {
 	goes_up n1 && all_alive && [ $status = 0 ] && home_logged "$GPID is saved to disk" && home_status 7
 }
 
+# The service that starts file servers gets no CPU time for 20 s.
+test_slow_home() {
+	local waker status=0
+
+	start counter && on n1 pkill -STOP -ox continuum-view || return
+	{ sleep 20; on n1 pkill -CONT -ox continuum-view; } &
+	waker=$!
+	move n2 || status=1
+	wait $waker && [ $status = 0 ] && stop
+}
+
 scale_tests() {
 	add debug      "scale: a timer with a high id" test_extreme 't = c.c_void_p()
 for _ in range(100001): L.timer_create(1, None, c.byref(t)); L.timer_delete(t)
@@ -207,4 +218,5 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 	add slow       "scale: one file is polled many times at once" test_excess pollers
 	add slow       "scale: an epoll watches one file many times" test_excess watchers
 	add slow       "scale: a node shuts down during a slow write" with_slow_disk 100000 stops_during_fsync
+	add -          "scale: a job leaves a home that is very slow" test_slow_home
 }
