@@ -19,6 +19,7 @@
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "config.h"
@@ -51,19 +52,30 @@ static int kept_fds[2 + RIVALS_MAX];
 static int *const rivals = kept_fds + 2;
 static unsigned int rival_count;
 
-/* Return false if the child has not ended in time. */
-static bool await_copier(const struct copier *copier, struct pollfd *end)
+static int64_t cpu_time_of(pid_t pid)
+{
+	struct timespec used;
+	clockid_t clock;
+
+	return clock_getcpuclockid(pid, &clock) || clock_gettime(clock, &used) ? 0 : timespec_ns(used);
+}
+
+/* Return false if the child has not ended in time. A search makes progress without writing. */
+static bool await_copier(const struct copier *copier, pid_t pid, struct pollfd *end)
 {
 	off_t last = lseek(copier->store, 0, SEEK_CUR), now;
 	unsigned int left = copier->seconds ?: UINT_MAX;
 
 	for (unsigned int waited = 0; waited < STALL_SECONDS && left; waited++, left--) {
+		int64_t used = cpu_time_of(pid);
+
 		if (copier->waiting)
 			copier->waiting();
 		if (poll(end, 1, 1000) > 0)
 			return true;
 		now = lseek(copier->store, 0, SEEK_CUR);
-		if (now - last >= STALL_SECONDS * SLOW_RATE) {
+		if (now - last >= STALL_SECONDS * SLOW_RATE ||
+		    (copier->seconds && cpu_time_of(pid) != used)) {
 			last = now;
 			waited = 0;
 		}
@@ -88,7 +100,7 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 	if (pid < 0)
 		return -errno;
 	end.fd = (int)syscall(SYS_pidfd_open, pid, 0);
-	if (!await_copier(copier, &end)) {
+	if (!await_copier(copier, pid, &end)) {
 		kill(pid, SIGKILL);
 		poll(&end, 1, 1000);
 		waitpid(pid, NULL, WNOHANG);

@@ -44,7 +44,7 @@ struct revived {
  * @table: a job's table from homefs_table(), or -1. The child has no other descriptor above 2,
  *	except for more tables in temporary_protect().
  * @waiting: if not NULL, the parent calls it every second
- * @seconds: if not 0, the child is killed after this time, even if it makes progress
+ * @seconds: if not 0, the child is killed after this time, but any use of the CPU is progress
  */
 struct copier {
 	uid_t uid;

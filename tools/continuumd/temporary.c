@@ -38,6 +38,7 @@
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
 #define TIMEOUTS_MAX	3		/* of searches for jobs that are being parked */
 #define RESTORE_TRIES	3
+#define SEARCH_S	20		/* for one list; all lists share LISTING_ALL_S beyond that */
 #define LISTING_S	60		/* for all jobs of one user, */
 #define LISTING_ALL_S	300		/* unless an equal part of this is more */
 #define SAVING_S	120		/* the same for saving the files */
@@ -120,11 +121,18 @@ int temporary_as_owner(const struct owner *owner, int fd, int (*work)(void *data
 /* Other users can make a search of /tmp slow, so root has a time limit too. */
 static int work_on_list(int (*work)(void *data), void *data)
 {
+	static unsigned int spare_s = LISTING_ALL_S;
 	const struct copier copier = {
-		.store = store_fd, .table = table, .waiting = ask_for_time, .seconds = LISTING_ALL_S,
+		.store = store_fd, .table = table, .waiting = ask_for_time,
+		.seconds = SEARCH_S + spare_s,
 	};
+	int64_t due = monotonic_ms() + SEARCH_S * 1000, late_s;
+	int error = temporary_as_user(&copier, work, data);
 
-	return temporary_as_user(&copier, work, data);
+	late_s = (monotonic_ms() - due) / 1000;
+	if (late_s > 0)
+		spare_s -= late_s < spare_s ? (unsigned int)late_s : spare_s;
+	return error;
 }
 
 static int sync_directory(const char *path)
