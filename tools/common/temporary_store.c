@@ -284,7 +284,7 @@ static bool is_back(const struct kept_file *copy, int store, int table, int *sho
 	if (copy->mode & KEPT_LOST || !kept_file_is_anchored(copy))
 		return is_ours(copy->path);
 	fd = kept_file_extract(copy, &(struct store_source){ { read_store }, store }.source);
-	if (fd == -ENOSPC || fd == -EDQUOT || fd == -ENOMEM)
+	if (fd == -ENOSPC || fd == -EDQUOT || fd == -ENOMEM || fd == -EROFS || fd == -EIO)
 		*shortage = fd;
 	if (fd >= 0 && copy->mode & KEPT_OWN)
 		temporary_note_own(table, fd);

@@ -770,7 +770,7 @@ static int hold_locks(void)
 {
 	char error[512], disk[PATH_MAX];
 	bool complete = !read_config(&daemon_state.config, error, sizeof(error)) &&
-			!reboot_lacks_mount(NULL, disk);
+			!reboot_lacks_mount(NULL, disk) && !reboot_lacks_mount("/tmp", disk);
 
 	make_unlisted(RUN_DIR);
 	if (!access(STATE_DIR, F_OK))

@@ -11,6 +11,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -388,30 +389,70 @@ static int restore_user(const struct store_head *store)
 	return error;
 }
 
-/* The early service leaves the stores: if no daemon follows, nothing saves the files again. */
+/* Return a number that changes when a directory for temporary files is mounted. */
+static uint64_t identify_mounts(void)
+{
+	FILE *mounts = setmntent("/proc/self/mounts", "re");
+	const struct mntent *m;
+	uint64_t sum = 1;
+	struct statx st;
+
+	while (mounts && (m = getmntent(mounts)))
+		if ((!strcmp(m->mnt_dir, "/tmp") || !strcmp(m->mnt_type, "tmpfs")) &&
+		    !statx(AT_FDCWD, m->mnt_dir, AT_STATX_DONT_SYNC, STATX_MODE, &st) &&
+		    st.stx_mode & S_IWOTH && !st.stx_uid)
+			sum = sum * 31 + st.stx_mnt_id;
+	if (mounts)
+		endmntent(mounts);
+	return sum;
+}
+
+/* Return true if the store is from an earlier boot. */
+static bool restore_store(bool *complete)
+{
+	static struct store_head store;
+	int error;
+
+	if (read_full(store_fd, &store, sizeof(store)) != sizeof(store) || store.boot == read_boot_id())
+		return false;
+	error = restore_user(&store);
+	if (error)
+		log_error("not all temporary files of user %u can be made again", store.owner.uid);
+	*complete &= !error || error == -ENOENT;	/* that file was not saved */
+	return true;
+}
+
+/*
+ * The early service leaves the stores: if no daemon follows, nothing saves the files again. The
+ * daemon reads them again if that service has failed, or if a later mount may hide its files.
+ */
 static void restore_stores(bool remove)
 {
-	bool first = access(RESTORED_MARK, F_OK);
-	DIR *list = opendir(STORE_DIR);
 	struct timespec times[2] = { [1].tv_nsec = UTIME_NOW };
-	static struct store_head store;
+	int mark = open(RESTORED_MARK, O_RDONLY | O_NOATIME | O_CLOEXEC);
+	uint64_t mounts = identify_mounts(), done = 0;
+	bool any = mark < 0, complete = true;
+	DIR *list = opendir(STORE_DIR);
 	struct dirent *e;
 
 	clock_gettime(CLOCK_REALTIME_COARSE, &times[0]);
+	if (mark >= 0)
+		times[0].tv_nsec = UTIME_OMIT;
+	read_full(mark, &done, sizeof(done));
+	close(mark);
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
-		if (first && read_full(store_fd, &store, sizeof(store)) == sizeof(store) &&
-		    store.boot != read_boot_id() && restore_user(&store))
-			log_error("not all temporary files of user %u can be made again",
-				  store.owner.uid);
+		any |= done != mounts && restore_store(&complete);
 		close(store_fd);
 		if (remove)
 			unlinkat(dirfd(list), e->d_name, 0);
 	}
 	if (list)
 		closedir(list);
-	if (!mknod(RESTORED_MARK, S_IFREG | 0600, 0))
-		utimensat(AT_FDCWD, RESTORED_MARK, times, 0);
+	mark = any ? open(RESTORED_MARK, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600) : -1;
+	write_full(mark, &mounts, complete ? sizeof(mounts) : 0);
+	futimens(mark, times);
+	close(mark);
 }
 
 void temporary_restore_files(void)

@@ -1258,6 +1258,18 @@ test_reboot_fakeroot() {
 		reboots n1 && home_finds 'n1 running' && reboots n1 && allow_step 1 && home_status 7
 }
 
+# before_daemon SCRIPT COMMAND...: n1 runs the script if it boots during the command.
+before_daemon() {
+	on n1 sh -c 'echo "rm \$0; $0" >/var/lib/continuum/lab-boot; sync' "$1" && "${@:2}"
+}
+
+test_late_tmp() {
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'echo data >"$1"; echo ready
+		until [ -e "$0.2" ]; do sleep 0.2; done; grep data "$1" && exit 7' "$STEP" "/tmp/late.$count") &&
+		poll 60 has_logged ready && before_daemon 'continuumd --hold-locks; mount -t tmpfs tmp /tmp' reboots n1 &&
+		allow_step 2 && home_status 7 && on n1 umount -l /tmp
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1356,4 +1368,5 @@ reboot_tests() {
 	add - "reboot: drain names a program that may only be executed" test_check_unreadable_program
 	add slow "reboot: an obstacle to the saving passes" test_reboot_passing_obstacle
 	add slow "reboot: a job under fakeroot" test_reboot_fakeroot
+	add slow "reboot: /tmp is mounted after the early service" test_late_tmp
 }
