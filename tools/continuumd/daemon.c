@@ -386,7 +386,7 @@ static void reap_children(void)
 		protect_reaped(pid, status);
 		keeper_reaped(pid);
 		capsule_reaped(pid, status);
-		park_reaped(pid);
+		park_reaped(pid, status);
 		disk_reaped(pid);
 		arbiter_reaped(pid);
 		helper_reaped(pid);

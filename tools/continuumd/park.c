@@ -47,6 +47,7 @@
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define PINNED		".pinned"	/* suffix of a mark: pin() has pinned it */
+#define RUNNING		".running"	/* suffix of a mark: a worker is saving it, and found it running */
 #define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
 #define LOCKS		".locks"	/* suffix: its file locks; see lock_guard.h */
 #define RETAIN_S	30		/* a user can stall the examination */
@@ -57,6 +58,7 @@
 #define LOOK_MS		200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
+#define WORKER_TRIES	10
 #define PASSING_TRIES	8		/* within PATIENCE_MS, for an obstacle that may pass */
 #define RESTORE_TRIES	3
 #define RESTORE_PAUSE_S	10
@@ -76,16 +78,29 @@ static pid_t worker, daemon_pid;
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
 static bool shuts_down;		/* a process that is not parked is lost */
+static struct list tried;	/* the GPIDs that have had a turn to be parked */
 
 bool park_is_busy(void)
 {
 	return worker > 0 || awaits_orphan;
 }
 
-void park_reaped(pid_t pid)
+/* The worker may have been killed for lack of memory before all had their turns. */
+static void repeat_turns(void)
 {
-	if (pid == worker)
-		worker = 0;
+	static int tries = WORKER_TRIES;
+
+	if (tried.count && tries-- > 0)
+		tried.count = 0;
+}
+
+void park_reaped(pid_t pid, int status)
+{
+	if (pid != worker)
+		return;
+	worker = 0;
+	if (status && status != SIGALRM)
+		repeat_turns();
 }
 
 static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
@@ -142,8 +157,10 @@ static int start_worker(void)
 
 	daemon_pid = getpid();
 	worker = fork();
-	if (worker < 0)
+	if (worker < 0) {
 		log_error("cannot save or restore processes: %s", strerror(errno));
+		repeat_turns();
+	}
 	if (worker)
 		return -1;
 	sigemptyset(&none);
@@ -455,8 +472,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	if (continuum_info(device, p->gpid, &now))
 		return -EIO;
 	*suspended &= now.state == CTM_STATE_SUSPENDED;
-	if (*suspended)
-		close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+	mknod(image_path(p->gpid, *suspended ? SUSPENDED : RUNNING, path), S_IFREG | 0600, 0);
 	error = suspend_here(device, p, reason);
 	if (error)
 		return error == -ETIMEDOUT ? -EBUSY : -EIO;
@@ -590,7 +606,7 @@ static int end_saved(int device, __u64 gpid, bool may_repeat)
 static int park_one(int device, const struct ctm_info *p, uint64_t room)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], reason[CTM_REASON_MAX] = "";
-	bool suspended = true, saved = false;
+	bool suspended = access(image_path(p->gpid, RUNNING, path), F_OK), saved = false;
 	int error = -ESTALE;
 	struct ctm_info now;
 
@@ -605,6 +621,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 		error = fits(p->gpid, room, reason) && reserve(device, p->gpid, true) ?
 			end_saved(device, p->gpid, tries) : -EIO;
 	}
+	unlink(image_path(p->gpid, RUNNING, path));
 	if (!error) {
 		parked_offsets_commit();
 		log_info("process %s is saved to disk; the next start restores it", name);
@@ -882,8 +899,6 @@ void park_gather(const struct config *config, bool shutdown)
 	waits_end = loop_now_ms() + WAITS_MAX_MS;
 	work_on(node_id(config), has_takers && !shutdown ? is_guest : is_guest_or_own, send_all_home);
 }
-
-static struct list tried;	/* the GPIDs that have had a turn to be parked */
 
 static bool is_listed(const struct list *list, __u64 gpid)
 {
@@ -1243,6 +1258,7 @@ static void remove_companions(__u64 gpid)
 	char path[PATH_ROOM];
 
 	temporary_unpark(gpid);
+	unlink(image_path(gpid, RUNNING, path));
 	unlink(image_path(gpid, FILES, path));
 	lock_guard_end(image_path(gpid, LOCKS, path));
 }
@@ -1322,7 +1338,8 @@ static void restore_patiently(int device, struct dirent **images, int count)
 static void restore_later(struct timer *timer)
 {
 	(void)timer;
-	park_restore_all(configuration);
+	if (!waits_end && worker <= 0)		/* or the daemon is stopping by now */
+		park_restore_all(configuration);
 }
 
 void park_restore_all(const struct config *config)
@@ -1347,6 +1364,8 @@ void park_restore_all(const struct config *config)
 		restore_patiently(device, images, count);
 		_exit(0);
 	}
+	if (count < 0 ? errno != ENOENT : count && worker <= 0)
+		timer_set(&later, RESTORE_PAUSE_S * 1000);
 	free(owners);
 	for (int i = 0; i < count; i++)
 		free(images[i]);

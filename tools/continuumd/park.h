@@ -48,7 +48,7 @@ void park_restore_all(const struct config *config);
 bool park_is_busy(void);
 
 /* Account for the end of the child @pid. */
-void park_reaped(pid_t pid);
+void park_reaped(pid_t pid, int status);
 
 /* Does the process have an image that waits to be restored? */
 bool park_has_image(const struct config *config, __u64 gpid);
