@@ -39,17 +39,22 @@ char *claim_directory(const struct ctm_entry *job, char name[CLAIM_DIRECTORY_MAX
 	return name;
 }
 
+/* ESTALE from NFS must not pass for the claim of another node. */
+static int last_error(void)
+{
+	return errno == ESTALE ? -EIO : -errno;
+}
+
 int claim_open_private(int parent, const char *name)
 {
 	int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	struct stat st;
+	int error = fd < 0 || fstat(fd, &st) ? last_error() :
+		    st.st_uid || st.st_mode & 077 ? -EPERM : 0;
 
-	if (fd < 0)
-		return -errno;
-	if (!fstat(fd, &st) && !st.st_uid && !(st.st_mode & 077))
-		return fd;
-	close(fd);
-	return -EPERM;
+	if (error)
+		close(fd);
+	return error ?: fd;
 }
 
 int claim_open(const struct config *config, const struct ctm_entry *job)
@@ -77,7 +82,8 @@ static int read_link(int directory, uint32_t number, char text[TEXT_ROOM])
 	char name[NAME_ROOM];
 
 	memset(text, 0, TEXT_ROOM);
-	return readlinkat(directory, link_name(number, name), text, TEXT_ROOM - 1) < 0 ? -errno : 0;
+	return readlinkat(directory, link_name(number, name), text, TEXT_ROOM - 1) < 0 ?
+	       last_error() : 0;
 }
 
 int claim_read_last(int directory, uint64_t gpid, struct claim *c)
@@ -102,12 +108,12 @@ int claim_make(int directory, const struct claim *c)
 	snprintf(text, sizeof(text), "%08x %u %u %u %u %.63s", c->forward.home, c->forward.tenure,
 		 c->epoch, c->restarts, c->parked, c->forward.issuer);
 	if (symlinkat(text, directory, link_name(c->number, name)))
-		error = -errno;
+		error = last_error();
 	/* It may be this node's own, from before a crash or from a request that NFS has repeated. */
 	if (error == -EEXIST)
 		error = read_link(directory, c->number, found) ? -EAGAIN :
 			strcmp(text, found) ? -EEXIST : 0;
-	return error ?: fsync(directory) && errno != EINVAL ? -errno : 0;
+	return error ?: fsync(directory) && errno != EINVAL ? last_error() : 0;
 }
 
 int claim_check(int directory, uint64_t gpid, struct claim *c)

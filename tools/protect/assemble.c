@@ -216,14 +216,17 @@ static int read_piece(struct storage *s, size_t index, uint64_t previous, struct
  * EIO may be a timeout of NFS, and the node of a missing block may be cut off. Only if that lasts is
  * an older checkpoint better than waiting.
  */
-static bool is_damage(int error, bool has_older)
+static bool is_damage(int error, uint64_t last_whole, bool has_older)
 {
 	bool in_blocks = job.known.entry.protection.flags & CTM_PROTECTION_IN_BLOCKS;
-	static uint64_t since;
+	static uint64_t since, furthest;
 
 	if (error != -EIO && !(error == -ENOENT && in_blocks && has_older))
 		return error == -EBADMSG || error == -ENOENT || error == -EUCLEAN;
-	since = since ?: clock_ns(CLOCK_MONOTONIC);
+	if (!since || last_whole > furthest) {	/* the last error has passed */
+		since = clock_ns(CLOCK_MONOTONIC);
+		furthest = last_whole;
+	}
 	return has_older && clock_ns(CLOCK_MONOTONIC) - since > UNREADABLE_NS;
 }
 
@@ -251,7 +254,8 @@ static int load_chain(struct storage *s, size_t first, size_t last, struct state
 		state->serial = error ? 0 : serial;
 	}
 	free(parts.items);
-	return is_damage(error, state->serial || (first && s->pieces[0].is_base)) ? 0 : error;
+	return is_damage(error, state->serial, state->serial || (first && s->pieces[0].is_base)) ?
+	       0 : error;
 }
 
 int state_load(struct storage *s, struct state *state)

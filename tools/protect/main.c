@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "common/claim.h"
+#include "common/io.h"
 #include "continuumd/log.h"
 #include "job.h"
 #include "lib/text.h"
@@ -196,11 +197,12 @@ static int claim(void)
 }
 
 /* A copy that was outdated may have been killed here. */
-static bool has_other_home(void)
+static bool may_have_other_home(void)
 {
 	int directory = claim_open(&job.config, &job.known.entry);
 	struct claim last;
-	bool other = directory >= 0 && claim_check(directory, job.gpid, &last) == -ESTALE;
+	int error = directory < 0 ? directory : claim_check(directory, job.gpid, &last);
+	bool other = error == -ESTALE || (is_fault(-error) && claim_is_needed(&job.known.entry));
 
 	if (directory >= 0 && !other)
 		will_revoke(directory);
@@ -210,7 +212,7 @@ static bool has_other_home(void)
 
 static int remove_state(void)
 {
-	if (has_other_home())
+	if (may_have_other_home())
 		return 1;
 	if (store_remove_directory()) {
 		log_error("process %s: its checkpoints cannot be removed: %s", job.name, job.why);

@@ -178,7 +178,8 @@ static bool may_pass(int error)
 	return error == ENOMEM || error == ENOSPC || error == EAGAIN || error == EBUSY ||
 	       error == ETIMEDOUT || error == ECANCELED || error == ENETDOWN || error == EINTR ||
 	       error == EADDRINUSE || error == EDQUOT || error == ENETUNREACH ||
-	       error == EHOSTUNREACH || error == EADDRNOTAVAIL || error == ENODEV;
+	       error == EHOSTUNREACH || error == EADDRNOTAVAIL || error == ENODEV ||
+	       (is_fault(error) && error != ESTALE);	/* that is a refusal here */
 }
 
 /* The restore reports on standard error.  Its last line is the cause of a failure. */

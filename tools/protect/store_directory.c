@@ -36,12 +36,13 @@ static int failure(const char *what)
 static int open_private(int parent, const char *name, int flags, struct stat *st)
 {
 	int fd = openat(parent, name, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	int error = fd < 0 || fstat(fd, st) ? failure(name) : 0;
 
-	if (fd < 0)
-		return failure(name);
-	if (!fstat(fd, st) && !st->st_uid && !(st->st_mode & 077))
+	if (!error && !st->st_uid && !(st->st_mode & 077))
 		return fd;
 	close(fd);
+	if (error)
+		return error;
 	return job_fail(-EPERM,
 			"protect_dir on %s: %s must belong to root, with no rights for others",
 			job.config.name, name);

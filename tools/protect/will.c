@@ -45,26 +45,28 @@ static struct {
 
 /* ---- the directory ---- */
 
-static void remove_files(int directory, uint32_t below_epoch, const char *but_estate)
+static bool remove_files(int directory, uint32_t below_epoch, const char *but_estate)
 {
 	DIR *list = fdopendir(openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	const struct dirent *e;
+	bool done = list;
 	uint32_t epoch;
 
-	while (list && (e = readdir(list)))
+	for (errno = 0; list && (e = readdir(list)); errno = 0)
 		if ((sscanf(e->d_name, LEFT_WILL, &epoch) == 1 && epoch < below_epoch) ||
 		    (but_estate && sscanf(e->d_name, LEFT_LOG, &epoch) == 1 && epoch < below_epoch) ||
 		    (but_estate && !strncmp(e->d_name, LEFT_ESTATE, strcspn(LEFT_ESTATE, "%")) &&
 		     strcmp(e->d_name, but_estate)))
-			unlinkat(directory, e->d_name, 0);
+			done &= !unlinkat(directory, e->d_name, 0) || errno == ENOENT;
+	done &= !errno;
 	if (list)
 		closedir(list);
+	return done;
 }
 
-void will_revoke(int directory)
+bool will_revoke(int directory)
 {
-	remove_files(directory, job.epoch + 1, NULL);
-	fsync(directory);
+	return remove_files(directory, job.epoch + 1, NULL) && (!fsync(directory) || errno == EINVAL);
 }
 
 /* The file gets @length bytes from @data or, if that is NULL, from the estate. */
@@ -205,6 +207,8 @@ void will_start_watching(bool at_home)
 	watched.at_home = at_home;
 	if (claim_is_needed(&job.known.entry))
 		watched.directory = claim_open(&job.config, &job.known.entry);
+	if (watched.directory >= 0)
+		watched.journal.serial = 0;	/* the copy has been in another file so far */
 	if (!at_home && watched.directory >= 0)
 		unlinkat(watched.directory, CLAIM_JOURNAL, 0);
 	else if (watched.directory >= 0)
@@ -318,11 +322,8 @@ static bool keep_up(void)
 	bool at_home;
 
 	pthread_mutex_lock(&lock);
-	if (watched.directory >= 0 && !watched.revoked) {
-		watched.revoked = has_lasting_tie();
-		if (watched.revoked)
-			will_revoke(watched.directory);
-	}
+	if (watched.directory >= 0 && !watched.revoked)
+		watched.revoked = has_lasting_tie() && will_revoke(watched.directory);
 	copy_journal();
 	at_home = watched.at_home && !stopping;
 	pthread_mutex_unlock(&lock);

@@ -27,6 +27,6 @@ void will_stop_watching(void);
 int will_keep_journal(void);
 
 /* Remove the wills of this epoch and earlier ones from a job's directory. */
-void will_revoke(int directory);
+bool will_revoke(int directory);	/* false if one may be left */
 
 #endif /* PROTECT_WILL_H */

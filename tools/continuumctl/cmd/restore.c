@@ -95,6 +95,7 @@ struct restoring {
 
 static int bad_file(struct restoring *r, int error)
 {
+	r->error = error;
 	return r->reported ? RUN_FAILED : failed(error, "%s: %s", r->path, r->source.reader.why);
 }
 
