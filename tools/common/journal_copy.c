@@ -149,6 +149,16 @@ static void note_lacks(struct journal_copy *c, const struct excerpt *e)
 	}
 }
 
+/* Return false if the copy may still be there, and would pass for the whole journal. */
+static bool invalidate(const char *path)
+{
+	struct stat st;
+
+	if ((!lstat(path, &st) && !st.st_size) || !write_at(path, O_CREAT | O_TRUNC, 0, "", 0))
+		return true;
+	return (!lstat(path, &st) && (!st.st_size || !unlink(path))) || !is_fault(errno);
+}
+
 static int write_changes(struct journal_copy *c, const char *path, const struct excerpt *e)
 {
 	int error;
@@ -159,7 +169,6 @@ static int write_changes(struct journal_copy *c, const char *path, const struct 
 	else
 		error = write_at(path, 0, e->start, e->bytes, e->length);
 	if (error) {
-		journal_copy_abandon(c, path);
 		c->serial = 0;
 		return error;
 	}
@@ -187,22 +196,24 @@ void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
 void journal_copy_update(struct journal_copy *c, const char *path)
 {
 	struct excerpt e = { .start = c->serial ? c->stable : 0 };
-	bool idle = !c->idle && monotonic_ms() - c->changed_ms > IDLE_MS;
+	bool idle = !c->idle && monotonic_ms() - c->changed_ms > IDLE_MS, behind = false;
 	int error;
 
 	while ((error = fetch(c, &e)) == -ESTALE)
 		e.start = 0;
 	if (!error && e.serial != c->serial)
-		error = write_changes(c, path, &e);
+		behind = write_changes(c, path, &e);
 	else if (!error && idle)
 		write_idle(c, path);
-	confirm(c, error ? 0 : c->serial);
+	c->stuck = behind && !invalidate(path);
+	if (!c->stuck)
+		confirm(c, error ? 0 : c->serial);
 	free(e.bytes);
 }
 
 void journal_copy_await(const struct journal_copy *c)
 {
-	if (call(c, &(struct ctm_appends){ .op = CTM_APPENDS_AWAIT }))
+	if (c->stuck || call(c, &(struct ctm_appends){ .op = CTM_APPENDS_AWAIT }))
 		usleep(CTM_APPENDS_AWAIT_MS * 1000);
 }
 
@@ -213,11 +224,7 @@ void journal_copy_end(const struct journal_copy *c)
 
 void journal_copy_abandon(const struct journal_copy *c, const char *path)
 {
-	struct stat st;
-
-	if ((lstat(path, &st) || st.st_size) && write_at(path, O_CREAT | O_TRUNC, 0, "", 0) &&
-	    !lstat(path, &st) && st.st_size)
-		unlink(path);		/* it would pass for the whole journal */
+	invalidate(path);
 	journal_copy_end(c);
 }
 

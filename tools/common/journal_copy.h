@@ -32,6 +32,7 @@
  * @changed_ms: when @serial was new, on CLOCK_MONOTONIC
  * @idle: the copy says that the process is idle
  * @lacking: the journal lacks a change since the last checkpoint, so its restore may be refused
+ * @stuck: an outdated copy can be neither written nor emptied, so the process has to wait
  */
 struct journal_copy {
 	int device;
@@ -41,6 +42,7 @@ struct journal_copy {
 	size_t stable, length;
 	int64_t changed_ms;
 	bool idle, lacking;
+	_Atomic bool stuck;
 };
 
 void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid);
