@@ -294,7 +294,7 @@ ssize_t ctm_idents_collect(const struct ctm_dump *c, void *buf, size_t room, uns
 		return err;
 	l.path = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
 	if (l.path)
-		list_all(&l, &tree, READ_ONCE(c->p->freezers));
+		list_all(&l, &tree, READ_ONCE(c->p->freezers) && !READ_ONCE(c->p->half_frozen));
 	kvfree(l.path);
 	ctm_tgroups_put(&tree);
 	*count = l.n;

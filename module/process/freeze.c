@@ -450,7 +450,7 @@ static void let_settle(unsigned int tries)
 	usleep_range(us, 2 * us);
 }
 
-enum freeze_kind { UNNOTICED, AS_STOP, SUSPENSION };
+enum freeze_kind { UNNOTICED, AS_STOP, SUSPENSION, INSISTENT_SUSPENSION };
 
 /*
  * A signal frame ties a process to its kind of CPU, which one with a baseline is meant to leave. A
@@ -460,7 +460,7 @@ enum freeze_kind { UNNOTICED, AS_STOP, SUSPENSION };
 static bool is_tied_by_handler(struct ctm_process *p, enum freeze_kind kind, ktime_t deadline)
 {
 	u32 ties = READ_ONCE(p->flags) & CTM_ADOPT_CPU ? CTM_PLATFORM_IN_HANDLER :
-		   kind == SUSPENSION ? CTM_PLATFORM_IN_VDSO : 0;
+		   kind >= SUSPENSION ? CTM_PLATFORM_IN_VDSO : 0;
 	void *buf = ties ? kvmalloc(CTM_SIGFRAME_SCAN, GFP_KERNEL) : NULL;
 	struct task_struct **tasks;
 	int i, n = buf ? ctm_tasks(p, &tasks) : 0;
@@ -474,6 +474,13 @@ static bool is_tied_by_handler(struct ctm_process *p, enum freeze_kind kind, kti
 	return found;
 }
 
+static void settle_tasks(struct ctm_process *p)
+{
+	hide_interrupts(p);
+	ctm_waits_settle(p->waits);
+	WRITE_ONCE(p->half_frozen, false);
+}
+
 static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		  enum freeze_kind kind, char *why)
 {
@@ -482,9 +489,16 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 	int err;
 
 	lockdep_assert_held(&p->op_lock);
+	if (p->half_frozen) {
+		err = wait_frozen(p, caller, deadline, why) ?:
+		      step_out_of_vdso(p, caller, timeout_ms, deadline, why);
+		if (err)
+			return err;
+		settle_tasks(p);
+	}
 	if (p->freezers)
 		goto frozen;
-	if (READ_ONCE(p->held) && kind != SUSPENSION) {	/* it may be outdated */
+	if (READ_ONCE(p->held) && kind < SUSPENSION) {	/* it may be outdated */
 		strscpy(why, "it is held: its host cannot reach the arbiter", CTM_REASON_MAX);
 		return -EBUSY;
 	}
@@ -494,10 +508,13 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 			return err;
 		err = wait_frozen(p, caller, deadline, why) ?:
 		      step_out_of_vdso(p, caller, timeout_ms, deadline, why);
+		if (err == -ETIMEDOUT && kind == INSISTENT_SUSPENSION) {
+			WRITE_ONCE(p->half_frozen, true);
+			break;
+		}
 		if (err)
 			goto err_thaw;
-		hide_interrupts(p);
-		ctm_waits_settle(p->waits);
+		settle_tasks(p);
 		/* An unsettled task prevents only a migration, and the dump checks again. */
 		if (tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline) ||
 		    READ_ONCE(p->held) ||
@@ -508,12 +525,11 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 	}
 frozen:
 	/* A user who suspends a process expects its timers to run on, as after SIGSTOP. */
-	set_watchdogs(p, kind == SUSPENSION ? CTM_WATCHDOG_STOP_FATAL : CTM_WATCHDOG_STOP_ALL);
+	set_watchdogs(p, kind >= SUSPENSION ? CTM_WATCHDOG_STOP_FATAL : CTM_WATCHDOG_STOP_ALL);
 	p->freezers++;
 	return 0;
 err_thaw:
-	hide_interrupts(p);
-	ctm_waits_settle(p->waits);
+	settle_tasks(p);
 	thaw_capsule(p);
 	return err;
 }
@@ -530,9 +546,9 @@ int ctm_freeze_as_stop(struct ctm_process *p, struct task_struct *caller, unsign
 	return freeze(p, caller, timeout_ms, AS_STOP, why);
 }
 
-int ctm_freeze_to_suspend(struct ctm_process *p, unsigned int timeout_ms, char *why)
+int ctm_freeze_to_suspend(struct ctm_process *p, unsigned int timeout_ms, bool insist, char *why)
 {
-	return freeze(p, NULL, timeout_ms, SUSPENSION, why);
+	return freeze(p, NULL, timeout_ms, insist ? INSISTENT_SUSPENSION : SUSPENSION, why);
 }
 
 int ctm_freeze_arrival(struct ctm_process *p, void (*release)(void *arg), void *arg,
@@ -567,6 +583,8 @@ void ctm_thaw(struct ctm_process *p)
 	lockdep_assert_held(&p->op_lock);
 	if (WARN_ON_ONCE(!p->freezers) || --p->freezers)
 		return;
+	if (p->half_frozen)
+		settle_tasks(p);
 	thaw_capsule(p);
 }
 
@@ -574,13 +592,12 @@ void ctm_thaw(struct ctm_process *p)
 int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		      char *why)
 {
-	int err = begin_freeze(p, true, why);
+	int err = p->half_frozen ? -EBUSY : begin_freeze(p, true, why);
 
 	if (err)
 		return err;
 	err = wait_frozen(p, caller, ktime_add_ms(ktime_get(), timeout_ms), why);
-	hide_interrupts(p);
-	ctm_waits_settle(p->waits);
+	settle_tasks(p);
 	if (err)
 		thaw_capsule(p);
 	return err;

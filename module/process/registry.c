@@ -371,6 +371,7 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 	c->freeze = NULL;
 	c->budget = NULL;
 	p->freezers = 0;
+	p->half_frozen = false;
 	p->frozen = false;
 	p->held = false;
 	p->keeper = keeper;

@@ -583,11 +583,12 @@ static int may_freeze(struct ctm_process *p, const struct ctm_sig *s, char *why)
 
 static int suspend_process(struct ctm_process *p, const struct ctm_sig *s, char *why)
 {
+	bool insist = s->flags & CTM_TARGET_INSIST && s->caller & CTM_CALLER_ADMIN;
 	int err;
 
 	if (p->state == CTM_STATE_SUSPENDED)
 		return 0;
-	err = may_freeze(p, s, why) ?: ctm_freeze_to_suspend(p, FREEZE_MS, why);
+	err = may_freeze(p, s, why) ?: ctm_freeze_to_suspend(p, FREEZE_MS, insist, why);
 	if (err)
 		return err;
 	err = may_freeze(p, s, why);	/* a member may have changed its user meanwhile */

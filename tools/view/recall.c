@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "lib/continuum.h"
@@ -85,6 +86,14 @@ struct trip {
 	bool *resume;
 };
 
+/* One thread in a slow fsync(2) must not let the others go on using the mapping. */
+static bool suspend(uint64_t gpid)
+{
+	struct ctm_target arg = { .size = sizeof(arg), .flags = CTM_TARGET_INSIST, .gpid = gpid };
+
+	return !ioctl(relay.device, CTM_IOC_SUSPEND, &arg);
+}
+
 static void freeze_jobs(void *data)
 {
 	struct trip *trip = data;
@@ -92,8 +101,7 @@ static void freeze_jobs(void *data)
 
 	for (size_t i = 0; trip->gpids[i]; i++)
 		trip->resume[i] = !continuum_info(relay.device, trip->gpids[i], &info) &&
-				  info.state != CTM_STATE_SUSPENDED &&
-				  !continuum_suspend(relay.device, trip->gpids[i], NULL);
+				  info.state != CTM_STATE_SUSPENDED && suspend(trip->gpids[i]);
 }
 
 /* A job that cannot go home stays frozen for as long as the others use the file. */

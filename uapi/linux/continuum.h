@@ -499,7 +499,8 @@ struct ctm_signal {
  * @size: sizeof(struct ctm_target)
  * @flags: for ending a process at its checkpoint. SUSPEND with CTM_TARGET_SAVING comes before the
  *         checkpoint. With CTM_TARGET_IF_SAVED, SUSPEND and DESTROY fail with ESTALE if the process
- *         has been resumed or signalled since.
+ *         has been resumed or signalled since. With CTM_TARGET_INSIST, root's SUSPEND succeeds
+ *         although a thread is in a slow system call. That thread stops at the end of the call.
  * @gpid: the process
  * @reason: out: error text
  *
@@ -529,7 +530,8 @@ struct ctm_target {
 
 #define CTM_TARGET_IF_SAVED	(1u << 1)
 #define CTM_TARGET_SAVING	(1u << 2)
-#define CTM_TARGET_FLAGS	(CTM_TARGET_IF_SAVED | CTM_TARGET_SAVING)
+#define CTM_TARGET_INSIST	(1u << 3)
+#define CTM_TARGET_FLAGS	(CTM_TARGET_IF_SAVED | CTM_TARGET_SAVING | CTM_TARGET_INSIST)
 
 /**
  * struct ctm_explain - CTM_IOC_EXPLAIN: report what would prevent or slow down a migration

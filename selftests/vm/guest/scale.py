@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0
 """Tests of jobs with many files or threads, and of slow homes. See ipc.py, for usage too."""
 
+import mmap
 import os
 import signal
 import subprocess
 import sys
+import time
 
 sys.dont_write_bytecode = True
 from ipc import ARGUMENTS, AWAY, HOME, run_test  # noqa: E402
@@ -111,14 +113,33 @@ def test_stalled(job):
         assert contents()[::8192] == b"jj"
 
 
-def test_slow_sync(job):
-    """A program writes to a mapped file while the job syncs another one to a slow disk."""
-    map_and_change(job)
+def begin_slow_sync(job):
     job(f"fd = os.open('{ARGUMENTS[0]}', os.O_WRONLY | os.O_CREAT); os.write(fd, bytes(2500000))")
     job.begin("os.fsync(fd)")
     threads = ["ps", "-Lo", "state=", "-p", str(file_server())]
     while b"D" not in subprocess.check_output(threads):
         pass
+
+
+def test_slow_thread(job):
+    """Like test_slow_sync, but another thread goes on writing to the same page."""
+    map_and_change(job)
+    job("import threading, time")
+    job("scribble = lambda: [(time.sleep(.02), m.__setitem__(0, 106)) for _ in range(9999)]")
+    job("threading.Thread(target=scribble, daemon=True).start()")
+    begin_slow_sync(job)
+    with open("file", "r+b") as f, mmap.mmap(f.fileno(), 0) as mine:
+        for _ in range(200):
+            mine[9] += 1
+            time.sleep(.1)
+    job.result()
+    assert contents()[9] == contents()[8] + 200, contents()[:10]
+
+
+def test_slow_sync(job):
+    """A program writes to a mapped file while the job syncs another one to a slow disk."""
+    map_and_change(job)
+    begin_slow_sync(job)
     write_at(1, b"h")
     job.result()
     job.run.stdin.close()

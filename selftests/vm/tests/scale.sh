@@ -26,7 +26,7 @@ with_slow_disk() {
 	on n1 sh -c 'echo -io >/sys/fs/cgroup/cgroup.subtree_control' && return $status
 }
 
-test_slow_sync() { with_slow_disk 100000 test_scale slow_sync "/local/sync.$count"; }
+test_slow_sync() { with_slow_disk 100000 test_scale "${1:-slow_sync}" "/local/sync.$count"; }
 
 # scale_job BEFORE DURING AFTER [OPTION...]: a Python job. It repeats DURING until "stop" is called.
 scale_job() {
@@ -219,4 +219,5 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 	add slow       "scale: an epoll watches one file many times" test_excess watchers
 	add slow       "scale: a node shuts down during a slow write" with_slow_disk 100000 stops_during_fsync
 	add -          "scale: a job leaves a home that is very slow" test_slow_home
+	add slow       "scale: a thread uses a mapped file during a slow fsync" test_slow_sync slow_thread
 }
