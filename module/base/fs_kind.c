@@ -8,23 +8,13 @@
 #include <linux/user_namespace.h>
 
 #include "base/fs_kind.h"
+#include "core/fs_magic.h"
 #include "compat/compat.h"
 
 /* Is this a network or cluster file system that several machines can mount? */
 bool ctm_fs_shared(const struct super_block *sb)
 {
-	switch (sb->s_magic) {
-	case V9FS_MAGIC: case NFS_SUPER_MAGIC: case AFS_SUPER_MAGIC: case CODA_SUPER_MAGIC:
-	case CEPH_SUPER_MAGIC: case OCFS2_SUPER_MAGIC:
-	case 0xff534d42:	/* cifs */
-	case 0xfe534d42:	/* smb2 */
-	case 0x0bd00bd0:	/* lustre */
-	case 0x01161970:	/* gfs2 */
-	case 0x19830326:	/* beegfs */
-	case 0x47504653:	/* gpfs */
-		return true;
-	}
-	return false;
+	return ctm_magic_is_shared(sb->s_magic);
 }
 
 bool ctm_fs_holds_files(const struct super_block *sb)

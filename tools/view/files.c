@@ -19,6 +19,7 @@
 
 #include "common/io.h"
 #include "common/kept_file.h"
+#include "core/fs_magic.h"
 #include "common/trusted_path.h"
 #include "server.h"
 #include "service.h"
@@ -103,12 +104,7 @@ bool is_local(int fd)
 
 	if (fstatfs(fd, &fs))
 		return false;
-	switch ((uint32_t)fs.f_type) {
-	case FUSE_SUPER_MAGIC: case NFS_SUPER_MAGIC: case V9FS_MAGIC: case CEPH_SUPER_MAGIC:
-	case CIFS_SUPER_MAGIC: case SMB2_SUPER_MAGIC: case AFS_SUPER_MAGIC:
-		return false;
-	}
-	return true;
+	return fs.f_type != FUSE_SUPER_MAGIC && !ctm_magic_is_shared((uint32_t)fs.f_type);
 }
 
 static int guards;
@@ -211,7 +207,8 @@ static bool has_conflict(struct node *node)
 
 	server_catch_up();
 	return node->writers_seen && now_ms() - node->checking_since >= MISSED_MS &&
-	       !fstat(node->fd, &st) && !is_same_time(node->ctime, st.st_ctim);
+	       (writers_may_hide(node) || fstat(node->fd, &st) ||
+		!is_same_time(node->ctime, st.st_ctim));
 }
 
 void files_hint(struct node *node, enum page_use use)
@@ -777,7 +774,22 @@ static const char *reopen_file(struct file *file)
 	return put_again(file, node_open(file->node, flags));
 }
 
-bool files_reopen(void)
+/* No guard has held up the programs that have run since the boot. See has_conflict(). */
+static void note_early_writers(struct node *node)
+{
+	char path[PATH_MAX] = "";
+	struct stat st;
+
+	if (!node->mapped || !may_map_shared(node) ||
+	    fstat(node->fd, &st) || !st.st_nlink || kept_file_path(node->fd, path) ||
+	    timespec_ns(st.st_mtim) <= boot_time_ns() || timespec_ns(st.st_ctim) > realtime_ns())
+		return;
+	send_check(node, 0);
+	node->writers_seen++;
+	node->checking_since = now_ms() - MISSED_MS;
+}
+
+bool files_reopen(bool booted)
 {
 	bool harm = lacks_node;
 
@@ -786,6 +798,7 @@ bool files_reopen(void)
 			    server.job);
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
+		bool unwatched = booted && file->record.table != server.table_id;
 		const char *lost;
 
 		if (!file->record.handle)
@@ -807,6 +820,8 @@ bool files_reopen(void)
 		file->record.table = server.table_id;
 		report_file(file);
 		files_update_guard(file->node);
+		if (unwatched && !lost)
+			note_early_writers(file->node);
 		kept_refresh(file->node);
 	}
 	return harm;

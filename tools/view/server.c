@@ -352,6 +352,7 @@ static void send_copies(const struct frame_head *begin, const uint64_t *boot)
 static void begin(const struct frame_head *head, const void *data)
 {
 	const struct ctm_protection *protection = &server.entry.protection;
+	uint64_t last_boot = head->size < sizeof(last_boot) ? 0 : *(const uint64_t *)data;
 	size_t size = 1;
 	bool lost;
 
@@ -362,7 +363,7 @@ static void begin(const struct frame_head *head, const void *data)
 	server.devices = head->flags & FRAME_F_DEVICES;
 	if (!server.undone)
 		nodes_connect();
-	lost = !server.undone && files_reopen();
+	lost = !server.undone && files_reopen(last_boot && last_boot != server.boot);
 	if (server.has_run && !server.adopted)
 		send_copies(head, data);
 	while (server.mounts[size - 1])

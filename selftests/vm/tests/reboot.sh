@@ -1270,6 +1270,16 @@ test_late_tmp() {
 		allow_step 2 && home_status 7 && on n1 umount -l /tmp
 }
 
+# A program writes to the job's mapped file in the boot, before anything can hold it up.
+test_mapped_written_in_boot() {
+	needs_disks && step_dirs && as n1 sh -c 'echo .. >$0' "$DIR/f" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -Suc "import mmap, os, time
+m = mmap.mmap(os.open('$DIR/f', os.O_RDWR), 0); print('ready')
+for _ in range(6000): m[0] = 106; time.sleep(.1)") && poll 120 has_logged ready &&
+		before_daemon "printf h | dd of=$DIR/f bs=1 seek=1 conv=notrunc" reboots n1 &&
+		home_status 135 && on n1 grep '^.h' "$DIR/f"
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
@@ -1369,4 +1379,5 @@ reboot_tests() {
 	add slow "reboot: an obstacle to the saving passes" test_reboot_passing_obstacle
 	add slow "reboot: a job under fakeroot" test_reboot_fakeroot
 	add slow "reboot: /tmp is mounted after the early service" test_late_tmp
+	add slow "reboot: a mapped file is written before continuumd starts" test_mapped_written_in_boot
 }

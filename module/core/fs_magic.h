@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Classifies file systems by their magic number. The view's file server uses this file too. */
+#ifndef CTM_CORE_FS_MAGIC_H
+#define CTM_CORE_FS_MAGIC_H
+
+#include <linux/magic.h>
+
+/* Can several machines mount it? */
+static inline int ctm_magic_is_shared(unsigned long magic)
+{
+	switch (magic) {
+	case V9FS_MAGIC: case NFS_SUPER_MAGIC: case AFS_SUPER_MAGIC: case CODA_SUPER_MAGIC:
+	case CEPH_SUPER_MAGIC: case OCFS2_SUPER_MAGIC:
+	case 0xff534d42:	/* cifs */
+	case 0xfe534d42:	/* smb2 */
+	case 0x0bd00bd0:	/* lustre */
+	case 0x01161970:	/* gfs2 */
+	case 0x19830326:	/* beegfs */
+	case 0x47504653:	/* gpfs */
+		return 1;
+	}
+	return 0;
+}
+
+#endif /* CTM_CORE_FS_MAGIC_H */
