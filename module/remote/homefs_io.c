@@ -574,10 +574,14 @@ static int on_fallocate(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_fallocate);
 
+/* With room for a value, the server reports a write error, once. sync(2) would discard that. */
 static int sync_instead(struct super_block *sb)
 {
+	size_t room = (u32)task_pt_regs(current)->orig_ax == __NR_syncfs;
+	char value;
+
 	return ctm_redirect_end(__vfs_getxattr(sb->s_root, d_inode(sb->s_root),
-					       CTM_VIEW_XATTR_SYNC, NULL, 0));
+					       CTM_VIEW_XATTR_SYNC, &value, room));
 }
 
 /* sync(2) comes here for every view on the node. Only the caller's own may make it wait. */

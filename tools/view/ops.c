@@ -412,14 +412,14 @@ static void reply_value(fuse_req_t req, long length, size_t room)
 
 static void call_sync(struct slow_call *slow)
 {
-	(void)slow;
 	sync();
+	slow->result = slow->argument ? sync_take_error() : 0;
 }
 
 static void reply_sync(struct slow_call *slow)
 {
 	sync_note_all(slow->mark);
-	reply_value(slow->req, 0, slow->argument);
+	reply_value(slow->req, slow->result, slow->argument);
 }
 
 /* The node has the name that was looked up last, which may be another link than the open one. */

@@ -407,6 +407,8 @@ void sync_inherit(bool certainly);
 void sync_follow(void);
 /* Start and finish the writing. Return true if this has to be called again after a while. */
 bool sync_continue(void);
+/* Return what syncfs(2) says of the mounts that the job has changed. It may run in any thread. */
+int sync_take_error(void);
 /* sync(2) has written all changes up to @mark. */
 void sync_note_all(uint64_t mark);
 

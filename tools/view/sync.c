@@ -11,6 +11,7 @@
  * module knows which ones the job has made or written, on whichever node. The same thread finds out
  * whether any of them is left.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -56,6 +57,8 @@ struct temporaries {
  * @reported: the relay has been told that there are changes
  * @due: when to start the next sync, or 0
  * @next: the mounts for that sync
+ * @used: the ids of the mounts that the job has changed, and then zeros
+ * @error: -errno of a sync that the job has not been told of, or 0
  * @syncing: @last when the running sync began, or 0
  * @now: its mounts
  * @thread: runs it
@@ -73,6 +76,8 @@ static struct unsynced {
 	bool reported;
 	uint64_t due;
 	struct mounts next;
+	_Atomic uint64_t used[MOUNTS_MAX];
+	atomic_int error;
 	uint64_t syncing;
 	struct mounts now;
 	pthread_t thread;
@@ -114,6 +119,11 @@ static bool take_mount(struct mounts *mounts, uint64_t id)
 
 uint64_t sync_schedule(const struct node *node)
 {
+	unsigned int i = 0;
+
+	while (i < MOUNTS_MAX - 1 && unsynced.used[i] && unsynced.used[i] != node->mount)
+		i++;
+	unsynced.used[i] = node->mount;
 	take_mount(&unsynced.next, node->mount);
 	if (unsynced.next.count < MOUNTS_MAX)
 		unsynced.next.id[unsynced.next.count++] = node->mount;
@@ -291,6 +301,9 @@ static bool sync_mount(uint64_t id, const char *path)
 	if (!statx(place, "", AT_EMPTY_PATH, STATX_MNT_ID, &st) && st.stx_mnt_id == id)
 		fd = open(fd_path(place), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	done = !syncfs(fd);
+	for (unsigned int i = 0; !done && fd >= 0 && i < MOUNTS_MAX; i++)
+		if (unsynced.used[i] == id)
+			unsynced.error = -errno;
 	close(fd);
 	close(place);
 	return done;
@@ -315,8 +328,7 @@ static bool sync_line(struct mounts *mounts, const char *line)
 	return sync_mount(id, path) || faccessat(AT_FDCWD, path, X_OK, AT_EACCESS);
 }
 
-/* The last resort is for a mount that is hidden, or whose root the user cannot read. */
-static void *sync_mounts(void *unused)
+static bool sync_each(struct mounts *mounts)
 {
 	FILE *table = fopen("/proc/self/mountinfo", "re");
 	bool done = table;
@@ -324,11 +336,27 @@ static void *sync_mounts(void *unused)
 	size_t room = 0;
 
 	while (table && getline(&line, &room, table) > 0)
-		done &= sync_line(&unsynced.now, line);
+		done &= sync_line(mounts, line);
 	free(line);
 	if (table)
 		fclose(table);
-	if (!done || unsynced.now.count)
+	return done && !mounts->count;
+}
+
+int sync_take_error(void)
+{
+	struct mounts used = { 0 };
+
+	for (; used.count < MOUNTS_MAX && unsynced.used[used.count]; used.count++)
+		used.id[used.count] = unsynced.used[used.count];
+	sync_each(&used);
+	return atomic_exchange(&unsynced.error, 0);
+}
+
+/* The last resort is for a mount that is hidden, or whose root the user cannot read. */
+static void *sync_mounts(void *unused)
+{
+	if (!sync_each(&unsynced.now))
 		sync();
 	search_temporaries();
 	unsynced.finished = true;

@@ -128,6 +128,18 @@ test_log_truncated() {
 		allow_step 2 && bring_back n1 && ends_with_7 && becomes 10 2 logged_lines
 }
 
+# The disk is thinly provisioned, so the write succeeds and only the writeback fails.
+test_syncfs_error() {
+	local status=0
+
+	needs_disks && step_dirs && on n1 sh -ec 'cd "$0"; mkdir pool thin; mount -t tmpfs -o size=2M pool pool
+		modprobe loop; mkfs.ext4 -q -O ^has_journal pool/disk 16M; mount -o loop pool/disk thin
+		chown "$1" thin' "$DIR" "$USER" || return
+	says_and_fails 'error syncing' as n1 "$ctl" run --to n2 -- sh -c 'head -c 4M /dev/zero >$0/f; sync; sync -f $0' \
+		"$DIR/thin" || status=1
+	on n1 umount -l "$DIR/thin" "$DIR/pool" && return $status
+}
+
 shortage_tests() {
 	add wide "shortage: an append is cut short" on_small_disk short_append 'echo 1 >>small/out' 4
 	add -    "shortage: an append to a new file is cut short" on_small_disk short_append : 2
@@ -140,4 +152,5 @@ shortage_tests() {
 	add slow "shortage: the store cannot be read for a while" unreadable pread64 protect_files
 	add slow "shortage: the journal cannot be read for a while" unreadable read journal_copies
 	add slow "shortage: the journal has no copy when the home crashes" test_journal_abandoned
+	add - "shortage: syncfs reports a write error of the home" test_syncfs_error
 }
