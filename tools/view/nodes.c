@@ -29,6 +29,7 @@
 #define ENTERED_KEPT	4096	/* apart from those: any of these may be a working directory */
 #define DEPTH_MAX	(PATH_MAX / 2)
 #define STABLE_SECONDS	1.0
+#define ZFS_MAGIC	0x2fc12fc1
 #define PROC_ROOT_INODE	1
 #define FILEID_FUSE	0x81
 #define NO_SYMFOLLOW	0x2000	/* ST_NOSYMFOLLOW */
@@ -210,17 +211,26 @@ static bool is_same(const struct node *node, const struct statx *st)
 
 void node_report(const struct node *node)
 {
-	size_t length = node->name ? strlen(node->name) : 0;
-	struct frame *frame = link_send(&server.link, FRAME_NODE, node->by_id.key, NULL,
-					sizeof(struct node_record) + length + 1);
-	struct node_record *record = (void *)frame->data;
+	char text[NAME_MAX + 16];
+	size_t size = (size_t)sprintf(text, "%.*s", NAME_MAX, node->name ?: "") + 1;
+	struct node_record *record;
 
+	if ((node->mounted || (S_ISDIR(node->mode) && node->uid && node->uid != server.owner)) &&
+	    size < NAME_MAX - 16)
+		size += (size_t)sprintf(text + size, "%u%s", node->uid, node->mounted ? "m" : "") + 1;
+	record = (void *)link_send(&server.link, FRAME_NODE, node->by_id.key, NULL,
+				   sizeof(*record) + size)->data;
 	*record = (struct node_record){
 		.parent = node->parent ? node->parent->by_id.key : 0, .ino = node->by_ino.key,
 		.born_ns = node->born_ns, .type = node->mode & S_IFMT, .locked = node->locked,
 		.mapped = node->mapped, .held = node->held, .own = node->uid == server.owner,
 	};
-	strcpy(record->name, node->name ?: "");
+	memcpy(record->name, text, size);
+}
+
+static bool is_mounted(const struct statx *st)
+{
+	return st->stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
 /* overlayfs changes the identity of a file when it is first written. Return true if it is new. */
@@ -237,6 +247,7 @@ static bool update_node(struct node *node, const struct statx *st)
 	node->mount = st->stx_mnt_id;
 	node->mode = st->stx_mode;
 	node->uid = st->stx_uid;
+	node->mounted = is_mounted(st);
 	return changed;
 }
 
@@ -339,14 +350,17 @@ static bool is_in_tmp(const struct node *node)
 }
 
 /* On a disk, a directory keeps its identity. Another one of the same name must not pass for it. */
-static bool is_lasting(const struct node *node, int fd)
+static bool is_lasting(const struct node *node, int fd, const struct statx *st)
 {
 	struct statfs fs;
 
 	if (server.adopted || is_in_tmp(node) || fstatfs(fd, &fs))
 		return false;
+	if (fs.f_type == NFS_SUPER_MAGIC)	/* a newer kernel may report another birth time */
+		return node->by_ino.key != st->stx_ino;
 	return fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
-	       (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC;
+	       (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC || (uint32_t)fs.f_type == F2FS_SUPER_MAGIC ||
+	       fs.f_type == ZFS_MAGIC;
 }
 
 /* After a boot, any user can take a name in a public directory. */
@@ -355,16 +369,25 @@ static bool is_taken(const struct node *parent, const struct statx *st)
 	return st->stx_uid && st->stx_uid != server.owner && parent->mode & S_IWOTH;
 }
 
-/* Has another user's directory or link taken the place of a directory of the job's user? */
-static bool is_impostor(const struct node *parent, const char *name, const struct statx *st)
+/* Such a user can also mount FUSE there, whose server can claim any owner and identity. */
+static bool is_forged(const struct node *parent, int fd, const struct statx *st)
 {
-	if (!has_restored || !parent || S_ISREG(st->stx_mode) || !is_taken(parent, st))
+	return parent->mode & S_IWOTH && is_mounted(st) && trusted_is_foreign(fd, server.owner);
+}
+
+/* Has another user's directory or link taken the place of a directory of the job's user? */
+static bool is_impostor(const struct node *parent, const char *name, int fd, const struct statx *st)
+{
+	bool forged = has_restored && parent && is_forged(parent, fd, st);
+
+	if (!has_restored || !parent || S_ISREG(st->stx_mode) || !(forged || is_taken(parent, st)))
 		return false;
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		const struct node *old = container_of(entry, struct node, by_id);
 
 		if (!old->device && old->parent == parent && S_ISDIR(old->mode) &&
-		    old->uid == server.owner && !strcmp(old->name, name) && !is_same(old, st))
+		    old->uid == server.owner && !strcmp(old->name, name) &&
+		    (forged ? !old->mounted : !is_same(old, st)))
 			return true;
 	}
 	return false;
@@ -375,9 +398,12 @@ static bool is_successor(const struct node *node, int fd, const struct statx *st
 {
 	if (node->device || (node->mode ^ st->stx_mode) & S_IFMT)
 		return false;
-	if (S_ISDIR(node->mode))
-		return !is_lasting(node, fd) && !is_taken(node->parent, st);
-	return server.adopted && device_of(st) == node_of(FUSE_ROOT_ID)->device;
+	if (!S_ISDIR(node->mode))
+		return server.adopted && device_of(st) == node_of(FUSE_ROOT_ID)->device;
+	/* The job's output would lie below the file system once that is back. /tmp may have moved. */
+	if (node->mounted && node->held && !is_mounted(st) && !server.adopted && !(st->stx_mode & S_ISVTX))
+		return false;
+	return !is_lasting(node, fd, st) && (st->stx_uid == node->uid || !is_taken(node->parent, st));
 }
 
 /*
@@ -404,7 +430,7 @@ static int open_by_name(struct node *node)
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
 	if (get_statx(fd, "", &st) || !(is_same(node, &st) || is_successor(node, fd, &st)) ||
-	    is_forbidden(fd, &st, node->parent)) {
+	    is_forbidden(fd, &st, node->parent) || (!node->mounted && is_forged(node->parent, fd, &st))) {
 		close(fd);
 		return -ESTALE;
 	}
@@ -433,7 +459,8 @@ static int open_by_path(struct node *node)
 	}
 	/* A user's link could lead to the same file in the user's own mount namespace. */
 	fd = (int)trusted_open(start, 0, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0);
-	if (fd >= 0 && !get_statx(fd, "", &st) && is_same(node, &st)) {
+	if (fd >= 0 && !get_statx(fd, "", &st) && is_same(node, &st) &&
+	    !trusted_is_squatted(fd, start, server.owner)) {
 		node->fd = fd;
 		update_node(node, &st);
 		return 0;
@@ -606,7 +633,7 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	bool created, other_mount;
 	int result = fd < 0 ? fd : get_statx(fd, "", &st);
 
-	if (!result && (is_forbidden(fd, &st, parent) || is_impostor(parent, name, &st)))
+	if (!result && (is_forbidden(fd, &st, parent) || is_impostor(parent, name, fd, &st)))
 		result = -EACCES;
 	if (result == -ENOTCONN && server.adopted && !told) {
 		told = true;
@@ -763,6 +790,12 @@ void node_restore(uint64_t id, const struct node_record *record, size_t size)
 	node->mapped = record->mapped;
 	node->held = record->held;
 	node->uid = record->own ? server.owner : (uid_t)-1;
+	if (sizeof(*record) + strlen(record->name) + 1 < size) {
+		char *rest;
+
+		node->uid = (uid_t)strtoul(strchr(record->name, '\0') + 1, &rest, 10);
+		node->mounted = *rest == 'm';
+	}
 	node->stale = true;
 	node->name = strcpy(must_alloc(size), record->name);
 	node->mount = record->parent;		/* until nodes_connect() */

@@ -60,6 +60,7 @@
  * @locked: the job may hold locks on it
  * @mapped: the job may have a mapping of it
  * @held: the job may have an O_PATH descriptor of it, or work in it, so @fd stays open
+ * @mounted: it is the root of a mount
  * @protected: the host was last told CTM_VIEW_PROTECTED
  * @generated: a read has shown that it has contents although its size is 0
  * @guard: which processes the service should hold up when they open it
@@ -104,7 +105,7 @@ struct node {
 	uint64_t checking_since;
 	unsigned int waiting;
 	struct kept_file *kept;
-	bool copied, named;
+	bool copied, named, mounted;
 	struct timespec copied_ctime;
 };
 

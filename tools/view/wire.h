@@ -131,7 +131,8 @@ struct object_frame {
  * @own: 1 if it belongs to the job's user
  * @mapped: 1 if the job may have a mapping of it
  * @held: 1 if the job may have opened it with O_PATH, or have it as a working directory
- * @name: its name in @parent, with a NUL
+ * @name: its name in @parent, with a NUL. For a mount's root or a third user's directory, another
+ *	string may follow: the uid, and then "m" if it is such a root.
  */
 struct node_record {
 	uint64_t parent;

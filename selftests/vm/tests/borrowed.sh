@@ -250,7 +250,7 @@ os.setgid(4242); os.setuid(int(sys.argv[2])); os.open(sys.argv[3], 0, dir_fd=roo
 		grep "Permission denied: .$file" "$work/said" && put_down
 }
 
-# A crash has removed the job's working directory, and another user makes one of that name.
+# A crash has removed the job's working directory, and another user makes or mounts one there.
 test_taken_directory() {
 	local dir=/tmp/taken.$count
 
@@ -258,8 +258,9 @@ test_taken_directory() {
 		GPID=$(as n1 env -C "$dir" "$ctl" run -d --to n2 -- sh -c 'echo ready
 			until [ -e $0.2 ]; do sleep 0.5; done; echo secret >result || echo secret >$PWD/result' "$STEP") &&
 		poll 60 has_logged ready && lab crash n1 && boots n1 &&
-		on n1 install -d -o 4242 -m 777 "$dir" && allow_step 2 && home_status 2 &&
-		! on n1 ls "$dir/result"
+		on n1 install -d -o 4242 -m 777 "$dir" && { [ -z "${1:-}" ] || USER=daemon forges "$dir" "$dir"; } &&
+		allow_step 2 && home_status 2 && ! on n1 ls "$dir/result" &&
+		{ [ -z "${1:-}" ] || poll 30 on n1 umount "$dir"; }
 }
 
 # Root's temporary directory is gone, and the user mounts one that claims to be it.
@@ -331,4 +332,5 @@ borrowed_tests() {
 	add -    "security: a user's FUSE mount does not pass for the working directory" test_forged_cwd
 	add -    "security: temporary files on root's FUSE mount are saved" test_roots_fuse
 	add -    "security: a file without a birth time is known after a chown" test_given_away_timeless
+	add slow "security: nor does another user's FUSE mount" test_taken_directory mounted
 }
