@@ -28,6 +28,7 @@
 #include "kept_attributes.h"
 #include "kept_writer.h"
 #include "temporary.h"
+#include "trusted_path.h"
 
 #define BACK_DIR	"/run/continuum/back"	/* has an empty file for each family */
 #define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
@@ -49,6 +50,7 @@ struct search {
 	bool ended;
 	dev_t device;
 	bool noatime;
+	bool anchored;			/* see kept_file_is_anchored() */
 	char path[PATH_MAX];
 	/* for temporary_each() */
 	struct { unsigned long long device, inode; } *places;
@@ -210,6 +212,7 @@ static void search_root(struct search *s, const char *path)
 	if (stat(path, &st) || (st.st_mode & s->root_mode) != s->root_mode)
 		return;
 	s->device = st.st_dev;
+	s->anchored = s->each && trusted_has_parent(path, s->uid);
 	s->noatime = !statvfs(path, &fs) && fs.f_flag & ST_NOATIME;
 	snprintf(s->path, sizeof(s->path), "%s", path);
 	s->suspect[0] = '\0';
@@ -285,7 +288,7 @@ static void report(struct search *s, const struct stat *st, unsigned int depth)
 {
 	uint64_t size = S_ISDIR(st->st_mode) ? 0 : (uint64_t)st->st_size;
 	bool savable = depth <= CTM_KEPT_DEPTH && s->left.files && size <= s->left.file_bytes &&
-		       can_be_copied(s, st) && kept_attributes_count(s->path) >= 0;
+		       s->anchored && can_be_copied(s, st) && kept_attributes_count(s->path) >= 0;
 
 	if (savable && linked_is_charged(&s->linked, st, false))
 		size = PATH_MAX;	/* the record has only the first name */
