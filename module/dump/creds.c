@@ -306,7 +306,7 @@ bool ctm_task_may(struct task_struct *t, const struct path *path, int mask)
 	struct ctm_idmap *idmap = ctm_mnt_idmap(path->mnt);
 	const struct cred *cred = get_task_cred(t), *own = override_creds(cred);
 	struct inode *inode = d_inode(path->dentry);
-	bool ret = !ctm_fs_users(inode->i_sb) && !inode_permission(idmap, inode, mask);
+	bool ret = !ctm_fs_untrusted(inode->i_sb) && !inode_permission(idmap, inode, mask);
 
 	revert_creds(own);
 	put_cred(cred);

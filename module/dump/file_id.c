@@ -83,7 +83,7 @@ static int identify_file(const struct path *path, unsigned long hash_until,
 	const struct super_block *sb = path->dentry->d_sb;
 	struct kstatfs fs = {};
 	struct kstat st = {};
-	int err = get_attributes(path, ctm_fs_users(sb), &st, &fs);
+	int err = get_attributes(path, ctm_fs_untrusted(path->dentry->d_sb), &st, &fs);
 
 	if (err)
 		return err;

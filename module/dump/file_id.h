@@ -9,6 +9,9 @@
 
 struct path;
 
+/* Like ctm_fs_users(), but false for what root has mounted with FUSE, such as GlusterFS. */
+bool ctm_fs_untrusted(struct super_block *sb);
+
 /**
  * ctm_may_wait_for() - check whether the current task may send a request to a file system
  * @sb: super block

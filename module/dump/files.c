@@ -255,7 +255,7 @@ static int fill_saved(struct ctm_dump *c, const struct ctm_open *o, struct ctm_r
 	struct kstat st;
 	int err = vfs_getattr(file_user_path(o->file), &st, STATX_SIZE | STATX_MTIME,
 			      ctm_in_view(o->file) ? AT_STATX_FORCE_SYNC :
-			      ctm_fs_users(file_inode(o->file)->i_sb) ? AT_STATX_DONT_SYNC :
+			      ctm_fs_untrusted(file_inode(o->file)->i_sb) ? AT_STATX_DONT_SYNC :
 			      AT_STATX_SYNC_AS_STAT);
 
 	if (err)

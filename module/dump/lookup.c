@@ -18,6 +18,7 @@
 #include "compat/compat.h"
 #include "dump/file_id.h"
 #include "process/deadline.h"
+#include "remote/homefs.h"
 
 /* FUSE shows the user who mounted it as its first option. */
 static bool is_served_by_user(struct super_block *sb)
@@ -32,6 +33,11 @@ static bool is_served_by_user(struct super_block *sb)
 		return true;
 	/* Only root can mount virtiofs, which has no such option. */
 	return str_has_prefix(text, ",user_id=") && !str_has_prefix(text, ",user_id=0,");
+}
+
+bool ctm_fs_untrusted(struct super_block *sb)
+{
+	return sb->s_user_ns != &init_user_ns || is_served_by_user(sb) || ctm_fs_view(sb);
 }
 
 bool ctm_may_wait_for(struct super_block *sb)

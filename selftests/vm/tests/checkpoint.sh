@@ -556,6 +556,15 @@ test_checkpoint_guest_output_gone() {
 		on n1 test ! -e "$DIR/out"
 }
 
+# Root has mounted the file system, as it does with GlusterFS.
+test_mapped_on_fuse() {
+	as n1 sh -c 'echo 0 >$0' "$DIR/f" && GPID=$(as n1 "$ctl" run -d -- python3 -Suc "import mmap, os, time
+m = mmap.mmap(os.open('$DIR/f', os.O_RDWR), 0); m[0] += 1; print('ready')
+while not os.path.exists('$STEP.2'): time.sleep(.5)
+m[0] += 1; m.flush(); os._exit(7)") && poll 120 has_logged ready && keep && allow_step 2 && ends_with_7 &&
+		bring_back n1 && ends_with_7 && has_lines "$DIR/f" 2
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -612,4 +621,5 @@ checkpoint_tests() {
 	add debug            "watchdogs outlast a slow checkpoint" test_watchdogs_checkpoint
 	add -                "restored: a timer on CLOCK_TAI" test_restored_tai_timer
 	add gate             "checkpoint: the lost output of a guest is not made up" test_checkpoint_guest_output_gone
+	add -                "restored: a mapped file on root's FUSE mount" on_locking_fuse test_mapped_on_fuse
 }
