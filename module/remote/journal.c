@@ -14,6 +14,7 @@
  * A program can keep a copy of the journal on disk, for a crash of the home. A change then waits
  * for that copy, which is the write-ahead rule (Gray and Reuter, Transaction Processing, 10.3.7).
  */
+#include <linux/exportfs.h>
 #include <linux/file.h>
 #include <linux/hash.h>
 #include <linux/kprobes.h>
@@ -468,6 +469,17 @@ bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
 	}
 	rcu_read_unlock();
 	return ret && !w->more_rights;
+}
+
+/* A snapshot of btrfs even keeps the generation. The third word of a handle has the subvolume. */
+u32 ctm_inode_origin(const struct inode *inode)
+{
+	u32 handle[5] = { };
+	int words = ARRAY_SIZE(handle);
+
+	if (inode->i_sb->s_magic == BTRFS_SUPER_MAGIC)
+		inode->i_sb->s_export_op->encode_fh((struct inode *)inode, handle, &words, NULL);
+	return inode->i_sb->s_dev + __hash_32(inode->i_generation + __hash_32(handle[2]));
 }
 
 u32 ctm_journal_device(const struct inode *inode)

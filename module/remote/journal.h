@@ -92,11 +92,8 @@ int ctm_journal_wait(struct ctm_writer *w);
  */
 int ctm_journal_note_job(void);
 
-/* The subvolumes of btrfs have one device and the same inode numbers, but other generations. */
-static inline u32 ctm_inode_origin(const struct inode *inode)
-{
-	return inode->i_sb->s_dev + __hash_32(inode->i_generation);
-}
+/* Return a hash that tells files with the same inode number apart. It does not sleep. */
+u32 ctm_inode_origin(const struct inode *inode);
 
 /* Return the value for ctm_append.dev. */
 u32 ctm_journal_device(const struct inode *inode);

@@ -553,6 +553,16 @@ test_changes_append_times() {
 		bring_back n1 && changes_end && bring_back n1 && changes_end
 }
 
+test_btrfs_snapshots() {
+	needs_disks && step_dirs || return
+	on n1 sh -c 'command -v mkfs.btrfs && modprobe -a loop btrfs' || { echo "btrfs is not installed"; return 4; }
+	on n1 sh -ec 'cd $0; truncate -s 16M disk; mkfs.btrfs -qM disk; mkdir m; mount -o loop disk m; cd m
+		btrfs subvolume create a; echo 0 >a/n; chown $1 a/n; btrfs subvolume snapshot a b' "$DIR" "$USER" &&
+		two_steps : 'for f in m/?/n; do echo $(($(<$f) + 1)) 1<>$f; done' && allow_step 2 && ends_with_7 &&
+		bring_back n1 && ends_with_7 && has_lines "$DIR/m/a/n" 1 && has_lines "$DIR/m/b/n" 1 &&
+		poll 30 on n1 umount "$DIR/m"
+}
+
 changes_tests() {
 	add wide  "security: root's restore writes no setting for a user" test_changes_sysctl
 	add slow,debug "changes: a busy batch job loses power" test_changes_batch_power
@@ -644,4 +654,5 @@ changes_tests() {
 	add -     "changes: the semaphores of another program stay" test_changes_other_semaphores
 	add debug "changes: a file keeps its ctime when an append is taken back" test_changes_append_times n1
 	add - "changes: a file keeps its ctime when a remote append is taken back" test_changes_append_times n2
+	add - "changes: the same file in two snapshots of btrfs" test_btrfs_snapshots
 }
