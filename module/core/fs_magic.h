@@ -5,6 +5,8 @@
 
 #include <linux/magic.h>
 
+#define CTM_LUSTRE_MAGIC	0x0bd00bd0
+
 /* Can several machines mount it? */
 static inline int ctm_magic_is_shared(unsigned long magic)
 {
@@ -13,7 +15,7 @@ static inline int ctm_magic_is_shared(unsigned long magic)
 	case CEPH_SUPER_MAGIC: case OCFS2_SUPER_MAGIC:
 	case 0xff534d42:	/* cifs */
 	case 0xfe534d42:	/* smb2 */
-	case 0x0bd00bd0:	/* lustre */
+	case CTM_LUSTRE_MAGIC:
 	case 0x01161970:	/* gfs2 */
 	case 0x19830326:	/* beegfs */
 	case 0x47504653:	/* gpfs */

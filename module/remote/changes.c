@@ -23,6 +23,7 @@
 
 #include "base/fs_kind.h"
 #include "compat/compat.h"
+#include "core/fs_magic.h"
 #include "process/origin.h"
 #include "remote/changes.h"
 #include "remote/homefs.h"
@@ -672,6 +673,17 @@ static void end_saving(const struct saving *s)
 		ctm_changes_give_up(s->w, CTM_GAP_FULL);
 }
 
+/* Lustre learns the size of a file only when it is asked. Its writes get here without a lock. */
+static int fetch_size(const struct saving *s)
+{
+	struct kstat st;
+
+	if (s->path->dentry->d_sb->s_magic != CTM_LUSTRE_MAGIC ||
+	    ctm_changes_saved(s->w, s->path->dentry, 0, 0))
+		return 0;
+	return vfs_getattr(s->path, &st, STATX_SIZE, AT_STATX_SYNC_AS_STAT);
+}
+
 static int save(struct saving *s)
 {
 	bool begun;
@@ -679,6 +691,9 @@ static int save(struct saving *s)
 
 	if (!ctm_changes_check_paths(s->w))
 		return ctm_journal_wait(s->w);
+	err = fetch_size(s);
+	if (err)
+		return err;
 	s->a = ctm_changes_describe(s->w, s->path, CTM_CHANGE_SIZE);
 	if (IS_ERR_OR_NULL(s->a))
 		return PTR_ERR_OR_ZERO(s->a) ?: ctm_journal_wait(s->w);

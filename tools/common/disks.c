@@ -5,13 +5,19 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <mntent.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "io.h"
 #include "reboot.h"
+
+#define CLUSTER_MS	20000
 
 /* sync(2) would also wait for network file systems and for users' FUSE servers. */
 int reboot_sync_disks(void)
@@ -33,6 +39,52 @@ int reboot_sync_disks(void)
 			error = -errno;
 		close(fd);
 	}
+	endmntent(mounts);
+	return error;
+}
+
+/* A child does it, because the server may be down. */
+static int sync_in_time(const char *path)
+{
+	struct pollfd end = { .events = POLLIN };
+	static pid_t pid;
+	int status = 0, fd;
+
+	if (pid > 0 && !waitpid(pid, NULL, WNOHANG))	/* the last one is still stuck */
+		return -ETIMEDOUT;
+	pid = fork();
+	if (!pid) {
+		close_range(0, ~0u, 0);
+		fd = open(path, O_RDONLY | O_DIRECTORY);
+		_exit(fd >= 0 && syncfs(fd) ? errno : 0);
+	}
+	if (pid < 0)
+		return -errno;
+	end.fd = (int)syscall(SYS_pidfd_open, pid, 0);
+	if (TEMP_FAILURE_RETRY(poll(&end, 1, CLUSTER_MS)) <= 0) {
+		kill(pid, SIGKILL);
+		poll(&end, 1, 1000);
+	}
+	close(end.fd);
+	if (!waitpid(pid, &status, WNOHANG))
+		return -ETIMEDOUT;
+	pid = 0;
+	return WIFEXITED(status) ? -WEXITSTATUS(status) : -ETIMEDOUT;
+}
+
+int reboot_sync_clusters(void)
+{
+	static const char *const types[] = { "ceph", "lustre", "gpfs", NULL };
+	FILE *mounts = setmntent("/proc/self/mounts", "re");
+	const struct mntent *m;
+	int error = 0;
+
+	if (!mounts)
+		return -errno;
+	while ((m = getmntent(mounts)))
+		for (const char *const *type = types; *type; type++)
+			if (!strcmp(m->mnt_type, *type) && !hasmntopt(m, MNTOPT_RO))
+				error = sync_in_time(m->mnt_dir) ?: error;
 	endmntent(mounts);
 	return error;
 }

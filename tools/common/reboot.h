@@ -64,6 +64,9 @@ void reboot_kept_path(const char *name, char *path, size_t room);
 /* Write all file systems on this node's own disks. Return 0 or -errno. */
 int reboot_sync_disks(void);
 
+/* The same for cluster file systems that do not write a file when it is closed; 20 s for each. */
+int reboot_sync_clusters(void);
+
 /**
  * reboot_lacks_mount() - look for an entry of fstab that is not mounted
  * @above: consider the mounts above this path; if NULL, those for which the boot does not wait

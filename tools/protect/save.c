@@ -28,6 +28,7 @@
 #include "continuumctl/util/call.h"
 #include "continuumctl/util/libexec.h"
 #include "continuumctl/util/output.h"
+#include "continuumd/log.h"
 #include "files.h"
 #include "job.h"
 #include "lib/cluster.h"
@@ -497,8 +498,11 @@ static int sync_home(const struct ctm_info *info)
 	};
 	struct call_reply reply = { 0 };
 	char lost[PATH_MAX] = "";
-	int stream, error;
+	int stream, error = reboot_sync_clusters();
 
+	if (error)		/* the job may not use that file system */
+		log_warning("process %s: a cluster file system cannot be written: %s", job.name,
+			    strerror(-error));
 	if (info->home == info->host) {
 		error = reboot_sync_job(request.gpid, lost);
 	} else {

@@ -195,7 +195,7 @@ static int lock_state(struct batch *b)
 static int sync_results(void)
 {
 	int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int error = reboot_sync_disks() && fd >= 0 && syncfs(fd) ? -errno : 0;
+	int error = (reboot_sync_disks() | reboot_sync_clusters()) && fd >= 0 && syncfs(fd) ? -errno : 0;
 
 	close(fd);
 	return error;

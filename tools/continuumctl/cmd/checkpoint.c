@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "common/config.h"
 #include "common/descriptors.h"
 #include "common/io.h"
 #include "common/reboot.h"
@@ -485,13 +486,15 @@ static bool is_file_error(int error, const struct ctm_checkpoint *c)
  * The process believes in the files that it has closed, so they must be on disk before the
  * checkpoint is. The uncompressed dump need not be.
  */
-static int sync_closed_files(const struct image_file *plain)
+static int sync_closed_files(const struct image_file *plain, const char *path)
 {
 	int error;
 
 	if (ftruncate(plain->fd, 0))
 		return -errno;
-	error = reboot_sync_disks();
+	/* A shutdown unmounts those, and has no time to wait for each job. */
+	error = path_is_within(path, PARK_DIR) ? 0 : reboot_sync_clusters();
+	error = reboot_sync_disks() ?: error;
 	if (error)		/* it may be any disk, so that is no reason to lose the job */
 		fprintf(stderr,
 			"continuumctl: a disk of this node cannot be written (%s); files that the process has closed there may be incomplete\n",
@@ -509,7 +512,7 @@ static int compress_to(struct image_file *plain, const char *path)
 		return fd;
 	image_file_init(&packed, fd);
 	return file_finish(fd, path,
-			   image_zstd_pack(plain, &packed.place) ?: sync_closed_files(plain));
+			   image_zstd_pack(plain, &packed.place) ?: sync_closed_files(plain, path));
 }
 
 static bool unless_terminated;
