@@ -17,10 +17,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/config.h"
 #include "common/io.h"
 #include "common/kept_file.h"
-#include "core/fs_magic.h"
+#include "common/temporary.h"
 #include "common/trusted_path.h"
+#include "core/fs_magic.h"
 #include "server.h"
 #include "service.h"
 
@@ -729,8 +731,12 @@ static const char *put_again(struct file *file, int fd)
 /* Has the boot left this directory alone? */
 static bool has_outlasted_boot(int fd)
 {
+	char path[PATH_MAX] = "";
 	struct statx st;
 
+	/* A step of the clock moves the time of the boot. */
+	if (kept_file_path(fd, path) && temporary_was_restored(path))
+		return false;
 	return !statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &st) && st.stx_mask & STATX_BTIME &&
 	       statx_ns(st.stx_btime) < boot_time_ns();
 }
@@ -774,24 +780,36 @@ static const char *reopen_file(struct file *file)
 	return put_again(file, node_open(file->node, flags));
 }
 
-/* No guard has held up the programs that have run since the boot. See has_conflict(). */
-static void note_early_writers(struct node *node)
+/* Return since when no server has written for the job. The clock may be wrong after a boot. */
+static int64_t unserved_since(uint64_t last_boot)
+{
+	char boot[24] = "";
+	struct stat st;
+
+	if (readlink(SERVICE_STOPPED, boot, sizeof(boot) - 1) > 0 &&
+	    strtoull(boot, NULL, 16) == last_boot && !lstat(SERVICE_STOPPED, &st))
+		return timespec_ns(st.st_mtim);
+	return boot_time_ns();
+}
+
+/* No guard has held up the programs that have run since then. See has_conflict(). */
+static void note_early_writers(struct node *node, uint64_t last_boot)
 {
 	char path[PATH_MAX] = "";
 	struct stat st;
 
-	if (!node->mapped || !may_map_shared(node) ||
-	    fstat(node->fd, &st) || !st.st_nlink || kept_file_path(node->fd, path) ||
-	    timespec_ns(st.st_mtim) <= boot_time_ns() || timespec_ns(st.st_ctim) > realtime_ns())
+	if (!node->mapped || !may_map_shared(node) || fstat(node->fd, &st) || !st.st_nlink ||
+	    kept_file_path(node->fd, path) || timespec_ns(st.st_mtim) <= unserved_since(last_boot) ||
+	    timespec_ns(st.st_mtim) > realtime_ns())
 		return;
 	send_check(node, 0);
 	node->writers_seen++;
 	node->checking_since = now_ms() - MISSED_MS;
 }
 
-bool files_reopen(bool booted)
+bool files_reopen(uint64_t last_boot)
 {
-	bool harm = lacks_node;
+	bool harm = lacks_node, booted = last_boot && last_boot != server.boot;
 
 	if (lacks_node)
 		log_warning("process %s has lost an open file: it uses too many directories",
@@ -821,7 +839,7 @@ bool files_reopen(bool booted)
 		report_file(file);
 		files_update_guard(file->node);
 		if (unwatched && !lost)
-			note_early_writers(file->node);
+			note_early_writers(file->node, last_boot);
 		kept_refresh(file->node);
 	}
 	return harm;

@@ -363,7 +363,7 @@ static void begin(const struct frame_head *head, const void *data)
 	server.devices = head->flags & FRAME_F_DEVICES;
 	if (!server.undone)
 		nodes_connect();
-	lost = !server.undone && files_reopen(last_boot && last_boot != server.boot);
+	lost = !server.undone && files_reopen(last_boot);
 	if (server.has_run && !server.adopted)
 		send_copies(head, data);
 	while (server.mounts[size - 1])

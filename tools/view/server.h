@@ -296,7 +296,7 @@ bool files_is_program(const struct node *node);
 /* Take over a record of an earlier server. Call files_reopen() after the last. */
 void file_restore(uint64_t id, const struct file_record *record);
 /* Return true if the job has lost a file that it has locked or could write. */
-bool files_reopen(bool booted);
+bool files_reopen(uint64_t last_boot);
 
 /* How the host's cached pages of a node take part in a request. */
 enum page_use {

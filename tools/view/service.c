@@ -34,6 +34,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/config.h"
 #include "common/descriptors.h"
 #include "common/devices.h"
 #include "common/io.h"
@@ -688,6 +689,18 @@ static bool is_patient(void)
 	return now_ms() < service.stop_by;
 }
 
+/* The mark of an earlier boot stays for the hosts that have yet to connect. */
+static void mark_stopped(bool stopped)
+{
+	char boot[24], marked[24] = "";
+
+	snprintf(boot, sizeof(boot), "%llx", (unsigned long long)read_boot_id());
+	if (stopped || (readlink(SERVICE_STOPPED, marked, sizeof(marked) - 1) > 0 && !strcmp(marked, boot)))
+		unlink(SERVICE_STOPPED);
+	if (stopped && symlink(boot, SERVICE_STOPPED))
+		log_warning("view: %s: %s", SERVICE_STOPPED, strerror(errno));
+}
+
 int main(int argc, char **argv)
 {
 	bool was_serving = false;
@@ -702,6 +715,7 @@ int main(int argc, char **argv)
 	}
 	raise_file_limit();
 	removed_prepare();
+	mark_stopped(false);
 	result = start();
 	if (result) {
 		log_error("view: cannot start: %s", strerror(-result));
@@ -715,6 +729,7 @@ int main(int argc, char **argv)
 		release_openers();
 		was_serving |= service.stop_by && has_servers();
 	}
+	mark_stopped(was_serving && !has_servers());
 	close(service.fanotify.fd);	/* or each open of a guarded file would wait for the sync */
 	/* The servers have told their jobs that no change can be lost any more. */
 	if (was_serving)

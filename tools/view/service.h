@@ -78,4 +78,7 @@ void removed_prepare(void);
 /* Return the free bytes that the spare copies of all servers must leave, if the node stops now. */
 uint64_t removed_floor(void);
 
+/* A link to the id of the boot in which the last server has ended, with the time of that. */
+#define SERVICE_STOPPED	STATE_DIR "/view-stopped"
+
 #endif /* VIEW_SERVICE_H */
