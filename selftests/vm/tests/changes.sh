@@ -563,6 +563,17 @@ test_btrfs_snapshots() {
 		poll 30 on n1 umount "$DIR/m"
 }
 
+# The clock is an hour ahead while the job writes, and is corrected before the job is killed.
+test_clock_corrected() {
+	local status=0
+
+	step_dirs && two_steps 'echo 0 >n' "echo \$((\$(<n) + 1)) 1<>n; echo 2
+		until [ -e $STEP.3 ]; do sleep 0.2; done" && on n1 date -s '+1 hour' || return
+	allow_step 2 && becomes 60 '1 2' logged_lines || status=1
+	on n1 date -s '-1 hour' && [ $status = 0 ] && put_down && allow_step 3 && bring_back n1 && ends_with_7 &&
+		has_lines "$DIR/n" 1
+}
+
 changes_tests() {
 	add wide  "security: root's restore writes no setting for a user" test_changes_sysctl
 	add slow,debug "changes: a busy batch job loses power" test_changes_batch_power
@@ -655,4 +666,5 @@ changes_tests() {
 	add debug "changes: a file keeps its ctime when an append is taken back" test_changes_append_times n1
 	add - "changes: a file keeps its ctime when a remote append is taken back" test_changes_append_times n2
 	add - "changes: the same file in two snapshots of btrfs" test_btrfs_snapshots
+	add - "changes: the clock is set back before the job ends" test_clock_corrected
 }

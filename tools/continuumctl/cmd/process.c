@@ -11,6 +11,7 @@
 
 #include "common/config.h"
 #include "common/deputy.h"
+#include "common/io.h"
 #include "common/stalled_fuse.h"
 #include "continuumctl/util/call.h"
 #include "continuumctl/util/outcome.h"
@@ -245,13 +246,13 @@ static int wait_patiently(int device, uint64_t gpid, const char *name, struct ct
 		if (error == -EAGAIN) {
 			since = 0;
 			error = continuum_wait(device, gpid, 0, record);
-			known_until = time(NULL) + REPORT_S;
+			known_until = monotonic_ms() / 1000 + REPORT_S;
 		}
 		if (device >= 0)
 			close(device);
 		if (is_outage(error) && outage_wait(&since, name))
-			known_until = time(NULL) + REPORT_S;
-		else if (error == -ESRCH && time(NULL) < known_until)
+			known_until = monotonic_ms() / 1000 + REPORT_S;
+		else if (error == -ESRCH && monotonic_ms() / 1000 < known_until)
 			sleep(1);
 		else if (error != -EINTR)
 			return error;

@@ -179,7 +179,12 @@ bool saved_files_has_writer(int directory, const char *name)
 
 bool saved_files_is_later(int64_t end_ns, const struct timespec *t, bool shared)
 {
-	return end_ns && t->tv_sec * NS + t->tv_nsec > end_ns + (shared ? SKEW_NS : LATE_NS);
+	int64_t ns = timespec_ns(*t), now = realtime_ns();
+
+	/* A time that has yet to come is from before the clock was set back. */
+	if (!shared && end_ns <= now && ns > now + SKEW_NS)
+		return false;
+	return end_ns && ns > end_ns + (shared ? SKEW_NS : LATE_NS);
 }
 
 static bool was_written(const struct ctm_rec_file *rec)

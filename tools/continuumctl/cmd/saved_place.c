@@ -111,7 +111,8 @@ static time_t server_lead(const struct place *p)
 
 bool place_is_after(int64_t end_ns, const struct place *p, struct timespec t, bool shared)
 {
-	if (shared && saved_files_is_later(end_ns, &t, true))
+	/* If the end seems yet to come, this node's clock says nothing about the one that has timed it. */
+	if (shared && end_ns <= realtime_ns() && saved_files_is_later(end_ns, &t, true))
 		t.tv_sec -= server_lead(p);
 	return saved_files_is_later(end_ns, &t, shared);
 }

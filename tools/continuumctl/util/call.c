@@ -6,6 +6,7 @@
 
 #include "common/config.h"
 #include "call.h"
+#include "common/io.h"
 #include "output.h"
 
 #define PAUSE_US	500000
@@ -25,9 +26,9 @@ bool outage_wait(time_t *since, const char *gpid)
 	if (!*since) {
 		if (config_in_force(CONFIG_FILE, &config, error, sizeof(error)))
 			return false;
-		*since = time(NULL);
+		*since = monotonic_ms() / 1000;
 		fprintf(stderr, "continuumctl: %s: its home does not answer; waiting for it\n", gpid);
 	}
 	usleep(PAUSE_US);
-	return time(NULL) - *since < config.home_timeout;
+	return monotonic_ms() / 1000 - *since < config.home_timeout;
 }
