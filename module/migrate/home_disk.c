@@ -12,6 +12,7 @@
 #include <linux/fs.h>
 #include <linux/mount.h>
 #include <linux/sched/task_stack.h>
+#include <linux/uaccess.h>
 #include <linux/unistd.h>
 
 #include "compat/compat.h"
@@ -117,21 +118,42 @@ void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
 		note_use(p, true);
 }
 
-/* cp(1) begins with O_PATH. Who makes a temporary file checks the result, and may try elsewhere. */
-static bool opens_output(unsigned int flags)
+/* Programs search for settings, libraries and the state of services, and can do without them. */
+static bool may_be_optional(unsigned long name)
 {
-	return flags & (O_ACCMODE | O_CREAT | O_PATH) && !(flags & (O_EXCL | __O_TMPFILE));
+	static const char *const trees[] = { "/etc/", "/usr/", "/opt/", "/run/", "/var/" };
+	char path[256] = "";
+	const char *dot;
+	unsigned int i;
+
+	for (i = 0; i < sizeof(path) - 1; i++)
+		if (copy_from_user_nofault(path + i, (char __user *)name + i, 1) || !path[i])
+			break;
+	for (i = 0; i < ARRAY_SIZE(trees); i++)
+		if (str_has_prefix(path, trees[i]))
+			return !str_has_prefix(path, "/var/tmp/");
+	for (dot = path; (dot = strstr(dot, "/.")); dot++)
+		if (!strchr("./", dot[2]))
+			return true;
+	return !strcmp(path, "/tmp") || (strstr(path, "/lib") && strstr(path, ".so"));
 }
 
-static bool in_writing_call(void)
+/* cp(1) begins with O_PATH. Who makes a temporary file checks the result, and may try elsewhere. */
+static bool opens_data(unsigned long name, unsigned int flags)
+{
+	return flags & (O_ACCMODE | O_CREAT | O_PATH) ? !(flags & (O_EXCL | __O_TMPFILE)) :
+							!may_be_optional(name);
+}
+
+static bool in_needed_call(void)
 {
 	const struct pt_regs *a = task_pt_regs(current);
 
 	switch ((u32)a->orig_ax) {
 	case __NR_open:
-		return opens_output(a->si);
+		return opens_data(a->di, a->si);
 	case __NR_openat:
-		return opens_output(a->dx);
+		return opens_data(a->si, a->dx);
 	case __NR_creat: case __NR_mkdir: case __NR_mkdirat: case __NR_chdir:
 	case __NR_rename: case __NR_renameat: case __NR_renameat2:
 	case __NR_link: case __NR_linkat: case __NR_symlink: case __NR_symlinkat:
@@ -144,10 +166,10 @@ void ctm_home_disk_link(struct ctm_process *p, const struct inode *link)
 {
 	if (i_size_read(link) != sizeof(CTM_VIEW_FORMER_HOME) - 1 ||
 	    ctm_inode_mtime(link).tv_sec != CTM_VIEW_FORMER_TIME ||
-	    !ctm_is_rehomed(p->gpid) || !in_writing_call())
+	    !ctm_is_rehomed(p->gpid) || !in_needed_call())
 		return;
 	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
-	pr_warn_ratelimited("continuum: process %s: it cannot write to a path of its former home\n",
+	pr_warn_ratelimited("continuum: process %s: it cannot use a path of its former home\n",
 			    ctm_gpid_string(p->gpid));
 }
 

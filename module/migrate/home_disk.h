@@ -61,8 +61,8 @@ void ctm_home_disk_exec(struct ctm_process *p);
  * @p: its process
  * @link: the link
  *
- * A process that tries to write or work on its former home's disk gets CTM_ADOPT_FILE_LOSS. Other
- * calls do not count, because most programs search for files that they can do without.
+ * A process that tries to use data or work on its former home's disk gets CTM_ADOPT_FILE_LOSS.
+ * Other calls do not count, because most programs search for files that they can do without.
  *
  * Context: Does not sleep.
  */

@@ -253,16 +253,18 @@ retire_limits_deputy() {
 	as n3 "$ctl" kill -s KILL "$inner" && grep /continuum-files- "$work/said" || { cat "$work/said"; return 1; }
 }
 
-# Two scripts cannot write their result: on the host, and on the new home. The third only probes.
+# Two scripts cannot write their result: on the host, and on the new home. The third lacks its input.
+# The last only probes.
 retire_lost_result() {
 	local STEP=$SHARED/lost.$count call jobs=()
 
-	for call in 'echo result >/local/result' 'cp /etc/passwd /local' '[ -e /local/option ] || mktemp'; do
+	for call in 'echo result >/local/result' 'cp /etc/passwd /local' 'cat /local/input | wc' \
+		'[ -e /local/option ] || cat /local/.rc || mktemp'; do
 		GPID=$(as n1 "$ctl" run -d -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
 			eval "$1"; true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
 	done
 	ctl n1 drain --retire && GPID=${jobs[1]} retire_move n2 n3 && allow_step 1 && home_status 0 n2 || return
-	for GPID in "${jobs[@]::2}"; do ends_incomplete n2 || return; done
+	for GPID in "${jobs[@]::3}"; do ends_incomplete n2 || return; done
 }
 
 retire_tests() {
