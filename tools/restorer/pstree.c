@@ -18,6 +18,7 @@
  * The members share struct tree_sync, in the hole.  A failure in any member aborts the restore,
  * which ends the keeper and every process that waits here.
  */
+#include "pty.h"
 #include "restore.h"
 #include <asm/errno.h>
 #include <linux/futex.h>
@@ -25,6 +26,7 @@
 
 struct tree_sync {
 	__u32 made, entered, joined, adopted, whole;	/* arrivals at each barrier */
+	int foreground;			/* see tree_foreground() */
 	__u32 turn[CTM_TGROUPS_MAX]; /* 1: the entry may read; one futex each, to wake only one */
 	__u32 dev[CTM_TGROUPS_MAX];	/* r->dev + 1 of the entry that filled a descriptor table */
 };
@@ -265,6 +267,12 @@ static bool member_setup(struct restore *r)
 	return true;
 }
 
+void tree_foreground(struct restore *r, int pgrp)
+{
+	if (r->tree && entry(r, r->me)->sid != 1)
+		r->sync->foreground = pgrp;
+}
+
 static void member_start(void *arg)
 {
 	struct restore *r = arg;
@@ -277,6 +285,8 @@ static void member_start(void *arg)
 	if (r->threads > r->land.threads)
 		restore_fail(r, EBADMSG, "process %u: %u threads", r->pid, r->threads);
 	await(&r->sync->turn[r->me], 1);
+	if (entry(r, r->me)->sid == 1 && entry(r, r->me)->pgid == (__u32)r->sync->foreground)
+		restore_must(r, pty_foreground(r->slave, r->sync->foreground), "terminal: foreground");
 	ptys_finish(r);
 	files_pidfds(r);
 	restore_member(r);

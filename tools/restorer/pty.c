@@ -245,11 +245,8 @@ long pty_load(int master, int slave, const struct ctm_tty_state *state)
 		ret = pty_refill(master, slave, state);
 	if (!ret && state->fg_pgrp > 0) {
 		ret = pty_foreground(slave, state->fg_pgrp);
-		/* The caller has left the session. The keeper's group stays in the foreground. */
-		if (ret == -ENOTTY &&
-		    (state->fg_pgrp == 1 || SYS(kill, -state->fg_pgrp, 0) == -ESRCH))
-			ret = 0;
-		if (ret == -ESRCH || ret == -EPERM)	/* the group has exited since */
+		/* The group has exited, or the caller has left the session; see tree_foreground(). */
+		if (ret == -ESRCH || ret == -EPERM || ret == -ENOTTY)
 			ret = 0;
 	}
 	return ret;

@@ -519,6 +519,7 @@ static void tty_take(struct restore *r, const struct ctm_tty_state *tty)
 	if (r->master < 0)
 		restore_fail(r, EBADMSG, "terminal: the process was announced without one");
 	restore_must(r, with_cap(r, CAP_SYS_ADMIN, pty_load(r->master, r->slave, tty)), "terminal");
+	tree_foreground(r, tty->fg_pgrp);
 }
 
 /* Apply the current record.  Return false after this process's last one. */

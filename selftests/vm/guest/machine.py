@@ -192,6 +192,24 @@ def test_session_terminal(job):
     assert os.waitpid(pid, 0)[1] == 3 << 8, os.read(master, 4096)
 
 
+def test_session_left(job):
+    """The first process leaves the session, while its child stays in the foreground."""
+    import pty
+    program = """import os, sys
+child = os.fork()
+if not child:
+    input(); os._exit(3 if os.tcgetpgrp(0) == os.getpgrp() else 4)
+os.setsid(); print("ready", flush=True); sys.exit(os.waitpid(child, 0)[1] >> 8)"""
+    pid, master = pty.fork()
+    if not pid:
+        os.execv(sys.argv[2], [sys.argv[2], "run", "python3", "-Sc", program, "setsid"])
+    assert b"ready" in os.read(master, 4096)
+    name, number = job.gpid.split(".")
+    subprocess.check_call([sys.argv[2], "migrate", f"{name}.{int(number) + 1}", AWAY])
+    os.write(master, b"\n")
+    assert os.waitpid(pid, 0)[1] == 3 << 8
+
+
 def test_keys(job):
     """The user's keyring is home's."""
     key = must(libc.syscall(ADD_KEY, b"user", b"ticket", b"secret", ctypes.c_long(6), USER_KEYRING))

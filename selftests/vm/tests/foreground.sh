@@ -208,4 +208,5 @@ foreground_tests() {
 	add -     "run: under a small ulimit -f" test_small_file_limit
 	add debug "run: a job survives a hangup, and moves" test_move_after_hangup
 	add -    "foreground: a stopped job that is terminated does not run again" follows_stops terminated
+	add -    "foreground: the first process leaves the terminal to its child" test_machine "$USER" session_left
 }
