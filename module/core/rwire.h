@@ -295,6 +295,7 @@ struct ctm_rw_result {
 };
 #define CTM_RW_CANCELLED	(1u << 0)	/* the operation had no effect */
 #define CTM_RW_UNTRIED		(-ETIME)	/* @ret of such a one, if the deputy was too slow */
+#define CTM_RW_UNTRIED_READY	(-EAGAIN)	/* the same, if a read would not have blocked */
 static_assert(sizeof(struct ctm_rw_result) == 48, "wire");
 
 /* READY payload. The id in the frame header is 0. */

@@ -177,6 +177,9 @@ static void finish_cancelled(struct ctm_rfiles *rf, struct ctm_hop *op, int err)
 	op->ret = op->done ? (s64)op->done : err;
 	op->flags = !op->done && (err == -ECANCELED || err == CTM_RW_UNTRIED) ?
 		    CTM_RW_CANCELLED : 0;
+	if (op->ret == CTM_RW_UNTRIED &&
+	    (op->hf->file->f_flags & O_NONBLOCK || ctm_hfile_ready(op->hf, EPOLLIN | EPOLLHUP)))
+		op->ret = CTM_RW_UNTRIED_READY;
 	finish_op(rf, op);
 }
 

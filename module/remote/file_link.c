@@ -692,8 +692,9 @@ static s64 call_home(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long
 	if (ret)
 		return ret;
 	if (op->flags & CTM_RW_CANCELLED) {
-		/* A program may count on room in its pipe, but not on data. */
-		if (!intr || op->withdrawn || (op->ret == CTM_RW_UNTRIED && op->is_output))
+		/* A program may count on room in its pipe, and on data that is there. */
+		if (!intr || op->withdrawn || op->ret == CTM_RW_UNTRIED_READY ||
+		    (op->ret == CTM_RW_UNTRIED && op->is_output))
 			return restart_syscall();
 		if (timeout == MAX_SCHEDULE_TIMEOUT)
 			return -ERESTARTSYS;

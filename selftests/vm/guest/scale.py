@@ -5,6 +5,7 @@
 import mmap
 import os
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -81,6 +82,23 @@ def test_readers(job):
     job("done = True; [t.join() for t in ts]")
     job.is_on(AWAY)
     assert file_server() == server
+
+
+def test_slow_deputy(job):
+    """A socket's timeout does not hide data that has arrived."""
+    door = socket.create_server(("127.0.0.1", 0))
+    job(f"import struct, time; s = socket.create_connection({door.getsockname()})")
+    job("s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack('qq', 1, 0))")
+    door.accept()[0].send(b"data")
+    job.move(AWAY)
+    job.begin("os.mkdir('began') or time.sleep(3) or s.recv(9)")
+    while not os.path.exists("began"):
+        time.sleep(.1)
+    job.run.send_signal(signal.SIGSTOP)
+    time.sleep(9)
+    job.run.send_signal(signal.SIGCONT)
+    result = job.result()
+    assert result == "b'data'", result
 
 
 def map_and_change(job):

@@ -220,4 +220,5 @@ os.ftruncate(fd, 4096); L.mmap(None, 32768, 3, 0x2001, fd, c.c_long(0))' \
 	add slow       "scale: a node shuts down during a slow write" with_slow_disk 100000 stops_during_fsync
 	add -          "scale: a job leaves a home that is very slow" test_slow_home
 	add slow       "scale: a thread uses a mapped file during a slow fsync" test_slow_sync slow_thread
+	add debug      "scale: a slow deputy does not time a read out" test_scale slow_deputy
 }
