@@ -20,6 +20,7 @@
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "remote/file_internal.h"
 #include "remote/pipe_close.h"
@@ -29,6 +30,7 @@
 #define RETRY_MIN_MS	5u	/* first interval of timer retries */
 #define RETRY_MAX_MS	40u	/* the interval doubles up to this */
 #define PAUSE_MS	5000u	/* a pause waits this long for operations, and then for hosts */
+#define PAUSE_DISK_MS	40000	/* more, for calls that wait for a disk */
 #define PAUSE_LOOK_MS	20u
 
 /* ---- operations ---- */
@@ -384,9 +386,9 @@ void ctm_home_unpause(struct ctm_rfiles *rf)
 
 /*
  * Drops the operations on regular files that have not begun; the host sends them again. Returns
- * true if none is left unfinished.
+ * true if none is left unfinished, or with @only_disks, none on a disk.
  */
-static bool drop_waiting_ops(struct ctm_rfiles *rf)
+static bool drop_waiting_ops(struct ctm_rfiles *rf, bool only_disks)
 {
 	struct ctm_hop *op, *next;
 	bool quiet = true;
@@ -398,7 +400,7 @@ static bool drop_waiting_ops(struct ctm_rfiles *rf)
 		if (!rf->pause || !op->hf || !op->hf->regular || op->state == CTM_HOP_DONE)
 			continue;
 		if (op->state == CTM_HOP_RUNNING || op->done) {
-			quiet = false;
+			quiet &= only_disks && !ctm_fs_disk(file_inode(op->hf->file)->i_sb);
 			continue;
 		}
 		forget_op(rf, op, &free);
@@ -445,10 +447,11 @@ void ctm_home_pause(struct ctm_process **v, unsigned int n)
 	for (i = 0; i < n; i++)
 		step_pause(v[i]->rfiles, CTM_PAUSE_NONE, CTM_PAUSE_HELD);
 	for (i = 0; i < n; i++)
-		while (!drop_waiting_ops(v[i]->rfiles) && time_before(jiffies, end))
+		while (!drop_waiting_ops(v[i]->rfiles, time_after(jiffies, end)) &&
+		       time_before(jiffies, end + msecs_to_jiffies(PAUSE_DISK_MS)))
 			msleep(PAUSE_LOOK_MS);
 	for (i = 0; i < n; i++)
-		if (drop_waiting_ops(v[i]->rfiles) && sync_files(v[i]->rfiles))
+		if (drop_waiting_ops(v[i]->rfiles, false) && sync_files(v[i]->rfiles))
 			step_pause(v[i]->rfiles, CTM_PAUSE_HELD, CTM_PAUSE_QUIET);
 	end = jiffies + msecs_to_jiffies(PAUSE_MS);
 	for (i = 0; i < n; i++)
