@@ -302,6 +302,20 @@ static int gather_state(struct ctm_dump *c, struct ctm_dump_state *s)
 
 /* ---- the records ---- */
 
+/* A checkpoint may be the last chance to save the process. It waits, and then goes on. */
+static bool publish_files(struct ctm_dump *c)
+{
+	unsigned long end = jiffies + 60 * HZ;
+
+	while (!ctm_nfs_publish(c->p->uid)) {
+		if (!c->checkpoint || c->increment)
+			return false;
+		if (ctm_nfs_is_stuck() || time_after(jiffies, end) || schedule_timeout_killable(HZ))
+			break;
+	}
+	return true;
+}
+
 static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 {
 	struct ctm_rec_head h = {
@@ -330,7 +344,8 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	/* A forked child consists of the calling thread only. */
 	h.leader = c->fork ? task_pid_nr_ns(c->leader, s->ns) : task_tgid_nr_ns(c->leader, s->ns);
 	h.uid = from_kuid(&init_user_ns, task_uid(c->leader));
-	ctm_nfs_publish();		/* the destination checks its caches when it gets HEAD */
+	if (!publish_files(c))		/* the destination checks its caches when it gets HEAD */
+		return ctm_fail(c, -EBUSY, "its closed files are still being sent to an NFS server: try again");
 	ctm_clock_offsets(c->leader, &mono, &boot);
 	s->head_ns = ktime_get_ns();
 	h.mono_ns = s->head_ns + mono;

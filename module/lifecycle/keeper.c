@@ -36,6 +36,7 @@
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/nfs.h"
 #include "remote/tty.h"
 
 #define TTY_FLUSH_MS	5000
@@ -328,6 +329,18 @@ static void flush_terminal(struct ctm_process *p)
 	}
 }
 
+/* Who learns of the end reads the results at once. This waits as close(2) would on a hard mount. */
+static void flush_nfs(struct ctm_process *p)
+{
+	while (!ctm_process_is_home(p) && READ_ONCE(p->here) && !READ_ONCE(p->committed) &&
+	       !ctm_nfs_publish(p->uid)) {
+		if (READ_ONCE(p->killed) || schedule_timeout_killable(HZ)) {
+			ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+			return;
+		}
+	}
+}
+
 static int handle_exited(struct ctm_keeper *k, struct ctm_event *ev)
 {
 	struct ctm_process *p = k->p;
@@ -344,6 +357,7 @@ static int handle_exited(struct ctm_keeper *k, struct ctm_event *ev)
 	if (!mine)
 		return 0;
 	flush_terminal(p);
+	flush_nfs(p);
 	ctm_process_ended(p, status, status & 0x7f ? CTM_END_SIGNAL : CTM_END_EXIT, ev->cpu_ns);
 	return 0;
 }

@@ -23,6 +23,7 @@
 #include "process/route.h"
 #include "remote/nfs.h"
 
+#define STUCK		(60 * HZ)
 #define SWEEP_WAIT	(5 * HZ)
 #define LEASE		(5 * HZ)	/* on a host; home waits twice as long for a silent one */
 #define LEASES_MAX	65536
@@ -445,24 +446,25 @@ struct sweep {
 	unsigned long began;
 };
 
-static bool is_closed_and_dirty(struct inode *inode)
+static bool is_closed_and_dirty(struct inode *inode, void *unused)
 {
 	return !inode_is_open_for_write(inode) &&
 	       (mapping_tagged(inode->i_mapping, PAGECACHE_TAG_DIRTY) ||
 		mapping_tagged(inode->i_mapping, PAGECACHE_TAG_WRITEBACK));
 }
 
-/* A reference keeps an inode on the list while the lock is dropped, as in drop_pagecache_sb(). */
-static void each_inode(struct super_block *sb, bool expire)
+/*
+ * @visit runs under a spinlock, and returns true to have the inode written. A reference keeps an
+ * inode on the list while the lock is dropped, as in drop_pagecache_sb().
+ */
+static void each_inode(struct super_block *sb, bool (*visit)(struct inode *inode, void *arg), void *arg)
 {
 	struct inode *inode, *held = NULL;
 
 	spin_lock(&sb->s_inode_list_lock);
 	list_for_each_entry(inode, &sb->s_inodes, i_sb_list) {
-		bool write = !expire && is_closed_and_dirty(inode);
+		bool write = visit(inode, arg);
 
-		if (expire)
-			expire_inode(inode);
 		if (!(write || need_resched()) || !igrab(inode))
 			continue;
 		spin_unlock(&sb->s_inode_list_lock);
@@ -477,14 +479,20 @@ static void each_inode(struct super_block *sb, bool expire)
 	iput(held);
 }
 
+static bool visit_to_expire(struct inode *inode, void *unused)
+{
+	expire_inode(inode);
+	return false;
+}
+
 static void expire_super(struct super_block *sb, void *arg)
 {
-	each_inode(sb, true);
+	each_inode(sb, visit_to_expire, NULL);
 }
 
 static void publish_super(struct super_block *sb, void *arg)
 {
-	each_inode(sb, false);
+	each_inode(sb, is_closed_and_dirty, NULL);
 }
 
 static void make_pass(struct work_struct *work)
@@ -502,28 +510,66 @@ static void make_pass(struct work_struct *work)
 static struct sweep expiry = { __WORK_INITIALIZER(expiry.work, make_pass), expire_super };
 static struct sweep output = { __WORK_INITIALIZER(output.work, make_pass), publish_super };
 
-static void await_pass(struct sweep *s)
+/* Return false if the pass is late. */
+static bool await_pass(struct sweep *s)
 {
 	unsigned long began = READ_ONCE(s->began);
 	s64 ticket;
 
 	if (!attach())
-		return;
+		return true;
 	ticket = atomic64_inc_return(&s->asked);
 	queue_work(system_long_wq, &s->work);
-	if ((began && time_after(jiffies, began + SWEEP_WAIT)) ||
-	    !wait_event_timeout(changed, READ_ONCE(s->done) >= ticket, SWEEP_WAIT))
-		pr_warn_ratelimited("continuum: an NFS server is slow or down: a job may see its files out of date\n");
+	return (!began || time_before(jiffies, began + SWEEP_WAIT)) &&
+	       wait_event_timeout(changed, READ_ONCE(s->done) >= ticket, SWEEP_WAIT);
 }
 
-void ctm_nfs_publish(void)
+static void warn_of_server(void)
 {
-	await_pass(&output);
+	pr_warn_ratelimited("continuum: an NFS server is slow or down: a job may see its files out of date\n");
+}
+
+/* For each uid: when a closed file of that owner was last found dirty, in jiffies. */
+static DEFINE_XARRAY(unsent);
+
+static bool note_unsent(struct inode *inode, void *unused)
+{
+	if (is_closed_and_dirty(inode, NULL))
+		xa_store(&unsent, __kuid_val(inode->i_uid), xa_mk_value(jiffies), GFP_ATOMIC);
+	return false;
+}
+
+static void find_unsent(struct super_block *sb, void *arg)
+{
+	each_inode(sb, note_unsent, NULL);
+}
+
+static struct sweep census = { __WORK_INITIALIZER(census.work, make_pass), find_unsent };
+
+/* One user's files must not hold up the processes of others. */
+bool ctm_nfs_publish(u32 uid)
+{
+	unsigned long asked;
+
+	if (await_pass(&output))
+		return true;
+	warn_of_server();
+	asked = jiffies;
+	await_pass(&census);
+	return xa_to_value(xa_load(&unsent, uid)) < asked;
+}
+
+bool ctm_nfs_is_stuck(void)
+{
+	unsigned long began = READ_ONCE(output.began);
+
+	return began && time_after(jiffies, began + STUCK);
 }
 
 void ctm_nfs_expire(void)
 {
-	await_pass(&expiry);
+	if (!await_pass(&expiry))
+		warn_of_server();
 }
 
 bool ctm_nfs_locks_locally(const struct super_block *sb, bool is_flock)
@@ -541,6 +587,8 @@ void ctm_nfs_exit(void)
 	ctm_redirects_unregister(&redirects);
 	cancel_work_sync(&expiry.work);
 	cancel_work_sync(&output.work);
+	cancel_work_sync(&census.work);
+	xa_destroy(&unsent);
 	cancel_delayed_work_sync(&dropper);
 	hash_for_each_safe(leases, i, next, l, link)
 		kfree(l);

@@ -11,13 +11,18 @@ extern const struct ctm_rpc_handler ctm_nfs_rpcs[];
 
 /**
  * ctm_nfs_publish() - send the changes to closed files to their servers
+ * @uid: the user of the process
  *
  * close(2) does that, except for changes that are made through a mapping afterwards. Call this
  * before a process continues on another node, and before another node learns of its end.
  *
- * Context: Sleeps for five seconds at most.
+ * Context: Sleeps for ten seconds at most.
+ * Return: false if a file of @uid is still being sent.
  */
-void ctm_nfs_publish(void);
+bool ctm_nfs_publish(u32 uid);
+
+/* Has that sending taken a minute by now? */
+bool ctm_nfs_is_stuck(void);
 
 /**
  * ctm_nfs_expire() - have this node check all cached names and attributes before it uses them again
