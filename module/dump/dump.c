@@ -345,7 +345,8 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	h.leader = c->fork ? task_pid_nr_ns(c->leader, s->ns) : task_tgid_nr_ns(c->leader, s->ns);
 	h.uid = from_kuid(&init_user_ns, task_uid(c->leader));
 	if (!publish_files(c))		/* the destination checks its caches when it gets HEAD */
-		return ctm_fail(c, -EBUSY, "its closed files are still being sent to an NFS server: try again");
+		return ctm_fail(c, -EBUSY,
+				"its closed files are still being sent to an NFS server: try again");
 	ctm_clock_offsets(c->leader, &mono, &boot);
 	s->head_ns = ktime_get_ns();
 	h.mono_ns = s->head_ns + mono;

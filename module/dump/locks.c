@@ -164,7 +164,8 @@ static int collect_here(struct held_locks *all, const struct ctm_fdent *e, bool 
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(all->file));
 	int own = ctm_fuse_locks_list(all->file, e->of->files, all->lock);
-	int common = first && own >= 0 ? ctm_fuse_locks_list(all->file, all->file, all->lock + own) : 0;
+	int common = first && own >= 0 ?
+		     ctm_fuse_locks_list(all->file, all->file, all->lock + own) : 0;
 
 	if (own < 0 || common < 0)
 		return -EOPNOTSUPP;

@@ -633,7 +633,7 @@ int ctm_dest_child(const struct ctm_restore_batch *o, u64 gpid, u32 index, char 
 	if (!l) {
 		if (o->wanted(o)) {
 			ctm_pool_empty_error(why);
-			return -ETIMEDOUT;	/* unlike a refusal, this makes a restart try again */
+			return -ETIMEDOUT;	/* so that a restart tries again */
 		}
 		snprintf(why, CTM_REASON_MAX, "%s: the restore was cancelled", ctm_node_name());
 		return -ECANCELED;

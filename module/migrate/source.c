@@ -51,7 +51,7 @@
 #define KILL_MS			10000
 #define CONSENT_MS		14000	/* the home writes to its disk; see CTM_HO_T_CONSENT */
 #define READY_MS		5000	/* after this, freeze and keep waiting for the restorer */
-#define SLOW_READY_S		25	/* more, if the destination is alive; its view needs the home */
+#define SLOW_READY_S		25	/* more, if the destination is alive */
 #define POLL_MS			200
 #define ATTEMPTS_MAX		64
 #define SLOW_MS			15000	/* a slower migration logs the time of each phase */

@@ -90,9 +90,10 @@ static struct request decode(const struct pt_regs *a)
 	case NR_FCHMODAT2:
 	case __NR_utimensat:	return REQUEST(ATTRIBUTES, AT(a->di, a->si), .flags = a->r10);
 	case __NR_chown:	return REQUEST(OWNER, CWD(a->di), .uid = a->si);
-	case __NR_lchown:	return REQUEST(OWNER, CWD(a->di), {}, AT_SYMLINK_NOFOLLOW, .uid = a->si);
+	case __NR_lchown:	return REQUEST(OWNER, CWD(a->di), {}, AT_SYMLINK_NOFOLLOW,
+					       .uid = a->si);
 	case __NR_fchown:	return REQUEST(OWNER, AT(a->di, NULL), .uid = a->si);
-	case __NR_fchownat:	return REQUEST(OWNER, AT(a->di, a->si), .flags = a->r8, .uid = a->dx);
+	case __NR_fchownat:	return REQUEST(OWNER, AT(a->di, a->si), {}, a->r8, .uid = a->dx);
 	case __NR_setxattr:
 	case __NR_removexattr:	return REQUEST(XATTR, CWD(a->di), CWD(a->si));
 	case __NR_lsetxattr:

@@ -149,7 +149,9 @@ int ctm_fuse_locks_list(const struct file *f, const void *owner, struct ctm_rec_
 				.len = s->end == OFFSET_MAX ? 0 : s->end - s->start + 1,
 			};
 	if (h.flock)
-		to[n++] = (struct ctm_rec_lock){ .kind = CTM_LOCK_FLOCK, .write = h.flock == LOCK_EX };
+		to[n++] = (struct ctm_rec_lock){
+			.kind = CTM_LOCK_FLOCK, .write = h.flock == LOCK_EX,
+		};
 	return h.overflow ? -EOPNOTSUPP : n;
 }
 
@@ -227,8 +229,8 @@ static long lock_and_note(struct file *f, int cmd, struct file_lock *fl)
 {
 	const struct file_lock_core *l = ctm_lock_core(fl);
 	bool flock = l->flc_flags & FL_FLOCK, takes = l->flc_type != F_UNLCK;
-	int (*lock)(struct file *f, int cmd, struct file_lock *fl, u64 pass) =
-		(void *)(flock ? f->f_op->flock : f->f_op->lock);
+	void *method = flock ? f->f_op->flock : f->f_op->lock;
+	int (*lock)(struct file *f, int cmd, struct file_lock *fl, u64 pass) = method;
 	struct holder *spare = takes ? kzalloc(sizeof(*spare), GFP_KERNEL_ACCOUNT) : NULL;
 	int err = takes && !spare ? -ENOLCK : lock(f, cmd, fl, CTM_PASS);
 
@@ -298,7 +300,7 @@ static int on_module(struct notifier_block *block, unsigned long state, void *mo
 		return NOTIFY_DONE;
 	mutex_lock(&probe_lock);
 	if (state == MODULE_STATE_LIVE)
-		ctm_redirects_try(&redirects, "FUSE", "a migration can release locks on such files");
+		ctm_redirects_try(&redirects, "FUSE", "a migration can release its locks");
 	else if (state == MODULE_STATE_GOING)
 		ctm_redirects_unregister(&redirects);
 	mutex_unlock(&probe_lock);

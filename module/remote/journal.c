@@ -368,7 +368,8 @@ static bool continues_appending(const struct journal *j, const struct ctm_append
 static bool needs_copy(const struct journal *j, const struct ctm_append *a)
 {
 	return j->kept && !(j->gaps & ~CTM_GAP_RIGHTS) &&
-	       (a->kind != CTM_CHANGE_ATTRIBUTES || ctm_append_has_xattr(a) || a->len & CTM_NEW_OWNER) &&
+	       (a->kind != CTM_CHANGE_ATTRIBUTES || ctm_append_has_xattr(a) ||
+		a->len & CTM_NEW_OWNER) &&
 	       a->kind != CTM_CHANGE_TIMES && !continues_appending(j, a);
 }
 

@@ -457,7 +457,8 @@ static bool is_closed_and_dirty(struct inode *inode, void *unused)
  * @visit runs under a spinlock, and returns true to have the inode written. A reference keeps an
  * inode on the list while the lock is dropped, as in drop_pagecache_sb().
  */
-static void each_inode(struct super_block *sb, bool (*visit)(struct inode *inode, void *arg), void *arg)
+static void each_inode(struct super_block *sb, bool (*visit)(struct inode *inode, void *arg),
+		       void *arg)
 {
 	struct inode *inode, *held = NULL;
 
