@@ -69,14 +69,13 @@ int ctm_rfiles_keep_mounts(struct ctm_process *p, struct task_struct *leader);
 /**
  * ctm_dir_unread() - check whether a directory has entries behind its position
  * @f: open directory that no task uses
- * @next: receives the name of the first one, in NAME_MAX + 1 bytes; or NULL
  *
  * This acts like a getdents(2) whose buffer is too small for the next entry, so the process still
  * gets that entry later.
  *
  * Return: 1 if so, 0 if not, or -errno.
  */
-int ctm_dir_unread(struct file *f, char *next);
+int ctm_dir_unread(struct file *f);
 /**
  * ctm_rfile_handle() - get the handle of a remote file or socket
  * @f: any open file

@@ -194,24 +194,19 @@ bool ctm_home_needs_remount(struct file *f)
 
 struct dir_probe {
 	struct dir_context ctx;
-	char *name;
 	bool any;
 };
 
 static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
 		       unsigned int type)
 {
-	struct dir_probe *rest = container_of(ctx, struct dir_probe, ctx);
-
-	rest->any = true;
-	if (rest->name)
-		snprintf(rest->name, NAME_MAX + 1, "%.*s", len, name);
+	container_of(ctx, struct dir_probe, ctx)->any = true;
 	return false;
 }
 
-int ctm_dir_unread(struct file *f, char *next)
+int ctm_dir_unread(struct file *f)
 {
-	struct dir_probe rest = { .ctx.actor = note_entry, .name = next };
+	struct dir_probe rest = { .ctx.actor = note_entry };
 	struct ctm_alarm alarm;
 	int err;
 
