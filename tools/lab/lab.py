@@ -70,7 +70,7 @@ class Lab:
         if done.returncode:
             raise LabError(done.stdout.rstrip())
         self.nodes = re.findall(r"^(n\d+) +up after", done.stdout, re.M)
-        found = re.search(r"kernel (\S+), (\S+)", done.stdout)
+        found = re.search(r"kernel (\S+), (\w+)", done.stdout)
         self.kernel, self.accel = found[1], found[2]
         return done.stdout
 

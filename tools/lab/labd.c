@@ -50,6 +50,8 @@ static void configure(const char *key, const char *value)
 		set_text(lab.release, sizeof(lab.release), value);
 	else if (!strcmp(key, "accel"))
 		set_text(lab.accel, sizeof(lab.accel), value);
+	else if (!strcmp(key, "qemu"))
+		set_text(lab.qemu, sizeof(lab.qemu), value);
 	else if (!strcmp(key, "vmlinuz"))
 		set_text(lab.vmlinuz, sizeof(lab.vmlinuz), value);
 	else if (!strcmp(key, "initrd"))

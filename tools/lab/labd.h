@@ -46,6 +46,7 @@ struct node {
 struct lab {
 	char name[64], dir[256];	/* dir is also the working directory */
 	char root[512], repo[512], release[128], accel[8], vmlinuz[512], initrd[512], append[512];
+	char qemu[512];
 	int mem, cpus, boot_timeout, nr_nodes;
 	bool pair, etcd;
 	int pair_fd[2];			/* direct link of --pair, until QEMU gets each end */

@@ -219,8 +219,8 @@ static void become_qemu(const struct node *n, int agent_fd, int net_fd, pid_t pa
 	device_args(&a, n, agent_fd, net_fd);
 	if (clock_divisor(n->lab) > 1)
 		slow_clock(clock_divisor(n->lab));
-	execvp(a.v[0], a.v);
-	fprintf(stderr, "%s: %s (is qemu-system-x86 installed?)\n", a.v[0], strerror(errno));
+	execv(n->lab->qemu, a.v);
+	fprintf(stderr, "%s: %s (is qemu-system-x86 installed?)\n", n->lab->qemu, strerror(errno));
 	_exit(127);
 }
 
