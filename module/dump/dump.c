@@ -307,7 +307,7 @@ static bool publish_files(struct ctm_dump *c)
 {
 	unsigned long end = jiffies + 60 * HZ;
 
-	while (!ctm_nfs_publish(c->p->uid)) {
+	while (!ctm_nfs_publish(c->p)) {
 		if (!c->checkpoint || c->increment)
 			return false;
 		if (ctm_nfs_is_stuck() || time_after(jiffies, end) || schedule_timeout_killable(HZ))

@@ -232,7 +232,7 @@ static void note_remote_end(struct ctm_process *p, const struct ctm_exit_report 
 
 static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
 {
-	ctm_nfs_publish(p->uid);
+	ctm_nfs_publish(p);
 	if (ctm_process_is_home(p)) {
 		ctm_exit_record(p, r, ctm_node_id());
 		return;

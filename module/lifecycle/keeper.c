@@ -161,6 +161,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	if (!k)
 		goto err_process;
 	ctm_process_note_cpuset(p, leader);
+	ctm_nfs_attach();
 	ctm_process_host(p, leader, &capsule, k);
 	WRITE_ONCE(p->synced, true);	/* until migrate/home_disk.c sees a change */
 	ctm_pids_confine(p, arg->pid + 1);
@@ -329,11 +330,11 @@ static void flush_terminal(struct ctm_process *p)
 	}
 }
 
-/* Who learns of the end reads the results at once. This waits as close(2) would on a hard mount. */
+/* Others read the results as soon as the job ends. This waits as close(2) would on a hard mount. */
 static void flush_nfs(struct ctm_process *p)
 {
 	while (!ctm_process_is_home(p) && READ_ONCE(p->here) && !READ_ONCE(p->committed) &&
-	       !ctm_nfs_publish(p->uid)) {
+	       ctm_nfs_has_mapped(p) && !ctm_nfs_publish(p)) {
 		if (READ_ONCE(p->killed) || schedule_timeout_killable(HZ)) {
 			ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 			return;

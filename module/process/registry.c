@@ -385,6 +385,7 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 	p->host_stops = false;
 	p->exit_told = false;
 	p->end_announced = false;
+	p->mapped_nfs = false;
 	p->landlock_used = false;
 	p->landlock_used_by_admin = false;
 	p->host = ctm_node_id();

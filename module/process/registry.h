@@ -184,6 +184,7 @@ struct ctm_process {
 	bool fetched;			/* no lock: it has come by CTM_MIGRATE_FETCH */
 	bool polls_changes;		/* no lock: it has had a remote inotify on this node */
 	bool sockets_saved;		/* no lock: a checkpoint has sockets of it that are here */
+	bool mapped_nfs;		/* no lock: see ctm_nfs_has_mapped() */
 	bool landlock_used;		/* landlock.c, no lock: by a task with no_new_privs */
 	bool landlock_used_by_admin;	/* by a privileged task without no_new_privs */
 	bool exit_told;			/* the keeper has reported EXITED */

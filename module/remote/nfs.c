@@ -354,8 +354,23 @@ NOKPROBE_SYMBOL(on_write);
 
 CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("nfs_file_write", on_write));
 
-/* Return false if the NFS client is not loaded. */
-static bool attach(void)
+static int on_page_write(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct ctm_process *p;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	if (p)
+		WRITE_ONCE(p->mapped_nfs, true);
+	rcu_read_unlock();
+	return 0;
+}
+NOKPROBE_SYMBOL(on_page_write);
+
+CTM_DEFINE_REDIRECTS(page_writes, CTM_PROBE("nfs_vm_page_mkwrite", on_page_write));
+static u64 watched_since = U64_MAX;	/* ktime ns: when that probe was armed */
+
+bool ctm_nfs_attach(void)
 {
 	static DEFINE_MUTEX(attach_lock);
 	unsigned int i;
@@ -364,9 +379,14 @@ static bool attach(void)
 	if (!types[0]) {
 		for (i = 0; i < ARRAY_SIZE(types) && (!i || types[0]); i++)
 			WRITE_ONCE(types[i], __symbol_get(type_names[i]));
-		if (types[0])
+		if (types[0]) {
 			ctm_redirects_try(&redirects, "NFS",
 					  "appends from several nodes can overwrite each other");
+			ctm_redirects_try(&page_writes, "mappings on NFS",
+					  "a server that is down can hold up jobs that do not use it");
+		}
+		if (page_writes.armed)
+			WRITE_ONCE(watched_since, ktime_get_ns());
 	}
 	mutex_unlock(&attach_lock);
 	return READ_ONCE(types[0]);
@@ -381,7 +401,7 @@ static int serve_lease(u32 from, const void *req, size_t len, void *resp, size_t
 	int err = 0;
 
 	*resp_len = 0;
-	attach();
+	ctm_nfs_attach();
 	l = claim(call, ctm_node_id());
 	if (!l)
 		return -EAGAIN;
@@ -517,7 +537,7 @@ static bool await_pass(struct sweep *s)
 	unsigned long began = READ_ONCE(s->began);
 	s64 ticket;
 
-	if (!attach())
+	if (!ctm_nfs_attach())
 		return true;
 	ticket = atomic64_inc_return(&s->asked);
 	queue_work(system_long_wq, &s->work);
@@ -547,17 +567,25 @@ static void find_unsent(struct super_block *sb, void *arg)
 
 static struct sweep census = { __WORK_INITIALIZER(census.work, make_pass), find_unsent };
 
-/* One user's files must not hold up the processes of others. */
-bool ctm_nfs_publish(u32 uid)
+bool ctm_nfs_has_mapped(const struct ctm_process *p)
+{
+	return READ_ONCE(p->mapped_nfs) ||
+	       (ctm_nfs_attach() && p->here_since < READ_ONCE(watched_since));
+}
+
+/* A file must not hold up the processes of other users, nor those that cannot have written it. */
+bool ctm_nfs_publish(const struct ctm_process *p)
 {
 	unsigned long asked;
 
 	if (await_pass(&output))
 		return true;
 	warn_of_server();
+	if (!ctm_nfs_has_mapped(p))
+		return true;
 	asked = jiffies;
 	await_pass(&census);
-	return xa_to_value(xa_load(&unsent, uid)) < asked;
+	return xa_to_value(xa_load(&unsent, p->uid)) < asked;
 }
 
 bool ctm_nfs_is_stuck(void)
@@ -586,6 +614,7 @@ void ctm_nfs_exit(void)
 	unsigned int i;
 
 	ctm_redirects_unregister(&redirects);
+	ctm_redirects_unregister(&page_writes);
 	cancel_work_sync(&expiry.work);
 	cancel_work_sync(&output.work);
 	cancel_work_sync(&census.work);

@@ -9,17 +9,25 @@
 
 extern const struct ctm_rpc_handler ctm_nfs_rpcs[];
 
+struct ctm_process;
+
+/* Start to watch the NFS client. Return false if it is not loaded. This sleeps. */
+bool ctm_nfs_attach(void);
+
+/* May @p have written to a mapping of a file on NFS since it came to this node? This sleeps. */
+bool ctm_nfs_has_mapped(const struct ctm_process *p);
+
 /**
  * ctm_nfs_publish() - send the changes to closed files to their servers
- * @uid: the user of the process
+ * @p: the process
  *
  * close(2) does that, except for changes that are made through a mapping afterwards. Call this
  * before a process continues on another node, and before another node learns of its end.
  *
  * Context: Sleeps for ten seconds at most.
- * Return: false if a file of @uid is still being sent.
+ * Return: false if a file that @p may have written is still being sent.
  */
-bool ctm_nfs_publish(u32 uid);
+bool ctm_nfs_publish(const struct ctm_process *p);
 
 /* Has that sending taken a minute by now? */
 bool ctm_nfs_is_stuck(void);
