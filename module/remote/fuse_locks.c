@@ -26,12 +26,12 @@ struct span {
 	bool write;
 };
 
-/* The locks of one owner on one inode. @overflow lasts until it has unlocked the whole file. */
+/* The locks of one owner on one inode. */
 struct holder {
 	struct rb_node node;
 	struct holder_key key;
 	unsigned int flock, count;
-	const struct file *overflow;	/* that of a span which has found no room */
+	struct span overflow;		/* covers those that have found no room, if it has a file */
 	struct span span[CTM_FUSE_RANGES];
 };
 
@@ -108,7 +108,7 @@ bool ctm_fuse_has_range(const struct file *f, const void *owner)
 {
 	struct holder h;
 
-	return read_holder(f, owner, &h) && (h.count || h.overflow);
+	return read_holder(f, owner, &h) && (h.count || h.overflow.file);
 }
 
 bool ctm_fuse_has_lock(const struct file *f)
@@ -123,7 +123,7 @@ bool ctm_fuse_has_lock(const struct file *f)
 	rb_for_each(node, file_inode(f), &holders, compare_inode) {
 		const struct holder *h = holder_at(node);
 
-		found = h->key.owner == f || h->overflow == f || !--left;
+		found = h->key.owner == f || h->overflow.file == f || !--left;
 		for (i = 0; i < h->count; i++)
 			found |= h->span[i].file == f;
 		if (found)
@@ -152,23 +152,55 @@ int ctm_fuse_locks_list(const struct file *f, const void *owner, struct ctm_rec_
 		to[n++] = (struct ctm_rec_lock){
 			.kind = CTM_LOCK_FLOCK, .write = h.flock == LOCK_EX,
 		};
-	return h.overflow ? -EOPNOTSUPP : n;
+	return h.overflow.file ? -EOPNOTSUPP : n;
 }
 
 /* ---- changes ---- */
 
 static void add_span(struct holder *h, const struct file *f, loff_t start, loff_t end, bool write)
 {
+	struct span *rest = &h->overflow;
+
 	if (h->count < CTM_FUSE_RANGES)
 		h->span[h->count++] = (struct span){ f, start, end, write };
+	else if (rest->file)
+		*rest = (struct span){ f, min(start, rest->start), max(end, rest->end) };
 	else
-		h->overflow = f;
+		*rest = (struct span){ f, start, end };
+}
+
+static void merge_span(struct holder *h, const struct file *f, loff_t start, loff_t end, bool write)
+{
+	unsigned int i;
+
+	for (i = h->count; i--; ) {
+		const struct span *s = &h->span[i];
+
+		if (s->file != f || s->write != write ||
+		    (s->end != start - 1 && s->start - 1 != end))
+			continue;
+		start = min(start, s->start);
+		end = max(end, s->end);
+		h->span[i] = h->span[--h->count];
+	}
+	add_span(h, f, start, end, write);
+}
+
+static void cut_overflow(struct span *rest, loff_t start, loff_t end)
+{
+	if (start <= rest->start && end >= rest->end)
+		rest->file = NULL;
+	else if (start <= rest->start)
+		rest->start = max(rest->start, end + 1);
+	else if (end >= rest->end)
+		rest->end = min(rest->end, start - 1);
 }
 
 static void cut_spans(struct holder *h, loff_t start, loff_t end)
 {
 	unsigned int i;
 
+	cut_overflow(&h->overflow, start, end);
 	for (i = h->count; i--; ) {
 		struct span old = h->span[i];
 
@@ -180,8 +212,6 @@ static void cut_spans(struct holder *h, loff_t start, loff_t end)
 		if (old.end > end)
 			add_span(h, old.file, end + 1, old.end, old.write);
 	}
-	if (!start && end == OFFSET_MAX)
-		h->overflow = NULL;
 }
 
 static void change_holder(struct holder *h, const struct file *f, const struct file_lock *fl)
@@ -193,9 +223,9 @@ static void change_holder(struct holder *h, const struct file *f, const struct f
 	} else {
 		cut_spans(h, fl->fl_start, fl->fl_end);
 		if (type != F_UNLCK)
-			add_span(h, f, fl->fl_start, fl->fl_end, type == F_WRLCK);
+			merge_span(h, f, fl->fl_start, fl->fl_end, type == F_WRLCK);
 	}
-	if (!h->flock && !h->count && !h->overflow)
+	if (!h->flock && !h->count && !h->overflow.file)
 		drop_holder(h);
 }
 

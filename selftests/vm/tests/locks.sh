@@ -176,13 +176,17 @@ test_fuse_flock() {
 
 fuse_ranges() { server_has_lock | awk '{ print $4, $7, $8 }' | sort | xargs; }
 
-# A close has released the first lock, and later calls have split the second one.
+# A close has released the first lock. Single bytes make up the second, and later calls split it.
+# In between, the job has had more ranges than the module records.
 test_fuse_ranges() {
-	local held='READ 15 16 WRITE 10 11 WRITE 13 14 WRITE 17 19'
+	local held='READ 15 16 WRITE 10 11 WRITE 13 14 WRITE 17 39'
 
 	GPID=$(as n1 "$ctl" run -d -- python3 -Suc "from fcntl import *; import time
 f = open('$DIR/f', 'a+'); lockf(f, LOCK_EX, 5); open('$DIR/f').close()
-lockf(f, LOCK_EX, 10, 10); lockf(f, LOCK_UN, 1, 12); lockf(f, LOCK_SH, 2, 15)
+for how in LOCK_EX, LOCK_UN:
+    for at in range(100, 134, 2): lockf(f, how, 1, at)
+for at in range(10, 40): lockf(f, LOCK_EX, 1, at)
+lockf(f, LOCK_UN, 1, 12); lockf(f, LOCK_SH, 2, 15)
 print('locked'); time.sleep(1000)") && poll 120 has_logged locked && keep && put_down &&
 		poll 30 fails server_has_lock && bring_back n1 && becomes 1 "$held" fuse_ranges && put_down
 }
