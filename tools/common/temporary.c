@@ -776,13 +776,20 @@ const struct temporary_copies *temporary_copies_of(const struct temporary_copies
 	return NULL;
 }
 
+static bool is_within_mark(int64_t ns, const char *path)
+{
+	struct statx mark;
+
+	return !statx(AT_FDCWD, path, 0, STATX_ATIME | STATX_MTIME, &mark) &&
+	       ns >= statx_ns(mark.stx_atime) && ns <= statx_ns(mark.stx_mtime);
+}
+
 bool temporary_was_restored(const char *path)
 {
 	int64_t born_ns = kept_file_identify(path).born_ns;
-	struct statx mark;
 
-	return born_ns && !statx(AT_FDCWD, RESTORED_MARK, 0, STATX_ATIME | STATX_MTIME, &mark) &&
-	       born_ns >= statx_ns(mark.stx_atime) && born_ns <= statx_ns(mark.stx_mtime);
+	return born_ns &&
+	       (is_within_mark(born_ns, RESTORED_MARK) || is_within_mark(born_ns, RESTORED_AGAIN));
 }
 
 bool temporary_are_back(__u64 family)

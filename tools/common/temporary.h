@@ -27,8 +27,12 @@
  */
 #define STARTED_DIR	"/run/continuum/started"
 
-/* The stores were read in this boot, between the times of access and of change of this file. */
+/*
+ * The stores were read in this boot, between the times of access and of change of each of these
+ * files. Users' programs can run between the first time and the second.
+ */
 #define RESTORED_MARK	"/run/continuum/temporary.restored"
+#define RESTORED_AGAIN	RESTORED_MARK ".again"
 
 /*
  * Each user has a struct temporary_copies here for each of the last boots, the latest first. A job

@@ -430,14 +430,13 @@ static void restore_stores(bool remove)
 {
 	struct timespec times[2] = { [1].tv_nsec = UTIME_NOW };
 	int mark = open(RESTORED_MARK, O_RDONLY | O_NOATIME | O_CLOEXEC);
+	const char *new_mark = mark < 0 ? RESTORED_MARK : RESTORED_AGAIN;
 	uint64_t mounts = identify_mounts(), done = 0;
 	bool any = mark < 0, complete = true;
 	DIR *list = opendir(STORE_DIR);
 	struct dirent *e;
 
 	clock_gettime(CLOCK_REALTIME_COARSE, &times[0]);
-	if (mark >= 0)
-		times[0].tv_nsec = UTIME_OMIT;
 	read_full(mark, &done, sizeof(done));
 	close(mark);
 	while (list && (e = readdir(list))) {
@@ -449,7 +448,7 @@ static void restore_stores(bool remove)
 	}
 	if (list)
 		closedir(list);
-	mark = any ? open(RESTORED_MARK, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600) : -1;
+	mark = any ? open(new_mark, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600) : -1;
 	write_full(mark, &mounts, complete ? sizeof(mounts) : 0);
 	futimens(mark, times);
 	close(mark);
