@@ -6,11 +6,19 @@
  * file system, the same path names a different directory on the destination, or one that is stored
  * in a different order. Only the start and the end have the same meaning there.
  */
+#include <linux/cred.h>
+#include <linux/file.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
+#include <linux/xxhash.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/file.h"
+#include "remote/homefs.h"
+
+#define SEARCH_TIME	(5 * HZ)
+#define NEXT_NAMES	32
 
 bool ctm_dir_at_end(struct file *f)
 {
@@ -35,18 +43,129 @@ loff_t ctm_dir_position(const struct file *f)
 	return pos;
 }
 
-void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
+/**
+ * struct name_search - a search for the entries that a process would read next
+ * @ctx: for iterate_dir()
+ * @name: hashes of their names, in order
+ * @count: their number
+ * @until: the deadline, in jiffies
+ * @moved: the last call has passed an entry, and may not have reached the end
+ * @found: the index in @name of the entry at the position, or -1
+ */
+struct name_search {
+	struct dir_context ctx;
+	u64 name[NEXT_NAMES];
+	int count;
+	unsigned long until;
+	bool moved;
+	int found;
+};
+
+static bool note_name(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+		      unsigned int type)
+{
+	struct name_search *s = container_of(ctx, struct name_search, ctx);
+
+	s->moved = s->count < NEXT_NAMES;
+	if (s->moved)
+		s->name[s->count++] = xxh64(name, len, 0);
+	return s->moved;
+}
+
+static bool skip_others(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+			unsigned int type)
+{
+	struct name_search *s = container_of(ctx, struct name_search, ctx);
+	u64 hash = xxh64(name, len, 0);
+
+	for (s->found = s->count - 1; s->found >= 0 && s->name[s->found] != hash; s->found--)
+		;
+	s->moved = s->found < 0 && time_before(jiffies, s->until);
+	return s->moved;
+}
+
+/* Read @f from the position @from until @actor stops. It may take @time. */
+static int read_entries(struct file *f, struct name_search *s, filldir_t actor, loff_t from,
+			unsigned long time)
+{
+	int err;
+
+	s->ctx.actor = actor;
+	s->until = jiffies + time;
+	s->found = -1;
+	f->f_pos = from;
+	do {
+		s->moved = false;
+		err = ctm_dir_iterate(f, &s->ctx);
+	} while (!err && s->moved);
+	return err;
+}
+
+/* Other programs may have removed some of the entries. The first one that is left is next. */
+static bool find_names(struct ctm_open *o, struct name_search *s, struct file *f)
+{
+	loff_t pos = o->file->f_pos;
+
+	if (!read_entries(f, s, skip_others, pos, 0) && !s->found)
+		return true;
+	if (read_entries(f, s, skip_others, 0, SEARCH_TIME))
+		return false;
+	if (s->found >= 0)
+		o->shift = (u64)f->f_pos - pos;
+	else
+		o->at_end = s->count < NEXT_NAMES && time_before(jiffies, s->until);
+	return s->found >= 0 || o->at_end;
+}
+
+/*
+ * Many FUSE servers count the entries of a list that they make for each open file. If the process
+ * has removed or added some since, its next one has another position in a new list.
+ */
+static bool find_position(struct ctm_open *o)
+{
+	const struct cred *own = override_creds(o->file->f_cred);
+	struct name_search s = { };
+	loff_t pos = o->file->f_pos;
+	bool ok = !read_entries(o->file, &s, note_name, pos, 0);
+	struct file *f;
+
+	o->file->f_pos = pos;
+	o->at_end = ok && !s.count;
+	if (ok && s.count) {
+		f = dentry_open(&o->file->f_path, O_RDONLY | O_DIRECTORY | O_LARGEFILE,
+				o->file->f_cred);
+		ok = !IS_ERR(f) && find_names(o, &s, f);
+		if (!IS_ERR(f))
+			fput(f);
+	}
+	revert_creds(own);
+	return ok;
+}
+
+/* SMB counts too, but reading ahead makes it start a new list, and the job would skip entries. */
+static bool may_count_entries(const struct ctm_open *o)
+{
+	struct super_block *sb = file_inode(o->file)->i_sb;
+
+	return sb->s_magic == FUSE_SUPER_MAGIC && !ctm_fs_view(sb) && ctm_may_wait_for(sb);
+}
+
+static bool position_fits(const struct ctm_files *t, struct ctm_open *o)
 {
 	int left;
 
-	if (!t->frozen)	/* a running process may still read to the end */
-		return;
-	if (o->refused[0] || o->home_path || !o->file->f_pos ||
-	    !ctm_fs_local(file_inode(o->file)->i_sb))
-		return;
+	if (!ctm_fs_local(file_inode(o->file)->i_sb))
+		return o->kind != CTM_FILE_PATH || !may_count_entries(o) || find_position(o);
 	left = ctm_dir_unread(o->file);
 	o->at_end = !left;
-	if (left == -ENOMEM || left == -EINTR || (left > 0 && !t->checkpoint && !t->fork))
+	return left != -ENOMEM && left != -EINTR && (left <= 0 || t->checkpoint || t->fork);
+}
+
+void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	if (!t->frozen)	/* a running process may still read to the end */
+		return;
+	if (!o->refused[0] && !o->home_path && o->file->f_pos && !position_fits(t, o))
 		strscpy(o->refused, "a directory that it has read in part (try again)",
 			sizeof(o->refused));
 }

@@ -76,7 +76,7 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 		r->oflags &= ~O_TMPFILE;
 	r->oflags &= ~__FMODE_EXEC;		/* execve(2) leaves it in the program's file */
 	/* A file that stays open at home keeps its cursor. A seek would count too early. */
-	r->pos = o->handle ? f->f_pos : ctm_dir_position(f);
+	r->pos = o->handle ? f->f_pos : ctm_dir_position(f) + o->shift;
 	r->handle = o->handle;
 	r->peer = o->kind == CTM_FILE_MEMFD || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS ?
 		  o->peer : 0;

@@ -387,6 +387,7 @@ struct ctm_segment {
  * @named: PIPE: it is a FIFO that still has its name
  * @carries: it is a socket with descriptors in its receive queue
  * @at_end: PATH: it is a directory that has been read to the end
+ * @shift: PATH: what a new open of that directory has to add to its position
  * @unsure: an outside process appeared to hold it or its other end
  * @saved_sock: it is a socket that saved_sock.c records
  * @sock: its description, once ctm_saved_socks_prepare() has it
@@ -425,6 +426,7 @@ struct ctm_open {
 	bool at_end;
 	bool unsure;
 	bool saved_sock;
+	u64 shift;
 	struct ctm_sock_state *sock;
 	char refused[96];
 };

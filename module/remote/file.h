@@ -66,6 +66,8 @@ bool ctm_is_job_log(const struct ctm_process *p, const struct file *f);
  * Return: 0 or -errno.
  */
 int ctm_rfiles_keep_mounts(struct ctm_process *p, struct task_struct *leader);
+/* iterate_dir() with a deadline. It returns -EBUSY if another task keeps the directory locked. */
+int ctm_dir_iterate(struct file *f, struct dir_context *ctx);
 /**
  * ctm_dir_unread() - check whether a directory has entries behind its position
  * @f: open directory that no task uses

@@ -204,20 +204,27 @@ static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_
 	return false;
 }
 
-int ctm_dir_unread(struct file *f)
+int ctm_dir_iterate(struct file *f, struct dir_context *ctx)
 {
-	struct dir_probe rest = { .ctx.actor = note_entry };
 	struct ctm_alarm alarm;
 	int err;
 
 	if (!ctm_dir_lock(file_inode(f), true))
-		return 1;
+		return -EBUSY;
 	inode_unlock_shared(file_inode(f));
 	if (!ctm_mutex_lock(&f->f_pos_lock, MSEC_PER_SEC))
-		return 1;	/* another process is reading it */
+		return -EBUSY;	/* another process is reading it */
 	ctm_alarm_set(&alarm);	/* the directory may have been locked since */
-	err = iterate_dir(f, &rest.ctx);
+	err = iterate_dir(f, ctx);
 	ctm_alarm_clear(&alarm);
 	mutex_unlock(&f->f_pos_lock);
-	return err ?: rest.any;
+	return err;
+}
+
+int ctm_dir_unread(struct file *f)
+{
+	struct dir_probe rest = { .ctx.actor = note_entry };
+	int err = ctm_dir_iterate(f, &rest.ctx);
+
+	return err == -EBUSY ? 1 : err ?: rest.any;
 }

@@ -920,6 +920,19 @@ static bool text_seek(int fd, const struct ctm_rec_file *rec)
 	return got >= 0;
 }
 
+/*
+ * Many FUSE servers number the entries of a directory when it is first read. That must be
+ * now, before the process removes the entries that it has in its buffer. This call takes none.
+ */
+static void pin_position(struct restore *r, int fd)
+{
+	struct statfs fs;
+	char none;
+
+	if (r->host < 0 && !SYS(fstatfs, fd, &fs) && fs.f_type == FUSE_SUPER_MAGIC)
+		SYS(getdents64, fd, &none, sizeof(none));
+}
+
 static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_file *rec)
 {
 	restore_must(r, SYS(fcntl, fd, F_SETFL, rec->oflags & FLAGS_SET & ~FASYNC),
@@ -928,6 +941,8 @@ static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_f
 		return;
 	if (rec->pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
 		restore_must(r, SYS(lseek, fd, rec->pos, 0), "file %u %s: position", rec->id, rec->path);
+	if (rec->pos && rec->kind == CTM_FILE_PATH && (rec->mode & S_IFMT) == S_IFDIR)
+		pin_position(r, fd);
 }
 
 static void obj_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec)

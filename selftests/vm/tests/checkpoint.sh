@@ -565,6 +565,20 @@ m[0] += 1; m.flush(); os._exit(7)") && poll 120 has_logged ready && keep && allo
 		bring_back n1 && ends_with_7 && has_lines "$DIR/f" 2
 }
 
+# The job removes each file that it has handled. bindfs counts entries. With an argument, another
+# program removes that many of the next files.
+test_listing_on_fuse() {
+	as n1 sh -c 'cd $0; touch $(seq -f %0200g 300)' "$DIR.real" &&
+		GPID=$(as n1 "$ctl" run -d -- python3 -Suc "import os, time
+for i, entry in enumerate(os.scandir('$DIR')):
+    if os.path.exists(entry): os.unlink(entry)
+    if i == 10: print('ready')
+    while i == 10 and not os.path.exists('$STEP.2'): time.sleep(.5)
+print(len(os.listdir('$DIR'))); os._exit(7)") && poll 120 has_logged ready &&
+		as n1 sh -c 'cd $0; ls -U | head -n $1 | xargs -r rm' "$DIR" "${1:-0}" && keep && put_down &&
+		allow_step 2 && bring_back n1 && ends_with_7 && becomes 1 'ready 0' logged_lines
+}
+
 checkpoint_tests() {
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
@@ -622,4 +636,6 @@ checkpoint_tests() {
 	add -                "restored: a timer on CLOCK_TAI" test_restored_tai_timer
 	add gate             "checkpoint: the lost output of a guest is not made up" test_checkpoint_guest_output_gone
 	add -                "restored: a mapped file on root's FUSE mount" on_locking_fuse test_mapped_on_fuse
+	add debug            "restored: a directory on FUSE that shrinks while it is read" on_locking_fuse test_listing_on_fuse
+	add -                "restored: a directory on FUSE whose next entries are gone" on_locking_fuse test_listing_on_fuse 20
 }
