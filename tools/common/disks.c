@@ -17,7 +17,8 @@
 #include "io.h"
 #include "reboot.h"
 
-#define CLUSTER_MS	20000
+#define CLUSTER_MS	20000	/* for all of them; by default, Slurm kills a job 30 s after SIGTERM */
+#define CLUSTERS_MAX	256
 
 /* sync(2) would also wait for network file systems and for users' FUSE servers. */
 int reboot_sync_disks(void)
@@ -43,49 +44,73 @@ int reboot_sync_disks(void)
 	return error;
 }
 
-/* A child does it, because the server may be down. */
-static int sync_in_time(const char *path)
+static bool needs_sync(const struct mntent *m)
 {
-	struct pollfd end = { .events = POLLIN };
-	static pid_t pid;
-	int status = 0, fd;
+	return (!strcmp(m->mnt_type, "ceph") || !strcmp(m->mnt_type, "lustre") ||
+		!strcmp(m->mnt_type, "gpfs")) && !hasmntopt(m, MNTOPT_RO);
+}
 
-	if (pid > 0 && !waitpid(pid, NULL, WNOHANG))	/* the last one is still stuck */
-		return -ETIMEDOUT;
-	pid = fork();
-	if (!pid) {
-		close_range(0, ~0u, 0);
-		fd = open(path, O_RDONLY | O_DIRECTORY);
-		_exit(fd >= 0 && syncfs(fd) ? errno : 0);
-	}
-	if (pid < 0)
-		return -errno;
-	end.fd = (int)syscall(SYS_pidfd_open, pid, 0);
-	if (TEMP_FAILURE_RETRY(poll(&end, 1, CLUSTER_MS)) <= 0) {
-		kill(pid, SIGKILL);
-		poll(&end, 1, 1000);
-	}
+/* A child does it, because the server may be down. Return its pid or -errno. */
+static pid_t start_sync(const char *path)
+{
+	pid_t pid = fork();
+	int fd;
+
+	if (pid)
+		return pid < 0 ? -errno : pid;
+	close_range(0, ~0u, 0);
+	fd = open(path, O_RDONLY | O_DIRECTORY);
+	_exit(fd >= 0 && syncfs(fd) ? errno : 0);
+}
+
+/* A child that is late gets SIGKILL, and stays in *@pid. */
+static int await_sync(pid_t *pid, int64_t end_ms)
+{
+	struct pollfd end = { .fd = (int)syscall(SYS_pidfd_open, *pid, 0), .events = POLLIN };
+	int status = 0;
+
+	for (int64_t left; (left = end_ms - monotonic_ms()) > 0 && poll(&end, 1, (int)left) < 0; )
+		;
 	close(end.fd);
-	if (!waitpid(pid, &status, WNOHANG))
+	if (!waitpid(*pid, &status, WNOHANG)) {
+		kill(*pid, SIGKILL);
 		return -ETIMEDOUT;
-	pid = 0;
+	}
+	*pid = 0;
 	return WIFEXITED(status) ? -WEXITSTATUS(status) : -ETIMEDOUT;
 }
 
 int reboot_sync_clusters(void)
 {
-	static const char *const types[] = { "ceph", "lustre", "gpfs", NULL };
+	static pid_t child[CLUSTERS_MAX];	/* for each mount; a stuck one gets no successor */
 	FILE *mounts = setmntent("/proc/self/mounts", "re");
+	int64_t end_ms = monotonic_ms() + CLUSTER_MS;
+	bool started[CLUSTERS_MAX] = { false };
 	const struct mntent *m;
+	unsigned int n = 0;
 	int error = 0;
+	pid_t pid;
 
 	if (!mounts)
 		return -errno;
-	while ((m = getmntent(mounts)))
-		for (const char *const *type = types; *type; type++)
-			if (!strcmp(m->mnt_type, *type) && !hasmntopt(m, MNTOPT_RO))
-				error = sync_in_time(m->mnt_dir) ?: error;
+	while ((m = getmntent(mounts))) {
+		if (!needs_sync(m))
+			continue;
+		if (n == CLUSTERS_MAX) {
+			error = -E2BIG;
+			break;
+		}
+		pid = child[n] && !waitpid(child[n], NULL, WNOHANG) ? -ETIMEDOUT : start_sync(m->mnt_dir);
+		if (pid < 0)
+			error = pid;
+		else
+			child[n] = pid;
+		started[n++] = pid > 0;
+	}
 	endmntent(mounts);
+	while (n--)
+		if (started[n])
+			error = await_sync(&child[n], end_ms) ?: error;
 	return error;
 }
 

@@ -64,7 +64,7 @@ void reboot_kept_path(const char *name, char *path, size_t room);
 /* Write all file systems on this node's own disks. Return 0 or -errno. */
 int reboot_sync_disks(void);
 
-/* The same for cluster file systems that do not write a file when it is closed; 20 s for each. */
+/* The same for cluster file systems that do not write a file when it is closed; 20 s at most. */
 int reboot_sync_clusters(void);
 
 /**
