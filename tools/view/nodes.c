@@ -158,6 +158,19 @@ static void set_birth(struct statx *st, const void *bytes, size_t size)
 	st->stx_mask |= STATX_BTIME;
 }
 
+struct handle {
+	struct file_handle head;
+	unsigned char bytes[MAX_HANDLE_SZ];
+};
+
+static bool get_handle(int fd, const char *name, struct handle *handle)
+{
+	int mount;
+
+	*handle = (struct handle){ .head.handle_bytes = MAX_HANDLE_SZ };
+	return !name_to_handle_at(fd, name, &handle->head, &mount, AT_EMPTY_PATH);
+}
+
 /*
  * NFS has no creation time that would tell a new file from a removed one with the same inode number.
  * A hash of the file handle stands in. The handles of FUSE do not last. There a link is known by
@@ -165,16 +178,11 @@ static void set_birth(struct statx *st, const void *bytes, size_t size)
  */
 static void invent_birth(int fd, const char *name, struct statx *st)
 {
-	struct {
-		struct file_handle head;
-		unsigned char bytes[MAX_HANDLE_SZ];
-	} handle = { .head.handle_bytes = MAX_HANDLE_SZ };
+	struct handle handle;
 	char target[PATH_MAX];
 	ssize_t length;
-	int mount;
 
-	if (!name_to_handle_at(fd, name, &handle.head, &mount, AT_EMPTY_PATH) &&
-	    handle.head.handle_type != FILEID_FUSE)
+	if (get_handle(fd, name, &handle) && handle.head.handle_type != FILEID_FUSE)
 		set_birth(st, handle.bytes, handle.head.handle_bytes);
 	else if (S_ISLNK(st->stx_mode) && (length = readlinkat(fd, name, target, sizeof(target))) > 0)
 		set_birth(st, target, (size_t)length);
@@ -251,16 +259,35 @@ static bool update_node(struct node *node, const struct statx *st)
 	return changed;
 }
 
-static struct node *find_node(const struct statx *st, const struct node *parent, const char *name)
+static bool has_name(const struct node *node, const struct node *parent, const char *name)
 {
+	return parent && node->parent == parent && !strcmp(node->name, name);
+}
+
+/*
+ * Find the node of @fd, whose attributes are @st. A FUSE server that joins several file systems can
+ * give two files one inode number. Their handles differ, and last while the files are open.
+ */
+static struct node *find_node(int fd, const struct statx *st, const struct node *parent,
+			      const char *name)
+{
+	struct node *likely = NULL;
+	struct handle wanted, other;
+
 	for (struct map_entry *entry = NULL; (entry = map_find(&by_ino, st->stx_ino, entry)); ) {
 		struct node *node = container_of(entry, struct node, by_ino);
+		bool named = has_name(node, parent, name);
 
-		if (is_same(node, st) && (node->device || (parent && node->parent == parent &&
-							   !strcmp(node->name, name))))
+		if (!is_same(node, st) || (!node->device && !named))
+			continue;
+		if (node->born_ns || !node->device || !get_handle(fd, "", &wanted))
+			return node;
+		if ((named && node->fd < 0) || !get_handle(node_fd(node), "", &other))
+			likely = named || !likely ? node : likely;
+		else if (!memcmp(&wanted, &other, sizeof(wanted)))
 			return node;
 	}
-	return NULL;
+	return likely;
 }
 
 static struct node *new_node(uint64_t id, uint64_t ino, mode_t mode)
@@ -312,7 +339,7 @@ static bool set_name(struct node *node, struct node *parent, const char *name)
 {
 	struct node *old = node->parent;
 
-	if (!parent || (old == parent && !strcmp(node->name, name)) || descends_from(parent, node))
+	if (!parent || has_name(node, parent, name) || descends_from(parent, node))
 		return false;
 	free(node->name);
 	node->name = strcpy(must_alloc(strlen(name) + 1), name);
@@ -645,7 +672,7 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 			close(fd);
 		return result;
 	}
-	node = find_node(&st, parent, name);
+	node = find_node(fd, &st, parent, name);
 	created = !node;
 	if (created)
 		node = new_node(server.next_id++, st.stx_ino, st.stx_mode);
@@ -687,10 +714,11 @@ void node_enter_vanished(mode_t type, struct fuse_entry_param *entry)
 
 void node_renamed(struct node *parent, const char *name)
 {
+	int fd = openat(node_fd(parent), name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	struct statx st;
-	struct node *node =
-		get_statx(node_fd(parent), name, &st) ? NULL : find_node(&st, parent, name);
+	struct node *node = get_statx(fd, "", &st) ? NULL : find_node(fd, &st, parent, name);
 
+	close(fd);
 	if (node && set_name(node, parent, name))
 		node_report(node);
 }

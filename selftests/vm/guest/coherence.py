@@ -900,6 +900,31 @@ def test_fuse_link(job):
         subprocess.check_call("umount -l mnt", shell=True)
 
 
+def test_fuse_twins(job):
+    """A FUSE mount joins two file systems, whose files have the same inode numbers."""
+    subprocess.check_call("""mkdir real mnt; for fs in a b; do mkdir real/$fs
+        mount -t tmpfs tmp real/$fs; mkdir real/$fs/dir; echo $fs >real/$fs/dir/file; done
+        bindfs real mnt""", shell=True)
+    try:
+        assert os.path.samefile("mnt/a/dir/file", "mnt/b/dir/file")
+        job("def both(mode): return [open(f'mnt/{fs}/dir/file', mode, 0) for fs in 'ab']")
+        job("early = both('rb')")
+        job.move(AWAY)
+        job("late = both('r+b')")
+        job("[f.read() for f in early + late]", [b"a\n", b"b\n"] * 2)
+        job("[f.write(text) for f, text in zip(late, (b'first', b'other'))]", [5, 5])
+        job("os.fchmod(late[0].fileno(), 0o600)")
+        job("[os.stat(f.fileno()).st_mode & 0o777 for f in late]", [0o600, 0o644])
+        job("os.rename('mnt/a/dir/file', 'mnt/a/dir/new')")
+        job("open('mnt/b/dir/file').read(), open('mnt/a/dir/new').read()",
+            ("b\nother", "a\nfirst"))
+        job.is_on(AWAY)
+        job.move(OTHER)
+        job("[f.read() for f in early]", [b"first", b"other"])
+    finally:
+        subprocess.check_call("umount -l mnt real/a real/b", shell=True)
+
+
 def test_two_mounts(job):
     """A file is open through one mount, and is opened through another with other rights."""
     subprocess.check_call("mkdir rw ro && touch rw/f rw/g && mount -o bind,ro rw ro", shell=True)

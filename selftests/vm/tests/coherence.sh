@@ -16,9 +16,9 @@ test_coherence_as_root() { USER=root test_coherence "$@"; }
 
 test_coherence_long_scan() { LIMIT=$((900 * SLOW)) test_coherence long_scan; }
 
-test_coherence_fuse_link() {
+test_coherence_on_fuse() {
 	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
-	USER=root test_coherence_on_disk fuse_link
+	USER=root test_coherence_on_disk "$1"
 }
 
 test_coherence_privileged() {
@@ -190,7 +190,8 @@ coherence_tests() {
 	add -          "coherence: a lease at home" test_coherence_on_disk lease
 	add -          "coherence: a write with RWF_DSYNC" test_coherence_on_disk synced_write
 	add wide,debug "coherence: a loop renames what it lists" test_coherence_on_disk renames_listed
-	add -          "coherence: a link on FUSE is replaced" test_coherence_fuse_link
+	add -          "coherence: a link on FUSE is replaced" test_coherence_on_fuse fuse_link
+	add -          "coherence: two files on FUSE have one inode number" test_coherence_on_fuse fuse_twins
 	add -          "coherence: a file with two mounts" test_coherence_as_root two_mounts
 	add debug      "coherence: large reads at a shared position" test_coherence large_reads
 	add wide       "coherence: flags of a write to an inherited file" test_coherence call_flags
