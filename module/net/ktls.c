@@ -119,16 +119,11 @@ struct mm_struct *ctm_daemon_scratch(char __user **byte)
 
 struct borrow {
 	struct work_struct work;
-	struct socket *sock;
-	int opt;
-	const struct tls12_crypto_info_aes_gcm_128 *info;
+	int (*call)(void __user *copy, void *data);
+	void *data, *buf;
+	size_t size;
 	int err;
 };
-
-static int set_option(struct socket *sock, int opt, sockptr_t val, unsigned int len)
-{
-	return READ_ONCE(sock->ops)->setsockopt(sock, SOL_TLS, opt, val, len);
-}
 
 static void borrow_page(struct work_struct *work)
 {
@@ -141,25 +136,41 @@ static void borrow_page(struct work_struct *work)
 	if (!mm)
 		return;
 	kthread_use_mm(mm);
-	b->err = -EFAULT;
-	if (!copy_to_user(page, b->info, sizeof(*b->info)))
-		b->err = set_option(b->sock, b->opt, USER_SOCKPTR(page), sizeof(*b->info));
-	if (clear_user(page, sizeof(*b->info)))
+	b->err = copy_to_user(page, b->buf, b->size) ? -EFAULT : b->call(page, b->data);
+	if (!b->err && copy_from_user(b->buf, page, b->size))
+		b->err = -EFAULT;
+	if (clear_user(page, b->size))
 		pr_warn_once("continuum: cannot wipe continuumd's page\n");
 	kthread_unuse_mm(mm);
 	mmput(mm);
 }
 
-static int set_key_through_user(struct socket *sock, int opt,
-				const struct tls12_crypto_info_aes_gcm_128 *info)
+int ctm_daemon_borrow(int (*call)(void __user *copy, void *data), void *data, void *buf,
+		      size_t size)
 {
-	struct borrow b = { .sock = sock, .opt = opt, .info = info };
+	struct borrow b = { .call = call, .data = data, .buf = buf, .size = size };
 
 	INIT_WORK_ONSTACK(&b.work, borrow_page);
 	queue_work(borrow_wq, &b.work);
 	flush_work(&b.work);
 	destroy_work_on_stack(&b.work);
 	return b.err;
+}
+
+struct key_option {
+	struct socket *sock;
+	int opt;
+};
+
+static int set_key(const struct key_option *k, sockptr_t info)
+{
+	return READ_ONCE(k->sock->ops)->setsockopt(k->sock, SOL_TLS, k->opt, info,
+						   sizeof(struct tls12_crypto_info_aes_gcm_128));
+}
+
+static int set_user_key(void __user *info, void *option)
+{
+	return set_key(option, USER_SOCKPTR(info));
 }
 
 int ctm_ktls_attach(struct socket *sock)
@@ -174,7 +185,7 @@ int ctm_ktls_key(struct socket *sock, bool tx, const struct ctm_key *key)
 		.info.version = TLS_1_3_VERSION,
 		.info.cipher_type = TLS_CIPHER_AES_GCM_128,
 	};
-	int opt = tx ? TLS_TX : TLS_RX;
+	struct key_option option = { sock, tx ? TLS_TX : TLS_RX };
 	int err;
 
 	BUILD_BUG_ON(sizeof(info.key) + sizeof(info.salt) + sizeof(info.iv) > sizeof(key->k));
@@ -182,9 +193,9 @@ int ctm_ktls_key(struct socket *sock, bool tx, const struct ctm_key *key)
 	memcpy(info.salt, key->k + sizeof(info.key), sizeof(info.salt));
 	memcpy(info.iv, key->k + sizeof(info.key) + sizeof(info.salt), sizeof(info.iv));
 	if (CTM_TLS_KEYS_FROM_USER)
-		err = set_key_through_user(sock, opt, &info);
+		err = ctm_daemon_borrow(set_user_key, &option, &info, sizeof(info));
 	else
-		err = set_option(sock, opt, KERNEL_SOCKPTR(&info), sizeof(info));
+		err = set_key(&option, KERNEL_SOCKPTR(&info));
 	memzero_explicit(&info, sizeof(info));
 	return err;
 }

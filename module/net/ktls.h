@@ -38,5 +38,18 @@ struct task_struct *ctm_daemon_task(void);
  * Return: continuumd's mm, to be released with mmput(), or NULL if none has registered.
  */
 struct mm_struct *ctm_daemon_scratch(char __user **byte);
+/**
+ * ctm_daemon_borrow() - call a function that takes its argument only from user memory
+ * @call: gets the address of a copy of @buf in continuumd's page, and @data. It must not wait for
+ *	a user, because all callers take turns.
+ * @data: for @call
+ * @buf: the argument; receives the changes to the copy
+ * @size: of @buf; less than PAGE_SIZE
+ *
+ * Context: May sleep. @call runs in a kernel worker.
+ * Return: the result of @call, -ENOTCONN if no page is registered, or -EFAULT.
+ */
+int ctm_daemon_borrow(int (*call)(void __user *copy, void *data), void *data, void *buf,
+		      size_t size);
 
 #endif /* CTM_NET_KTLS_H */
