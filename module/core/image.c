@@ -530,7 +530,8 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 	case CTM_FILE_INOTIFY:
 		return !f->path_len && f->u[0] <= 0x7fffffff;
 	case CTM_FILE_PIDFD:
-		return !f->path_len && f->u[0] <= CTM_TID_MAX;
+		return !f->path_len && f->u[0] <= CTM_TID_MAX && f->u[1] <= 0xffff &&
+		       status_ok(f->u[1]);
 	case CTM_FILE_PTM:
 	case CTM_FILE_PTS:
 		return !f->path_len && (f->peer || f->kind == CTM_FILE_PTS) && f->peer <= st->ptys;

@@ -497,7 +497,8 @@ struct ctm_rec_text {
  * @CTM_FILE_PTS: An open file for the slave end of PTY record number peer. With peer 0, the
  *      terminal is hung up.
  * @CTM_FILE_PIDFD: u[0] is the pid of a member, or 1 (the keeper), or 0 for a process that no
- *      longer exists. Each member gets its own open file.
+ *      longer exists. u[1] is then its wait status, if the kernel tells that. Each member gets its
+ *      own open file.
  * @CTM_FILE_INOTIFY: u[0] is the next watch descriptor, or 0. WATCH records hold the watches.
  * @CTM_FILE_REMOVED_DIR: A directory with this mode that was removed. peer is the number of
  *      components at the end of path that were removed.

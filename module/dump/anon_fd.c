@@ -15,10 +15,12 @@
 #include <linux/timekeeping.h>
 #include <linux/timerfd.h>
 #include <linux/uaccess.h>
+#include <uapi/linux/pidfd.h>
 
 #include "compat/compat.h"
 #include "compat/eventpoll.h"
 #include "dump/internal.h"
+#include "net/ktls.h"
 #include "process/clock.h"
 #include "process/deadline.h"
 
@@ -120,6 +122,7 @@ static u32 anon_kind(const char *name)
 
 #define OUTSIDE	0
 #define GONE	-1
+#define DUMPED_CORE	0x80	/* in a wait status */
 
 /* Return the target's pid in the capsule's PID namespace, OUTSIDE or GONE. */
 static int pidfd_number(struct file *f, struct task_struct *leader)
@@ -142,6 +145,31 @@ static int pidfd_number(struct file *f, struct task_struct *leader)
 	return nr;
 }
 
+#ifdef PIDFD_INFO_EXIT
+static int get_pidfd_info(void __user *info, void *file)
+{
+	struct file *f = file;
+
+	return f->f_op->unlocked_ioctl(f, PIDFD_GET_INFO, (unsigned long)info);
+}
+
+/* Return the wait status of a target that is GONE, or -errno. */
+static int pidfd_status(struct file *f)
+{
+	struct pidfd_info info = { .mask = PIDFD_INFO_EXIT };
+	int err = ctm_daemon_borrow(get_pidfd_info, f, &info, sizeof(info));
+
+	if (err)
+		return err == -ESRCH ? 0 : err;		/* the job cannot learn it either */
+	return info.mask & PIDFD_INFO_EXIT ? info.exit_code & 0xffff : -EAGAIN;
+}
+#else	/* before Linux 6.15, a pidfd does not tell it */
+static int pidfd_status(struct file *f)
+{
+	return 0;
+}
+#endif
+
 static void classify_pidfd(struct ctm_files *t, struct ctm_open *o)
 {
 	int nr = pidfd_number(o->file, t->tree->m[0].leader);
@@ -157,6 +185,8 @@ static void classify_pidfd(struct ctm_files *t, struct ctm_open *o)
 		strscpy(o->refused, "pidfd of a process outside", sizeof(o->refused));
 		t->unsure |= nr != OUTSIDE;	/* it may have just started or exited */
 	}
+	if (nr == GONE && max(pidfd_status(o->file), 0) & DUMPED_CORE)
+		strscpy(o->refused, "pidfd of a process that has dumped core", sizeof(o->refused));
 }
 
 bool ctm_anon_classify(struct ctm_files *t, struct ctm_open *o)
@@ -337,9 +367,11 @@ int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 		return fill_timerfd(c, o, r);
 	if (o->kind == CTM_FILE_PIDFD) {
 		int nr = pidfd_number(o->file, ctm_state(c)->tree.m[0].leader);
+		int status = nr == GONE ? pidfd_status(o->file) : 0;
 
 		r->u[0] = max(nr, 0);
-		return nr != OUTSIDE ? 0 :
+		r->u[1] = max(status, 0);
+		return nr != OUTSIDE && status >= 0 ? 0 :
 		       ctm_fail(c, -EAGAIN, "fd %d: its process cannot be found: try again", o->fd);
 	}
 	info = read_fdinfo(o->file);

@@ -784,7 +784,7 @@ static long timerfd_make(struct restore *r, const struct ctm_rec_file *rec)
  * A descriptor's process had exited, and any other exited process is equivalent.  Return its pidfd
  * if @name is NULL, and otherwise what @name leads to from its directory in /proc.
  */
-static long open_gone(struct restore *r, const char *name, unsigned int flags)
+static long open_gone(struct restore *r, const char *name, unsigned int flags, __u32 status)
 {
 	int fd = -1;
 	struct clone_args args = { .flags = name ? 0 : CLONE_PIDFD, .pidfd = (__u64)&fd };
@@ -792,7 +792,7 @@ static long open_gone(struct restore *r, const char *name, unsigned int flags)
 	char path[32];
 
 	if (!pid)
-		sys_exit(0);
+		exit_with_status(status);
 	if (name) {
 		text_format(path, sizeof(path), "/proc/%ld%s", pid, name[0] ? "/stat" : "");
 		fd = (int)restore_must(r, sys_open(path, flags), "file %s", path);
@@ -807,7 +807,7 @@ static void pidfd_take(struct restore *r, struct file_obj *f, const struct ctm_r
 	f->nonblock = !!(rec->oflags & O_NONBLOCK);
 	f->peer = rec->u[0];
 	if (!f->peer)
-		f->fd = temp_move(r, open_gone(r, NULL, 0));
+		f->fd = temp_move(r, open_gone(r, NULL, 0, rec->u[1]));
 }
 
 void files_pidfds(struct restore *r)
@@ -1073,7 +1073,7 @@ static void proc_take(struct restore *r, struct file_obj *f, const struct ctm_re
 static void former_take(struct restore *r, struct file_obj *f, struct ctm_rec_file *rec)
 {
 	f->fd = temp_move(r, open_gone(r, text_after(rec->path, CTM_PATH_FORMER_TASK),
-				       open_flags(rec) & ~O_ACCMODE));
+				       open_flags(rec) & ~O_ACCMODE, 0));
 	rec->pos = rec->u[0] = 0;
 }
 

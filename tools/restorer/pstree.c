@@ -180,15 +180,18 @@ static void children_clone(struct restore *r, bool early)
 			member_clone(r, i);
 }
 
-/* Exit with wait status @status.  The keeper's limit prevents a core file. */
-static __attribute__((noreturn)) void exit_with_status(struct restore *r, __u32 status)
+/* The keeper's limit prevents a core file. */
+void exit_with_status(__u32 status)
 {
-	__u64 none = 0;
+	__u64 none = 0, by_default[4] = { 0 };
 
 	if (status & 0x7f) {
+		long self = SYS(getpid);
+
+		SYS(rt_sigaction, status & 0x7f, by_default, 0, 8);
 		sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* a piped core_pattern ignores the limit */
 		SYS(rt_sigprocmask, SIG_SETMASK, &none, 0, 8);
-		SYS(kill, r->pid, status & 0x7f);
+		SYS(kill, self, status & 0x7f);
 	}
 	sys_exit(status >> 8 & 0xff);
 }
@@ -280,7 +283,7 @@ static void member_start(void *arg)
 	if (!member_setup(r)) {
 		barrier_arrive(r, &r->sync->adopted);
 		barrier_arrive(r, &r->sync->whole);
-		exit_with_status(r, entry(r, r->me)->status);
+		exit_with_status(entry(r, r->me)->status);
 	}
 	if (r->threads > r->land.threads)
 		restore_fail(r, EBADMSG, "process %u: %u threads", r->pid, r->threads);

@@ -408,6 +408,7 @@ void seccomp_suspend(const struct restore *r);	/* a new thread must call this fi
 void tree_take(struct restore *r, const struct ctm_rec_tree *rec);
 /* Clone the other members.  Returns only in the leader, once all members exist. */
 void tree_make(struct restore *r);
+__attribute__((noreturn)) void exit_with_status(__u32 status);	/* a wait status */
 /* If the leader has left the terminal's session, a member of @pgrp puts that in the foreground. */
 void tree_foreground(struct restore *r, int pgrp);
 /* This member has read all its records.  Let the next one read. */

@@ -670,6 +670,24 @@ def test_foreign_pidfd(job):
     job.is_on(AWAY)
 
 
+def test_reaped_pidfd(job):
+    """Since Linux 6.15, a pidfd tells the status of a child that has been reaped."""
+    job("import fcntl, signal, struct; signal.signal(15, lambda *_: None)")
+    job("def reaped(command):\n"
+        "    pid = os.spawnlp(os.P_NOWAIT, 'sh', 'sh', '-c', command); fd = os.pidfd_open(pid)\n"
+        "    return os.waitpid(pid, 0) and fd")
+    job("def status(fd):\n"                 # PIDFD_GET_INFO with PIDFD_INFO_EXIT
+        "    try: return struct.unpack('60xi', fcntl.ioctl(fd, 0xc040ff0b, b'\\10' + bytes(63)))[0]\n"
+        "    except OSError: return None")
+    job("fds = [reaped(c) for c in ('exit 7', 'kill $$', 'kill -9 $$', ':')]")
+    release = tuple(map(int, os.uname().release.split(".")[:2]))
+    expected = [7 << 8, 15, 9, 0] if release >= (6, 15) else [None] * 4
+    for node in HOME, AWAY, HOME:
+        job.move(node)
+        job("list(map(status, fds))", expected)
+    restored(job, "list(map(status, fds))", expected)
+
+
 def test_mapped_time(job):
     """A store through a mapping changes the file's time at once."""
     job("import mmap; fd = os.open('file', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 4096)")

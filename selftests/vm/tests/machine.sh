@@ -116,6 +116,7 @@ machine_tests() {
 	add debug "security: a lingering socket in flight" test_machine "$USER" linger
 	add wide,debug "machine: signals during calls that do not wait" test_machine "$USER" interrupted
 	add wide,debug "machine: signals to a process group outside the job" test_machine "$USER" foreign_group
+	add -     "machine: the pidfd of a reaped child keeps its status" test_machine "$USER" reaped_pidfd
 	add wide  "machine: a pidfd for a process outside the job" test_machine "$USER" foreign_pidfd
 	add wide,debug "machine: the time of a file that is mapped" test_machine "$USER" mapped_time
 	add debug "machine: a user signals their member of root's job" test_machine root own_member
