@@ -11,6 +11,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/sysmacros.h>
 
 #include "common/io.h"
 #include "common/journal_copy.h"
@@ -419,17 +420,17 @@ void saved_journal_rewind(const struct saved_files *s, const struct image_head *
 	rewind_to(s->mark.mark, head->uid, 0, gpid, copied);
 }
 
-struct saved_mount saved_journal_mount(const struct ctm_append *a)
+/* The search begins at the directory of @path, which it overwrites. */
+static struct saved_mount find_mount(char *path)
 {
 	static char directory[PATH_MAX];
 	static struct saved_mount last;
-	char path[PATH_MAX], *slash;
+	char *slash = strrchr(path, '/');
 	struct statfs fs = { 0 };
 	const char *base;
+	struct statx st;
 	int fd;
 
-	snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
-	slash = strrchr(path, '/');
 	if (!slash)
 		return (struct saved_mount){ 0 };
 	slash[1] = '\0';
@@ -439,8 +440,28 @@ struct saved_mount saved_journal_mount(const struct ctm_append *a)
 	while ((fd = saved_files_open_parent(path, &base)) < 0 && base > path)
 		path[base - path - 1] = '\0';
 	last.id = fstatfs(fd, &fs) ? 0 : (uint64_t)fs.f_type << 32 | (uint32_t)fs.f_fsid.__val[0];
+	last.device = statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &st) ? 0 :
+		      makedev(st.stx_dev_major, st.stx_dev_minor);
 	last.is_shared = last.id && mounts_is_network(fd);
 	last.may_be_shared = last.id && (fs.f_type == FUSE_SUPER_MAGIC || fs.f_type == WEKAFS_MAGIC);
 	close(fd);
 	return last;
+}
+
+struct saved_mount saved_journal_mount(const struct ctm_append *a)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
+	return find_mount(path);
+}
+
+/* Each node has its own device numbers, so the journal has none. A directory may be a mount point. */
+dev_t saved_journal_volume(const struct ctm_append *a)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%.*s%s", (int)a->path_len, a->path,
+		 a->kind && S_ISDIR(a->mode) ? "/" : "");
+	return a->dev ? 0 : find_mount(path).device;
 }

@@ -84,12 +84,16 @@ bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool a
 /* A file system. @id is 0 if it does not answer. */
 struct saved_mount {
 	uint64_t id;
+	dev_t device;		/* on this node */
 	bool is_shared;
 	bool may_be_shared;	/* such as ceph-fuse, which the journal takes for a node's own */
 };
 
 /* Find the file system of the deepest directory above @a's path that exists. */
 struct saved_mount saved_journal_mount(const struct ctm_append *a);
+
+/* Return what tells the shared file system of @a from others, or 0 if it is not on one. */
+dev_t saved_journal_volume(const struct ctm_append *a);
 
 /* Can a file with this mtime end with appends that a crash has kept out of the copy? */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns);

@@ -53,6 +53,7 @@ struct file {
 	struct file *heir;		/* the next with its inode; the same if its removal has failed */
 	uint64_t ino;
 	uint32_t dev, fsuid;
+	dev_t volume;			/* see saved_journal_volume() */
 	int64_t saved_ns;		/* the time of the checkpoint */
 	const char *first, *last;	/* its paths in the first and the last entry */
 	const char *former;		/* if that entry is a rename: its old path */
@@ -204,6 +205,8 @@ static int compare_inodes(const void *one, const void *other)
 
 	if (a->is_directory != b->is_directory)
 		return a->is_directory - b->is_directory;
+	if (a->volume != b->volume)
+		return a->volume > b->volume ? 1 : -1;
 	return a->dev != b->dev ? (a->dev > b->dev) - (a->dev < b->dev) :
 				  (a->ino > b->ino) - (a->ino < b->ino);
 }
@@ -229,7 +232,7 @@ static struct file *file_of(struct undo *u, size_t index, const char *path)
 		.ino = a->ino, .dev = a->dev, .fsuid = a->fsuid, .now = a->ino, .size = NOT_SIZED,
 		.first = a->kind == CTM_CHANGE_LINK && a->nlink ? second_part(a) : path,
 		.is_directory = a->kind != CTM_CHANGE_APPEND && S_ISDIR(a->mode), .first_at = index,
-		.saved_ns = u->journal->head->made_ns,
+		.saved_ns = u->journal->head->made_ns, .volume = saved_journal_volume(a),
 	};
 	struct file **found = tfind(&key, &u->by_inode, compare_inodes), *f;
 	struct name *name;
@@ -319,6 +322,12 @@ static void study_entry(struct undo *u, size_t index)
 		return;
 	}
 	if (a->kind == CTM_CHANGE_TIMES && name_of(u, path)->created_at > u->moved_at)
+		return;
+	/* Without a path, it can concern a file on any of the shared file systems. */
+	for (f = u->files; f && !path && !a->dev; f = f->next)
+		if (f->ino == a->ino && !f->dev && !f->removed)
+			note_contents(f, a, index);
+	if (!path && !a->dev)
 		return;
 	f = u->file[index] = file_of(u, index, path);
 	if (!f)
@@ -1385,7 +1394,7 @@ static bool has_foreign_file(const struct undo *u, const struct file *f, const s
 	const struct dirent *entry;
 	int64_t since_ns = f->described->kind == CTM_CHANGE_TIMES ? (int64_t)f->described->len :
 									u->journal->head->made_ns;
-	struct file key = { .dev = f->dev };
+	struct file key = { .dev = f->dev, .volume = f->volume };
 	bool found = !list;
 	struct stat st;
 
