@@ -7,21 +7,24 @@
 
 #define CTM_LUSTRE_MAGIC	0x0bd00bd0
 
+static inline int ctm_magic_is_smb(unsigned long magic)
+{
+	return magic == 0xff534d42 || magic == 0xfe534d42;	/* cifs, smb2 */
+}
+
 /* Can several machines mount it? */
 static inline int ctm_magic_is_shared(unsigned long magic)
 {
 	switch (magic) {
 	case V9FS_MAGIC: case NFS_SUPER_MAGIC: case AFS_SUPER_MAGIC: case CODA_SUPER_MAGIC:
 	case CEPH_SUPER_MAGIC: case OCFS2_SUPER_MAGIC:
-	case 0xff534d42:	/* cifs */
-	case 0xfe534d42:	/* smb2 */
 	case CTM_LUSTRE_MAGIC:
 	case 0x01161970:	/* gfs2 */
 	case 0x19830326:	/* beegfs */
 	case 0x47504653:	/* gpfs */
 		return 1;
 	}
-	return 0;
+	return ctm_magic_is_smb(magic);
 }
 
 #endif /* CTM_CORE_FS_MAGIC_H */

@@ -9,16 +9,18 @@
 #include <linux/cred.h>
 #include <linux/file.h>
 #include <linux/fs.h>
-#include <linux/magic.h>
+#include <linux/timekeeping.h>
 #include <linux/xxhash.h>
 
 #include "compat/compat.h"
+#include "core/fs_magic.h"
 #include "dump/internal.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 
 #define SEARCH_TIME	(5 * HZ)
 #define NEXT_NAMES	32
+#define SKEW_NS		(60 * NSEC_PER_SEC)	/* of a server's clock */
 
 bool ctm_dir_at_end(struct file *f)
 {
@@ -142,30 +144,59 @@ static bool find_position(struct ctm_open *o)
 	return ok;
 }
 
-/* SMB counts too, but reading ahead makes it start a new list, and the job would skip entries. */
-static bool may_count_entries(const struct ctm_open *o)
+/*
+ * SMB counts too, but reading ahead makes it start a new list, and the job would skip entries. So
+ * the position holds only if the directory has not changed since the job can have opened it.
+ */
+static bool is_unchanged(const struct ctm_files *t, struct file *f)
 {
-	struct super_block *sb = file_inode(o->file)->i_sb;
+	s64 age = ktime_get_boottime_ns() - t->tree->m[0].leader->start_boottime;
+	const struct cred *own = override_creds(f->f_cred);
+	struct kstat st;
+	int err = vfs_getattr(&f->f_path, &st, STATX_MTIME, AT_STATX_FORCE_SYNC);
 
-	return sb->s_magic == FUSE_SUPER_MAGIC && !ctm_fs_view(sb) && ctm_may_wait_for(sb);
+	revert_creds(own);
+	return !err && timespec64_to_ns(&st.mtime) < (s64)ktime_get_real_ns() - age - SKEW_NS;
 }
 
-static bool position_fits(const struct ctm_files *t, struct ctm_open *o)
+/* Return why the position cannot be restored, or NULL. */
+static const char *obstacle(const struct ctm_files *t, struct ctm_open *o)
 {
+	static const char in_part[] = "a directory that it has read in part (try again)";
+	struct super_block *sb = file_inode(o->file)->i_sb;
 	int left;
 
-	if (!ctm_fs_local(file_inode(o->file)->i_sb))
-		return o->kind != CTM_FILE_PATH || !may_count_entries(o) || find_position(o);
-	left = ctm_dir_unread(o->file);
-	o->at_end = !left;
-	return left != -ENOMEM && left != -EINTR && (left <= 0 || t->checkpoint || t->fork);
+	if (o->home_path) {
+		if (!t->c || !ctm_magic_is_smb(sb->s_magic))
+			return NULL;
+		t->c->unasked += t->c->may_retry;	/* the last attempt leaves it to the view */
+		return "an SMB directory that it is reading, which the destination does not have";
+	}
+	if (ctm_fs_local(sb)) {
+		left = ctm_dir_unread(o->file);
+		o->at_end = !left;
+		return left == -ENOMEM || left == -EINTR ||
+		       (left > 0 && !t->checkpoint && !t->fork) ? in_part : NULL;
+	}
+	switch (o->kind == CTM_FILE_PATH ? ctm_homefs_kind(o->file) : 0) {
+	case CTM_HOMEFS_SMB:
+		return is_unchanged(t, o->file) ? NULL :
+		       "an SMB directory that has changed, and that it is reading";
+	case CTM_HOMEFS_FUSE:
+		if (!ctm_fs_view(sb) && !ctm_may_wait_for(sb))
+			return "a directory of a user's FUSE mount that it is reading";
+		return find_position(o) ? NULL : in_part;
+	}
+	return NULL;
 }
 
 void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
 {
+	const char *why;
+
 	if (!t->frozen)	/* a running process may still read to the end */
 		return;
-	if (!o->refused[0] && !o->home_path && o->file->f_pos && !position_fits(t, o))
-		strscpy(o->refused, "a directory that it has read in part (try again)",
-			sizeof(o->refused));
+	why = !o->refused[0] && o->file->f_pos ? obstacle(t, o) : NULL;
+	if (why)
+		strscpy(o->refused, why, sizeof(o->refused));
 }

@@ -400,7 +400,8 @@ bool ctm_home_needs_remount(struct file *f);
  * @f: open file
  * @flags: open flags, which must allow no more than those of @f
  *
- * Return: The new file or, if that is not possible, another reference to @f.
+ * Return: The new file, or another reference to @f if that is not possible or if a directory would
+ * lose its position.
  */
 struct file *ctm_home_remount(struct file *f, unsigned int flags);
 

@@ -88,6 +88,15 @@ long ctm_homefs_handle(struct file *f, bool flush);
 long ctm_homefs_assign(struct file *f, u64 gpid);
 
 /**
+ * ctm_homefs_kind() - find out whether a file is on FUSE or SMB
+ * @f: open regular file or directory. For one of a view, home's file system counts.
+ *
+ * Context: Sleeps. The relay answers without asking home.
+ * Return: CTM_HOMEFS_FUSE, CTM_HOMEFS_SMB or 0.
+ */
+u32 ctm_homefs_kind(struct file *f);
+
+/**
  * ctm_homefs_path() - ask home for the present path of a file of the view
  * @dentry: the file; its own path is out of date if a program at home has renamed it
  * @buf: room for CTM_PATH_MAX bytes

@@ -545,6 +545,8 @@ static int list_instead(struct file *f, struct dir_context *ctx)
 		reply = l.used - before + entry_size(NAME_MAX);
 	} while (!err && !l.refused && reply > SMALLEST_LISTING && l.used + reply <= room);
 	ctx->pos = l.ctx.pos;
+	if (err == -CTM_VIEW_RECALL)
+		err = ctm_recall_caller("lists a directory on SMB");
 	return ctm_redirect_end(err);
 }
 

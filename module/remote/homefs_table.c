@@ -16,6 +16,7 @@
 #include "base/fs_kind.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
+#include "core/fs_magic.h"
 #include "core/image.h"
 #include "process/sysv.h"
 #include "process/temporary.h"
@@ -134,9 +135,26 @@ int ctm_homefs_open_directory(struct ctm_process *p, u64 ino)
 	return err ?: fd;
 }
 
+static u32 kind_of(const struct super_block *sb)
+{
+	return sb->s_magic == FUSE_SUPER_MAGIC ? CTM_HOMEFS_FUSE :
+	       ctm_magic_is_smb(sb->s_magic) ? CTM_HOMEFS_SMB : 0;
+}
+
+u32 ctm_homefs_kind(struct file *f)
+{
+	struct super_block *sb = file_inode(f)->i_sb;
+
+	if (ctm_fs_view(sb))
+		return max(f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_KIND, 0), 0l) &
+		       (CTM_HOMEFS_FUSE | CTM_HOMEFS_SMB);
+	return kind_of(sb);
+}
+
 static u32 mount_state(const struct file *f)
 {
-	return f->f_path.mnt->mnt_flags & MNT_NOEXEC ? CTM_HOMEFS_NOEXEC : 0;
+	return (f->f_path.mnt->mnt_flags & MNT_NOEXEC ? CTM_HOMEFS_NOEXEC : 0) |
+	       kind_of(file_inode(f)->i_sb);
 }
 
 static int put_file(struct table *t, struct ctm_homefs *arg)

@@ -12,11 +12,13 @@
 #include <linux/namei.h>
 #include <linux/pid_namespace.h>
 #include <linux/slab.h>
+#include <linux/xxhash.h>
 
 #include "compat/compat.h"
 #include "process/deadline.h"
 #include "process/origin.h"
 #include "remote/file_internal.h"
+#include "remote/homefs.h"
 #include "remote/sock.h"
 
 /* An entry in ctm_rfiles.mounts, which rf->send protects. */
@@ -152,6 +154,32 @@ static void copy_place(struct file *new, const struct file *old)
 	new->f_pos = old->f_pos;
 }
 
+struct dir_probe {
+	struct dir_context ctx;
+	u64 name;	/* a hash that is not 0 */
+};
+
+static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+		       unsigned int type)
+{
+	container_of(ctx, struct dir_probe, ctx)->name = xxh64(name, len, 0) | 1;
+	return false;
+}
+
+/* SMB and many FUSE servers count entries, of a list that they make for each open file. */
+static bool has_same_place(struct file *new, struct file *old)
+{
+	struct dir_probe was = { .ctx.actor = note_entry }, is = was;
+	bool lists = S_ISDIR(file_inode(old)->i_mode) && old->f_pos && !(new->f_mode & FMODE_PATH);
+	u32 kind = lists ? ctm_homefs_kind(old) : 0;
+
+	if (kind != CTM_HOMEFS_FUSE)
+		return !kind;		/* a look ahead would make SMB start a new list */
+	new->f_pos = old->f_pos;
+	return !ctm_dir_iterate(old, &was.ctx) && !ctm_dir_iterate(new, &is.ctx) &&
+	       was.name == is.name;
+}
+
 struct file *ctm_home_remount(struct file *f, unsigned int flags)
 {
 	struct path own, path = { .dentry = f->f_path.dentry };
@@ -169,6 +197,10 @@ struct file *ctm_home_remount(struct file *f, unsigned int flags)
 	path_put(&own);
 	if (IS_ERR_OR_NULL(new))
 		return get_file(f);
+	if (!has_same_place(new, f)) {
+		fput(new);
+		return get_file(f);
+	}
 	copy_place(new, f);
 	return new;
 }
@@ -190,18 +222,6 @@ bool ctm_home_needs_remount(struct file *f)
 	if (!S_ISDIR(inode->i_mode))
 		return inode_state_read_once(inode) & I_LINKABLE;
 	return !d_unlinked(f->f_path.dentry);
-}
-
-struct dir_probe {
-	struct dir_context ctx;
-	bool any;
-};
-
-static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
-		       unsigned int type)
-{
-	container_of(ctx, struct dir_probe, ctx)->any = true;
-	return false;
 }
 
 int ctm_dir_iterate(struct file *f, struct dir_context *ctx)
@@ -226,5 +246,5 @@ int ctm_dir_unread(struct file *f)
 	struct dir_probe rest = { .ctx.actor = note_entry };
 	int err = ctm_dir_iterate(f, &rest.ctx);
 
-	return err == -EBUSY ? 1 : err ?: rest.any;
+	return err == -EBUSY ? 1 : err ?: !!rest.name;
 }

@@ -9,6 +9,7 @@
 #include "files_internal.h"
 #include "pty.h"
 #include "common/trusted_path.h"
+#include "core/fs_magic.h"
 #include <asm/errno.h>
 #include <asm/socket.h>
 #include <asm/statfs.h>
@@ -781,8 +782,8 @@ static long timerfd_make(struct restore *r, const struct ctm_rec_file *rec)
 }
 
 /*
- * A descriptor's process had exited, and any other exited process is equivalent.  Return its pidfd
- * if @name is NULL, and otherwise what @name leads to from its directory in /proc.
+ * A descriptor's process had exited, and any other with the same @status is equivalent.  Return its
+ * pidfd if @name is NULL, and otherwise what @name leads to from its directory in /proc.
  */
 static long open_gone(struct restore *r, const char *name, unsigned int flags, __u32 status)
 {
@@ -921,16 +922,24 @@ static bool text_seek(int fd, const struct ctm_rec_file *rec)
 }
 
 /*
- * Many FUSE servers number the entries of a directory when it is first read. That must be
+ * SMB and many FUSE servers number the entries of a directory when it is first read. That must be
  * now, before the process removes the entries that it has in its buffer. This call takes none.
+ * SMB must not get beyond the batch that the process has had, or it would start again after a change.
  */
-static void pin_position(struct restore *r, int fd)
+static void pin_position(struct restore *r, int fd, __u64 pos)
 {
 	struct statfs fs;
 	char none;
 
-	if (r->host < 0 && !SYS(fstatfs, fd, &fs) && fs.f_type == FUSE_SUPER_MAGIC)
+	if (SYS(fstatfs, fd, &fs))
+		return;
+	if (ctm_magic_is_smb(fs.f_type)) {
+		SYS(lseek, fd, pos - 1, 0);
 		SYS(getdents64, fd, &none, sizeof(none));
+		restore_must(r, SYS(lseek, fd, pos, 0), "position in a directory");
+	} else if (r->host < 0 && fs.f_type == FUSE_SUPER_MAGIC) {
+		SYS(getdents64, fd, &none, sizeof(none));
+	}
 }
 
 static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_file *rec)
@@ -941,8 +950,9 @@ static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_f
 		return;
 	if (rec->pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
 		restore_must(r, SYS(lseek, fd, rec->pos, 0), "file %u %s: position", rec->id, rec->path);
-	if (rec->pos && rec->kind == CTM_FILE_PATH && (rec->mode & S_IFMT) == S_IFDIR)
-		pin_position(r, fd);
+	/* With a handle, it has stayed open at home and has its list. */
+	if (rec->pos && rec->kind == CTM_FILE_PATH && (rec->mode & S_IFMT) == S_IFDIR && !rec->handle)
+		pin_position(r, fd, rec->pos);
 }
 
 static void obj_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec)

@@ -453,6 +453,9 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 	const struct file_record record = {
 		.node = node->by_id.key, .handle = handle, .table = server.table_id,
 		.flags = (uint32_t)info->flags, .noexec = !!(state & CTM_HOMEFS_NOEXEC),
+		/* An older relay takes @kind for a part of @noexec, which a directory does not need. */
+		.kind = !S_ISDIR(node->mode) ? 0 :
+			(uint8_t)((state & (CTM_HOMEFS_FUSE | CTM_HOMEFS_SMB)) >> FILE_KIND_SHIFT),
 	};
 	bool first = !cached_file(node), was_cached = node->ctime.tv_sec, changed;
 	struct file *file = add_file(server.next_id++, node, &record);

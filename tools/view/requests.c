@@ -365,13 +365,17 @@ static bool answer_ioctl(const struct fuse_in_header *in)
 	return true;
 }
 
-static bool answer_noexec(const struct fuse_in_header *in)
+static bool answer_mount(const struct fuse_in_header *in)
 {
 	const struct fuse_ioctl_in *arg = (const void *)(in + 1);
 	const struct file_record *file = records_file(arg->fh);
-	const struct fuse_ioctl_out out = { .result = !file || file->noexec };
+	struct fuse_ioctl_out out = { 0 };
 
-	if (arg->cmd != CTM_VIEW_IOC_NOEXEC)
+	if (arg->cmd == CTM_VIEW_IOC_NOEXEC)
+		out.result = !file || file->noexec;
+	else if (arg->cmd == CTM_VIEW_IOC_KIND)
+		out.result = file ? file->kind << FILE_KIND_SHIFT : 0;
+	else
 		return false;
 	answer(in->unique, 0, &out, sizeof(out));
 	return true;
@@ -493,7 +497,7 @@ static bool answer_here(struct fuse_in_header *in)
 		return answer_birth(in) || answer_closed(in);
 	case FUSE_IOCTL:
 		note_assigned((const void *)(in + 1));
-		return take_barrier(in) || answer_noexec(in) || answer_ioctl(in);
+		return take_barrier(in) || answer_mount(in) || answer_ioctl(in);
 	case FUSE_FLUSH:
 		return answer_flush(in);
 	case FUSE_RELEASE:

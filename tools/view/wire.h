@@ -156,6 +156,7 @@ struct node_record {
  * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
  * @flags: of open(2)
  * @noexec: 1 if it was opened on a noexec mount
+ * @kind: CTM_HOMEFS_FUSE or CTM_HOMEFS_SMB, shifted right by FILE_KIND_SHIFT, or 0
  * @listing: 0, or LISTING_*: how far the job had read a temporary directory when its home went down
  */
 struct file_record {
@@ -165,9 +166,12 @@ struct file_record {
 	uint64_t child, childs_handle;
 	uint64_t dirty_boot;
 	uint32_t flags;
-	uint16_t noexec;
+	uint8_t noexec;
+	uint8_t kind;
 	uint16_t listing;
 };
+
+#define FILE_KIND_SHIFT		8
 
 /* A tmpfs gets its directories back in another order, so only the two ends keep their meaning. */
 #define LISTING_IN_PART		1

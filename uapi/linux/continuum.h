@@ -2534,7 +2534,7 @@ struct ctm_serve {
  * @CTM_HOMEFS_PUT: On a table. Adds the regular file or directory fd, and returns its handle.
  *	With CTM_HOMEFS_EXEC, nobody can open it for writing while it is in the table. ETXTBSY if
  *	somebody has; EMFILE if the table is full; ESRCH if the process has ended. Here and for GET,
- *	state has CTM_HOMEFS_NOEXEC if that applies.
+ *	state has CTM_HOMEFS_NOEXEC, CTM_HOMEFS_FUSE and CTM_HOMEFS_SMB if they apply.
  * @CTM_HOMEFS_GET: On a table. Returns in fd a descriptor for handle, and sets CTM_HOMEFS_LOCKED
  *	in state if its inode has locks, and CTM_HOMEFS_HOLDS_LOCK if one was set through this open
  *	file. With CTM_HOMEFS_PATH it is, if possible, an O_PATH descriptor on the caller's own
@@ -2809,6 +2809,8 @@ struct ctm_homefs {
 #define CTM_HOMEFS_INCOMPLETE	(1u << 11)	/* there were too many files to record */
 #define CTM_HOMEFS_NOEXEC	(1u << 12)	/* the file was opened on a noexec mount */
 #define CTM_HOMEFS_UNLISTED	(1u << 13)	/* the directory lies above all further files */
+#define CTM_HOMEFS_FUSE		(1u << 14)	/* the file is on a FUSE file system */
+#define CTM_HOMEFS_SMB		(1u << 15)	/* the file is on an SMB share */
 
 /*
  * The module sends this ioctl to an open file of a view. If the argument is 1, the relay answers
@@ -2829,6 +2831,12 @@ struct ctm_homefs {
 
 /* The same, before it maps the file. The result is 1 if home has it on a noexec mount, or 0. */
 #define CTM_VIEW_IOC_NOEXEC	_IO(CTM_IOC_MAGIC, 0x7e)
+
+/* The same, before it saves a position. The result is CTM_HOMEFS_FUSE, CTM_HOMEFS_SMB or 0. */
+#define CTM_VIEW_IOC_KIND	_IO(CTM_IOC_MAGIC, 0x7c)
+
+/* A view's server answers with this error if the job must read a directory at home. */
+#define CTM_VIEW_RECALL		78	/* EREMCHG */
 
 /*
  * Limits on the open temporary files that are saved across an orderly reboot of home: their number

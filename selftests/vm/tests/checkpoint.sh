@@ -565,18 +565,38 @@ m[0] += 1; m.flush(); os._exit(7)") && poll 120 has_logged ready && keep && allo
 		bring_back n1 && ends_with_7 && has_lines "$DIR/f" 2
 }
 
-# The job removes each file that it has handled. bindfs counts entries. With an argument, another
-# program removes that many of the next files.
-test_listing_on_fuse() {
+# lists_on_fuse [NODE]: the job removes each file that it has handled. bindfs counts entries.
+lists_on_fuse() {
 	as n1 sh -c 'cd $0; touch $(seq -f %0200g 300)' "$DIR.real" &&
-		GPID=$(as n1 "$ctl" run -d -- python3 -Suc "import os, time
+		GPID=$(as n1 "$ctl" run -d ${1:+--to "$1"} -- python3 -Suc "import os, time
 for i, entry in enumerate(os.scandir('$DIR')):
     if os.path.exists(entry): os.unlink(entry)
     if i == 10: print('ready')
     while i == 10 and not os.path.exists('$STEP.2'): time.sleep(.5)
-print(len(os.listdir('$DIR'))); os._exit(7)") && poll 120 has_logged ready &&
+print(len(os.listdir('$DIR'))); os._exit(7)") && poll 120 has_logged ready
+}
+
+# test_listing_on_fuse [COUNT [NODE]]: another program removes that many of the next files.
+test_listing_on_fuse() {
+	lists_on_fuse "${2:-}" &&
 		as n1 sh -c 'cd $0; ls -U | head -n $1 | xargs -r rm' "$DIR" "${1:-0}" && keep && put_down &&
 		allow_step 2 && bring_back n1 && ends_with_7 && becomes 1 'ready 0' logged_lines
+}
+
+test_listing_comes_home() {
+	lists_on_fuse n2 && move n1 && move n2 && move n1 && allow_step 2 && ends_with_7 &&
+		becomes 1 'ready 0' logged_lines
+}
+
+test_listing_on_users_fuse() {
+	local status=0
+
+	step_dirs && on n1 sh -c 'modprobe fuse; install -d -o "$1" $0.real; chmod 666 /dev/fuse' "$DIR" "$USER" &&
+		as n1 sh -c 'bindfs --no-allow-other $0.real $0 && cd $0 && touch $(seq -f %0200g 300)' "$DIR" || return
+	GPID=$(as n1 "$ctl" run -d -- python3 -Suc "import os, time
+entries = os.scandir('$DIR'); next(entries); print('ready'); time.sleep(1000)") && poll 120 has_logged ready &&
+		says_and_fails "user's FUSE mount" ctl n1 checkpoint "$GPID" "$SHARED/image.$count.root" && keep || status=1
+	put_down && poll 30 on n1 umount "$DIR" && return $status
 }
 
 checkpoint_tests() {
@@ -638,4 +658,7 @@ checkpoint_tests() {
 	add -                "restored: a mapped file on root's FUSE mount" on_locking_fuse test_mapped_on_fuse
 	add debug            "restored: a directory on FUSE that shrinks while it is read" on_locking_fuse test_listing_on_fuse
 	add -                "restored: a directory on FUSE whose next entries are gone" on_locking_fuse test_listing_on_fuse 20
+	add debug            "restored: a directory on home's FUSE mount, saved on another node" on_locking_fuse test_listing_on_fuse 0 n2
+	add debug            "a job comes home while it empties a directory on FUSE" on_locking_fuse test_listing_comes_home
+	add -                "checkpoint: root does not guess a position on a user's FUSE mount" test_listing_on_users_fuse
 }
