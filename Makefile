@@ -146,6 +146,7 @@ help:
 	@echo '     faults          crashes and link failures at every message of a handoff'
 	@echo '     programs        about sixty Debian programs, migrated continuously and restored'
 	@echo '     nfs             jobs whose files are on NFS 3 and 4.2, on each kernel'
+	@echo '     smb             jobs that read directories on a Samba share'
 	@echo '     slurm           batch jobs under Slurm: time limits, preemption, --mem, scancel'
 	@echo '     races           the workloads, unmigrated, with random delays'
 	@echo '     matrix          every kind of state through every kind of migration'
