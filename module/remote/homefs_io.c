@@ -552,10 +552,11 @@ static int list_instead(struct file *f, struct dir_context *ctx)
 
 static int on_list(struct kprobe *kp, struct pt_regs *regs)
 {
+	int nr = current->flags & PF_KTHREAD ? -1 : syscall_get_nr(current, task_pt_regs(current));
+
+	/* The entries of getdents(2) have the same size. */
 	return !ctm_passes(regs->dx) && ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
-	       !(current->flags & PF_KTHREAD) &&
-	       syscall_get_nr(current, task_pt_regs(current)) == __NR_getdents64 &&
-	       ctm_redirect(regs, list_instead);
+	       (nr == __NR_getdents64 || nr == __NR_getdents) && ctm_redirect(regs, list_instead);
 }
 NOKPROBE_SYMBOL(on_list);
 
