@@ -169,7 +169,8 @@ static const char *obstacle(const struct ctm_files *t, struct ctm_open *o)
 	if (o->home_path) {
 		if (!t->c || !ctm_magic_is_smb(sb->s_magic))
 			return NULL;
-		t->c->unasked += t->c->may_retry;	/* the last attempt leaves it to the view */
+		if (t->at_home && t->c->may_retry)
+			t->c->unasked++;	/* the last attempt leaves it to the view */
 		return "an SMB directory that it is reading, which the destination does not have";
 	}
 	if (ctm_fs_local(sb)) {
