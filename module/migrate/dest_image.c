@@ -873,6 +873,8 @@ int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg)
 	if (arg->pad)
 		return -EINVAL;
 	if (reader_enter(l)) {
+		if (arg->pos && !l->from_checkpoint)
+			ctm_rfile_seek_listing(l->p, arg->handle, arg->pos);
 		if (l->from_checkpoint)
 			fd = arg->flags ? -ENOENT : install_stream(l, arg->handle);
 		else if (arg->flags & CTM_LAND_FILE_DIRECTORY)

@@ -18,6 +18,7 @@
 #include "process/usage.h"
 #include "remote/file_internal.h"
 #include "remote/file_log.h"
+#include "remote/homefs.h"
 
 struct workqueue_struct *ctm_rfile_wq;
 
@@ -344,6 +345,18 @@ int ctm_rfiles_settle(struct ctm_process *p)
 
 	ctm_rhost_put(host);
 	return err;
+}
+
+void ctm_rfile_seek_listing(struct ctm_process *p, u64 handle, loff_t pos)
+{
+	struct ctm_rfiles *rf = ctm_process_is_home(p) ? ctm_rfiles_of(p) : NULL;
+	struct ctm_hfile *hf = rf ? ctm_hfile_find(rf, handle) : NULL;
+
+	if (!hf)
+		return;
+	if (d_is_dir(hf->file->f_path.dentry) && ctm_homefs_kind(hf->file) == CTM_HOMEFS_FUSE)
+		vfs_llseek(hf->file, pos, SEEK_SET);
+	ctm_hfile_put(hf);
 }
 
 int ctm_rfile_install(struct ctm_process *p, u64 handle, unsigned int oflags, umode_t fmt,

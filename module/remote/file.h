@@ -189,6 +189,19 @@ int ctm_rfiles_inherit(struct ctm_process *p);
  */
 void ctm_rfiles_expect(struct ctm_process *p);
 /**
+ * ctm_rfile_seek_listing() - set home's open directory on FUSE to the position of the process
+ * @p: a process that is being restored. Nothing happens unless this node is its home.
+ * @handle: of the directory
+ * @pos: the position
+ *
+ * The view may have read ahead. ctm_rfile_install() looks at the position to decide whether it can
+ * open the directory again.
+ *
+ * Context: The restorer's. May sleep.
+ */
+void ctm_rfile_seek_listing(struct ctm_process *p, u64 handle, loff_t pos);
+
+/**
  * ctm_rfile_install() - install an exported file in the current task's descriptor table
  * @p: process that is being restored
  * @handle: handle of the file at home

@@ -288,6 +288,7 @@ static long open_home(struct restore *r, const struct ctm_rec_file *rec)
 {
 	struct ctm_land_file q = {
 		.size = sizeof(q), .handle = rec->handle, .oflags = rec->oflags, .mode = rec->mode & S_IFMT,
+		.pos = rec->kind == CTM_FILE_PATH ? rec->pos : 0,
 	};
 
 	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_FILE, &q), "file %u that stays at home",

@@ -1655,6 +1655,7 @@ struct ctm_record {
  * @oflags: O_* flags from the FILE record
  * @mode: S_IFMT bits from the FILE record; 0 or omitted if unknown
  * @pad: must be 0
+ * @pos: the position from a FILE record of the kind CTM_FILE_PATH; otherwise 0 or omitted
  *
  * If @mode is given, the call does not wait for the home node's reply. The last wait does, and
  * the restore fails there if the home node has no such file.
@@ -1667,6 +1668,7 @@ struct ctm_land_file {
 	__u32 oflags;
 	__u32 mode;
 	__u32 pad;
+	__u64 pos;
 };
 #define CTM_LAND_FILE_DIRECTORY	(1u << 0)
 

@@ -565,9 +565,9 @@ m[0] += 1; m.flush(); os._exit(7)") && poll 120 has_logged ready && keep && allo
 		bring_back n1 && ends_with_7 && has_lines "$DIR/f" 2
 }
 
-# lists_on_fuse [NODE]: the job removes each file that it has handled. bindfs counts entries.
+# lists_on_fuse [NODE [FILES]]: the job removes each file that it has handled. bindfs counts entries.
 lists_on_fuse() {
-	as n1 sh -c 'cd $0; touch $(seq -f %0200g 300)' "$DIR.real" &&
+	as n1 sh -c 'cd $0; touch $(seq -f %0200g $1)' "$DIR.real" "${2:-300}" &&
 		GPID=$(as n1 "$ctl" run -d ${1:+--to "$1"} -- python3 -Suc "import os, time
 for i, entry in enumerate(os.scandir('$DIR')):
     if os.path.exists(entry): os.unlink(entry)
@@ -583,8 +583,9 @@ test_listing_on_fuse() {
 		allow_step 2 && bring_back n1 && ends_with_7 && becomes 1 'ready 0' logged_lines
 }
 
+# test_listing_comes_home [FILES]: with so few, a checkpoint reads all that are not in the job's buffer.
 test_listing_comes_home() {
-	lists_on_fuse n2 && move n1 && move n2 && move n1 && allow_step 2 && ends_with_7 &&
+	lists_on_fuse n2 "${1:-}" && { [ -z "${1:-}" ] || keep; } && move n1 && move n2 && move n1 && allow_step 2 && ends_with_7 &&
 		becomes 1 'ready 0' logged_lines
 }
 
@@ -660,5 +661,6 @@ checkpoint_tests() {
 	add -                "restored: a directory on FUSE whose next entries are gone" on_locking_fuse test_listing_on_fuse 20
 	add debug            "restored: a directory on home's FUSE mount, saved on another node" on_locking_fuse test_listing_on_fuse 0 n2
 	add debug            "a job comes home while it empties a directory on FUSE" on_locking_fuse test_listing_comes_home
+	add -                "a job comes home after a checkpoint has read to the end of a directory on FUSE" on_locking_fuse test_listing_comes_home 150
 	add -                "checkpoint: root does not guess a position on a user's FUSE mount" test_listing_on_users_fuse
 }
