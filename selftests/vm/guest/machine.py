@@ -677,8 +677,9 @@ def test_reaped_pidfd(job):
         "    pid = os.spawnlp(os.P_NOWAIT, 'sh', 'sh', '-c', command); fd = os.pidfd_open(pid)\n"
         "    return os.waitpid(pid, 0) and fd")
     job("def status(fd):\n"                 # PIDFD_GET_INFO with PIDFD_INFO_EXIT
-        "    try: return struct.unpack('60xi', fcntl.ioctl(fd, 0xc040ff0b, b'\\10' + bytes(63)))[0]\n"
-        "    except OSError: return None")
+        "    try: info = fcntl.ioctl(fd, 0xc040ff0b, b'\\10' + bytes(63))\n"
+        "    except OSError: return None\n"
+        "    return struct.unpack('60xi', info)[0]")
     job("fds = [reaped(c) for c in ('exit 7', 'kill $$', 'kill -9 $$', ':')]")
     release = tuple(map(int, os.uname().release.split(".")[:2]))
     expected = [7 << 8, 15, 9, 0] if release >= (6, 15) else [None] * 4
