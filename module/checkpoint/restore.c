@@ -560,15 +560,17 @@ static void record_caller(struct ctm_image_file *s)
 
 /*
  * Does this restore bring back a process that continuumd has parked? If so, the process keeps its
- * own restrictions, which @confinement receives unless it is NULL.
+ * own restrictions and losses, which @offer receives unless it is NULL.
  */
-static bool resumes_parked(const struct ctm_image_file *s, struct ctm_confinement *confinement)
+static bool resumes_parked(const struct ctm_image_file *s, struct ctm_ho_offer *offer)
 {
 	struct ctm_process *p = s->admin ? ctm_process_find(s->gpid) : NULL;
 	bool parked = p && ctm_process_is_parked(p);
 
-	if (parked && confinement)
-		*confinement = p->confinement;
+	if (parked && offer) {
+		offer->confinement = p->confinement;
+		offer->flags |= cpu_to_le32(READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS);
+	}
 	ctm_process_put(p);
 	return parked;
 }
@@ -897,7 +899,7 @@ static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 
 	fill_restore_request(r, s, arg);
 	/* The policy for incoming processes does not apply to one that never left. */
-	parked = resumes_parked(s, &r->offer.confinement);
+	parked = resumes_parked(s, &r->offer);
 	r->order.resumes = parked || (s->admin && CTM_GPID_NODE(s->of) == ctm_node_id());
 	err = parked ? 0 : ctm_dest_validate_restore(&r->order, why);
 	if (!err && s->gpid != s->of && !(arg->flags & CTM_RESTORE_AS_NEW))

@@ -416,13 +416,20 @@ static void note_saved(const struct ctm_home *arg)
 
 static int park(struct ctm_process *p, bool if_saved)
 {
+	bool lacks_signal = !if_saved && !READ_ONCE(p->as_saved);
+
 	if (if_saved && ctm_signals_close_if_saved(p))
 		return -ESTALE;
 	if ((!if_saved && READ_ONCE(p->state) != CTM_STATE_SUSPENDED) || !ctm_process_discard(p))
 		return -EINVAL;
 	spin_lock(&p->lock);
 	p->entry |= CTM_ENTRY_PARKED;
+	if (lacks_signal)
+		p->flags |= CTM_ADOPT_FILE_LOSS;
 	spin_unlock(&p->lock);
+	if (lacks_signal)
+		pr_warn("continuum: process %s: its checkpoint lacks a signal, so its exit status cannot be 0\n",
+			ctm_gpid_string(p->gpid));
 	ctm_deputy_post(p, CTM_EV_EXITED, 0);
 	ctm_record_changed(p);
 	return 0;
@@ -437,6 +444,8 @@ static int act_on_process(const struct ctm_home *arg)
 		err = -ESRCH;
 	else if (arg->op == CTM_HOME_PARK)
 		err = park(p, arg->count);
+	else if (arg->op == CTM_HOME_SAVING)
+		err = ctm_signals_set_saving(p, arg->count);
 	else if (!ctm_process_is_parked(p))
 		err = -EINVAL;
 	else if (arg->op == CTM_HOME_GUARD)
@@ -461,7 +470,8 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 		return ctm_rehome_seek(arg);
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
-	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD)
+	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD ||
+	    arg->op == CTM_HOME_SAVING)
 		return act_on_process(arg);
 	if (READ_ONCE(recorder) != file)
 		return -EINVAL;

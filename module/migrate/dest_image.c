@@ -293,7 +293,8 @@ lost:
 /* HEAD must agree with OFFER and BEGIN, because the restorer relies on it. */
 static int handle_head(struct ctm_mig_dst *l)
 {
-	const u32 noted = CTM_FLAGS_USED | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED;
+	const u32 noted = CTM_FLAGS_USED | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED |
+			  (l->p->flags & CTM_ADOPT_FILE_LOSS);	/* see CTM_HOME_PARK */
 	const struct ctm_rec *rec = l->buf;
 
 	memcpy(&l->head, rec + 1, sizeof(l->head));

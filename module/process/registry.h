@@ -148,6 +148,8 @@ struct ctm_process {
 	unsigned long thawed_at;	/* jiffies; no lock */
 	bool stepping;			/* a thaw is only for the threads in the vDSO */
 	bool as_saved;			/* see CTM_TARGET_IF_SAVED; no lock */
+	u8 saving;			/* enum ctm_saving; set under @signal_lock */
+	pid_t saver;			/* the process that has set it; the same */
 	bool held;			/* frozen for lack of a permit */
 	u32 permit_term;		/* the term in which this copy arrived; see core/fence.h */
 	u32 permit_stint;		/* the stint in which it may run */

@@ -339,6 +339,23 @@ static bool is_stale(struct ctm_process *p, u32 epoch)
 	return epoch ? epoch > READ_ONCE(p->epoch) : READ_ONCE(p->arriving);
 }
 
+/* Would @s be confirmed, and then be lost with the copy that continuumd is saving? */
+static bool waits_for_saving(const struct ctm_process *p, const struct ctm_sig *s)
+{
+	u8 from = s->what == CTM_SIG_SUSPEND ? CTM_SAVING_BEGUN : CTM_SAVING_FINAL;
+	bool saver_lives;
+
+	if (READ_ONCE(p->saving) < from || !s->what || is_fatal(s))
+		return false;
+	if (s->what == CTM_SIG_SUSPEND && s->caller & CTM_CALLER_ADMIN &&
+	    s->flags & (CTM_TARGET_SAVING | CTM_TARGET_IF_SAVED))
+		return false;
+	rcu_read_lock();
+	saver_lives = pid_task(find_pid_ns(p->saver, &init_pid_ns), PIDTYPE_TGID);
+	rcu_read_unlock();
+	return saver_lives;
+}
+
 /*
  * Decide what to do with a signal for a local process. Returns CTM_SIG_OUTCOME_MAX if it is to be
  * applied, CTM_SIG_OPEN if no answer is due, and otherwise the answer.
@@ -370,8 +387,11 @@ static enum ctm_sig_outcome classify_signal(struct ctm_process *p, const struct 
 		return CTM_SIG_HELD;
 	case CTM_SIG_SETTLED:
 		return CTM_SIG_OPEN;
-	default:
-		return CTM_SIG_OUTCOME_MAX;	/* not seen before */
+	default:				/* not seen before */
+		if (!waits_for_saving(p, s))
+			return CTM_SIG_OUTCOME_MAX;
+		*why = "its home is saving it to disk";
+		return CTM_SIG_HELD;
 	}
 }
 
@@ -404,7 +424,7 @@ static enum ctm_sig_outcome apply_local(u64 gpid, const struct ctm_sig *s)
 	if (!p)
 		return o;
 	mutex_lock(&p->signal_lock);
-	if (READ_ONCE(p->here) && !p->signals_closed && !is_stale(p, 0))
+	if (READ_ONCE(p->here) && !p->signals_closed && !is_stale(p, 0) && !waits_for_saving(p, s))
 		o = deliver_signal(p, s);
 	mutex_unlock(&p->signal_lock);
 	ctm_process_put(p);
@@ -446,6 +466,17 @@ static int check_saved(void *process)
 int ctm_signals_close_if_saved(struct ctm_process *p)
 {
 	return ctm_signals_close(p, check_saved, p);
+}
+
+int ctm_signals_set_saving(struct ctm_process *p, u32 saving)
+{
+	if (saving > CTM_SAVING_FINAL)
+		return -EINVAL;
+	mutex_lock(&p->signal_lock);
+	p->saver = task_tgid_nr(current);
+	WRITE_ONCE(p->saving, READ_ONCE(p->here) ? saving : CTM_SAVING_NONE);
+	mutex_unlock(&p->signal_lock);
+	return 0;
 }
 
 void ctm_signals_hold(struct ctm_process *p)

@@ -115,6 +115,16 @@ int ctm_signals_close(struct ctm_process *p, int (*gather)(void *arg), void *arg
 int ctm_signals_close_if_saved(struct ctm_process *p);
 
 /**
+ * ctm_signals_set_saving() - hold the requests that a checkpoint of continuumd would lack
+ * @p: the process
+ * @saving: enum ctm_saving; it lasts as long as the calling process
+ *
+ * Context: May sleep.
+ * Return: 0, or -EINVAL if @saving is out of range.
+ */
+int ctm_signals_set_saving(struct ctm_process *p, u32 saving);
+
+/**
  * ctm_signals_hold() - apply no signals during a restore, until ctm_signals_open()
  * @p: the process
  */

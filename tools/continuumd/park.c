@@ -414,6 +414,23 @@ static bool list_files(__u64 gpid)
 	return !error || ((error == -ETIMEDOUT || error == -E2BIG) && shuts_down);
 }
 
+static int suspend_with(int device, __u64 gpid, uint32_t flags, char *reason)
+{
+	struct ctm_target arg = { .size = sizeof(arg), .flags = flags, .gpid = gpid };
+	int error = ioctl(device, CTM_IOC_SUSPEND, &arg) ? -errno : 0;
+
+	if (reason)
+		snprintf(reason, CTM_REASON_MAX, "%.*s", CTM_REASON_MAX - 1, arg.reason);
+	return error;
+}
+
+static void set_saving(int device, __u64 gpid, enum ctm_saving saving)
+{
+	struct ctm_home arg = { .op = CTM_HOME_SAVING, .gpid = gpid, .count = saving };
+
+	rehome_call(device, &arg);
+}
+
 /*
  * Suspend the process, and cancel its migration for that.  On a slow network the cancellation takes
  * longer than a suspension waits, and the drain may then start another migration.
@@ -427,7 +444,7 @@ static int suspend_here(int device, const struct ctm_info *p, char reason[CTM_RE
 
 	do {
 		moving = !continuum_migrate_as(device, p->gpid, "", CTM_MIGRATE_CANCEL, NULL);
-		error = continuum_suspend(device, p->gpid, reason);
+		error = suspend_with(device, p->gpid, CTM_TARGET_SAVING, reason);
 		if (continuum_info(device, p->gpid, &now))
 			return -ESRCH;
 		if (now.host != p->host)
@@ -446,13 +463,6 @@ static void remove_unfinished(__u64 gpid)
 	for (size_t i = 0; i < found.gl_pathc; i++)
 		unlink(found.gl_pathv[i]);
 	globfree(&found);
-}
-
-static int suspend_with(int device, __u64 gpid, uint32_t flags)
-{
-	struct ctm_target arg = { .size = sizeof(arg), .flags = flags, .gpid = gpid };
-
-	return ioctl(device, CTM_IOC_SUSPEND, &arg) ? -errno : 0;
 }
 
 /*
@@ -476,7 +486,6 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	error = suspend_here(device, p, reason);
 	if (error)
 		return error == -ETIMEDOUT ? -EBUSY : -EIO;
-	suspend_with(device, p->gpid, CTM_TARGET_SAVING);
 	if (!access(image_path(p->gpid, PINNED, path), F_OK))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
@@ -493,14 +502,19 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 }
 
 /* The process may have been suspended at a bad moment, such as in the handshake of a connection. */
-static int save_patiently(int device, const struct ctm_info *p, const char *name, bool *suspended,
-			  char reason[CTM_REASON_MAX])
+static int save_patiently(int device, const struct ctm_info *p, enum ctm_saving saving,
+			  bool *suspended, char reason[CTM_REASON_MAX])
 {
 	uint64_t until = loop_now_ms() + PATIENCE_MS;
+	char name[NAME_ROOM];
+	int error;
 
+	continuum_gpid_print(p->gpid, name);
 	for (unsigned int tries = 1; ; tries++) {
-		int error = save_image(device, p, name, suspended, reason);
-
+		set_saving(device, p->gpid, saving);
+		error = save_image(device, p, name, suspended, reason);
+		if (error)
+			set_saving(device, p->gpid, CTM_SAVING_BEGUN);
 		if (error != -EIO || !shuts_down || *suspended || tries == PASSING_TRIES ||
 		    loop_now_ms() >= until || loop_now_ms() >= waits_end || is_orphan() ||
 		    continuum_resume(device, p->gpid, NULL) || !reboot_can_save(device, p))
@@ -568,7 +582,7 @@ static bool is_as_saved(int device, __u64 gpid)
 {
 	char name[NAME_ROOM];
 
-	if (suspend_with(device, gpid, CTM_TARGET_IF_SAVED) != -ESTALE)
+	if (suspend_with(device, gpid, CTM_TARGET_IF_SAVED, NULL) != -ESTALE)
 		return true;
 	log_warning("process %s was resumed or signalled while it was saved",
 		    continuum_gpid_print(gpid, name));
@@ -577,7 +591,8 @@ static bool is_as_saved(int device, __u64 gpid)
 
 /*
  * Return -ESTALE if the image lacks a signal or a resume, and the caller @may_repeat.  Otherwise
- * this fails only if the process was resumed or killed.  To lose a signal is the lesser harm.
+ * this fails only if the process was killed.  The module cannot hold a kill(2) for a member, but it
+ * then keeps the process from ending with status 0.
  */
 static int end_saved(int device, __u64 gpid, bool may_repeat)
 {
@@ -586,6 +601,7 @@ static int end_saved(int device, __u64 gpid, bool may_repeat)
 	bool has_locks;
 	int error;
 
+	set_saving(device, gpid, CTM_SAVING_FINAL);
 	if (!is_as_saved(device, gpid) && may_repeat)
 		return -ESTALE;
 	has_locks = lock_guard_start(image_path(gpid, LOCKS, path), owner_of(gpid));
@@ -614,7 +630,8 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 		return -EIO;
 	continuum_gpid_print(p->gpid, name);
 	for (int tries = SAVE_TRIES; tries-- && (error == -ESTALE || error == -EINTR); ) {
-		error = save_patiently(device, p, name, &suspended, reason);
+		error = save_patiently(device, p, tries ? CTM_SAVING_BEGUN : CTM_SAVING_FINAL,
+				       &suspended, reason);
 		if (error)
 			continue;
 		saved = true;
@@ -634,8 +651,10 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	sync_images();
 	if (saved)
 		reserve(device, p->gpid, false);
+	set_saving(device, p->gpid, CTM_SAVING_BEGUN);
 	if (!suspended)
 		continuum_resume(device, p->gpid, reason);
+	set_saving(device, p->gpid, CTM_SAVING_NONE);
 	return error == -EBUSY ? error : -EIO;
 }
 

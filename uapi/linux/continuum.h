@@ -1444,8 +1444,8 @@ struct ctm_pids {
  * - CTM_ADOPT_LINGER: its DIST_FORK descendants keep running after it has ended.
  * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
  * - CTM_ADOPT_LOSS: its home may have lost its changes. If it exits, its status is that of SIGBUS.
- * - CTM_ADOPT_FILE_LOSS: an open file has lost data or a lock. The process may not have used the
- *   file since, so the exit status 0 becomes that of SIGBUS.
+ * - CTM_ADOPT_FILE_LOSS: an open file has lost data or a lock, or a signal is lost. The process may
+ *   not have noticed, so the exit status 0 becomes that of SIGBUS.
  * - CTM_ADOPT_SAVED: it has a checkpoint, so its appends are recorded; see struct ctm_appends.
  * - CTM_ADOPT_USED_DISK, CTM_ADOPT_USED_LOOPBACK, CTM_ADOPT_FOREGROUND, CTM_ADOPT_FORKED: set by
  *   the module; see CTM_TIE_*.
@@ -2296,10 +2296,13 @@ struct ctm_arbiter {
  * @CTM_HOME_SAVED: report that the changes up to @serial are on disk, or why not (@error)
  * @CTM_HOME_PARK: kill the suspended process @gpid without an exit record. It stays listed until
  *                 CTM_IOC_RESTORE, with CAP_SYS_ADMIN, brings it back with its own restrictions.
- *                 A @count of 1 has the effect of CTM_TARGET_IF_SAVED.
+ *                 A @count of 1 has the effect of CTM_TARGET_IF_SAVED. With 0, a process whose
+ *                 checkpoint lacks a signal gets CTM_ADOPT_FILE_LOSS.
  * @CTM_HOME_GIVE_UP: end the parked process @gpid with CTM_END_HOST_LOST
  * @CTM_HOME_GUARD: note that the process with the pid @count holds the file locks of the parked
  *                  process @gpid. Its restorer may take them with CTM_IOC_TAKE_LOCK.
+ * @CTM_HOME_SAVING: set the enum ctm_saving of @gpid to @count. It lasts until the caller exits or
+ *                   the process leaves this node.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
@@ -2321,12 +2324,27 @@ enum ctm_home_op {
 	CTM_HOME_PARK		= 5,
 	CTM_HOME_GIVE_UP	= 6,
 	CTM_HOME_GUARD		= 7,
+	CTM_HOME_SAVING		= 8,
 	CTM_HOME_DESCRIBE	= 20,
 	CTM_HOME_EXAMINE	= 21,
 	CTM_HOME_TURN		= 22,
 	CTM_HOME_ADOPT		= 23,
 	CTM_HOME_FORWARD	= 24,
 	CTM_HOME_SEEK		= 25,
+};
+
+/**
+ * enum ctm_saving - which requests wait while continuumd saves a process to disk
+ * @CTM_SAVING_NONE: none
+ * @CTM_SAVING_BEGUN: SUSPEND, except root's with CTM_TARGET_SAVING or CTM_TARGET_IF_SAVED
+ * @CTM_SAVING_FINAL: also RESUME and all signals but SIGKILL, because no other checkpoint follows
+ *
+ * A request that still waits when its time is up fails with ETIMEDOUT.
+ */
+enum ctm_saving {
+	CTM_SAVING_NONE		= 0,
+	CTM_SAVING_BEGUN	= 1,
+	CTM_SAVING_FINAL	= 2,
 };
 
 /* What keeps a process from getting another home. */

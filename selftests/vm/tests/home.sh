@@ -397,13 +397,13 @@ home_forgets_and_restarts() {
 }
 
 # home_restarts_with COMMAND: restart n1's daemon. It runs the shell COMMAND after the first image of
-# each job that it parks, with the GPID in $2.
+# each job that it parks, with the GPID in $2. With EACH=1, it does so after each image.
 home_restarts_with() {
 	local status=0
 
 	on n1 sh -c 'mkdir "$1" && cp "$0" "$1" && printf "%s\n" "#!/bin/sh" "ctl=$1/continuumctl" \
-		"\$ctl \"\$@\" || exit" "[ \$1 = checkpoint ] && mkdir $1/\$2 2>/dev/null || exit 0" "$2" >"$1/hook" &&
-		chmod 755 "$1/hook" && mount --bind "$1/hook" "$0"' "$ctl" "/tmp/hook.$count" "$1" || return
+		"\$ctl \"\$@\" || exit" "[ \$1 = checkpoint ] && mkdir $3 $1/\$2 2>/dev/null || exit 0" "$2" >"$1/hook" &&
+		chmod 755 "$1/hook" && mount --bind "$1/hook" "$0"' "$ctl" "/tmp/hook.$count" "$1" ${EACH:+-p} || return
 	home_stops || { status=1; on n1 tail /var/log/continuum/continuumd.log; }
 	on n1 umount "$ctl" && on n1 rm -r "/tmp/hook.$count" && ctl n1 up && all_alive && return $status
 }
@@ -438,6 +438,33 @@ test_home_parks_signals() {
 	home_counter --pin && resumed=$GPID && as n1 "$ctl" suspend "$GPID" && home_counter --pin &&
 		home_restarts_with "if [ \$2 = $GPID ]; then \$ctl kill -s USR1 \$2; else \$ctl resume \$2; fi" &&
 		home_status 7 && GPID=$resumed && home_finds "n1 running" && home_ends
+}
+
+# home_counts_signals: start a job that logs each SIGRTMIN, and exits with 0 at SIGRTMIN + 1. Sets GPID.
+home_counts_signals() {
+	GPID=$(as n1 "$ctl" run -d --pin -- python3 -Suc 'import signal
+signal.pthread_sigmask(signal.SIG_BLOCK, {34, 35}); print("ready")
+while signal.sigwait({34, 35}) == 34: print("got")') && poll 120 has_logged ready
+}
+
+test_home_parks_signal_stream() {
+	local confirmed=$SHARED/confirmed.$count
+
+	home_counts_signals && EACH=1 home_restarts_with "! \$ctl kill -s 34 \$2 || echo got >>$confirmed" &&
+		home_finds "n1 running" && as n1 "$ctl" kill -s 35 "$GPID" && home_status 0 &&
+		diff <(echo ready; on n1 cat "$confirmed") <(as n1 "$ctl" logs "$GPID")
+}
+
+test_home_parks_direct_signals() {
+	home_counts_signals && EACH=1 home_restarts_with "pkill -34 -u $USER -x python3" &&
+		home_finds "n1 running" && as n1 "$ctl" kill -s 35 "$GPID" && home_status 135
+}
+
+test_home_parks_suspend() {
+	local said=$SHARED/said.$count
+
+	home_counter --pin && home_restarts_with "! \$ctl suspend \$2 2>$said" &&
+		on n1 grep 'saving it to disk' "$said" && home_finds "n1 running" && home_ends
 }
 
 # ---- crashes during migrations ----
@@ -659,6 +686,9 @@ home_tests() {
 	add -                "home: a job that arrives during the saving is saved too" test_home_parks_arrival
 	add -                "home: a host that shuts down waits for the home" test_home_is_awaited
 	add -                "home: a signal and a resume during the saving take effect" test_home_parks_signals
+	add debug            "home: no confirmed signal is lost in the saving" test_home_parks_signal_stream
+	add -                "home: a kill(2) that the saving loses changes the status 0" test_home_parks_direct_signals
+	add -                "home: a suspend during the saving is not confirmed" test_home_parks_suspend
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
