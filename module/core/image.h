@@ -426,6 +426,34 @@ enum ctm_seek {
 };
 
 /**
+ * ctm_name_hash() - identify an entry of a directory
+ * @name: its name
+ * @len: the length of @name
+ *
+ * This is FNV-1a with a step of MurmurHash3's finalizer. Without that step, different sets of
+ * similar names often have the same sum.
+ *
+ * Return: A value other than 0.
+ */
+static inline __u64 ctm_name_hash(const char *name, unsigned int len)
+{
+	__u64 hash = 0xcbf29ce484222325ull;
+
+	while (len--)
+		hash = (hash ^ (__u8)*name++) * 0x100000001b3ull;
+	hash = (hash ^ hash >> 33) * 0xff51afd7ed558ccdull;
+	return (hash ^ hash >> 33) | 1;
+}
+
+#define CTM_NO_NAMES	(1ull << 61)
+
+/* Add @hash to @sum, which begins as CTM_NO_NAMES. The result is a valid size, and not 0. */
+static inline __u64 ctm_name_sum(__u64 sum, __u64 hash)
+{
+	return (sum + hash) % CTM_NO_NAMES + CTM_NO_NAMES;
+}
+
+/**
  * struct ctm_rec_text - what the kernel has generated of a text, and the process has not read yet
  * @pos: the position of the open file
  * @fd: its descriptor in the present member
@@ -442,6 +470,9 @@ struct ctm_rec_text {
  *      u[1] is 1 + the uid that must own the file, unless root does; 0
  *      skips this check. If handle is not 0, the home node keeps the file open for the view, and
  *      path is only for messages; u[2] is then 1 if a copy in local_paths may be used instead.
+ *      A directory may count its entries, so that pos holds only while it does not change. Unless
+ *      they are 0, u[3] is then the ctm_name_hash() of its next entry, and size is the
+ *      ctm_name_sum() of those before it. The restorer must find one of them, unless u[2] is 1.
  * @CTM_FILE_HOME: A file that stays on the home node; pass handle to CTM_IOC_LAND_FILE. In a
  *      checkpoint, handle must be a CTM_STREAM(). In an increment, u[0] is then the handle of the
  *      remote file that it stands for, or else u[1] is its inode number at home. In a migration,

@@ -120,6 +120,8 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 	case CTM_FILE_PATH:
 		r->u[0] = o->at_end ? CTM_SEEK_END : ctm_text_position(o->file);
 		r->u[2] = o->copy_will_do;
+		r->u[3] = o->next_name;
+		r->size = o->names_before;
 		return 0;
 	case CTM_FILE_MAPPED:
 		r->u[0] = o->ident && o->ident->flags & CTM_IDENT_MAPPED;

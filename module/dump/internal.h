@@ -388,6 +388,8 @@ struct ctm_segment {
  * @carries: it is a socket with descriptors in its receive queue
  * @at_end: PATH: it is a directory that has been read to the end
  * @shift: PATH: what a new open of that directory has to add to its position
+ * @next_name: PATH: identifies its next entry, or 0; see CTM_FILE_PATH
+ * @names_before: PATH: the same for the entries before that
  * @unsure: an outside process appeared to hold it or its other end
  * @saved_sock: it is a socket that saved_sock.c records
  * @sock: its description, once ctm_saved_socks_prepare() has it
@@ -426,7 +428,7 @@ struct ctm_open {
 	bool at_end;
 	bool unsure;
 	bool saved_sock;
-	u64 shift;
+	u64 shift, next_name, names_before;
 	struct ctm_sock_state *sock;
 	char refused[96];
 };

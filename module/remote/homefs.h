@@ -92,9 +92,9 @@ long ctm_homefs_assign(struct file *f, u64 gpid);
  * @f: open regular file or directory. For one of a view, home's file system counts.
  *
  * Context: Sleeps. The relay answers without asking home.
- * Return: CTM_HOMEFS_FUSE, CTM_HOMEFS_SMB or 0.
+ * Return: CTM_HOMEFS_FUSE, CTM_HOMEFS_SMB, 0, or -errno if a view does not tell.
  */
-u32 ctm_homefs_kind(struct file *f);
+int ctm_homefs_kind(struct file *f);
 
 /**
  * ctm_homefs_path() - ask home for the present path of a file of the view

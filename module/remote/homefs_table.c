@@ -141,14 +141,15 @@ static u32 kind_of(const struct super_block *sb)
 	       ctm_magic_is_smb(sb->s_magic) ? CTM_HOMEFS_SMB : 0;
 }
 
-u32 ctm_homefs_kind(struct file *f)
+int ctm_homefs_kind(struct file *f)
 {
 	struct super_block *sb = file_inode(f)->i_sb;
+	long kind;
 
-	if (ctm_fs_view(sb))
-		return max(f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_KIND, 0), 0l) &
-		       (CTM_HOMEFS_FUSE | CTM_HOMEFS_SMB);
-	return kind_of(sb);
+	if (!ctm_fs_view(sb))
+		return kind_of(sb);
+	kind = f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_KIND, 0);
+	return kind < 0 ? -EIO : kind & (CTM_HOMEFS_FUSE | CTM_HOMEFS_SMB);
 }
 
 static u32 mount_state(const struct file *f)

@@ -12,9 +12,9 @@
 #include <linux/namei.h>
 #include <linux/pid_namespace.h>
 #include <linux/slab.h>
-#include <linux/xxhash.h>
 
 #include "compat/compat.h"
+#include "core/image.h"
 #include "process/deadline.h"
 #include "process/origin.h"
 #include "remote/file_internal.h"
@@ -162,7 +162,7 @@ struct dir_probe {
 static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
 		       unsigned int type)
 {
-	container_of(ctx, struct dir_probe, ctx)->name = xxh64(name, len, 0) | 1;
+	container_of(ctx, struct dir_probe, ctx)->name = ctm_name_hash(name, len);
 	return false;
 }
 
@@ -171,7 +171,7 @@ static bool has_same_place(struct file *new, struct file *old)
 {
 	struct dir_probe was = { .ctx.actor = note_entry }, is = was;
 	bool lists = S_ISDIR(file_inode(old)->i_mode) && old->f_pos && !(new->f_mode & FMODE_PATH);
-	u32 kind = lists ? ctm_homefs_kind(old) : 0;
+	int kind = lists ? ctm_homefs_kind(old) : 0;
 
 	if (kind != CTM_HOMEFS_FUSE)
 		return !kind;		/* a look ahead would make SMB start a new list */

@@ -99,9 +99,22 @@ bool reboot_needs_saving(int device, const struct ctm_info *p)
 	return has_finding(device, p, "save: ");
 }
 
+static int passing;
+
+/* See module/dump/dir.c.  The process may close such a directory at any moment. */
+static void count_passing(const struct ctm_info *p, const char *what)
+{
+	(void)p;
+	passing += !!strstr(what, "that it is reading");
+}
+
 bool reboot_can_save(int device, const struct ctm_info *p)
 {
-	return !read_findings(device, p, "unsaved: ", NULL);
+	int count;
+
+	passing = 0;
+	count = read_findings(device, p, "unsaved: ", count_passing);
+	return count == passing;
 }
 
 void reboot_kept_files(int device, const struct ctm_info *p,

@@ -347,12 +347,17 @@ void other_close(struct file_obj *f)
 }
 
 /* Open the file behind @fd a second time, through /proc. */
-static void open_again(struct restore *r, struct file_obj *f, int fd, unsigned int oflags)
+static long reopen(int fd, unsigned int oflags)
 {
 	char path[32];
 
 	text_format(path, sizeof(path), "/proc/self/fd/%d", fd);
-	f->fd = temp_move(r, restore_must(r, sys_open(path, oflags & (O_ACCMODE | O_NONBLOCK)),
+	return sys_open(path, oflags);
+}
+
+static void open_again(struct restore *r, struct file_obj *f, int fd, unsigned int oflags)
+{
+	f->fd = temp_move(r, restore_must(r, reopen(fd, oflags & (O_ACCMODE | O_NONBLOCK)),
 					  "file: open again"));
 }
 
@@ -431,13 +436,11 @@ static long fifo_open(struct restore *r, const struct ctm_rec_file *rec)
 /* Create an anonymous pipe, and open it for reading and writing. */
 static long pipe_open(struct restore *r)
 {
-	char name[32];
 	int fds[2];
 	long fd;
 
 	restore_must(r, SYS(pipe2, fds, O_CLOEXEC), "pipe");
-	text_format(name, sizeof(name), "/proc/self/fd/%d", fds[0]);
-	fd = restore_must(r, sys_open(name, O_RDWR | O_CLOEXEC), "pipe: open again");
+	fd = restore_must(r, reopen(fds[0], O_RDWR | O_CLOEXEC), "pipe: open again");
 	SYS(close, fds[0]);
 	SYS(close, fds[1]);
 	return fd;
@@ -922,6 +925,66 @@ static bool text_seek(int fd, const struct ctm_rec_file *rec)
 	return got >= 0;
 }
 
+/* What getdents64(2) returns. */
+struct dir_entry {
+	__u64 ino, next;
+	__u16 size;
+	__u8 type;
+	char name[];
+};
+
+/*
+ * Read @dir from the position @at, to where @rec continues.  If @at is not 0, try only that entry.
+ * Return the position, or -ESTALE.
+ */
+static long find_place(int dir, const struct ctm_rec_file *rec, __u64 at)
+{
+	__u64 buffer[512], sum = CTM_NO_NAMES;
+	bool only = at;
+	long got;
+
+	if (SYS(lseek, dir, at, 0) < 0)
+		return -ESTALE;
+	while ((got = SYS(getdents64, dir, buffer, sizeof(buffer))) > 0) {
+		for (long used = 0; used < got; ) {
+			const struct dir_entry *e = (const void *)((char *)buffer + used);
+			__u64 hash = ctm_name_hash(e->name, strlen(e->name));
+
+			/* Further on, it may have been made again, and have a new place. */
+			if (hash == rec->u[3])
+				return at <= rec->pos || rec->pos > __UINT32_MAX__ ? (long)at : -ESTALE;
+			if (only)
+				return -ESTALE;
+			sum = ctm_name_sum(sum, hash);
+			at = e->next;
+			if (sum == rec->size)
+				return at;
+			used += e->size;
+		}
+	}
+	return -ESTALE;
+}
+
+/* The directory may have changed since the checkpoint.  Another open file takes the search. */
+static __u64 dir_position(struct restore *r, int fd, const struct ctm_rec_file *rec)
+{
+	long dir, pos;
+
+	if (!rec->u[3] && !rec->size)
+		return rec->pos;
+	if (rec->size == CTM_NO_NAMES)	/* none of the entries that it has read was left */
+		return 0;
+	dir = restore_must(r, reopen(fd, O_RDONLY | O_DIRECTORY), "directory %s", rec->path);
+	pos = rec->size ? -ESTALE : find_place(dir, rec, rec->pos);
+	if (pos < 0)
+		pos = find_place(dir, rec, 0);
+	SYS(close, dir);
+	if (pos < 0 && !rec->u[2])
+		restore_fail(r, ESTALE, "a directory that has changed where it was read (--force may miss entries): %s",
+			     rec->path);
+	return pos < 0 ? rec->pos : (__u64)pos;
+}
+
 /*
  * SMB and many FUSE servers number the entries of a directory when it is first read. That must be
  * now, before the process removes the entries that it has in its buffer. This call takes none.
@@ -945,15 +1008,19 @@ static void pin_position(struct restore *r, int fd, __u64 pos)
 
 static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_file *rec)
 {
+	/* With a handle, it has stayed open at home and has its list. */
+	bool lists = rec->kind == CTM_FILE_PATH && (rec->mode & S_IFMT) == S_IFDIR && !rec->handle;
+	__u64 pos;
+
 	restore_must(r, SYS(fcntl, fd, F_SETFL, rec->oflags & FLAGS_SET & ~FASYNC),
 		     "file %u %s: flags", rec->id, rec->path);
 	if (rec->kind == CTM_FILE_PATH && rec->u[0] && (dir_end(r, fd, rec->path) || text_seek(fd, rec)))
 		return;
-	if (rec->pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
-		restore_must(r, SYS(lseek, fd, rec->pos, 0), "file %u %s: position", rec->id, rec->path);
-	/* With a handle, it has stayed open at home and has its list. */
-	if (rec->pos && rec->kind == CTM_FILE_PATH && (rec->mode & S_IFMT) == S_IFDIR && !rec->handle)
-		pin_position(r, fd, rec->pos);
+	pos = lists ? dir_position(r, fd, rec) : rec->pos;
+	if (pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
+		restore_must(r, SYS(lseek, fd, pos, 0), "file %u %s: position", rec->id, rec->path);
+	if (pos && lists)
+		pin_position(r, fd, pos);
 }
 
 static void obj_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec)
@@ -1176,12 +1243,10 @@ bool files_guard(struct restore *r, __u32 id, bool shared)
 int files_map_read_only(struct restore *r, __u32 id)
 {
 	const struct file_obj *f = obj_of(r, id);
-	char path[32];
 
 	if (f->kind != CTM_FILE_MEMFD)
 		restore_fail(r, EBADMSG, "file %u: not a memfd", id);
-	text_format(path, sizeof(path), "/proc/self/fd/%d", f->fd);
-	return (int)restore_must(r, sys_open(path, O_RDONLY), "file %u: open for reading", id);
+	return (int)restore_must(r, reopen(f->fd, O_RDONLY), "file %u: open for reading", id);
 }
 
 int files_map(struct restore *r, __u32 id)

@@ -523,10 +523,12 @@ static long list_entries(struct file *file, int fd, off_t offset, size_t room)
 /*
  * If a directory changes while a batch of the server's is read in part, the SMB client starts a new
  * list and skips entries. A program's buffer takes a whole batch, but a FUSE reply does not.
+ * The module opens a directory with O_SYNC to find the names around a position.
  */
-static bool is_on_smb(const struct file *file)
+static bool is_listed_at_home(const struct file *file)
 {
-	return file && file->record.kind << FILE_KIND_SHIFT == CTM_HOMEFS_SMB;
+	return file && file->record.kind << FILE_KIND_SHIFT == CTM_HOMEFS_SMB &&
+	       !(file->record.flags & O_SYNC);
 }
 
 static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
@@ -540,7 +542,7 @@ static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 	if (fd < 0)
 		return;
 	size = size < sizeof(buffer) / 2 ? size : sizeof(buffer) / 2;
-	got = is_on_smb(file_of(info->fh)) ? -CTM_VIEW_RECALL :
+	got = is_listed_at_home(file_of(info->fh)) ? -CTM_VIEW_RECALL :
 	      file_check_listing(file_of(info->fh), offset);
 	/*
 	 * All that is read must fit, and an entry grows from 24 bytes to 32 at worst. The module's

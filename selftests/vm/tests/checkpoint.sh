@@ -583,6 +583,20 @@ test_listing_on_fuse() {
 		allow_step 2 && bring_back n1 && ends_with_7 && becomes 1 'ready 0' logged_lines
 }
 
+# thins_out head|tail COUNT: another program removes the first or last files that $DIR lists.
+thins_out() { as n1 sh -c 'cd $0; ls -U | $1 -n $2 | xargs rm' "$DIR" "$@"; }
+
+# The job has seven more entries in its buffer. Some of them go, and some that it has not read.
+test_listing_changes_later() {
+	lists_on_fuse && keep && put_down && thins_out head 5 && thins_out tail 20 && allow_step 2 &&
+		bring_back n1 && ends_with_7 && becomes 1 'ready 0' logged_lines
+}
+
+test_listing_loses_place() {
+	lists_on_fuse && keep && put_down && thins_out head 200 && allow_step 2 && ! bring_back n1 &&
+		restore_said "has changed where it was read.*$DIR" && bring_back n1 --force && ends_with_7
+}
+
 # test_listing_comes_home [FILES]: with so few, a checkpoint reads all that are not in the job's buffer.
 test_listing_comes_home() {
 	lists_on_fuse n2 "${1:-}" && { [ -z "${1:-}" ] || keep; } && move n1 && move n2 && move n1 && allow_step 2 && ends_with_7 &&
@@ -590,14 +604,15 @@ test_listing_comes_home() {
 }
 
 test_listing_on_users_fuse() {
-	local status=0
+	local mode status=0
 
-	step_dirs && on n1 sh -c 'modprobe fuse; install -d -o "$1" $0.real; chmod 666 /dev/fuse' "$DIR" "$USER" &&
+	step_dirs && mode=$(on n1 sh -c 'modprobe fuse; stat -c %a /dev/fuse') &&
+		on n1 sh -c 'install -d -o "$1" $0.real; chmod 666 /dev/fuse' "$DIR" "$USER" &&
 		as n1 sh -c 'bindfs --no-allow-other $0.real $0 && cd $0 && touch $(seq -f %0200g 300)' "$DIR" || return
 	GPID=$(as n1 "$ctl" run -d -- python3 -Suc "import os, time
 entries = os.scandir('$DIR'); next(entries); print('ready'); time.sleep(1000)") && poll 120 has_logged ready &&
 		says_and_fails "user's FUSE mount" ctl n1 checkpoint "$GPID" "$SHARED/image.$count.root" && keep || status=1
-	put_down && poll 30 on n1 umount "$DIR" && return $status
+	on n1 chmod "$mode" /dev/fuse && put_down && poll 30 on n1 umount "$DIR" && return $status
 }
 
 checkpoint_tests() {
@@ -660,6 +675,8 @@ checkpoint_tests() {
 	add debug            "restored: a directory on FUSE that shrinks while it is read" on_locking_fuse test_listing_on_fuse
 	add -                "restored: a directory on FUSE whose next entries are gone" on_locking_fuse test_listing_on_fuse 20
 	add debug            "restored: a directory on home's FUSE mount, saved on another node" on_locking_fuse test_listing_on_fuse 0 n2
+	add -                "restored: a directory on FUSE that has changed since" on_locking_fuse test_listing_changes_later
+	add -                "restore refuses to guess a position on FUSE" on_locking_fuse test_listing_loses_place
 	add debug            "a job comes home while it empties a directory on FUSE" on_locking_fuse test_listing_comes_home
 	add -                "a job comes home after a checkpoint has read to the end of a directory on FUSE" on_locking_fuse test_listing_comes_home 150
 	add -                "checkpoint: root does not guess a position on a user's FUSE mount" test_listing_on_users_fuse

@@ -433,26 +433,52 @@ static bool has_new_name(const struct saved_journal *j, ssize_t at, const char *
 	return false;
 }
 
+/* If @a has taken a name away, store that in @path and return its directory until the next call. */
+static const char *directory_of_removal(const struct ctm_append *a, char path[CTM_PATH_MAX + 1])
+{
+	static char copy[CTM_PATH_MAX + 1];
+
+	if (a->kind != CTM_CHANGE_REMOVE && a->kind != CTM_CHANGE_RENAME)
+		return NULL;
+	snprintf(path, CTM_PATH_MAX + 1, "%.*s", (int)a->path_len, a->path);
+	return dirname(strcpy(copy, path));
+}
+
 /* An entry that the restore puts back gets another position in its directory. */
 static int check_listings(const struct restoring *r)
 {
-	char path[CTM_PATH_MAX + 1], copy[sizeof(path)];
+	char path[CTM_PATH_MAX + 1];
 
 	if (r->force || !has_local_journal(r))
 		return 0;
 	for (ssize_t i = 0; i < r->changes.count; i++) {
-		const struct ctm_append *a = r->changes.entry[i];
-		const char *directory;
+		const char *directory = directory_of_removal(r->changes.entry[i], path);
 
-		if (a->kind != CTM_CHANGE_REMOVE && a->kind != CTM_CHANGE_RENAME)
-			continue;
-		snprintf(path, sizeof(path), "%.*s", (int)a->path_len, a->path);
-		directory = dirname(strcpy(copy, path));
-		if (is_position_fragile(directory, saved_files_listed_in(&r->saved, directory)) &&
+		if (directory &&
+		    is_position_fragile(directory, saved_files_listed_in(&r->saved, directory)) &&
 		    !has_new_name(&r->changes, i, path))
 			return refuse_listing(directory, "once its files are back; it may miss entries with");
 	}
 	return 0;
+}
+
+/*
+ * The restorer finds the place in a directory on FUSE or SMB by the next name, or by the sum of the
+ * earlier ones.  After entries have been put back, only the sum proves that the order fits.
+ */
+static void edit_listing(const struct restoring *r, struct ctm_rec_file *f)
+{
+	char path[CTM_PATH_MAX + 1];
+
+	if (f->kind != CTM_FILE_PATH || !S_ISDIR(f->mode))
+		return;
+	f->u[2] = r->force;
+	for (ssize_t i = 0; !r->force && f->size && f->u[3] && i < r->changes.count; i++) {
+		const char *directory = directory_of_removal(r->changes.entry[i], path);
+
+		if (directory && strlen(directory) == f->path_len && !memcmp(directory, f->path, f->path_len))
+			f->u[3] = 0;
+	}
 }
 
 static void forbid_success(struct ctm_rec_head *head, const char *why)
@@ -559,6 +585,7 @@ static int send_records(struct restoring *r)
 			share_again(r, rec);
 			if (r->streams)
 				tell_own_offset(f);
+			edit_listing(r, f);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
 		error = rec->type == CTM_REC_END ? send_copies(r, (void *)(rec + 1)) : 0;
