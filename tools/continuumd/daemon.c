@@ -390,6 +390,7 @@ static void reap_children(void)
 		disk_reaped(pid);
 		arbiter_reaped(pid);
 		helper_reaped(pid);
+		record_reaped(pid, status);
 	}
 	finish_if_quiet();
 }

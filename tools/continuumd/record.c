@@ -31,6 +31,7 @@
 #include "park.h"
 #include "record.h"
 #include "rehome.h"
+#include "results.h"
 #include "temporary.h"
 
 #define SAVE_MS		1000
@@ -200,13 +201,14 @@ static int save_changes(__u64 *serial)
 		arg.count = BATCH;
 		if (call(record.source.fd, &arg))
 			return begun ? database_end(-EIO) : -EIO;
-		if (!begun && (arg.count || record.starts || !record.complete)) {
+		if (!begun && (arg.count || record.starts || !record.complete || results_are_due())) {
 			begun = true;
 			result = database_begin(!record.complete) ?: put_starts();
+			result = results_put_due(result);
 			known = record.starts;
 		}
 		for (__u32 i = 0; i < arg.count; i++) {
-			result = result ?: database_put_entry(&entries[i]);
+			result = results_put_entry(&entries[i], result);
 			follow_up(&entries[i]);
 		}
 	} while (arg.count == BATCH);
@@ -260,7 +262,14 @@ int record_save(void)
 		drop_starts();
 	saved.error = (__u32)-result;
 	call(record.source.fd, &saved);
+	results_sync();
 	return result;
+}
+
+void record_reaped(pid_t pid, int status)
+{
+	if (results_reaped(pid, status) && record.source.fd >= 0)
+		record_save();
 }
 
 void record_started(const struct client *client, __u64 gpid, bool detached)
@@ -396,6 +405,8 @@ void record_stop(void)
 {
 	if (record.source.fd < 0)
 		return;
+	record_save();
+	results_finish();
 	record_save();
 	timer_cancel(&record.timer);
 	loop_remove(&record.source);

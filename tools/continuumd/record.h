@@ -35,6 +35,9 @@ void record_stop(void);
 /* Save all changes now.  Returns 0 or -errno; a failure is logged, and tried again later. */
 int record_save(void);
 
+/* Call this for each child of the daemon that has exited. */
+void record_reaped(pid_t pid, int status);
+
 /**
  * record_started() - remember who has started a process
  * @client: the owner

@@ -521,6 +521,23 @@ test_home_unsynced_exit() {
 		poll 60 fails on n2 pgrep -u "$USER" -x sh && eval "$3" && home_status "$1"
 }
 
+# home_result NAME [OPTION...]: a job writes /local/NAME.$count, and ends with 0. Sets GPID.
+home_result() {
+	GPID=$(as n1 "$ctl" run -d "${@:2}" -- sh -c 'seq 100000 >$0' "/local/$1.$count") && home_status 0
+}
+
+home_has_result() { on n1 sh -c 'seq 100000 | cmp - $0' "/local/$1.$count"; }
+
+# The crash may come before the sync for the last job. Its status must then tell.
+test_home_synced_exit() {
+	local here away status=0
+
+	needs_disks && home_result here && here=$GPID && home_result away --to n2 && away=$GPID &&
+		sleep $((5 * SLOW)) && home_result last && lab crash n1 && boots n1 || return
+	GPID=$here home_status 0 && home_has_result here && GPID=$away home_status 0 && home_has_result away &&
+		{ home_status 135 || { home_status 0 && home_has_result last; }; }
+}
+
 home_objects() { fails ctl n1 "${@:2}" >"$work/said" 2>&1 && grep "$1" "$work/said"; }
 
 test_home_check_silent() {
@@ -698,6 +715,7 @@ home_tests() {
 	add slow             "home: a reboot waits for a slow migration" test_home_slow_drain n2 20ms
 	add slow             "home: a reboot saves a job whose migration is too slow" test_home_slow_drain n1 100ms
 	add slow             "home: a job ends after a crash that has lost its result" test_home_unsynced_exit 135 'crash n1' 'boots n1'
+	add slow             "home: a crash after the end of a job keeps its result" test_home_synced_exit
 	add slow             "home: a job ends during a cut, and keeps its result" test_home_unsynced_exit 0 'net n2 cut' 'lab net n2 heal && all_alive'
 	add -                "home: drain names a silent host and a dead daemon" test_home_check_silent
 	add slow             "home: buffered output that home refuses changes the status 0" test_home_refused_output
