@@ -268,6 +268,27 @@ test_batch() {
 		has_lines "$DIR/said" '' && on n1 test ! -e "$DIR/state"
 }
 
+# shared_batch NODE: run a job whose state and output are on 9p, where each node has its own locks.
+shared_batch() {
+	as "$1" sh -c 'echo $$ >"$0/pid.$1"; shift; exec "$@" >>"$0/out"' "$DIR" "$1" \
+		"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP"
+}
+
+# second_batch STATUS PATTERN
+second_batch() {
+	shared_batch n2 2>"$work/said"
+	[ $? = "$1" ] && grep "$2" "$work/said" || { cat "$work/said"; return 1; }
+}
+
+test_batch_two_nodes() {
+	step_dirs && DIR=$SHARED/batch.$count && as n1 mkdir "$DIR" || return
+	shared_batch n1 &
+	RUNNER=$!
+	has_lines "$DIR/out" 1 && second_batch 125 'in use by a batch command on n1' &&
+		as n1 sh -c 'kill -KILL $(cat $0/pid.n1)' "$DIR" && batch_exits 137 && allow_step 2 && allow_step 3 &&
+		second_batch 7 'starts again' && has_lines "$DIR/out" '1 1 2 3' && on n2 test ! -e "$DIR/state"
+}
+
 # At some limit of processes, the restore works and the deputy then lacks a thread.
 test_batch_deputy_fails() {
 	local limit
@@ -1004,6 +1025,7 @@ test_unlisted_shm() {
 batch_tests() {
 	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
+	add -     "batch: a second command on another node" test_batch_two_nodes
 	add -     "batch: the checkpoint stays if the deputy fails" test_batch_deputy_fails
 	add -     "batch: its whole unit gets SIGTERM" test_batch_unit_stopped
 	add wide  "batch: input from a pipe is read once" test_batch_piped_input

@@ -26,6 +26,7 @@
 #include <sys/wait.h>
 
 #include "batch_input.h"
+#include "batch_owner.h"
 #include "common/io.h"
 #include "common/journal_copy.h"
 #include "common/reboot.h"
@@ -191,6 +192,19 @@ static int lock_state(struct batch *b)
 	return RUN_FAILED;
 }
 
+static int own_state(const struct batch *b)
+{
+	char rival[HOST_NAME_MAX + 1];
+	int error = batch_owner_take(b->directory, rival);
+
+	errno = -error;
+	if (error != -EBUSY)
+		return error ? state_error(b, BATCH_OWNER) : DONE;
+	fail(error, "%s is in use by a batch command on %s: wait for that, or use another --state",
+	     b->state, printable_path(rival));
+	return RUN_FAILED;
+}
+
 /* The errors of other disks than that of the working directory may not concern the job. */
 static int sync_results(void)
 {
@@ -221,6 +235,7 @@ static int remove_state(const struct batch *b)
 	for (const char *const *name = state_files; *name; name++)
 		if (unlinkat(b->directory, *name, 0) && errno != ENOENT)
 			state_error(b, *name);
+	batch_owner_release();
 	fsync(b->directory);
 	close(b->lock);
 	rmdir(b->state);	/* unless the user has other files there */
@@ -670,6 +685,7 @@ static void requeue(const struct batch *b, const char *how)
 {
 	const char *const argv[] = { "sh", "-c", REQUEUE, how, NULL };
 
+	batch_owner_release();
 	flock(b->lock, LOCK_UN);	/* the next run may start before this one has ended */
 	if (getenv("SLURM_JOB_ID") && !run_program(b, "/bin/sh", argv, STDERR_FILENO))
 		fprintf(stderr,
@@ -833,31 +849,38 @@ static int take_signals(struct batch *b)
 	return b->signals < 0 ? (fail(-errno, "signalfd: %s", strerror(errno)), RUN_FAILED) : DONE;
 }
 
+static int run_batch(struct batch *b)
+{
+	bool resumes;
+	int status;
+
+	remove_matches(b, UNFINISHED);
+	b->oom_kills = count_oom_kills();
+	resumes = has_file(b, CHECKPOINT);
+	if (!resumes && errno != ENOENT)
+		return state_error(b, CHECKPOINT);
+	if (!resumes && has_file(b, COMMAND))
+		fprintf(stderr,
+			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
+	status = resumes ? check_checkpoint(b) :
+			   baseline_choose(b->cpu, &b->cpu_level) ?: write_command(b);
+	if (!status && begin_input(b, resumes)) {
+		b->deputy_status = W_EXITCODE(RUN_FAILED, 0);	/* like a restore that is refused */
+		return finish(b);
+	}
+	status = status ?: start_job(b, resumes);
+	if (status)
+		return status;
+	supervise(b);
+	return finish(b);
+}
+
 int command_batch(int argc, char **argv)
 {
 	static struct batch b;
-	int status = parse_batch(argc, argv, &b) ?: take_signals(&b) ?: lock_state(&b);
-	bool resumes;
+	int status = parse_batch(argc, argv, &b) ?: take_signals(&b) ?: lock_state(&b) ?:
+		     own_state(&b) ?: run_batch(&b);
 
-	if (status)
-		return status;
-	remove_matches(&b, UNFINISHED);
-	b.oom_kills = count_oom_kills();
-	resumes = has_file(&b, CHECKPOINT);
-	if (!resumes && errno != ENOENT)
-		return state_error(&b, CHECKPOINT);
-	if (!resumes && has_file(&b, COMMAND))
-		fprintf(stderr,
-			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
-	status = resumes ? check_checkpoint(&b) :
-			   baseline_choose(b.cpu, &b.cpu_level) ?: write_command(&b);
-	if (!status && begin_input(&b, resumes)) {
-		b.deputy_status = W_EXITCODE(RUN_FAILED, 0);	/* like a restore that is refused */
-		return finish(&b);
-	}
-	status = status ?: start_job(&b, resumes);
-	if (status)
-		return status;
-	supervise(&b);
-	return finish(&b);
+	batch_owner_release();
+	return status;
 }

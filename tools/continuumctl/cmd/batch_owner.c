@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The owner of a batch job's state directory; see batch_owner.h.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "batch_owner.h"
+#include "common/io.h"
+#include "continuumctl/util/ctl.h"
+#include "saved_files.h"
+
+#define BEAT_S		3
+#define SILENCE_MS	15000	/* then its owner counts as dead */
+#define LOOK_MS		250
+
+/* The contents of the file.  Their size is constant, so a full disk does not stop the counter. */
+struct claim {
+	char host[HOST_NAME_MAX + 8];
+	uint64_t boot, beats;
+};
+
+static struct {
+	pthread_mutex_t lock;
+	int directory;		/* -1 unless this process is the owner */
+	struct claim claim;
+	int64_t beat_ms;	/* when the file was last seen to be its own, or 0 */
+} owner = { .lock = PTHREAD_MUTEX_INITIALIZER, .directory = -1 };
+
+/* A network file system passes changes on at close(2), and looks for them at open(2). */
+static int read_claim(int directory, struct claim *claim)
+{
+	int fd = openat(directory, BATCH_OWNER, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+
+	memset(claim, 0, sizeof(*claim));
+	if (fd < 0)
+		return -errno;
+	read_full(fd, claim, sizeof(*claim));
+	claim->host[HOST_NAME_MAX] = '\0';
+	close(fd);
+	return 0;
+}
+
+static int write_claim(int directory, int flags)
+{
+	int fd = openat(directory, BATCH_OWNER, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | flags, 0600), error;
+
+	if (fd < 0)
+		return -errno;
+	owner.claim.beats++;
+	error = write_full(fd, &owner.claim, sizeof(owner.claim));
+	return close(fd) ? -errno : error;
+}
+
+/* This command was stopped or cut off for too long.  Its children and its job end with it. */
+static void die_if_replaced(void)
+{
+	static const char text[] = "continuumctl: a batch command on another node has taken the job over\n";
+	struct claim now;
+	int error = read_claim(owner.directory, &now);
+	bool was_silent = owner.beat_ms && monotonic_ms() >= owner.beat_ms + SILENCE_MS;
+	/* The other command may have ended by now.  Without a silence, the user has removed the file. */
+	bool replaced = error == -ENOENT || error == -ESTALE ? was_silent :
+			now.boot && now.boot != owner.claim.boot;
+
+	owner.beat_ms = error ? 0 : monotonic_ms();
+	if (!replaced)
+		return;
+	write_full(STDERR_FILENO, text, strlen(text));
+	_exit(RUN_FAILED);
+}
+
+static void *beat(void *unused)
+{
+	for (bool owns = true; owns; ) {
+		sleep(BEAT_S);
+		pthread_mutex_lock(&owner.lock);
+		owns = owner.directory >= 0;
+		if (owns) {
+			die_if_replaced();
+			write_claim(owner.directory, 0);
+		}
+		pthread_mutex_unlock(&owner.lock);
+	}
+	return unused;
+}
+
+/* The lock excludes a command of this boot, and an earlier boot of this node is over. */
+static bool is_alive(int directory, struct claim *now)
+{
+	const int64_t until = monotonic_ms() + SILENCE_MS;
+	struct claim first;
+
+	if (read_claim(directory, &first) || first.boot == owner.claim.boot ||
+	    !strcmp(first.host, owner.claim.host))
+		return false;
+	fprintf(stderr, "continuumctl: checking whether the job still runs on %s\n", printable_path(first.host));
+	while (monotonic_ms() < until) {
+		usleep(LOOK_MS * 1000);
+		if (read_claim(directory, now))
+			return false;
+		if (memcmp(&first, now, sizeof(first)))
+			return true;
+	}
+	return false;
+}
+
+/* Two nodes may find the owner dead at the same time.  The one that has written last wins. */
+static int take_over(int directory, struct claim *now)
+{
+	sigset_t interrupt, before;
+	int error;
+
+	sigemptyset(&interrupt);
+	sigaddset(&interrupt, SIGINT);
+	sigprocmask(SIG_UNBLOCK, &interrupt, &before);
+	error = is_alive(directory, now) ? -EBUSY : 0;
+	sigprocmask(SIG_SETMASK, &before, NULL);
+	error = error ?: write_claim(directory, O_CREAT);
+	if (error)
+		return error;
+	usleep(2 * LOOK_MS * 1000);
+	return read_claim(directory, now) ?: now->boot == owner.claim.boot ? 0 : -EBUSY;
+}
+
+int batch_owner_take(int directory, char rival[HOST_NAME_MAX + 1])
+{
+	struct claim other = { 0 };
+	pthread_t thread;
+	int error;
+
+	gethostname(owner.claim.host, HOST_NAME_MAX + 1);
+	owner.claim.boot = read_boot_id();
+	error = write_claim(directory, O_CREAT | O_EXCL);
+	if (error == -EEXIST)
+		error = take_over(directory, &other);
+	memcpy(rival, other.host, HOST_NAME_MAX + 1);
+	/* Without room for the file or a thread, the job is better off with only the lock. */
+	if (error && error != -ENOSPC && error != -EDQUOT)
+		return error;
+	owner.directory = directory;
+	owner.beat_ms = error ? 0 : monotonic_ms();
+	pthread_create(&thread, NULL, beat, NULL);
+	return 0;
+}
+
+void batch_owner_release(void)
+{
+	pthread_mutex_lock(&owner.lock);
+	if (owner.directory >= 0) {
+		die_if_replaced();
+		unlinkat(owner.directory, BATCH_OWNER, 0);
+	}
+	owner.directory = -1;
+	pthread_mutex_unlock(&owner.lock);
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Keeps batch commands on different nodes out of one state directory.
+ *
+ * Many shared file systems keep flock(2) locks only on each node. So the command also has a file
+ * with its host name and a counter, which it keeps raising. A command on another node that finds
+ * the file watches it for a while. That needs neither a common clock nor a cluster.
+ */
+#ifndef CONTINUUMCTL_BATCH_OWNER_H
+#define CONTINUUMCTL_BATCH_OWNER_H
+
+#include <limits.h>
+
+#define BATCH_OWNER	"continuum.owner"	/* a file in the state directory */
+
+/**
+ * batch_owner_take() - become the owner of a state directory
+ * @directory: the directory; the caller has its lock, and keeps it open
+ * @rival: with -EBUSY, receives the name of the node that has it
+ *
+ * Context: Waits up to 15 s if another node has had it last and has not released it. Starts a thread.
+ * Return: 0, -EBUSY, or another -errno.
+ */
+int batch_owner_take(int directory, char rival[HOST_NAME_MAX + 1]);
+
+/* Give the directory up, if this process has it. */
+void batch_owner_release(void);
+
+#endif /* CONTINUUMCTL_BATCH_OWNER_H */
