@@ -491,6 +491,9 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
 	if (r->started)
 		head->flags |= CTM_ADOPT_PIN;
+	if (r->was_cut[STDIN_FILENO] && !r->parked && !r->started && !r->streams)
+		fprintf(stderr, "continuumctl: the rest of its standard input is lost; it now reads %s\n",
+			r->detach ? "/dev/null" : "this command's");
 	if (!r->parked || !r->detach)
 		return;
 	/* A shell takes the failure of a read for the end of its input. */
@@ -638,10 +641,14 @@ static int begin_restore(struct restoring *r)
 	const struct image_head *head = &r->source.reader.head;
 	bool keeps_children = r->has_children && !r->as_new && !r->force;
 	struct ctm_info info;
-	int error;
+	int error = continuum_info(r->device, head->gpid, &info);
 
-	r->parked = !continuum_info(r->device, head->gpid, &info) &&
-		    info.state == CTM_STATE_SUSPENDED && !info.pid && info.host == info.home;
+	r->parked = !error && info.state == CTM_STATE_SUSPENDED && !info.pid && info.host == info.home;
+	/* A node that has lost its disk issues the GPID again. */
+	if (r->started && !error && info.uid != head->uid && info.uid != getuid()) {
+		r->as_new = true;
+		r->parked = false;
+	}
 	error = call_begin(r);
 	/* The lock of a batch job shows that its last run is over, or is just being ended. */
 	for (int i = 0; r->started && error == -EEXIST && i < ENDING_MS / POLL_MS; i++) {
