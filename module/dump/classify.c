@@ -923,6 +923,8 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_files *t,
 	else if (o->kind == CTM_FILE_HOME || (o->held && o->fd >= 0))
 		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path,
 			 o->locked ? ", which is locked" : "");
+	if (x->at_home)
+		ctm_explain_device(x, file_user_path(o->file)->dentry->d_sb);
 	if (x->at_home && (o->kind == CTM_FILE_HOME || o->held) && !o->refused[0])
 		ctm_explain_file_reboot(x, t, o->file, o->held, buf);
 	if (x->reboot && x->at_home && o->fd >= 0 && S_ISREG(file_inode(o->file)->i_mode) &&

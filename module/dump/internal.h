@@ -1083,6 +1083,9 @@ int ctm_use_creds_anew(struct ctm_dump *c);	/* a member's restorer saw no earlie
 bool ctm_task_may(struct task_struct *t, const struct path *path, int mask);
 /* Name an open file at home that the process has no right to open after a reboot. */
 void ctm_explain_file_denied(struct ctm_explain_ctx *x, struct file *f, char *buf);
+
+/* For a reboot, name a file system that the process uses, so that drain can check its mount. */
+void ctm_explain_device(struct ctm_explain_ctx *x, const struct super_block *sb);
 void ctm_explain_ns(struct ctm_explain_ctx *x);
 
 /* ---- the state of a dump, c->priv ---- */

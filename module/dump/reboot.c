@@ -254,6 +254,24 @@ static void note_offset(struct ctm_explain_ctx *x, const struct file *f)
 	ctm_note(x, "offset", "%x", (u32)(ctm_open_file_tag(f) + file_inode(f)->i_ino));
 }
 
+void ctm_explain_device(struct ctm_explain_ctx *x, const struct super_block *sb)
+{
+	struct task_struct *member = x->leader;
+	unsigned int i;
+
+	if (!x->reboot || !ctm_fs_holds_files(sb))
+		return;
+	for (i = 0; i < ARRAY_SIZE(x->devices) - 1 && x->devices[i]; i++)
+		if (x->devices[i] == sb->s_dev)
+			return;
+	if (x->devices[i] == sb->s_dev)
+		return;
+	x->devices[i] = sb->s_dev;
+	x->leader = x->top;	/* the line has nothing but the number */
+	ctm_note(x, "device", "%u:%u", MAJOR(sb->s_dev), MINOR(sb->s_dev));
+	x->leader = member;
+}
+
 void ctm_explain_file_reboot(struct ctm_explain_ctx *x, const struct ctm_files *t, struct file *f,
 			     bool in_view, char *buf)
 {
@@ -340,6 +358,7 @@ int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
 		ctm_note(x, "mended", SYSV);
 	}
 	while ((f = ctm_deputy_next_file(x->p, &handle))) {
+		ctm_explain_device(x, file_user_path(f)->dentry->d_sb);
 		ctm_explain_file_reboot(x, NULL, f, handle >= CTM_VIEW_HANDLE_FIRST, buf);
 		if (ctm_rfile_is_inherited(x->p, handle))
 			ctm_explain_file_denied(x, f, buf);

@@ -148,6 +148,8 @@ static void check_cwd(struct ctm_explain_ctx *x)
 	if (x->leader->fs)
 		get_fs_pwd(x->leader->fs, &pwd);
 	task_unlock(x->leader);
+	if (pwd.dentry && x->at_home)
+		ctm_explain_device(x, pwd.dentry->d_sb);
 	why = pwd.dentry && d_unlinked(pwd.dentry) ?
 	      ctm_dir_removed_refused(&pwd, x->leader) : NULL;
 	if (why)

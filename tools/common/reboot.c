@@ -9,11 +9,13 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "config.h"
 #include "lib/text.h"
 #include "reboot.h"
+#include "temporary.h"
 #include "temporary_store.h"
 
 #define MENDED		"mended: "
@@ -115,6 +117,36 @@ bool reboot_can_save(int device, const struct ctm_info *p)
 	passing = 0;
 	count = read_findings(device, p, "unsaved: ", count_passing);
 	return count == passing;
+}
+
+static struct list *devices;
+
+static void add_device(dev_t number)
+{
+	dev_t *item = list_grow(devices, sizeof(*item));
+
+	if (item)
+		*item = number;
+}
+
+static void parse_device(const struct ctm_info *p, const char *text)
+{
+	unsigned int major, minor;
+
+	(void)p;
+	if (sscanf(text, "%u:%u", &major, &minor) == 2)
+		add_device(makedev(major, minor));
+}
+
+void reboot_devices(int device, const struct ctm_info *p, struct list *numbers)
+{
+	char path[64], text[64] = "";
+
+	devices = numbers;
+	snprintf(path, sizeof(path), STARTED_DIR "/%llu", p->family);
+	if (readlink(path, text, sizeof(text) - 1) > 0)
+		add_device(strtoull(text, NULL, 10));
+	read_findings(device, p, "device: ", parse_device);
 }
 
 void reboot_kept_files(int device, const struct ctm_info *p,

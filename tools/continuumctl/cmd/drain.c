@@ -30,6 +30,8 @@
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
+#include "drain_mounts.h"
+#include "saved_files.h"
 
 #define LOOK_MS		200
 #define EXPLAIN_ROOM	65537
@@ -365,23 +367,47 @@ static bool is_parked_here(const struct parked *parked, uint64_t gpid)
 	return false;
 }
 
+static bool loses_mount(int device, const struct ctm_info *p, const struct list *manual)
+{
+	const struct manual_mount *m = manual->items;
+	char text[PATH_MAX + 80] = "";
+	struct list used = { 0 };
+
+	if (manual->count)
+		reboot_devices(device, p, &used);
+	for (size_t i = 0, at; i < manual->count; i++) {
+		for (at = 0; at < used.count && ((dev_t *)used.items)[at] != m[i].device; at++)
+			;
+		if (at == used.count)
+			continue;
+		snprintf(text, sizeof(text), "a file system that the boot does not mount (see fstab): %s",
+			 printable_path(m[i].path));
+		report_loss(p, text);
+	}
+	free(used.items);
+	return text[0];
+}
+
 static int check_losses(int device, const struct list *list, uint32_t node,
 			const struct parked *parked)
 {
 	unsigned int users = count_users(list, node), count = 0;
 	struct temporary_limits limits = temporary_share(users, beyond_reserve(parked->sum));
 	const struct ctm_info *p = list->items;
-	struct list stalled = { 0 };
+	struct list stalled = { 0 }, manual = { 0 };
 	struct daemon_reply stop;
 	int error = users ? ask_about_stop(0, 0, &stop) : 0;
 
 	/* Until the stop, the files and the checkpoints may grow. */
 	limits.bytes -= limits.bytes / 4;
+	drain_find_manual_mounts(&manual);
 	for (size_t i = 0; i < list->count; i++)
 		if (lives_at(&p[i], node))
 			count += reboot_losses_if(device, &p[i], is_parked_here(parked, p[i].gpid),
 						  report_loss) ||
-				 is_out_of_reach(&p[i]) || loses_files(&p[i], &limits, &stalled);
+				 is_out_of_reach(&p[i]) || loses_mount(device, &p[i], &manual) ||
+				 loses_files(&p[i], &limits, &stalled);
+	free(manual.items);
 	free(stalled.items);
 	fflush(stdout);
 	/* Even a daemon that does not drain (EBUSY) saves the temporary files. */
