@@ -31,6 +31,7 @@
 #include "trusted_path.h"
 
 #define BACK_DIR	"/run/continuum/back"	/* has an empty file for each family */
+#define GONE		".gone"		/* suffix of a mark there */
 #define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
 #define DEPTH_MAX	(CTM_KEPT_DEPTH + 4)
 #define SAMPLE_MAX	15	/* lasting files of each directory, besides the newest */
@@ -799,12 +800,19 @@ bool temporary_are_back(__u64 family)
 	return !access(back_path(family, path), F_OK);
 }
 
-void temporary_note_back(__u64 family)
+bool temporary_are_gone(__u64 family)
+{
+	char path[64];
+
+	return !access(strcat(back_path(family, path), GONE), F_OK);
+}
+
+void temporary_note_fate(__u64 family, bool back)
 {
 	char path[64];
 
 	/* A file server looks for it with the rights of its user. */
 	if (!mkdir(BACK_DIR, UNLISTED_MODE))
 		chmod(BACK_DIR, UNLISTED_MODE);
-	mknod(back_path(family, path), S_IFREG | 0644, 0);
+	mknod(strcat(back_path(family, path), back ? "" : GONE), S_IFREG | 0644, 0);
 }

@@ -156,7 +156,10 @@ bool temporary_was_restored(const char *path);
 /* Did all own files of this family come back after the last boot? */
 bool temporary_are_back(__u64 family);
 
-/* Record that they did. */
-void temporary_note_back(__u64 family);
+/* Has a shutdown removed one of them although the kernel has stayed up, as in a soft reboot? */
+bool temporary_are_gone(__u64 family);
+
+/* Record the first if @back is set, and else the second. */
+void temporary_note_fate(__u64 family, bool back);
 
 #endif /* COMMON_TEMPORARY_H */

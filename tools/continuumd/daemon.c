@@ -230,10 +230,12 @@ static void finish_terminating(void)
 	unsigned int away = 0;
 	char error[256];
 
-	if (machine_stops())
+	if (machine_stops()) {
+		temporary_note_shutdown();
 		node_abandon_protected(node);
-	else
+	} else {
 		away = node_count_dependent(node);
+	}
 	parked_offsets_report(node);
 	disk_release_reserve();
 	rejoin_save();
@@ -774,6 +776,7 @@ static int hold_locks(void)
 			!reboot_lacks_mount(NULL, disk) && !reboot_lacks_mount("/tmp", disk);
 
 	make_unlisted(RUN_DIR);
+	temporary_note_boot();
 	if (!access(STATE_DIR, F_OK))
 		park_guard_locks(&daemon_state.config, complete);
 	return 0;

@@ -36,6 +36,8 @@
 
 #define STORE_DIR	STATE_DIR "/temporary"
 #define LIST_DIR	STATE_DIR "/own-files"
+#define SHUTDOWN_MARK	"/run/continuum/shutdown"	/* only a soft reboot keeps it */
+#define SOFT_MARK	"/run/continuum/soft-reboot"	/* a boot has found the other mark */
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
 #define TIMEOUTS_MAX	3		/* of searches for jobs that are being parked */
 #define RESTORE_TRIES	3
@@ -332,7 +334,17 @@ void temporary_save(const struct config *config)
 	free(jobs);
 }
 
+void temporary_note_shutdown(void)
+{
+	mknod(SHUTDOWN_MARK, S_IFREG | 0600, 0);
+}
+
 /* ---- at the start ---- */
+
+void temporary_note_boot(void)
+{
+	rename(SHUTDOWN_MARK, SOFT_MARK);
+}
 
 static int restore_files(void *data)
 {
@@ -407,13 +419,17 @@ static uint64_t identify_mounts(void)
 	return sum;
 }
 
+/* A shutdown has removed temporary files although the kernel has stayed up. */
+static bool soft_reboot;
+
 /* Return true if the store is from an earlier boot. */
 static bool restore_store(bool *complete)
 {
 	static struct store_head store;
 	int error;
 
-	if (read_full(store_fd, &store, sizeof(store)) != sizeof(store) || store.boot == read_boot_id())
+	if (read_full(store_fd, &store, sizeof(store)) != sizeof(store) ||
+	    (store.boot == read_boot_id() && !soft_reboot))
 		return false;
 	error = restore_user(&store);
 	if (error)
@@ -441,7 +457,7 @@ static void restore_stores(bool remove)
 	close(mark);
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
-		any |= done != mounts && restore_store(&complete);
+		any |= (done != mounts || soft_reboot) && restore_store(&complete);
 		close(store_fd);
 		if (remove)
 			unlinkat(dirfd(list), e->d_name, 0);
@@ -491,46 +507,76 @@ bool temporary_were_lost(__u64 family)
 	return !access(list_path(family, LOST, path), F_OK);
 }
 
+/* Open the list of @family and its table.  Return true if the list is from an earlier boot. */
+static bool open_list(__u64 family)
+{
+	char path[80];
+	uint64_t boot = 0;
+
+	store_fd = open(list_path(family, "", path), O_RDONLY | O_CLOEXEC);
+	read_full(store_fd, &boot, sizeof(boot));
+	table = homefs_table(&(struct ctm_homefs){ .gpid = family });
+	return boot != read_boot_id();
+}
+
+/* The module still has the open files of a remote job, so copies cannot stand in for them. */
+static void look_for_soft_reboot(__u64 family, bool parked)
+{
+	char name[CONTINUUM_GPID_MAX];
+
+	continuum_gpid_print(family, name);
+	if (!open_list(family) && table >= 0 && work_on_list(find_listed, name)) {
+		soft_reboot = true;
+		if (!parked)
+			temporary_note_fate(family, false);
+	}
+}
+
 /* A parked job needs its list until it runs, because the node may crash before that. */
 static void check_list(__u64 family, bool parked)
 {
 	char path[80], lost[80], name[CONTINUUM_GPID_MAX];
-	uint64_t boot = 0;
-	bool booted, whole;
+	bool booted = open_list(family) || soft_reboot, whole;
 
-	store_fd = open(list_path(family, "", path), O_RDONLY | O_CLOEXEC);
-	read_full(store_fd, &boot, sizeof(boot));
-	booted = boot != read_boot_id();
-	table = homefs_table(&(struct ctm_homefs){ .gpid = family });
+	list_path(family, "", path);
 	continuum_gpid_print(family, name);
 	whole = !work_on_list(find_listed, booted ? name : NULL);
 	if (booted && whole && !temporary_were_lost(family))
-		temporary_note_back(family);
+		temporary_note_fate(family, true);
 	if (booted && !whole && table >= 0)
 		rename(path, list_path(family, LOST, lost));
 	else if (!parked)
 		unlink(path);
-	close(table);
-	close(store_fd);
 }
 
-void temporary_restore(const struct config *config)
+static void each_list(const struct config *config, void (*work)(__u64 family, bool parked))
 {
 	DIR *lists = opendir(LIST_DIR);
 	struct dirent *e;
 	char *end;
 
-	daemon_pid = getpid();
-	make_unlisted(STARTED_DIR);
-	restore_stores(true);
 	while (lists && (e = readdir(lists))) {
 		__u64 family = strtoull(e->d_name, &end, 10);
 
-		if (!*end)
-			check_list(family, park_has_image(config, family));
+		if (*end)
+			continue;
+		work(family, park_has_image(config, family));
+		close(table);
+		close(store_fd);
 	}
 	if (lists)
 		closedir(lists);
+}
+
+void temporary_restore(const struct config *config)
+{
+	daemon_pid = getpid();
+	make_unlisted(STARTED_DIR);
+	soft_reboot = !unlink(SOFT_MARK);
+	if (!unlink(SHUTDOWN_MARK) || soft_reboot)
+		each_list(config, look_for_soft_reboot);
+	restore_stores(true);
+	each_list(config, check_list);
 }
 
 void temporary_unpark(__u64 gpid)

@@ -453,10 +453,13 @@ static int open_by_name(struct node *node)
 	int fd = openat(node->parent->fd, node->name,
 			O_PATH | O_NOFOLLOW | O_CLOEXEC | (S_ISDIR(node->mode) ? O_DIRECTORY : 0));
 	struct statx st;
+	bool unknown;
 
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
-	if (get_statx(fd, "", &st) || !(is_same(node, &st) || is_successor(node, fd, &st)) ||
+	unknown = get_statx(fd, "", &st);
+	node->unmounted |= !unknown && node->mounted && !is_mounted(&st) && !(st.stx_mode & S_ISVTX);
+	if (unknown || !(is_same(node, &st) || is_successor(node, fd, &st)) ||
 	    is_forbidden(fd, &st, node->parent) || (!node->mounted && is_forged(node->parent, fd, &st))) {
 		close(fd);
 		return -ESTALE;
@@ -854,4 +857,22 @@ void nodes_connect(void)
 			node->parent = parent;
 	}
 	find_directories();
+}
+
+bool nodes_lack_mount(void)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		const struct node *node = container_of(entry, struct node, by_id);
+
+		if (!S_ISDIR(node->mode) || !node->held || node->device)
+			continue;
+		while (node && !node->unmounted)
+			node = node->parent;
+		if (node) {
+			log_warning("process %s has lost a directory: \"%s\" is not mounted", server.job,
+				    node->name);
+			return true;
+		}
+	}
+	return false;
 }

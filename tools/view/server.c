@@ -364,6 +364,8 @@ static void begin(const struct frame_head *head, const void *data)
 	if (!server.undone)
 		nodes_connect();
 	lost = !server.undone && files_reopen(last_boot);
+	lost |= !server.undone && !server.adopted &&
+		((last_boot != server.boot && nodes_lack_mount()) || temporary_are_gone(server.entry.family));
 	if (server.has_run && !server.adopted)
 		send_copies(head, data);
 	while (server.mounts[size - 1])

@@ -61,6 +61,7 @@
  * @mapped: the job may have a mapping of it
  * @held: the job may have an O_PATH descriptor of it, or work in it, so @fd stays open
  * @mounted: it is the root of a mount
+ * @unmounted: it was one for an earlier server, and this one has found the bare mount point
  * @protected: the host was last told CTM_VIEW_PROTECTED
  * @generated: a read has shown that it has contents although its size is 0
  * @guard: which processes the service should hold up when they open it
@@ -105,7 +106,7 @@ struct node {
 	uint64_t checking_since;
 	unsigned int waiting;
 	struct kept_file *kept;
-	bool copied, named, mounted;
+	bool copied, named, mounted, unmounted;
 	struct timespec copied_ctime;
 };
 
@@ -236,6 +237,8 @@ bool nodes_trim(void);
 /* Take over a record of an earlier server. Call nodes_connect() after the last. */
 void node_restore(uint64_t id, const struct node_record *record, size_t size);
 void nodes_connect(void);
+/* Is a directory in which the job may work out of reach, because a file system is not mounted? */
+bool nodes_lack_mount(void);
 
 /* ---- files.c ---- */
 

@@ -1270,6 +1270,45 @@ test_late_tmp() {
 		allow_step 2 && home_status 7 && on n1 umount -l /tmp
 }
 
+# waits_in_directory DIRECTORY [OPTION...]: start a job there that reads the file "b" at step 2.
+waits_in_directory() {
+	GPID=$(as n1 sh -c 'cd "$0" && echo data >b && exec "$@"' "$1" "$ctl" run -d "${@:2}" -- sh -c 'echo ready
+		until [ -e "$0.2" ]; do sleep 0.2; done; cat b | wc -l' "$STEP") && poll 60 has_logged ready
+}
+
+# Only systemd takes all mounts from files, so n1 pretends to have it.
+checks_as_with_systemd() {
+	on n1 sh -c 'mkdir -p /run/systemd/system; "$0" drain --check; s=$?; rmdir /run/systemd/system; exit $s' "$ctl"
+}
+
+test_manual_mount() {
+	needs_disks && step_dirs && on n1 sh -c 'truncate -s 8M $0.disk && mkfs.ext4 -q $0.disk && modprobe loop &&
+		mount -o loop $0.disk $0 && install -d -o $1 $0/work' "$DIR" "$USER" &&
+		waits_in_directory "$DIR/work" && says_and_fails "does not mount.*$DIR" checks_as_with_systemd &&
+		move n2 && says_and_fails "does not mount.*$DIR" checks_as_with_systemd || return
+	on n1 sh -c 'printf "none %s ext4 lab\n" /local $0 >>/etc/fstab' "$DIR" && checks_as_with_systemd &&
+		on n1 sed -i '/ lab$/d' /etc/fstab && reboots n1 && allow_step 2 && home_status 135
+}
+
+# test_soft_reboot STATUS OPTION...: a soft reboot of systemd empties /tmp, but the kernel stays up.
+test_soft_reboot() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d "${@:2}" -- sh -c 'echo data >"$1"; echo ready
+		until [ -e "$0.2" ]; do sleep 0.2; done; cat "$1" | cat' "$STEP" "/tmp/soft.$count") &&
+		poll 60 has_logged ready && stops_as_for_shutdown && on n1 rm "/tmp/soft.$count"
+	local status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 2 && home_status "$1" && has_logged data
+}
+
+# A second instance empties the pid file of the saved job, and then finds it locked.
+test_second_instance() {
+	local lock='exec 9>"$1"; flock -n 9 || exit; echo $$ >&9; echo ready'
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "$lock; ${steps:?}" "$STEP" "$DIR/pid") &&
+		poll 60 has_logged ready && stops_as_for_shutdown && fails as n1 sh -c "$lock" - "$DIR/pid"
+	local status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 2 && allow_step 3 && home_status 7
+}
+
 # A program writes to the job's mapped file in the boot, before anything can hold it up.
 test_mapped_written_in_boot() {
 	needs_disks && step_dirs && as n1 sh -c 'echo .. >$0' "$DIR/f" &&
@@ -1379,5 +1418,9 @@ reboot_tests() {
 	add slow "reboot: an obstacle to the saving passes" test_reboot_passing_obstacle
 	add slow "reboot: a job under fakeroot" test_reboot_fakeroot
 	add slow "reboot: /tmp is mounted after the early service" test_late_tmp
+	add slow "reboot: a file system that was mounted by hand" test_manual_mount
+	add -    "reboot: a soft reboot removes a remote job's temporary file" test_soft_reboot 135 --to n2
+	add -    "reboot: a saved job gets its temporary file back after a soft reboot" test_soft_reboot 0 --pin
+	add -    "reboot: a second instance empties a saved job's pid file" test_second_instance
 	add slow "reboot: a mapped file is written before continuumd starts" test_mapped_written_in_boot
 }

@@ -62,6 +62,7 @@ struct saved_file {
 	bool refilled;
 	bool was_renamed;		/* the undo has brought it back, and may have set its time */
 	bool maps_writable;		/* a member can change it through a mapping */
+	bool locked;
 };
 
 struct saved_directory {
@@ -439,6 +440,20 @@ static void note_mapping(struct saved_files *s, const struct ctm_rec_vma *vma)
 			s->file[i]->maps_writable = true;
 }
 
+static void note_descriptor(struct saved_files *s, const struct ctm_rec_fd *fd)
+{
+	if (fd->fd < SAVED_INHERITED_MAX)
+		s->file_at[fd->fd] = fd->id;
+}
+
+static void note_lock(struct saved_files *s, const struct ctm_rec_lock *lock)
+{
+	uint32_t id = lock->fd < SAVED_INHERITED_MAX ? s->file_at[lock->fd] : 0;
+
+	if (id && s->file[id - 1])
+		s->file[id - 1]->locked = true;
+}
+
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
 {
 	const void *body = rec + 1;
@@ -468,6 +483,12 @@ int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
 		return add_file(s, body);
 	case CTM_REC_FILEDATA:
 		compare(s->file[((const struct ctm_rec_filedata *)body)->id - 1], body);
+		break;
+	case CTM_REC_FD:
+		note_descriptor(s, body);
+		break;
+	case CTM_REC_LOCK:
+		note_lock(s, body);
 		break;
 	case CTM_REC_VMA:
 		note_mapping(s, body);
@@ -980,12 +1001,10 @@ int saved_files_find_inherited(const struct saved_files *s, const struct ctm_rec
 int saved_files_edit(struct saved_files *s, struct ctm_rec *rec)
 {
 	void *body = rec + 1;
-	const struct ctm_rec_fd *fd = body;
 
 	switch (rec->type) {
 	case CTM_REC_FD:
-		if (fd->fd < SAVED_INHERITED_MAX)
-			s->file_at[fd->fd] = fd->id;
+		note_descriptor(s, body);
 		break;
 	case CTM_REC_LOCK:
 		if (!is_inherited(s, body))
@@ -1142,7 +1161,7 @@ static int check_size(struct saved_file *f, enum later_output how)
 {
 	struct stat st;
 	int fd = open_file(f, O_PATH, &st);
-	bool replaced;
+	bool replaced, emptied;
 
 	/* Root cannot look into a user's FUSE mount. The restorer reports all other errors. */
 	if (fd == -EACCES && taken_rights)
@@ -1151,6 +1170,9 @@ static int check_size(struct saved_file *f, enum later_output how)
 		return 0;
 	replaced = how != OUTPUT_KEEP && is_output(f) && is_successor(f, fd) &&
 		   !saved_temporary_covers(f->rec->path);
+	/* A second instance empties a pid file before it finds that locked. */
+	emptied = how == OUTPUT_KEEP && !st.st_size && f->rec->size <= CTM_LOCK_FILE_MAX && f->locked &&
+		  !is_successor(f, fd);
 	close(fd);
 	if (replaced && (uint64_t)st.st_size >= f->rec->size) {
 		fail(-ESTALE, SAVED_REPLACED, f->name);
@@ -1159,6 +1181,10 @@ static int check_size(struct saved_file *f, enum later_output how)
 	if ((uint64_t)st.st_size >= f->rec->size) {
 		if (!is_output(f) && f->rec->u[2] && !has_saved_time(f, &st))
 			say_changed(f);
+		return 0;
+	}
+	if (emptied) {
+		fprintf(stderr, "continuumctl: the locked file %s has been emptied, and stays so\n", f->name);
 		return 0;
 	}
 	if ((how == OUTPUT_KEEP || f->is_log) && appends(f)) {
