@@ -847,10 +847,17 @@ static void count_program(struct ctm_files *t, const struct ctm_areas *as)
 
 static void classify_and_validate(struct ctm_files *t, struct ctm_open *o)
 {
+	bool has_path;
+
 	if (o->mapped)
 		return;
 	t->unsure = false;
+	has_path = o->segment ||
+		   ctm_follow_rename(&o->file->f_path, (o->holder ?: t->tree->m)->leader, false,
+				     &t->follow_until);
 	classify_one(t, o);
+	if (!has_path && !o->held && (o->kind == CTM_FILE_PATH || o->kind == CTM_FILE_REMOVED_DIR))
+		refuse_file(o, "a file whose directory was moved elsewhere by another node");
 	validate_owner(o);
 	validate_in_flight(o);
 	validate_locks(t, o);

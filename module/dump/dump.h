@@ -343,6 +343,7 @@ struct ctm_explain_ctx {
 	u32 kept_tag[CTM_KEPT_FILES];	/* hashes of their inodes; this is on the stack */
 	u64 removed_bytes;		/* of the removed files among them */
 	unsigned int mended;		/* lines for @stop */
+	unsigned long follow_until;	/* see ctm_follow_rename() */
 	dev_t devices[8];		/* those that have a "device: " line, or 0 */
 	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */
 	const struct ctm_caller *by;	/* as in struct ctm_dump */

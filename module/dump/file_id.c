@@ -122,6 +122,7 @@ struct ident_list {
 	char *path;			/* scratch buffer of CTM_PATH_MAX bytes */
 	bool homefs;			/* directories come from the home node and may be absent */
 	unsigned long hash_until;	/* 0 for a checkpoint, which has no destination yet */
+	unsigned long follow_until;	/* see ctm_follow_rename() */
 	bool no_memory, home_is_silent;
 };
 
@@ -220,6 +221,7 @@ static void list_cwd(struct ident_list *l, struct task_struct *t)
 	task_unlock(t);
 	if (!there)
 		return;
+	ctm_follow_rename(&pwd, t, true, &l->follow_until);
 	ctm_dir_remains(&pwd, &above);
 	list_path(l, &above, l->homefs ? 0 : CTM_IDENT_CWD);
 	path_put(&above);
@@ -250,10 +252,11 @@ static void list_areas(struct ident_list *l, struct task_struct *t)
 }
 
 /* A checkpoint records the size and time of an open file, which others may have changed at home. */
-static void list_open(struct ident_list *l, struct file *f)
+static void list_open(struct ident_list *l, struct file *f, struct task_struct *t)
 {
 	struct kstat st;
 
+	ctm_follow_rename(&f->f_path, t, true, &l->follow_until);
 	if (!l->hash_until && ctm_in_view(f) && !l->home_is_silent)
 		l->home_is_silent = vfs_getattr(&f->f_path, &st, STATX_BASIC_STATS,
 						AT_STATX_FORCE_SYNC) == -EIO;
@@ -274,7 +277,8 @@ static void list_all(struct ident_list *l, struct ctm_tgroups *tree, bool frozen
 	if (!has_failed(l, ctm_files_get(&files, tree)))
 		for (i = 0; i < files.n; i++)
 			if (ctm_by_path(files.o[i].file))
-				list_open(l, files.o[i].file);
+				list_open(l, files.o[i].file,
+					  (files.o[i].holder ?: tree->m)->leader);
 	ctm_files_put(&files);
 }
 

@@ -461,6 +461,7 @@ struct ctm_files {
 	u32 *inodes;			/* all ids, hashed by inode; allocated with @hash */
 	unsigned int hash_bits;
 	u64 spent_ns, since_ns;		/* CPU time; see ctm_files_go_on() */
+	unsigned long follow_until;	/* see ctm_follow_rename() */
 	u64 installed_bytes;		/* of open files of packages that the checkpoint has */
 	u64 mapped_bytes[2];		/* of the saved files; [1] has those that it changes */
 	struct ctm_fdent *fd;
@@ -1083,6 +1084,19 @@ int ctm_use_creds_anew(struct ctm_dump *c);	/* a member's restorer saw no earlie
 bool ctm_task_may(struct task_struct *t, const struct path *path, int mask);
 /* Name an open file at home that the process has no right to open after a reboot. */
 void ctm_explain_file_denied(struct ctm_explain_ctx *x, struct file *f, char *buf);
+
+/**
+ * ctm_follow_rename() - give a file on NFS the name that another node has renamed it to
+ * @path: an open file or a working directory; nothing happens on other file systems
+ * @t: the member that has it, whose rights are used
+ * @verify: ask the server about each name in @path, and not only about those that look removed
+ * @until: the deadline for all files of the process, in jiffies; the caller starts it as 0
+ *
+ * Context: Waits for the server.
+ * Return: false if a directory of @path has been moved, and was not found.
+ */
+bool ctm_follow_rename(const struct path *path, struct task_struct *t, bool verify,
+		       unsigned long *until);
 
 /* For a reboot, name a file system that the process uses, so that drain can check its mount. */
 void ctm_explain_device(struct ctm_explain_ctx *x, const struct super_block *sb);

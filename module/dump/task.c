@@ -142,7 +142,7 @@ static bool view_lacks(const struct ctm_explain_ctx *x, const struct path *dir)
 static void check_cwd(struct ctm_explain_ctx *x)
 {
 	struct path pwd = { };
-	const char *why;
+	const char *why = NULL;
 
 	task_lock(x->leader);
 	if (x->leader->fs)
@@ -150,8 +150,10 @@ static void check_cwd(struct ctm_explain_ctx *x)
 	task_unlock(x->leader);
 	if (pwd.dentry && x->at_home)
 		ctm_explain_device(x, pwd.dentry->d_sb);
-	why = pwd.dentry && d_unlinked(pwd.dentry) ?
-	      ctm_dir_removed_refused(&pwd, x->leader) : NULL;
+	if (pwd.dentry && !ctm_follow_rename(&pwd, x->leader, false, &x->follow_until))
+		why = "was moved elsewhere by another node";
+	else if (pwd.dentry && d_unlinked(pwd.dentry))
+		why = ctm_dir_removed_refused(&pwd, x->leader);
 	if (why)
 		ctm_stop(x, "its working directory %s: cannot move", why);
 	else if (x->checkpoint && pwd.dentry && !may_enter(x->leader, &pwd))

@@ -301,10 +301,10 @@ void ctm_changes_note_writer(const struct inode *inode, u64 gpid)
 
 /* ---- names ---- */
 
-/* 9p may leave the link count of a removed file as it was. */
+/* 9p may leave the link count of a removed file as it was. NFS renames it while it is open. */
 bool ctm_changes_is_gone(const struct dentry *file)
 {
-	return !d_inode(file)->i_nlink ||
+	return d_inode(file)->i_nlink <= !!(file->d_flags & DCACHE_NFSFS_RENAMED) ||
 	       (d_unlinked(file) && (d_is_dir(file) || file->d_sb->s_magic == V9FS_MAGIC));
 }
 

@@ -20,12 +20,14 @@
 #include "compat/compat.h"
 #include "compat/nfs.h"
 #include "net/peers.h"
+#include "process/format.h"
 #include "process/route.h"
 #include "remote/nfs.h"
 
 #define STUCK		(60 * HZ)
 #define SWEEP_WAIT	(5 * HZ)
 #define LEASE		(5 * HZ)	/* on a host; home waits twice as long for a silent one */
+#define FRESH		(HZ / 10)	/* attributes that count as present ones */
 #define LEASES_MAX	65536
 #define CALL_MS		2000
 
@@ -87,6 +89,12 @@ static void expire_inode(struct inode *inode)
 		NFS_I(inode)->cache_validity |= NFS_INO_INVALID_DATA;
 	}
 	spin_unlock(&inode->i_lock);
+}
+
+void ctm_nfs_expire_directory(struct inode *dir)
+{
+	if (time_after(jiffies, READ_ONCE(NFS_I(dir)->read_cache_jiffies) + FRESH))
+		expire_inode(dir);
 }
 
 /* The client would write the whole last page, with zeros where another node has appended. */
@@ -352,7 +360,47 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_write);
 
-CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("nfs_file_write", on_write));
+/*
+ * Home's client keeps a file that a program there replaces, but only while it has that file open.
+ * The job then lacks its input on another node, and a shell takes the error for the end.
+ */
+static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
+{
+	ssize_t (*read)(struct kiocb *iocb, struct iov_iter *to, u64 pass);
+	struct file *f = iocb->ki_filp;
+	struct ctm_process *p = NULL;
+	ssize_t ret;
+
+	read = (void *)f->f_op->read_iter;
+	ret = read(iocb, to, CTM_PASS);
+	if (ret < 0 && ret != -EIOCBQUEUED && NFS_STALE(file_inode(f)))
+		p = ctm_process_of_task(current);
+	if (p) {
+		pr_warn_ratelimited("continuum: process %s: its open file %pD was removed from the NFS server, so its exit status cannot be 0\n",
+				    ctm_gpid_string(p->gpid), f);
+		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+	}
+	ctm_process_put(p);
+	return ctm_redirect_end(ret);
+}
+
+static int on_read(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct ctm_process *p;
+	bool is_guest;
+
+	if (ctm_passes(regs->dx))
+		return 0;
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	is_guest = p && !ctm_process_is_home(p);
+	rcu_read_unlock();
+	return is_guest && ctm_redirect(regs, read_instead);
+}
+NOKPROBE_SYMBOL(on_read);
+
+CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("nfs_file_write", on_write),
+		     CTM_PROBE("nfs_file_read", on_read));
 
 static int on_page_write(struct kprobe *kp, struct pt_regs *regs)
 {

@@ -14,6 +14,9 @@ struct ctm_process;
 /* Start to watch the NFS client. Return false if it is not loaded. This sleeps. */
 bool ctm_nfs_attach(void);
 
+/* Make the next lookup in @dir ask the server, unless one has just done so. */
+void ctm_nfs_expire_directory(struct inode *dir);
+
 /* May @p have written to a mapping of a file on NFS since it came to this node? This sleeps. */
 bool ctm_nfs_has_mapped(const struct ctm_process *p);
 
