@@ -26,7 +26,7 @@
 
 #define LOAD_ADDRESS	0x400000
 #define WHY \
-	"runs a program that is set-user-ID, set-group-ID, unreadable, 32-bit or has capabilities"
+	"runs a program that is set-user-ID, set-group-ID, unreadable, not x86-64 or has capabilities"
 
 /* execve(argv[0], argv + 1, envp). After a failure it exits with 126, like a shell. */
 asm(".pushsection .rodata\n"
@@ -124,23 +124,42 @@ static bool is_32_bit(const struct linux_binprm *bprm)
 	return !memcmp(bprm->buf, ELFMAG, SELFMAG) && bprm->buf[EI_CLASS] == ELFCLASS32;
 }
 
+/*
+ * Home's binfmt_misc may know the format. Text stays here: a shell runs it when it gets ENOEXEC,
+ * which the trampoline could not return. For a shell, a binary has a NUL in its first line.
+ */
+static bool is_foreign(const struct linux_binprm *bprm)
+{
+	const struct elf64_hdr *elf = (const void *)bprm->buf;
+	size_t size = min_t(u64, i_size_read(file_inode(bprm->file)), sizeof(bprm->buf));
+	size_t text = strnlen(bprm->buf, size);
+
+	if (!memcmp(bprm->buf, ELFMAG, SELFMAG))
+		return elf->e_machine != EM_X86_64;
+	return text < size && !memchr(bprm->buf, '\n', text) && memcmp(bprm->buf, "#!", 2);
+}
+
 static int check_program(struct linux_binprm *bprm)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	int ret = -ENOEXEC;
+	bool must;
 
 	if (!p)
 		return ret;
 	ctm_home_disk_exec(p);
-	if (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS &&
-	    (gains_privileges(bprm) || is_unreadable(bprm) || is_32_bit(bprm))) {
+	must = READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS &&
+	       (gains_privileges(bprm) || is_unreadable(bprm) || is_32_bit(bprm));
+	if (must || (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && is_foreign(bprm))) {
 		if (ctm_process_is_home(p))
 			ctm_recall_note(p, WHY);
 		else if (current->vfork_done &&
 			 !(bprm->interp_flags & BINPRM_FLAGS_PATH_INACCESSIBLE))
 			ret = use_trampoline(bprm);
 		else
-			ret = ctm_recall(p, WHY);
+			ret = must ? ctm_recall(p, WHY) : ctm_recall_try(p, WHY);
+		if (!must && ret == -EREMOTE)
+			ret = -ENOEXEC;
 	}
 	if (ret == -ENOEXEC)
 		ret = ctm_baseline_exec(p, bprm) ?: ret;

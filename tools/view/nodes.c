@@ -615,6 +615,7 @@ static void convert_stat(struct node *node, const struct statx *from, struct sta
 		.st_rdev = makedev(from->stx_rdev_major, from->stx_rdev_minor),
 		.st_blksize = from->stx_blksize,
 		.st_blocks = (blkcnt_t)(from->stx_blocks | device << CTM_VIEW_DEVICE_SHIFT |
+					(S_ISDIR(node->mode) && node->mounted ? CTM_VIEW_MOUNTED : 0) |
 					(node->generated ? CTM_VIEW_GENERATED : 0) |
 					(node->protected ? CTM_VIEW_PROTECTED : 0)),
 		.st_atim = to_timespec(from->stx_atime), .st_mtim = to_timespec(from->stx_mtime),

@@ -2947,6 +2947,9 @@ static inline __u64 ctm_view_path_hash(const char *path)
 /* This bit of st_blocks marks a file that has contents although its size is 0. */
 #define CTM_VIEW_GENERATED	(1ull << 38)
 
+/* This bit of st_blocks marks a directory that is the root of a mount at home. */
+#define CTM_VIEW_MOUNTED	(1ull << 37)
+
 #define CTM_IOC(nr)		_IO(CTM_IOC_MAGIC, nr)
 
 #define CTM_IOC_INFO		CTM_IOC(0x10)

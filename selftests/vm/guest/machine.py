@@ -448,6 +448,29 @@ def test_i386(job):
     must(libc.msgctl(queue, 0, None))
 
 
+def test_binfmt(job):
+    """A format that only home has registered runs, and a script without #! still does."""
+    assert not os.system("modprobe binfmt_misc; cd /proc/sys/fs; mount -t binfmt_misc no binfmt_misc"
+                         " && echo :test:M::TEST::/bin/true: >binfmt_misc/register")
+    try:
+        for name, text in ("binary", "TEST\0\0\0\0"), ("script", "exit 7"):
+            with open(name, "w") as f:
+                f.write(text)
+            os.chmod(name, 0o755)
+        job.move(AWAY)
+        job("os.system('./script; exit $?')", 7 << 8)
+        job("os.system('./binary; exit $?')", 0)
+    finally:
+        os.system("cd /proc/sys/fs; echo -1 >binfmt_misc/test; umount binfmt_misc")
+
+
+def test_mount_root(job):
+    """statx(2) tells home's mount points."""
+    job("import ctypes; got = ctypes.create_string_buffer(256)")
+    is_as_at_home(job, "[(ctypes.CDLL(None).statx(-100, path, 0, 0, got), got.raw[9] & 0x20,"
+                       " os.stat(path).st_blocks) for path in (b'/local', b'.')]")
+
+
 def test_reset(job):
     """The error of a connection comes in its place, and options are those of the real socket."""
     door = socket.create_server(("127.0.0.1", 0))
