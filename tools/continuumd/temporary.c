@@ -497,7 +497,7 @@ static int find_listed(void *name)
 		}
 		close(fd);
 	}
-	return -EIO;
+	return error ?: -EIO;
 }
 
 bool temporary_were_lost(__u64 family)
@@ -525,7 +525,7 @@ static void look_for_soft_reboot(__u64 family, bool parked)
 	char name[CONTINUUM_GPID_MAX];
 
 	continuum_gpid_print(family, name);
-	if (!open_list(family) && table >= 0 && work_on_list(find_listed, name)) {
+	if (!open_list(family) && table >= 0 && work_on_list(find_listed, name) == -ENOENT) {
 		soft_reboot = true;
 		if (!parked)
 			temporary_note_fate(family, false);
