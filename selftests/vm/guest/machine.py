@@ -450,7 +450,7 @@ def test_i386(job):
 
 def test_binfmt(job):
     """A format that only home has registered runs, and a script without #! still does."""
-    assert not os.system("modprobe binfmt_misc; cd /proc/sys/fs; mount -t binfmt_misc no binfmt_misc"
+    assert not os.system("modprobe binfmt_misc; cd /proc/sys/fs; mount -t binfmt_misc x binfmt_misc"
                          " && echo :test:M::TEST::/bin/true: >binfmt_misc/register")
     try:
         for name, text in ("binary", "TEST\0\0\0\0"), ("script", "exit 7"):
