@@ -528,14 +528,14 @@ home_result() {
 
 home_has_result() { on n1 sh -c 'seq 100000 | cmp - $0' "/local/$1.$count"; }
 
-# The crash may come before the sync for the last job. Its status must then tell.
+# The crash may come before the last job's record (125) or its sync (135) has reached the disk.
 test_home_synced_exit() {
-	local here away status=0
+	local here away
 
 	needs_disks && home_result here && here=$GPID && home_result away --to n2 && away=$GPID &&
 		sleep $((5 * SLOW)) && home_result last && lab crash n1 && boots n1 || return
 	GPID=$here home_status 0 && home_has_result here && GPID=$away home_status 0 && home_has_result away &&
-		{ home_status 135 || { home_status 0 && home_has_result last; }; }
+		{ home_status 125 || home_status 135 || { home_status 0 && home_has_result last; }; }
 }
 
 home_objects() { fails ctl n1 "${@:2}" >"$work/said" 2>&1 && grep "$1" "$work/said"; }
