@@ -557,6 +557,7 @@ struct ctm_target {
  *   CTM_EXPLAIN_REBOOT)
  * - "directory: " for the path of an open temporary directory, which is lost unless continuumd
  *   saves it (only with CTM_EXPLAIN_REBOOT)
+ * - "device: " and MAJOR:MINOR for a file system that it uses at home (only with that flag)
  * - "save: " after a "reboot: " line, if a checkpoint would keep that resource (only with
  *   CTM_EXPLAIN_REBOOT)
  * - "mended: " and the text of a "reboot: " line, if the process runs here and its checkpoint is
