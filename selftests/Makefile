@@ -40,6 +40,9 @@ vm: tools workloads
 jdk:
 	$(top)/tools/setup upgrade
 
+debian-programs:
+	$(top)/tools/setup programs
+
 slurm:
 	$(top)/tools/setup slurm
 
@@ -76,4 +79,4 @@ kernel-debug:
 	$(top)/tools/kernels/kernel image debug
 
 .PHONY: all run_tests clean $(programs) tools tools-unit vm module-debug kernel-debug \
-	kernel-fuzz kcov-debug jdk slurm
+	kernel-fuzz kcov-debug jdk debian-programs slurm
