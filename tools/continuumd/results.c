@@ -4,19 +4,24 @@
  */
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/reboot.h"
 #include "database.h"
 #include "lib/cluster.h"
+#include "lib/continuum.h"
+#include "log.h"
 #include "loop.h"
 #include "results.h"
 
 #define PAUSE_MS	1000	/* between the starts of two syncs */
+#define NEVER		UINT64_MAX
 
 struct held_exit {
 	struct ctm_entry entry;
-	uint64_t needs;		/* the number of the sync that covers it */
+	uint64_t needs;		/* the number of the sync that covers it; NEVER if that has failed */
 };
 
 static struct {
@@ -42,6 +47,7 @@ int results_put_entry(const struct ctm_entry *entry, int error)
 	static struct owner owner;
 	struct held_exit *held = results.held.items;
 	struct ctm_entry doubtful = *entry;
+	uint64_t needs = results.begun + 1;
 	/* The database has a job's owner until it gets the exit.  "run" gets a foreground job's status. */
 	bool waits = is_success(entry) && database_find_owner(entry->gpid, &owner) && owner.detached;
 
@@ -49,25 +55,32 @@ int results_put_entry(const struct ctm_entry *entry, int error)
 		if (held[i].entry.gpid != entry->gpid)
 			continue;
 		waits = is_success(entry);
+		needs = held[i].needs == NEVER ? NEVER : needs;
 		drop(&held[i]);
 	}
-	held = waits && !results.finished ? list_grow(&results.held, sizeof(*held)) : NULL;
+	waits &= !results.finished || needs == NEVER;
+	held = waits ? list_grow(&results.held, sizeof(*held)) : NULL;
 	if (held) {
-		*held = (struct held_exit){ *entry, results.begun + 1 };
+		*held = (struct held_exit){ *entry, needs };
 		doubtful.end = CTM_END_INCOMPLETE;
 		doubtful.status = SIGBUS;
 	}
 	return error ?: database_put_entry(&doubtful);
 }
 
-bool results_are_due(void)
+static bool any_is_covered_by(uint64_t sync)
 {
 	const struct held_exit *held = results.held.items;
 
 	for (size_t i = 0; i < results.held.count; i++)
-		if (held[i].needs <= results.done)
+		if (held[i].needs <= sync)
 			return true;
 	return false;
+}
+
+bool results_are_due(void)
+{
+	return any_is_covered_by(results.done);
 }
 
 /* After an error, the next transaction gets all entries from the module again. */
@@ -86,7 +99,8 @@ int results_put_due(int error)
 
 void results_sync(void)
 {
-	if (!results.held.count || results.child > 0 || loop_now_ms() < results.begun_ms + PAUSE_MS)
+	if (!any_is_covered_by(results.begun + 1) || results.child > 0 ||
+	    loop_now_ms() < results.begun_ms + PAUSE_MS)
 		return;
 	results.begun++;
 	results.begun_ms = loop_now_ms();
@@ -94,8 +108,23 @@ void results_sync(void)
 	if (results.child)
 		return;
 	close_range(0, ~0U, 0);
-	reboot_sync_disks();	/* an error may be that of any disk */
-	_exit(0);
+	_exit(-reboot_sync_disks());
+}
+
+/* The kernel reports an error only once, and drops the data. So another sync would prove nothing. */
+static void end_sync(int error)
+{
+	struct held_exit *held = results.held.items;
+	char name[CONTINUUM_GPID_MAX];
+
+	for (size_t i = 0; error && i < results.held.count; i++) {
+		if (held[i].needs == NEVER)
+			continue;
+		held[i].needs = NEVER;
+		log_error("process %s has ended with status 0, but a disk has lost data: %s.  Check its results",
+			  continuum_gpid_print(held[i].entry.gpid, name), strerror(-error));
+	}
+	results.done = results.begun;
 }
 
 bool results_reaped(pid_t pid, int status)
@@ -103,16 +132,17 @@ bool results_reaped(pid_t pid, int status)
 	if (pid != results.child)
 		return false;
 	results.child = 0;
-	if (!status)
-		results.done = results.begun;
-	return !status;
+	if (WIFEXITED(status))
+		end_sync(-WEXITSTATUS(status));
+	return WIFEXITED(status);
 }
 
 void results_finish(void)
 {
-	if (results.held.count)
-		reboot_sync_disks();
-	results.child = 0;
-	results.done = ++results.begun;
+	int status;
+
+	if (results.child > 0 && waitpid(results.child, &status, 0) > 0)
+		results_reaped(results.child, status);
+	end_sync(any_is_covered_by(++results.begun) ? reboot_sync_disks() : 0);
 	results.finished = true;
 }

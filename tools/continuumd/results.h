@@ -5,7 +5,8 @@
  * The database is written at once, but the job's files and its log may still be in the page cache.
  * A crash would leave a record of success without the results. So the database first gets the exit
  * as CTM_END_INCOMPLETE, and the true one after a child has synced the disks. The module has the
- * true one all along, so "wait" is not delayed.
+ * true one all along, so "wait" is not delayed. If a disk reports an error, the database keeps
+ * CTM_END_INCOMPLETE.
  */
 #ifndef CONTINUUMD_RESULTS_H
 #define CONTINUUMD_RESULTS_H

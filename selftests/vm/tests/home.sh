@@ -528,6 +528,17 @@ home_result() {
 
 home_has_result() { on n1 sh -c 'seq 100000 | cmp - $0' "/local/$1.$count"; }
 
+# The device below the file system has no room for the job's result. Only the page cache has it.
+test_home_failed_sync() {
+	needs_disks && on n1 sh -ec 'mkdir /tmp/small $0; mount -t tmpfs -o size=4m small /tmp/small
+		modprobe loop; mkfs.ext4 -q -O ^has_journal /tmp/small/disk 64m; mount /tmp/small/disk $0
+		chmod 777 $0' "/local/thin.$count" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'head -c 8M /dev/zero >$0/result' "/local/thin.$count") &&
+		home_status 0 && poll 30 home_logged "$GPID .*a disk has lost data"
+	local status=$?
+	[ $status = 4 ] || { reboots n1 && ends_incomplete; } && return $status
+}
+
 # The crash may come before the last job's record (125) or its sync (135) has reached the disk.
 test_home_synced_exit() {
 	local here away
@@ -716,6 +727,7 @@ home_tests() {
 	add slow             "home: a reboot saves a job whose migration is too slow" test_home_slow_drain n1 100ms
 	add slow             "home: a job ends after a crash that has lost its result" test_home_unsynced_exit 135 'crash n1' 'boots n1'
 	add slow             "home: a crash after the end of a job keeps its result" test_home_synced_exit
+	add slow             "home: a disk loses the result of a job" test_home_failed_sync
 	add slow             "home: a job ends during a cut, and keeps its result" test_home_unsynced_exit 0 'net n2 cut' 'lab net n2 heal && all_alive'
 	add -                "home: drain names a silent host and a dead daemon" test_home_check_silent
 	add slow             "home: buffered output that home refuses changes the status 0" test_home_refused_output
