@@ -419,7 +419,7 @@ static uint64_t identify_mounts(void)
 	return sum;
 }
 
-/* A shutdown has removed temporary files although the kernel has stayed up. */
+/* The system has shut down and started again, but the kernel has stayed up. */
 static bool soft_reboot;
 
 /* Return true if the store is from an earlier boot. */
@@ -520,16 +520,14 @@ static bool open_list(__u64 family)
 }
 
 /* The module still has the open files of a remote job, so copies cannot stand in for them. */
-static void look_for_soft_reboot(__u64 family, bool parked)
+static void check_remote_job(__u64 family, bool parked)
 {
 	char name[CONTINUUM_GPID_MAX];
 
 	continuum_gpid_print(family, name);
-	if (!open_list(family) && table >= 0 && work_on_list(find_listed, name) == -ENOENT) {
-		soft_reboot = true;
-		if (!parked)
-			temporary_note_fate(family, false);
-	}
+	if (!open_list(family) && !parked && table >= 0 &&
+	    work_on_list(find_listed, name) == -ENOENT)
+		temporary_note_fate(family, false);
 }
 
 /* A parked job needs its list until it runs, because the node may crash before that. */
@@ -573,8 +571,9 @@ void temporary_restore(const struct config *config)
 	daemon_pid = getpid();
 	make_unlisted(STARTED_DIR);
 	soft_reboot = !unlink(SOFT_MARK);
-	if (!unlink(SHUTDOWN_MARK) || soft_reboot)
-		each_list(config, look_for_soft_reboot);
+	unlink(SHUTDOWN_MARK);
+	if (soft_reboot)
+		each_list(config, check_remote_job);
 	restore_stores(true);
 	each_list(config, check_list);
 }

@@ -16,10 +16,10 @@ void temporary_note_end(const struct ctm_entry *entry);
 /* Write down which files are each job's own, once the view has stopped.  The node must be up. */
 void temporary_list(const struct config *config);
 
-/* The machine is going down.  If listed files are missing at the next start, it was a soft reboot. */
+/* The machine is going down. */
 void temporary_note_shutdown(void);
 
-/* The early service runs.  If the kernel has stayed up since a shutdown, that too shows a soft reboot. */
+/* The early service runs.  If the kernel has stayed up since a shutdown, that was a soft reboot. */
 void temporary_note_boot(void);
 
 /*

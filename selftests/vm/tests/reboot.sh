@@ -1294,9 +1294,19 @@ test_manual_mount() {
 test_soft_reboot() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d "${@:2}" -- sh -c 'echo data >"$1"; echo ready
 		until [ -e "$0.2" ]; do sleep 0.2; done; cat "$1" | cat' "$STEP" "/tmp/soft.$count") &&
-		poll 60 has_logged ready && stops_as_for_shutdown && on n1 rm "/tmp/soft.$count"
+		poll 60 has_logged ready && stops_as_for_shutdown && on n1 rm "/tmp/soft.$count" &&
+		on n1 continuumd --hold-locks
 	local status=$?
 	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 2 && home_status "$1" && has_logged data
+}
+
+# The shutdown is called off. A file that its user has removed meanwhile stays removed.
+test_cancelled_shutdown() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'echo data >"$1"; echo ready
+		until [ -e "$0.2" ]; do sleep 0.2; done; [ -e "$1" ] || exit 7' "$STEP" "/tmp/gone.$count") &&
+		poll 60 has_logged ready && stops_as_for_shutdown && as n1 rm "/tmp/gone.$count"
+	local status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 2 && home_status 7
 }
 
 # A second instance empties the pid file of the saved job, and then finds it locked.
@@ -1421,6 +1431,7 @@ reboot_tests() {
 	add slow "reboot: a file system that was mounted by hand" test_manual_mount
 	add -    "reboot: a soft reboot removes a remote job's temporary file" test_soft_reboot 135 --to n2
 	add -    "reboot: a saved job gets its temporary file back after a soft reboot" test_soft_reboot 0 --pin
+	add -    "reboot: a shutdown is called off" test_cancelled_shutdown
 	add -    "reboot: a second instance empties a saved job's pid file" test_second_instance
 	add slow "reboot: a mapped file is written before continuumd starts" test_mapped_written_in_boot
 }
