@@ -71,6 +71,15 @@ int make_directory(const char *path)
 	return access(path, F_OK) && mkdir(path, UNLISTED_MODE) && errno != EEXIST ? -errno : 0;
 }
 
+int sync_directory(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int error = fd < 0 || fsync(fd) ? -errno : 0;
+
+	close(fd);
+	return error;
+}
+
 int make_unlisted(const char *path)
 {
 	int error = make_directory(path);

@@ -57,6 +57,9 @@ int make_directory(const char *path);
 /* The same, but also take the right to list it away if it exists. */
 int make_unlisted(const char *path);
 
+/* Write the names in a directory to the disk. Return 0 or -errno. */
+int sync_directory(const char *path);
+
 /* Does this errno value say nothing about a file, because its storage or a resource has failed? */
 bool is_fault(int error);
 

@@ -15,8 +15,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/io.h"
 #include "database.h"
 
+#define SPARE_FILE	DATABASE_FILE ".spare"
 #define SCHEMA_VERSION	1
 #define RESERVE_BYTES	(16 << 20)
 #define TEXT_OF(x)	#x
@@ -165,6 +167,32 @@ void database_set_aside(void)
 	database_close();
 	rename(DATABASE_FILE, DATABASE_FILE ".damaged");
 	rename(DATABASE_FILE "-wal", DATABASE_FILE ".damaged-wal");
+}
+
+int database_make_spare(void)
+{
+	int result;
+
+	close(open(SPARE_FILE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));	/* for the mode */
+	result = execute("VACUUM INTO '" SPARE_FILE "'");
+	if (result)
+		unlink(SPARE_FILE);
+	sync_directory(STATE_DIR);
+	return result;
+}
+
+bool database_use_spare(void)
+{
+	if (access(SPARE_FILE, F_OK))
+		return false;
+	database_set_aside();
+	return !rename(SPARE_FILE, DATABASE_FILE) && !sync_directory(STATE_DIR);
+}
+
+void database_drop_spare(void)
+{
+	if (!unlink(SPARE_FILE))
+		sync_directory(STATE_DIR);
 }
 
 /* ---- reading ---- */

@@ -36,6 +36,15 @@ const char *database_error(void);
 /* Rename a damaged file, so that database_open() starts a new one. */
 void database_set_aside(void);
 
+/* Make a spare copy of the open database.  It is valid only until the next change. */
+int database_make_spare(void);
+
+/* If there is a spare copy, set the file aside, put the copy in its place, and return true. */
+bool database_use_spare(void);
+
+/* Remove that copy for good.  Call this before the first change. */
+void database_drop_spare(void);
+
 /* Call @each for every saved entry, in the order of the GPIDs. */
 int database_read(void (*each)(struct ctm_entry *entry, void *data), void *data);
 

@@ -251,11 +251,7 @@ static int run_ctl(uid_t uid, const char *const *words)
 
 static bool sync_images(void)
 {
-	int fd = open(PARK_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool done = fd >= 0 && !fsync(fd);
-
-	close(fd);
-	return done;
+	return !sync_directory(PARK_DIR);
 }
 
 /* ---- temporary files ---- */

@@ -368,6 +368,11 @@ int record_load(const struct config *config, char *error, size_t room)
 	if (record.source.fd < 0)
 		return 0;		/* node_up() says what is missing */
 	rehome_load(record.source.fd);
+	if ((!existed || database_open() == -EUCLEAN) && database_use_spare()) {
+		log_warning(DATABASE_FILE " is %s.  The copy from the last stop replaces it",
+			    existed ? "damaged" : "missing or empty");
+		existed = true;
+	}
 	result = database_open() ?: database_read(load_entry, &foreign);
 	if (foreign)
 		log_warning(DATABASE_FILE ": %u processes were started under another node id, and are dropped", foreign);
@@ -375,8 +380,10 @@ int record_load(const struct config *config, char *error, size_t room)
 		report_damage();
 	else if (!existed)
 		log_info(DATABASE_FILE " is new.  If this node had processes, their hosts report them");
-	if (!result || result == -EUCLEAN || !existed)
+	if (!result || result == -EUCLEAN || !existed) {
+		database_drop_spare();
 		return 0;
+	}
 	snprintf(error, room, "cannot read " DATABASE_FILE ": %s.  Mend that, or move the file away", database_error());
 	return result;
 }
@@ -401,6 +408,20 @@ void record_start(void)
 		database_read(resume_entry, NULL);
 }
 
+static void note_parked(struct ctm_entry *entry, void *any)
+{
+	*(bool *)any |= !entry->end && park_has_image(record.config, entry->gpid);
+}
+
+/* No host can report a parked process, so damage to the database would end it. */
+static void insure_parked(void)
+{
+	bool any = false;
+
+	if (!database_read(note_parked, &any) && any && database_make_spare())
+		log_warning("cannot make a spare copy of " DATABASE_FILE ": %s", database_error());
+}
+
 void record_stop(void)
 {
 	if (record.source.fd < 0)
@@ -408,6 +429,8 @@ void record_stop(void)
 	record_save();
 	results_finish();
 	record_save();
+	if (record.complete)
+		insure_parked();
 	timer_cancel(&record.timer);
 	loop_remove(&record.source);
 	database_close();

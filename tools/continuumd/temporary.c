@@ -138,15 +138,6 @@ static int work_on_list(int (*work)(void *data), void *data)
 	return error;
 }
 
-static int sync_directory(const char *path)
-{
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int error = fd < 0 || fsync(fd) ? -errno : 0;
-
-	close(fd);
-	return error;
-}
-
 static int by_user_and_age(const void *a, const void *b)
 {
 	const struct ctm_entry *x = a, *y = b;

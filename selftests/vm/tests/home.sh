@@ -391,6 +391,11 @@ home_restarts_unwritable() {
 
 test_home_parks_unwritable() { needs_disks && home_parks home_restarts_unwritable; }
 
+# home_loses_record COMMAND: the shell COMMAND harms the database while a job waits on disk.
+home_loses_record() {
+	home_stops && home_cycles "cd /var/lib/continuum && $1" && on n1 test ! -e /var/lib/continuum/state.db.spare
+}
+
 home_forgets_and_restarts() {
 	move n2 && home_cycles 'rm /var/lib/continuum/state.db*' && home_finds "n2 running" && move n1 &&
 		ctl n1 drain --check | grep 'would be saved to disk' && home_restarts
@@ -741,6 +746,8 @@ home_tests() {
 	add slow             "home: a crash does not harm a job that has only visited" test_home_visit
 	add slow             "home: a guest with a reused descriptor outlives its host" test_home_stale_reader
 	add -                "home: a damaged database" test_home_damaged
+	add -                "home: a saved job outlives a damaged database" home_parks home_loses_record 'yes | head -c 9000 1<>state.db'
+	add -                "home: a saved job outlives an emptied database" home_parks home_loses_record ': >state.db'
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: a full disk" test_home_full_disk
 	add slow "home: a copy stays given up after its successor has ended" \

@@ -201,7 +201,7 @@ static int file_create(const char *path, char temporary[PATH_MAX])
 }
 
 /* Make the new directory entry durable too. */
-static int sync_directory(const char *path)
+static int sync_parent(const char *path)
 {
 	char copy[PATH_MAX];
 	int fd, error = 0;
@@ -230,7 +230,7 @@ static int file_finish(int fd, const char *path, int error)
 	if (error)
 		unlink(unfinished);
 	else
-		error = sync_directory(path);
+		error = sync_parent(path);
 	return error;
 }
 
