@@ -280,6 +280,34 @@ second_batch() {
 	[ $? = "$1" ] && grep "$2" "$work/said" || { cat "$work/said"; return 1; }
 }
 
+# The job runs on while its command is stopped. The command has replaced its killed child before.
+test_batch_stopped_owner() {
+	step_dirs && DIR=$SHARED/batch.$count && as n1 mkdir "$DIR" || return
+	shared_batch n1 &
+	RUNNER=$!
+	has_lines "$DIR/out" 1 || return
+	! as n1 pkill -KILL -x continuum-owner || poll 30 as n1 pgrep -r S -x continuum-owner || return
+	as n1 pkill -STOP -x continuumctl && LIMIT=$((60 * SLOW)) second_batch 125 'in use by a batch command on n1'
+	local status=$?
+	as n1 pkill -CONT -x continuumctl && allow_step 2 && allow_step 3 && batch_exits 7 &&
+		has_lines "$DIR/out" '1 2 3' && return $status
+}
+
+# A command that has been silent finds a successor, and ends together with its job.
+test_batch_replaced_owner() {
+	local successor
+
+	step_dirs && DIR=$SHARED/batch.$count && as n1 mkdir "$DIR" || return
+	shared_batch n1 2>"$work/first" &
+	RUNNER=$!
+	has_lines "$DIR/out" 1 && as n1 pkill -STOP -x continuum-owner || return
+	second_batch 7 'starts again' &
+	successor=$!
+	has_lines "$DIR/out" '1 1' && as n1 pkill -CONT -x continuum-owner && batch_exits 137 &&
+		grep 'has taken the job over' "$work/first" && poll 60 fails on n1 pgrep -u "$USER" -x sh &&
+		allow_step 2 && allow_step 3 && wait $successor && has_lines "$DIR/out" '1 1 2 3'
+}
+
 test_batch_two_nodes() {
 	step_dirs && DIR=$SHARED/batch.$count && as n1 mkdir "$DIR" || return
 	shared_batch n1 &
@@ -1026,6 +1054,8 @@ batch_tests() {
 	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: a second command on another node" test_batch_two_nodes
+	add -     "batch: a stopped command keeps its directory" test_batch_stopped_owner
+	add -     "batch: a command that was replaced ends" test_batch_replaced_owner
 	add -     "batch: the checkpoint stays if the deputy fails" test_batch_deputy_fails
 	add -     "batch: its whole unit gets SIGTERM" test_batch_unit_stopped
 	add wide  "batch: input from a pipe is read once" test_batch_piped_input

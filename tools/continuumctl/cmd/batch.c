@@ -604,7 +604,10 @@ static void handle_signal(struct batch *b)
 		stop_job(b, (int)info.ssi_signo);
 	else if (!deputy_signal_is_own(&info) && !deputy_signal_is_terminal(&info))
 		kill(b->deputy, (int)info.ssi_signo);	/* a terminal signals the deputy itself */
-	if (info.ssi_signo == SIGCHLD && waitpid(b->deputy, &b->deputy_status, WNOHANG) > 0)
+	if (info.ssi_signo != SIGCHLD)
+		return;
+	batch_owner_check_child();
+	if (waitpid(b->deputy, &b->deputy_status, WNOHANG) > 0)
 		b->deputy = 0;
 }
 

@@ -4,11 +4,12 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "batch_owner.h"
@@ -19,6 +20,7 @@
 #define BEAT_S		3
 #define SILENCE_MS	15000	/* then its owner counts as dead */
 #define LOOK_MS		250
+#define RELEASE		SIGRTMIN	/* from the command to its child */
 
 /* The contents of the file.  Their size is constant, so a full disk does not stop the counter. */
 struct claim {
@@ -27,11 +29,11 @@ struct claim {
 };
 
 static struct {
-	pthread_mutex_t lock;
+	pid_t command, child;
 	int directory;		/* -1 unless this process is the owner */
 	struct claim claim;
 	int64_t beat_ms;	/* when the file was last seen to be its own, or 0 */
-} owner = { .lock = PTHREAD_MUTEX_INITIALIZER, .directory = -1 };
+} owner = { .directory = -1 };
 
 /* A network file system passes changes on at close(2), and looks for them at open(2). */
 static int read_claim(int directory, struct claim *claim)
@@ -58,7 +60,7 @@ static int write_claim(int directory, int flags)
 	return close(fd) ? -errno : error;
 }
 
-/* This command was stopped or cut off for too long.  Its children and its job end with it. */
+/* The command was frozen or cut off for too long.  Its children and its job end with it. */
 static void die_if_replaced(void)
 {
 	static const char text[] = "continuumctl: a batch command on another node has taken the job over\n";
@@ -73,22 +75,41 @@ static void die_if_replaced(void)
 	if (!replaced)
 		return;
 	write_full(STDERR_FILENO, text, strlen(text));
+	kill(owner.command, SIGKILL);
 	_exit(RUN_FAILED);
 }
 
-static void *beat(void *unused)
+static void remove_claim(void)
 {
-	for (bool owns = true; owns; ) {
-		sleep(BEAT_S);
-		pthread_mutex_lock(&owner.lock);
-		owns = owner.directory >= 0;
-		if (owns) {
-			die_if_replaced();
-			write_claim(owner.directory, 0);
-		}
-		pthread_mutex_unlock(&owner.lock);
+	die_if_replaced();
+	unlinkat(owner.directory, BATCH_OWNER, 0);
+}
+
+/* The child has its own session, so it goes on while ^Z or SIGSTOP has stopped the command. */
+static void start_beating(void)
+{
+	siginfo_t info;
+	sigset_t all;
+
+	owner.child = fork();
+	if (owner.child)
+		return;
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != owner.command)
+		_exit(RUN_FAILED);
+	sigfillset(&all);
+	sigprocmask(SIG_BLOCK, &all, NULL);
+	setsid();
+	prctl(PR_SET_NAME, "continuum-owner");
+	owner.directory = dup2(owner.directory, STDIN_FILENO);
+	close(STDOUT_FILENO);
+	close_range(STDERR_FILENO + 1, ~0U, 0);
+	while (sigtimedwait(&all, &info, &(struct timespec){ .tv_sec = BEAT_S }) != RELEASE ||
+	       info.si_pid != owner.command) {
+		die_if_replaced();
+		write_claim(owner.directory, 0);
 	}
-	return unused;
+	remove_claim();
+	_exit(DONE);
 }
 
 /* The lock excludes a command of this boot, and an earlier boot of this node is over. */
@@ -132,7 +153,6 @@ static int take_over(int directory, struct claim *now)
 int batch_owner_take(int directory, char rival[HOST_NAME_MAX + 1])
 {
 	struct claim other = { 0 };
-	pthread_t thread;
 	int error;
 
 	gethostname(owner.claim.host, HOST_NAME_MAX + 1);
@@ -141,22 +161,32 @@ int batch_owner_take(int directory, char rival[HOST_NAME_MAX + 1])
 	if (error == -EEXIST)
 		error = take_over(directory, &other);
 	memcpy(rival, other.host, HOST_NAME_MAX + 1);
-	/* Without room for the file or a thread, the job is better off with only the lock. */
+	/* Without room for the file or a child, the job is better off with only the lock. */
 	if (error && error != -ENOSPC && error != -EDQUOT)
 		return error;
 	owner.directory = directory;
 	owner.beat_ms = error ? 0 : monotonic_ms();
-	pthread_create(&thread, NULL, beat, NULL);
+	owner.command = getpid();
+	start_beating();
+	owner.beat_ms = 0;	/* only the child knows from now on */
 	return 0;
+}
+
+void batch_owner_check_child(void)
+{
+	if (owner.directory >= 0 && (owner.child < 0 || waitpid(owner.child, NULL, WNOHANG) > 0))
+		start_beating();
 }
 
 void batch_owner_release(void)
 {
-	pthread_mutex_lock(&owner.lock);
-	if (owner.directory >= 0) {
-		die_if_replaced();
-		unlinkat(owner.directory, BATCH_OWNER, 0);
-	}
+	int status = -1;
+
+	if (owner.directory < 0)
+		return;
+	if (owner.child > 0 && !kill(owner.child, RELEASE) && !kill(owner.child, SIGCONT))
+		waitpid(owner.child, &status, 0);
+	if (status)
+		remove_claim();
 	owner.directory = -1;
-	pthread_mutex_unlock(&owner.lock);
 }

@@ -3,8 +3,8 @@
  * Keeps batch commands on different nodes out of one state directory.
  *
  * Many shared file systems keep flock(2) locks only on each node. So the command also has a file
- * with its host name and a counter, which it keeps raising. A command on another node that finds
- * the file watches it for a while. That needs neither a common clock nor a cluster.
+ * with its host name and a counter, which a child keeps raising. A command on another node that
+ * finds the file watches it for a while. That needs neither a common clock nor a cluster.
  */
 #ifndef CONTINUUMCTL_BATCH_OWNER_H
 #define CONTINUUMCTL_BATCH_OWNER_H
@@ -18,10 +18,14 @@
  * @directory: the directory; the caller has its lock, and keeps it open
  * @rival: with -EBUSY, receives the name of the node that has it
  *
- * Context: Waits up to 15 s if another node has had it last and has not released it. Starts a thread.
+ * Context: Waits up to 15 s if another node has had it last and has not released it.
+ * Starts a child. The caller must have blocked SIGRTMIN.
  * Return: 0, -EBUSY, or another -errno.
  */
 int batch_owner_take(int directory, char rival[HOST_NAME_MAX + 1]);
+
+/* Start that child again if it was killed. Call this after SIGCHLD. */
+void batch_owner_check_child(void);
 
 /* Give the directory up, if this process has it. */
 void batch_owner_release(void);
