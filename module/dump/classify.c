@@ -620,12 +620,13 @@ static bool may_copy(const struct ctm_area *a)
 	       (a->kind == CTM_VMA_FILE_PRIVATE || !inode_is_open_for_write(file_inode(a->file)));
 }
 
-static void copy_area(struct ctm_area *a)
+/* Send only what the area shows now. */
+static void copy_pages(struct ctm_area *a)
 {
 	a->kind = CTM_VMA_FILE_PRIVATE;
 	a->flags |= CTM_VMA_CONTENT;
 	a->isize = i_size_read(file_inode(a->file));
-	a->is_data = !a->has_anon && !is_elf(a->file);
+	a->unchanged = !a->has_anon;
 }
 
 /* The VMA holds one reference to the file, and our copy of the VMA holds another. */
@@ -694,7 +695,8 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 		if (writable)
 			sync_mapped(a->file);
 	} else if (may_copy(a)) {
-		copy_area(a);
+		if (!ctm_copy_area(t, a, fd_entry))
+			copy_pages(a);
 	} else {
 		a->refused = is_user_fs(a->file) ?
 			     "a mapping of a file that a user serves (FUSE), which the destination does not have" :

@@ -50,7 +50,7 @@ struct ctm_open *ctm_files_of_inode(const struct ctm_files *t, const struct inod
 {
 	u32 id = o ? o->sibling : t->inodes[hash_ptr(inode, t->hash_bits)];
 
-	while (id && file_inode(t->o[id - 1].file) != inode)
+	while (id && (file_inode(t->o[id - 1].file) != inode || t->o[id - 1].copy))
 		id = t->o[id - 1].sibling;
 	return id ? &t->o[id - 1] : NULL;
 }

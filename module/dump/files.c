@@ -312,20 +312,13 @@ static bool has_room_for(struct ctm_dump *c, const struct ctm_open *o)
 	return true;
 }
 
-/* A program that may only be executed is mapped through a readable file, so check the right. */
 static bool keeps_contents(struct ctm_dump *c, const struct ctm_open *o)
 {
-	const struct file *f = o->file;
-	const struct inode *inode = file_inode(f);
-
 	if (!has_room_for(c, o))
 		return false;
-	if (c->increment && !inode_is_open_for_write(inode))
+	if (c->increment && !inode_is_open_for_write(file_inode(o->file)))
 		return false;		/* user space copies it once, while the process runs */
-	if (!ctm_in_view(f))
-		return ctm_task_may(c->leader, file_user_path(f), MAY_READ);
-	/* Home decides. Do not try what it would probably refuse. */
-	return inode->i_mode & (uid_eq(inode->i_uid, task_uid(c->leader)) ? 0400 : 0004);
+	return ctm_may_read_mapped(c, o->file);
 }
 
 /* Others may have written or renamed a remote file. With its attributes, home describes it anew. */
@@ -516,6 +509,8 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 	bool contents;
 	int err;
 
+	if (o->copy)
+		return ctm_copy_put(c, o);
 	err = export_file(c, o);
 	if (err)
 		return err;

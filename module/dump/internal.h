@@ -62,7 +62,7 @@ struct ctm_area {
 	bool vdso, vvar;
 	u32 id;				/* FILE record id, or 0; set by ctm_files_classify() */
 	u64 isize;			/* file size in bytes, for CTM_VMA_CONTENT */
-	bool is_data;			/* likewise: no program, and no page is changed */
+	bool unchanged;			/* likewise: all pages are those of the file */
 	const char *refused;		/* why it cannot migrate (static string), or NULL */
 };
 
@@ -383,6 +383,7 @@ struct ctm_segment {
  * @apart: with @in_memory: the mappings get an open file of their own at home
  * @removed: MEMFD: it is an unlinked file (see unlinked.c)
  * @program: with @removed: see ctm_removed_program()
+ * @copy: MEMFD, with @mapped: it stands in for a file that the destination lacks (see copy.c)
  * @again: PIPE: it has other opens than the two that pipe(2) creates
  * @named: PIPE: it is a FIFO that still has its name
  * @carries: it is a socket with descriptors in its receive queue
@@ -422,6 +423,7 @@ struct ctm_open {
 	bool apart;
 	bool removed;
 	bool program;
+	bool copy;
 	bool again;
 	bool named;
 	bool carries;
@@ -462,6 +464,8 @@ struct ctm_files {
 	unsigned int hash_bits;
 	u64 spent_ns, since_ns;		/* CPU time; see ctm_files_go_on() */
 	unsigned long follow_until;	/* see ctm_follow_rename() */
+	u32 last_copy;			/* an id; ctm_open.next leads to the other copies */
+	u64 copied_bytes;
 	u64 installed_bytes;		/* of open files of packages that the checkpoint has */
 	u64 mapped_bytes[2];		/* of the saved files; [1] has those that it changes */
 	struct ctm_fdent *fd;
@@ -482,6 +486,26 @@ struct ctm_files {
  * Return: true if a member has the file open for reading, or could reopen it that way.
  */
 bool ctm_may_read(const struct ctm_files *t, const struct file *f);
+
+/* May the image have all of a mapped file? A program that may only be executed is mapped too. */
+bool ctm_may_read_mapped(struct ctm_dump *c, const struct file *f);
+
+/**
+ * ctm_copy_area() - have the image carry the file of a mapping
+ * @t: the table of a dump
+ * @a: a private mapping, or a shared one of a file without writers
+ * @fd_entry: the entry of a descriptor for the same open file, or NULL
+ *
+ * Return: false if the file is too large or unreadable. @a is then unchanged.
+ */
+bool ctm_copy_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *fd_entry);
+
+/* Write the records of such a file. Return 0 or -errno. */
+int ctm_copy_put(struct ctm_dump *c, const struct ctm_open *o);
+
+/* Write the bytes of @f from @at to @end as the contents of @o. Return 0 or -errno. */
+int ctm_put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *f, loff_t at,
+		  loff_t end);
 
 /**
  * ctm_by_path() - check whether a file is identified by its path on other nodes
@@ -666,6 +690,8 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_is_packaged(const struct ctm_files *t, const struct file *f);
 /* Is @f an open file of a member's executable? */
 bool ctm_is_program(const struct ctm_files *t, const struct file *f);
+/* Do all members have the same ids, and may their user trace them? */
+bool ctm_members_are_equals(const struct ctm_files *t);
 /* Is @f a member's executable that an upgrade has replaced, and that is to be copied whole? */
 bool ctm_removed_program(const struct ctm_files *t, const struct file *f);
 /* Send the file's contents. The restorer makes an unlinked file of them. */

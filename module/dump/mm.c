@@ -509,7 +509,7 @@ static int put_piece(struct ctm_dump *c, const struct ctm_area *a, u64 start, u6
 		r.flags |= CTM_VMA_JOINS;
 	if (a->flags & CTM_VMA_STAGED)
 		r.off = a->window;
-	if (a->is_data && !(r.flags & (CTM_VMA_COMMON | CTM_VMA_GUARD)))
+	if (a->unchanged && !(r.flags & (CTM_VMA_COMMON | CTM_VMA_GUARD)))
 		r.off = clamp(ctm_area_content_end(a), start, end) - start;
 	return start < end ? ctm_put(c, CTM_REC_VMA, &r, sizeof(r)) : 0;
 }

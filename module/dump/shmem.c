@@ -167,8 +167,8 @@ int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char 
 	return 0;
 }
 
-static int put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *f, loff_t at,
-		     loff_t end)
+int ctm_put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *f, loff_t at,
+		  loff_t end)
 {
 	ssize_t n;
 	int err = 0;
@@ -225,7 +225,7 @@ static int put_data(struct ctm_dump *c, const struct ctm_open *o, struct file *f
 		end = seek_file(f, at, SEEK_HOLE);
 		if (end < 0)
 			end = size;
-		err = put_range(c, o, f, at, end);
+		err = ctm_put_range(c, o, f, at, end);
 		at = end;
 	}
 	f->f_pos = pos;

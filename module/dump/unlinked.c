@@ -127,7 +127,7 @@ static bool is_open_elsewhere(const struct ctm_files *t, const struct file *f)
 }
 
 /* A copy will belong to one member, which must not get to change what another one trusts. */
-static bool members_are_equals(const struct ctm_files *t)
+bool ctm_members_are_equals(const struct ctm_files *t)
 {
 	struct task_struct *first = t->tree->m[0].leader;
 	struct ctm_tgroup *m;
@@ -150,7 +150,7 @@ bool ctm_is_packaged(const struct ctm_files *t, const struct file *f)
 	       (inode->i_mode & (writers | 0004)) == 0004 &&
 	       f->f_mode & FMODE_READ && !inode_is_open_for_write(inode) &&
 	       !ctm_fs_users(inode->i_sb) && !ctm_fs_shared(inode->i_sb) &&
-	       ctm_fs_holds_files(inode->i_sb) && members_are_equals(t);
+	       ctm_fs_holds_files(inode->i_sb) && ctm_members_are_equals(t);
 }
 
 bool ctm_is_program(const struct ctm_files *t, const struct file *f)

@@ -98,6 +98,23 @@ packages_protected_reader() {
 		is_saved && loses n2 && as n1 "$ctl" recover "$GPID" && regains n2 && packages_ends
 }
 
+# packages_dropped COMMAND: after COMMAND, a parent and its child drop the pages of a replaced
+# library. One mapping has a changed page.
+packages_dropped() {
+	installs /bin/dash n1 n2 && GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -Suc "import mmap, os, time
+fd, data = os.open('/opt/file', 0), open('/bin/dash', 'rb').read()
+text, changed = (mmap.mmap(fd, 0, mmap.MAP_PRIVATE, prot) for prot in (5, 3)); os.closerange(3, 9)
+changed[0] = 1; child = os.fork(); child and print('ready')
+while not os.path.exists('$STEP.2'): time.sleep(.2)
+assert changed[0] == 1 and changed[1:] == data[1:]
+for m in text, changed: m.madvise(mmap.MADV_DONTNEED); assert m[:] == data
+os._exit(os.wait()[1] >> 8 if child else 7)") && poll 60 has_logged ready &&
+		installs /bin/false n1 n2 && eval "$1" && packages_ends
+}
+
+packages_dropped_moved() { packages_dropped 'move n1 && move n2'; }
+packages_dropped_saved() { packages_dropped 'keep && put_down && packages_restores'; }
+
 # The new continuumctl cannot work with the loaded module.
 packages_restarts_upgraded() {
 	local status=0
@@ -122,5 +139,7 @@ packages_tests() {
 	add -     "packages: an open file is replaced after a checkpoint" test_packages saved_reader
 	add -     "packages: the next version is unpacked before a checkpoint" test_packages unpacked
 	add -     "packages: the home replaces a protected guest's open file" test_packages protected_reader local
+	add debug "packages: the pages of a replaced library are dropped after a move" test_packages dropped_moved local
+	add debug "packages: the pages of a replaced library are dropped after a restore" test_packages dropped_saved
 	add -     "packages: Continuum is upgraded before the stop" test_packages own
 }
