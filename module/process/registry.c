@@ -130,6 +130,18 @@ struct ctm_process *ctm_process_of_task(struct task_struct *t)
 	return p;
 }
 
+bool ctm_current_is_guest(void)
+{
+	const struct ctm_process *p;
+	bool ret;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	ret = p && !ctm_process_is_home(p);
+	rcu_read_unlock();
+	return ret;
+}
+
 /* ---- entering and leaving the registry ---- */
 
 static struct ctm_process *alloc_process(u64 gpid, u64 family, gfp_t gfp)

@@ -290,6 +290,8 @@ struct ctm_process *ctm_process_peek(u64 gpid);
 /* Does this node know such a process of @uid that has not ended? For any context. */
 bool ctm_process_lives(u64 gpid, u32 uid);
 struct ctm_process *ctm_process_of_task(struct task_struct *t);
+/* Is the current task a member of a process whose home is another node? For any context. */
+bool ctm_current_is_guest(void);
 /**
  * ctm_process_under() - find the local process that a task belongs to
  * @t: current, or a task that the caller has pinned

@@ -104,16 +104,8 @@ static bool in_epoll_wait(void)
 
 static int on_sleep(struct kprobe *kp, struct pt_regs *regs)
 {
-	const struct ctm_process *p;
-	bool is_guest;
-
-	if (ctm_passes(regs->dx) || !regs->di || !in_epoll_wait())
-		return 0;
-	rcu_read_lock();
-	p = ctm_process_under(current);
-	is_guest = p && !ctm_process_is_home(p);
-	rcu_read_unlock();
-	return is_guest && ctm_redirect(regs, sleep_instead);
+	return !ctm_passes(regs->dx) && regs->di && in_epoll_wait() && ctm_current_is_guest() &&
+	       ctm_redirect(regs, sleep_instead);
 }
 NOKPROBE_SYMBOL(on_sleep);
 

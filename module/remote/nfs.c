@@ -386,16 +386,7 @@ static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
 
 static int on_read(struct kprobe *kp, struct pt_regs *regs)
 {
-	struct ctm_process *p;
-	bool is_guest;
-
-	if (ctm_passes(regs->dx))
-		return 0;
-	rcu_read_lock();
-	p = ctm_process_under(current);
-	is_guest = p && !ctm_process_is_home(p);
-	rcu_read_unlock();
-	return is_guest && ctm_redirect(regs, read_instead);
+	return !ctm_passes(regs->dx) && ctm_current_is_guest() && ctm_redirect(regs, read_instead);
 }
 NOKPROBE_SYMBOL(on_read);
 
