@@ -45,6 +45,7 @@
 #define OTHER_FLAGS	(O_APPEND | O_DIRECT | O_NOATIME | FASYNC)	/* that F_SETFL changes */
 #define NR_FCHMODAT2	452		/* since Linux 6.6 */
 #define LOCKS		"locks a directory, a device, or a file that each node opens directly"
+#define MOUNTS		"reads the mount table"
 #define GUARD_WAIT	(10 * HZ)
 #define SEMOPS_MAX	64		/* a longer semop(2) is not examined, but runs at home */
 
@@ -401,8 +402,16 @@ static bool lists_mounts(const struct home_call *c, struct ctm_process *p, struc
 
 static long open_mounts(struct ctm_process *p, const struct pt_regs *a)
 {
-	return ctm_open_at_home(p, "reads the mount table");
+	return ctm_open_at_home(p, MOUNTS);
 }
+
+#ifdef __NR_statmount
+/* statmount(2) takes such an id, and runs at home. */
+static bool wants_mount_id(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return arguments(regs)->r10 & STATX_MNT_ID_UNIQUE && has_view(c, p, regs);
+}
+#endif
 
 /* Following the other links needs more privilege than reading them. */
 static bool reads_link(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
@@ -1056,6 +1065,11 @@ static struct home_call calls[] = {
 	CALL("quotactl",	has_view,	QUOTAS),
 	CALL("quotactl_fd",	has_view,	QUOTAS),
 	CALL("ustat",		has_view,	"asks about a file system by its device number"),
+#ifdef __NR_statmount
+	CALL("statx",		wants_mount_id,	MOUNTS),
+	CALL("statmount",	has_view,	MOUNTS),
+	CALL("listmount",	has_view,	MOUNTS),
+#endif
 	CALL("syslog",		has_view,	"reads the kernel's log"),
 	FUNCTION("security_file_open", opens_setting, "opens a setting or a namespace"),
 	FUNCTION("proc_reg_open", lists_objects, "lists locks, keys or System V objects"),

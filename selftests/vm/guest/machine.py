@@ -464,6 +464,18 @@ def test_binfmt(job):
         os.system("cd /proc/sys/fs; echo -1 >binfmt_misc/test; umount binfmt_misc")
 
 
+def test_statmount(job):
+    """Since Linux 6.8, statmount(2) and listmount(2) describe home's mounts."""
+    job("import ctypes, struct; got = ctypes.create_string_buffer(8192)")
+    job("ask = lambda call, mount, what: libc.syscall(call, struct.pack('QQQ', 24, mount, what),"
+        " got, ctypes.c_long(1024), 0)")
+    job("magic = lambda mount: ask(457, mount, 1) or struct.unpack_from('24xQ', got)[0]")
+    is_as_at_home(job, "libc.statx(-100, b'.', 0, 0x4000, got)"
+                  " or magic(*struct.unpack_from('144xQ', got))",
+                  "sorted(set(map(magic, struct.unpack_from("
+                  "f'{max(ask(458, 2 ** 64 - 1, 0), 0)}Q', got))))")
+
+
 def test_mount_root(job):
     """statx(2) tells home's mount points."""
     job("import ctypes; got = ctypes.create_string_buffer(256)")

@@ -107,6 +107,7 @@ machine_tests() {
 	add -     "machine: addresses under setarch -R" test_random_addresses
 	add -     "machine: a 32-bit program" test_machine "$USER" i386
 	add -     "machine: a format that only home's binfmt_misc has" test_machine root binfmt
+	add -     "machine: statmount and listmount" test_machine "$USER" statmount
 	add -     "machine: home's mount points" test_machine "$USER" mount_root
 	add wide,debug "machine: errors and options of connections" test_machine "$USER" reset
 	add debug "machine: poll follows the job's own calls" test_machine "$USER" ready
