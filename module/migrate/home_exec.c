@@ -11,6 +11,7 @@
 #include <linux/binfmts.h>
 #include <linux/elf.h>
 #include <linux/file.h>
+#include <linux/fs_struct.h>
 #include <linux/highmem.h>
 #include <linux/module.h>
 #include <linux/shmem_fs.h>
@@ -23,6 +24,7 @@
 #include "migrate/home_exec.h"
 #include "process/baseline.h"
 #include "process/recall.h"
+#include "remote/homefs.h"
 
 #define LOAD_ADDRESS	0x400000
 #define WHY \
@@ -124,9 +126,25 @@ static bool is_32_bit(const struct linux_binprm *bprm)
 	return !memcmp(bprm->buf, ELFMAG, SELFMAG) && bprm->buf[EI_CLASS] == ELFCLASS32;
 }
 
+static bool home_has_handler(const struct linux_binprm *bprm)
+{
+	char name[XATTR_NAME_MAX + 1];
+	struct path root;
+	bool ret;
+
+	scnprintf(name, sizeof(name), CTM_VIEW_XATTR_FORMAT "%*phN%s", CTM_VIEW_FORMAT_BYTES,
+		  bprm->buf, strrchr(bprm->interp, '.') ?: "");
+	get_fs_root(current->fs, &root);
+	ret = ctm_fs_view(root.dentry->d_sb) &&
+	      !__vfs_getxattr(root.dentry, d_inode(root.dentry), name, NULL, 0);
+	path_put(&root);
+	return ret;
+}
+
 /*
- * Home's binfmt_misc may know the format. Text stays here: a shell runs it when it gets ENOEXEC,
- * which the trampoline could not return. For a shell, a binary has a NUL in its first line.
+ * Home's binfmt_misc may know the format. For text that has to be certain: a shell runs it when it
+ * gets ENOEXEC, which the trampoline could not return. For a shell, a binary has a NUL in its first
+ * line.
  */
 static bool is_foreign(const struct linux_binprm *bprm)
 {
@@ -136,7 +154,8 @@ static bool is_foreign(const struct linux_binprm *bprm)
 
 	if (!memcmp(bprm->buf, ELFMAG, SELFMAG))
 		return elf->e_machine != EM_X86_64;
-	return text < size && !memchr(bprm->buf, '\n', text) && memcmp(bprm->buf, "#!", 2);
+	return memcmp(bprm->buf, "#!", 2) &&
+	       ((text < size && !memchr(bprm->buf, '\n', text)) || home_has_handler(bprm));
 }
 
 static int check_program(struct linux_binprm *bprm)

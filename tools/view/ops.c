@@ -498,6 +498,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 		reply_value(req, files_map(node_of(id)), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_BIRTH))
 		reply_value(req, find_birth(fd), room);
+	else if (!strncmp(name, CTM_VIEW_XATTR_FORMAT, strlen(CTM_VIEW_XATTR_FORMAT)))
+		reply_value(req, formats_find(name + strlen(CTM_VIEW_XATTR_FORMAT)), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_CLOSED))
 		reply_value(req, 0, room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_HOLD))

@@ -9,6 +9,7 @@
  *   kept.c     temporary files across a reboot
  *   ops.c      the FUSE operations on names and attributes
  *   file_ops.c the FUSE operations on open files
+ *   formats.c  the formats of programs that home can run
  *   locks.c    file locks
  *   slow.c     calls that the main loop must not wait for
  *   sync.c     changes that a crash would lose
@@ -477,6 +478,11 @@ long checked(long result);
 int locks_retry(void);
 /* End the wait of the request @unique. */
 void locks_interrupt(uint64_t unique);
+
+/* ---- formats.c ---- */
+
+/* @program is the end of a CTM_VIEW_XATTR_FORMAT. Return 0 if it has a handler, or -ENODATA. */
+int formats_find(const char *program);
 
 /* ---- writers.c ---- */
 

@@ -2912,6 +2912,14 @@ static inline __u64 ctm_view_path_hash(const char *path)
 #define CTM_VIEW_XATTR_BIRTH	"user.continuum.birth"
 
 /*
+ * This one, of the root, exists if home's binfmt_misc has a handler for a program. Its name goes on
+ * with the first CTM_VIEW_FORMAT_BYTES of the program in hexadecimal, and with its extension
+ * including the dot. The value is empty.
+ */
+#define CTM_VIEW_XATTR_FORMAT	"user.continuum.format."
+#define CTM_VIEW_FORMAT_BYTES	64
+
+/*
  * The module reads this one after it has closed a file, and so waits until home has closed it too.
  * With a size of 0, it waits only if the file may have had locks. The value is empty.
  */

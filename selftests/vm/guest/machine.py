@@ -451,17 +451,22 @@ def test_i386(job):
 def test_binfmt(job):
     """A format that only home has registered runs, and a script without #! still does."""
     assert not os.system("modprobe binfmt_misc; cd /proc/sys/fs; mount -t binfmt_misc x binfmt_misc"
-                         " && echo :test:M::TEST::/bin/true: >binfmt_misc/register")
+                         " && echo :test:M::TEST::/bin/true: >binfmt_misc/register"
+                         " && echo :name:E::test::/bin/true: >binfmt_misc/register")
     try:
-        for name, text in ("binary", "TEST\0\0\0\0"), ("script", "exit 7"):
+        for name, text in (("binary", "TEST\0\0\0\0"), ("script", "exit 7"),
+                           ("text", "TEST=1; exit 7"), ("text.test", "exit 7")):
             with open(name, "w") as f:
                 f.write(text)
             os.chmod(name, 0o755)
         job.move(AWAY)
         job("os.system('./script; exit $?')", 7 << 8)
-        job("os.system('./binary; exit $?')", 0)
+        job.is_on(AWAY)
+        for name in "binary", "text", "text.test":
+            job.move(AWAY)
+            job(f"os.system('./{name}; exit $?')", 0)
     finally:
-        os.system("cd /proc/sys/fs; echo -1 >binfmt_misc/test; umount binfmt_misc")
+        os.system("cd /proc/sys/fs; echo -1 >binfmt_misc/status; umount binfmt_misc")
 
 
 def test_statmount(job):
