@@ -277,6 +277,28 @@ outage_strikes() {
 
 lines_running() { [ "$(state)" = running ]; }
 
+# lines_account FILE: end $GPID. It has written no line twice, and all of them unless it got EIO.
+lines_account() {
+	poll 60 lines_running && AT=$(host) lines_advance && as n1 "$ctl" kill -s USR1 "$GPID" || return
+	LIMIT=$((90 * SLOW)) as n1 "$ctl" wait "$GPID"
+	case $? in
+	7) file_whole "$1" one ;;
+	8|135) as n1 cat "$1" | tr -d '\0' | grep -xE 'one [0-9]+' | sort -cunk 2 ;;
+	*) return 1 ;;
+	esac
+}
+
+# A crash finds two new jobs that append to files: one shares its open file, and one uses the view.
+outage_crashes_files() {
+	local log=$GPID own path=/local/random.$count.$1
+
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec 3>>"$0"; until [ -e "$0.go" ]; do sleep 0.2; done
+		exec "$1" 50 1 one >&3' "$path.own" "$bin/lines") && move n2 && own=$GPID &&
+		as n1 touch "$path.own.go" && lines_advance && lines_to_file '>>' "$path" one && on n1 sync || return
+	JOBS+=("$own" "$log" "$log")
+	GPID=${JOBS[RANDOM % 4]} outage_strikes crash && lines_account "$path" && GPID=$own lines_account "$path.own"
+}
+
 # outage_at_random crash|cut COUNT: a second copy of the job would show in its log.
 outage_at_random() {
 	local i log path=/local/random.$count
@@ -287,7 +309,8 @@ outage_at_random() {
 	lines_to_log 20 1 && log=$GPID || return
 	for ((i = 1; i <= $2; i++)); do
 		[ "$1" = crash ] || ((RANDOM % 2)) && GPID=$log || GPID=${JOBS[0]}
-		outage_strikes "$1" || { echo "in round $i"; return 1; }
+		if [ "$1" = crash ]; then outage_crashes_files $i; else outage_strikes cut; fi ||
+			{ echo "in round $i"; return 1; }
 	done
 	GPID=$log
 	lines_end && log_whole || return
