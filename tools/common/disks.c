@@ -34,9 +34,7 @@ int reboot_sync_disks(void)
 		    !strncmp(m->mnt_type, "fuse", 4) || hasmntopt(m, MNTOPT_RO))
 			continue;
 		fd = open(m->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-		if (fd < 0)
-			continue;
-		if (syncfs(fd))
+		if (fd < 0 ? errno == EIO : syncfs(fd))
 			error = -errno;
 		close(fd);
 	}

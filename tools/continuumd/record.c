@@ -350,7 +350,9 @@ static void load_entry(struct ctm_entry *entry, void *data)
 	if (!result && own && !entry->end && entry->host_boot && entry->protection.interval_ms)
 		load_journal(record.source.fd, entry, temporary_journal(entry->gpid, path));
 	/* EEXIST, EBUSY: the module has stayed loaded, and knows better. */
-	if (result && result != -EEXIST && result != -EBUSY)
+	if (result == -EEXIST || result == -EBUSY)
+		results_keep_doubt(entry);
+	else if (result)
 		log_error("process %u in " DATABASE_FILE ": the module refuses it: %s", CTM_GPID_SEQ(entry->gpid),
 			  strerror(-result));
 }

@@ -68,6 +68,15 @@ int results_put_entry(const struct ctm_entry *entry, int error)
 	return error ?: database_put_entry(&doubtful);
 }
 
+void results_keep_doubt(const struct ctm_entry *entry)
+{
+	struct held_exit *held = entry->end == CTM_END_INCOMPLETE ?
+				 list_grow(&results.held, sizeof(*held)) : NULL;
+
+	if (held)
+		*held = (struct held_exit){ *entry, NEVER };
+}
+
 static bool any_is_covered_by(uint64_t sync)
 {
 	const struct held_exit *held = results.held.items;

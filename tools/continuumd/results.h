@@ -24,6 +24,9 @@
  */
 int results_put_entry(const struct ctm_entry *entry, int error);
 
+/* The module has stayed loaded. If the saved @entry is incomplete, its status 0 must not win. */
+void results_keep_doubt(const struct ctm_entry *entry);
+
 /* Are there exits whose results have reached the disk? */
 bool results_are_due(void);
 

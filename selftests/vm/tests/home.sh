@@ -539,7 +539,7 @@ test_home_failed_sync() {
 		modprobe loop; mkfs.ext4 -q -O ^has_journal /tmp/small/disk 64m; mount /tmp/small/disk $0
 		chmod 777 $0' "/local/thin.$count" &&
 		GPID=$(as n1 "$ctl" run -d -- sh -c 'head -c 8M /dev/zero >$0/result' "/local/thin.$count") &&
-		home_status 0 && poll 30 home_logged "$GPID .*a disk has lost data"
+		home_status 0 && poll 30 home_logged "$GPID .*a disk has lost data" && home_restarts
 	local status=$?
 	[ $status = 4 ] || { reboots n1 && ends_incomplete; } && return $status
 }
