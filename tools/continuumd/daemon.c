@@ -715,7 +715,7 @@ static void await_disks(void)
 	char path[PATH_MAX];
 
 	/* Only the first start after a boot waits. */
-	if (!access(STARTED_DIR, F_OK) || access(DATABASE_FILE, F_OK))
+	if (!access(STARTED_DIR, F_OK) || !database_exists())
 		return;
 	for (unsigned int waited = 0; waited < DISKS_S && reboot_lacks_mount(NULL, path); waited++) {
 		if (!waited)
@@ -727,7 +727,7 @@ static void await_disks(void)
 
 static int serve(void)
 {
-	bool fresh = access(DATABASE_FILE, F_OK) && access(STATE_DIR "/sequence", F_OK) &&
+	bool fresh = !database_exists() && access(STATE_DIR "/sequence", F_OK) &&
 		     (daemon_state.config.seed_count || daemon_state.config.discover);
 	char error[512];
 

@@ -181,6 +181,11 @@ int database_make_spare(void)
 	return result;
 }
 
+bool database_exists(void)
+{
+	return !access(DATABASE_FILE, F_OK) || !access(SPARE_FILE, F_OK);
+}
+
 bool database_use_spare(void)
 {
 	if (access(SPARE_FILE, F_OK))

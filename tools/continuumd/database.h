@@ -39,6 +39,9 @@ void database_set_aside(void);
 /* Make a spare copy of the open database.  It is valid only until the next change. */
 int database_make_spare(void);
 
+/* Is there a file or a spare copy? */
+bool database_exists(void);
+
 /* If there is a spare copy, set the file aside, put the copy in its place, and return true. */
 bool database_use_spare(void);
 

@@ -382,10 +382,8 @@ int record_load(const struct config *config, char *error, size_t room)
 		report_damage();
 	else if (!existed)
 		log_info(DATABASE_FILE " is new.  If this node had processes, their hosts report them");
-	if (!result || result == -EUCLEAN || !existed) {
-		database_drop_spare();
+	if (!result || result == -EUCLEAN || !existed)
 		return 0;
-	}
 	snprintf(error, room, "cannot read " DATABASE_FILE ": %s.  Mend that, or move the file away", database_error());
 	return result;
 }
@@ -401,6 +399,7 @@ static void resume_entry(struct ctm_entry *entry, void *data)
 
 void record_start(void)
 {
+	database_drop_spare();
 	record.timer.expired = save_regularly;
 	save_regularly(&record.timer);
 	record.source.ready = device_ready;
