@@ -103,8 +103,9 @@ static void start_beating(void)
 	owner.directory = dup2(owner.directory, STDIN_FILENO);
 	close(STDOUT_FILENO);
 	close_range(STDERR_FILENO + 1, ~0U, 0);
+	/* Beyond RLIMIT_SIGPENDING, a signal has no sender. */
 	while (sigtimedwait(&all, &info, &(struct timespec){ .tv_sec = BEAT_S }) != RELEASE ||
-	       info.si_pid != owner.command) {
+	       (info.si_pid && info.si_pid != owner.command)) {
 		die_if_replaced();
 		write_claim(owner.directory, 0);
 	}
