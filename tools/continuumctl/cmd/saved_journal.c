@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -420,6 +421,31 @@ void saved_journal_rewind(const struct saved_files *s, const struct image_head *
 	rewind_to(s->mark.mark, head->uid, 0, gpid, copied);
 }
 
+/* Mounts of one NFS export can have their own devices. Return the first with that server and fsid. */
+static dev_t find_nfs_volume(dev_t device)
+{
+	FILE *volumes = fopen("/proc/fs/nfsfs/volumes", "re");
+	struct { char server[40], fsid[40]; } one, own = { 0 };
+	unsigned int major, minor;
+	char line[256];
+
+	for (int pass = 0; volumes && pass < 2; pass++) {
+		rewind(volumes);
+		while (fgets(line, sizeof(line), volumes)) {
+			if (sscanf(line, "%*s %39s %*s %u:%u %39s", one.server, &major, &minor, one.fsid) != 4)
+				continue;
+			if (!pass && makedev(major, minor) == device)
+				own = one;
+			if (pass && !strcmp(one.server, own.server) && !strcmp(one.fsid, own.fsid) &&
+			    makedev(major, minor) < device)
+				device = makedev(major, minor);
+		}
+	}
+	if (volumes)
+		fclose(volumes);
+	return device;
+}
+
 /* The search begins at the directory of @path, which it overwrites. */
 static struct saved_mount find_mount(char *path)
 {
@@ -442,6 +468,8 @@ static struct saved_mount find_mount(char *path)
 	last.id = fstatfs(fd, &fs) ? 0 : (uint64_t)fs.f_type << 32 | (uint32_t)fs.f_fsid.__val[0];
 	last.device = statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &st) ? 0 :
 		      makedev(st.stx_dev_major, st.stx_dev_minor);
+	if (fs.f_type == NFS_SUPER_MAGIC)
+		last.device = find_nfs_volume(last.device);
 	last.is_shared = last.id && mounts_is_network(fd);
 	last.may_be_shared = last.id && (fs.f_type == FUSE_SUPER_MAGIC || fs.f_type == WEKAFS_MAGIC);
 	close(fd);
