@@ -819,16 +819,18 @@ static bool list_vacated(struct ctm_dump *c, struct ctm_inode *list, u32 *n, str
 static bool list_library(struct ctm_dump *c, struct ctm_inode *list, u32 *n,
 			 const struct ctm_area *a)
 {
+	bool by_path = a->id && !ctm_state(c)->files.o[a->id - 1].copy;
+
 	if (!a->file || !(a->prot & PROT_EXEC))
 		return false;
 	/* Each node counts its memfds from 1. */
 	if (file_inode(a->file)->i_sb->s_flags & SB_KERNMOUNT && ctm_is_shmem(a->file))
 		return !(a->vm_flags & VM_MAYSHARE) && list_inode(list, n, &a->file->f_path, 0);
-	if (a->id && !c->checkpoint)
+	if (by_path && !c->checkpoint)
 		return false;
 	if (ctm_is_removed(file_user_path(a->file)) || !file_inode(a->file)->i_nlink)
 		return list_vacated(c, list, n, a->file);
-	return a->id && may_become_copy(c, a->file) &&
+	return by_path && may_become_copy(c, a->file) &&
 	       list_inode(list, n, file_user_path(a->file), a->id);
 }
 
