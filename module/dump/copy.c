@@ -7,13 +7,16 @@
  * members share one copy.
  */
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <linux/mm.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 
 #define COPIES_MAX	1024
 #define MEMORY_PART	16	/* of the node's memory, which may have to hold the image */
+#define EXCESS_MAX	(4 << 20)
 #define NAME_ROOM	128
 
 bool ctm_may_read_mapped(struct ctm_dump *c, const struct file *f)
@@ -26,25 +29,43 @@ bool ctm_may_read_mapped(struct ctm_dump *c, const struct file *f)
 	return inode->i_mode & (uid_eq(inode->i_uid, task_uid(c->leader)) ? 0400 : 0004);
 }
 
-static bool may_add(const struct ctm_files *t, const struct file *f)
+/* A file server may have dropped the parts that are not mapped. */
+static bool has_server(const struct file *f)
 {
+	const struct super_block *sb = file_inode(f)->i_sb;
+
+	return ctm_fs_shared(sb) || (sb->s_magic == FUSE_SUPER_MAGIC && !ctm_in_view(f));
+}
+
+/* The copy crosses in the freeze, and the destination has admitted only the mapped pages. */
+static bool is_worth_sending(const struct ctm_area *a)
+{
+	return i_size_read(file_inode(a->file)) <= 2 * (a->end - a->start) + EXCESS_MAX;
+}
+
+static bool may_add(const struct ctm_files *t, const struct ctm_area *a)
+{
+	const struct file *f = a->file;
 	u64 room = min_t(u64, t->checkpoint ? t->c->keep_max : CTM_COPY_MAX,
 			 totalram_pages() / MEMORY_PART * PAGE_SIZE);
 
 	return S_ISREG(file_inode(f)->i_mode) && !(f->f_flags & O_DIRECT) && t->n < CTM_FILES_MAX &&
 	       t->copied_bytes + i_size_read(file_inode(f)) <= room &&
+	       (t->checkpoint || is_worth_sending(a)) && !has_server(f) &&
 	       ctm_members_are_equals(t) && ctm_may_read_mapped(t->c, f);
 }
 
-static struct ctm_open *get_copy(struct ctm_files *t, struct file *f, struct ctm_open *fd_entry)
+static struct ctm_open *get_copy(struct ctm_files *t, const struct ctm_area *a,
+				 struct ctm_open *fd_entry)
 {
+	struct file *f = a->file;
 	unsigned int count = 0;
 	struct ctm_open *o;
 
 	for (u32 id = t->last_copy; id; id = t->o[id - 1].next, count++)
 		if (ctm_shmem_same(t->o[id - 1].file, f))
 			return &t->o[id - 1];
-	o = count < COPIES_MAX && may_add(t, f) ? ctm_files_add(t, f, true) : NULL;
+	o = count < COPIES_MAX && may_add(t, a) ? ctm_files_add(t, f, true) : NULL;
 	if (!o)
 		return NULL;
 	if (fd_entry)
@@ -60,7 +81,7 @@ static struct ctm_open *get_copy(struct ctm_files *t, struct file *f, struct ctm
 
 bool ctm_copy_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *fd_entry)
 {
-	const struct ctm_open *o = get_copy(t, a->file, fd_entry);
+	const struct ctm_open *o = get_copy(t, a, fd_entry);
 
 	if (!o)
 		return false;
