@@ -409,7 +409,17 @@ static long open_mounts(struct ctm_process *p, const struct pt_regs *a)
 /* statmount(2) takes such an id, and runs at home. */
 static bool wants_mount_id(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	return arguments(regs)->r10 & STATX_MNT_ID_UNIQUE && has_view(c, p, regs);
+	if (!(arguments(regs)->r10 & STATX_MNT_ID_UNIQUE) || !has_view(c, p, regs))
+		return false;
+	if (ctm_process_is_home(p))
+		ctm_recall_note(p, MOUNTS);
+	return !ctm_process_is_home(p) && !ctm_recall_excused(p);
+}
+
+/* The caller may have asked for all fields, and need only the others. */
+static long get_mount_id(struct ctm_process *p, const struct pt_regs *a)
+{
+	return ctm_recall_if_movable(p, MOUNTS);
 }
 #endif
 
@@ -1066,7 +1076,7 @@ static struct home_call calls[] = {
 	CALL("quotactl_fd",	has_view,	QUOTAS),
 	CALL("ustat",		has_view,	"asks about a file system by its device number"),
 #ifdef __NR_statmount
-	CALL("statx",		wants_mount_id,	MOUNTS),
+	ASK("__x64_sys_statx",	wants_mount_id,	get_mount_id),
 	CALL("statmount",	has_view,	MOUNTS),
 	CALL("listmount",	has_view,	MOUNTS),
 #endif
