@@ -347,6 +347,12 @@ static bool may_have_void_copy(struct ctm_process *p)
 		(p->leaving_to || p->entry & CTM_ENTRY_UNSURE || !ctm_process_host_gone(p, true)));
 }
 
+/* Only the record tells the user that a job has not finished its work, and a weekend may pass. */
+static bool is_loss(const struct ctm_process *p)
+{
+	return !p->parent && (p->exit.end == CTM_END_INCOMPLETE || p->exit.end == CTM_END_HOST_LOST);
+}
+
 static bool record_expired(struct ctm_process *p, void *arg)
 {
 	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT :
@@ -358,7 +364,7 @@ static bool record_expired(struct ctm_process *p, void *arg)
 	/* Nobody could ask for it while this node was down. */
 	if (time_before(jiffies, loaded_at + kept))
 		return false;
-	if (p->ended && may_have_void_copy(p))
+	if (p->ended && (is_loss(p) || may_have_void_copy(p)))
 		kept = REPORT_KEPT;
 	return p->ended && !p->here && time_after(jiffies, p->ended_at + kept) &&
 	       !ctm_exit_is_awaited(p);

@@ -669,6 +669,14 @@ test_home_superseded() {
 	lab net n2 heal && all_alive && [ $status = 0 ] && poll 60 has_no_copy n2
 }
 
+test_home_keeps_loss() {
+	local later
+
+	home_job n2 && lab crash n2 && boots n2 && home_status 125 &&
+		later=$(as n1 "$ctl" run -d true) && poll 90 has_expired "$later" && home_status 125 &&
+		grep lost "$work/said"
+}
+
 # Opening /dev/stderr empties the log. It is then shorter than before, and later longer.
 test_home_log_truncated() {
 	local STEP=$SHARED/truncated.$count
