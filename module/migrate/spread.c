@@ -50,6 +50,13 @@ static void add_node(struct placement *c, struct ctm_spread_node node)
 		c->nodes[c->count++] = node;
 }
 
+/* Some calls bring a job home, so it is not sent where that is impossible if it can stay here. */
+static bool would_strand(const struct placement *c, const struct ctm_abi *peer, u32 needs)
+{
+	return !c->only && ctm_node_accepting() &&
+	       ctm_abi_may_take(peer, needs | CTM_NEEDS_FORCED, NULL);
+}
+
 static int list_nodes(struct placement *c, u32 needs)
 {
 	struct ctm_peer_row *rows;
@@ -65,7 +72,7 @@ static int list_nodes(struct placement *c, u32 needs)
 			continue;
 		if (ctm_abi_may_send(&rows[i].info.abi, needs, NULL))
 			c->unfit |= !c->only || c->only == rows[i].info.id;
-		else
+		else if (!would_strand(c, &rows[i].info.abi, needs))
 			add_node(c, (struct ctm_spread_node){
 				.id = rows[i].info.id, .cpus = rows[i].info.cpus,
 				.runnable = rows[i].runnable, .age_ms = rows[i].age_ms,
