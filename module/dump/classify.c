@@ -704,20 +704,28 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	}
 }
 
+static bool only_root_writes(const struct file *f)
+{
+	return uid_eq(file_inode(f)->i_uid, GLOBAL_ROOT_UID) && !(file_inode(f)->i_mode & 0022);
+}
+
 bool ctm_is_constant(struct file *f)
 {
-	const struct inode *inode = file_inode(f);
+	return !(f->f_mode & FMODE_WRITE) && (only_root_writes(f) || is_elf(f));
+}
 
-	return !(f->f_mode & FMODE_WRITE) &&
-	       ((uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && !(inode->i_mode & 0022)) || is_elf(f));
+bool ctm_is_installed(struct file *f, const struct ctm_file_ident *id)
+{
+	return !(f->f_mode & FMODE_WRITE) && only_root_writes(f) &&
+	       ((id->path_len > 5 && !memcmp(id->path, "/usr/", 5)) || is_elf(f));
 }
 
 /* Does the destination have its own copy of a mapped file, which then needs no home? */
 static bool has_copy(struct ctm_files *t, const struct ctm_area *a)
 {
+	const struct ctm_file_ident *id;
 	const struct ctm_open *o;
 	unsigned int unasked;
-	bool ret;
 
 	/* A copy would not be on the noexec mount of the original. */
 	if (!t->c || !t->at_home || !(a->vm_flags & VM_MAYEXEC))
@@ -726,9 +734,9 @@ static bool has_copy(struct ctm_files *t, const struct ctm_area *a)
 	if (o)
 		return o->ident;
 	unasked = t->c->unasked;
-	ret = ctm_ident_have(t->c, file_user_path(a->file)) && ctm_is_constant(a->file);
+	id = ctm_ident_have(t->c, file_user_path(a->file));
 	t->c->unasked = unasked;
-	return ret;
+	return id && ctm_is_installed(a->file, id);
 }
 
 /* Handle a mapping of a file that the view serves. Return false to treat it like any other. */

@@ -323,10 +323,10 @@ static bool idents_match(const struct ctm_file_ident *want, const struct ctm_fil
 	}
 	/*
 	 * Any user could plant a file with the right size and time, and have its code run. So the
-	 * file must belong to root or to the owner of the original.
+	 * file must belong to root or to the owner of the original, and have no further writers.
 	 */
 	return have->isize == want->isize && have->mtime_ns == want->mtime_ns &&
-	       (!have->uid || have->uid == want->uid);
+	       (!have->uid || have->uid == want->uid) && !(have->mode & ~want->mode & 0022);
 }
 
 /* Compare only what the user may read, or the answer would tell something about a secret. */

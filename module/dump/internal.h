@@ -1001,6 +1001,11 @@ static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool check
 
 /* Nobody changes a program or a system file in place, so an equal copy is as good as the file. */
 bool ctm_is_constant(struct file *f);
+/*
+ * May the destination's copy, which matches @id, stand in for @f? Nothing guards the copy or reports
+ * changes to the original. So it must be of a package, whose files are replaced and not changed.
+ */
+bool ctm_is_installed(struct file *f, const struct ctm_file_ident *id);
 
 /**
  * ctm_path() - format a path as the process sees it

@@ -240,11 +240,12 @@ static int put_exe(struct ctm_dump *c, char *buf, char *scratch)
 		if (!IS_ERR(path) && !removed)
 			len = scnprintf(buf, CTM_PATH_MAX, "%s", path);
 	} else if (id || (view && !d_unlinked(exe->f_path.dentry))) {
+		bool own = view && id && id->flags & CTM_IDENT_MAPPED &&
+			   (id->flags & CTM_IDENT_SHARED_FS || ctm_is_installed(exe, id));
+
 		path = ctm_path(file_user_path(exe), scratch);
 		if (!IS_ERR(path))
-			len = scnprintf(buf, CTM_PATH_MAX, "%s%s",
-					view && id && id->flags & CTM_IDENT_MAPPED ? "/" : "",
-					path);
+			len = scnprintf(buf, CTM_PATH_MAX, "%s%s", own ? "/" : "", path);
 	}
 	fput(exe);
 	return path == ERR_PTR(-ENOMEM) ? -ENOMEM : len;

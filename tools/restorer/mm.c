@@ -147,6 +147,29 @@ void mm_modes(struct restore *r)
 			     "memory: PR_SET_MDWE");
 }
 
+/*
+ * The image has a sealed copy of the program in @fd if this node's file differs. Then the path may
+ * lead to another version, even in the view. The first page has the build id.
+ */
+static bool has_other_exe(int fd)
+{
+	static char page[2][CTM_PAGE];
+	long seals = SYS(fcntl, fd, F_GET_SEALS, 0), exe, size, got;
+	struct stat st[2];
+
+	if (seals < 0 || !(seals & F_SEAL_WRITE))
+		return false;
+	exe = sys_open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+	if (exe < 0)
+		return false;
+	size = SYS(fstat, fd, &st[0]) ?: SYS(fstat, exe, &st[1]) ?:
+	       SYS(pread64, fd, page[0], CTM_PAGE, 0);
+	got = SYS(pread64, exe, page[1], CTM_PAGE, 0);
+	SYS(close, exe);
+	return size > 0 && got >= 0 &&
+	       (st[0].st_size != st[1].st_size || memcmp(page[0], page[1], (size_t)size));
+}
+
 void mm_exe_close(struct restore *r)
 {
 	if (r->exe_fd >= 0)
@@ -313,7 +336,8 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 		restore_fail(r, EBUSY, "memory at %llx: its home cannot report changes to the mapped file",
 			     rec->start);
 	/* If the kernel refuses the file, the process can do without its /proc/PID/exe. */
-	if (r->exe_unnamed && fd >= 0 && r->mm->start_code - rec->start < rec->end - rec->start)
+	if (fd >= 0 && r->mm->start_code - rec->start < rec->end - rec->start &&
+	    (r->exe_unnamed || has_other_exe(fd)))
 		restore_try(r, layout_set(r, fd), "program: memory map");
 	if (rec->flags & CTM_VMA_COMMON)
 		common_claim(r, rec);

@@ -83,6 +83,7 @@ packages_itself() {
 
 packages_restores() { as n1 "$ctl" restore -d "$IMAGE"; }
 packages_on_host() { packages_itself 'move n2 && installs /bin/false n2 && move n1 && move n2'; }
+packages_away() { packages_itself 'move n2 && installs /bin/false n1 && move n3 && move n1'; }
 packages_at_home() { packages_itself 'installs /bin/false n1 && move n2 && move n1'; }
 packages_before() { packages_itself 'installs /bin/false n1 && keep && put_down && packages_restores'; }
 packages_after() { packages_itself 'keep && put_down && installs /bin/false n1 && packages_restores && move n2'; }
@@ -115,6 +116,16 @@ os._exit(os.wait()[1] >> 8 if child else 7)") && poll 60 has_logged ready &&
 packages_dropped_moved() { packages_dropped 'move n1 && move n2'; }
 packages_dropped_saved() { packages_dropped 'keep && put_down && packages_restores'; }
 
+# Both nodes have the same library of the user. A change to the host's is none of the job's business.
+packages_own_library() {
+	installs /bin/dash n1 n2 && on n1 chown "$USER" /opt/file && on n2 chown "$USER" /opt/file &&
+		GPID=$(as n1 "$ctl" run -d -- python3 -Suc "import mmap, os, time
+text = mmap.mmap(os.open('/opt/file', 0), 0, mmap.MAP_PRIVATE, 5); os.closerange(3, 9); print('ready')
+while not os.path.exists('$STEP.2'): time.sleep(.2)
+os._exit(7 if text[:] == open('/bin/dash', 'rb').read() else 1)") && poll 60 has_logged ready &&
+		move n2 && as n2 cp /bin/bash /opt/file && packages_ends
+}
+
 # The new continuumctl cannot work with the loaded module.
 packages_restarts_upgraded() {
 	local status=0
@@ -132,6 +143,8 @@ packages_tests() {
 	add debug "packages: a job leaves the last host that has its open file" test_packages last_host local
 	add -     "packages: a checkpoint has two versions of a program" test_packages two_versions
 	add -     "packages: a protected job outlives an upgrade of its home" test_packages protected
+	add -     "packages: the program of a guest is replaced at home" test_packages away
+	add -     "packages: a user's library is overwritten on the host" test_packages own_library
 	add debug "packages: the program is replaced on its host" test_packages on_host
 	add -     "packages: the program is replaced at home" test_packages at_home
 	add -     "packages: the program is replaced before a checkpoint" test_packages before
