@@ -236,6 +236,18 @@ bool read_proc(unsigned int pid, const char *file, const char *key, char value[P
 	return found;
 }
 
+FILE *open_members(unsigned int pid)
+{
+	char cgroup[PATH_MAX], path[PATH_MAX + 64];
+
+	if (!read_proc(pid, "cgroup", "0::", cgroup)) {
+		errno = ESRCH;
+		return NULL;
+	}
+	snprintf(path, sizeof(path), "/sys/fs/cgroup%s/cgroup.procs", cgroup);
+	return fopen(path, "re");
+}
+
 uint64_t pending_signals(pid_t pid)
 {
 	char value[PATH_MAX];

@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/types.h>
 
@@ -109,6 +110,9 @@ int open_private_proc(void);
 
 /* Find the line of /proc/@pid/@file that starts with @key, and return the rest in @value. */
 bool read_proc(unsigned int pid, const char *file, const char *key, char value[PATH_MAX]);
+
+/* Open the list of the processes in the cgroup of @pid. Return NULL and set errno on failure. */
+FILE *open_members(unsigned int pid);
 
 /* Return the signals that are pending for the process @pid as a whole; bit 0 is signal 1. */
 uint64_t pending_signals(pid_t pid);

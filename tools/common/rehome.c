@@ -346,14 +346,11 @@ static int check_user(const struct will *will, int pid, char *why)
 
 static int check_members(const struct will *will, unsigned int leader, char *why)
 {
-	char cgroup[PATH_MAX], path[PATH_MAX + 64];
+	FILE *members = open_members(leader);
 	int pid, error = 0;
-	FILE *members;
 
-	if (!read_proc(leader, "cgroup", "0::", cgroup))
+	if (!members && errno == ESRCH)
 		return 0;		/* it has just ended */
-	snprintf(path, sizeof(path), "/sys/fs/cgroup%s/cgroup.procs", cgroup);
-	members = fopen(path, "re");
 	if (!members)
 		return refuse(-EIO, why, "its members cannot be listed: %s", strerror(errno));
 	while (!error && fscanf(members, "%d", &pid) == 1)

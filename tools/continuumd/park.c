@@ -36,16 +36,19 @@
 #include "disk.h"
 #include "lib/continuum.h"
 #include "lock_guard.h"
+#include "lib/text.h"
 #include "log.h"
 #include "loop.h"
 #include "node.h"
 #include "park.h"
+#include "parked_mounts.h"
 #include "parked_offsets.h"
 #include "record.h"
 #include "temporary.h"
 
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
+#define MOUNTS		".mounts"	/* suffix: see parked_mounts.h */
 #define PINNED		".pinned"	/* suffix of a mark: pin() has pinned it */
 #define RUNNING		".running"	/* suffix of a mark: a worker is saving it, and found it running */
 #define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
@@ -486,7 +489,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
 	parked_offsets_note(device, p);
-	if (!list_files(p->gpid))
+	if (!list_files(p->gpid) || !parked_mounts_save(now.pid, image_path(p->gpid, MOUNTS, path)))
 		return -EIO;
 	error = run_ctl(p->uid, (const char *[]){ "continuumctl", "checkpoint", name,
 			image_path(p->gpid, "", path), "--skip-temporary", NULL });
@@ -644,6 +647,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	unlink(image_path(p->gpid, "", path));
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	unlink(image_path(p->gpid, FILES, path));
+	unlink(image_path(p->gpid, MOUNTS, path));
 	sync_images();
 	if (saved)
 		reserve(device, p->gpid, false);
@@ -1201,6 +1205,7 @@ static int offer_locks(int device, __u64 gpid, char why[LOCK_GUARD_WHY_MAX])
 static int try_restore(int device, __u64 gpid, const char *image, bool suspended,
 		       char why[LOCK_GUARD_WHY_MAX])
 {
+	char path[PATH_ROOM], mount[PATH_MAX];
 	struct ctm_info info;
 	int error;
 
@@ -1210,6 +1215,11 @@ static int try_restore(int device, __u64 gpid, const char *image, bool suspended
 	}
 	if (owner_of(gpid))
 		restore_files(owner_of(gpid));
+	if (parked_mounts_lack_one(image_path(gpid, MOUNTS, path), mount)) {
+		snprintf(why, LOCK_GUARD_WHY_MAX, "it works in %.400s, which is not mounted", mount);
+		text_clean(why);
+		return -EAGAIN;
+	}
 	if (temporary_were_lost(gpid)) {
 		strcpy(why, "the reboot has removed one of its temporary files");
 		return -ESTALE;
@@ -1275,6 +1285,7 @@ static void remove_companions(__u64 gpid)
 	temporary_unpark(gpid);
 	unlink(image_path(gpid, RUNNING, path));
 	unlink(image_path(gpid, FILES, path));
+	unlink(image_path(gpid, MOUNTS, path));
 	lock_guard_end(image_path(gpid, LOCKS, path));
 }
 

@@ -1290,6 +1290,27 @@ test_manual_mount() {
 		on n1 sed -i '/ lab$/d' /etc/fstab && reboots n1 && allow_step 2 && home_status 135
 }
 
+# The job has a lock too, which must not hide the mount.
+test_bind_mount() {
+	local status=0
+
+	needs_disks && step_dirs && on n1 sh -c 'mkdir $0.bound && mount --bind $0 $0.bound &&
+		echo "none /local ext4 lab" >>/etc/fstab' "$DIR" || return
+	GPID=$(as n1 env -C "$DIR.bound" "$ctl" run -d flock lock sh -c 'echo ready; exec sleep 999') &&
+		poll 60 has_logged ready && says_and_fails "does not mount.*$DIR.bound" checks_as_with_systemd &&
+		put_down || status=1
+	on n1 sed -i '/ lab$/d' /etc/fstab && poll 20 on n1 umount "$DIR.bound" && return $status
+}
+
+# The job works in the mount point itself, which is still there after the boot.
+test_bare_mount() {
+	needs_disks && step_dirs && on n1 sh -c 'truncate -s 8M $0.disk && mkfs.ext4 -q $0.disk && modprobe loop &&
+		mount -o loop $0.disk $0 && chown $1 $0' "$DIR" "$USER" &&
+		waits_in_directory "$DIR" --pin && reboots n1 && allow_step 2 && home_status 125 &&
+		home_logged "$DIR, which is not mounted" && on n1 sh -c 'modprobe loop; mount -o loop $0.disk $0' "$DIR" &&
+		ctl n1 restore -d --keep-output "/var/lib/continuum/$GPID.checkpoint" && home_status 0 && has_logged 1
+}
+
 # test_soft_reboot STATUS OPTION...: a soft reboot of systemd empties /tmp, but the kernel stays up.
 test_soft_reboot() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d "${@:2}" -- sh -c 'echo data >"$1"; echo ready
@@ -1429,6 +1450,8 @@ reboot_tests() {
 	add slow "reboot: a job under fakeroot" test_reboot_fakeroot
 	add slow "reboot: /tmp is mounted after the early service" test_late_tmp
 	add slow "reboot: a file system that was mounted by hand" test_manual_mount
+	add -    "reboot: a bind mount that was made by hand" test_bind_mount
+	add slow "reboot: a saved job is not restored in a bare mount point" test_bare_mount
 	add -    "reboot: a soft reboot removes a remote job's temporary file" test_soft_reboot 135 --to n2
 	add -    "reboot: a saved job gets its temporary file back after a soft reboot" test_soft_reboot 0 --pin
 	add -    "reboot: a shutdown is called off" test_cancelled_shutdown
