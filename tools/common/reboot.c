@@ -138,15 +138,19 @@ static void parse_device(const struct ctm_info *p, const char *text)
 		add_device(makedev(major, minor));
 }
 
-void reboot_devices(int device, const struct ctm_info *p, struct list *numbers)
+int reboot_devices(int device, const struct ctm_info *p, struct list *numbers)
 {
-	char path[64], text[64] = "";
+	char path[64], text[96] = "";
+	unsigned long long start;
+	int mount = -1;
 
 	devices = numbers;
 	snprintf(path, sizeof(path), STARTED_DIR "/%llu", p->family);
-	if (readlink(path, text, sizeof(text) - 1) > 0)
-		add_device(strtoull(text, NULL, 10));
+	if (readlink(path, text, sizeof(text) - 1) > 0 &&
+	    sscanf(text, "%llu %*u %*d %d", &start, &mount) > 0)
+		add_device(start);
 	read_findings(device, p, "device: ", parse_device);
+	return mount;
 }
 
 void reboot_kept_files(int device, const struct ctm_info *p,

@@ -8,9 +8,9 @@
 #include <limits.h>
 #include <linux/continuum.h>
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "lib/cluster.h"
-#include <stddef.h>
 
 #define UNFINISHED_INFIX ".unfinished-"	/* and six characters: a checkpoint being written */
 #define RESERVE_FILE	STATE_DIR "/reserve"	/* keeps room for the jobs that a stop saves */
@@ -48,8 +48,11 @@ bool reboot_needs_saving(int device, const struct ctm_info *p);
 /* Is a checkpoint possible of a process that runs here and could migrate? */
 bool reboot_can_save(int device, const struct ctm_info *p);
 
-/* Add to @numbers the dev_t of each file system on which the process was started or has a file open. */
-void reboot_devices(int device, const struct ctm_info *p, struct list *numbers);
+/*
+ * Add to @numbers the dev_t of each file system on which the process was started or has a file open.
+ * Return the id of the mount on which it was started, or -1.
+ */
+int reboot_devices(int device, const struct ctm_info *p, struct list *numbers);
 
 /* Call @each for the temporary files to save with a process that runs here; see kept_file.h. */
 void reboot_kept_files(int device, const struct ctm_info *p,

@@ -75,14 +75,14 @@ static char *list_path(__u64 family, const char *suffix, char path[80])
 
 void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller)
 {
-	char path[64], directory[64];
+	char path[64], directory[96];
 	struct statx st = { 0 };
 
 	snprintf(directory, sizeof(directory), "/proc/%d/cwd", caller);
-	statx(AT_FDCWD, directory, AT_STATX_DONT_SYNC, STATX_INO, &st);
-	snprintf(directory, sizeof(directory), "%llu %llu %lld",
+	statx(AT_FDCWD, directory, AT_STATX_DONT_SYNC, STATX_INO | STATX_MNT_ID, &st);
+	snprintf(directory, sizeof(directory), "%llu %llu %lld %llu",
 		 (unsigned long long)makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino,
-		 (long long)monotonic_ms() / 1000);
+		 (long long)monotonic_ms() / 1000, st.stx_mnt_id);
 	if (!symlink(directory, mark_path(gpid, path)) && lchown(path, uid, (gid_t)-1))
 		log_warning("%s: %s", path, strerror(errno));
 }

@@ -372,13 +372,12 @@ static bool loses_mount(int device, const struct ctm_info *p, const struct list 
 	const struct manual_mount *m = manual->items;
 	char text[PATH_MAX + 80] = "";
 	struct list used = { 0 };
+	int start = manual->count ? reboot_devices(device, p, &used) : -1;
 
-	if (manual->count)
-		reboot_devices(device, p, &used);
 	for (size_t i = 0, at; i < manual->count; i++) {
 		for (at = 0; at < used.count && ((dev_t *)used.items)[at] != m[i].device; at++)
 			;
-		if (at == used.count)
+		if (m[i].id != start && (at == used.count || !m[i].device))
 			continue;
 		snprintf(text, sizeof(text), "a file system that the boot does not mount (see fstab): %s",
 			 printable_path(m[i].path));
@@ -401,12 +400,17 @@ static int check_losses(int device, const struct list *list, uint32_t node,
 	/* Until the stop, the files and the checkpoints may grow. */
 	limits.bytes -= limits.bytes / 4;
 	drain_find_manual_mounts(&manual);
-	for (size_t i = 0; i < list->count; i++)
-		if (lives_at(&p[i], node))
-			count += reboot_losses_if(device, &p[i], is_parked_here(parked, p[i].gpid),
-						  report_loss) ||
-				 is_out_of_reach(&p[i]) || loses_mount(device, &p[i], &manual) ||
-				 loses_files(&p[i], &limits, &stalled);
+	for (size_t i = 0; i < list->count; i++) {
+		bool loses;
+
+		if (!lives_at(&p[i], node))
+			continue;
+		loses = reboot_losses_if(device, &p[i], is_parked_here(parked, p[i].gpid), report_loss);
+		loses |= is_out_of_reach(&p[i]);
+		loses |= loses_mount(device, &p[i], &manual);
+		loses |= loses_files(&p[i], &limits, &stalled);
+		count += loses;
+	}
 	free(manual.items);
 	free(stalled.items);
 	fflush(stdout);
@@ -794,20 +798,20 @@ static bool would_be_parked(const struct ctm_info *p, struct parked *parked,
 	return true;
 }
 
-/* A job at home is in its caller's cgroup. Find the system service that has that cgroup. */
+/* A job at home is in its caller's cgroup. Find the unit that has it, unless that is a user's. */
 static bool find_service(const struct ctm_info *p, char unit[NAME_MAX + 1])
 {
 	char line[PATH_MAX], *name, *state = NULL;
 
-	if (!read_proc(p->pid, "cgroup", "0::/system.slice/", line))
+	if (!read_proc(p->pid, "cgroup", "0::/", line) || path_is_within(line, "user.slice"))
 		return false;
 	for (name = strtok_r(line, "/", &state); name; name = strtok_r(NULL, "/", &state))
 		if (fnmatch("*.slice", name, 0))
 			break;
-	if (!name || fnmatch("*.service", name, 0) || strchr(name, '\''))
+	if (!name || (fnmatch("*.service", name, 0) && fnmatch("*.scope", name, 0)) || strchr(name, '\''))
 		return false;
 	snprintf(unit, NAME_MAX + 1, "%s", name);
-	return strcmp(unit, "continuumd.service");
+	return strcmp(unit, "continuumd.service") && strcmp(unit, "init.scope");
 }
 
 /* Would a shutdown end @p with its caller's service, while continuumd is still saving jobs? */
@@ -860,6 +864,8 @@ static bool would_be_left(int device, const struct list *list, const struct list
 		why = "it is pinned";
 	if (!why && p->home == p->host && p->state == CTM_STATE_RUNNING)
 		why = why_unfit(device, peers, p);
+	if (!why && !retires && ends_with_service(p, text, sizeof(text)))
+		report_process(p, "early", "must be drained before the reboot: ", text);
 	if (!why)
 		return false;
 	if (!retires && report_findings(device, p, "unsaved: ", "left", "would be left: "))

@@ -17,7 +17,7 @@
 
 struct mount {
 	struct manual_mount place;
-	int id, parent;
+	int parent;
 	bool is_autofs, is_nfs;
 	bool needs_entry;	/* no service of its own mounts such a file system */
 };
@@ -29,7 +29,7 @@ static bool parse_mount(const char *line, struct mount *m)
 	unsigned int major, minor;
 
 	if (!rest || sscanf(rest, " - %31s %7s", type, source) < 1 ||
-	    sscanf(line, "%d %d %u:%u %*s %4095s", &m->id, &m->parent, &major, &minor, m->place.path) != 5)
+	    sscanf(line, "%d %d %u:%u %*s %4095s", &m->place.id, &m->parent, &major, &minor, m->place.path) != 5)
 		return false;
 	unescape_mount(m->place.path);
 	m->place.device = makedev(major, minor);
@@ -39,7 +39,8 @@ static bool parse_mount(const char *line, struct mount *m)
 		m->needs_entry = true;
 	else
 		m->needs_entry = (!strncmp(source, "/dev/", 5) && strcmp(type, "gpfs")) ||
-				 m->is_nfs || !strcmp(type, "cifs");
+				 m->is_nfs || !strcmp(type, "cifs") || !strcmp(type, "smb3") ||
+				 !strcmp(type, "ceph") || !strcmp(type, "virtiofs");
 	return true;
 }
 
@@ -51,8 +52,10 @@ static bool is_in_fstab(const char *path)
 	bool found = false;
 
 	while (table && !found && (m = getmntent(table)))
-		found = !hasmntopt(m, MNTOPT_NOAUTO) && path_is_within(m->mnt_dir, path) &&
-			!m->mnt_dir[length + strspn(m->mnt_dir + length, "/")];
+		found = !hasmntopt(m, MNTOPT_NOAUTO) &&
+			((hasmntopt(m, "rbind") && path_is_within(path, m->mnt_dir)) ||
+			 (path_is_within(m->mnt_dir, path) &&
+			  !m->mnt_dir[length + strspn(m->mnt_dir + length, "/")]));
 	if (table)
 		endmntent(table);
 	return found;
@@ -90,14 +93,14 @@ static bool comes_back(const struct list *all, const struct mount *m)
 	const struct mount *other = all->items;
 
 	for (size_t i = 0; i < all->count; i++)
-		if (other[i].id == m->parent && other + i != m &&
+		if (other[i].place.id == m->parent && other + i != m &&
 		    (other[i].is_autofs || (m->is_nfs && other[i].is_nfs && comes_back(all, other + i))))
 			return true;
 	return !strcmp(m->place.path, "/") || is_in_fstab(m->place.path) || has_unit(m->place.path);
 }
 
 /* A file system counts as lost only if all of its mounts are. */
-static bool is_manual(const struct list *all, const struct mount *m)
+static bool stands_for_device(const struct list *all, const struct mount *m)
 {
 	const struct mount *other = all->items;
 
@@ -120,9 +123,13 @@ void drain_find_manual_mounts(struct list *list)
 		if (!parse_mount(line, m))
 			all.count--;
 	m = all.items;
-	for (size_t i = 0; i < all.count; i++)
-		if (m[i].needs_entry && is_manual(&all, &m[i]) && (found = list_grow(list, sizeof(*found))))
-			*found = m[i].place;
+	for (size_t i = 0; i < all.count; i++) {
+		if (!m[i].needs_entry || comes_back(&all, &m[i]) || !(found = list_grow(list, sizeof(*found))))
+			continue;
+		*found = m[i].place;
+		if (!stands_for_device(&all, &m[i]))
+			found->device = 0;
+	}
 	free(all.items);
 	free(line);
 	if (table)

@@ -12,7 +12,8 @@
 
 /* A mounted file system that the next boot would not mount. */
 struct manual_mount {
-	dev_t device;
+	int id;
+	dev_t device;		/* 0 if another mount has this file system too */
 	char path[PATH_MAX];
 };
 
