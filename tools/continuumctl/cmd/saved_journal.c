@@ -432,12 +432,13 @@ static dev_t find_nfs_volume(dev_t device)
 	for (int pass = 0; volumes && pass < 2; pass++) {
 		rewind(volumes);
 		while (fgets(line, sizeof(line), volumes)) {
-			if (sscanf(line, "%*s %39s %*s %u:%u %39s", one.server, &major, &minor, one.fsid) != 4)
+			memset(&one, 0, sizeof(one));
+			if (sscanf(line, "%*s %39s %7s %u:%u %39s", one.server, one.port, &major, &minor,
+				   one.fsid) != 5)
 				continue;
 			if (!pass && makedev(major, minor) == device)
 				own = one;
-			if (pass && !strcmp(one.server, own.server) && !strcmp(one.fsid, own.fsid) &&
-			    makedev(major, minor) < device)
+			if (pass && !memcmp(&one, &own, sizeof(one)) && makedev(major, minor) < device)
 				device = makedev(major, minor);
 		}
 	}
