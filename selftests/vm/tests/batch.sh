@@ -39,6 +39,38 @@ test_output_cut() {
 	fi
 }
 
+# The job has written its slice of a file. Another program writes a later one, of 17 MiB.
+slice='exec 3<>"$0.slices"; printf A >&3; echo 1; until [ -e "$1.2" ]; do sleep 0.2; done
+	printf B >&3; echo 2; until [ -e "$1.3" ]; do sleep 0.2; done; printf C >&3; exit 7'
+
+writes_slice() { as n1 sh -c 'yes | head -c 17M | dd of="$0" bs=1M seek=1 conv=notrunc status=none' "$DIR/a.slices"; }
+has_slices() { on n1 sh -c '[ "$(head -c 3 "$0")" = ABC ] && [ "$(stat -c %s "$0")" = 18874368 ]' "$DIR/a.slices"; }
+
+# test_slice STEPS: these take place between the checkpoint and the end of the job.
+test_slice() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "$slice" "$DIR/a" "$STEP") &&
+		becomes 60 1 logged_lines && keep && eval "$1" && put_down && allow_step 2 && allow_step 3 &&
+		bring_back n1 && ends_with_7 && has_slices && restore_said 'slices is not cut back'
+}
+
+# The shell has the caller's output only as fd 10, and the caller writes to it between two runs.
+test_batch_hidden_output() {
+	step_dirs || return
+	as n1 sh -c 'd=$1; shift; { until sh -c "echo \$\$ >$d/pid; exec \"\$@\"" sh "$@"; do echo retry; done; } >"$d/out" 2>&1' \
+		sh "$DIR" "$ctl" batch --state "$DIR/state" -- sh -c 'echo 1
+		{ echo ready; until [ -e "$0.2" ]; do sleep 0.2; done; } >"$1" 2>&1; echo 2' "$STEP" "$DIR/res" &
+	RUNNER=$!
+	has_lines "$DIR/res" ready && signal_batch USR1 && poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" &&
+		allow_step 2 && batch_exits 0 && has_lines "$DIR/out" '1 2'
+}
+
+test_batch_slice() {
+	local steps="exec sh -c '$slice' /local/steps.$count/a \"\$0\""
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		writes_slice && allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && has_slices
+}
+
 test_output_kept() {
 	ran_on '>>' && bring_back n1 --keep-output && ends_with_7 && has_lines "$DIR/out" '1 2 2 3' &&
 		as n1 truncate -s 1 "$DIR/out" && refused n1 "$DIR/out has shrunk from 2 to 1" "$IMAGE"
@@ -1134,6 +1166,11 @@ batch_tests() {
 	add slow  "batch: results survive a crash after the end" test_batch_results
 	add -     "restored: appended output is cut back" test_output_cut '>>'
 	add -     "restored: written output is cut back" test_output_cut '>'
+	add -     "restored: another program's slice of a file stays" test_slice writes_slice
+	add -     "restored: a slice stays if the job has written too" test_slice \
+		'allow_step 2 && becomes 60 "1 2" logged_lines && writes_slice'
+	add -     "batch: the caller's output is cut back during a redirection" test_batch_hidden_output
+	add -     "batch: a slice that is written between two runs stays" test_batch_slice
 	add -     "restored: output of a guest is cut back" test_output_cut '>>' n2
 	add -     "restored: written output of a guest is cut back" test_output_cut '>' n2
 	add -     "restored: output is kept, or has shrunk" test_output_kept

@@ -237,6 +237,16 @@ test_home_parks_files() {
 		home_whole "$work/all"
 }
 
+# The user sets the output of a saved job aside, and makes another file of that name.
+test_home_parks_replaced() {
+	local out=/local/replaced.$count
+
+	needs_disks && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec >"$0"; while echo job; do sleep 0.5; done' "$out") &&
+		says "$out" job && home_stops && as n1 sh -c 'mv $0 $0.old; seq 10000 >$0' "$out" &&
+		ctl n1 up && all_alive && home_status 125 && home_logged "$out has been replaced" &&
+		on n1 sh -c 'seq 10000 | cmp - $0' "$out"
+}
+
 # Two jobs that a loop has started share the offset of its output, and are parked.
 test_home_parks_shared_output() {
 	local out=/local/both.$count jobs
@@ -760,6 +770,8 @@ home_tests() {
 	add -                "home: a full disk" test_home_full_disk
 	add slow "home: a copy stays given up after its successor has ended" \
 		with_parameter exit_record_s 1 test_home_superseded
+	add slow "home: the record of a lost job does not expire" with_parameter exit_record_s 1 test_home_keeps_loss
+	add slow "home: the output of a saved job is replaced" test_home_parks_replaced
 	add - "home: logs -f follows a truncated log" test_home_log_truncated n1
 	add - "home: logs -f follows a truncated log from another node" test_home_log_truncated n3
 	add -                "home: a signal to a member during the saving takes effect" test_home_parks_member_signal

@@ -59,6 +59,7 @@
 struct restoring {
 	const char *path;		/* the file, or the name of the index block */
 	bool as_new, detach, json, parked;
+	bool lost_host;			/* which may have written on to shared files, unseen */
 	bool force;
 	bool suspended;
 	uid_t caller;			/* before become_owner() */
@@ -234,6 +235,7 @@ static void share_again(struct restoring *r, struct ctm_rec *rec)
 		return;
 	r->call.shared[r->call.nshared++] = fd;
 	r->shared_offset[slot] = (off_t)f->pos;
+	saved_files_share(&r->saved, f->id);
 	turn_into_stream(rec, CTM_STREAMS + slot);
 }
 
@@ -643,6 +645,7 @@ static int begin_restore(struct restoring *r)
 	struct ctm_info info;
 	int error = continuum_info(r->device, head->gpid, &info);
 
+	r->lost_host = r->streams || (!error && info.end == CTM_END_HOST_LOST);
 	r->parked = !error && info.state == CTM_STATE_SUSPENDED && !info.pid && info.host == info.home;
 	/* A node that has lost its disk issues the GPID again. */
 	if (r->started && !error && info.uid != head->uid && info.uid != getuid()) {
@@ -826,6 +829,7 @@ static void note_journal(struct restoring *r)
 	r->saved.rewinds = has_local_journal(r);
 	r->saved.at_home = is_at_home(r);
 	r->saved.force = r->force;
+	r->saved.verified = r->parked;
 	r->saved.in_foreground = !r->detach && !r->streams;
 	r->saved.log_dir = r->log_dir;
 }
@@ -868,10 +872,27 @@ static int put_files_back(struct restoring *r)
 	return r->error ? RUN_FAILED : DONE;
 }
 
+/* Only a whole journal proves that the process has not written a file. */
+static void find_output_of_others(struct restoring *r)
+{
+	const struct saved_journal *j = &r->changes;
+	char path[PATH_MAX];
+
+	saved_files_spare(&r->saved, NULL,
+			  has_local_journal(r) && j->ended_ns && !j->lags && !j->gaps && !r->lost_host);
+	for (const struct saved_output *o = j->outputs; o; o = o->next)
+		saved_files_spare(&r->saved, o->path, o->foreign && !(o->shared && r->lost_host));
+	for (ssize_t i = 0; i < j->count; i++) {	/* saved_undo() has found only appends */
+		snprintf(path, sizeof(path), "%.*s", (int)j->entry[i]->path_len, j->entry[i]->path);
+		saved_files_spare(&r->saved, path, false);
+	}
+}
+
 static int cut_output(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
 
+	find_output_of_others(r);
 	r->error = saved_files_cut(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output);
 	if (r->error || r->has_rival)
 		return r->error ? RUN_FAILED : DONE;

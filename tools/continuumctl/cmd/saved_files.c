@@ -27,6 +27,7 @@
 
 #include "common/fdinfo.h"
 #include "common/io.h"
+#include "common/kept_file.h"
 #include "common/trusted_path.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -63,6 +64,9 @@ struct saved_file {
 	bool was_renamed;		/* the undo has brought it back, and may have set its time */
 	bool maps_writable;		/* a member can change it through a mapping */
 	bool locked;
+	bool is_stream;			/* see saved_files_share() */
+	bool spared;			/* see saved_files_spare() */
+	bool verified;			/* as in struct saved_files */
 };
 
 struct saved_directory {
@@ -440,10 +444,18 @@ static void note_mapping(struct saved_files *s, const struct ctm_rec_vma *vma)
 			s->file[i]->maps_writable = true;
 }
 
+void saved_files_share(struct saved_files *s, uint32_t id)
+{
+	if (id - 1 < s->count && s->file[id - 1])
+		s->file[id - 1]->is_stream = true;
+}
+
 static void note_descriptor(struct saved_files *s, const struct ctm_rec_fd *fd)
 {
 	if (fd->fd < SAVED_INHERITED_MAX)
 		s->file_at[fd->fd] = fd->id;
+	if (fd->fd == STDOUT_FILENO || fd->fd == STDERR_FILENO)
+		saved_files_share(s, fd->id);
 }
 
 static void note_lock(struct saved_files *s, const struct ctm_rec_lock *lock)
@@ -1142,15 +1154,23 @@ bool saved_files_cuts(const struct saved_files *s, const char *path)
 	return false;
 }
 
+void saved_files_spare(struct saved_files *s, const char *path, bool spare)
+{
+	for (uint32_t i = 0; i < s->count; i++)
+		if (s->file[i] && (!path || !strcmp(s->file[i]->rec->path, path)))
+			s->file[i]->spared = spare;
+}
+
 /* A copy that has kept its times is born after its last change, and passes for the original. */
 static bool is_successor(const struct saved_file *f, int fd)
 {
 	struct statx st;
 	int64_t born;
 
-	if (appends(f) || has_contents(f) || !f->rec->size || !f->rec->u[2] ||
-	    saved_fault_check(statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &st), f->name) ||
-	    !(st.stx_mask & STATX_BTIME))
+	if (appends(f) || has_contents(f) || !f->rec->u[2] ||
+	    saved_fault_check(statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME | STATX_SIZE, &st),
+			      f->name) ||
+	    !(st.stx_mask & STATX_BTIME) || (!f->rec->size && !(f->verified && st.stx_size)))
 		return false;
 	born = statx_ns(st.stx_btime);
 	return born > f->made_ns && born > (int64_t)f->rec->u[2] &&
@@ -1168,8 +1188,10 @@ static int check_size(struct saved_file *f, enum later_output how)
 		fprintf(stderr, "continuumctl: %s: root cannot check its size\n", f->name);
 	if (fd < 0)
 		return 0;
-	replaced = how != OUTPUT_KEEP && is_output(f) && is_successor(f, fd) &&
-		   !saved_temporary_covers(f->rec->path);
+	/* A reboot makes a temporary file again, and another job may have written to it since. */
+	replaced = (f->verified ? !kept_file_path(fd, (char[PATH_MAX]){ 0 }) :
+				  how != OUTPUT_KEEP && is_output(f)) &&
+		   is_successor(f, fd) && !saved_temporary_covers(f->rec->path);
 	/* A second instance empties a pid file before it finds that locked. */
 	emptied = how == OUTPUT_KEEP && !st.st_size && f->rec->size <= CTM_LOCK_FILE_MAX && f->locked &&
 		  !is_successor(f, fd);
@@ -1241,15 +1263,17 @@ static void say_cut(const struct saved_file *f, const struct stat *st, const cha
 		copy ?: "");
 }
 
-static int cut_open_file(const struct saved_file *f, int fd, const struct stat *st)
+static int cut_open_file(const struct saved_file *f, int fd, const struct stat *st,
+			 enum later_output how)
 {
+	bool is_large = (uint64_t)st->st_size - f->rec->size > SAVED_CUT_COPY_MAX;
+	bool needs_copy = appends(f) || (is_large && how == OUTPUT_OF_OTHERS);
 	char path[] = SAVED_CUT_COPY;
 	/* The process would overwrite only a part of a message that follows its output. */
 	bool quiet = !appends(f) && is_open_as(STDERR_FILENO, st);
-	int error = appends(f) || (uint64_t)st->st_size - f->rec->size <= SAVED_CUT_COPY_MAX ?
-		    copy_tail(f, path) : -EFBIG;
+	int error = needs_copy || !is_large ? copy_tail(f, path) : -EFBIG;
 
-	if (error && appends(f))
+	if (error && needs_copy)
 		return refuse(f, error,
 			      "its later output cannot be set aside (see --keep-output)");
 	if (!saved_files_may_cut()) {
@@ -1280,10 +1304,18 @@ static int cut_output(struct saved_file *f, enum later_output how)
 	close(fd);
 	if ((uint64_t)st.st_size <= f->rec->size)
 		return 0;
+	/* Messages about the process follow its streams. Other files may have a slice for each job. */
+	if (!appends(f) && !f->is_stream && (f->spared || how == OUTPUT_OF_OTHERS) &&
+	    !is_open_as(STDOUT_FILENO, &st) && !is_open_as(STDERR_FILENO, &st)) {
+		fprintf(stderr,
+			"continuumctl: %s is not cut back, because another program has written to it; the process goes on at its own offset, and its output may be repeated\n",
+			f->name);
+		return 0;
+	}
 	fd = open_file(f, O_WRONLY, &st);
 	if (fd < 0)
 		return refuse(f, fd, "it cannot be cut back (see --keep-output)");
-	error = cut_open_file(f, fd, &st);
+	error = cut_open_file(f, fd, &st, how);
 	close(fd);
 	return error;
 }
@@ -1305,6 +1337,7 @@ int saved_files_cut(struct saved_files *s, enum later_output how)
 		if (!s->file[i])
 			continue;
 		s->file[i]->made_ns = s->made_ns;
+		s->file[i]->verified = s->verified;
 		s->file[i]->is_log = saved_files_log_number(s->log_dir, s->file[i]->rec);
 	}
 	return each_written(s, check_size, how) ?: each_written(s, cut_output, how);

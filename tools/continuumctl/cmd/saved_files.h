@@ -48,6 +48,7 @@ struct saved_files {
 	bool at_home;			/* this node was the home of the process */
 	bool rewinds;			/* later changes to this node's files are taken back */
 	bool force;			/* so are changes to mapped files that others may have made */
+	bool verified;			/* a replaced file is refused even with OUTPUT_KEEP */
 	int64_t ended_ns;		/* as in struct saved_journal */
 	bool has_mark;
 	struct ctm_rec_mark mark;
@@ -70,6 +71,12 @@ static inline uint64_t saved_files_listed(const struct ctm_rec_file *f)
 
 /* The same for a directory by its path, after the first pass. */
 uint64_t saved_files_listed_in(const struct saved_files *s, const char *directory);
+
+/* The process shares the offset of the FILE @id with its caller, as it does on a standard stream. */
+void saved_files_share(struct saved_files *s, uint32_t id);
+
+/* Note whether another program has written the end of @path, or with NULL, of all files. */
+void saved_files_spare(struct saved_files *s, const char *path, bool spare);
 
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);

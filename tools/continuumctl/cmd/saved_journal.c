@@ -396,6 +396,10 @@ struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_
 
 void saved_journal_free(struct saved_journal *j)
 {
+	for (struct saved_output *o = j->outputs, *next; o; o = next) {
+		next = o->next;
+		free(o);
+	}
 	free(j->bytes);
 	free(j->entry);
 	free(j->copies);
@@ -425,7 +429,7 @@ void saved_journal_rewind(const struct saved_files *s, const struct image_head *
 static dev_t find_nfs_volume(dev_t device)
 {
 	FILE *volumes = fopen("/proc/fs/nfsfs/volumes", "re");
-	struct { char server[40], fsid[40]; } one, own = { 0 };
+	struct { char server[40], port[8], fsid[40]; } one, own = { 0 };
 	unsigned int major, minor;
 	char line[256];
 

@@ -8,6 +8,13 @@
 #include "common/temporary_store.h"
 #include "saved_files.h"
 
+struct saved_output {
+	struct saved_output *next;
+	bool foreign;		/* another program has written to it too */
+	bool shared;		/* it is on a shared file system */
+	char path[];
+};
+
 /**
  * struct saved_journal - what a process has done since a checkpoint
  * @bytes: the entries as they were read, and room for more
@@ -28,6 +35,7 @@
  * @has_store: the process is protected, and this node has a store of its temporary files
  * @copies: after saved_undo(), what the process must see of the files; see module/core/inodes.h
  * @copy_count: their number
+ * @outputs: after saved_undo(), the files to cut back that the process has written since
  */
 struct saved_journal {
 	char *bytes;
@@ -47,6 +55,7 @@ struct saved_journal {
 	bool has_store;
 	struct ctm_copy *copies;
 	size_t copy_count;
+	struct saved_output *outputs;
 };
 
 static inline struct timespec saved_journal_time(const struct ctm_append *a)

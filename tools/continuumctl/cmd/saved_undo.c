@@ -1492,6 +1492,20 @@ static void note_copies(struct undo *u)
 	poll(NULL, 0, wait_ms);
 }
 
+static void note_outputs(struct undo *u)
+{
+	struct saved_output *o;
+
+	for (const struct file *f = u->files; f; f = f->next) {
+		if (f->created || !saved_files_cuts(u->saved, f->origin))
+			continue;
+		o = must(malloc(sizeof(*o) + strlen(f->origin) + 1));
+		*o = (struct saved_output){ u->journal->outputs, f->foreign, !f->dev };
+		strcpy(o->path, f->origin);
+		u->journal->outputs = o;
+	}
+}
+
 static void tell_changes(struct undo *u)
 {
 	for (const struct file *f = u->files; f; f = f->next)
@@ -1613,6 +1627,7 @@ static int undo_all(struct undo *u)
 	if (error)
 		return error;
 	note_copies(u);
+	note_outputs(u);
 	tell_changes(u);
 	return 0;
 }
