@@ -24,6 +24,7 @@
 #include "continuumd/log.h"
 #include "job.h"
 #include "lib/cluster.h"
+#include "lib/text.h"
 #include "will.h"
 
 #define PATIENCE_NS	(300 * NS_PER_S)	/* for blocks, and for room on this node */
@@ -43,7 +44,7 @@ static char journal[80];			/* the copy of the journal, or "" */
 static struct revived revived;
 static int lock_fd;
 static int order_fd = -1;			/* see announce_restart() */
-static char notes[8192];			/* what the restore has printed */
+static FILE *notes;				/* what the restore has printed */
 
 static int write_file(void)
 {
@@ -187,7 +188,7 @@ static int restore(void)
 {
 	int said = memfd_create("notes", MFD_CLOEXEC), status = 0;
 	pid_t pid = said < 0 ? -1 : fork();
-	char *last, *end;
+	char tail[8192], *last;
 	ssize_t got;
 
 	if (!pid) {
@@ -200,18 +201,41 @@ static int restore(void)
 		close(said);
 		return job_fail(-EAGAIN, "its restore was interrupted");
 	}
-	got = lseek(said, 0, SEEK_END) - (status ? (off_t)sizeof(notes) - 1 : INT64_MAX);
-	got = pread(said, notes, sizeof(notes) - 1, got > 0 ? got : 0);
-	notes[got > 0 ? got : 0] = '\0';
-	close(said);
-	if (!status)
+	if (!status) {
+		notes = fdopen(said, "r");
 		return 0;
-	end = notes + strlen(notes);
-	if (end > notes)
-		end[-1] = '\0';
-	last = strrchr(notes, '\n');
+	}
+	got = lseek(said, 0, SEEK_END) - (off_t)sizeof(tail);
+	got = pread(said, tail, sizeof(tail), got > 0 ? got : 0);
+	tail[got > 0 ? got - 1 : 0] = '\0';
+	close(said);
+	last = strrchr(tail, '\n');
 	return job_fail(may_pass(WEXITSTATUS(status)) ? -EAGAIN : -EINVAL, "%s",
-			without_prefix(last ? last + 1 : notes));
+			without_prefix(last ? last + 1 : tail));
+}
+
+/* Events are few. Routine notes come in the middle, so those go only to the log. */
+static void tell_notes(void)
+{
+	unsigned int count = 0;
+	char *line = NULL;
+	size_t room = 0;
+
+	for (rewind(notes); getline(&line, &room, notes) > 0; count++)
+		;
+	rewind(notes);
+	for (unsigned int i = 0; getline(&line, &room, notes) > 0; i++) {
+		line[strcspn(line, "\n")] = '\0';
+		text_clean(line);
+		if (i < NOTES_MAX || count - i <= NOTES_MAX)
+			job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
+		else
+			log_info("process %s: %s", job.name, without_prefix(line));
+	}
+	if (count > 2 * NOTES_MAX)
+		job_tell(CTM_PROTECT_NOTE, "%u more notes are in the log of continuumd on %s",
+			 count - 2 * NOTES_MAX, job.config.name);
+	free(line);
 }
 
 /* The crash lies between the last checkpoint and the moment at which the host was missed. */
@@ -220,7 +244,7 @@ static void tell_restart(void)
 	const struct ctm_protection *known = &job.known.entry.protection;
 	uint64_t made = (uint64_t)state.end.head.made_ns, lost = job.known.silent_ns;
 	uint64_t next = known->saved_ns + known->interval_ms * NS_PER_MS;
-	char host[CTM_NAME_MAX] = "its host", *rest = notes, *line;
+	char host[CTM_NAME_MAX] = "its host";
 	bool measured = lost || known->restarted_ns < next;
 
 	if (!lost)
@@ -228,8 +252,8 @@ static void tell_restart(void)
 	names_find_name(job.known.node, host);
 	if (state.damage[0])
 		job_tell(CTM_PROTECT_NOTE, "%s; the last whole one is used", state.damage);
-	for (int i = 0; i < NOTES_MAX && (line = strsep(&rest, "\n")) && *line; i++)
-		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
+	if (notes)
+		tell_notes();
 	job_tell(CTM_PROTECT_RESTARTED,
 		 "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
 		 host, measured ? "up to" : known->problem[0] ? "more than" : "about",

@@ -233,7 +233,7 @@ static int directory_read(struct storage *s, const struct stored *piece)
 	int fd = open_private(s->dir, piece_file(piece, "", name), O_RDONLY, &st);
 
 	if (fd < 0)
-		return fd == -EPERM ? -EBADMSG : fd;
+		return fd;
 	image_file_init(&s->file, fd);
 	s->place = &s->file.place;
 	return 0;

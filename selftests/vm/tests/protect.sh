@@ -302,6 +302,25 @@ test_protect_damage() {
 		ends_with_7 && has_lines "$DIR/out" '1 2 3'
 }
 
+# Root has opened the checkpoints to a group. The restart waits, and then tells all its notes.
+test_protect_opened() {
+	local status=0
+
+	step_dirs && protected --to n2 -- sh -c 'echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		for i in $(seq 20); do echo x >>"$1.$i"; done; echo 2; until [ -e "$0.3" ]; do sleep 0.2; done
+		exit 7' "$STEP" "$DIR/log" && as n1 sh -c 'for i in $(seq 20); do echo old >"$0.$i"; done' "$DIR/log" &&
+		becomes 60 1 logged_lines && is_saved && on n2 pkill -STOP -x continuum-prote &&
+		allow_step 2 && becomes 60 '1 2' logged_lines && loses n2 || return
+	on n1 find $protect_dir -name '*.base' -exec chmod g+r {} + && as n1 "$ctl" recover "$GPID" &&
+		told_problem 'must belong to root' &&
+		on n1 chmod -R g-r $protect_dir && protect_is "n1 running" || status=1
+	on n2 pkill -CONT -x continuum-prote
+	regains n2 && [ $status = 0 ] && told_event protect 'more notes are in the log' &&
+		on n1 grep "$GPID: .*$DIR/log" /var/log/continuum/continuumd.log | tee "$work/notes" &&
+		(($(wc -l <"$work/notes") == 20)) &&
+		allow_step 3 && ends_with_7 && has_lines "$DIR/log.20" 'old x'
+}
+
 # What a job may do: its ids, capabilities, limits and cgroup.
 protect_rights() {
 	on n1 sh -c 'cd "/proc/$0" && grep -E "^(Uid|Gid|Groups|Cap|NoNewPrivs)" status &&
@@ -669,6 +688,7 @@ protect_tests() {
 	add slow "protect: the node with its blocks is cut off for a while" test_protect_blocks_away
 	add slow "protect: two nodes with its blocks crash at once" test_protect_blocks_lost
 	add - "protect: a capability without allow_root is told" configured n1 'allow_root = no' names_capability
+	add slow "protect: a checkpoint with a wrong mode is kept" test_protect_opened
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: a job that is given up keeps its temporary files" test_protect_given_up_files
