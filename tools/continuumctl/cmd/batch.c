@@ -58,11 +58,12 @@
 /*
  * Run "scontrol $0" for this job. One task of an array has the id that stands for all of them.
  * scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then.
+ * squeue would not do, because the user's SQUEUE_* variables can hide the job.
  */
 #define REQUEUE \
 	"id=${SLURM_ARRAY_TASK_ID:+${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID}; " \
-	"id=${id:-$SLURM_JOB_ID}; state=$(squeue -h -j \"$id\" -o %T 2>/dev/null); " \
-	"[ \"${state:-RUNNING}\" != RUNNING ] || exec scontrol \"$0\" \"$id\""
+	"id=${id:-$SLURM_JOB_ID}; case $(scontrol -o show job \"$id\" 2>/dev/null) in " \
+	"'' | *' JobState=RUNNING '*) exec scontrol \"$0\" \"$id\"; esac"
 
 struct batch {
 	const char *state, *cpu;
@@ -696,6 +697,17 @@ static void requeue(const struct batch *b, const char *how)
 			b->state);
 }
 
+/* Another node may take the job. A new submission would have another id, and start again. */
+static int hold(const struct batch *b, int status)
+{
+	if (getenv("SLURM_JOB_ID") && getenv("SLURM_RESTART_COUNT")) {
+		fputs("continuumctl: Slurm is asked to hold the job; scontrol release tries again\n",
+		      stderr);
+		requeue(b, "requeuehold");
+	}
+	return status;
+}
+
 /* The job runs below the cgroup of this command. */
 static unsigned long count_oom_kills(void)
 {
@@ -787,13 +799,7 @@ static int finish(struct batch *b)
 	}
 	fprintf(stderr, "continuumctl: the job %s; its last checkpoint stays in %s\n",
 		b->gpid ? find_shortage(b) ?: "was killed" : "is not resumed", b->state);
-	/* Another node may take it. A new submission would have another id, and start again. */
-	if (!b->gpid && getenv("SLURM_JOB_ID") && getenv("SLURM_RESTART_COUNT")) {
-		fputs("continuumctl: Slurm is asked to hold the job; scontrol release tries again\n",
-		      stderr);
-		requeue(b, "requeuehold");
-	}
-	return status;
+	return b->gpid ? status : hold(b, status);
 }
 
 /* ---- the command ---- */
@@ -861,7 +867,7 @@ static int run_batch(struct batch *b)
 	b->oom_kills = count_oom_kills();
 	resumes = has_file(b, CHECKPOINT);
 	if (!resumes && errno != ENOENT)
-		return state_error(b, CHECKPOINT);
+		return hold(b, state_error(b, CHECKPOINT));
 	if (!resumes && has_file(b, COMMAND))
 		fprintf(stderr,
 			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
@@ -873,17 +879,20 @@ static int run_batch(struct batch *b)
 	}
 	status = status ?: start_job(b, resumes);
 	if (status)
-		return status;
+		return resumes ? hold(b, status) : status;
 	supervise(b);
 	return finish(b);
 }
 
 int command_batch(int argc, char **argv)
 {
-	static struct batch b;
-	int status = parse_batch(argc, argv, &b) ?: take_signals(&b) ?: lock_state(&b) ?:
-		     own_state(&b) ?: run_batch(&b);
+	static struct batch b = { .lock = -1 };
+	int status = parse_batch(argc, argv, &b) ?: take_signals(&b);
 
+	if (status)
+		return status;
+	status = lock_state(&b) ?: own_state(&b);
+	status = status ? hold(&b, status) : run_batch(&b);
 	batch_owner_release();
 	return status;
 }
