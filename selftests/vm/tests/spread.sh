@@ -308,6 +308,12 @@ test_killed_recipe() {
 		[ "$(as n1 ls "$dir" | xargs)" = "Makefile script" ]
 }
 
+# A loop that reads its input gets no warning.
+test_unused_input() {
+	as n1 sh -c '"$0" run -d true </etc/passwd' "$ctl" 2>&1 | grep 'not this standard input' &&
+		! as n1 sh -c '{ read -r _; "$0" run -d true; } </etc/passwd' "$ctl" 2>&1 | grep input
+}
+
 # builds DIRECTORY MAKE-OPTION...: compile the library, and print the seconds that it took.
 builds() {
 	local begin=$SECONDS
@@ -422,6 +428,7 @@ spread_tests() {
 	add slow   "spread: GNU parallel" test_parallel
 	add -      "spread: recursive make" test_recursive_make
 	add slow   "spread: make builds identical objects" test_build
+	add -    "spread: a detached job does not get its input" test_unused_input
 	add -      "nested: at home" test_nested n1
 	add -      "nested: on another node" test_nested n2
 	add -      "nested: limits" test_nested_limits

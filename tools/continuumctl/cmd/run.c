@@ -472,9 +472,9 @@ int command_run(int argc, char **argv)
 		return status;
 	/* make removes a half-written target only if a signal has killed its child. */
 	opts.dies_alike = is_run_by_make();
-	if (opts.protect_ms && opts.detach)
-		home_need_tell(argv + optind, opts.host_fs);
-	else if (opts.protect_ms)
+	if (opts.protect_ms)
+		home_need_tell(argv + optind, opts.host_fs, opts.detach);
+	if (opts.protect_ms && !opts.detach)
 		tell_piped_output();
 	return run_process(&opts, tty_find(&tty) ? &tty : NULL, argv + optind);
 }

@@ -69,12 +69,21 @@ static bool find_own(char **command, bool host_fs, char path[PATH_MAX])
 	return *command;
 }
 
-void home_need_tell(char **command, bool host_fs)
+void home_need_tell(char **command, bool host_fs, bool detached)
 {
 	static struct config config;
 	char path[PATH_MAX];
 
 	if (config_in_force(CONFIG_FILE, &config, path, sizeof(path)))
+		return;
+	/* Without an arbiter, no job gets another home after a crash. */
+	if (config.arbiter_count && (!detached || !config.protect_dir[0])) {
+		fprintf(stderr, "continuumctl: the job needs its home %s, because %s\n", config.name,
+			detached ? "that node has no protect_dir; it waits if that node is down" :
+				   "it runs in the foreground; use -d to let it outlive that node");
+		return;
+	}
+	if (!detached)
 		return;
 	if (!geteuid() && !config.allow_root) {
 		fprintf(stderr,

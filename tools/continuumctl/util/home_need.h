@@ -8,10 +8,11 @@
 #include <stdbool.h>
 
 /**
- * home_need_tell() - print a note if a detached job will use this node's own disk from the start
+ * home_need_tell() - print a note if a job will need this node from the start
  * @command: its arguments, which end with NULL
  * @host_fs: it has the host's paths, so that only its standard streams count
+ * @detached: it does not run in the foreground
  */
-void home_need_tell(char **command, bool host_fs);
+void home_need_tell(char **command, bool host_fs, bool detached);
 
 #endif /* CONTINUUMCTL_HOME_NEED_H */

@@ -82,6 +82,17 @@ static bool goes_to_log(int fd)
 	return S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) || isatty(fd);
 }
 
+/* In a loop of the shell that reads a file, some of it has been read. */
+static void tell_unused_input(void)
+{
+	struct stat st;
+
+	if (!fstat(STDIN_FILENO, &st) && S_ISREG(st.st_mode) && st.st_size &&
+	    !lseek(STDIN_FILENO, 0, SEEK_CUR))
+		fputs("continuumctl: a detached job reads /dev/null, not this standard input; use sh -c 'COMMAND <FILE'\n",
+		      stderr);
+}
+
 /* A detached process reads /dev/null, and writes to its log unless output goes to a file. */
 static int add_detached(struct start_request *req, struct keeper_start *start)
 {
@@ -90,6 +101,7 @@ static int add_detached(struct start_request *req, struct keeper_start *start)
 
 	if (null < 0)
 		return -errno;
+	tell_unused_input();
 	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
 		req->log_fds |= goes_to_log(fd) ? 1u << fd : 0;
 	result = add_fd(req, start, STDIN_FILENO, null);
