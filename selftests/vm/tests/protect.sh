@@ -316,7 +316,7 @@ test_protect_opened() {
 		on n1 chmod -R g-r $protect_dir && protect_is "n1 running" || status=1
 	on n2 pkill -CONT -x continuum-prote
 	regains n2 && [ $status = 0 ] && told_event protect 'more notes are in the log' &&
-		on n1 grep "$GPID: .*$DIR/log" /var/log/continuum/continuumd.log | tee "$work/notes" &&
+		on n1 grep "$GPID: .*$DIR/log" /var/log/continuum/continuumd.log >"$work/notes" &&
 		(($(wc -l <"$work/notes") == 20)) &&
 		allow_step 3 && ends_with_7 && has_lines "$DIR/log.20" 'old x'
 }
