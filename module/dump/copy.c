@@ -37,10 +37,14 @@ static bool has_server(const struct file *f)
 	return ctm_fs_shared(sb) || (sb->s_magic == FUSE_SUPER_MAGIC && !ctm_in_view(f));
 }
 
-/* The copy crosses in the freeze, and the destination has admitted only the mapped pages. */
-static bool is_worth_sending(const struct ctm_area *a)
+/*
+ * The copy crosses in the freeze, and the destination has admitted only the mapped pages. But
+ * /proc/PID/exe needs all of a program.
+ */
+static bool is_worth_sending(const struct ctm_files *t, const struct ctm_area *a)
 {
-	return i_size_read(file_inode(a->file)) <= 2 * (a->end - a->start) + EXCESS_MAX;
+	return i_size_read(file_inode(a->file)) <= 2 * (a->end - a->start) + EXCESS_MAX ||
+	       ctm_is_program(t, a->file);
 }
 
 static bool may_add(const struct ctm_files *t, const struct ctm_area *a)
@@ -51,7 +55,7 @@ static bool may_add(const struct ctm_files *t, const struct ctm_area *a)
 
 	return S_ISREG(file_inode(f)->i_mode) && !(f->f_flags & O_DIRECT) && t->n < CTM_FILES_MAX &&
 	       t->copied_bytes + i_size_read(file_inode(f)) <= room &&
-	       (t->checkpoint || is_worth_sending(a)) && !has_server(f) &&
+	       (t->checkpoint || is_worth_sending(t, a)) && !has_server(f) &&
 	       ctm_members_are_equals(t) && ctm_may_read_mapped(t->c, f);
 }
 

@@ -240,8 +240,7 @@ static int put_exe(struct ctm_dump *c, char *buf, char *scratch)
 		if (!IS_ERR(path) && !removed)
 			len = scnprintf(buf, CTM_PATH_MAX, "%s", path);
 	} else if (id || (view && !d_unlinked(exe->f_path.dentry))) {
-		bool own = view && id && id->flags & CTM_IDENT_MAPPED &&
-			   (id->flags & CTM_IDENT_SHARED_FS || ctm_is_installed(exe, id));
+		bool own = view && id && id->flags & CTM_IDENT_MAPPED && ctm_is_installed(exe, id);
 
 		path = ctm_path(file_user_path(exe), scratch);
 		if (!IS_ERR(path))

@@ -189,7 +189,8 @@ static void find_copy(struct ctm_files *t, struct ctm_open *o)
 	if (S_ISDIR(file_inode(o->file)->i_mode)) {
 		o->at_end = t->frozen && ctm_dir_at_end(o->file);
 		o->copy_will_do = !o->locked && (!o->file->f_pos || o->at_end);
-	} else if (t->c && !o->locked && o->fds && !(o->file->f_mode & FMODE_WRITE)) {
+	} else if (t->c && !o->locked && (o->fds || o->in_memory) &&
+		   !(o->file->f_mode & FMODE_WRITE)) {
 		unsigned int unasked = t->c->unasked;
 
 		o->ident = ctm_ident_have(t->c, file_user_path(o->file));

@@ -126,6 +126,21 @@ os._exit(7 if text[:] == open('/bin/dash', 'rb').read() else 1)") && poll 60 has
 		move n2 && as n2 cp /bin/bash /opt/file && packages_ends
 }
 
+# The same in local_paths. The job needs no home for it, and so could get another one.
+packages_local_library() {
+	installs /bin/dash n1 n2 && on n1 chown "$USER" /opt/file && on n2 chown "$USER" /opt/file &&
+		GPID=$(as n1 "$ctl" run -d -- python3 -Suc "import mmap, os, time
+text = mmap.mmap(os.open('/opt/file', 0), 0, mmap.MAP_PRIVATE, 5); os.closerange(3, 9); print('ready')
+time.sleep(999)") && poll 60 has_logged ready && move n2 &&
+		on n2 grep ' /opt/file$' "/proc/$(field pid n2)/maps" && put_down
+}
+
+# The text is only a small part of the file.
+packages_large_program() {
+	on n1 sh -c 'cp /bin/dash /opt/file && truncate -s 20M /opt/file' &&
+		packages_job /opt/file : 'cmp -n 99999 /proc/$$/exe /bin/dash' --fs host && move n2 && packages_ends
+}
+
 # The new continuumctl cannot work with the loaded module.
 packages_restarts_upgraded() {
 	local status=0
@@ -145,6 +160,8 @@ packages_tests() {
 	add -     "packages: a protected job outlives an upgrade of its home" test_packages protected
 	add -     "packages: the program of a guest is replaced at home" test_packages away
 	add -     "packages: a user's library is overwritten on the host" test_packages own_library
+	add -     "packages: a user's library in local_paths is the host's" test_packages local_library local
+	add -     "packages: a large program that the host lacks" test_packages large_program
 	add debug "packages: the program is replaced on its host" test_packages on_host
 	add -     "packages: the program is replaced at home" test_packages at_home
 	add -     "packages: the program is replaced before a checkpoint" test_packages before
