@@ -879,7 +879,7 @@ static int run_batch(struct batch *b)
 	}
 	status = status ?: start_job(b, resumes);
 	if (status)
-		return resumes ? hold(b, status) : status;
+		return status;
 	supervise(b);
 	return finish(b);
 }
