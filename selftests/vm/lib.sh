@@ -13,6 +13,7 @@
 #   LAB=NAME      the name of the lab
 #   BUILD=NAME    load the module from build/VERSION/NAME (module)
 #   SLOW=N        multiply every timeout by N (the debug kernel multiplies it by 4 again)
+#   LOCAL_PATHS=  the nodes' local_paths (/usr); empty is the default of an installation
 #   TIMES=FILE    append the duration of each test to FILE
 #   PASSED=FILE   record the tests that pass in FILE, and do not run those that it lists
 
@@ -77,7 +78,7 @@ lab_begin() {
 	trap 'exit 143' TERM HUP
 	trap 'exit 130' INT
 	# The load balancer is off unless a test turns it on.
-	LAB_CONF="valve = no; local_paths = /usr; $lab_settings" lab up -n "$2" -k "$KERNEL" \
+	LAB_CONF="valve = no; local_paths = ${LOCAL_PATHS-/usr}; $lab_settings" lab up -n "$2" -k "$KERNEL" \
 		"${lab_options[@]}" \
 		-m "${LAB_MIB:-$mib}" --cpus "${LAB_CPUS:-1}" \
 		--build "$BUILD" --cached >"$work/up" 2>&1 || return 1
