@@ -818,13 +818,18 @@ static bool find_service(const struct ctm_info *p, char unit[NAME_MAX + 1])
 static bool ends_with_service(const struct ctm_info *p, char *why, size_t room)
 {
 	char unit[NAME_MAX + 1], command[NAME_MAX + 256];
+	static char asked[NAME_MAX + 1];	/* one unit may have started thousands */
+	static bool is_ordered;
 
 	if (p->home != p->host || access("/run/systemd/system", F_OK) || !find_service(p, unit))
 		return false;
 	snprintf(command, sizeof(command),
 		 "timeout 10 systemctl show -p KillMode -p Before -- '%s' | grep -qE '^KillMode=(process|none)$|[= ]continuumd.service( |$)'",
 		 unit);
-	if (!system(command))
+	if (strcmp(unit, asked))
+		is_ordered = !system(command);
+	strcpy(asked, unit);
+	if (is_ordered)
 		return false;
 	snprintf(why, room, "systemd stops it with %.100s (give that unit Before=continuumd.service)", unit);
 	return true;
