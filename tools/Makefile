@@ -36,8 +36,7 @@ common := call claim config deputy deputy_group deputy_signals deputy_threads de
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view database record \
 	      results park parked_mounts parked_offsets calls lsm trial helper disk protect arbiter \
-	      rehome adopt \
-	      orphans temporary lock_guard rejoin locked_directories subordinate
+	      rehome adopt orphans temporary lock_guard rejoin locked_directories subordinate
 
 commands := batch batch_input batch_owner blocklist blocks check checkpoint drain drain_mounts \
 	    events image_info logs mapreduce metrics metrics_text migrate node peers process ps \

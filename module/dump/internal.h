@@ -999,8 +999,9 @@ static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool check
 	return READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !checkpoint;
 }
 
-/* Nobody changes a program or a system file in place, so an equal copy is as good as the file. */
+/* Is @f a program or a system file, which nobody is expected to change in place? */
 bool ctm_is_constant(struct file *f);
+
 /*
  * May the destination's copy, which matches @id, stand in for @f? Nothing guards the copy or reports
  * changes to the original. So it must be of a package, whose files are replaced and not changed.

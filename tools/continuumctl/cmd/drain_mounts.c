@@ -99,7 +99,7 @@ static bool comes_back(const struct list *all, const struct mount *m)
 	return !strcmp(m->place.path, "/") || is_in_fstab(m->place.path) || has_unit(m->place.path);
 }
 
-/* A file system counts as lost only if all of its mounts are. */
+/* A file system is lost only if all of its mounts are. The first one then stands for it. */
 static bool stands_for_device(const struct list *all, const struct mount *m)
 {
 	const struct mount *other = all->items;
