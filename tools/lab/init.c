@@ -482,6 +482,8 @@ static void become_init(int agent)
 	char *envp[] = { "HOME=/", "TERM=linux", NULL };
 	int null;
 
+	/* Without a unit, "continuumctl drain" takes the disk for one that was mounted by hand. */
+	replace_file("/etc/systemd/system/local.mount", "[Mount]\nWhat=none\nWhere=/local\n");
 	mkdirs("/shared");
 	mount_shared();
 	set_identity();
