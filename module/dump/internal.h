@@ -1003,8 +1003,8 @@ static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool check
 bool ctm_is_constant(struct file *f);
 
 /*
- * May the destination's copy, which matches @id, stand in for @f? Nothing guards the copy or reports
- * changes to the original. So it must be of a package, whose files are replaced and not changed.
+ * May the destination's copy, which matches @id, stand in for @f? Nothing guards the copy or
+ * reports changes to the original. So it must be of a package, whose files are only ever replaced.
  */
 bool ctm_is_installed(struct file *f, const struct ctm_file_ident *id);
 

@@ -350,7 +350,8 @@ static bool may_have_void_copy(struct ctm_process *p)
 /* Only the record tells the user that a job has not finished its work, and a weekend may pass. */
 static bool is_loss(const struct ctm_process *p)
 {
-	return !p->parent && (p->exit.end == CTM_END_INCOMPLETE || p->exit.end == CTM_END_HOST_LOST);
+	return !p->parent &&
+	       (p->exit.end == CTM_END_INCOMPLETE || p->exit.end == CTM_END_HOST_LOST);
 }
 
 static bool record_expired(struct ctm_process *p, void *arg)
