@@ -65,3 +65,14 @@ u32 ctm_pids_next(const struct ctm_pid_range *range, u32 next, bool (*taken)(voi
 	pid = find_free(next, range->floor, taken, arg);
 	return pid ? pid : CTM_PIDS_LOWEST;
 }
+
+bool ctm_pids_were_used(const struct ctm_pid_range *range, u32 leader, u32 next, u32 pid)
+{
+	if (pid - range->first >= range->count)
+		return false;
+	if (next - range->first >= range->count)	/* the range is full */
+		return true;
+	if ((next - pid - 1 + range->count) % range->count < CTM_PIDS_RECENT)
+		return true;
+	return next > leader ? pid >= leader && pid < next : pid >= leader || pid < next;
+}

@@ -13,6 +13,7 @@
 
 #define CTM_PIDS_LOWEST		300u	/* the kernel does not reuse the pids below this */
 #define CTM_PIDS_RANGE_MAX	32768u	/* the kernel's default pid_max */
+#define CTM_PIDS_RECENT		128u	/* see ctm_pids_were_used() */
 
 /**
  * struct ctm_pid_range - the pids of one job
@@ -53,5 +54,21 @@ bool ctm_pids_choose(const struct ctm_pid_range *used, u32 live, u32 pid_max, u3
  */
 u32 ctm_pids_next(const struct ctm_pid_range *range, u32 next, bool (*taken)(void *arg, u32 pid),
 		  void *arg, u32 random);
+
+/**
+ * ctm_pids_were_used() - tell whether a pid may have belonged to a member of a job
+ * @range: the job's range
+ * @leader: the job's first pid
+ * @next: where the kernel would look for its next pid
+ * @pid: the pid in question
+ *
+ * Ordinary processes take their pids without regard to the ranges. Most jobs use only a few pids of
+ * theirs, so any other that such a job names is an ordinary process's. With each full turn, all but
+ * the latest pids become free again, much as they would on one machine.
+ *
+ * Return: true if @pid lies between @leader and @next, going upwards and around the range, or is
+ * one of the CTM_PIDS_RECENT before @next.
+ */
+bool ctm_pids_were_used(const struct ctm_pid_range *range, u32 leader, u32 next, u32 pid);
 
 #endif /* CTM_CORE_PIDS_H */

@@ -252,7 +252,7 @@ static bool shares_home_pids(pid_t nr)
 
 	if (!p)
 		return task_active_pid_ns(current) == &init_pid_ns;
-	return ctm_shares_home_pids(p) && !ctm_owns_pid(p, nr);
+	return ctm_shares_home_pids(p) && !ctm_has_used_pid(p, nr);
 }
 
 static bool is_outside(pid_t nr)

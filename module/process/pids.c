@@ -174,6 +174,16 @@ bool ctm_owns_pid(const struct ctm_process *p, pid_t nr)
 	return abs(nr) - READ_ONCE(p->pids.first) < READ_ONCE(p->pids.count);
 }
 
+bool ctm_has_used_pid(struct ctm_process *p, pid_t nr)
+{
+	bool used;
+
+	spin_lock(&p->lock);
+	used = ctm_pids_were_used(&p->pids, pid_vnr(p->leader), ctm_pids_cursor(current), abs(nr));
+	spin_unlock(&p->lock);
+	return used;
+}
+
 bool ctm_shares_home_pids(const struct ctm_process *p)
 {
 	return task_active_pid_ns(current) == READ_ONCE(p->pid_ns) &&

@@ -72,6 +72,9 @@ u32 ctm_pid_max(void);
 /* Is @nr, or the process group -@nr, in the range of @p? */
 bool ctm_owns_pid(const struct ctm_process *p, pid_t nr);
 
+/* May it have been a member's? See ctm_pids_were_used(). The current task is a member of @p. */
+bool ctm_has_used_pid(struct ctm_process *p, pid_t nr);
+
 /* Can the current task, a member of @p, reach its home's other processes by their pids? */
 bool ctm_shares_home_pids(const struct ctm_process *p);
 

@@ -93,9 +93,22 @@ static void forks(void)
 	CHECK(fork_one(&range, &cursor) == 10005);
 }
 
+static void used(void)
+{
+	const struct ctm_pid_range range = { 10000, 800, 4096 };
+
+	CHECK(ctm_pids_were_used(&range, 10300, 10310, 10300) && ctm_pids_were_used(&range, 10300, 10310, 10309));
+	CHECK(!ctm_pids_were_used(&range, 10300, 10310, 10100) && !ctm_pids_were_used(&range, 10300, 10310, 10310));
+	CHECK(ctm_pids_were_used(&range, 10300, 10310, 10299));		/* it may have gone around */
+	CHECK(ctm_pids_were_used(&range, 10300, 10010, 10699) && ctm_pids_were_used(&range, 10300, 10010, 10009));
+	CHECK(!ctm_pids_were_used(&range, 10300, 10010, 10010) && !ctm_pids_were_used(&range, 10300, 10010, 10800));
+	CHECK(ctm_pids_were_used(&range, 10300, 500, 10100) && !ctm_pids_were_used(&range, 10300, 500, 9999));
+}
+
 static const struct ktap_test tests[] = {
 	{ "pids: ranges of live jobs never overlap", many_jobs },
 	{ "pids: limits", limits },
 	{ "pids: a job stays in its range, or outside all ranges", forks },
+	{ "pids: those that a job has not used are another's", used },
 };
 KTAP_MAIN(tests)

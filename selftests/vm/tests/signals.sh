@@ -326,6 +326,17 @@ test_pid_file_of_job() {
 		has_lines "$DIR/got" 'child leader' && fails as n1 sh -c 'kill -0 "$(cat $0/pid)"' "$DIR"
 }
 
+# test_pid_in_range NODE: an ordinary process of the home gets a pid from the range of a job.
+test_pid_in_range() {
+	local pid
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to "$1" -- sh -c 'echo $$; until [ -s $0.1 ]; do sleep 0.2; done
+		kill -0 "$(cat $0.1)" && exit 7' "$STEP") && poll 60 has_logged . && pid=$(logged_lines) || return
+	on n1 sh -c 'last=/proc/sys/kernel/ns_last_pid; read -r before <$last; echo $(($0 + 500)) >$last
+		setpriv --reuid "$1" setsid sleep 300 >/dev/null 2>&1 & echo $before >$last; echo $! >$2.1' \
+		"$pid" "$USER" "$STEP" && ends_with_7 && on n1 sh -c 'kill "$(cat $0.1)"' "$STEP"
+}
+
 # Both copies have a child with the same pid. One of them waits for its own to go.
 test_pids_of_copy() {
 	local first
@@ -380,6 +391,8 @@ signals_tests() {
 	add -                "signals with its home cut off" test_signals_home_cut_off
 	add -                "signals for nobody" test_signals_nobody
 	add wide,debug       "signals: a job is found by its pid file" test_pid_file_of_job
+	add -                "signals: an ordinary process has a pid of a job's range" test_pid_in_range n1
+	add -                "signals: the same for a job on a host" test_pid_in_range n2
 	add -                "signals: a job finds a program by its pid file" test_pid_file_of_program
 	add debug            "signals: a job polls pid files without going home" test_pid_files_from_host
 	add -                "signals: a restored copy does not reach its original" test_pids_of_copy
