@@ -198,6 +198,7 @@ static int accept_stream(struct ctm_homefs *arg)
 	arg->flags = le32_to_cpu(s->hello.flags);
 	arg->cgroup = s->cgroup;
 	arg->type = s->loginuid;
+	arg->state = ctm_conn_peer(s->conn);
 	kref_get(&s->ref);		/* another thread can close the descriptor at once */
 	arg->fd = stream_install(s);
 	if (arg->fd < 0)

@@ -795,17 +795,18 @@ static int64_t unserved_since(uint64_t last_boot)
 	return boot_time_ns();
 }
 
-/* No guard has held up the programs that have run since then. See has_conflict(). */
-static void note_early_writers(struct node *node, uint64_t last_boot)
+/* No guard has held up the programs that have run since @since_ns. See has_conflict(). */
+static void note_early_writers(struct node *node, int64_t since_ns)
 {
 	char path[PATH_MAX] = "";
 	struct stat st;
 
+	/* A boot makes temporary files again. */
 	if (!node->mapped || !may_map_shared(node) || fstat(node->fd, &st) || !st.st_nlink ||
-	    kept_file_path(node->fd, path) || timespec_ns(st.st_mtim) <= unserved_since(last_boot) ||
-	    timespec_ns(st.st_mtim) > realtime_ns())
+	    (!server.unguarded_ns && kept_file_path(node->fd, path)) ||
+	    timespec_ns(st.st_mtim) <= since_ns || timespec_ns(st.st_mtim) > realtime_ns())
 		return;
-	send_check(node, 0);
+	send_check(node, FRAME_F_WRITTEN);
 	node->writers_seen++;
 	node->checking_since = now_ms() - MISSED_MS;
 }
@@ -819,7 +820,8 @@ bool files_reopen(uint64_t last_boot)
 			    server.job);
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
-		bool unwatched = booted && file->record.table != server.table_id;
+		int64_t unwatched_ns = booted && file->record.table != server.table_id ?
+				       unserved_since(last_boot) : server.unguarded_ns;
 		const char *lost;
 
 		if (!file->record.handle)
@@ -841,10 +843,11 @@ bool files_reopen(uint64_t last_boot)
 		file->record.table = server.table_id;
 		report_file(file);
 		files_update_guard(file->node);
-		if (unwatched && !lost)
-			note_early_writers(file->node, last_boot);
+		if (unwatched_ns && !lost)
+			note_early_writers(file->node, unwatched_ns);
 		kept_refresh(file->node);
 	}
+	server.unguarded_ns = 0;
 	return harm;
 }
 

@@ -617,7 +617,7 @@ static int choose_root(void)
 	return server.adopted ? estate_enter(server.gpid, server.mounts, sizeof(server.mounts)) : 0;
 }
 
-void server_main(const struct ctm_homefs *stream, int calls, int news)
+void server_main(const struct ctm_homefs *stream, int calls, int news, int64_t unguarded_ns)
 {
 	char job[CONTINUUM_GPID_MAX];
 	sigset_t term;
@@ -632,6 +632,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	server.boot = read_boot_id();
 	server.calls = calls;
 	server.news = news;
+	server.unguarded_ns = unguarded_ns;
 	snprintf(server.job, sizeof(server.job), "%s", continuum_gpid_print(stream->gpid, job));
 	is_shared = stream->flags & CTM_HOMEFS_SHARED;
 	mount_table = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);

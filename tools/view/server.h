@@ -144,6 +144,7 @@ struct file {
  * @boot: identifies this boot of the machine
  * @calls: see service.h
  * @news: the same
+ * @unguarded_ns: see server_main(); 0 once the open files have been examined
  * @next_id: for the next node or open file
  * @devices: put device numbers into st_blocks
  * @adopted: this node is not the job's first home, and serves only its estate
@@ -165,6 +166,7 @@ struct server {
 	int table;
 	uint64_t table_id, boot;
 	int calls, news;
+	int64_t unguarded_ns;
 	uint64_t next_id;
 	bool devices, adopted, begun, runs, has_run, undone;
 	uint64_t unique;

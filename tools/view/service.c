@@ -64,7 +64,8 @@ struct child {
 	struct child *next;
 	pid_t pid;
 	uint64_t session;		/* for a relay, its fork */
-	uint32_t uid;
+	uint64_t job;			/* only for a server, like @host; see job_of() */
+	uint32_t uid, host;
 	struct watch calls, news;
 	struct map guards;		/* struct guard, by node id */
 };
@@ -284,11 +285,36 @@ static void read_fanotify(struct watch *watch)
 
 /* ---- children ---- */
 
+static bool has_successor(const struct child *server)
+{
+	const struct child *child = service.children;	/* the newest comes first */
+
+	while (child->job != server->job || child->host != server->host)
+		child = child->next;
+	return child != server && server->job != server->uid;
+}
+
+/* A writer that the server has not answered for has gone on when its time was up. */
+static int64_t guarded_until(const struct child *server)
+{
+	uint64_t now = now_ms(), first = now;
+
+	for (struct map_entry *entry = NULL; (entry = map_next(&server->guards, entry)); ) {
+		const struct guard *guard = container_of(entry, struct guard, by_node);
+
+		if (guard->answered < guard->asked && guard->limit_ms)
+			first = MIN(first, guard->due);
+	}
+	return realtime_ns() - (int64_t)(now - first) * 1000000;
+}
+
 static void forget_child(struct child *child)
 {
 	struct child **at = &service.children;
 	struct map_entry *entry, *next;
 
+	if (child->guards.count && !has_successor(child))
+		unguarded_note(child->job, child->host, guarded_until(child));
 	for (entry = map_next(&child->guards, NULL); entry; entry = next) {
 		next = map_next(&child->guards, entry);
 		remove_guard(entry);
@@ -370,7 +396,7 @@ static int make_news_pair(int fds[2])
 }
 
 /* Return 0 in the child, which gets its sockets in @ends. In the service return 1, or -1. */
-static int fork_child(bool server, uint64_t session, uint32_t uid, int ends[2])
+static int fork_child(bool server, const struct child *like, int ends[2])
 {
 	int calls[2] = { -1, -1 }, news[2] = { -1, -1 };
 	pid_t pid = make_pair(calls) || (server && make_news_pair(news)) ? -1 : fork();
@@ -391,9 +417,9 @@ static int fork_child(bool server, uint64_t session, uint32_t uid, int ends[2])
 		return -1;
 	}
 	child = must_alloc(sizeof(*child));
-	*child = (struct child){
-		.next = service.children, .pid = pid, .session = session, .uid = uid
-	};
+	*child = *like;
+	child->next = service.children;
+	child->pid = pid;
 	service.children = child;
 	watch_start(&child->calls, calls[0], read_call);
 	watch_start(&child->news, news[0], read_answer);
@@ -470,10 +496,17 @@ static void note_start(const struct ctm_homefs *stream)
 		kill_job(stream);
 }
 
+/* The server of a fork goes by any child that is left, so the user's forks count as one job. */
+static uint64_t job_of(const struct ctm_homefs *stream)
+{
+	return stream->flags & CTM_HOMEFS_SHARED ? stream->uid : stream->gpid;
+}
+
 static void accept_stream(struct watch *watch)
 {
 	const struct service_msg message = { .type = SERVICE_STREAM };
 	struct ctm_homefs stream = { 0 };
+	int64_t unguarded_ns = 0;
 	struct child *server;
 	int ends[2];
 
@@ -482,13 +515,16 @@ static void accept_stream(struct watch *watch)
 		return;
 	}
 	server = find_child(true, stream.session, stream.uid);
-	if (!server)
+	if (!server) {
 		note_start(&stream);
+		unguarded_ns = unguarded_take(job_of(&stream), stream.state);
+	}
 	if (server) {
 		send_with_fd(server->news.fd, &message, sizeof(message), stream.fd);
-	} else if (!fork_child(true, stream.session, stream.uid, ends)) {
+	} else if (!fork_child(true, &(struct child){ .session = stream.session, .job = job_of(&stream),
+						      .uid = stream.uid, .host = stream.state }, ends)) {
 		close_all_but((int[]){ stream.fd, ends[0], ends[1] }, 3);
-		server_main(&stream, ends[0], ends[1]);
+		server_main(&stream, ends[0], ends[1], unguarded_ns);
 	}
 	close(stream.fd);
 }
@@ -500,7 +536,7 @@ static void open_view(const struct view_msg *request, int keeper)
 
 	if (relay && !send_with_fd(relay->calls.fd, request, sizeof(*request), keeper))
 		return;
-	if (!fork_child(false, request->fork, request->uid, ends)) {
+	if (!fork_child(false, &(struct child){ .session = request->fork, .uid = request->uid }, ends)) {
 		close_all_but((int[]){ keeper, ends[0] }, 2);
 		relay_main(request, keeper, ends[0]);
 	}
@@ -715,6 +751,7 @@ int main(int argc, char **argv)
 	}
 	raise_file_limit();
 	removed_prepare();
+	unguarded_init();
 	mark_stopped(false);
 	result = start();
 	if (result) {
@@ -730,6 +767,8 @@ int main(int argc, char **argv)
 		was_serving |= service.stop_by && has_servers();
 	}
 	mark_stopped(was_serving && !has_servers());
+	while (service.children)
+		forget_child(service.children);
 	close(service.fanotify.fd);	/* or each open of a guarded file would wait for the sync */
 	/* The servers have told their jobs that no change can be lost any more. */
 	if (was_serving)

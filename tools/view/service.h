@@ -49,8 +49,10 @@ struct service_msg {
  * @stream: the result of CTM_HOMEFS_ACCEPT
  * @calls: socket to the service
  * @news: socket from the service
+ * @unguarded_ns: the result of unguarded_take()
  */
-_Noreturn void server_main(const struct ctm_homefs *stream, int calls, int news);
+_Noreturn void server_main(const struct ctm_homefs *stream, int calls, int news,
+			   int64_t unguarded_ns);
 
 /**
  * relay_main() - be the relay of one session
@@ -77,6 +79,13 @@ void estate_send(uint64_t gpid, int keeper);
 void removed_prepare(void);
 /* Return the free bytes that the spare copies of all servers must leave, if the node stops now. */
 uint64_t removed_floor(void);
+
+/* Open the record of unguarded.c. Only the service itself can use it. */
+void unguarded_init(void);
+/* A server for @job on @host has ended. Its guards have held until @since_ns of CLOCK_REALTIME. */
+void unguarded_note(uint64_t job, uint32_t host, int64_t since_ns);
+/* Return the time of the latest such note, or 0, and forget that note. */
+int64_t unguarded_take(uint64_t job, uint32_t host);
 
 /* A link to the id of the boot in which the last server has ended, with the time of that. */
 #define SERVICE_STOPPED	STATE_DIR "/view-stopped"

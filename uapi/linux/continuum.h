@@ -2547,7 +2547,7 @@ struct ctm_serve {
  * @CTM_HOMEFS_LISTEN: Home. Returns in fd a listener, which is readable while a stream waits.
  * @CTM_HOMEFS_ACCEPT: On a listener. Returns in fd a stream from a host, with the gpid, session,
  *	uid and flags of its CONNECT, the cgroup of the job's caller, and in type the caller's login
- *	uid. EAGAIN if none waits.
+ *	uid. state is the host's node id. EAGAIN if none waits.
  * @CTM_HOMEFS_TABLE: Home. Returns in fd the table of the open files of process gpid, or with
  *	CTM_HOMEFS_SHARED a new table that ends with fd. session is set to a number that is the same
  *	only for the same table. ESRCH if the process is unknown. The owner of the process needs no

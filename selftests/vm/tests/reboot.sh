@@ -1342,12 +1342,25 @@ test_second_instance() {
 
 # A program writes to the job's mapped file in the boot, before anything can hold it up.
 test_mapped_written_in_boot() {
-	needs_disks && step_dirs && as n1 sh -c 'echo .. >$0' "$DIR/f" &&
-		GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -Suc "import mmap, os, time
-m = mmap.mmap(os.open('$DIR/f', os.O_RDWR), 0); print('ready')
-for _ in range(6000): m[0] = 106; time.sleep(.1)") && poll 120 has_logged ready &&
+	needs_disks && keeps_mapping_dirty &&
 		before_daemon "printf h | dd of=$DIR/f bs=1 seek=1 conv=notrunc" reboots n1 &&
 		home_status 135 && on n1 grep '^.h' "$DIR/f"
+}
+
+keeps_mapping_dirty() {
+	step_dirs && as n1 sh -c 'echo .. >$0' "$DIR/f" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -Suc "import mmap, os, time
+m = mmap.mmap(os.open('$DIR/f', os.O_RDWR), 0); print('ready')
+while not os.path.exists('$STEP.1'): m[0] = 106; time.sleep(.1)") && poll 120 has_logged ready
+}
+
+# The same while continuumd is stopped. A restart without such a writer costs nothing.
+test_mapped_written_in_restart() {
+	keeps_mapping_dirty && home_restarts && allow_step 1 && home_status 0 && on n1 grep '^j' "$DIR/f" &&
+		rm "$(here "$STEP.1")" && keeps_mapping_dirty && home_stops &&
+		as n1 sh -c 'printf h | dd of=$0 bs=1 seek=1 conv=notrunc' "$DIR/f"
+	local status=$?
+	ctl n1 up && all_alive && [ $status = 0 ] && allow_step 1 && home_status 135 && on n1 grep '^.h' "$DIR/f"
 }
 
 reboot_tests() {
@@ -1457,4 +1470,5 @@ reboot_tests() {
 	add -    "reboot: a shutdown is called off" test_cancelled_shutdown
 	add -    "reboot: a second instance empties a saved job's pid file" test_second_instance
 	add slow "reboot: a mapped file is written before continuumd starts" test_mapped_written_in_boot
+	add -    "reboot: a mapped file is written while continuumd is stopped" test_mapped_written_in_restart
 }
