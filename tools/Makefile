@@ -35,16 +35,16 @@ common := call claim config deputy deputy_group deputy_signals deputy_threads de
 
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view database record \
-	      results park parked_mounts parked_offsets calls lsm trial helper disk protect arbiter \
+	      results park parked_offsets calls lsm trial helper disk protect arbiter \
 	      rehome adopt orphans temporary lock_guard rejoin locked_directories subordinate
 
 commands := batch batch_input batch_owner blocklist blocks check checkpoint drain drain_mounts \
 	    events image_info logs mapreduce metrics metrics_text migrate node peers process ps \
 	    ps_tree report report_data \
 	    report_svg restore run saved_appends saved_changes saved_fault saved_files saved_ipc \
-	    saved_journal saved_limits saved_place saved_progress saved_shares saved_sockets \
-	    saved_temporary saved_undo settings shell status top top_data top_view trace trace_data \
-	    up whereami
+	    saved_journal saved_limits saved_mounts saved_place saved_progress saved_shares \
+	    saved_sockets saved_temporary saved_undo settings shell status top top_data top_view \
+	    trace trace_data up whereami
 util := arbiter arguments baseline baseline_peers call canvas cli daemon event home_need \
 	image_source launch libexec module outcome output signals start_request suggest targets
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)

@@ -21,7 +21,7 @@
  *   FILTER*, CONFINED*, { PAGES, DROP, COPY, FILEDATA, DIGEST }*, TEXTS?, PENDING*,
  *   for each further live member of the TREE:
  *     { NEXT, TASK, RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* },
- *   APPLIED*, RESULT?, WAITS?, DEVICES?, INODES?, END
+ *   APPLIED*, RESULT?, WAITS?, MOUNT*, DEVICES?, INODES?, END
  *
  * State that the members of a tree share (credentials, open files) is recorded once, with the
  * first member. A USE_CREDS record may come anywhere after the first MM.
@@ -145,6 +145,7 @@ enum ctm_rec_type {
 	CTM_REC_UNCOLLECTED	= 70,
 	CTM_REC_TEXTS		= 71,	/* optional; read by the module; struct ctm_rec_text[] */
 	CTM_REC_COPIES		= 72,	/* optional; read by the module; struct ctm_copy[] */
+	CTM_REC_MOUNT		= 73,	/* optional; read by "continuumctl restore" */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -405,6 +406,17 @@ struct ctm_rec_mark {
 	__u64 mark;
 	__u32 home;
 	__u32 suspended;
+};
+
+#define CTM_MOUNTS_MAX	32u
+/**
+ * struct ctm_rec_mount - MOUNT: a file system on which the process of a checkpoint works
+ * @shared_root: the inode number of its root if other nodes can mount it, or 0 if it is the home's
+ * @path: its mount point, which fills the record and has no NUL
+ */
+struct ctm_rec_mount {
+	__u64 shared_root;
+	char path[];
 };
 
 /* In a checkpoint: the handle for standard stream @fd, which the restoring process supplies. */

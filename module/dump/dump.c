@@ -542,8 +542,8 @@ static int put_all(struct ctm_dump *c)
 		ctm_dump_texts, ctm_dump_pending,
 	};
 	static const step_fn last[] = {
-		put_applied, put_result, put_waits, ctm_dump_seal, put_devices, ctm_dump_inodes,
-		put_end,
+		put_applied, put_result, put_waits, ctm_dump_seal, ctm_dump_mounts, put_devices,
+		ctm_dump_inodes, put_end,
 	};
 	struct ctm_dump_state *s = ctm_state(c);
 	struct ctm_tgroup *m;

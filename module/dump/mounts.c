@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Detects changed mounts; see mounts.h.
+ * Detects changed mounts (see mounts.h), and records the mount points that a checkpoint needs.
  *
  * p->mounts has a hash of the capsule's mountinfo in its lower half. The upper half identifies the
  * keeper, because each migration or restart makes a new capsule. A process whose mount has failed,
@@ -8,14 +8,18 @@
  */
 #include <linux/file.h>
 #include <linux/fs.h>
+#include <linux/fs_struct.h>
 #include <linux/jhash.h>
 #include <linux/nsproxy.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/task.h>
 
+#include "compat/compat.h"
 #include "dump/internal.h"
 #include "dump/mounts.h"
 #include "process/origin.h"
+#include "process/route.h"
+#include "remote/homefs.h"
 
 static u32 id_of(const struct task_struct *keeper)
 {
@@ -70,4 +74,104 @@ bool ctm_mounts_changed(const struct ctm_process *p, struct task_struct *keeper)
 	u64 noted = READ_ONCE(p->mounts);
 
 	return upper_32_bits(noted) == id_of(keeper) && hash_mounts(keeper) != lower_32_bits(noted);
+}
+
+/* ---- MOUNT records ---- */
+
+/* The roots of the mounts that have a record. They are only compared. */
+struct recorded {
+	const struct dentry *root[CTM_MOUNTS_MAX];
+	unsigned int count;
+};
+
+/* A view is one mount. Its server marks the directories that are mount points at home. */
+static struct dentry *get_mount_root(const struct path *path)
+{
+	struct dentry *d = dget(ctm_fs_view(path->dentry->d_sb) ? path->dentry : path->mnt->mnt_root);
+
+	while (d != path->mnt->mnt_root && !IS_ROOT(d) &&
+	       !(d_is_dir(d) && READ_ONCE(d_inode(d)->i_blocks) & CTM_VIEW_MOUNTED)) {
+		struct dentry *parent = dget_parent(d);
+
+		dput(d);
+		d = parent;
+	}
+	return d;
+}
+
+static bool is_new(struct recorded *seen, const struct dentry *root)
+{
+	unsigned int i;
+
+	for (i = 0; i < seen->count; i++)
+		if (seen->root[i] == root)
+			return false;
+	if (seen->count == CTM_MOUNTS_MAX)
+		return false;
+	seen->root[seen->count++] = root;
+	return true;
+}
+
+static int put_mount(struct ctm_dump *c, struct recorded *seen, const struct path *path)
+{
+	struct ctm_rec_mount *r = c->buf + sizeof(struct ctm_rec);
+	const struct super_block *sb = path->dentry->d_sb;
+	bool at_home = ctm_process_is_home(c->p) && !ctm_is_rehomed(c->p->gpid);
+	struct path root = { .mnt = path->mnt };
+	const char *name = NULL;
+	size_t len;
+
+	if (!ctm_fs_holds_files(sb) || !(at_home || ctm_fs_shared(sb) || ctm_fs_view(sb)))
+		return 0;
+	root.dentry = get_mount_root(path);
+	if (is_new(seen, root.dentry) && !d_unlinked(root.dentry))
+		name = d_path(&root, r->path, CTM_PATH_MAX);
+	r->shared_root = ctm_fs_shared(sb) ? d_inode(root.dentry)->i_ino : 0;
+	dput(root.dentry);
+	if (IS_ERR_OR_NULL(name) || !name[1])
+		return 0;
+	len = strlen(name);
+	memmove(r->path, name, len);
+	return ctm_put_record(c, CTM_REC_MOUNT, 0, sizeof(*r) + len);
+}
+
+static int put_cwd_mount(struct ctm_dump *c, struct recorded *seen, struct task_struct *t)
+{
+	struct path pwd = { };
+	int err;
+
+	task_lock(t);
+	if (t->fs)
+		get_fs_pwd(t->fs, &pwd);
+	task_unlock(t);
+	err = pwd.dentry ? put_mount(c, seen, &pwd) : 0;
+	path_put(&pwd);
+	return err;
+}
+
+/* The restore compares a file that is only read, or has a copy of it. */
+static bool takes_results(const struct ctm_open *o)
+{
+	umode_t mode = file_inode(o->file)->i_mode;
+
+	return (o->kind == CTM_FILE_PATH || o->kind == CTM_FILE_MAPPED) &&
+	       (S_ISDIR(mode) || (S_ISREG(mode) && o->file->f_mode & FMODE_WRITE));
+}
+
+int ctm_dump_mounts(struct ctm_dump *c)
+{
+	struct ctm_dump_state *s = ctm_state(c);
+	struct recorded seen = { };
+	const struct ctm_open *o;
+	struct ctm_tgroup *m;
+	int err = 0;
+
+	if (!c->checkpoint)
+		return 0;
+	ctm_each_tgroup(m, &s->tree)
+		err = err ?: put_cwd_mount(c, &seen, m->leader);
+	for (o = s->files.o; !err && o < s->files.o + s->files.n; o++)
+		if (o->file && takes_results(o))
+			err = put_mount(c, &seen, &o->file->f_path);
+	return err;
 }

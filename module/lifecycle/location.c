@@ -289,6 +289,10 @@ int ctm_process_lost(struct ctm_process *p)
 
 	if (p->ended)
 		return -ESRCH;
+	if (ctm_process_is_parked(p) && READ_ONCE(p->stalled)) {
+		ctm_exit_lost(p);
+		return ctm_record_sync(p);
+	}
 	if (!ctm_process_host_gone(p, false) && !(p->entry & CTM_ENTRY_UNSURE && p->unconfirmed))
 		return -EINVAL;
 	if (query_held_copy(p) == 0)

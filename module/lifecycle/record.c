@@ -424,6 +424,7 @@ static int park(struct ctm_process *p, bool if_saved)
 		return -EINVAL;
 	spin_lock(&p->lock);
 	p->entry |= CTM_ENTRY_PARKED;
+	p->stalled = false;
 	if (lacks_signal)
 		p->flags |= CTM_ADOPT_FILE_LOSS;
 	spin_unlock(&p->lock);
@@ -450,6 +451,8 @@ static int act_on_process(const struct ctm_home *arg)
 		err = -EINVAL;
 	else if (arg->op == CTM_HOME_GUARD)
 		WRITE_ONCE(p->lock_guard, arg->count);
+	else if (arg->op == CTM_HOME_STALLED)
+		WRITE_ONCE(p->stalled, true);
 	else
 		ctm_exit_lost(p);
 	ctm_process_put(p);
@@ -471,7 +474,7 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
 	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD ||
-	    arg->op == CTM_HOME_SAVING)
+	    arg->op == CTM_HOME_SAVING || arg->op == CTM_HOME_STALLED)
 		return act_on_process(arg);
 	if (READ_ONCE(recorder) != file)
 		return -EINVAL;

@@ -240,6 +240,7 @@ struct ctm_process {
 	u64 offered;			/* the child in the answer to that TAKE, or 0 */
 
 	unsigned long terminated;	/* jiffies of a SIGTERM from outside, or 0; no lock */
+	bool stalled;			/* see CTM_HOME_STALLED; no lock */
 	pid_t lock_guard;		/* see CTM_HOME_GUARD; no lock */
 	struct ctm_recall recall;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */

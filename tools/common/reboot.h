@@ -17,6 +17,7 @@
 #define PARK_DIR	STATE_DIR "/parked"	/* has their images, named by number */
 /* Gives their restores three descriptors, as "MEMFD RECEIVE SEND"; see saved_shares.h. */
 #define PARK_SHARES_VARIABLE	"CONTINUUM_PARK_SHARES"
+#define PARK_AWAITS_MOUNT	75	/* the exit status of such a restore that should be repeated later */
 
 /**
  * reboot_losses_if() - find what one process would lose

@@ -366,6 +366,7 @@ static void terminate(struct timer *timer)
 		timer_set(timer, DRAIN_LOOK_MS);
 		return;
 	}
+	park_end_restores();
 	if (!daemon_state.config.drain_seconds) {
 		finish_terminating();
 		return;

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <libgen.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <pthread.h>
@@ -37,6 +38,7 @@
 #include "common/fdinfo.h"
 #include "common/io.h"
 #include "common/trusted_path.h"
+#include "core/fs_magic.h"
 #include "lib/continuum.h"
 #include "lock_guard.h"
 
@@ -404,32 +406,52 @@ static bool take_missing(void)
 	return lacks;
 }
 
+/* Is the deepest directory that exists on the way to @file not on a file server? */
+static bool is_on_own_disk(const char *file)
+{
+	char path[PATH_MAX], *directory = dirname(strcpy(path, file));
+	struct statfs fs;
+
+	while (statfs(directory, &fs)) {
+		if (errno != ENOENT || !directory[1])
+			return false;
+		directory = dirname(directory);
+	}
+	return fs.f_type != FUSE_SUPER_MAGIC && !ctm_magic_is_shared((uint32_t)fs.f_type);
+}
+
 /*
+ * Return true if the file system is not mounted.
+ *
  * Any client of the server may have had the lock.  That is harmless if it protects the data of the
  * file, and that has not changed.  What an empty file or a pid file protects is unknown.
  */
-static void check_unheld(const struct saved_lock *s, char why[LOCK_GUARD_WHY_MAX])
+static bool check_unheld(const struct saved_lock *s, char why[LOCK_GUARD_WHY_MAX])
 {
+	bool unmounted = false;
 	struct statx st;
 
 	act_as(head.owner.uid);
-	if (statx(AT_FDCWD, s->path, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &st))
+	if (statx(AT_FDCWD, s->path, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &st)) {
 		explain(why, "its locked file %s cannot be found: %s", s->path, strerror(errno));
-	else if (!S_ISREG(st.stx_mode) || s->size <= CTM_LOCK_FILE_MAX ||
-		 st.stx_size != s->size || statx_ns(st.stx_mtime) != s->mtime_ns)
+		unmounted = is_on_own_disk(s->path);
+	} else if (!S_ISREG(st.stx_mode) || s->size <= CTM_LOCK_FILE_MAX ||
+		   st.stx_size != s->size || statx_ns(st.stx_mtime) != s->mtime_ns) {
 		explain(head.broken, "the file server has released its lock on %s", s->path);
+	}
 	act_as(0);
+	return unmounted;
 }
 
 static void judge(struct verdict *v)
 {
-	bool was_broken = head.broken[0];
+	bool was_broken = head.broken[0], unmounted = false;
 
 	*v = (struct verdict){ 0 };
 	take_missing();
 	for (unsigned int i = 0; i < head.count; i++)
 		if (locks[i].on_server)
-			check_unheld(&locks[i], v->why);
+			unmounted |= check_unheld(&locks[i], v->why);
 		else if (holds[i].fd && !fdinfo_lock_kinds(proc, holds[i].task, holds[i].fd))
 			explain(head.broken, "a failed restore has released its lock on %s",
 				locks[i].path);
@@ -437,7 +459,7 @@ static void judge(struct verdict *v)
 		save_list();
 	if (head.broken[0])
 		strcpy(v->why, head.broken);
-	v->result = head.broken[0] ? -EBUSY : v->why[0] ? -EAGAIN : getpid();
+	v->result = head.broken[0] ? -EBUSY : unmounted ? -ENOMEDIUM : v->why[0] ? -EAGAIN : getpid();
 }
 
 static struct sockaddr_un address_of(const char *list)

@@ -35,20 +35,17 @@
 #include "detach.h"
 #include "disk.h"
 #include "lib/continuum.h"
-#include "lib/text.h"
 #include "lock_guard.h"
 #include "log.h"
 #include "loop.h"
 #include "node.h"
 #include "park.h"
-#include "parked_mounts.h"
 #include "parked_offsets.h"
 #include "record.h"
 #include "temporary.h"
 
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
-#define MOUNTS		".mounts"	/* suffix: see parked_mounts.h */
 #define PINNED		".pinned"	/* suffix of a mark: pin() has pinned it */
 #define RUNNING		".running"	/* suffix of a mark: a worker is saving it, and found it running */
 #define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
@@ -65,6 +62,8 @@
 #define PASSING_TRIES	8		/* within PATIENCE_MS, for an obstacle that may pass */
 #define RESTORE_TRIES	3
 #define RESTORE_PAUSE_S	10
+#define MOUNT_LOOK_MS	2000
+#define MOUNT_PAUSE_MS	(5 * 60000)	/* an automount that has failed needs another attempt */
 #define SHARE_QUEUE_BYTES (16 << 20)
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
@@ -97,12 +96,43 @@ static void repeat_turns(void)
 		tried.count = 0;
 }
 
+/* The jobs that are still saved after a start wait for their file systems. */
+static struct {
+	struct timer timer;
+	struct pollfd table;	/* reports a change since the last attempt */
+	uint64_t until, next;
+} mounts;
+
+static void look_at_mounts(struct timer *timer)
+{
+	uint64_t now = loop_now_ms();
+
+	if (now < mounts.next && now < mounts.until && poll(&mounts.table, 1, 0) <= 0)
+		timer_set(timer, MOUNT_LOOK_MS);
+	else
+		park_restore_all(configuration);
+}
+
+static void await_mounts(void)
+{
+	mounts.next = loop_now_ms() + MOUNT_PAUSE_MS;
+	mounts.timer.expired = look_at_mounts;
+	timer_set(&mounts.timer, RESTORE_PAUSE_S * 1000);
+}
+
+void park_end_restores(void)
+{
+	timer_cancel(&mounts.timer);
+}
+
 void park_reaped(pid_t pid, int status)
 {
 	if (pid != worker)
 		return;
 	worker = 0;
-	if (status && status != SIGALRM)
+	if (WIFEXITED(status) && WEXITSTATUS(status) == PARK_AWAITS_MOUNT)
+		await_mounts();
+	else if (status && status != SIGALRM)
 		repeat_turns();
 }
 
@@ -197,7 +227,7 @@ static int await_ctl(pid_t pid, uid_t uid)
 	close(end.fd);
 	if (waitpid(pid, &status, 0) != pid || !WIFEXITED(status))
 		return -EINTR;
-	return status ? -EIO : 0;
+	return WEXITSTATUS(status) == PARK_AWAITS_MOUNT ? -ENOMEDIUM : status ? -EIO : 0;
 }
 
 static int first_ctl = -1;	/* continuumctl as it was at the daemon's start */
@@ -235,7 +265,10 @@ static bool find_replaced_ctl(char path[PATH_MAX])
 	       strstr(target, " (deleted)");
 }
 
-/* Run continuumctl, which logs its own errors.  Return 0, -EINTR if it was killed, or -EIO. */
+/*
+ * Run continuumctl, which logs its own errors.  Return 0, -EINTR if it was killed, -ENOMEDIUM if a
+ * restore waits for a mount, or -EIO.
+ */
 static int run_ctl(uid_t uid, const char *const *words)
 {
 	char path[PATH_MAX] = "", *const *arguments = (char *const *)words;
@@ -489,7 +522,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
 	save_files(device, p);
 	parked_offsets_note(device, p);
-	if (!list_files(p->gpid) || !parked_mounts_save(now.pid, image_path(p->gpid, MOUNTS, path)))
+	if (!list_files(p->gpid))
 		return -EIO;
 	error = run_ctl(p->uid, (const char *[]){ "continuumctl", "checkpoint", name,
 			image_path(p->gpid, "", path), "--skip-temporary", NULL });
@@ -564,6 +597,14 @@ static void send_away(int device, __u64 gpid)
 	while (pid > 0 && !waitpid(pid, NULL, WNOHANG) && loop_now_ms() < until &&
 	       !continuum_info(device, gpid, &now) && now.state != CTM_STATE_MOVING)
 		usleep(LOOK_MS * 1000);
+}
+
+static bool is_listed(const struct list *list, __u64 gpid)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (((__u64 *)list->items)[i] == gpid)
+			return true;
+	return false;
 }
 
 static void release_retained(int device, const struct ctm_info *p)
@@ -647,7 +688,6 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 	unlink(image_path(p->gpid, "", path));
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	unlink(image_path(p->gpid, FILES, path));
-	unlink(image_path(p->gpid, MOUNTS, path));
 	sync_images();
 	if (saved)
 		reserve(device, p->gpid, false);
@@ -917,14 +957,6 @@ void park_gather(const struct config *config, bool shutdown)
 	gather_room = room_beside_own(node_id(config));
 	waits_end = loop_now_ms() + WAITS_MAX_MS;
 	work_on(node_id(config), has_takers && !shutdown ? is_guest : is_guest_or_own, send_all_home);
-}
-
-static bool is_listed(const struct list *list, __u64 gpid)
-{
-	for (size_t i = 0; i < list->count; i++)
-		if (((__u64 *)list->items)[i] == gpid)
-			return true;
-	return false;
 }
 
 /* Return true the first time for each @gpid, so that the stop comes to an end. */
@@ -1205,7 +1237,6 @@ static int offer_locks(int device, __u64 gpid, char why[LOCK_GUARD_WHY_MAX])
 static int try_restore(int device, __u64 gpid, const char *image, bool suspended,
 		       char why[LOCK_GUARD_WHY_MAX])
 {
-	char path[PATH_ROOM], mount[PATH_MAX];
 	struct ctm_info info;
 	int error;
 
@@ -1215,11 +1246,6 @@ static int try_restore(int device, __u64 gpid, const char *image, bool suspended
 	}
 	if (owner_of(gpid))
 		restore_files(owner_of(gpid));
-	if (parked_mounts_lack_one(image_path(gpid, MOUNTS, path), mount)) {
-		snprintf(why, LOCK_GUARD_WHY_MAX, "it works in %.400s, which is not mounted", mount);
-		text_clean(why);
-		return -EAGAIN;
-	}
 	if (temporary_were_lost(gpid)) {
 		strcpy(why, "the reboot has removed one of its temporary files");
 		return -ESTALE;
@@ -1244,11 +1270,14 @@ static void give_up(int device, __u64 gpid, const char *why)
 	record_act(device, CTM_HOME_GIVE_UP, gpid);
 }
 
-/* If it fails and the image is still in PARK_DIR, the process has not run. */
-static void restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
+/*
+ * If it fails and the image is still in PARK_DIR, the process has not run.  Return true if it waits
+ * for a mount.
+ */
+static bool restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], kept[PATH_ROOM];
-	bool suspended = !unlink(image_path(gpid, SUSPENDED, path)), again;
+	bool suspended = !unlink(image_path(gpid, SUSPENDED, path)), again, waits;
 	char why[LOCK_GUARD_WHY_MAX];
 	struct ctm_info info;
 	int error;
@@ -1256,25 +1285,31 @@ static void restore_one(const struct config *config, int device, __u64 gpid, boo
 	reboot_kept_path(process_name(config, gpid, name), kept, sizeof(kept));
 	if (rename(image_path(gpid, "", path), kept) || !sync_images()) {
 		log_error("process %s stays saved in %s: %s", name, path, strerror(errno));
-		return;
+		return false;
 	}
 	error = try_restore(device, gpid, kept, suspended, why);
 	/* The command can fail after it has started the process. */
 	if (!error || (error != -ESTALE && !continuum_info(device, gpid, &info) && info.pid)) {
 		unlink(kept);
 		log_info("process %s is restored", name);
-		return;
+		return false;
 	}
+	waits = error == -ENOMEDIUM && loop_now_ms() < mounts.until;
 	/* A restore needs the daemon.  The next one tries again. */
-	again = error != -ESTALE && (is_orphan() || !last_try);
+	again = error != -ESTALE && (waits || is_orphan() || !last_try);
 	if (again && is_parked(device, gpid, &info) && !rename(kept, path)) {
 		if (suspended)
 			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
 		sync_images();
-		log_warning("process %s stays saved for another attempt", name);
-		return;
+		if (waits)
+			record_act(device, CTM_HOME_STALLED, gpid);
+		log_warning("process %s stays saved %s%s%s", name, !waits ? "for another attempt" :
+			    "until its file system is mounted (continuumctl recover gives it up)",
+			    why[0] ? ": " : "", why);
+		return waits;
 	}
 	give_up(device, gpid, why);
+	return false;
 }
 
 /* Remove what was saved together with an image that has left PARK_DIR. */
@@ -1285,7 +1320,6 @@ static void remove_companions(__u64 gpid)
 	temporary_unpark(gpid);
 	unlink(image_path(gpid, RUNNING, path));
 	unlink(image_path(gpid, FILES, path));
-	unlink(image_path(gpid, MOUNTS, path));
 	lock_guard_end(image_path(gpid, LOCKS, path));
 }
 
@@ -1319,16 +1353,19 @@ static __u64 gpid_of(const struct config *config, const struct dirent *image)
 	return CTM_GPID_NODE(number) ? number : CTM_GPID(node_id(config), number);
 }
 
-/* Return true if an image is left. */
-static bool restore_each(int device, struct dirent **images, int count, bool last_try)
+/* Return true if an image is left, other than those that are @waiting for a mount. */
+static bool restore_each(int device, struct dirent **images, int count, bool last_try,
+			 struct list *waiting)
 {
 	bool left = false;
 
 	for (int i = 0; i < count && !is_orphan(); i++) {
 		__u64 gpid = gpid_of(configuration, images[i]);
 
-		if (park_has_image(configuration, gpid))
-			restore_one(configuration, device, gpid, last_try);
+		if (is_listed(waiting, gpid) ||
+		    (park_has_image(configuration, gpid) &&
+		     restore_one(configuration, device, gpid, last_try) && is_new(waiting, gpid)))
+			continue;
 		if (park_has_image(configuration, gpid))
 			left = true;
 		else
@@ -1351,14 +1388,16 @@ static void offer_share_queue(void)
 	setenv(PARK_SHARES_VARIABLE, text, 1);
 }
 
-/* During a boot, a disk can stall, and a mount or an address can come late. */
-static void restore_patiently(int device, struct dirent **images, int count)
+/* During a boot, a disk can stall, and an address can come late.  Return the exit status. */
+static int restore_patiently(int device, struct dirent **images, int count)
 {
+	struct list waiting = { 0 };
 	int tries = RESTORE_TRIES;
 
 	offer_share_queue();
-	while (restore_each(device, images, count, tries == 1) && --tries && !is_orphan())
+	while (restore_each(device, images, count, tries == 1, &waiting) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
+	return waiting.count ? PARK_AWAITS_MOUNT : 0;
 }
 
 static void restore_later(struct timer *timer)
@@ -1386,10 +1425,12 @@ void park_restore_all(const struct config *config)
 	owners = count > 0 ? calloc((size_t)count + 1, sizeof(*owners)) : NULL;
 	for (int i = 0, found = 0; owners && i < count; i++)
 		found += database_find_owner(gpid_of(config, images[i]), &owners[found]);
-	if (owners && (device = start_worker()) >= 0) {
-		restore_patiently(device, images, count);
-		_exit(0);
+	if (owners && !mounts.until) {
+		mounts.table = (struct pollfd){ open("/proc/self/mounts", O_RDONLY | O_CLOEXEC), POLLPRI, 0 };
+		mounts.until = loop_now_ms() + config->home_timeout * 1000ull;
 	}
+	if (owners && (device = start_worker()) >= 0)
+		_exit(restore_patiently(device, images, count));
 	if (count < 0 ? errno != ENOENT : count && worker <= 0)
 		timer_set(&later, RESTORE_PAUSE_S * 1000);
 	free(owners);

@@ -67,7 +67,7 @@ test_restore_before_mount() {
 	changes_dirs shared && real=$DIR && DIR=/local/mounted.$count &&
 		on n1 sh -c 'mkdir "$1" && mount --bind "$0" "$1"' "$real" "$DIR" &&
 		two_steps 'echo 1 >count' 'read -r n <count; echo $((n + 1)) >count' && allow_step 2 &&
-		ends_with_7 && poll 30 on n1 umount "$DIR" && refused n1 'is not mounted' "$IMAGE" &&
+		ends_with_7 && poll 30 on n1 umount "$DIR" && refused n1 'shared file system is not mounted' --force "$IMAGE" &&
 		on n1 mount --bind "$real" "$DIR" && bring_back n1 && ends_with_7 &&
 		has_lines "$DIR/count" 2 && poll 30 on n1 umount "$DIR"
 }

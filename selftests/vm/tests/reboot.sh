@@ -1302,13 +1302,34 @@ test_bind_mount() {
 	on n1 sed -i '/ lab$/d' /etc/fstab && poll 20 on n1 umount "$DIR.bound" && return $status
 }
 
+mounts_disk() { on n1 sh -c 'modprobe loop; mount -o loop $0.disk $0 && chown $1 $0' "$DIR" "$USER"; }
+
 # The job works in the mount point itself, which is still there after the boot.
+works_in_mount_point() {
+	needs_disks && step_dirs && on n1 sh -c 'truncate -s 8M $0.disk && mkfs.ext4 -q $0.disk' "$DIR" &&
+		mounts_disk && waits_in_directory "$DIR" "$@"
+}
+
+awaits_mount() {
+	poll 120 on n1 sh -c "tail -n 1 /var/log/continuum/continuumd.log | grep '$GPID stays saved until'"
+}
+
 test_bare_mount() {
-	needs_disks && step_dirs && on n1 sh -c 'truncate -s 8M $0.disk && mkfs.ext4 -q $0.disk && modprobe loop &&
-		mount -o loop $0.disk $0 && chown $1 $0' "$DIR" "$USER" &&
-		waits_in_directory "$DIR" --pin && reboots n1 && allow_step 2 && home_status 125 &&
-		home_logged "$DIR, which is not mounted" && on n1 sh -c 'modprobe loop; mount -o loop $0.disk $0' "$DIR" &&
-		ctl n1 restore -d --keep-output "/var/lib/continuum/$GPID.checkpoint" && home_status 0 && has_logged 1
+	works_in_mount_point --pin && reboots n1 && allow_step 2 && awaits_mount &&
+		home_logged "$DIR, which is not mounted" && reboots n1 && awaits_mount &&
+		mounts_disk && home_status 0 && has_logged 1
+}
+
+test_bare_mount_given_up() {
+	works_in_mount_point --pin && reboots n1 && awaits_mount && as n1 "$ctl" recover "$GPID" &&
+		home_status 125 && mounts_disk && poll 60 home_logged "$GPID is not restored"
+}
+
+# test_bare_restore OPTION...
+test_bare_restore() {
+	works_in_mount_point "$@" && keep && put_down && poll 30 on n1 umount "$DIR" &&
+		refused n1 "$DIR, which is not mounted" "$IMAGE" &&
+		mounts_disk && bring_back n1 && allow_step 2 && home_status 0 && has_logged 1
 }
 
 # test_soft_reboot STATUS OPTION...: a soft reboot of systemd empties /tmp, but the kernel stays up.
@@ -1464,7 +1485,10 @@ reboot_tests() {
 	add slow "reboot: /tmp is mounted after the early service" test_late_tmp
 	add slow "reboot: a file system that was mounted by hand" test_manual_mount
 	add -    "reboot: a bind mount that was made by hand" test_bind_mount
-	add slow "reboot: a saved job is not restored in a bare mount point" test_bare_mount
+	add slow "reboot: a saved job waits for its mount" test_bare_mount
+	add slow "reboot: recover gives up a job that waits for its mount" test_bare_mount_given_up
+	add - "reboot: a restore refuses a bare mount point" test_bare_restore --pin
+	add - "reboot: the same with a checkpoint from a host" test_bare_restore --to n2
 	add -    "reboot: a soft reboot removes a remote job's temporary file" test_soft_reboot 135 --to n2
 	add -    "reboot: a saved job gets its temporary file back after a soft reboot" test_soft_reboot 0 --pin
 	add -    "reboot: a shutdown is called off" test_cancelled_shutdown

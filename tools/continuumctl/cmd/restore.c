@@ -28,6 +28,7 @@
 #include "common/homefs.h"
 #include "common/io.h"
 #include "common/kept_file.h"
+#include "common/reboot.h"
 #include "common/temporary_store.h"
 #include "common/trusted_path.h"
 #include "common/tty.h"
@@ -41,6 +42,7 @@
 #include "saved_fault.h"
 #include "saved_ipc.h"
 #include "saved_limits.h"
+#include "saved_mounts.h"
 #include "saved_progress.h"
 #include "saved_shares.h"
 #include "saved_sockets.h"
@@ -85,6 +87,7 @@ struct restoring {
 	bool has_children;		/* of a distributed fork, for which it may still wait */
 	bool was_cut[CTM_STREAMS];	/* see is_cut() */
 	bool has_cut_pipe;		/* it reads a named pipe whose outside writer has gone */
+	bool shares_offset;		/* of a file, with another process */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
 	uint32_t *first_fd;
@@ -109,6 +112,11 @@ static bool is_cut(const struct ctm_rec_file *file)
 			      (S_ISFIFO(file->mode) || S_ISSOCK(file->mode)));
 }
 
+static bool has_shared_offset(const struct ctm_rec_file *f)
+{
+	return f->kind == CTM_FILE_PATH && CTM_OPEN_FILE_IS_SHARED(f->peer) && !(f->oflags & O_APPEND);
+}
+
 static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_head *head = (const void *)(rec + 1);
@@ -120,6 +128,8 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 		r->was_cut[file->handle - CTM_STREAM(0)] |= is_cut(file);
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_PIPE_R)
 		r->has_cut_pipe |= file->u[4];
+	if (rec->type == CTM_REC_FILE)
+		r->shares_offset |= has_shared_offset(file);
 	if (rec->type == CTM_REC_HEAD)
 		r->terminal = head->flags & CTM_ADOPT_TTY;
 	else if (rec->type == CTM_REC_UNCOLLECTED)
@@ -145,6 +155,7 @@ static int scan_image(struct restoring *r)
 		long pages;
 
 		scan_record(r, r->buffer);
+		saved_mounts_scan(r->buffer);
 		more = saved_files_scan(&r->saved, r->buffer) ?: saved_ipc_scan(r->buffer);
 		if (!more && !r->force && !is_unattended(r))
 			more = saved_limits_check(r->buffer);
@@ -517,7 +528,7 @@ static void tell_own_offset(const struct ctm_rec_file *f)
 {
 	char path[CTM_PATH_MAX + 1];
 
-	if (f->kind != CTM_FILE_PATH || !CTM_OPEN_FILE_IS_SHARED(f->peer) || f->oflags & O_APPEND)
+	if (!has_shared_offset(f))
 		return;
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
 	fprintf(stderr, "continuumctl: it no longer shares its offset in %s with other processes\n",
@@ -1087,6 +1098,15 @@ static int check_guard(struct restoring *r)
 	return failed(-EAGAIN, "its home has lost touch with the arbiter during the restart");
 }
 
+/* Parked jobs that share an open file get it back only if they are restored together. */
+static int check_mounts(struct restoring *r)
+{
+	r->error = r->force ? 0 : saved_mounts_check(&r->saved, is_at_home(r));
+	if (!r->error)
+		return DONE;
+	return r->parked && r->detach && !r->shares_offset ? PARK_AWAITS_MOUNT : RUN_FAILED;
+}
+
 static int restore(struct restoring *r)
 {
 	struct tty tty;
@@ -1099,7 +1119,7 @@ static int restore(struct restoring *r)
 	r->device = open_device();
 	if (r->device < 0)
 		return RUN_FAILED;
-	status = check_guard(r) ?: begin_restore(r);
+	status = check_guard(r) ?: begin_restore(r) ?: check_mounts(r);
 	if (status)
 		return status;
 	sigprocmask(SIG_BLOCK, NULL, &r->mask);
