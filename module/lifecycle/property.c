@@ -60,8 +60,7 @@ static int set_waiting(struct ctm_process *p, u64 on, char *why)
 
 static int set_loss(struct ctm_process *p, u64 loss, char *why)
 {
-	bool restarts = ctm_process_is_protected(p) && !ctm_process_is_home(p) &&
-			!(READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED);
+	bool restarts = ctm_process_can_restart(p);
 
 	if (loss > CTM_LOSS_HOST)
 		return out_of_range(why, "loss: 0 to 5");

@@ -95,14 +95,32 @@ static int request_migration(struct ctm_process *p)
 	return err;
 }
 
+static bool home_is_away(struct ctm_process *p)
+{
+	struct ctm_peer_info home;
+
+	return !ctm_process_is_home(p) &&
+	       (ctm_peer_by_id(ctm_home_of(p->gpid), &home) || home.state != CTM_PEER_ALIVE);
+}
+
+static bool has_timed_out(struct ctm_process *p)
+{
+	time64_t since = READ_ONCE(p->recall.away_since);
+
+	return since && jiffies - READ_ONCE(p->recall.ended) <= msecs_to_jiffies(HOLD_MS) &&
+	       ktime_get_seconds() - since > ctm_home_timeout() && home_is_away(p);
+}
+
 static void recall_work(struct work_struct *work)
 {
 	struct ctm_process *p = container_of(work, struct ctm_process, recall.work);
 	struct ctm_recall *r = &p->recall;
 	int err = ctm_process_is_home(p) || READ_ONCE(p->here) ? request_migration(p) : 0;
 	bool refused = err == -EOPNOTSUPP || err == -EAGAIN || (err == -EXDEV && !home_can_fit(p));
+	bool away = err && home_is_away(p);
 
 	spin_lock(&p->lock);
+	WRITE_ONCE(r->away_since, away ? r->away_since ?: ktime_get_seconds() : 0);
 	r->failures = err ? min(r->failures + 1, FAILURES_MAX) : 0;
 	r->refusals = refused ? r->refusals + 1 : 0;
 	r->all_refusals = refused ? r->all_refusals + 1 : 0;
@@ -122,8 +140,10 @@ static int recall(struct ctm_process *p, const char *why, bool optional, bool pa
 	if (why)
 		ctm_recall_note(p, why);
 	spin_lock(&p->lock);
-	if (!r->running && jiffies - r->ended > msecs_to_jiffies(HOLD_MS))
+	if (!r->running && jiffies - r->ended > msecs_to_jiffies(HOLD_MS)) {
 		r->all_refusals = 0;
+		WRITE_ONCE(r->away_since, 0);
+	}
 	give_up = (patient ? r->all_refusals >= REFUSALS_LAST : r->refusals >= REFUSALS_MAX) ||
 		  (ctm_process_is_home(p) && r->failures == FAILURES_MAX);
 	if (give_up) {
@@ -174,6 +194,10 @@ int ctm_recall(struct ctm_process *p, const char *why)
 {
 	int err;
 
+	if (has_timed_out(p)) {
+		ctm_process_missed_home(p);
+		return -EIO;
+	}
 	if (ctm_process_is_home(p) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
 		return ctm_recall_try(p, why);
 	/* The obstacle may be another member's, and pass. A child of vfork(2) is one itself. */

@@ -14,18 +14,22 @@
  * @p: the process. The current task is a member on a remote host, or any task at home.
  * @why: a static string that completes "it ...", or NULL if only home knows the reason
  *
- * A member waits for as long as home is away or refuses the process, and for about 30 seconds while
- * the process cannot migrate. The process then gets CTM_ADOPT_FILE_LOSS. Other tasks give up.
+ * A member waits for as long as home refuses the process, for home_timeout while home is away, and
+ * for about 30 seconds while the process cannot migrate. The process then gets CTM_ADOPT_FILE_LOSS.
+ * Other tasks give up.
  *
  * Context: a system call that has had no effect yet. Sleeps, interruptibly.
- * Return: -ERESTARTNOINTR, or -EREMOTE if the process cannot be brought home.
+ * Return: -ERESTARTNOINTR, -EREMOTE if the process cannot be brought home, or -EIO on timeout.
  */
 int ctm_recall(struct ctm_process *p, const char *why);
 
 /* The same for the process of the current task. Gives -EREMOTE if the task belongs to none. */
 int ctm_recall_caller(const char *why);
 
-/* Like ctm_recall(), for a caller that handles -EREMOTE. It gives up after about a second. */
+/*
+ * Like ctm_recall(), for a caller that handles -EREMOTE. It gives up after about a second,
+ * but waits without a limit for a home that is away.
+ */
 int ctm_recall_try(struct ctm_process *p, const char *why);
 
 /**

@@ -142,6 +142,27 @@ bool ctm_current_is_guest(void)
 	return ret;
 }
 
+bool ctm_process_can_restart(const struct ctm_process *p)
+{
+	return ctm_process_is_protected(p) && !ctm_process_is_home(p) &&
+	       !(READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED);
+}
+
+void ctm_process_missed_home(struct ctm_process *p)
+{
+	struct task_struct *leader;
+
+	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+	if (!ctm_process_can_restart(p) || !READ_ONCE(p->protection.saved_ns))
+		return;
+	WRITE_ONCE(p->end_wanted, CTM_END_HOST_LOST);
+	leader = ctm_process_leader(p);
+	if (leader) {
+		send_sig(SIGKILL, leader, 1);	/* the keeper then kills the other members */
+		put_task_struct(leader);
+	}
+}
+
 /* ---- entering and leaving the registry ---- */
 
 static struct ctm_process *alloc_process(u64 gpid, u64 family, gfp_t gfp)

@@ -72,6 +72,7 @@ struct ctm_recall {
 	int failures, refusals;		/* of consecutive requests */
 	int all_refusals;		/* the same, but no caller that gives up resets it */
 	unsigned long ended, noted;	/* jiffies of the last request and of @why */
+	time64_t away_since;		/* the first of the requests that have found home away, or 0 */
 	unsigned long given_up;		/* when ctm_recall() last did so, or 0 */
 	unsigned long excused;		/* when ctm_recall_if_movable() gave up, or 0; no lock */
 	const char *why;
@@ -500,6 +501,20 @@ static inline bool ctm_process_is_home(const struct ctm_process *p)
 {
 	return ctm_home_of(p->gpid) == ctm_node_id();
 }
+
+/* Would the home restart this guest from a checkpoint, if its copy here were given up? */
+bool ctm_process_can_restart(const struct ctm_process *p);
+
+/**
+ * ctm_process_missed_home() - note that a call fails, because home_timeout has passed
+ * @p: the process, which runs here
+ *
+ * Its exit status cannot be 0 any more. A protected process would lose its checkpoints with that
+ * end. So it is killed, and restarts once its home is back.
+ *
+ * Context: Takes p->lock.
+ */
+void ctm_process_missed_home(struct ctm_process *p);
 
 /* Set CTM_ADOPT_* @flags. Takes p->lock. */
 static inline void ctm_process_add_flags(struct ctm_process *p, u32 flags)

@@ -353,14 +353,22 @@ static bool is_in_doubt(const struct ctm_rop *op, void *arg)
 }
 
 /* The process may never use the file again, and must not then end as if all were well. */
-void ctm_outage_loss(struct ctm_rhost *host)
+static void note_loss(struct ctm_rhost *host, bool expired)
 {
 	struct ctm_process *p = ctm_process_find(host->gpid);
 
 	if (!p)
 		return;
-	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+	if (expired)
+		ctm_process_missed_home(p);
+	else
+		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	ctm_process_put(p);
+}
+
+void ctm_outage_loss(struct ctm_rhost *host)
+{
+	note_loss(host, READ_ONCE(host->expired));
 }
 
 static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struct ctm_rop *op)
@@ -371,7 +379,7 @@ static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struc
 	    !ctm_rlog_resume(host, &k->file.state, v.found, le64_to_cpu(op->state.size)) :
 	    ctm_reopen_has_lost(&k->file.state, v.found)) {
 		ctm_outage_report(host->gpid, k->path, CTM_OUTAGE_LOST);
-		ctm_outage_loss(host);
+		note_loss(host, false);
 	}
 	if (ctm_rops_fail(host, is_in_doubt, &v))
 		ctm_outage_report(host->gpid, k->path,
@@ -412,7 +420,7 @@ static int reopen_file(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm
 	} else if (!err) {
 		ctm_outage_unopened(host->gpid, k->path, op->ret);
 		if (op->ret == -ENOLCK || ctm_rw_has(&k->file.state, CTM_RW_WRITABLE))
-			ctm_outage_loss(host);
+			note_loss(host, false);
 		drop_kept(host, k);
 	}
 	ctm_rop_put(op);

@@ -329,7 +329,9 @@ static int begin_append(struct append *a, struct inode *inode)
 		else if (err == -EAGAIN)
 			schedule_timeout_interruptible(HZ / 20);
 	} while (err != -ERESTARTSYS && (again || err == -EAGAIN));
-	if (p && err && err != -ERESTARTSYS)	/* few programs check each write */
+	if (p && err == -EHOSTUNREACH)
+		ctm_process_missed_home(p);
+	else if (p && err && err != -ERESTARTSYS)	/* few programs check each write */
 		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	ctm_process_put(p);
 	return err == -ERESTARTSYS ? restart_syscall() : err ? -EIO : 0;

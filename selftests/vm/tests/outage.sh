@@ -146,7 +146,26 @@ outage_hole() {
 	lab net n1 heal && all_alive && allow_step 3 && home_status 135 && return $status
 }
 
-# The same with a socket to a program at home.
+# A call that works only at home ends too.
+outage_recall() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'echo ready; until [ -e "$0.1" ]; do :; done
+		kill -CONT 299; : >"$0.2"; until [ -e "$0.3" ]; do :; done' "$STEP") && poll 60 has_logged ready &&
+		ctl n2 set home_timeout 2 && lab net n1 cut && allow_step 1 && poll 90 test -e "$(here "$STEP.2")"
+	local status=$?
+	lab net n1 heal && all_alive && allow_step 3 && home_status 135 && return $status
+}
+
+# A protected job goes back to its checkpoint instead. Its output does not fit into the host's buffer.
+outage_protected() {
+	step_dirs && protected --to n2 -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 0.2; done
+		seq 400000 && exit 7' "$STEP" && poll 60 has_logged ready && is_saved &&
+		ctl n2 set home_timeout 2 && lab net n1 cut && allow_step 1 && poll 90 has_no_copy n2
+	local status=$?
+	lab net n1 heal && all_alive && home_status 7 &&
+		cmp <(echo ready; seq 400000) <(as n1 "$ctl" logs "$GPID") && return $status
+}
+
+# Like outage_hole, with a socket to a program at home.
 outage_socket_hole() {
 	local STEP=$SHARED/hole.$count
 
@@ -418,6 +437,8 @@ outage_tests() {
 	add slow             "outage: an open fails at home_timeout" healed outage_hole 0 'echo 2 >>"$2"; : >"$0.2"; exit 0'
 	add slow             "outage: a read fails at home_timeout" healed outage_hole 1000 'read -u 4'
 	add slow             "outage: a write fails at home_timeout, to a socket" healed outage_socket_hole
+	add slow             "outage: a call that needs the home fails at home_timeout" healed outage_recall
+	add slow             "outage: a protected job restarts after home_timeout" healed outage_protected
 	add slow,debug       "outage: timers and timeouts wait with their calls" healed outage_timers
 	add debug            "outage: a timer does not fail a write while the deputy is slow" healed outage_slow_deputy
 	add slow             "outage: files go on after a reboot" healed outage_reboot
