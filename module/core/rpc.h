@@ -33,6 +33,8 @@ enum ctm_rpc_type {
 	CTM_RPC_EVENT		= 22,	/* host <-> home: deputy events (stop, continue, ...) */
 	CTM_RPC_SET		= 30,	/* lifecycle/property.c */
 	CTM_RPC_TREE		= 31,	/* lifecycle/members.c */
+	CTM_RPC_NFS_OPENED	= 33,	/* host -> home: an array of struct ctm_nfs_file */
+	CTM_RPC_NFS_IS_OPEN	= 34,	/* home -> host: is that one still open? Else -ENOENT */
 	CTM_RPC_APPENDS		= 35,	/* remote/journal.c */
 	CTM_RPC_NFS_LEASE	= 36,	/* host -> home: remote/nfs.c */
 	CTM_RPC_NFS_RECALL	= 37,	/* home -> host */
@@ -111,10 +113,15 @@ struct ctm_locks_call {
 };
 static_assert(sizeof(struct ctm_locks_call) == 16, "wire");
 
-/* CTM_RPC_NFS_LEASE and CTM_RPC_NFS_RECALL: the right to append to a file on NFS. */
-struct ctm_nfs_lease_call {
+struct ctm_nfs_file {
 	__u64 fsid[2];			/* as the server reports them */
 	__u64 ino;
+};
+static_assert(sizeof(struct ctm_nfs_file) == 24, "wire");
+
+/* CTM_RPC_NFS_LEASE and CTM_RPC_NFS_RECALL: the right to append to a file on NFS. */
+struct ctm_nfs_lease_call {
+	struct ctm_nfs_file file;
 	__u64 serial;			/* rises with each request; a recall repeats it */
 };
 static_assert(sizeof(struct ctm_nfs_lease_call) == 32, "wire");

@@ -813,7 +813,8 @@ static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
 	return ctm_is_shmem(a->file) || ctm_removed_mapped(t, a->file) ||
 	       ctm_removed_program(t, a->file) || ctm_removed_in_part(t, a->file) ||
 	       (a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
-		ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));
+		(ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork) ||
+		 ctm_removed_elsewhere(t, a->file)));
 }
 
 static int map_areas(struct ctm_files *t, struct ctm_areas *as)

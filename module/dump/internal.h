@@ -708,6 +708,8 @@ void ctm_removed_copy(struct ctm_open *o);
  */
 struct dentry *ctm_other_name(struct dentry *d);
 bool ctm_is_removed(const struct path *path);
+/* Is this for a checkpoint, and has another NFS client removed @f? */
+bool ctm_removed_elsewhere(const struct ctm_files *t, const struct file *f);
 /**
  * ctm_removed_goes() - check whether a file would be dumped as an unlinked file
  * @f: file

@@ -33,8 +33,7 @@ static bool compare_entry(struct dir_context *ctx, const char *name, int len, lo
 {
 	struct search *s = container_of(ctx, struct search, ctx);
 
-	/* A removed file has such a name until another node closes it. */
-	if (ino == s->ino && len <= NAME_MAX && (len < 4 || memcmp(name, ".nfs", 4))) {
+	if (ino == s->ino && len <= NAME_MAX) {
 		memcpy(s->name, name, len);
 		s->name[len] = 0;
 	}

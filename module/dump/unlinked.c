@@ -20,10 +20,21 @@
 #include "dump/internal.h"
 #include "remote/file.h"
 
+#define PASSING_DIGITS	24
+
 /* NFS renames an open file to .nfsXXXX when it is unlinked, and removes it at the last close. */
 static bool is_renamed(const struct dentry *d)
 {
 	return d->d_flags & DCACHE_NFSFS_RENAMED;
+}
+
+/* Another node may have done that. The name then lasts as long as the process has the file open. */
+static bool has_passing_name(const struct dentry *d)
+{
+	const char *name = d->d_name.name;
+
+	return d->d_sb->s_magic == NFS_SUPER_MAGIC && str_has_prefix(name, ".nfs") &&
+	       strspn(name + strlen(".nfs"), "0123456789abcdef") == PASSING_DIGITS;
 }
 
 struct dentry *ctm_other_name(struct dentry *d)
@@ -50,6 +61,11 @@ bool ctm_is_removed(const struct path *path)
 bool ctm_removed_goes(const struct file *f, bool kept, bool fork)
 {
 	return !kept && !fork && ctm_is_removed(file_user_path(f));
+}
+
+bool ctm_removed_elsewhere(const struct ctm_files *t, const struct file *f)
+{
+	return t->checkpoint && has_passing_name(file_user_path(f)->dentry);
 }
 
 bool ctm_removed_mapped(const struct ctm_files *t, struct file *f)
@@ -90,7 +106,7 @@ static unsigned int dentry_refs_per_open(const struct dentry *d)
  */
 static bool has_other_name(const struct dentry *d)
 {
-	return d->d_sb->s_magic != V9FS_MAGIC && d_inode(d)->i_nlink > is_renamed(d);
+	return d->d_sb->s_magic != V9FS_MAGIC && d_inode(d)->i_nlink > has_passing_name(d);
 }
 
 bool ctm_removed_in_part(const struct ctm_files *t, struct file *f)
@@ -199,7 +215,7 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 		return true;
 	}
 	if (!ctm_removed_goes(o->file, t->at_home && !t->checkpoint, t->fork) &&
-	    !ctm_removed_mapped(t, o->file))
+	    !ctm_removed_mapped(t, o->file) && !ctm_removed_elsewhere(t, o->file))
 		return false;
 	/* Under another name, a data file may still grow. */
 	if (ctm_is_packaged(t, o->file) && !o->relock && !ctm_open_outside(t, o) &&

@@ -137,8 +137,10 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 	else if (!p->ended && p->here)
 		err = -EAGAIN;		/* the old copy here is not gone yet; retry */
 	spin_unlock(&p->lock);
-	if (!err && !READ_ONCE(p->ended))
+	if (!err && !READ_ONCE(p->ended)) {
+		ctm_nfs_release(from);
 		ctm_nfs_expire();
+	}
 	if (!err && r->end == CTM_END_HOST_LOST && r->status == HOST_STOPS)
 		ctm_protect_lost(p);
 	else if (!err && r->end == CTM_END_HOST_LOST)

@@ -37,6 +37,7 @@
 #include "process/usage.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
+#include "remote/nfs.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
 
@@ -198,6 +199,7 @@ static void do_release(struct ctm_mig_dst *l)
 		ctm_ipc_restored_queue(p, l->queue[--l->queues]);
 	ctm_dest_assign_tables(l);
 	ctm_rfiles_here(p);
+	ctm_nfs_arrived(p, le32_to_cpu(l->offer.uid));
 	ctm_dest_assign_signals(l);
 
 	mutex_lock(&l->todo.lock);

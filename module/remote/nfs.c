@@ -18,18 +18,17 @@
 
 #include "base/redirect.h"
 #include "compat/compat.h"
-#include "compat/nfs.h"
 #include "net/peers.h"
 #include "process/format.h"
 #include "process/route.h"
-#include "remote/nfs.h"
+#include "remote/nfs_internal.h"
 
 #define STUCK		(60 * HZ)
 #define SWEEP_WAIT	(5 * HZ)
 #define LEASE		(5 * HZ)	/* on a host; home waits twice as long for a silent one */
 #define FRESH		(HZ / 10)	/* attributes that count as present ones */
 #define LEASES_MAX	65536
-#define CALL_MS		2000
+#define CALL_MS		CTM_NFS_CALL_MS
 
 /**
  * struct lease - the right to append to a file, as its holder or as the home knows it
@@ -98,33 +97,34 @@ void ctm_nfs_expire_directory(struct inode *dir)
 }
 
 /* The client would write the whole last page, with zeros where another node has appended. */
-static void settle_inode(struct inode *inode)
+static void settle_inode(struct inode *inode, void *unused)
 {
 	filemap_write_and_wait(inode->i_mapping);	/* the writer gets the error too */
 	invalidate_inode_pages2_range(inode->i_mapping, i_size_read(inode) >> PAGE_SHIFT, -1);
 	expire_inode(inode);
 }
 
-static bool same_file(const struct ctm_nfs_lease_call *a, const struct ctm_nfs_lease_call *b)
-{
-	return a->ino == b->ino && a->fsid[0] == b->fsid[0] && a->fsid[1] == b->fsid[1];
-}
+struct visit {
+	const struct ctm_nfs_file *id;
+	void (*fn)(struct inode *inode, void *arg);
+	void *arg;
+};
 
-static struct ctm_nfs_lease_call id_of(const struct super_block *sb, u64 ino)
+static void visit_in(struct super_block *sb, void *arg)
 {
-	return (struct ctm_nfs_lease_call){
-		.fsid = { NFS_SB(sb)->fsid.major, NFS_SB(sb)->fsid.minor }, .ino = ino,
-	};
-}
-
-static void settle_in(struct super_block *sb, void *arg)
-{
-	const struct ctm_nfs_lease_call *id = arg, here = id_of(sb, id->ino);
-	struct inode *inode = same_file(id, &here) ? ilookup(sb, id->ino) : NULL;
+	const struct visit *v = arg;
+	const struct ctm_nfs_file here = ctm_nfs_file_of(sb, v->id->ino);
+	struct inode *inode = ctm_nfs_same_file(v->id, &here) ? ilookup(sb, here.ino) : NULL;
 
 	if (inode && S_ISREG(inode->i_mode))
-		settle_inode(inode);
+		v->fn(inode, v->arg);
 	iput(inode);
+}
+
+void ctm_nfs_visit(const struct ctm_nfs_file *id, void (*fn)(struct inode *inode, void *arg),
+		   void *arg)
+{
+	each_super(visit_in, &(struct visit){ id, fn, arg });
 }
 
 static bool is_appending(const struct ctm_nfs_lease_call *id)
@@ -133,7 +133,7 @@ static bool is_appending(const struct ctm_nfs_lease_call *id)
 
 	lockdep_assert_held(&lock);
 	list_for_each_entry(a, &appends, link)
-		if (same_file(&a->id, id))
+		if (ctm_nfs_same_file(&a->id.file, &id->file))
 			return true;
 	return false;
 }
@@ -153,7 +153,7 @@ static int settle_file(struct ctm_nfs_lease_call *id)
 {
 	bool idle = wait_event_timeout(changed, is_idle(id), msecs_to_jiffies(CALL_MS));
 
-	each_super(settle_in, id);
+	ctm_nfs_visit(&id->file, settle_inode, NULL);
 	return idle ? 0 : -EAGAIN;
 }
 
@@ -167,8 +167,8 @@ static struct lease *find_lease(const struct ctm_nfs_lease_call *id, u32 home)
 	struct lease *l;
 
 	lockdep_assert_held(&lock);
-	hash_for_each_possible(leases, l, link, id->ino)
-		if (l->home == home && same_file(&l->id, id))
+	hash_for_each_possible(leases, l, link, id->file.ino)
+		if (l->home == home && ctm_nfs_same_file(&l->id.file, &id->file))
 			return l;
 	return NULL;
 }
@@ -182,7 +182,7 @@ static struct lease *try_claim(const struct ctm_nfs_lease_call *id, u32 home, st
 	if (!l && lease_count < LEASES_MAX) {
 		swap(l, *spare);
 		*l = (struct lease){ .id = *id, .home = home, .until = jiffies };
-		hash_add(leases, &l->link, id->ino);
+		hash_add(leases, &l->link, id->file.ino);
 		lease_count++;
 	}
 	if (l && l->busy)
@@ -309,7 +309,7 @@ static int try_begin(struct append *a, u32 home, struct inode *inode)
 	may = !at_home && time_before(jiffies, l->until);	/* another task has just got it */
 	err = may ? 0 : at_home ? recall_lease(l) : request_lease(l);
 	if (!may && !err)
-		settle_inode(inode);
+		settle_inode(inode, NULL);
 	unclaim(l, at_home && !err, err ? NULL : a);
 	return err;
 }
@@ -341,7 +341,7 @@ static ssize_t append_instead(struct kiocb *iocb, struct iov_iter *from)
 {
 	ssize_t (*write)(struct kiocb *iocb, struct iov_iter *from, u64 pass);
 	struct inode *inode = file_inode(iocb->ki_filp);
-	struct append a = { .id = id_of(inode->i_sb, inode->i_ino) };
+	struct append a = { .id.file = ctm_nfs_file_of(inode->i_sb, inode->i_ino) };
 	ssize_t ret = begin_append(&a, inode);
 
 	if (ret)
@@ -363,8 +363,8 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 NOKPROBE_SYMBOL(on_write);
 
 /*
- * Home's client keeps a file that a program there replaces, but only while it has that file open.
- * The job then lacks its input on another node, and a shell takes the error for the end.
+ * nfs_open.c cannot keep a file that a third node removes, or that the home removes while it is cut
+ * off. The job then lacks its input, and a shell takes the error for the end.
  */
 static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
 {
@@ -425,6 +425,7 @@ bool ctm_nfs_attach(void)
 					  "appends from several nodes can overwrite each other");
 			ctm_redirects_try(&page_writes, "mappings on NFS",
 					  "a server that is down can hold up jobs that do not use it");
+			ctm_nfs_open_attach();
 		}
 		if (page_writes.armed)
 			WRITE_ONCE(watched_since, ktime_get_ns());
@@ -486,6 +487,8 @@ static int serve_recall(u32 from, const void *req, size_t len, void *resp, size_
 const struct ctm_rpc_handler ctm_nfs_rpcs[] = {
 	{ CTM_RPC_NFS_LEASE,	sizeof(struct ctm_nfs_lease_call),	serve_lease },
 	{ CTM_RPC_NFS_RECALL,	sizeof(struct ctm_nfs_lease_call),	serve_recall },
+	{ CTM_RPC_NFS_OPENED,	CTM_RPC_ANY_SIZE,			ctm_nfs_serve_opened },
+	{ CTM_RPC_NFS_IS_OPEN,	sizeof(struct ctm_nfs_file),		ctm_nfs_serve_is_open },
 	{ }
 };
 
@@ -494,14 +497,14 @@ const struct ctm_rpc_handler ctm_nfs_rpcs[] = {
 /**
  * struct sweep - a pass over the cached inodes. A worker makes it, as a server may be down.
  * @work: makes the pass
- * @fn: handles one file system
+ * @fn: handles one inode; see each_inode()
  * @asked: counts the requests
  * @done: the last request that has been served
  * @began: when the present pass began, or 0
  */
 struct sweep {
 	struct work_struct work;
-	void (*fn)(struct super_block *sb, void *arg);
+	bool (*fn)(struct inode *inode, void *arg);
 	atomic64_t asked;
 	s64 done;
 	unsigned long began;
@@ -547,14 +550,21 @@ static bool visit_to_expire(struct inode *inode, void *unused)
 	return false;
 }
 
-static void expire_super(struct super_block *sb, void *arg)
+struct walk {
+	bool (*fn)(struct inode *inode, void *arg);
+	void *arg;
+};
+
+static void walk_super(struct super_block *sb, void *arg)
 {
-	each_inode(sb, visit_to_expire, NULL);
+	const struct walk *w = arg;
+
+	each_inode(sb, w->fn, w->arg);
 }
 
-static void publish_super(struct super_block *sb, void *arg)
+void ctm_nfs_each_inode(bool (*fn)(struct inode *inode, void *arg), void *arg)
 {
-	each_inode(sb, is_closed_and_dirty, NULL);
+	each_super(walk_super, &(struct walk){ fn, arg });
 }
 
 static void make_pass(struct work_struct *work)
@@ -563,14 +573,14 @@ static void make_pass(struct work_struct *work)
 	s64 asked = atomic64_read(&s->asked);
 
 	WRITE_ONCE(s->began, jiffies | 1);
-	each_super(s->fn, NULL);
+	ctm_nfs_each_inode(s->fn, NULL);
 	WRITE_ONCE(s->began, 0);
 	WRITE_ONCE(s->done, asked);
 	wake_up_all(&changed);
 }
 
-static struct sweep expiry = { __WORK_INITIALIZER(expiry.work, make_pass), expire_super };
-static struct sweep output = { __WORK_INITIALIZER(output.work, make_pass), publish_super };
+static struct sweep expiry = { __WORK_INITIALIZER(expiry.work, make_pass), visit_to_expire };
+static struct sweep output = { __WORK_INITIALIZER(output.work, make_pass), is_closed_and_dirty };
 
 /* Return false if the pass is late. */
 static bool await_pass(struct sweep *s)
@@ -601,12 +611,7 @@ static bool note_unsent(struct inode *inode, void *unused)
 	return false;
 }
 
-static void find_unsent(struct super_block *sb, void *arg)
-{
-	each_inode(sb, note_unsent, NULL);
-}
-
-static struct sweep census = { __WORK_INITIALIZER(census.work, make_pass), find_unsent };
+static struct sweep census = { __WORK_INITIALIZER(census.work, make_pass), note_unsent };
 
 bool ctm_nfs_has_mapped(const struct ctm_process *p)
 {
@@ -654,6 +659,7 @@ void ctm_nfs_exit(void)
 	struct lease *l;
 	unsigned int i;
 
+	ctm_nfs_open_exit();
 	ctm_redirects_unregister(&redirects);
 	ctm_redirects_unregister(&page_writes);
 	cancel_work_sync(&expiry.work);

@@ -14,6 +14,19 @@ struct ctm_process;
 /* Start to watch the NFS client. Return false if it is not loaded. This sleeps. */
 bool ctm_nfs_attach(void);
 
+/* The process @p of @uid has come here, and its restorer has opened its files. */
+void ctm_nfs_arrived(const struct ctm_process *p, u32 uid);
+
+/**
+ * ctm_nfs_release() - delete the removed files that this home has kept for hosts that are done
+ * @ended_on: a node on which a process has just ended
+ *
+ * Call this before anybody learns of that end. Such a file would keep "rm -r" from working.
+ *
+ * Context: Sleeps for half a second if there are such files, and longer if the node is slow.
+ */
+void ctm_nfs_release(u32 ended_on);
+
 /* Make the next lookup in @dir ask the server, unless one has just done so. */
 void ctm_nfs_expire_directory(struct inode *dir);
 
