@@ -173,6 +173,11 @@ int ctm_abi_check(const struct ctm_abi *from, const struct ctm_abi *to, u32 need
 	return 0;
 }
 
+bool ctm_abi_strands(const struct ctm_abi *from, const struct ctm_abi *to, u32 needs)
+{
+	return check_cpu(to, from, needs | CTM_NEEDS_FORCED, NULL);
+}
+
 unsigned int ctm_abi_level(const struct ctm_abi *from, const struct ctm_abi *to)
 {
 	unsigned int level = common_level(from, to);

@@ -58,6 +58,9 @@ static_assert(sizeof(struct ctm_abi) == 72, "wire format");
  */
 int ctm_abi_check(const struct ctm_abi *from, const struct ctm_abi *to, u32 needs, char *why);
 
+/* Could a process with @needs not come back from the CPUs of @to, even by force? */
+bool ctm_abi_strands(const struct ctm_abi *from, const struct ctm_abi *to, u32 needs);
+
 /**
  * ctm_abi_level() - find the highest baseline with which a process can move between two nodes
  * @from: the source

@@ -124,6 +124,7 @@ struct ctm_po_cooling {
  * @dirty_mib: memory that it changes per second, in MiB; 0 if that is not known
  * @shared_mib: the part of @rss_mib that may count the same pages again, for other members
  * @home: the id of its home node
+ * @can_be_saved: it is at home, where a shutdown can save it to disk
  */
 struct ctm_po_process {
 	u64 gpid;
@@ -140,6 +141,7 @@ struct ctm_po_process {
 	u32 dirty_mib;
 	u32 shared_mib;
 	u32 home;
+	bool can_be_saved;
 };
 
 enum ctm_po_mode { CTM_PO_NORMAL, CTM_PO_EJECTING, CTM_PO_DRAINING };

@@ -241,6 +241,12 @@ static void fill_process(const struct policy_view *v, struct ctm_process *p, boo
 	};
 }
 
+/* A family of forks cannot. continuumd sends any other process away if it fails to save that. */
+static bool can_be_saved(const struct ctm_process *p)
+{
+	return ctm_process_is_home(p) && p->family == p->gpid && !READ_ONCE(p->last_child);
+}
+
 static int view_processes(struct policy_view *v)
 {
 	unsigned int i;
@@ -253,6 +259,7 @@ static int view_processes(struct policy_view *v)
 	ctm_process_each_here(add_process, v);
 	for (i = 0; i < v->nprocs; i++) {
 		fill_process(v, v->owners[i], false, &v->procs[i]);
+		v->procs[i].can_be_saved = can_be_saved(v->owners[i]);
 		if (ctm_po_mode(&policy) != CTM_PO_DRAINING &&
 		    (ctm_recall_reason(v->owners[i]) || ctm_dirty_rate_pending(v->owners[i])))
 			v->procs[i].busy = true;
@@ -461,7 +468,9 @@ static void explain_peer(const struct ctm_po_load *self, const struct ctm_po_pee
 		ctm_note(x, "peer", "%s: cannot move there: %s", name, reason);
 		return;
 	}
-	if (!why && ctm_abi_check(peer->abi, proc->abi, proc->needs, NULL))
+	if (proc->can_be_saved && ctm_abi_strands(proc->abi, peer->abi, proc->needs))
+		why = "the process could not come back from its CPUs, so a drain needs --force";
+	else if (!why && ctm_abi_check(peer->abi, proc->abi, proc->needs, NULL))
 		why = "the process could not come back from its kernel or CPUs";
 	ctm_note(x, "peer", "%s: %s %u ms for %u MiB%s%s", name, measured ? "about" : "perhaps", ms,
 		 proc->rss_mib,
@@ -483,6 +492,7 @@ static void explain_policy(struct ctm_process *p, struct ctm_explain_ctx *x)
 	ctm_load_get(&now);
 	self_load(&now, &self);
 	fill_process(&v, p, true, &proc);
+	proc.can_be_saved = can_be_saved(p);
 	mutex_lock(&balance_mutex);
 	open = ctm_po_open(&policy, &cause);
 	explain_balancer(&self, &proc, x, open, cause);

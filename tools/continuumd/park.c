@@ -612,9 +612,13 @@ static void release_retained(int device, const struct ctm_info *p)
 	char path[PATH_ROOM];
 	bool pinned = !unlink(image_path(p->gpid, PINNED, path));
 	bool fetched = p->host == p->home && !unlink(image_path(p->gpid, FETCHED, path));
+	/* The drain has not sent it to a node from which it could not come back. */
+	bool spared = shuts_down && p->host == p->home && !(p->flags & CTM_ADOPT_PIN) &&
+		      p->state == CTM_STATE_RUNNING && is_listed(&tried, p->gpid);
 
 	if (!park_has_image(configuration, p->gpid) &&
-	    (pinned ? !continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL) : fetched))
+	    (pinned ? !continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL) :
+		      fetched || (spared && node_has_takers())))
 		send_away(device, p->gpid);
 }
 

@@ -39,6 +39,7 @@
 #define UNSAVED_SHOWN	10
 #define GUESTS_MAX	4096
 #define TRIALS_MAX	16
+#define STRANDED	"it could not come back from the CPUs of other nodes (--force moves it all the same)"
 #define NO_ROOM		"no other node accepts processes"
 
 static int set_drain_mode(struct netlink *nl, unsigned int what)
@@ -611,7 +612,7 @@ static const struct ctm_info *find_process(const struct list *list, uint64_t gpi
 	return NULL;
 }
 
-/* Return: why the last migration of @gpid in @events has failed */
+/* Return: why the last migration of @gpid in @events has failed, or NULL */
 static const char *last_failure(const struct list *events, uint64_t gpid)
 {
 	const struct event *e = events->items;
@@ -619,7 +620,21 @@ static const char *last_failure(const struct list *events, uint64_t gpid)
 	for (size_t i = events->count; i--;)
 		if (e[i].gpid == gpid && e[i].type == CTM_NL_EV_PROCESS_FAILED)
 			return e[i].text;
-	return "no other node has accepted it (see continuumctl peers)";
+	return NULL;
+}
+
+/* Would the drain skip @peer, or with NULL any peer, because @p could not come back from there? */
+static bool would_strand(int device, const struct ctm_info *p, const char *peer)
+{
+	char start[CTM_NAME_MAX + 16], *state = NULL;
+	unsigned int blockers;
+	char *text = explain(device, p, "", 0, &blockers);
+
+	snprintf(start, sizeof(start), peer ? "peer: %s: " : "peer: %s", peer ?: "");
+	for (char *line = text ? strtok_r(text, "\n", &state) : NULL; line; line = strtok_r(NULL, "\n", &state))
+		if (!strncmp(line, start, strlen(start)) && strstr(line, "a drain needs --force"))
+			return true;
+	return false;
 }
 
 /* Return: DONE, or FAILED if processes remain on this node. */
@@ -656,7 +671,9 @@ static int report_result(int device, const struct list *before, const struct lis
 		else if (p[i].state == CTM_STATE_MOVING)
 			report_process(&p[i], "left", "is left: ", "its migration makes no progress");
 		else
-			report_process(&p[i], "left", "is left: ", last_failure(events, p[i].gpid));
+			report_process(&p[i], "left", "is left: ", last_failure(events, p[i].gpid) ?:
+				       would_strand(device, &p[i], NULL) ? STRANDED :
+				       "no other node has accepted it (see continuumctl peers)");
 	}
 	if (!left)
 		return DONE;
@@ -766,20 +783,23 @@ static bool may_go_home(int device, const struct ctm_info *p)
 }
 
 /* report_findings() makes no trial of this node's own process. Return: NULL if a peer takes it */
-static const char *why_unfit(int device, const struct list *peers, const struct ctm_info *p)
+static const char *why_unfit(int device, const struct list *peers, const struct ctm_info *p,
+			     bool force)
 {
 	const struct peer *peer = peers->items;
-	const char *obstacle = NULL;
+	const char *obstacle = NULL, *stranded = NULL;
 
 	for (size_t i = 0, trials = 0; i < peers->count && trials < TRIALS_MAX; i++) {
 		if (peer[i].id == p->host || peer[i].state != CTM_NL_PEER_ALIVE || !peer[i].accepting)
 			continue;
 		trials++;
 		obstacle = try_move(device, p, peer[i].name);
-		if (!obstacle || strstr(obstacle, "already being migrated"))
+		if (!obstacle && !force && would_strand(device, p, peer[i].name))
+			stranded = STRANDED;
+		else if (!obstacle || strstr(obstacle, "already being migrated"))
 			return NULL;
 	}
-	return obstacle;
+	return stranded ?: obstacle;
 }
 
 /* An image may not compress at all, and its dump is on the disk too until it is finished. */
@@ -868,7 +888,7 @@ static bool would_be_left(int device, const struct list *list, const struct list
 	if (!why && !force && report_findings(device, p, "note: it is pinned", NULL, NULL))
 		why = "it is pinned";
 	if (!why && p->home == p->host && p->state == CTM_STATE_RUNNING)
-		why = why_unfit(device, peers, p);
+		why = why_unfit(device, peers, p, force);
 	if (!why && !retires && ends_with_service(p, text, sizeof(text)))
 		report_process(p, "early", "must be drained before the reboot: ", text);
 	if (!why)
