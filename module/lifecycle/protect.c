@@ -16,6 +16,7 @@
 #include "lifecycle/location.h"
 #include "lifecycle/protect.h"
 #include "lifecycle/record.h"
+#include "net/peers.h"
 #include "process/format.h"
 #include "process/permit.h"
 #include "process/sysv.h"
@@ -205,6 +206,15 @@ out:
 	return err;
 }
 
+static void describe_misfit(struct ctm_process *p, char why[CTM_REASON_MAX])
+{
+	struct ctm_peer_info home;
+
+	why[0] = 0;
+	if (!ctm_process_is_home(p) && !ctm_peer_by_id(ctm_home_of(p->gpid), &home))
+		ctm_abi_may_send(&home.abi, READ_ONCE(p->flags), why);
+}
+
 static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 {
 	struct ctm_protect_call reply, c = {
@@ -235,6 +245,7 @@ static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 	spin_unlock(&p->lock);
 	arg->count = reply.op == CTM_PROTECT_OUTDATED;
 	arg->home_ns = reply.home_ns;
+	describe_misfit(p, arg->text);
 	ctm_record_describe(p, &arg->entry);
 	return 0;
 }

@@ -453,6 +453,17 @@ static bool is_held(void)
 	return !ioctl(job.device, CTM_IOC_PROTECT, &arg) && arg.count;
 }
 
+/* The checkpoints go on, because another node can restore them by hand. */
+static void tell_misfit(const struct ctm_info *info)
+{
+	static bool told;
+
+	if (job.known.text[0] && !told)
+		job_tell(CTM_PROTECT_NOTE, "its home %s could not restart it: %s", info->home_name,
+			 job.known.text);
+	told = job.known.text[0];
+}
+
 static int ask_home(struct ctm_info *info)
 {
 	const struct ctm_protection *known = &job.known.entry.protection;
@@ -476,6 +487,7 @@ static int ask_home(struct ctm_info *info)
 				"its home has not made a place for its checkpoints");
 	if (is_launcher(info))
 		return job_fail(-EAGAIN, "it has not started yet");
+	tell_misfit(info);
 	return 0;
 }
 

@@ -2478,7 +2478,7 @@ enum ctm_protect_op {
  * @home_ns: CLOCK_BOOTTIME of the home node
  * @silent_ns: out, at home: CLOCK_REALTIME at which the lost host was first missed, or 0
  * @entry: the process
- * @text: one line
+ * @text: one line. CTM_PROTECT_GET on a host returns why the home could not restart the process.
  */
 struct ctm_protect {
 	__u32 size;

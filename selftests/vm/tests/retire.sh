@@ -151,6 +151,15 @@ retire_redirected() {
 		home_status 7 && becomes 10 '1 2' logged_lines
 }
 
+# The program is on a shared file system, but its libraries are not.
+retire_needs_libraries() {
+	edit_configuration 's|^ *local_paths|#&|' n1 &&
+		as n1 sh -c 'cd "$1" && cp /bin/true . && exec "$0" run -d --protect 1h -- ./true' "$ctl" "$SHARED" 2>&1 |
+		grep 'local_paths = /usr'
+	local status=$?
+	edit_configuration 's|^#\( *local_paths\)|\1|' n1 && return $status
+}
+
 # A protected job is restarted by its new home, with the files of the first.
 retire_protected() {
 	local seen
@@ -281,6 +290,7 @@ retire_tests() {
 		retired configured n3 'job_memory_max = 200M' retire_limits_deputy
 	add slow  "retire: the new home crashes and reboots" retired retire_reboots
 	add slow  "retire: the new home restarts a protected job" retired retire_protected
+	add -     "retire: run --protect names the libraries of the home" retire_needs_libraries
 	add slow  "retire: the new home restarts a shell in a redirection" retired retire_redirected
 	add -     "retire: a job that cannot write to its former home says so" retired retire_lost_result
 }

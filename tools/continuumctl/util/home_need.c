@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/estate.h"
+#include "common/io.h"
 #include "home_need.h"
 #include "lib/text.h"
 #include "view/mounts.h"
@@ -66,7 +67,7 @@ static bool find_own(char **command, bool host_fs, char path[PATH_MAX])
 		return true;
 	while (*command && !names_own(*command, path))
 		command++;
-	return *command;
+	return *command || is_own("/usr/lib", path);	/* nearly every program maps the C library */
 }
 
 void home_need_tell(char **command, bool host_fs, bool detached)
@@ -97,6 +98,7 @@ void home_need_tell(char **command, bool host_fs, bool detached)
 		return;
 	text_clean(path);
 	fprintf(stderr,
-		"continuumctl: the job needs the disk of its home %s (%s), so it waits if that node is down; use a shared file system to avoid this\n",
-		config.name, path);
+		"continuumctl: the job needs the disk of its home %s (%s), so it waits if that node is down; %s to avoid this\n",
+		config.name, path, path_is_within(path, "/usr") ?
+		"root can set local_paths = /usr" : "use a shared file system");
 }
