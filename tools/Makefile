@@ -38,8 +38,8 @@ continuumd := daemon loop log machine node capsule keeper standby client start_r
 	      results park parked_offsets calls lsm trial helper disk protect arbiter \
 	      rehome adopt orphans temporary lock_guard rejoin locked_directories subordinate
 
-commands := batch batch_input batch_owner blocklist blocks check checkpoint drain drain_mounts \
-	    events image_info logs mapreduce metrics metrics_text migrate node peers process ps \
+commands := batch batch_input batch_owner blocklist blocks check checkpoint drain drain_machine \
+	    drain_mounts events image_info logs mapreduce metrics metrics_text migrate node peers process ps \
 	    ps_tree report report_data \
 	    report_svg restore run saved_appends saved_changes saved_fault saved_files saved_ipc \
 	    saved_journal saved_limits saved_mounts saved_place saved_progress saved_shares \

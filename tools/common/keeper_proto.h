@@ -43,6 +43,7 @@
 #define KEEPER_SOCKET_FD	3
 #define KEEPER_CGROUP_FD	4
 #define KEEPER_DEVICE_FD	5
+#define KEEPER_LINGERS		"keeper-linger"	/* its name once a job with --linger has ended */
 #define KEEPER_CODE_FD		6
 #define KEEPER_MOUNTS_FD	7
 #define KEEPER_NAMESPACE_FD	8

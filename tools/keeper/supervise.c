@@ -11,6 +11,7 @@
 #include "keeper.h"
 #include <asm/errno.h>
 #include <asm/ioctls.h>
+#include <linux/prctl.h>
 #include <linux/signalfd.h>
 
 #define TTY_SAVE_MS	3000		/* time allowed for draining pending output */
@@ -301,6 +302,7 @@ static void leader_ended(struct keeper *k, int status)
 	if (k->flags & CTM_ADOPT_LINGER) {
 		/* The remaining tasks belong to no Continuum process and do not need the module. */
 		SYS(close, KEEPER_DEVICE_FD);
+		sys_prctl(PR_SET_NAME, (unsigned long)KEEPER_LINGERS, 0, 0, 0);
 		return;
 	}
 	if (left == -ECHILD)		/* only the keeper remains */

@@ -30,6 +30,7 @@
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
+#include "drain_machine.h"
 #include "drain_mounts.h"
 #include "saved_files.h"
 
@@ -459,14 +460,16 @@ static int check_blocks(struct netlink *nl)
 }
 
 /* Check what does not belong to one process. */
-static int check_node(struct netlink *nl, bool retires)
+static int check_node(struct netlink *nl, const struct list *list, uint32_t node, bool retires)
 {
 	static struct config config;
 	char text[512];
 
 	if (!retires && config_read(CONFIG_FILE, &config, text, sizeof(text)))
 		return fail(-EINVAL, "continuumd would not start again: %s", text);
-	return check_blocks(nl);
+	if (!retires && count_users(list, node) && drain_check_next_kernel())
+		return FAILED;
+	return drain_check_lingering() ?: check_blocks(nl);
 }
 
 static void report_need(const struct ctm_info *p, const char *what)
@@ -714,7 +717,7 @@ static int drain(struct netlink *nl, bool force, bool retires)
 		if (!error && (retires ? retire(nl, device, node.id, force ? REHOME_FORCE : 0) :
 					 check_reboot(device, &after, node.id)))
 			status = FAILED;
-		if (!error && check_node(nl, retires))
+		if (!error && check_node(nl, &after, node.id, retires))
 			status = FAILED;
 	}
 out:
@@ -953,7 +956,7 @@ static int check(struct netlink *nl, bool force, bool retires)
 			left += would_stay_away(&list, p, &parked);
 	status = retires ? retire(nl, device, node.id, REHOME_CHECK | (force ? REHOME_FORCE : 0)) :
 			   check_losses(device, &list, node.id, &parked);
-	status = check_node(nl, retires) ?: status;
+	status = check_node(nl, &list, node.id, retires) ?: status;
 	if (left)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
