@@ -76,7 +76,7 @@ struct search {
 };
 
 /* If the clock has been set back since the start, the job's files look older than the job. */
-static time_t start_of(const struct ctm_entry *job)
+time_t temporary_start_of(const struct ctm_entry *job)
 {
 	char path[64], text[64] = "";
 	long long started;
@@ -426,7 +426,7 @@ void temporary_each(const struct ctm_entry *job, const struct temporary_limits *
 
 	if (job->end)
 		return;
-	s.since = job->flags & CTM_ADOPT_USED_DISK ? start_of(job) : LONG_MAX;
+	s.since = job->flags & CTM_ADOPT_USED_DISK ? temporary_start_of(job) : LONG_MAX;
 	find_places(&s);
 	search_by_age(&s);
 	linked_free(s.linked);
@@ -556,7 +556,7 @@ void temporary_each_own(const struct ctm_entry *job, int table,
 			void *data)
 {
 	struct search s = {
-		.uid = job->uid, .since = start_of(job), .visit = visit_own, .table = table,
+		.uid = job->uid, .since = temporary_start_of(job), .visit = visit_own, .table = table,
 		.each_own = each, .data = data,
 	};
 
@@ -591,7 +591,7 @@ void temporary_each_recorded(const struct ctm_entry *job, int table,
 			     void *data, char unlisted[PATH_MAX])
 {
 	struct search s = {
-		.uid = job->uid, .since = start_of(job), .visit = visit_own, .table = table,
+		.uid = job->uid, .since = temporary_start_of(job), .visit = visit_own, .table = table,
 		.each_own = each, .data = data, .unlisted = unlisted,
 	};
 

@@ -23,9 +23,12 @@
 /*
  * Each job that has started since the boot has a symbolic link here, named by its GPID. The text of
  * the link is the device and inode number of the directory in which the job was started, and the
- * seconds of CLOCK_MONOTONIC then.
+ * seconds of CLOCK_MONOTONIC then. Those are 0 for a restored job, whose files may be of any age.
  */
 #define STARTED_DIR	"/run/continuum/started"
+
+/* Return the time from which files in /tmp may be those of @job. */
+time_t temporary_start_of(const struct ctm_entry *job);
 
 /*
  * The stores were read in this boot, between the times of access and of change of each of these

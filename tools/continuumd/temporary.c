@@ -73,7 +73,7 @@ static char *list_path(__u64 family, const char *suffix, char path[80])
 	return path;
 }
 
-void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller)
+void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller, bool restored)
 {
 	char path[64], directory[96];
 	struct statx st = { 0 };
@@ -82,7 +82,7 @@ void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller)
 	statx(AT_FDCWD, directory, AT_STATX_DONT_SYNC, STATX_INO | STATX_MNT_ID, &st);
 	snprintf(directory, sizeof(directory), "%llu %llu %lld %llu",
 		 (unsigned long long)makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino,
-		 (long long)monotonic_ms() / 1000, st.stx_mnt_id);
+		 restored ? 0 : (long long)monotonic_ms() / 1000, st.stx_mnt_id);
 	if (!symlink(directory, mark_path(gpid, path)) && lchown(path, uid, (gid_t)-1))
 		log_warning("%s: %s", path, strerror(errno));
 }
@@ -312,6 +312,15 @@ static void save_user(struct temporary_limits *limits, unsigned int seconds)
 	close(store_fd);
 }
 
+/* Return the next user's jobs. A restore makes a job older than its GPID suggests. */
+static const struct ctm_entry *choose_oldest(const struct ctm_entry *next, const struct ctm_entry *end)
+{
+	for (job = next; next < end && next->uid == job->uid; next++)
+		if (next->flags & CTM_ADOPT_USED_DISK && temporary_start_of(next) < temporary_start_of(job))
+			job = next;
+	return next;
+}
+
 void temporary_save(const struct config *config)
 {
 	size_t count;
@@ -319,9 +328,10 @@ void temporary_save(const struct config *config)
 	unsigned int users = count_users(jobs, count), part = SAVING_ALL_S / (users ?: 1);
 	struct temporary_limits share = temporary_share(users, 0);
 
-	for (job = jobs; job < jobs + count; job++)
-		if (job == jobs || job->uid != job[-1].uid)
-			save_user(&share, part > SAVING_S ? part : SAVING_S);
+	for (const struct ctm_entry *next = jobs; next < jobs + count; ) {
+		next = choose_oldest(next, jobs + count);
+		save_user(&share, part > SAVING_S ? part : SAVING_S);
+	}
 	free(jobs);
 }
 

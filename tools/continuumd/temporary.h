@@ -10,7 +10,7 @@
 #include "database.h"
 
 /* Note when a job has started, and in which directory. @caller is the process that started it. */
-void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller);
+void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller, bool restored);
 void temporary_note_end(const struct ctm_entry *entry);
 
 /* Write down which files are each job's own, once the view has stopped.  The node must be up. */

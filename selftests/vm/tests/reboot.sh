@@ -1149,6 +1149,39 @@ test_reboot_restored_by_root() {
 		home_status 7 && becomes 10 '0 1 1 2' logged_lines
 }
 
+# The restored job has the higher GPID, but the older file.
+test_reboot_after_restore() {
+	local job='echo data >$1; echo ready; until [ -e $0.2 ]; do sleep 0.5; done; cat $1 | cat' other
+
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --pin sh -c "$job" "$STEP" "/tmp/first.$count") &&
+		poll 60 has_logged ready && IMAGE=$DIR/image && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && sleep 5 &&
+		other=$(as n1 "$ctl" run -d --pin sh -c "$job" "$STEP" "/tmp/second.$count") &&
+		GPID=$other poll 60 has_logged ready && bring_back n1 --as-new && reboots n1 && allow_step 2 || return
+	for GPID in "$GPID" "$other"; do home_status 0 && has_logged data || return; done
+}
+
+test_lingering() {
+	as n1 "$ctl" run --linger sh -c 'sleep 987 >/dev/null 2>&1 &' &&
+		says_and_fails 'linger has left processes' ctl n1 drain --check
+	local status=$?
+	on n1 pkill -xf 'sleep 987' && poll 30 ctl n1 drain --check && return $status
+}
+
+# checks_with_kernel MODULES: a newer kernel has been installed, with these modules.
+checks_with_kernel() {
+	on n1 unshare -m sh -c 'mount -t tmpfs none /boot && mount -t tmpfs none /lib/modules && cd /lib/modules &&
+		mkdir 99.0-amd64 "$(uname -r)" && touch /boot/vmlinuz-99.0-amd64 /boot/vmlinuz-99.1-amd64.old &&
+		echo "$1" >99.0-amd64/modules.dep &&
+		echo updates/continuum.ko: >"$(uname -r)/modules.dep" && exec "$0" drain --check' "$ctl" "$1"
+}
+
+test_kernel_without_module() {
+	[[ $(on n1 uname -r) == *-amd64 ]] || { echo "needs a kernel of Debian"; return 4; }
+	GPID=$(as n1 "$ctl" run -d --to n2 sleep 999) &&
+		says_and_fails 'not installed for Linux 99.0' checks_with_kernel kernel/fuse.ko: &&
+		checks_with_kernel updates/dkms/continuum.ko.xz: && put_down
+}
+
 # A job on n2 puts a block on all nodes and ends. Wait until they have noticed, and only $1 are left.
 families_are_checked() {
 	as n2 "$ctl" run -- "$ctl" put --family --copies 8 /etc/passwd && WATCH=n2 becomes 30 "$1" all_blocks blocks
@@ -1466,6 +1499,9 @@ reboot_tests() {
 	add slow "reboot: a guest's migration fails after the drain" test_reboot_stranded_guest
 	add slow "reboot: a home saves more jobs than its memory holds" test_reboot_guests_in_turn
 	add slow "reboot: root has restored a user's job" test_reboot_restored_by_root
+	add slow "reboot: temporary files from before a restore survive" test_reboot_after_restore
+	add -    "reboot: drain names what a job has left behind" test_lingering
+	add -    "reboot: drain finds that the next kernel lacks the module" test_kernel_without_module
 	add slow "reboot: the blocks of a parked job survive" test_reboot_blocks
 	add slow "reboot: a parent waits through an outage" test_reboot_parent_waits
 	add slow "reboot: a fork waits through an outage" test_reboot_fork_waits
