@@ -64,6 +64,15 @@ test_batch_hidden_output() {
 		allow_step 2 && batch_exits 0 && has_lines "$DIR/out" '1 2'
 }
 
+# Like mpirun, the job catches the signal and exits with 1.
+test_batch_hangup() {
+	local steps="trap 'exit 1' HUP; $steps"
+
+	step_dirs && begin_batch --every 1s && poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" &&
+		signal_batch HUP && batch_exits 1 && allow_step 2 && allow_step 3 && begin_batch &&
+		batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
 test_batch_slice() {
 	local steps="exec sh -c '$slice' /local/steps.$count/a \"\$0\""
 
@@ -1171,6 +1180,7 @@ batch_tests() {
 		'allow_step 2 && becomes 60 "1 2" logged_lines && writes_slice'
 	add -     "batch: the caller's output is cut back during a redirection" test_batch_hidden_output
 	add -     "batch: a slice that is written between two runs stays" test_batch_slice
+	add -     "batch: a hangup that the job catches leaves the checkpoint" test_batch_hangup
 	add -     "restored: output of a guest is cut back" test_output_cut '>>' n2
 	add -     "restored: written output of a guest is cut back" test_output_cut '>' n2
 	add -     "restored: output is kept, or has shrunk" test_output_kept

@@ -83,6 +83,7 @@ struct batch {
 	bool repeats;			/* it has run since the checkpoint from which it resumes */
 	bool stopping;			/* SIGUSR1 or SIGTERM has come */
 	bool terminated;		/* SIGTERM has, and may have reached the job too */
+	bool interrupted;		/* SIGINT or SIGHUP has */
 	bool forwarded;			/* the job is shutting down, and is not to be saved so */
 	bool saved;			/* the job was ended at its checkpoint */
 	char said[MESSAGE_MAX];		/* by the last checkpoint */
@@ -601,6 +602,8 @@ static void handle_signal(struct batch *b)
 
 	if (read(b->signals, &info, sizeof(info)) != sizeof(info))
 		return;
+	b->interrupted |= !!(SIGNAL_BIT(info.ssi_signo) & (SIGNAL_BIT(SIGINT) | SIGNAL_BIT(SIGHUP)) &
+			     ~deputy_first_signals()->ignored);
 	if (info.ssi_signo == SIGUSR1 || info.ssi_signo == SIGTERM)
 		stop_job(b, (int)info.ssi_signo);
 	else if (!deputy_signal_is_own(&info) && !deputy_signal_is_terminal(&info))
@@ -768,7 +771,8 @@ static bool is_finished(const struct batch *b)
 	if (!b->gpid || b->terminated || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
 		return false;
 	status = deputy_status(record.status);
-	if (status && find_shortage(b))
+	/* mpirun, for one, catches these signals and exits with 1. */
+	if (status && (b->interrupted || find_shortage(b)))
 		return false;
 	switch (status - 128) {
 	case SIGBUS: case SIGILL:	/* a replaced file, or this node's CPU */
