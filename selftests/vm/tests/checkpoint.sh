@@ -250,6 +250,21 @@ open(sys.argv[1], "w").write("ready\n"); time.sleep(600)' "$SHARED/socket.$count
 	put_down
 }
 
+# test_checkpoint_small_disk HOST: only the compressed image fits. The dump goes to /var/tmp, if that is a disk.
+test_checkpoint_small_disk() {
+	local status=0
+
+	needs_disks && step_dirs && IMAGE=/tmp/small.$count/image &&
+		GPID=$(as n1 "$ctl" run -d --to "$1" -- python3 -Suc "import os, time
+data = b'x' * (24 << 20); print('ready')
+while not os.path.exists('$STEP.1'): time.sleep(.2)
+os._exit(7)") && poll 120 has_logged ready &&
+		on n1 sh -c 'mkdir $1 && mount -t tmpfs -o size=12m,mode=1777 none $1 && mount --bind $0 /var/tmp' \
+			"$DIR" "${IMAGE%/*}" || return
+	as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && allow_step 1 && bring_back n1 && ends_with_7 || status=1
+	on n1 umount -l /var/tmp "${IMAGE%/*}" && return $status
+}
+
 # When the disk fills up, no partial file is left and the previous image is intact.
 test_checkpoint_disk_full() {
 	local status
@@ -651,6 +666,8 @@ checkpoint_tests() {
 		test_checkpoint_removed_twice
 	add -                "checkpoint refuses" test_checkpoint_refuses
 	add -                "checkpoint: the disk is full" test_checkpoint_disk_full
+	add -                "checkpoint: only the compressed image fits" test_checkpoint_small_disk n1
+	add -                "checkpoint: only the compressed image of a remote job fits" test_checkpoint_small_disk n2
 	add -                "checkpoint on a user's file system" test_checkpoint_on_users
 	add -                "checkpoint that is too large" test_checkpoint_too_large
 	add -                "restore refuses a spoilt image" test_image_spoilt

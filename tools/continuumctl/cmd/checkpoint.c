@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <sys/utsname.h>
 #include <sys/wait.h>
@@ -39,6 +41,7 @@
 
 #define AGAIN		(-1)	/* like an exit status: repeat the dump while it is suspended */
 #define KILL_TRIES	5
+#define SPARE_DIR	"/var/tmp"
 
 /* Install a cleanup handler for the terminating signals that are not ignored. */
 static void catch_fatal_signals(void (*handler)(int))
@@ -525,6 +528,35 @@ static int check_terminated(const struct ctm_checkpoint *c, const char *name)
 		    name);
 }
 
+/* Unless the module has written the dump, copy_image() is yet to do so. */
+static bool has_room(int fd, const struct ctm_checkpoint *c)
+{
+	struct statfs fs;
+
+	return c->flags & CTM_CHECKPOINT_FILE || fstatfs(fd, &fs) || !fs.f_blocks ||
+	       fs.f_bavail * (uint64_t)fs.f_bsize > c->bytes;
+}
+
+/* The dump is not compressed yet. If it does not fit beside the target, try a disk of this node. */
+static int dump_to_file(int device, uint64_t gpid, const char *path, int fd, struct ctm_checkpoint *c)
+{
+	int error = dump(device, gpid, fd, c), spare;
+	struct stat first, st;
+	struct statfs fs;
+
+	if (path_is_within(path, PARK_DIR) ||
+	    (error ? !is_file_error(error, c) || error == -EIO : has_room(fd, c)))
+		return error;
+	spare = open(SPARE_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	if (!fstat(spare, &st) && !fstat(fd, &first) && st.st_dev != first.st_dev &&
+	    !fstatfs(spare, &fs) && fs.f_type != TMPFS_MAGIC && dup3(spare, fd, O_CLOEXEC) >= 0) {
+		unlink(dumped);
+		error = error ? dump(device, gpid, fd, c) : 0;
+	}
+	close(spare);
+	return error;
+}
+
 static int save_file(int device, uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
 {
 	const char *why = irreplaceable(path);
@@ -537,7 +569,7 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 	if (fd < 0)
 		return fail(fd, "%s: %s", path, strerror(-fd));
 	image_file_init(&file, fd);
-	error = dump(device, gpid, fd, c);
+	error = dump_to_file(device, gpid, path, fd, c);
 	if (error && !is_file_error(error, c))
 		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
 	else
