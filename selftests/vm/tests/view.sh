@@ -733,7 +733,9 @@ view_tests() {
 		add slow     "view: fio with $name" test_view_suite fio --name=job --ioengine=$name --rw=randwrite \
 			--size=4m --loops=8 --verify=crc32c --verify_fatal=1 --thread
 	done
-	for name in hdd fallocate rename dentry xattr seek lockf 'mmap --mmap-file --mmap-bytes 4m'; do
+	for name in hdd fallocate rename dentry xattr seek lockf 'mmap --mmap-file --mmap-bytes 4m' \
+		'msync --msync-bytes 4m' 'mremap --mremap-bytes 4m' 'copy-file --copy-file-bytes 128m' \
+		'readahead --readahead-bytes 4m' fpunch link symlink dir getdent utime chmod lockofd; do
 		# shellcheck disable=SC2086 # the name of the stressor, and its options
 		add slow     "view: stress-ng ${name%% *}" test_view_suite stress-ng --verify -t 20 \
 			--hdd-bytes 4m --fallocate-bytes 4m --seek-size 4m --${name%% *} 1 ${name#"${name%% *}"}
