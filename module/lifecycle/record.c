@@ -20,6 +20,7 @@
 #include "lifecycle/internal.h"
 #include "lifecycle/location.h"
 #include "lifecycle/record.h"
+#include "net/peers.h"
 #include "process/format.h"
 #include "process/gpid.h"
 #include "remote/deputy.h"
@@ -459,6 +460,13 @@ static int act_on_process(const struct ctm_home *arg)
 	return err;
 }
 
+static int check_fit(const struct ctm_home *arg)
+{
+	struct ctm_peer_info host;
+
+	return ctm_peer_by_id(arg->serial, &host) ?: ctm_abi_may_take(&host.abi, arg->count, NULL);
+}
+
 int ctm_record_call(struct ctm_home *arg, const void *file)
 {
 	if (arg->pad)
@@ -471,6 +479,8 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 		return ctm_rehome_call(arg);
 	if (arg->op == CTM_HOME_SEEK)
 		return ctm_rehome_seek(arg);
+	if (arg->op == CTM_HOME_FITS)
+		return check_fit(arg);
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
 	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD ||

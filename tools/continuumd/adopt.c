@@ -48,11 +48,14 @@ bool rehome_find_owner(struct owner *owner)
 static void may_protect(const struct config *config, const struct will *will, char *why)
 {
 	struct ctm_arbiter state = { .size = sizeof(state), .op = CTM_ARBITER_GET };
+	struct ctm_home fits = { .op = CTM_HOME_FITS, .serial = will->entry.host, .count = will->entry.flags };
 	struct ctm_entry entry;
 	int device = continuum_open(), directory;
 
 	if (will->flags & WILL_ORPHAN && (ioctl(device, CTM_IOC_ARBITER, &state) || !state.left_ms))
 		strcpy(why, "it has no permit from the arbiter");
+	if (will->flags & WILL_ORPHAN && rehome_call(device, &fits) == -EXDEV)
+		strcpy(why, "it has an older kernel or fewer CPU features than the lost home");
 	/* A home thaws its own copy, of whatever term. */
 	if (home_describe(device, will->entry.gpid, &entry) != -ESRCH)
 		strcpy(why, "it still has an outdated copy");

@@ -2318,6 +2318,8 @@ struct ctm_arbiter {
  * @CTM_HOME_SEEK: succeed if the struct ctm_fence at @entries stands, and if the node @serial is
  *                 fenced too, or is neither the home of @gpid nor has a copy of epoch @count or
  *                 later. EBUSY means that it has one.
+ * @CTM_HOME_FITS: fail with EXDEV if this node's kernel or CPUs cannot restore a process with the
+ *                 CTM_ADOPT_* flags @count that has run on the known node @serial
  */
 enum ctm_home_op {
 	CTM_HOME_LOAD		= 1,
@@ -2335,6 +2337,7 @@ enum ctm_home_op {
 	CTM_HOME_ADOPT		= 23,
 	CTM_HOME_FORWARD	= 24,
 	CTM_HOME_SEEK		= 25,
+	CTM_HOME_FITS		= 26,
 };
 
 /**
