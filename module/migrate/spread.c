@@ -57,6 +57,12 @@ static bool would_strand(const struct placement *c, const struct ctm_abi *peer, 
 	       ctm_abi_may_take(peer, needs | CTM_NEEDS_FORCED, NULL);
 }
 
+/* No peer could ever run the queue, so its home does, although it accepts no processes. */
+static bool has_only_home(const struct placement *c)
+{
+	return c->queue && c->unfit && !c->only && !c->count;
+}
+
 static int list_nodes(struct placement *c, u32 needs)
 {
 	struct ctm_peer_row *rows;
@@ -71,7 +77,8 @@ static int list_nodes(struct placement *c, u32 needs)
 		if (rows[i].info.state != CTM_PEER_ALIVE || !rows[i].info.accepting)
 			continue;
 		if (ctm_abi_may_send(&rows[i].info.abi, needs, NULL))
-			c->unfit |= !c->only || c->only == rows[i].info.id;
+			c->unfit |= (!c->only || c->only == rows[i].info.id) &&
+				    ctm_abi_may_send(&rows[i].info.abi, needs | CTM_NEEDS_FORCED, NULL);
 		else if (!would_strand(c, &rows[i].info.abi, needs))
 			add_node(c, (struct ctm_spread_node){
 				.id = rows[i].info.id, .cpus = rows[i].info.cpus,
@@ -81,7 +88,7 @@ static int list_nodes(struct placement *c, u32 needs)
 	kvfree(rows);
 	ctm_load_get(&load);
 	/* The starts themselves keep this node busy, but not for as long as the jobs will run. */
-	if (c->nodes && ctm_node_accepting())
+	if (c->nodes && (ctm_node_accepting() || (has_only_home(c) && !ctm_node_draining())))
 		add_node(c, (struct ctm_spread_node){
 			.id = ctm_node_id(), .cpus = num_online_cpus(), .home = true,
 			.runnable = c->queue ? load.runnable : load.steady,
@@ -123,10 +130,13 @@ static bool count_job(struct ctm_process *p, void *arg)
 	return true;
 }
 
-/* A queue waits for nodes that are down or do not accept, or all of it would start or fail. */
+/*
+ * A queue waits for nodes that are down, do not accept, or have yet to get the newer kernel.
+ * Otherwise all of it would start or fail.
+ */
 static bool awaits_nodes(const struct placement *c)
 {
-	return c->queue && !c->unfit && c->only != ctm_node_id() && !c->arg->refused[0];
+	return c->queue && (!c->unfit || has_only_home(c)) && c->only != ctm_node_id() && !c->arg->refused[0];
 }
 
 /* Return 0 with the choice in p->placed_on, -EAGAIN if no CPU is free, or another error. */

@@ -141,6 +141,8 @@ static void tell_absent_node(const char *node)
 	for (peer = list.items; peer < (const struct peer *)list.items + list.count; peer++)
 		if (peer->id == id && (peer->state == CTM_NL_PEER_DEAD || peer->state == CTM_NL_PEER_LEFT))
 			fprintf(stderr, "continuumctl: %s is down; the job waits until it is back\n", node);
+		else if (peer->id == id && strstr(peer->why, "older kernel"))
+			fprintf(stderr, "continuumctl: %s has an older kernel; the job waits for its upgrade\n", node);
 	free(list.items);
 }
 
