@@ -420,13 +420,27 @@ static bool is_impostor(const struct node *parent, const char *name, int fd, con
 	return false;
 }
 
+/* FAT numbers its files anew at each mount. A newer kernel may know the real birth time on NFS. */
+static bool is_renumbered(const struct node *node, int fd, const struct statx *st)
+{
+	struct statx before = *st;
+	struct statfs fs;
+
+	if (!fstatfs(fd, &fs) && (fs.f_type == MSDOS_SUPER_MAGIC || fs.f_type == EXFAT_SUPER_MAGIC))
+		before.stx_ino = node->by_ino.key;
+	else
+		invent_birth(fd, "", &before);
+	return node->born_ns && is_same(node, &before);
+}
+
 /* A directory such as /tmp is made anew by each boot. An estate has copies of the files in /etc. */
 static bool is_successor(const struct node *node, int fd, const struct statx *st)
 {
 	if (node->device || (node->mode ^ st->stx_mode) & S_IFMT)
 		return false;
 	if (!S_ISDIR(node->mode))
-		return server.adopted && device_of(st) == node_of(FUSE_ROOT_ID)->device;
+		return server.adopted ? device_of(st) == node_of(FUSE_ROOT_ID)->device :
+					is_renumbered(node, fd, st);
 	/* The job's output would lie below the file system once that is back. /tmp may have moved. */
 	if (node->mounted && node->held && !is_mounted(st) && !server.adopted && !(st->stx_mode & S_ISVTX))
 		return false;

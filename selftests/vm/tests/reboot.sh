@@ -1358,6 +1358,18 @@ test_bare_mount_given_up() {
 		home_status 125 && mounts_disk && poll 60 home_logged "$GPID is not restored"
 }
 
+# Each mount of FAT gives the files other inode numbers.
+test_file_on_fat() {
+	local mount
+
+	[ -x /sbin/mkfs.vfat ] || { echo "install dosfstools"; return 4; }
+	needs_disks && step_dirs && mount="modprobe -a loop vfat nls_cp437 nls_ascii; mount -o loop,uid=$(as n1 id -u) $DIR.disk $DIR" &&
+		on n1 sh -c "truncate -s 8M $DIR.disk && /sbin/mkfs.vfat $DIR.disk && $mount && cd $DIR && touch a b c d" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c "exec >$DIR/out; $steps" "$STEP") && has_lines "$DIR/out" 1 &&
+		before_daemon "$mount" reboots n1 && allow_step 2 && allow_step 3 && home_status 7 &&
+		has_lines "$DIR/out" '1 2 3'
+}
+
 # test_bare_restore OPTION...
 test_bare_restore() {
 	works_in_mount_point "$@" && keep && put_down && poll 30 on n1 umount "$DIR" &&
@@ -1522,6 +1534,7 @@ reboot_tests() {
 	add slow "reboot: a file system that was mounted by hand" test_manual_mount
 	add -    "reboot: a bind mount that was made by hand" test_bind_mount
 	add slow "reboot: a saved job waits for its mount" test_bare_mount
+	add slow "reboot: an open file on FAT" test_file_on_fat
 	add slow "reboot: recover gives up a job that waits for its mount" test_bare_mount_given_up
 	add - "reboot: a restore refuses a bare mount point" test_bare_restore --pin
 	add - "reboot: the same with a checkpoint from a host" test_bare_restore --to n2
