@@ -225,6 +225,13 @@ int ctm_peer_by_name(const char *name, struct ctm_peer_info *out)
 	return p ? 0 : -ESRCH;
 }
 
+/* A machine that was installed anew has another id, and issues the same GPID names again. */
+static bool has_lost_name(const struct peer *p)
+{
+	return !peer_is_present(p) &&
+	       (!strcmp(p->report.name, ctm_node_name()) || find_by_name_locked(p->report.name) != p);
+}
+
 void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX])
 {
 	unsigned long flags;
@@ -236,6 +243,8 @@ void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX])
 	}
 	spin_lock_irqsave(&table.lock, flags);
 	p = find_locked(id);
+	if (p && has_lost_name(p))
+		p = NULL;
 	if (p)
 		strscpy(buf, p->report.name, CTM_NAME_MAX);
 	spin_unlock_irqrestore(&table.lock, flags);
@@ -469,6 +478,10 @@ static struct peer *insert_peer(const struct ctm_hello *h, struct peer *fresh)
 		p = ERR_PTR(-ENOSPC);
 		if (table.n >= CTM_PEERS_MAX)
 			goto out;
+		p = find_by_name_locked(h->report.name);
+		if (p)
+			pr_warn("continuum: node %s is back with another /etc/machine-id: it is not the home of its former processes, which are now named #%08x.N\n",
+				p->report.name, p->id);
 		p = fresh;
 		kref_get(&p->ref);
 		hash_add(table.hash, &p->hash, p->id);

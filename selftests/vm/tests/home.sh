@@ -106,6 +106,20 @@ test_home_empty_disk() {
 	home_ends && GPID=$old && home_finds "n2 running" && move n1 && home_ends
 }
 
+# The machine also has a new id. Its first job must not have the name of one that still runs.
+test_home_installed_anew() {
+	local status=0 id
+
+	home_job n2 && id=$(on n1 cat /etc/machine-id) && home_has_id "$(tr 0-9a-f 1-9a-f0 <<<"$id")" || return
+	ctl n2 ps | grep "^#[0-9a-f]*\.${GPID#*.} " && on n2 dmesg | grep 'another /etc/machine-id' || status=1
+	home_has_id "$id" && home_finds "n2 running" && home_ends && return $status
+}
+
+home_has_id() {
+	ctl n1 down && on n1 sh -c 'rm -r /var/lib/continuum/*; echo "$0" >/etc/machine-id' "$1" && goes_up n1 &&
+		poll 60 on n2 sh -c '"$0" peers | grep "^n1 .*alive"' "$ctl"
+}
+
 test_home_full_disk() {
 	local status=0
 
@@ -767,6 +781,7 @@ home_tests() {
 	add -                "home: a saved job outlives a damaged database" home_parks home_loses_record 'yes | head -c 9000 1<>state.db'
 	add -                "home: a saved job outlives an emptied database" home_parks home_loses_record ': >state.db'
 	add -                "home: an empty disk" test_home_empty_disk
+	add -                "home: the machine is installed anew" test_home_installed_anew
 	add -                "home: a full disk" test_home_full_disk
 	add slow "home: a copy stays given up after its successor has ended" \
 		with_parameter exit_record_s 1 test_home_superseded
