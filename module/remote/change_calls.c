@@ -846,10 +846,29 @@ static int on_open(struct kprobe *kp, struct pt_regs *regs)
 	    ctm_writer_find(file, &w) && ctm_changes_concern(&w, file->d_sb) &&
 	    (!w.uid || !uid_eq(d_inode(file)->i_uid, GLOBAL_ROOT_UID) ||
 	     d_inode(file)->i_mode & 0022))
-		ctm_changes_note_reader(&w, d_inode(file));
+		(f->f_mode & FMODE_WRITE ? ctm_changes_note_updater :
+					   ctm_changes_note_reader)(&w, d_inode(file));
 	return 0;
 }
 NOKPROBE_SYMBOL(on_open);
+
+static int on_map(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct file *f = (const struct file *)regs->di;
+	struct ctm_writer w;
+
+	if (f && f->f_mode & FMODE_WRITE && S_ISREG(file_inode(f)->i_mode) &&
+	    ctm_writer_find(file_user_path(f)->dentry, &w))
+		ctm_changes_note_read(&w, d_inode(file_user_path(f)->dentry));
+	return 0;
+}
+NOKPROBE_SYMBOL(on_map);
+
+static int on_access(struct kprobe *kp, struct pt_regs *regs)
+{
+	return regs->si & MAY_READ ? on_map(kp, regs) : 0;
+}
+NOKPROBE_SYMBOL(on_access);
 
 #define CALL(name)	CTM_PROBE("__x64_sys_" name, on_descriptor_call)
 
@@ -857,6 +876,8 @@ CTM_DEFINE_REDIRECTS(redirects,
 		     CTM_PROBE("mnt_want_write", on_want_write),
 		     CTM_PROBE("mnt_want_write_file", on_want_write_file),
 		     CTM_PROBE("security_file_open", on_open),
+		     CTM_PROBE("security_file_permission", on_access),
+		     CTM_PROBE("security_mmap_file", on_map),
 		     CTM_PROBE("security_file_mprotect", on_mprotect),
 		     CALL("ftruncate"), CALL("fallocate"), CALL("copy_file_range"),
 		     CALL("ioctl"), CALL("mmap"),

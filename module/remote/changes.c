@@ -46,6 +46,7 @@ struct known {
 	u64 ino;
 	u32 dev;			/* from ctm_inode_origin() */
 	bool read;
+	bool unread;			/* see ctm_changes_note_updater() */
 	bool changed;			/* it has a SIZE entry after one of the last two marks */
 	bool dated;			/* it has a TIMES entry */
 	bool sized;			/* it has a SIZE entry; the rest is valid only then */
@@ -165,7 +166,7 @@ static void renew(struct ctm_process *p)
 
 	list_for_each_entry_safe(k, next, &c->files, link) {
 		set_changed(k, k->sized && !READ_ONCE(c->restoring));
-		if (k->read || k->lost_part || k->changed)
+		if (k->read || k->unread || k->lost_part || k->changed)
 			forget_entries(k);
 		else
 			drop_known(k);
@@ -262,6 +263,7 @@ void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode)
 
 	if (k) {
 		k->read = true;
+		k->unread = false;
 		k->lost_part = false;
 	} else if (p) {
 		p->changes.unlisted = max(p->changes.unlisted, size + 1);
@@ -269,6 +271,33 @@ void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode)
 	unlock_process();
 	if (depends)
 		add_fact(w, inode, CTM_CHANGE_LOST);
+}
+
+/*
+ * Fortran and HDF5 open a file for reading too when they only replace its contents. If the file
+ * cannot be saved, that would bar the restore. So it counts as read only from the first read on.
+ */
+void ctm_changes_note_updater(struct ctm_writer *w, const struct inode *inode)
+{
+	struct ctm_process *p = lock_process(w);
+	struct known *k = p && i_size_read(inode) > BUDGET ? add_known(p, inode, FILES_MAX / 2) : NULL;
+
+	if (k)
+		k->unread = true;
+	unlock_process();
+	if (!k)
+		ctm_changes_note_reader(w, inode);
+}
+
+void ctm_changes_note_read(struct ctm_writer *w, const struct inode *inode)
+{
+	struct ctm_process *p = lock_process(w);
+	const struct known *k = p ? find_known(p, inode) : NULL;
+	bool first = k && k->unread;
+
+	unlock_process();
+	if (first)
+		ctm_changes_note_reader(w, inode);
 }
 
 /* Find a process other than @gpid that has changed the file and has not been told yet. */
@@ -593,6 +622,7 @@ static bool begin_saving(struct saving *s)
 
 	s->sized = k && k->sized;
 	s->size = s->sized ? k->size : s->a->pos;
+	s->read &= !(k && k->unread);
 	/* Another node would have seen the reads since a checkpoint that was not made here. */
 	s->read |= (k && k->read) || (p && s->size < p->changes.unlisted) ||
 		   (p && ctm_fs_shared(inode->i_sb) &&
@@ -614,6 +644,7 @@ static bool mark_saved(struct known *k, const struct saving *s)
 	k->done |= s->lost || (!s->from && s->to >= k->size);
 	k->lost_part |= s->lost && (!s->whole || s->stays) && !s->read;
 	k->read &= !s->empties;
+	k->unread &= !s->empties;
 	for (pos = s->from & PAGE_MASK; !k->done && pos < s->to; pos += PAGE_SIZE)
 		if (xa_is_err(xa_store(&k->saved, pos >> PAGE_SHIFT, xa_mk_value(0), GFP_ATOMIC)))
 			return false;

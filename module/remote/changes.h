@@ -99,8 +99,13 @@ int ctm_changes_note_socket(const char *name);
 /* A set-ID program, or one with capabilities, reaches or has opened what its user cannot. */
 bool ctm_cred_has_more_rights(const struct cred *c);
 
-/* These do not sleep. @gpid is the process for which the current task writes, or 0. */
+/*
+ * These do not sleep. A reader has opened the file only for reading, and an updater for writing too.
+ * @gpid is the process for which the current task writes, or 0.
+ */
 void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode);
+void ctm_changes_note_updater(struct ctm_writer *w, const struct inode *inode);
+void ctm_changes_note_read(struct ctm_writer *w, const struct inode *inode);
 void ctm_changes_note_writer(const struct inode *inode, u64 gpid);
 /* After a mark or a restore, the next change to each file needs an entry again. */
 void ctm_changes_expire(u64 gpid, u32 uid, bool restoring);

@@ -548,6 +548,30 @@ def large_unread():
         yield
 
 
+def large_updated():
+    """As in Fortran, the file is opened for reading too, and is not truncated first."""
+    write("large_updated", b"1" * LARGE)
+    for i in range(5):
+        with open("large_updated", "r+b", buffering=0) as file:
+            file.write(b"%d" % i * LARGE)
+            file.truncate()
+        yield
+
+
+def large_counted(mapped=False):
+    write("large_counted", b"\1" * LARGE)
+    while True:
+        with open("large_counted", "r+b", buffering=0) as file:
+            fd = file.fileno()
+            old = mmap.mmap(fd, 1, mmap.MAP_PRIVATE)[0] if mapped else os.pread(fd, 1, 0)[0]
+            file.write(bytes([old + 1]) * LARGE)
+        yield
+
+
+def large_mapped_in():
+    return large_counted(True)
+
+
 def large_read():
     write("large_read", b"\1" * LARGE)
     while True:

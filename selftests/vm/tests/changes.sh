@@ -94,6 +94,17 @@ test_changes_large_unread() {
 		restore_said 'large_unread is not put back.*had not read it' && has_plain_result large_unread
 }
 
+# test_changes_large_updated NODE
+test_changes_large_updated() {
+	changed_on disk "$1" large_updated && put_down && allow_step 4 && bring_back n1 && changes_end &&
+		restore_said 'large_updated.*had not read it' && has_plain_result large_updated
+}
+
+# test_changes_large_counted NODE CASE: the job reads through the descriptor by which it writes.
+test_changes_large_counted() {
+	changed_on disk "$@" && put_down && refused n1 'large_counted cannot be put back' "$IMAGE"
+}
+
 # killed_after BEFORE AFTER: a shell is saved between the two, and killed after them.
 killed_after() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "cd \$1
@@ -636,6 +647,11 @@ changes_tests() {
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
+	for n in n1 n2; do
+		add - "changes: a large file that is opened for reading too, on $n" test_changes_large_updated $n
+		add - "changes: a large file that is read and updated, on $n" test_changes_large_counted $n large_counted
+	done
+	add -     "changes: a large file that is mapped and updated" test_changes_large_counted n1 large_mapped_in
 	add debug "changes: stat gives the same answers again" test_changes_stat
 	add debug "changes: directories get their times back" test_changes_directory_times
 	add -     "changes: a large log is emptied at a certain size" test_changes_full_log
