@@ -200,7 +200,7 @@ static bool is_trusted_file(const struct file *f)
 
 	return S_ISREG(file_inode(f)->i_mode) && f->f_op->write_iter &&
 	       !(f->f_flags & (O_DIRECT | O_APPEND)) &&
-	       (ctm_fs_local(sb) || ctm_fs_shared(sb)) && !ctm_fs_users(sb);
+	       (ctm_fs_local(sb) || ctm_fs_disk(sb) || ctm_fs_shared(sb)) && !ctm_fs_users(sb);
 }
 
 /* The caller releases m->file and m->check, even after an error. */

@@ -250,19 +250,23 @@ open(sys.argv[1], "w").write("ready\n"); time.sleep(600)' "$SHARED/socket.$count
 	put_down
 }
 
-# test_checkpoint_small_disk HOST: only the compressed image fits. The dump goes to /var/tmp, if that is a disk.
-test_checkpoint_small_disk() {
+# saves_compressible HOST DIRECTORY: the job has 24 MiB. The dump can go to /var/tmp if that is a disk.
+saves_compressible() {
 	local status=0
 
-	needs_disks && step_dirs && IMAGE=/tmp/small.$count/image &&
+	needs_disks && step_dirs && IMAGE=$2/image &&
 		GPID=$(as n1 "$ctl" run -d --to "$1" -- python3 -Suc "import os, time
 data = b'x' * (24 << 20); print('ready')
 while not os.path.exists('$STEP.1'): time.sleep(.2)
-os._exit(7)") && poll 120 has_logged ready &&
-		on n1 sh -c 'mkdir $1 && mount -t tmpfs -o size=12m,mode=1777 none $1 && mount --bind $0 /var/tmp' \
-			"$DIR" "${IMAGE%/*}" || return
+os._exit(7)") && poll 120 has_logged ready && on n1 mount --bind "$DIR" /var/tmp || return
 	as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && allow_step 1 && bring_back n1 && ends_with_7 || status=1
-	on n1 umount -l /var/tmp "${IMAGE%/*}" && return $status
+	on n1 umount -l /var/tmp "$2" && return $status
+}
+
+# test_checkpoint_small_disk HOST
+test_checkpoint_small_disk() {
+	on n1 sh -c 'mkdir $0 && mount -t tmpfs -o size=12m,mode=1777 none $0' "/tmp/small.$count" &&
+		saves_compressible "$1" "/tmp/small.$count"
 }
 
 # When the disk fills up, no partial file is left and the previous image is intact.

@@ -38,6 +38,7 @@
 #include "saved_files.h"
 #include "saved_ipc.h"
 #include "saved_journal.h"
+#include "view/mounts.h"
 
 #define AGAIN		(-1)	/* like an exit status: repeat the dump while it is suspended */
 #define KILL_TRIES	5
@@ -203,6 +204,12 @@ static int file_create(const char *path, char temporary[PATH_MAX])
 	return fd;
 }
 
+/* NFS reports a full disk only now, and would give zeros for what it has failed to write. */
+static int check_written(int fd)
+{
+	return mounts_is_network(fd) && fdatasync(fd) ? -errno : 0;
+}
+
 /* Make the new directory entry durable too. */
 static int sync_parent(const char *path)
 {
@@ -298,7 +305,7 @@ static int write_annex(const struct ctm_checkpoint *c, const char *name, const c
 	char lost[PATH_MAX] = "";
 
 	image_file_init(&temporary.store, fd);
-	error = error ?: fetch_temporary(c->gpid, fd, lost);
+	error = error ?: fetch_temporary(c->gpid, fd, lost) ?: check_written(fd);
 	if (error)
 		return fail(error, "%s: its temporary files cannot be saved (see --skip-temporary): %s",
 			    name, strerror(-error));
@@ -463,18 +470,11 @@ static int dump_on_host(int device, uint64_t gpid, struct ctm_checkpoint *c)
 	return error;
 }
 
-/*
- * Let the module write the dump directly into @fd, after the space for the header. If it cannot,
- * or @fd is -1, dump into the memory of the host's module.
- */
-static int dump(int device, uint64_t gpid, int fd, struct ctm_checkpoint *c)
+/* Dump into the memory of the host's module. */
+static int dump(int device, uint64_t gpid, struct ctm_checkpoint *c)
 {
-	int error = -EXDEV;
+	int error = continuum_checkpoint(device, gpid, c);
 
-	if (fd >= 0 && lseek(fd, sizeof(struct image_head), SEEK_SET) > 0)
-		error = continuum_checkpoint_to(device, gpid, fd, c);
-	if (error == -EXDEV)
-		error = continuum_checkpoint(device, gpid, c);
 	for (int tries = 0; error == -EREMOTE && tries < 3; tries++)	/* it may be migrating */
 		error = dump_on_host(device, gpid, c);
 	return error;
@@ -528,31 +528,61 @@ static int check_terminated(const struct ctm_checkpoint *c, const char *name)
 		    name);
 }
 
-/* Unless the module has written the dump, copy_image() is yet to do so. */
-static bool has_room(int fd, const struct ctm_checkpoint *c)
+/* Let the module write the dump directly into @fd, after the space for the header. */
+static int dump_directly(int device, uint64_t gpid, int fd, struct ctm_checkpoint *c)
 {
-	struct statfs fs;
+	int error = lseek(fd, sizeof(struct image_head), SEEK_SET) < 0 ? -EXDEV :
+		    continuum_checkpoint_to(device, gpid, fd, c), fresh;
 
-	return c->flags & CTM_CHECKPOINT_FILE || fstatfs(fd, &fs) || !fs.f_blocks ||
-	       fs.f_bavail * (uint64_t)fs.f_bsize > c->bytes;
+	if (error || !(error = check_written(fd)))
+		return error;
+	fresh = continuum_open();	/* @device holds the checksums of this dump */
+	dup3(fresh, device, O_CLOEXEC);
+	close(fresh);
+	return error;
 }
 
-/* The dump is not compressed yet. If it does not fit beside the target, try a disk of this node. */
-static int dump_to_file(int device, uint64_t gpid, const char *path, int fd, struct ctm_checkpoint *c)
+/* Return a file without a name on another disk than that of @fd, or -1. */
+static int open_spare(int fd)
 {
-	int error = dump(device, gpid, fd, c), spare;
+	int spare = open(SPARE_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 	struct stat first, st;
 	struct statfs fs;
 
-	if (path_is_within(path, PARK_DIR) ||
-	    (error ? !is_file_error(error, c) || error == -EIO : has_room(fd, c)))
-		return error;
-	spare = open(SPARE_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 	if (!fstat(spare, &st) && !fstat(fd, &first) && st.st_dev != first.st_dev &&
-	    !fstatfs(spare, &fs) && fs.f_type != TMPFS_MAGIC && dup3(spare, fd, O_CLOEXEC) >= 0) {
-		unlink(dumped);
-		error = error ? dump(device, gpid, fd, c) : 0;
+	    !fstatfs(spare, &fs) && fs.f_type != TMPFS_MAGIC)
+		return spare;
+	close(spare);
+	return -1;
+}
+
+static bool has_room(int fd, uint64_t bytes)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) || !fs.f_blocks || fs.f_bavail * (uint64_t)fs.f_bsize > bytes;
+}
+
+/*
+ * The dump is not compressed yet. If it does not fit into @fd, or if the module does not write to
+ * that file system, a file on this node's disk takes the place of @fd. The last resort is memory.
+ */
+static int dump_to_file(int device, uint64_t gpid, const char *path, int fd, struct ctm_checkpoint *c)
+{
+	int spare = path_is_within(path, PARK_DIR) ? -1 : open_spare(fd);
+	int error = dump_directly(device, gpid, fd, c);
+	bool untrusted = error == -EXDEV, moves = false;
+
+	if (spare >= 0 && (untrusted || (is_file_error(error, c) && error != -EIO && !ftruncate(fd, 0)))) {
+		error = dump_directly(device, gpid, spare, c);
+		moves = !error;
 	}
+	if (error == -EXDEV || error == -EREMOTE || (untrusted && is_file_error(error, c))) {
+		error = dump(device, gpid, c);
+		moves = !error && spare >= 0 && !has_room(fd, c->bytes);
+	}
+	if (moves && dup3(spare, fd, O_CLOEXEC) < 0)
+		error = -errno;
 	close(spare);
 	return error;
 }
@@ -576,7 +606,7 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 		status = error ? DONE :
 			 check_terminated(c, name) ?: copy_temporary(c, name, path);
 	if (!status) {
-		error = error ?: copy_image(device, &file.place, c) ?:
+		error = error ?: copy_image(device, &file.place, c) ?: check_written(fd) ?:
 			saved_files_sync(&file.place) ?: compress_to(&file, path);
 		status = error == -ERESTART ? AGAIN :
 			 error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
@@ -700,7 +730,7 @@ static int save(uint64_t gpid, const char *name, const char *path, struct ctm_ch
 		return exit_status_of(device) == DENIED ? DENIED : FAILED;
 	if (path)
 		status = save_file(device, gpid, name, path, c);
-	else if ((error = dump(device, gpid, -1, c)))
+	else if ((error = dump(device, gpid, c)))
 		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
 	else
 		status = copy_temporary(c, name, NULL) ?: save_blocks(device, c, name);
