@@ -417,7 +417,8 @@ static const char *rate_peer(struct ctm_policy *po, u64 now, const struct ctm_po
 	if (one_way && cause != CTM_PO_DRAIN)
 		return "the process could not come back from its kernel or CPUs";
 	/* The reboot of that peer would end it. */
-	if (one_way && p->can_be_saved && !po->force && ctm_abi_strands(p->abi, peer->abi, p->needs))
+	if (one_way && p->can_be_saved && !po->force &&
+	    ctm_abi_strands(p->abi, peer->abi, p->needs))
 		return "the process could not come back from its CPUs";
 	if (!has_room(&l, p))
 		return "it has too little free memory";

@@ -87,7 +87,8 @@ struct recorded {
 /* A view is one mount. Its server marks the directories that are mount points at home. */
 static struct dentry *get_mount_root(const struct path *path)
 {
-	struct dentry *d = dget(ctm_fs_view(path->dentry->d_sb) ? path->dentry : path->mnt->mnt_root);
+	bool in_view = ctm_fs_view(path->dentry->d_sb);
+	struct dentry *d = dget(in_view ? path->dentry : path->mnt->mnt_root);
 
 	while (d != path->mnt->mnt_root && !IS_ROOT(d) &&
 	       !(d_is_dir(d) && READ_ONCE(d_inode(d)->i_blocks) & CTM_VIEW_MOUNTED)) {

@@ -78,7 +78,8 @@ static int list_nodes(struct placement *c, u32 needs)
 			continue;
 		if (ctm_abi_may_send(&rows[i].info.abi, needs, NULL))
 			c->unfit |= (!c->only || c->only == rows[i].info.id) &&
-				    ctm_abi_may_send(&rows[i].info.abi, needs | CTM_NEEDS_FORCED, NULL);
+				    ctm_abi_may_send(&rows[i].info.abi, needs | CTM_NEEDS_FORCED,
+						     NULL);
 		else if (!would_strand(c, &rows[i].info.abi, needs))
 			add_node(c, (struct ctm_spread_node){
 				.id = rows[i].info.id, .cpus = rows[i].info.cpus,
@@ -136,7 +137,8 @@ static bool count_job(struct ctm_process *p, void *arg)
  */
 static bool awaits_nodes(const struct placement *c)
 {
-	return c->queue && (!c->unfit || has_only_home(c)) && c->only != ctm_node_id() && !c->arg->refused[0];
+	return c->queue && (!c->unfit || has_only_home(c)) && c->only != ctm_node_id() &&
+	       !c->arg->refused[0];
 }
 
 /* Return 0 with the choice in p->placed_on, -EAGAIN if no CPU is free, or another error. */

@@ -228,8 +228,10 @@ int ctm_peer_by_name(const char *name, struct ctm_peer_info *out)
 /* A machine that was installed anew has another id, and issues the same GPID names again. */
 static bool has_lost_name(const struct peer *p)
 {
+	const char *name = p->report.name;
+
 	return !peer_is_present(p) &&
-	       (!strcmp(p->report.name, ctm_node_name()) || find_by_name_locked(p->report.name) != p);
+	       (!strcmp(name, ctm_node_name()) || find_by_name_locked(name) != p);
 }
 
 void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX])

@@ -72,7 +72,7 @@ struct ctm_recall {
 	int failures, refusals;		/* of consecutive requests */
 	int all_refusals;		/* the same, but no caller that gives up resets it */
 	unsigned long ended, noted;	/* jiffies of the last request and of @why */
-	time64_t away_since;		/* the first of the requests that have found home away, or 0 */
+	time64_t away_since;		/* since when requests have found home away, or 0 */
 	unsigned long given_up;		/* when ctm_recall() last did so, or 0 */
 	unsigned long excused;		/* when ctm_recall_if_movable() gave up, or 0; no lock */
 	const char *why;

@@ -280,7 +280,8 @@ void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode)
 void ctm_changes_note_updater(struct ctm_writer *w, const struct inode *inode)
 {
 	struct ctm_process *p = lock_process(w);
-	struct known *k = p && i_size_read(inode) > BUDGET ? add_known(p, inode, FILES_MAX / 2) : NULL;
+	bool is_large = i_size_read(inode) > BUDGET;
+	struct known *k = p && is_large ? add_known(p, inode, FILES_MAX / 2) : NULL;
 
 	if (k)
 		k->unread = true;

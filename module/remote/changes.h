@@ -100,7 +100,7 @@ int ctm_changes_note_socket(const char *name);
 bool ctm_cred_has_more_rights(const struct cred *c);
 
 /*
- * These do not sleep. A reader has opened the file only for reading, and an updater for writing too.
+ * These do not sleep. A reader has opened the file only for reading, an updater for writing too.
  * @gpid is the process for which the current task writes, or 0.
  */
 void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode);

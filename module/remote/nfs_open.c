@@ -3,9 +3,10 @@
  * Keeps a file on NFS that a program at home removes while a process has it open on another node.
  *
  * The server deletes such a file at once. A client prevents that for its own open files: it renames
- * one to .nfsXXXX, and removes it when the last reference to the dentry is gone. So each host reports
- * the files that its guests have open. Before the home removes one of those, it asks whether that is
- * still so. It then holds a reference to the dentry until no host has the file open.
+ * one to .nfsXXXX, and removes it when the last reference to the dentry is gone. So each host
+ * reports the files that its guests have open. Before the home removes one of those, it asks
+ * whether that is still so. It then holds a reference to the dentry until no host has the file
+ * open.
  */
 #include <linux/hashtable.h>
 #include <linux/llist.h>
@@ -58,7 +59,8 @@ static bool is_alive(u32 node)
 }
 
 /* With @node 0, find an entry of any node. */
-static struct open_file *find_file(struct hlist_head *bucket, const struct ctm_nfs_file *id, u32 node)
+static struct open_file *find_file(struct hlist_head *bucket, const struct ctm_nfs_file *id,
+				   u32 node)
 {
 	struct open_file *f;
 
@@ -155,13 +157,16 @@ static bool note_restored(struct inode *inode, void *arg)
 }
 
 /* An open file has two references. The only one to a renamed file is this node's own hold. */
-static void note_use(struct inode *inode, void *used)
+static void note_use(struct inode *inode, void *arg)
 {
 	struct dentry *alias;
+	bool *used = arg;
 
 	spin_lock(&inode->i_lock);
-	for_each_alias(alias, inode)
-		*(bool *)used |= (int)d_count(alias) > !!(alias->d_flags & DCACHE_NFSFS_RENAMED);
+	for_each_alias(alias, inode) {
+		if ((int)d_count(alias) > !!(alias->d_flags & DCACHE_NFSFS_RENAMED))
+			*used = true;
+	}
 	spin_unlock(&inode->i_lock);
 }
 
@@ -178,8 +183,8 @@ static bool is_open_here(const struct ctm_nfs_file *id)
 static void send_batch(void)
 {
 	if (batch.count && is_alive(batch.home))
-		ctm_rpc(batch.home, CTM_RPC_NFS_OPENED, batch.id, batch.count * sizeof(*batch.id), NULL,
-			NULL, CTM_NFS_CALL_MS);
+		ctm_rpc(batch.home, CTM_RPC_NFS_OPENED, batch.id, batch.count * sizeof(*batch.id),
+			NULL, NULL, CTM_NFS_CALL_MS);
 	batch.count = 0;
 }
 
@@ -262,6 +267,21 @@ static struct open_file *find_reported(const struct ctm_nfs_file *id, u32 node)
 	return find_file(bucket_of(reported, id), id, node);
 }
 
+static struct open_file *add_reported(const struct ctm_nfs_file *id, u32 node)
+{
+	struct open_file *f = NULL;
+
+	if (reported_count < HOME_FILES_MAX)
+		f = kzalloc(sizeof(*f), GFP_KERNEL);
+	if (!f)
+		return NULL;
+	f->id = *id;
+	f->node = node;
+	hash_add(reported, &f->link, id->ino);
+	WRITE_ONCE(reported_count, reported_count + 1);
+	return f;
+}
+
 int ctm_nfs_serve_opened(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_nfs_file *id = req, *end = id + len / sizeof(*id);
@@ -274,14 +294,7 @@ int ctm_nfs_serve_opened(u32 from, const void *req, size_t len, void *resp, size
 		return 0;
 	mutex_lock(&reported_lock);
 	for (; id < end; id++) {
-		f = find_reported(id, from);
-		if (!f && reported_count < HOME_FILES_MAX &&
-		    (f = kzalloc(sizeof(*f), GFP_KERNEL))) {
-			f->id = *id;
-			f->node = from;
-			hash_add(reported, &f->link, id->ino);
-			WRITE_ONCE(reported_count, reported_count + 1);
-		}
+		f = find_reported(id, from) ?: add_reported(id, from);
 		if (f)
 			f->seen = jiffies;
 	}
@@ -353,7 +366,8 @@ again:
 		if ((jiffies - f->seen) / HZ > 3 * RENEW / HZ + (f->held ? ctm_home_timeout() : 0))
 			return f;
 		if (!f->held || f->asked >= pass->number ||
-		    (pass->ended_on && (f->node != pass->ended_on || time_after(jiffies, pass->until))))
+		    (pass->ended_on &&
+		     (f->node != pass->ended_on || time_after(jiffies, pass->until))))
 			continue;
 		f->asked = pass->number;
 		f = ask_host(f, &answer);

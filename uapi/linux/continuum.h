@@ -2304,8 +2304,8 @@ struct ctm_arbiter {
  *                  process @gpid. Its restorer may take them with CTM_IOC_TAKE_LOCK.
  * @CTM_HOME_SAVING: set the enum ctm_saving of @gpid to @count. It lasts until the caller exits or
  *                   the process leaves this node.
- * @CTM_HOME_STALLED: the restore of the parked process @gpid may take long. CTM_IOC_RECOVER can give
- *                    it up from now on.
+ * @CTM_HOME_STALLED: the restore of the parked process @gpid may take long. CTM_IOC_RECOVER can
+ *                    give it up from now on.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
