@@ -718,6 +718,8 @@ static struct file *find_unsaved(const struct pt_regs *a, struct ctm_writer *w, 
 		bool found = ctm_writer_find(file, w);
 
 		ctm_changes_note_writer(d_inode(file), found ? w->gpid : 0);
+		if (found && (a->orig_ax == __NR_mmap || names_mapping(a)))
+			ctm_changes_note_read(w, d_inode(file));
 		if (found && !ctm_changes_saved(w, file, *pos, *len))
 			return f;
 	}

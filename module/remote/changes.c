@@ -28,7 +28,7 @@
 #include "remote/changes.h"
 #include "remote/homefs.h"
 
-#define BUDGET		(6u << 20)	/* bytes that are saved after one checkpoint */
+#define BUDGET		CTM_JOURNAL_OLD_BYTES
 #define ZERO_COST	256		/* of a page of zeros */
 #define RANGE_MAX	((u64)BUDGET / ZERO_COST * PAGE_SIZE)
 #define SMALL_FILE	(64u << 10)	/* is saved whole: a copy of the journal may lack its end */
@@ -643,7 +643,9 @@ static bool mark_saved(struct known *k, const struct saving *s)
 		set_changed(k, true);
 	}
 	k->done |= s->lost || (!s->from && s->to >= k->size);
-	k->lost_part |= s->lost && (!s->whole || s->stays) && !s->read;
+	/* A call such as FICLONERANGE may name more bytes than it replaces. */
+	k->lost_part |= s->lost && (!s->whole || s->stays || (k->unread && !s->empties)) &&
+			!s->read;
 	k->read &= !s->empties;
 	k->unread &= !s->empties;
 	for (pos = s->from & PAGE_MASK; !k->done && pos < s->to; pos += PAGE_SIZE)
@@ -698,9 +700,12 @@ static void end_saving(const struct saving *s)
 {
 	struct ctm_process *p = lock_process(s->w);
 	struct known *k = p ? add_known(p, d_inode(s->path->dentry), FILES_MAX) : NULL;
+	bool read_meanwhile = k && k->read && s->lost && !s->read;
 	bool full = p && (!k || !mark_saved(k, s));
 
 	unlock_process();
+	if (read_meanwhile)
+		add_fact(s->w, d_inode(s->path->dentry), CTM_CHANGE_LOST);
 	if (full)
 		ctm_changes_give_up(s->w, CTM_GAP_FULL);
 }

@@ -38,11 +38,6 @@ static int find_peer(struct netlink *nl, const struct wanted *wanted, uint32_t *
 		memcpy(name, peer->name, CTM_NAME_MAX);
 		result = 0;
 	}
-	/* A machine that was installed anew has another id. The old id then has no name. */
-	for (peer = peers.items; peer < (const struct peer *)peers.items + peers.count; peer++)
-		if (!result && !wanted->name && peer->id != *id && peer->state <= CTM_NL_PEER_SUSPECT &&
-		    !strcmp(peer->name, name))
-			result = -ESRCH;
 	free(peers.items);
 	return result;
 }
@@ -63,8 +58,6 @@ static int find_node(const struct wanted *wanted, uint32_t *id, char *name)
 		memcpy(name, node->name, CTM_NAME_MAX);
 	} else if (!result) {
 		result = node->up ? find_peer(nl, wanted, id, name) : -ENETDOWN;
-		if (!result && !strcmp(name, node->name))
-			result = -ESRCH;
 	}
 	netlink_close(nl);
 out:

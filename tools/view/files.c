@@ -479,6 +479,8 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 	/* While another file uses the pages, they are validated before each read anyway. */
 	changed = first && take_staleness(node, &st);
 	info->keep_cache = !first || !(changed || other_users(node) || node->hides_writers);
+	if ((info->flags & O_ACCMODE) == O_RDWR && st.st_size > CTM_JOURNAL_OLD_BYTES)
+		info->keep_cache = false;
 	/* A second opener must not read while the first is still dropping the pages. */
 	node->stale |= changed && was_cached;
 }

@@ -2809,6 +2809,12 @@ struct ctm_homefs {
 	__u64 end;
 };
 
+/*
+ * The journal saves this many old bytes after one checkpoint. A larger file that is open for
+ * writing counts as read only once its home has seen a read, so a host must not keep it cached.
+ */
+#define CTM_JOURNAL_OLD_BYTES	(6u << 20)
+
 #define CTM_VIEW_INO_TAG	(0x1fffull << 40)	/* the result still fits a double */
 
 #define CTM_HOMEFS_SHARED	(1u << 0)	/* one view for a fork's children on a host */

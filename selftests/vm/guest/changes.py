@@ -572,6 +572,14 @@ def large_mapped_in():
     return large_counted(True)
 
 
+def large_shared():
+    write("large_counted", b"\1" * LARGE)
+    while True:
+        with open("large_counted", "r+b") as file, mmap.mmap(file.fileno(), 0) as data:
+            data[0] += 1
+        yield
+
+
 def large_read():
     write("large_read", b"\1" * LARGE)
     while True:

@@ -105,6 +105,15 @@ test_changes_large_counted() {
 	changed_on disk "$@" && put_down && refused n1 'large_counted cannot be put back' "$IMAGE"
 }
 
+# The host has had the file in its cache since before the checkpoint.
+test_changes_large_cached() {
+	step_dirs && as n1 sh -c 'yes | head -c 8M >$0/big' "$DIR" && sleep 3 &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'cd $1; pause() { touch $0.$1; until [ -e $0.$2 ]; do sleep 0.2; done; }
+		cat big >/dev/null; pause 1 2; exec 3<>big; head -c 1 <&3; yes n | head -c 7M >&3; exec 3>&-
+		pause 3 4' "$STEP" "$DIR") && reached_step 1 && keep && allow_step 2 && reached_step 3 && put_down &&
+		refused n1 'big cannot be put back' "$IMAGE"
+}
+
 # killed_after BEFORE AFTER: a shell is saved between the two, and killed after them.
 killed_after() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "cd \$1
@@ -652,6 +661,8 @@ changes_tests() {
 		add - "changes: a large file that is read and updated, on $n" test_changes_large_counted $n large_counted
 	done
 	add -     "changes: a large file that is mapped and updated" test_changes_large_counted n1 large_mapped_in
+	add -     "changes: a large file that is updated through a mapping" test_changes_large_counted n1 large_shared
+	add -     "changes: a large file that is read from a host's cache" test_changes_large_cached
 	add debug "changes: stat gives the same answers again" test_changes_stat
 	add debug "changes: directories get their times back" test_changes_directory_times
 	add -     "changes: a large log is emptied at a certain size" test_changes_full_log
