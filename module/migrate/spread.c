@@ -57,6 +57,12 @@ static bool would_strand(const struct placement *c, const struct ctm_abi *peer, 
 	       ctm_abi_may_take(peer, needs | CTM_NEEDS_FORCED, NULL);
 }
 
+static bool fits_once_upgraded(struct ctm_abi peer, u32 needs)
+{
+	peer.kernel = max(peer.kernel, ctm_abi_self().kernel);
+	return !ctm_abi_may_send(&peer, needs, NULL);
+}
+
 /* No peer could ever run the queue, so its home does, although it accepts no processes. */
 static bool has_only_home(const struct placement *c)
 {
@@ -78,8 +84,7 @@ static int list_nodes(struct placement *c, u32 needs)
 			continue;
 		if (ctm_abi_may_send(&rows[i].info.abi, needs, NULL))
 			c->unfit |= (!c->only || c->only == rows[i].info.id) &&
-				    ctm_abi_may_send(&rows[i].info.abi, needs | CTM_NEEDS_FORCED,
-						     NULL);
+				    !fits_once_upgraded(rows[i].info.abi, needs);
 		else if (!would_strand(c, &rows[i].info.abi, needs))
 			add_node(c, (struct ctm_spread_node){
 				.id = rows[i].info.id, .cpus = rows[i].info.cpus,
