@@ -60,6 +60,7 @@ struct will {
 #define WILL_UNCLAIMED	(1u << 3)
 #define WILL_ORPHAN	(1u << 4)	/* the job has no host, and its log is in its directory */
 #define WILL_GAP	(1u << 5)	/* that log has CALL_F_GAP */
+#define WILL_AT_HOME	(1u << 6)	/* with WILL_ORPHAN: its last host was its home */
 
 #define REHOME_CHECK	(1u << 0)	/* change nothing */
 #define REHOME_FORCE	(1u << 1)	/* disregard CTM_TIES_SOFT */

@@ -54,7 +54,7 @@ static void may_protect(const struct config *config, const struct will *will, ch
 
 	if (will->flags & WILL_ORPHAN && (ioctl(device, CTM_IOC_ARBITER, &state) || !state.left_ms))
 		strcpy(why, "it has no permit from the arbiter");
-	if (will->flags & WILL_ORPHAN && rehome_call(device, &fits) == -EXDEV)
+	if (will->flags & WILL_AT_HOME && rehome_call(device, &fits) == -EXDEV)
 		strcpy(why, "it has an older kernel or fewer CPU features than the lost home");
 	/* A home thaws its own copy, of whatever term. */
 	if (home_describe(device, will->entry.gpid, &entry) != -ESRCH)

@@ -133,7 +133,7 @@ static void complete_will(const struct search *s, const struct claim *last, stru
 {
 	struct ctm_entry *entry = &will->entry;
 
-	will->flags |= WILL_ORPHAN;
+	will->flags |= WILL_ORPHAN | (entry->host == s->fence->node ? WILL_AT_HOME : 0);
 	will->former = s->fence->node;
 	will->forward.tenure += 2;		/* see core/forward.h */
 	will->left_epoch = entry->epoch;
