@@ -93,7 +93,7 @@ static void forks(void)
 	CHECK(fork_one(&range, &cursor) == 10005);
 }
 
-static void used(void)
+static void used_pids(void)
 {
 	const struct ctm_pid_range range = { 10000, 800, 4096 };
 
@@ -109,6 +109,6 @@ static const struct ktap_test tests[] = {
 	{ "pids: ranges of live jobs never overlap", many_jobs },
 	{ "pids: limits", limits },
 	{ "pids: a job stays in its range, or outside all ranges", forks },
-	{ "pids: those that a job has not used are another's", used },
+	{ "pids: those that a job has not used are another's", used_pids },
 };
 KTAP_MAIN(tests)
