@@ -471,7 +471,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_PROTECT,	ctm_protect,	text,		call_protect),
 	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore, .needs = LOCK,
 	     .flags = CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW | CTM_RESTORE_FOREGROUND |
-		      CTM_RESTORE_FORCE | CTM_RESTORE_PAGES_LAST | CTM_RESTORE_RESTART |
+		      CTM_RESTORE_FORCE | CTM_RESTORE_DATA_LAST | CTM_RESTORE_RESTART |
 		      CTM_RESTORE_SUSPENDED),
 	CALL(CTM_IOC_APPENDS,	ctm_appends,	len,		call_appends),
 	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Passes the page data of a checkpoint from user space to the restorer, piece by piece.
+ * Passes the pages and file contents of a checkpoint from user space to the restorer, in pieces.
  *
- * Page data needs no validation, so the kernel does not have to hold it. The restorer shares no
+ * Such data needs no validation, so the kernel does not have to hold it. The restorer shares no
  * lock with the writer, and waits for it only with a deadline.
  */
 #include <linux/uio.h>

@@ -18,7 +18,6 @@
 #include "checkpoint/internal.h"
 #include "dump/track.h"
 
-#define HELD_PART	8	/* of RAM: the most that an image may have besides pages */
 #define LAST_TRIES	4	/* to read all pages of a frozen process */
 
 /**
@@ -34,7 +33,6 @@
  * @arg: the argument of the current call
  * @out: its file
  * @pos: the position in @out
- * @room: for file contents in the current image, which a restore holds in memory
  * @mm: the caller's, which @work uses while it writes the image; sockets need that
  * @work: the tracker needs a kernel thread for a scan
  * @done: completed by @work
@@ -49,7 +47,6 @@ struct ctm_series {
 	struct ctm_increment *arg;
 	struct file *out;
 	loff_t pos;
-	s64 room;
 	struct mm_struct *mm;
 	struct work_struct work;
 	struct completion done;
@@ -74,21 +71,7 @@ static int write_out(struct ctm_series *s, const void *data, size_t len)
 
 static int sink_record(struct ctm_sink *sink, const struct ctm_rec *rec, u32 len)
 {
-	struct ctm_series *s = container_of(sink, struct ctm_series, sink);
-	struct sysinfo si;
-
-	if (rec->type == CTM_REC_HEAD) {
-		si_meminfo(&si);
-		s->room = (u64)si.totalram * si.mem_unit / HELD_PART;
-	}
-	if (rec->type == CTM_REC_FILEDATA)
-		s->room -= len;
-	if (rec->type != CTM_REC_FILEDATA || s->room >= 0)
-		return write_out(s, rec, len);
-	strscpy(s->rounds.why,
-		"its shared memory and removed files exceed an eighth of the node's memory",
-		CTM_REASON_MAX);
-	return -ENOSPC;
+	return write_out(container_of(sink, struct ctm_series, sink), rec, len);
 }
 
 static int sink_pages(struct ctm_sink *sink, struct bio_vec *bv, unsigned int nr)

@@ -12,7 +12,7 @@
 #include "migrate/image_buf.h"
 
 /**
- * struct ctm_feed - page data on its way from the caller of a restore to the restorer
+ * struct ctm_feed - bulk data on its way from the caller of a restore to the restorer
  * @writing: lets one task write at a time
  * @wait: the writer and the restorer wait here for each other
  * @piece: CTM_REC_MAX bytes; NULL until the records are complete
@@ -45,7 +45,7 @@ void ctm_feed_close(struct ctm_feed *feed);
 ssize_t ctm_feed_write(struct ctm_feed *feed, struct iov_iter *from);
 
 /**
- * ctm_feed_read() - read page data; only one task may do so at a time
+ * ctm_feed_read() - read data; only one task may do so at a time
  * @feed: an open feed
  * @to: the destination, which is filled completely
  *
@@ -72,13 +72,15 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @abi: ABI of the node that made the image
  * @needs: CTM_NEEDS_* of the process
  * @suspended: see CTM_RESTORE_SUSPENDED
- * @pages_last: the page data comes through @feed
- * @feed: see CTM_RESTORE_PAGES_LAST
+ * @data_last: pages and the contents of files come through @feed
+ * @feed: see CTM_RESTORE_DATA_LAST
  * @due: bytes of page data expected before the next record
  * @signals: number of queued real-time signals and POSIX timers of all members
  * @locked: bytes of locked memory that the current member claims
  * @mapped: bytes of all its areas
  * @data: bytes of those that count against RLIMIT_DATA
+ * @in_memory: the last FILE has its contents in memory, not on a disk
+ * @contents: bytes of FILEDATA for such files
  * @makes_files: the image contains a removed file or a file in /dev/shm
  * @loginuid: that of the CREDS record
  * @paths: digests of the paths of the image's files, by id
@@ -115,10 +117,12 @@ struct ctm_image_file {
 	struct ctm_abi abi;
 	u32 needs;
 	bool suspended;
-	bool pages_last;
+	bool data_last;
 	struct ctm_feed feed;
 	u64 due;
 	u64 signals, locked, mapped, data;
+	bool in_memory;
+	u64 contents;
 	bool makes_files;
 	u32 loginuid;
 	struct xarray paths;

@@ -330,6 +330,10 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 		    (file->handle < CTM_STREAM(0) || file->handle >= CTM_STREAM(CTM_STREAMS_MAX)))
 			return reject_image(s, -EBADMSG, "bad image: it refers to a file at %s",
 					    "its home node");
+		s->in_memory = file->kind != CTM_FILE_MEMFD || file->u[1] != CTM_MEMFD_FILE;
+		return 0;
+	case CTM_REC_FILEDATA:
+		s->contents += s->in_memory ? rec->len : 0;
 		return 0;
 	case CTM_REC_LAST_CHILD:
 		s->last_child = rec->len == sizeof(u64) ? *(const u64 *)p : 0;
@@ -349,13 +353,11 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 		s->sealed = rec->len == CTM_SEAL_BYTES && ctm_usage_sealed(&s->usage, p);
 		return 0;
 	case CTM_REC_PAGES:
-		if (s->pages_last)
-			ctm_image_buf_skip(s->image);
-		else
+		if (!s->data_last)
 			s->due = (u64)((const struct ctm_rec_pages *)p)->count * CTM_PAGE;
 		return 0;
 	case CTM_REC_END:
-		if (s->pages_last)
+		if (s->data_last)
 			ctm_feed_open(&s->feed, s->buf);
 		return 0;
 	}
@@ -628,13 +630,15 @@ struct ctm_image_file *ctm_restore_begin(struct ctm_restore *arg)
 	if (IS_ERR(s))
 		return s;
 	s->written = true;
-	s->pages_last = arg->flags & CTM_RESTORE_PAGES_LAST;
+	s->data_last = arg->flags & CTM_RESTORE_DATA_LAST;
 	record_caller(s);
 	s->buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
 	s->image = ctm_image_buf_new(current_uid());
 	err = s->buf ? PTR_ERR_OR_ZERO(s->image) : -ENOMEM;
 	if (IS_ERR(s->image))
 		s->image = NULL;
+	else if (s->data_last)
+		ctm_image_buf_omit_data(s->image);
 	if (err == -EDQUOT)
 		strscpy(arg->reason, "the user has too many images in memory on this node",
 			CTM_REASON_MAX);
@@ -671,7 +675,7 @@ static bool restore_is_wanted(const struct ctm_restore_batch *o)
 	return !fatal_signal_pending(current);
 }
 
-static int read_fed_pages(const struct ctm_restore_batch *o, struct iov_iter *to)
+static int read_fed_data(const struct ctm_restore_batch *o, struct iov_iter *to)
 {
 	return ctm_feed_read(container_of(o, struct restore_ctx, order)->feed, to);
 }
@@ -752,7 +756,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 	o->ttl = cpu_to_le32(arg->ttl ?: CTM_TTL_DEFAULT);
 	o->ttl_max = o->ttl;
 	o->lease_ms = cpu_to_le32(arg->lease_ms);
-	o->rss = cpu_to_le64(ctm_image_buf_pages(s->image) * CTM_PAGE);
+	o->rss = cpu_to_le64(ctm_image_buf_pages(s->image) * CTM_PAGE + s->contents);
 	memcpy(o->comm, s->comm, sizeof(o->comm));
 	o->family = cpu_to_le64(s->gpid);
 	r->begin.leader = cpu_to_le32(s->head.leader);
@@ -766,7 +770,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 		.source = ctm_node_id(), .source_boot = ctm_node_boot(), .restore = true,
 		.stream = r->stream, .may_start = may_start, .wanted = restore_is_wanted,
 		.no_usage = !s->admin && !s->sealed, .began_ns = ktime_get_ns(),
-		.read_pages = s->pages_last ? read_fed_pages : NULL,
+		.read_data = s->data_last ? read_fed_data : NULL,
 	};
 }
 

@@ -62,7 +62,6 @@ struct checkpoint_ctx {
 	loff_t begin, pos;
 	bool unwritten;			/* writing to @file failed */
 	u64 held;			/* see count_held() */
-	bool in_mapped;			/* FILEDATA is that of a mapped file */
 	struct ctm_image_state *check;
 	struct ctm_checkpoint_sum sum;	/* checksum of the last record */
 };
@@ -126,23 +125,15 @@ static int append_checksum(struct checkpoint_ctx *m)
 	return err;
 }
 
-/*
- * A restore holds the records in memory, without the pages and usually without the contents of
- * mapped and installed files. Refuse an image that could never be restored.
- */
+/* A restore holds the records in memory, without their bulk data. They must fit there. */
 static int count_held(struct checkpoint_ctx *m, const struct ctm_rec *rec, u32 len)
 {
-	const struct ctm_rec_file *file = (const void *)(rec + 1);
-
-	if (rec->type != CTM_REC_FILEDATA)
-		m->in_mapped = rec->type == CTM_REC_FILE &&
-			       (file->kind == CTM_FILE_MAPPED || ctm_file_is_installed(file));
-	if (!m->in_mapped)
-		m->held += len;
+	if (rec->type == CTM_REC_FILEDATA)
+		len = sizeof(*rec) + sizeof(struct ctm_rec_filedata);
+	m->held += len;
 	if (m->held <= ctm_image_buf_share(m->image))
 		return 0;
-	strscpy(m->why,
-		"this node would have no room to restore its shared memory and removed files",
+	strscpy(m->why, "this node would have no room to restore so many mappings and files",
 		CTM_REASON_MAX);
 	return -ENOSPC;
 }

@@ -125,7 +125,7 @@ void ctm_mig_dst_close(struct ctm_mig_dst *l);
  * @files: the home node's description of the files that stay there, or NULL
  * @id: set by ctm_restore_batch_open(), otherwise 0
  * @list: entry in the list of open batches
- * @read_pages: supplies the page data if @image lacks it; otherwise NULL
+ * @read_data: supplies what @image lacks after ctm_image_buf_omit_data(); otherwise NULL
  * @restore: this is the restore of a checkpoint, which is handled as a batch of one
  * @began_ns: with @restore, ktime_get_ns() after the clock offsets of @begin were computed
  * @resumes: with @restore, root brings back a process of this node, so allow_root does not apply
@@ -148,7 +148,7 @@ struct ctm_restore_batch {
 	const struct ctm_rfiles_known *files;
 	u64 id;
 	struct list_head list;
-	int (*read_pages)(const struct ctm_restore_batch *o, struct iov_iter *to);
+	int (*read_data)(const struct ctm_restore_batch *o, struct iov_iter *to);
 	u64 began_ns;
 	bool restore;
 	bool resumes;

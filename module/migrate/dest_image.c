@@ -181,6 +181,19 @@ static struct ctm_rec *make_room(struct ctm_mig_dst *l)
 	return rec;
 }
 
+static int read_buffered_body(struct ctm_mig_dst *l, struct ctm_rec *rec)
+{
+	u32 held = ctm_image_buf_held(l->order->image, rec);
+	struct kvec rest = { (void *)(rec + 1) + held, rec->len - held };
+	int err = ctm_image_buf_read(l->order->image, &l->image_at, rec + 1, held);
+	struct iov_iter to;
+
+	if (err || !rest.iov_len)
+		return err;
+	iov_iter_kvec(&to, ITER_DEST, &rest, 1, rest.iov_len);
+	return l->order->read_data(l->order, &to);
+}
+
 /* Read the next record from an image buffer, which was validated when it was received. */
 static int read_buffered_record(struct ctm_mig_dst *l)
 {
@@ -193,7 +206,7 @@ static int read_buffered_record(struct ctm_mig_dst *l)
 			return -ENOMEM;
 	}
 	if (!err && rec->len)
-		err = ctm_image_buf_read(l->order->image, &l->image_at, rec + 1, rec->len);
+		err = read_buffered_body(l, rec);
 	/* The buffer and the process count against the same memory limit. */
 	if (!err && l->from_checkpoint)
 		ctm_image_buf_discard(l->order->image, l->image_at);
@@ -809,8 +822,8 @@ static int receive_pages(struct ctm_mig_dst *l, struct iov_iter *to)
 		return copy_member(l, to);
 	if (l->raw_lane)
 		return ctm_dest_lane_read(l, to);
-	if (l->order && l->order->read_pages)
-		return l->order->read_pages(l->order, to);
+	if (l->order && l->order->read_data)
+		return l->order->read_data(l->order, to);
 	return l->order ? ctm_image_buf_read_iter(l->order->image, &l->image_at, to) :
 	       ctm_conn_recv_iter(l->conn, to);
 }

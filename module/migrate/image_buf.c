@@ -22,6 +22,7 @@ struct ctm_image_buf {
 	u64 freed;			/* bytes at the start that are gone */
 	u64 most;			/* byte limit for all buffers together; constant */
 	u64 due;			/* bytes of page data still expected */
+	bool omits_data;
 	kuid_t owner;
 	struct list_head all;
 	struct ctm_image_state check;
@@ -156,9 +157,9 @@ int ctm_image_buf_record(struct ctm_image_buf *s, const struct ctm_rec *rec, u32
 		*why = "pages of another process";
 		return -EBADMSG;
 	}
-	if (rec->type == CTM_REC_PAGES)
+	if (rec->type == CTM_REC_PAGES && !s->omits_data)
 		s->due = (u64)pages->count * CTM_PAGE;
-	return ctm_image_buf_append(s, rec, len);
+	return ctm_image_buf_append(s, rec, sizeof(*rec) + ctm_image_buf_held(s, rec));
 }
 
 int ctm_image_buf_bytes(struct ctm_image_buf *s, const void *data, size_t len)
@@ -169,9 +170,15 @@ int ctm_image_buf_bytes(struct ctm_image_buf *s, const void *data, size_t len)
 	return ctm_image_buf_append(s, data, len);
 }
 
-void ctm_image_buf_skip(struct ctm_image_buf *s)
+void ctm_image_buf_omit_data(struct ctm_image_buf *s)
 {
-	s->due = 0;
+	s->omits_data = true;
+}
+
+u32 ctm_image_buf_held(const struct ctm_image_buf *s, const struct ctm_rec *rec)
+{
+	return s->omits_data && rec->type == CTM_REC_FILEDATA ? sizeof(struct ctm_rec_filedata) :
+								rec->len;
 }
 
 u64 ctm_image_buf_len(const struct ctm_image_buf *s)

@@ -49,10 +49,19 @@ int ctm_image_buf_record(struct ctm_image_buf *s, const struct ctm_rec *rec, u32
 int ctm_image_buf_bytes(struct ctm_image_buf *s, const void *data, size_t len);
 
 /**
- * ctm_image_buf_skip() - leave out the page data that the last record announced
- * @s: the buffer; its reader has to get the data elsewhere
+ * ctm_image_buf_omit_data() - keep neither page data nor the contents in FILEDATA records
+ * @s: an empty buffer; its reader has to get that data elsewhere
  */
-void ctm_image_buf_skip(struct ctm_image_buf *s);
+void ctm_image_buf_omit_data(struct ctm_image_buf *s);
+
+/**
+ * ctm_image_buf_held() - tell how much of a record's payload a buffer keeps
+ * @s: the buffer
+ * @rec: the header of a valid record
+ *
+ * Return: The number of bytes, from the start of the payload.
+ */
+u32 ctm_image_buf_held(const struct ctm_image_buf *s, const struct ctm_rec *rec);
 
 /**
  * ctm_image_buf_append() - append raw bytes without validation

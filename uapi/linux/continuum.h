@@ -1248,9 +1248,10 @@ struct ctm_appends {
  *    CTM_IOC_DEPUTY). The call is killable. It blocks until the process runs, which can take 60 s
  *    if no restorer is ready.
  *
- * With CTM_RESTORE_PAGES_LAST, step 2 leaves out the page data, which then needs no room in the
- * kernel. Another thread writes all of it, in order, during step 3. Those writes fail with EPIPE
- * once step 3 has failed. The restore fails if the data stalls for 20 s, or stays below 256 KiB/s.
+ * With CTM_RESTORE_DATA_LAST, bulk data needs no room in the kernel. Step 2 leaves out the page
+ * data, and the kernel discards the contents in FILEDATA records. Another thread writes both, in
+ * the order of the image, during step 3. Those writes fail with EPIPE once step 3 has failed. The
+ * restore fails if the data stalls for 20 s, or stays below 256 KiB/s.
  *
  * With CTM_RESTORE_AS_NEW in both calls, the process gets a new GPID, and it does not matter
  * whether the original is still alive.
@@ -1293,10 +1294,10 @@ struct ctm_restore {
 #define CTM_RESTORE_BEGIN	(1u << 0)
 #define CTM_RESTORE_AS_NEW	(1u << 1)
 #define CTM_RESTORE_FOREGROUND	(1u << 2)	/* as CTM_DEPUTY_FOREGROUND */
-#define CTM_RESTORE_PAGES_LAST	(1u << 3)	/* with BEGIN */
 #define CTM_RESTORE_FORCE	(1u << 6)	/* with BEGIN: as CTM_MIGRATE_FORCE */
 #define CTM_RESTORE_RESTART	(1u << 9)	/* with BEGIN */
 #define CTM_RESTORE_SUSPENDED	(1u << 10)	/* with BEGIN: it waits for CTM_IOC_RESUME */
+#define CTM_RESTORE_DATA_LAST	(1u << 11)	/* with BEGIN */
 
 #define CTM_UNLIMITED		(~0ull)
 

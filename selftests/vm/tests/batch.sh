@@ -845,19 +845,25 @@ test_batch_other_task() {
 		batch_task 2 2>&1 | grep 'task 1 of an array' && ! batch_task 1 && has_lines "$DIR/out" '1 2 3'
 }
 
+# in_small_cgroup LIMIT COMMAND...: run the command on n1, as the user, with that much memory.
+in_small_cgroup() {
+	local group=/sys/fs/cgroup/short.$count status=0
+
+	on n1 sh -c 'mkdir "$0" && echo $1 >"$0/memory.max" && dmesg -n err' "$group" "$1" || return 99
+	on n1 sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$group" \
+		setpriv --reuid "$USER" --regid "$(as n1 id -g)" --init-groups "${@:2}" || status=$?
+	on n1 dmesg -n notice && poll 30 on n1 find "$group" -type d -delete || return 99
+	return $status
+}
+
 # A child is killed for its memory, and the job fails. It is resumed with more.
 test_batch_short_of_memory() {
 	local steps='echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
 		dd if=/dev/zero of=/dev/null bs=64M count=1 || exit 1; echo 2; exit 7'
-	local group=/sys/fs/cgroup/short.$count status=0
 
-	step_dirs && begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 2 &&
-		on n1 sh -c 'mkdir "$0" && echo 40M >"$0/memory.max" && dmesg -n err' "$group" || return
-	on n1 sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$group" \
-		setpriv --reuid "$USER" --regid "$(as n1 id -g)" --init-groups \
-		"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" || status=$?
-	on n1 dmesg -n notice && poll 30 on n1 find "$group" -type d -delete && [ $status = 1 ] &&
-		begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 2 || return
+	in_small_cgroup 40M "$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP"
+	[ $? = 1 ] && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
 }
 
 # The shell makes the job's output again, empty, before each run.

@@ -495,15 +495,17 @@ test_restored_filters() {
 	refused n1 "seccomp filter without no_new_privs" "$bad" && bring_back n1 && stop
 }
 
-# A restore holds removed files in memory, where a user's share is an eighth. More is refused.
-test_checkpoint_too_large() {
-	local mib file=/tmp/large.$count
+# The kernel has room for images of an eighth of its memory for each user. The file is larger.
+test_checkpoint_large_removed() {
+	local steps='yes | head -c $((MIB << 20)) >big; exec 3<big; rm big; echo 1
+		until [ -e "$0.2" ]; do sleep 0.2; done; yes | head -c $((MIB << 20)) | cmp - /dev/fd/3 && exit 7'
+	local mib
 
-	mib=$(on n1 awk '/^MemTotal/ { print int($2 / 1024 / 7) }' /proc/meminfo) &&
-		start_after "yes | head -c ${mib}M >$file; exec 3<$file; rm $file" || return
-	fails as n1 "$ctl" checkpoint "$GPID" /tmp/too-large 2>"$work/said" && grep "no room" "$work/said" ||
-		{ cat "$work/said"; return 1; }
-	! on n1 ls -A /tmp | grep too-large && stop
+	needs_disks && step_dirs && mib=$(on n1 awk '/^MemTotal/ { print int($2 / 1024 / 7) }' /proc/meminfo) &&
+		GPID=$(as n1 env -C "$DIR" "MIB=$mib" "$ctl" run -d -- sh -c "$steps" "$STEP") &&
+		poll 90 has_logged 1 && keep && put_down && allow_step 2 || return
+	in_small_cgroup $((mib / 2))M "$ctl" restore "$IMAGE"
+	[ $? = 7 ]
 }
 
 # An examination refers to the job's open files, which then look shared with another program.
@@ -673,7 +675,8 @@ checkpoint_tests() {
 	add -                "checkpoint: only the compressed image fits" test_checkpoint_small_disk n1
 	add -                "checkpoint: only the compressed image of a remote job fits" test_checkpoint_small_disk n2
 	add -                "checkpoint on a user's file system" test_checkpoint_on_users
-	add -                "checkpoint that is too large" test_checkpoint_too_large
+	add -                "checkpoint with a removed file that exceeds the job's memory" \
+		test_checkpoint_large_removed
 	add -                "restore refuses a spoilt image" test_image_spoilt
 	add wide,debug       "restore refuses a hostile image" test_image_hostile
 	add -                "restore refuses another user's" test_restored_user

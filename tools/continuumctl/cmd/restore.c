@@ -3,7 +3,8 @@
  * continuumctl restore.
  *
  * The checkpoint is read three times. The first pass validates all of it, and the second sends its
- * records to the kernel. The third sends the pages while the process is being restored.
+ * records to the kernel. The third sends the pages and the contents of files while the process is
+ * being restored.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -91,6 +92,7 @@ struct restoring {
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
 	uint32_t *first_fd;
+	bool *sends_contents;		/* by id - 1: the kernel has got its FILEDATA records */
 	off_t shared_offset[CTM_RESTORE_SHARED_MAX];	/* for each of @call.shared */
 	int device;
 	struct ctm_restore call;
@@ -574,6 +576,13 @@ static int send_copies(struct restoring *r, struct ctm_rec_end *end)
 	return error;
 }
 
+static bool *contents_mark(struct restoring *r, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_filedata *data = (const void *)(rec + 1);
+
+	return rec->type == CTM_REC_FILEDATA ? &r->sends_contents[data->id - 1] : NULL;
+}
+
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
 static int send_records(struct restoring *r)
 {
@@ -582,12 +591,15 @@ static int send_records(struct restoring *r)
 
 	image_rewind(&r->source.reader);
 	while ((more = image_next(&r->source.reader, rec)) > 0) {
+		bool *contents = contents_mark(r, rec);		/* the edit may change the id */
 		int sends = check_position(r, rec) ?: saved_temporary_edit(rec) ?:
 			    saved_files_edit(&r->saved, rec);
 
 		r->reported = sends < 0;
 		if (sends < 0)
 			return sends;
+		if (contents)
+			*contents = sends;
 		saved_limits_edit(rec, r->force);
 		if (rec->type == CTM_REC_HEAD)
 			edit_head(r, (void *)(rec + 1));
@@ -613,14 +625,20 @@ static int send_records(struct restoring *r)
 	return more;
 }
 
-/* A thread. After an error the restore fails, because it lacks pages. */
-static void *send_pages(void *argument)
+/* A thread. After an error the restore fails, because it lacks data. */
+static void *send_data(void *argument)
 {
 	struct restoring *r = argument;
+	const struct ctm_rec *rec = r->buffer;
+	const struct ctm_rec_filedata *data = (const void *)(rec + 1);
 	long length = 0;
 
 	image_rewind(&r->source.reader);
 	while (length >= 0 && image_next(&r->source.reader, r->buffer) > 0) {
+		const bool *contents = contents_mark(r, rec);
+
+		if (contents && *contents && write_full(r->device, data->data, data->len))
+			break;
 		length = image_pages(&r->source.reader, r->buffer);
 		if (length > 0 && write_full(r->device, r->buffer, (size_t)length))
 			break;
@@ -638,7 +656,7 @@ static int call_begin(struct restoring *r)
 	const struct image_head *head = &r->source.reader.head;
 
 	r->call = (struct ctm_restore){
-		.flags = CTM_RESTORE_BEGIN | CTM_RESTORE_PAGES_LAST |
+		.flags = CTM_RESTORE_BEGIN | CTM_RESTORE_DATA_LAST |
 			 (r->as_new ? CTM_RESTORE_AS_NEW : 0),
 		.gpid = head->gpid, .abi_len = head->abi_len,
 	};
@@ -711,10 +729,10 @@ static int commit_restore(struct restoring *r)
 	return error ? failed(error, "%s: %s", r->path, describe_error(error, c->reason)) : DONE;
 }
 
-static int commit_with_pages(struct restoring *r)
+static int commit_with_data(struct restoring *r)
 {
 	pthread_t thread;
-	int status = pthread_create(&thread, NULL, send_pages, r);
+	int status = pthread_create(&thread, NULL, send_data, r);
 
 	if (status)
 		return failed(-status, "%s", strerror(status));
@@ -1139,7 +1157,7 @@ static int restore(struct restoring *r)
 	if (status)
 		return status;
 	deputy_block_signals();
-	status = commit_with_pages(r);
+	status = commit_with_data(r);
 	saved_temporary_end(&r->saved, status ? 0 : r->call.gpid);
 	image_source_close(&r->source);		/* a foreground process may run for days */
 	saved_files_free(&r->saved);
@@ -1153,7 +1171,8 @@ static int prepare_restore(struct restoring *r)
 
 	r->buffer = aligned_alloc(CTM_PAGE, IMAGE_BUFFER);
 	r->first_fd = malloc((CTM_FILES_MAX + 1) * sizeof(*r->first_fd));
-	if (!r->buffer || !r->first_fd)
+	r->sends_contents = calloc(CTM_FILES_MAX, sizeof(*r->sends_contents));
+	if (!r->buffer || !r->first_fd || !r->sends_contents)
 		return failed(-ENOMEM, "%s", strerror(ENOMEM));
 	if (config_in_force(CONFIG_FILE, &config, error, sizeof(error)))
 		return failed(-EINVAL, "%s", error);
@@ -1187,6 +1206,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	saved_files_free(&r->saved);
 	saved_journal_free(&r->changes);
 	saved_ipc_free();
+	free(r->sends_contents);
 	free(r->first_fd);
 	free(r->buffer);
 	return status;
