@@ -103,12 +103,16 @@ static bool home_is_away(struct ctm_process *p)
 	       (ctm_peer_by_id(ctm_home_of(p->gpid), &home) || home.state != CTM_PEER_ALIVE);
 }
 
-static bool has_timed_out(struct ctm_process *p)
+/* If home has been away for home_timeout, record that as a loss and return true. */
+static bool gives_up_home(struct ctm_process *p)
 {
 	time64_t since = READ_ONCE(p->recall.away_since);
 
-	return since && jiffies - READ_ONCE(p->recall.ended) <= msecs_to_jiffies(HOLD_MS) &&
-	       ktime_get_seconds() - since > ctm_home_timeout() && home_is_away(p);
+	if (!since || jiffies - READ_ONCE(p->recall.ended) > msecs_to_jiffies(HOLD_MS) ||
+	    ktime_get_seconds() - since <= ctm_home_timeout() || !home_is_away(p))
+		return false;
+	ctm_process_missed_home(p);
+	return true;
 }
 
 static void recall_work(struct work_struct *work)
@@ -176,7 +180,7 @@ static int recall(struct ctm_process *p, const char *why, bool optional, bool pa
 
 int ctm_recall_try(struct ctm_process *p, const char *why)
 {
-	return recall(p, why, false, false);
+	return gives_up_home(p) ? -EREMOTE : recall(p, why, false, false);
 }
 
 /* No program expects this error, and a script goes on after it. */
@@ -194,12 +198,10 @@ int ctm_recall(struct ctm_process *p, const char *why)
 {
 	int err;
 
-	if (has_timed_out(p)) {
-		ctm_process_missed_home(p);
+	if (gives_up_home(p))
 		return -EIO;
-	}
 	if (ctm_process_is_home(p) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
-		return ctm_recall_try(p, why);
+		return recall(p, why, false, false);
 	/* The obstacle may be another member's, and pass. A child of vfork(2) is one itself. */
 	err = recall(p, why, false, !current->vfork_done);
 	if (err == -EREMOTE)

@@ -28,7 +28,7 @@ int ctm_recall_caller(const char *why);
 
 /*
  * Like ctm_recall(), for a caller that handles -EREMOTE. It gives up after about a second,
- * but waits without a limit for a home that is away.
+ * or after home_timeout if home is away.
  */
 int ctm_recall_try(struct ctm_process *p, const char *why);
 

@@ -155,6 +155,15 @@ outage_recall() {
 	lab net n1 heal && all_alive && allow_step 3 && home_status 135 && return $status
 }
 
+# So does an exit that would bring the job's children home.
+outage_lingering_exit() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d --linger --to n2 -- sh -c 'sleep 600 & echo ready
+		until [ -e "$0.1" ]; do :; done' "$STEP") && poll 60 has_logged ready &&
+		ctl n2 set home_timeout 2 && lab net n1 cut && allow_step 1 && poll 90 has_no_leader
+	local status=$?
+	lab net n1 heal && all_alive && home_status 135 && return $status
+}
+
 # A protected job goes back to its checkpoint instead. Its output does not fit into the host's buffer.
 outage_protected() {
 	step_dirs && protected --to n2 -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 0.2; done
@@ -438,6 +447,7 @@ outage_tests() {
 	add slow             "outage: a read fails at home_timeout" healed outage_hole 1000 'read -u 4'
 	add slow             "outage: a write fails at home_timeout, to a socket" healed outage_socket_hole
 	add slow             "outage: a call that needs the home fails at home_timeout" healed outage_recall
+	add slow             "outage: an exit with --linger goes on at home_timeout" healed outage_lingering_exit
 	add slow             "outage: a protected job restarts after home_timeout" healed outage_protected
 	add slow,debug       "outage: timers and timeouts wait with their calls" healed outage_timers
 	add debug            "outage: a timer does not fail a write while the deputy is slow" healed outage_slow_deputy
