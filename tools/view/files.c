@@ -693,6 +693,8 @@ void files_sync(bool node_stops)
 		sync_file(file, fd);
 		close(fd);
 	}
+	if (node_stops)
+		each_open_node(node_stamp);
 }
 
 /* ---- files of an earlier server ---- */

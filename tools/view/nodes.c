@@ -148,13 +148,18 @@ void nodes_close_files(void)
 
 /* ---- identity ---- */
 
-static void set_birth(struct statx *st, const void *bytes, size_t size)
+static uint32_t hash_bytes(const void *bytes, size_t size)
 {
 	uint32_t hash = 0;
 
 	for (size_t i = 0; i < size; i++)
 		hash = (hash ^ ((const unsigned char *)bytes)[i]) * 16777619;	/* FNV-1a */
-	st->stx_btime = (struct statx_timestamp){ .tv_sec = hash };
+	return hash;
+}
+
+static void set_birth(struct statx *st, const void *bytes, size_t size)
+{
+	st->stx_btime = (struct statx_timestamp){ .tv_sec = hash_bytes(bytes, size) };
 	st->stx_mask |= STATX_BTIME;
 }
 
@@ -223,8 +228,11 @@ void node_report(const struct node *node)
 	size_t size = (size_t)sprintf(text, "%.*s", NAME_MAX, node->name ?: "") + 1;
 	struct node_record *record;
 
-	if ((node->mounted || (S_ISDIR(node->mode) && node->uid && node->uid != server.owner)) &&
-	    size < NAME_MAX - 16)
+	if (node->stamp && size < NAME_MAX - 32)
+		size += (size_t)sprintf(text + size, "%u%ss%u", node->uid, node->mounted ? "m" : "",
+					node->stamp) + 1;
+	else if ((node->mounted || (S_ISDIR(node->mode) && node->uid && node->uid != server.owner)) &&
+		 size < NAME_MAX - 16)
 		size += (size_t)sprintf(text + size, "%u%s", node->uid, node->mounted ? "m" : "") + 1;
 	record = (void *)link_send(&server.link, FRAME_NODE, node->by_id.key, NULL,
 				   sizeof(*record) + size)->data;
@@ -256,7 +264,46 @@ static bool update_node(struct node *node, const struct statx *st)
 	node->mode = st->stx_mode;
 	node->uid = st->stx_uid;
 	node->mounted = is_mounted(st);
+	changed |= node->stamp;
+	node->stamp = 0;
 	return changed;
+}
+
+/* A FUSE server that has no inode numbers reports its node ids, which begin anew at each mount. */
+static bool has_passing_number(int fd, const struct statx *st)
+{
+	struct handle handle;
+	uint32_t id[2];
+
+	if (!get_handle(fd, "", &handle) || handle.head.handle_type != FILEID_FUSE)
+		return false;
+	memcpy(id, handle.bytes, sizeof(id));
+	return st->stx_ino == ((uint64_t)id[0] << 32 | id[1]);
+}
+
+/* Return 0 unless @fd is a regular file with such a number. Cached times may not be the server's. */
+static uint32_t stamp_of(int fd)
+{
+	struct statx st;
+
+	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &st) ||
+	    !S_ISREG(st.stx_mode) || !has_passing_number(fd, &st))
+		return 0;
+	return hash_bytes((uint64_t[]){ st.stx_size, (uint64_t)statx_ns(st.stx_mtime), st.stx_uid },
+			  3 * sizeof(uint64_t)) | 1;
+}
+
+/* Another file can have got the old number. */
+static bool is_as_stamped(const struct node *node, int fd)
+{
+	return !node->stamp || node->stamp == stamp_of(fd);
+}
+
+void node_stamp(struct node *node)
+{
+	node->stamp = node->born_ns || node->fd < 0 ? 0 : stamp_of(node->fd);
+	if (node->stamp)
+		node_report(node);
 }
 
 static bool has_name(const struct node *node, const struct node *parent, const char *name)
@@ -420,12 +467,14 @@ static bool is_impostor(const struct node *parent, const char *name, int fd, con
 	return false;
 }
 
-/* FAT numbers its files anew at each mount. A newer kernel may know the real birth time on NFS. */
+/* FAT and sshfs renumber files at each mount. A newer kernel may know the real birth time on NFS. */
 static bool is_renumbered(const struct node *node, int fd, const struct statx *st)
 {
 	struct statx before = *st;
 	struct statfs fs;
 
+	if (node->stamp)
+		return true;
 	if (!fstatfs(fd, &fs) && (fs.f_type == MSDOS_SUPER_MAGIC || fs.f_type == EXFAT_SUPER_MAGIC))
 		before.stx_ino = node->by_ino.key;
 	else
@@ -473,7 +522,7 @@ static int open_by_name(struct node *node)
 		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
 	unknown = get_statx(fd, "", &st);
 	node->unmounted |= !unknown && node->mounted && !is_mounted(&st) && !(st.stx_mode & S_ISVTX);
-	if (unknown || !(is_same(node, &st) || is_successor(node, fd, &st)) ||
+	if (unknown || !(is_same(node, &st) || is_successor(node, fd, &st)) || !is_as_stamped(node, fd) ||
 	    is_forbidden(fd, &st, node->parent) || (!node->mounted && is_forged(node->parent, fd, &st))) {
 		close(fd);
 		return -ESTALE;
@@ -503,7 +552,7 @@ static int open_by_path(struct node *node)
 	}
 	/* A user's link could lead to the same file in the user's own mount namespace. */
 	fd = (int)trusted_open(start, 0, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0);
-	if (fd >= 0 && !get_statx(fd, "", &st) && is_same(node, &st) &&
+	if (fd >= 0 && !get_statx(fd, "", &st) && is_same(node, &st) && is_as_stamped(node, fd) &&
 	    !trusted_is_squatted(fd, start, server.owner)) {
 		node->fd = fd;
 		update_node(node, &st);
@@ -841,6 +890,8 @@ void node_restore(uint64_t id, const struct node_record *record, size_t size)
 
 		node->uid = (uid_t)strtoul(strchr(record->name, '\0') + 1, &rest, 10);
 		node->mounted = *rest == 'm';
+		rest += node->mounted;
+		node->stamp = *rest == 's' ? (uint32_t)strtoul(rest + 1, NULL, 10) : 0;
 	}
 	node->stale = true;
 	node->name = strcpy(must_alloc(size), record->name);

@@ -78,6 +78,7 @@
  * @copied: the relay has a copy of it
  * @named: the relay has the name of its copy on disk
  * @copied_ctime: its change time when that copy was made
+ * @stamp: for a file on FUSE, a hash of its attributes when home went down; otherwise 0
  */
 struct node {
 	struct map_entry by_id, by_ino;
@@ -109,6 +110,7 @@ struct node {
 	struct kept_file *kept;
 	bool copied, named, mounted, unmounted;
 	struct timespec copied_ctime;
+	uint32_t stamp;
 };
 
 /**
@@ -222,6 +224,9 @@ void nodes_close_files(void);
 struct node *node_enter_path(int fd);
 /* Find the files and directories that others have renamed, so that the next server finds them. */
 void nodes_follow_renames(void);
+
+/* Home is going down. Note how to recognize an open file that may get another inode number. */
+void node_stamp(struct node *node);
 /* Open the node's file again, also the user's own if its mode forbids it. Gives an fd or -errno. */
 int node_open(struct node *node, int flags);
 void node_put(struct node *node, uint64_t count);

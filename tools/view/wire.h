@@ -132,7 +132,8 @@ struct object_frame {
  * @mapped: 1 if the job may have a mapping of it
  * @held: 1 if the job may have opened it with O_PATH, or have it as a working directory
  * @name: its name in @parent, with a NUL. For a mount's root or a third user's directory, another
- *	string may follow: the uid, and then "m" if it is such a root.
+ *	string may follow: the uid, and then "m" if it is such a root. A file with a stamp has
+ *	that string too, followed by "s" and the stamp.
  */
 struct node_record {
 	uint64_t parent;

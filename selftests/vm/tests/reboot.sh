@@ -1370,6 +1370,23 @@ test_file_on_fat() {
 		has_lines "$DIR/out" '1 2 3'
 }
 
+# sshfs numbers files in the order of their lookups. The second job's file is replaced in the boot.
+test_file_on_sshfs() {
+	local server=/usr/lib/openssh/sftp-server mount kept
+
+	command -v sshfs >/dev/null && [ -x $server ] || { echo "install sshfs and its server"; return 4; }
+	needs_disks && step_dirs && mount="sshfs -o 'allow_other,ssh_command=sh -c $server' x:$DIR.real $DIR" &&
+		on n1 sh -c "modprobe fuse; mkdir -m 777 $DIR.real && $mount && cd $DIR && touch a b c d &&
+			install -m 666 /dev/null out && install -m 666 /dev/null other" &&
+		kept=$(as n1 "$ctl" run -d --to n2 -- sh -c "exec >$DIR/out; $steps" "$STEP") &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c "exec >$DIR/other; $steps" "$STEP") &&
+		has_lines "$DIR/out" 1 && has_lines "$DIR/other" 1 &&
+		before_daemon "cd $DIR.real; rm other; echo new >other; chmod 666 other; cd; modprobe fuse; $mount" \
+			reboots n1 && allow_step 2 && allow_step 3 && GPID=$kept home_status 7 &&
+		has_lines "$DIR/out" '1 2 3' && home_status 7 && has_lines "$DIR/other" new &&
+		poll 30 on n1 umount "$DIR"
+}
+
 # test_bare_restore OPTION...
 test_bare_restore() {
 	works_in_mount_point "$@" && keep && put_down && poll 30 on n1 umount "$DIR" &&
@@ -1535,6 +1552,7 @@ reboot_tests() {
 	add -    "reboot: a bind mount that was made by hand" test_bind_mount
 	add slow "reboot: a saved job waits for its mount" test_bare_mount
 	add slow "reboot: an open file on FAT" test_file_on_fat
+	add slow "reboot: an open file on sshfs" test_file_on_sshfs
 	add slow "reboot: recover gives up a job that waits for its mount" test_bare_mount_given_up
 	add - "reboot: a restore refuses a bare mount point" test_bare_restore --pin
 	add - "reboot: the same with a checkpoint from a host" test_bare_restore --to n2
