@@ -318,20 +318,22 @@ test_unused_input() {
 builds() {
 	local begin=$SECONDS
 
-	LIMIT=$((900 * SLOW)) as n1 env PATH="${ctm_sh%/*}:/usr/bin:/bin" \
-		make -s -C "$top/tools" O="$1" "${@:2}" "$1/libcontinuum.a" >&2 &&
+	LIMIT=$((3600 * SLOW)) as n1 env PATH="${ctm_sh%/*}:/usr/bin:/bin" \
+		make -s -C "$top/tools" O="$1" CFLAGS=-O0 "${@:2}" "${BUILD_GOAL:-$1/libcontinuum.a}" >&2 &&
 		echo $((SECONDS - begin))
 }
 
-test_build() {
-	local stem=$SHARED/build.$count alone spread object before hosts
+objects_in() { on n1 sh -c 'cd "$0" && find . -name "*.o" | sort | xargs cksum' "$1"; }
 
-	alone=$(builds "$stem.alone" -j "${LAB_CPUS:-1}") && poll 60 is_idle || return
-	before=$(ctl n1 ps -a) && spread=$(builds "$stem.spread" -j6 SHELL=continuum-sh) || return
-	note "one node: $alone s, all: $spread s; the nodes share this machine's $(nproc) CPUs"
-	for object in "$(here "$stem.alone")"/obj/lib/*.o; do
-		cmp "$object" "${object/.alone/.spread}" || return
-	done
+# The output is on a disk that only the home has.
+test_build() {
+	local alone spread before hosts
+
+	needs_disks && step_dirs && alone=$(builds "$DIR/out" -j "${LAB_CPUS:-1}") &&
+		objects_in "$DIR/out" >"$work/alone" && on n1 rm -r "$DIR/out" && poll 60 is_idle || return
+	before=$(ctl n1 ps -a) && spread=$(builds "$DIR/out" -j6 SHELL=continuum-sh) &&
+		objects_in "$DIR/out" | diff "$work/alone" - || return
+	note "$(wc -l <"$work/alone") objects; one node: $alone s, all: $spread s; the nodes share $(nproc) CPUs"
 	mapfile -t hosts < <(ctl n1 ps -a | grep -vFwf <(cut -d ' ' -f 1 <<<"$before") |
 		awk -v column="$(head -n 1 <<<"$before" | xargs -n 1 | grep -nx HOST)" \
 			'{ print $(column + 0) }')
