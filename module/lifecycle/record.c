@@ -437,6 +437,19 @@ static int park(struct ctm_process *p, bool if_saved)
 	return 0;
 }
 
+static int stall(struct ctm_process *p, const struct ctm_home *arg)
+{
+	char why[CTM_PROBLEM_MAX];
+
+	if (copy_from_user(why, u64_to_user_ptr(arg->entries), sizeof(why)))
+		return -EFAULT;
+	spin_lock(&p->lock);
+	strscpy_pad(p->protection.problem, why, sizeof(why));
+	WRITE_ONCE(p->stalled, true);
+	spin_unlock(&p->lock);
+	return 0;
+}
+
 static int act_on_process(const struct ctm_home *arg)
 {
 	struct ctm_process *p = ctm_process_find(arg->gpid);
@@ -453,7 +466,7 @@ static int act_on_process(const struct ctm_home *arg)
 	else if (arg->op == CTM_HOME_GUARD)
 		WRITE_ONCE(p->lock_guard, arg->count);
 	else if (arg->op == CTM_HOME_STALLED)
-		WRITE_ONCE(p->stalled, true);
+		err = stall(p, arg);
 	else
 		ctm_exit_lost(p);
 	ctm_process_put(p);

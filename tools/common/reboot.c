@@ -185,3 +185,24 @@ int reboot_sync_job(__u64 gpid, char lost[PATH_MAX])
 {
 	return (gpid ? temporary_protect(gpid, lost) : 0) ?: reboot_sync_disks();
 }
+
+const char *reboot_skip_prefixes(const char *line, const char *image)
+{
+	static const char prefix[] = "continuumctl: ";
+	size_t length = strlen(image);
+
+	if (!strncmp(line, prefix, strlen(prefix)))
+		line += strlen(prefix);
+	return !strncmp(line, image, length) && !strncmp(line + length, ": ", 2) ? line + length + 2 : line;
+}
+
+void reboot_restore_cause(int messages, const char *image, char *cause, size_t room)
+{
+	char tail[8192], *last;
+	off_t start = lseek(messages, 0, SEEK_END) - (off_t)sizeof(tail);
+	ssize_t got = pread(messages, tail, sizeof(tail), start > 0 ? start : 0);
+
+	tail[got > 0 ? got - 1 : 0] = '\0';
+	last = strrchr(tail, '\n');
+	snprintf(cause, room, "%s", reboot_skip_prefixes(last ? last + 1 : tail, image));
+}

@@ -17,7 +17,7 @@
 #define PARK_DIR	STATE_DIR "/parked"	/* has their images, named by number */
 /* Gives their restores three descriptors, as "MEMFD RECEIVE SEND"; see saved_shares.h. */
 #define PARK_SHARES_VARIABLE	"CONTINUUM_PARK_SHARES"
-#define PARK_AWAITS_MOUNT	75	/* the exit status of such a restore that should be repeated later */
+#define PARK_STAYS_SAVED	75	/* the exit status of such a restore that should be repeated later */
 
 /**
  * reboot_losses_if() - find what one process would lose
@@ -69,6 +69,12 @@ void reboot_shared_offsets(int device, const struct ctm_info *p,
 
 /* Name the file that keeps the checkpoint of the job @name if that cannot be restored. */
 void reboot_kept_path(const char *name, char *path, size_t room);
+
+/* Store the last line that a restore of @image has written to @messages, without its prefixes. */
+void reboot_restore_cause(int messages, const char *image, char *cause, size_t room);
+
+/* Skip what such a @line has before the cause. */
+const char *reboot_skip_prefixes(const char *line, const char *image);
 
 /* Write all file systems on this node's own disks. Return 0 or -errno. */
 int reboot_sync_disks(void);

@@ -63,7 +63,7 @@
 #define RESTORE_TRIES	3
 #define RESTORE_PAUSE_S	10
 #define MOUNT_LOOK_MS	2000
-#define MOUNT_PAUSE_MS	(5 * 60000)	/* an automount that has failed needs another attempt */
+#define PAUSE_MAX_MS	(2 * 60000)	/* between the attempts for a job that stays saved */
 #define SHARE_QUEUE_BYTES (16 << 20)
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
@@ -96,33 +96,35 @@ static void repeat_turns(void)
 		tried.count = 0;
 }
 
-/* The jobs that are still saved after a start wait for their file systems. */
+/* The jobs that are still saved after a start wait for a mount, a file or another repair. */
 static struct {
 	struct timer timer;
-	struct pollfd table;	/* reports a change since the last attempt */
-	uint64_t until, next;
-} mounts;
+	struct pollfd mounts;	/* reports a change since the last attempt */
+	uint64_t until, next, pause_ms;
+} retry = { .pause_ms = RESTORE_PAUSE_S * 1000 };
 
-static void look_at_mounts(struct timer *timer)
+static void consider_retry(struct timer *timer)
 {
 	uint64_t now = loop_now_ms();
 
-	if (now < mounts.next && now < mounts.until && poll(&mounts.table, 1, 0) <= 0)
+	if (now < retry.next && now < retry.until && poll(&retry.mounts, 1, 0) <= 0)
 		timer_set(timer, MOUNT_LOOK_MS);
 	else
 		park_restore_all(configuration);
 }
 
-static void await_mounts(void)
+/* Each attempt reads the whole image, so they become rarer. */
+static void plan_retry(void)
 {
-	mounts.next = loop_now_ms() + MOUNT_PAUSE_MS;
-	mounts.timer.expired = look_at_mounts;
-	timer_set(&mounts.timer, RESTORE_PAUSE_S * 1000);
+	retry.next = loop_now_ms() + retry.pause_ms;
+	retry.pause_ms += retry.pause_ms < PAUSE_MAX_MS ? RESTORE_PAUSE_S * 1000 : 0;
+	retry.timer.expired = consider_retry;
+	timer_set(&retry.timer, RESTORE_PAUSE_S * 1000);
 }
 
 void park_end_restores(void)
 {
-	timer_cancel(&mounts.timer);
+	timer_cancel(&retry.timer);
 }
 
 void park_reaped(pid_t pid, int status)
@@ -130,8 +132,8 @@ void park_reaped(pid_t pid, int status)
 	if (pid != worker)
 		return;
 	worker = 0;
-	if (WIFEXITED(status) && WEXITSTATUS(status) == PARK_AWAITS_MOUNT)
-		await_mounts();
+	if (WIFEXITED(status) && WEXITSTATUS(status) == PARK_STAYS_SAVED)
+		plan_retry();
 	else if (status && status != SIGALRM)
 		repeat_turns();
 }
@@ -227,7 +229,7 @@ static int await_ctl(pid_t pid, uid_t uid)
 	close(end.fd);
 	if (waitpid(pid, &status, 0) != pid || !WIFEXITED(status))
 		return -EINTR;
-	return WEXITSTATUS(status) == PARK_AWAITS_MOUNT ? -ENOMEDIUM : status ? -EIO : 0;
+	return WEXITSTATUS(status) == PARK_STAYS_SAVED ? -EINPROGRESS : status ? -EIO : 0;
 }
 
 static int first_ctl = -1;	/* continuumctl as it was at the daemon's start */
@@ -266,10 +268,10 @@ static bool find_replaced_ctl(char path[PATH_MAX])
 }
 
 /*
- * Run continuumctl, which logs its own errors.  Return 0, -EINTR if it was killed, -ENOMEDIUM if a
- * restore waits for a mount, or -EIO.
+ * Run continuumctl with @errors as its standard error.  Return 0, -EINTR if it was killed,
+ * -EINPROGRESS if a restore may succeed later, or -EIO.
  */
-static int run_ctl(uid_t uid, const char *const *words)
+static int run_ctl(uid_t uid, int errors, const char *const *words)
 {
 	char path[PATH_MAX] = "", *const *arguments = (char *const *)words;
 	bool found = find_replaced_ctl(path) || find_own_ctl(path);
@@ -278,6 +280,7 @@ static int run_ctl(uid_t uid, const char *const *words)
 	if (pid)
 		return pid > 0 ? await_ctl(pid, uid) : -EIO;
 	dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
+	dup2(errors, STDERR_FILENO);
 	if (found)
 		execv(path, arguments);
 	execvp("continuumctl", arguments);
@@ -524,7 +527,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	parked_offsets_note(device, p);
 	if (!list_files(p->gpid))
 		return -EIO;
-	error = run_ctl(p->uid, (const char *[]){ "continuumctl", "checkpoint", name,
+	error = run_ctl(p->uid, STDERR_FILENO, (const char *[]){ "continuumctl", "checkpoint", name,
 			image_path(p->gpid, "", path), "--skip-temporary", NULL });
 	if (error == -EINTR)
 		remove_unfinished(p->gpid);
@@ -1237,7 +1240,24 @@ static int offer_locks(int device, __u64 gpid, char why[LOCK_GUARD_WHY_MAX])
 	return guard > 0 ? rehome_call(device, &arg) : guard;
 }
 
-/* Return 0, -ESTALE with the cause in @why if no attempt can succeed, or another error. */
+/* Return the result of run_ctl().  The messages of the restore go to the log. */
+static int run_restore(uid_t uid, const char *image, bool suspended, char why[LOCK_GUARD_WHY_MAX])
+{
+	int messages = memfd_create("messages", MFD_CLOEXEC);
+	/* The process has not run since, so what its logs have gained is the output of others. */
+	int error = run_ctl(uid, messages, (const char *[]){ "continuumctl", "restore", "-d", image,
+			    "--keep-output", suspended ? "--suspended" : NULL, NULL });
+	off_t size = lseek(messages, 0, SEEK_END);
+
+	if (size > 0 && !lseek(messages, 0, SEEK_SET))
+		copy_full(STDERR_FILENO, messages, (uint64_t)size);
+	if (error == -EINPROGRESS)
+		reboot_restore_cause(messages, image, why, LOCK_GUARD_WHY_MAX);
+	close(messages);
+	return error;
+}
+
+/* Return 0, -ESTALE if no attempt can succeed, or another error.  @why may have the cause. */
 static int try_restore(int device, __u64 gpid, const char *image, bool suspended,
 		       char why[LOCK_GUARD_WHY_MAX])
 {
@@ -1258,9 +1278,17 @@ static int try_restore(int device, __u64 gpid, const char *image, bool suspended
 	if (error)
 		return error == -EBUSY ? -ESTALE : error;
 	record_load_journal(device, gpid);
-	/* The process has not run since, so what its logs have gained is the output of others. */
-	return run_ctl(info.uid, (const char *[]){ "continuumctl", "restore", "-d", image,
-		       "--keep-output", suspended ? "--suspended" : NULL, NULL });
+	return run_restore(info.uid, image, suspended, why);
+}
+
+/* "ps" shows the cause to the user, who cannot read the log. */
+static void report_stalled(int device, __u64 gpid, const char *why)
+{
+	char text[CTM_PROBLEM_MAX] = "";
+	struct ctm_home arg = { .op = CTM_HOME_STALLED, .gpid = gpid, .entries = (uintptr_t)text };
+
+	memcpy(text, why, strnlen(why, sizeof(text) - 1));
+	rehome_call(device, &arg);
 }
 
 /* The checkpoint stays root's: it may have the memory of a member that its user may not trace. */
@@ -1276,7 +1304,7 @@ static void give_up(int device, __u64 gpid, const char *why)
 
 /*
  * If it fails and the image is still in PARK_DIR, the process has not run.  Return true if it waits
- * for a mount.
+ * for a repair.
  */
 static bool restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
@@ -1298,7 +1326,7 @@ static bool restore_one(const struct config *config, int device, __u64 gpid, boo
 		log_info("process %s is restored", name);
 		return false;
 	}
-	waits = error == -ENOMEDIUM && loop_now_ms() < mounts.until;
+	waits = error == -EINPROGRESS && loop_now_ms() < retry.until;
 	/* A restore needs the daemon.  The next one tries again. */
 	again = error != -ESTALE && (waits || is_orphan() || !last_try);
 	if (again && is_parked(device, gpid, &info) && !rename(kept, path)) {
@@ -1306,9 +1334,9 @@ static bool restore_one(const struct config *config, int device, __u64 gpid, boo
 			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
 		sync_images();
 		if (waits)
-			record_act(device, CTM_HOME_STALLED, gpid);
+			report_stalled(device, gpid, why);
 		log_warning("process %s stays saved %s%s%s", name, !waits ? "for another attempt" :
-			    "until its file system is mounted (continuumctl recover gives it up)",
+			    "until it can be restored (continuumctl recover gives it up)",
 			    why[0] ? ": " : "", why);
 		return waits;
 	}
@@ -1357,7 +1385,7 @@ static __u64 gpid_of(const struct config *config, const struct dirent *image)
 	return CTM_GPID_NODE(number) ? number : CTM_GPID(node_id(config), number);
 }
 
-/* Return true if an image is left, other than those that are @waiting for a mount. */
+/* Return true if an image is left, other than those that are @waiting for a repair. */
 static bool restore_each(int device, struct dirent **images, int count, bool last_try,
 			 struct list *waiting)
 {
@@ -1401,7 +1429,7 @@ static int restore_patiently(int device, struct dirent **images, int count)
 	offer_share_queue();
 	while (restore_each(device, images, count, tries == 1, &waiting) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
-	return waiting.count ? PARK_AWAITS_MOUNT : 0;
+	return waiting.count ? PARK_STAYS_SAVED : 0;
 }
 
 static void restore_later(struct timer *timer)
@@ -1429,9 +1457,9 @@ void park_restore_all(const struct config *config)
 	owners = count > 0 ? calloc((size_t)count + 1, sizeof(*owners)) : NULL;
 	for (int i = 0, found = 0; owners && i < count; i++)
 		found += database_find_owner(gpid_of(config, images[i]), &owners[found]);
-	if (owners && !mounts.until) {
-		mounts.table = (struct pollfd){ open("/proc/self/mounts", O_RDONLY | O_CLOEXEC), POLLPRI, 0 };
-		mounts.until = loop_now_ms() + config->home_timeout * 1000ull;
+	if (owners && !retry.until) {
+		retry.mounts = (struct pollfd){ open("/proc/self/mounts", O_RDONLY | O_CLOEXEC), POLLPRI, 0 };
+		retry.until = loop_now_ms() + config->home_timeout * 1000ull;
 	}
 	if (owners && (device = start_worker()) >= 0)
 		_exit(restore_patiently(device, images, count));

@@ -34,7 +34,6 @@
 #define RETRY_MS	2000
 #define LOOK_MS		100
 #define NOTES_MAX	8
-#define PREFIX		"continuumctl: "
 
 static struct storage store;
 static struct state state;
@@ -165,15 +164,6 @@ static int revive_files(void)
 	return 0;
 }
 
-static const char *without_prefix(const char *line)
-{
-	size_t length = strlen(path);
-
-	if (!strncmp(line, PREFIX, strlen(PREFIX)))
-		line += strlen(PREFIX);
-	return !strncmp(line, path, length) && line[length] == ':' ? line + length + 2 : line;
-}
-
 static bool may_pass(int error)
 {
 	return error == ENOMEM || error == ENOSPC || error == EAGAIN || error == EBUSY ||
@@ -188,8 +178,7 @@ static int restore(void)
 {
 	int said = memfd_create("notes", MFD_CLOEXEC), status = 0;
 	pid_t pid = said < 0 ? -1 : fork();
-	char tail[8192], *last;
-	ssize_t got;
+	char cause[sizeof(job.why)];
 
 	if (!pid) {
 		dup2(said, STDERR_FILENO);
@@ -205,13 +194,9 @@ static int restore(void)
 		notes = fdopen(said, "r");
 		return 0;
 	}
-	got = lseek(said, 0, SEEK_END) - (off_t)sizeof(tail);
-	got = pread(said, tail, sizeof(tail), got > 0 ? got : 0);
-	tail[got > 0 ? got - 1 : 0] = '\0';
+	reboot_restore_cause(said, path, cause, sizeof(cause));
 	close(said);
-	last = strrchr(tail, '\n');
-	return job_fail(may_pass(WEXITSTATUS(status)) ? -EAGAIN : -EINVAL, "%s",
-			without_prefix(last ? last + 1 : tail));
+	return job_fail(may_pass(WEXITSTATUS(status)) ? -EAGAIN : -EINVAL, "%s", cause);
 }
 
 /* Events are few. Routine notes come in the middle, so those go only to the log. */
@@ -228,9 +213,9 @@ static void tell_notes(void)
 		line[strcspn(line, "\n")] = '\0';
 		text_clean(line);
 		if (i < NOTES_MAX || count - i <= NOTES_MAX)
-			job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
+			job_tell(CTM_PROTECT_NOTE, "%s", reboot_skip_prefixes(line, path));
 		else
-			log_info("process %s: %s", job.name, without_prefix(line));
+			log_info("process %s: %s", job.name, reboot_skip_prefixes(line, path));
 	}
 	if (count > 2 * NOTES_MAX)
 		job_tell(CTM_PROTECT_NOTE, "%u more notes are in the log of continuumd on %s",

@@ -2122,7 +2122,7 @@ struct ctm_deputy {
  * @restarts: the number of hosts that it has lost in quick succession
  * @flags: CTM_PROTECTION_*
  * @block: with CTM_PROTECTION_IN_BLOCKS, the name of the block that lists its checkpoints
- * @problem: why the last attempt to make a checkpoint, or to restart it, has failed; or ""
+ * @problem: why the last attempt to make or to restore a checkpoint has failed; or ""
  */
 struct ctm_protection {
 	__u64 id;
@@ -2305,8 +2305,9 @@ struct ctm_arbiter {
  *                  process @gpid. Its restorer may take them with CTM_IOC_TAKE_LOCK.
  * @CTM_HOME_SAVING: set the enum ctm_saving of @gpid to @count. It lasts until the caller exits or
  *                   the process leaves this node.
- * @CTM_HOME_STALLED: the restore of the parked process @gpid may take long. CTM_IOC_RECOVER can
- *                    give it up from now on.
+ * @CTM_HOME_STALLED: the restore of the parked process @gpid has failed, and will be repeated.
+ *                    @entries has the cause, in CTM_PROBLEM_MAX bytes. CTM_IOC_RECOVER can give
+ *                    the process up from now on.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to

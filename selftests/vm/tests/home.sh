@@ -220,6 +220,11 @@ home_restarts() {
 
 test_home_parks_reboot() { needs_disks && home_parks reboots n1; }
 
+ps_has() { as n1 "$ctl" ps | grep -E "$1"; }
+
+# stays_saved CAUSE: the restore of $GPID has failed, and its user can see why.
+stays_saved() { poll 120 ps_has "^! $GPID stays saved.*$1" || { as n1 "$ctl" ps -a; return 1; }; }
+
 # The directory of a parked job's file is there only after the first attempt, like a late mount.
 test_home_parks_late_file() {
 	local dir=/local/late.$count
@@ -228,7 +233,7 @@ test_home_parks_late_file() {
 	GPID=$(as n1 "$ctl" run -d --pin -- bash -c 'mkdir "$0"; exec 3>"$0/out"; trap "exit 7" USR1
 		echo ready >&3; sleep 1000 & wait' "$dir") && says "$dir/out" ^ready && home_stops &&
 		on n1 mv "$dir" "$dir.away" || return
-	on n1 sh -c 'until grep -q "$1 .*\(another attempt\|not restored\)" "$2"; do sleep 0.2; done
+	on n1 sh -c 'until grep -q "$1 .*\(stays saved\|not restored\)" "$2"; do sleep 0.2; done
 		mv "$0.away" "$0"' "$dir" "$GPID" /var/log/continuum/continuumd.log &
 	ctl n1 up && wait $! && all_alive && home_finds "n1 running" && home_ends
 }
@@ -243,7 +248,8 @@ test_home_parks_files() {
 		GPID=$(as n1 "$ctl" run -d --pin -- bash -c "$job" "/local/gone.$count") &&
 		says "$kept" '^2$' && says "/local/gone.$count" '^2$' && home_stops &&
 		on n1 rm "/local/gone.$count" && reboots n1 || return
-	home_status 125 && home_logged "gone.$count" && home_logged "$GPID is not restored" &&
+	stays_saved "gone.$count" && as n1 "$ctl" recover "$GPID" && home_status 125 &&
+		poll 90 home_logged "$GPID is not restored" &&
 		ctl n1 image "/var/lib/continuum/$GPID.checkpoint" >/dev/null &&
 		fails as n1 cat "/var/lib/continuum/$GPID.checkpoint" || return
 	GPID=$whole
@@ -251,14 +257,16 @@ test_home_parks_files() {
 		home_whole "$work/all"
 }
 
-# The user sets the output of a saved job aside, and makes another file of that name.
+# The user sets the output of a saved job aside, and makes another file of that name, for a while.
 test_home_parks_replaced() {
 	local out=/local/replaced.$count
 
 	needs_disks && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec >"$0"; while echo job; do sleep 0.5; done' "$out") &&
 		says "$out" job && home_stops && as n1 sh -c 'mv $0 $0.old; seq 10000 >$0' "$out" &&
-		ctl n1 up && all_alive && home_status 125 && home_logged "$out has been replaced" &&
-		on n1 sh -c 'seq 10000 | cmp - $0' "$out"
+		ctl n1 up && all_alive && stays_saved "$out has been replaced" &&
+		as n1 sh -c 'seq 10000 | cmp - $0 && mv $0.old $0' "$out" && home_finds "n1 running" &&
+		! ps_has '^!' && as n1 sh -c 'size=$(wc -c <$0); until [ $(wc -c <$0) -gt $size ]; do sleep 0.2; done
+			! grep -v job $0' "$out" && put_down
 }
 
 # Two jobs that a loop has started share the offset of its output, and are parked.

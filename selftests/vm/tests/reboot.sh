@@ -751,7 +751,8 @@ test_reboot_listing() {
 	step_dirs && lists_in_tmp 9 --to n2 && small=$GPID && lists_in_tmp 400 --to n2 && large=$GPID &&
 		lists_in_tmp 400 --pin && parked=$GPID && lists_in_tmp 9 --pin && reboots n1 && allow_step 2 || return
 	for GPID in "$GPID" "$small"; do home_status 0 && becomes 10 'ready 9 9' logged_lines || return; done
-	GPID=$large home_status 135 && GPID=$parked home_status 125 && home_logged 'has read a part of /tmp/list'
+	GPID=$large home_status 135 && GPID=$parked && stays_saved 'has read a part of /tmp/list' &&
+		as n1 "$ctl" recover "$GPID" && home_status 125
 }
 
 # holds_directory PATH OPTION...: the job has PATH and /tmp open, and lists PATH at step 2.

@@ -33,6 +33,12 @@ static bool has_checkpoint(const struct ctm_info *p)
 	return p->saved_ns && p->state != CTM_STATE_ENDED;
 }
 
+/* A stop has saved it to disk, and its restore has failed. */
+static bool stays_saved(const struct ctm_info *p)
+{
+	return p->problem[0] && p->state == CTM_STATE_SUSPENDED && !p->pid;
+}
+
 static void add_protection(struct json_object *object, const struct ctm_info *p)
 {
 	json_add_number(object, "protect_ms", p->protect_ms);
@@ -68,6 +74,8 @@ static struct json_object *to_json(const struct ctm_info *p, struct tree_source 
 	json_add_number(object, "cpu_ms", p->cpu_ns / 1000000);
 	json_add_number(object, "rss_kib", p->rss / 1024);
 	add_protection(object, p);
+	if (stays_saved(p))
+		json_add_text(object, "restore_problem", p->problem);
 	if (trees) {
 		tree_fetch(trees, p, &tree);
 		tree_json(object, &tree);
@@ -199,7 +207,10 @@ static void print_text(const struct ctm_info *processes, size_t count, struct tr
 	}
 	table_print(&table);
 	for (const struct ctm_info *p = processes; p < processes + count; p++)
-		if (p->problem[0])
+		if (stays_saved(p))
+			printf("! %s stays saved until it can be restored; recover gives it up: %s\n",
+			       gpid_text(p, text), p->problem);
+		else if (p->problem[0])
 			printf("! %s%s: %s\n", gpid_text(p, text),
 			       p->state == CTM_STATE_ENDED || p->state == CTM_STATE_LIMBO ? "" :
 			       " is unprotected", p->problem);

@@ -1116,13 +1116,10 @@ static int check_guard(struct restoring *r)
 	return failed(-EAGAIN, "its home has lost touch with the arbiter during the restart");
 }
 
-/* Parked jobs that share an open file get it back only if they are restored together. */
 static int check_mounts(struct restoring *r)
 {
 	r->error = r->force ? 0 : saved_mounts_check(&r->saved, is_at_home(r));
-	if (!r->error)
-		return DONE;
-	return r->parked && r->detach && !r->shares_offset ? PARK_AWAITS_MOUNT : RUN_FAILED;
+	return r->error ? RUN_FAILED : DONE;
 }
 
 static int restore(struct restoring *r)
@@ -1209,7 +1206,8 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	free(r->sends_contents);
 	free(r->first_fd);
 	free(r->buffer);
-	return status;
+	/* Parked jobs that share an open file get it back only if they are restored together. */
+	return status && r->parked && r->detach && !r->shares_offset ? PARK_STAYS_SAVED : status;
 }
 
 int restore_batch_job(const char *path, const char *journal, enum later_output output, bool force,

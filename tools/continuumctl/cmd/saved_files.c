@@ -1197,7 +1197,8 @@ static int check_size(struct saved_file *f, enum later_output how)
 		  !is_successor(f, fd);
 	close(fd);
 	if (replaced && (uint64_t)st.st_size >= f->rec->size) {
-		fail(-ESTALE, SAVED_REPLACED, f->name);
+		fail(-ESTALE, f->verified ? "%s has been replaced: put the old file back" : SAVED_REPLACED,
+		     f->name);
 		return -ESTALE;
 	}
 	if ((uint64_t)st.st_size >= f->rec->size) {
