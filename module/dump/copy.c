@@ -29,8 +29,7 @@ bool ctm_may_read_mapped(struct ctm_dump *c, const struct file *f)
 	return inode->i_mode & (uid_eq(inode->i_uid, task_uid(c->leader)) ? 0400 : 0004);
 }
 
-/* A file server may have dropped the parts that are not mapped. */
-static bool has_server(const struct file *f)
+bool ctm_has_file_server(const struct file *f)
 {
 	const struct super_block *sb = file_inode(f)->i_sb;
 
@@ -47,6 +46,7 @@ static bool is_worth_sending(const struct ctm_files *t, const struct ctm_area *a
 	       ctm_is_program(t, a->file);
 }
 
+/* A file server may have dropped the parts that are not mapped. */
 static bool may_add(const struct ctm_files *t, const struct ctm_area *a)
 {
 	const struct file *f = a->file;
@@ -55,7 +55,7 @@ static bool may_add(const struct ctm_files *t, const struct ctm_area *a)
 
 	return S_ISREG(file_inode(f)->i_mode) && !(f->f_flags & O_DIRECT) && t->n < CTM_FILES_MAX &&
 	       t->copied_bytes + i_size_read(file_inode(f)) <= room &&
-	       (t->checkpoint || is_worth_sending(t, a)) && !has_server(f) &&
+	       (t->checkpoint || is_worth_sending(t, a)) && !ctm_has_file_server(f) &&
 	       ctm_members_are_equals(t) && ctm_may_read_mapped(t->c, f);
 }
 

@@ -879,6 +879,7 @@ loff_t ctm_dir_position(const struct file *f);
 
 /* ---- view.c ---- */
 bool ctm_in_view(const struct file *f);		/* is it a file of a view on this host? */
+bool ctm_has_file_server(const struct file *f);	/* other than that of a view */
 /**
  * ctm_view_serves() - check whether the next remote host would get a file through the view
  * @t: file table

@@ -282,11 +282,10 @@ static int put_contents(struct ctm_dump *c, const struct ctm_open *o, loff_t fro
 /* A file server may give root no rights. */
 int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
 {
-	const struct super_block *sb = file_inode(o->file)->i_sb;
 	const struct cred *own;
 	int err;
 
-	if (!ctm_fs_shared(sb) && (sb->s_magic != FUSE_SUPER_MAGIC || ctm_in_view(o->file)))
+	if (!ctm_has_file_server(o->file))
 		return put_contents(c, o, from);
 	own = override_creds(o->file->f_cred);
 	err = put_contents(c, o, from);
