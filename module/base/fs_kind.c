@@ -46,6 +46,11 @@ bool ctm_fs_disk(const struct super_block *sb)
 	return (ctm_fs_local(sb) && sb->s_magic != TMPFS_MAGIC) || !strcmp(sb->s_type->name, "zfs");
 }
 
+bool ctm_overlay_counts(const struct file *f)
+{
+	return file_inode(f)->i_sb->s_magic == OVERLAYFS_SUPER_MAGIC && f->f_pos <= U32_MAX;
+}
+
 bool ctm_fs_users(const struct super_block *sb)
 {
 	return sb->s_magic == FUSE_SUPER_MAGIC || sb->s_user_ns != &init_user_ns;

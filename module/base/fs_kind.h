@@ -18,6 +18,8 @@ bool ctm_fs_holds_files(const struct super_block *sb);
 bool ctm_fs_channels(const struct super_block *sb);
 bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by the kernel */
 bool ctm_fs_disk(const struct super_block *sb);	/* local, and outlasts a boot */
+/* Is it a directory of an overlay whose position may be a count of entries, and not a hash? */
+bool ctm_overlay_counts(const struct file *f);
 /**
  * ctm_fs_users() - check whether a user may control a file system
  * @sb: super block

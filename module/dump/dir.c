@@ -11,6 +11,7 @@
 #include <linux/fs.h>
 #include <linux/timekeeping.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "core/fs_magic.h"
 #include "dump/internal.h"
@@ -78,6 +79,14 @@ static bool note_name(struct dir_context *ctx, const char *name, int len, loff_t
 	if (s->moved)
 		s->name[s->count++] = ctm_name_hash(name, len);
 	return s->moved;
+}
+
+static bool peek_name(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+		      unsigned int type)
+{
+	note_name(ctx, name, len, pos, ino, type);
+	container_of(ctx, struct name_search, ctx)->moved = false;
+	return false;
 }
 
 static bool skip_others(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
@@ -177,6 +186,27 @@ static const char *find_position(struct ctm_open *o, bool smb)
 	       in_part;
 }
 
+/* An overlay counts too. It cannot go back on a tmpfs, so this looks only at the next entry. */
+static const char *find_on_overlay(struct ctm_open *o)
+{
+	const struct cred *own = override_creds(o->file->f_cred);
+	struct file *f = dentry_open(&o->file->f_path, O_RDONLY | O_DIRECTORY | O_LARGEFILE,
+				     o->file->f_cred);
+	struct name_search s = { };
+	int err = PTR_ERR_OR_ZERO(f) ?: read_entries(o->file, &s, peek_name, o->file->f_pos, 0) ?:
+		  read_entries(f, &s, skip_others, 0, SEARCH_TIME);
+
+	if (!err && s.found >= 0) {
+		o->shift = (u64)f->f_pos - o->file->f_pos;
+		o->next_name = s.name[0];
+		o->names_before = s.passed;
+	}
+	if (!IS_ERR(f))
+		fput(f);
+	revert_creds(own);
+	return o->next_name ? NULL : "a directory whose next entry cannot be found (try again)";
+}
+
 /*
  * SMB counts too, but reading ahead makes it start a new list, and the job would skip entries. So
  * the position holds only if the directory has not changed since the job can have opened it.
@@ -218,6 +248,8 @@ static const char *obstacle(const struct ctm_files *t, struct ctm_open *o)
 	if (ctm_fs_local(sb)) {
 		left = ctm_dir_unread(o->file);
 		o->at_end = !left;
+		if (left > 0 && (t->checkpoint || t->fork) && ctm_overlay_counts(o->file))
+			return find_on_overlay(o);
 		return left == -ENOMEM || left == -EINTR ||
 		       (left > 0 && !t->checkpoint && !t->fork) ? in_part : NULL;
 	}

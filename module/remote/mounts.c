@@ -13,6 +13,7 @@
 #include <linux/pid_namespace.h>
 #include <linux/slab.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "core/image.h"
 #include "process/deadline.h"
@@ -166,18 +167,21 @@ static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_
 	return false;
 }
 
-/* SMB and many FUSE servers count entries, of a list that they make for each open file. */
+/*
+ * SMB, overlayfs and many FUSE servers count entries, of a list that they make for each open file.
+ * An overlay may also pass the position to a file of its own, so only a seek can set it.
+ */
 static bool has_same_place(struct file *new, struct file *old)
 {
 	struct dir_probe was = { .ctx.actor = note_entry }, is = was;
 	bool lists = S_ISDIR(file_inode(old)->i_mode) && old->f_pos && !(new->f_mode & FMODE_PATH);
 	int kind = lists ? ctm_homefs_kind(old) : 0;
 
-	if (kind != CTM_HOMEFS_FUSE)
+	if (kind != CTM_HOMEFS_FUSE && !(lists && ctm_overlay_counts(old)))
 		return !kind;		/* a look ahead would make SMB start a new list */
-	new->f_pos = old->f_pos;
-	return !ctm_dir_iterate(old, &was.ctx) && !ctm_dir_iterate(new, &is.ctx) &&
-	       was.name == is.name;
+	return !ctm_dir_iterate(old, &was.ctx) &&
+	       vfs_llseek(new, old->f_pos, SEEK_SET) == old->f_pos &&
+	       !ctm_dir_iterate(new, &is.ctx) && was.name == is.name;
 }
 
 struct file *ctm_home_remount(struct file *f, unsigned int flags)

@@ -986,9 +986,10 @@ static __u64 dir_position(struct restore *r, int fd, const struct ctm_rec_file *
 }
 
 /*
- * SMB and many FUSE servers number the entries of a directory when it is first read. That must be
- * now, before the process removes the entries that it has in its buffer. This call takes none.
+ * SMB, overlayfs and many FUSE servers number the entries of a directory when it is first read. That
+ * must be now, before the process removes the entries that it has in its buffer. This call takes none.
  * SMB must not get beyond the batch that the process has had, or it would start again after a change.
+ * If the first read on ext4 is at the end, the directory stays empty after rewinddir(3).
  */
 static void pin_position(struct restore *r, int fd, __u64 pos)
 {
@@ -997,11 +998,12 @@ static void pin_position(struct restore *r, int fd, __u64 pos)
 
 	if (SYS(fstatfs, fd, &fs))
 		return;
-	if (ctm_magic_is_smb(fs.f_type)) {
+	if (ctm_magic_is_smb(fs.f_type) ||
+	    (pos == __INT64_MAX__ && (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == OVERLAYFS_SUPER_MAGIC))) {
 		SYS(lseek, fd, pos - 1, 0);
 		SYS(getdents64, fd, &none, sizeof(none));
 		restore_must(r, SYS(lseek, fd, pos, 0), "position in a directory");
-	} else if (r->host < 0 && fs.f_type == FUSE_SUPER_MAGIC) {
+	} else if ((r->host < 0 && fs.f_type == FUSE_SUPER_MAGIC) || fs.f_type == OVERLAYFS_SUPER_MAGIC) {
 		SYS(getdents64, fd, &none, sizeof(none));
 	}
 }
@@ -1019,7 +1021,7 @@ static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_f
 	pos = lists ? dir_position(r, fd, rec) : rec->pos;
 	if (pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
 		restore_must(r, SYS(lseek, fd, pos, 0), "file %u %s: position", rec->id, rec->path);
-	if (pos && lists)
+	if ((pos && lists) || (pos == __INT64_MAX__ && (rec->mode & S_IFMT) == S_IFDIR))
 		pin_position(r, fd, pos);
 }
 

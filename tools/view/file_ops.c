@@ -508,7 +508,8 @@ static long list_entries(struct file *file, int fd, off_t offset, size_t room)
 {
 	long got = (long)take_unread(file, offset, room);
 
-	if (got)
+	/* If the first read on ext4 is at the end, the directory stays empty after a rewind. */
+	if (got || offset == INT64_MAX)
 		return got;
 	seek_directory(file, fd, offset);
 	got = checked(getdents64(fd, buffer, room));

@@ -635,6 +635,39 @@ static void sync_file(struct file *file, int fd)
 	}
 }
 
+/* An overlay, and many FUSE servers, count the entries of a list that they make for each open file. */
+static bool counts_entries(int fd)
+{
+	struct statfs fs;
+
+	return !fstatfs(fd, &fs) && (fs.f_type == FUSE_SUPER_MAGIC || fs.f_type == OVERLAYFS_SUPER_MAGIC);
+}
+
+/* Does a new list have the entry @next at the position @at? */
+static bool keeps_place(int fd, off_t at, const struct dirent64 *next)
+{
+	int fresh = open(fd_path(fd), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	struct dirent64 found;
+	bool same = lseek(fresh, at, SEEK_SET) == at && getdents64(fresh, &found, sizeof(found)) > 0 &&
+		    !strcmp(found.d_name, next->d_name);
+
+	close(fresh);
+	return same;
+}
+
+static void note_place(struct file *file, int fd, off_t at)
+{
+	struct dirent64 next;
+	ssize_t got = getdents64(fd, &next, sizeof(next));
+
+	if (!got)
+		file->record.listing = LISTING_AT_END(at);
+	else if (got > 0 && keeps_place(fd, at, &next))
+		file->record.kind |= FILE_PLACE_HOLDS;
+	lseek(fd, at, SEEK_SET);
+	report_file(file);
+}
+
 /* On ext4, a position is the hash of a name, so it fits a directory that was made again. */
 static void note_listing(struct file *file)
 {
@@ -650,6 +683,8 @@ static void note_listing(struct file *file)
 		if (file->record.listing == LISTING_IN_PART)
 			lseek(fd, at, SEEK_SET);
 		report_file(file);
+	} else if (at > 0 && at <= UINT32_MAX && counts_entries(fd)) {
+		note_place(file, fd, at);
 	}
 	close(fd);
 }
@@ -657,10 +692,11 @@ static void note_listing(struct file *file)
 /* The host's kernel drops what does not fit a small buffer, so it may ask for an earlier offset. */
 int file_check_listing(struct file *file, off_t offset)
 {
-	if (!file->record.listing)
+	if (!file->record.listing && !(file->lost_place && offset <= UINT32_MAX))
 		return 0;
 	if (!offset) {
 		file->record.listing = 0;
+		file->lost_place = false;
 		report_file(file);
 		return 0;
 	}
@@ -784,7 +820,14 @@ static const char *reopen_file(struct file *file)
 		return "its locks ended when its home went down";
 	if (file->record.dirty_boot && file->record.dirty_boot != server.boot)
 		return "data that was written to it may have been lost when its home crashed";
-	return put_again(file, node_open(file->node, flags));
+	fd = node_open(file->node, flags);
+	if (S_ISDIR(file->node->mode) && counts_entries(fd)) {
+		file->lost_place = !(file->record.kind & FILE_PLACE_HOLDS);
+		/* The list is made now, before the job removes the entries that it has read. */
+		if (!file->lost_place)
+			getdents64(fd, &(struct dirent64){ 0 }, 1);
+	}
+	return put_again(file, fd);
 }
 
 /* Return since when no server has written for the job. The clock may be wrong after a boot. */
@@ -833,6 +876,7 @@ bool files_reopen(uint64_t last_boot)
 		lost = file->record.table == server.table_id ? keep_file(file) : reopen_file(file);
 		if (file->record.table == server.table_id)	/* there was no reboot after all */
 			file->record.listing = 0;
+		file->record.kind &= (uint8_t)~FILE_PLACE_HOLDS;
 		kept_release(file->node);
 		if (lost) {
 			const char *name = file->node->name;

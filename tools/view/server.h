@@ -122,6 +122,7 @@ struct node {
  * @written: number of the last write to it
  * @listed: for a directory, the last result of getdents64(2), or NULL
  * @listed_size: its bytes
+ * @lost_place: it counts its entries, and may count differently since it was opened again
  */
 struct file {
 	struct map_entry by_id;
@@ -131,6 +132,7 @@ struct file {
 	uint64_t written;
 	char *listed;
 	size_t listed_size;
+	bool lost_place;
 };
 
 /**

@@ -157,7 +157,8 @@ struct node_record {
  * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
  * @flags: of open(2)
  * @noexec: 1 if it was opened on a noexec mount
- * @kind: CTM_HOMEFS_FUSE or CTM_HOMEFS_SMB, shifted right by FILE_KIND_SHIFT, or 0
+ * @kind: CTM_HOMEFS_FUSE or CTM_HOMEFS_SMB, shifted right by FILE_KIND_SHIFT, or 0; and
+ *	FILE_PLACE_HOLDS
  * @listing: 0, or LISTING_*: how far the job had read a temporary directory when its home went down
  */
 struct file_record {
@@ -173,6 +174,7 @@ struct file_record {
 };
 
 #define FILE_KIND_SHIFT		8
+#define FILE_PLACE_HOLDS	1	/* when home went down, a new list had the same positions */
 
 /* A tmpfs gets its directories back in another order, so only the two ends keep their meaning. */
 #define LISTING_IN_PART		1

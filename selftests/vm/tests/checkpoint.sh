@@ -624,6 +624,39 @@ test_listing_comes_home() {
 		becomes 1 'ready 0' logged_lines
 }
 
+# on_overlay upper|merged|tmpfs TEST...: run a test with $DIR on an overlay. With "merged", both
+# layers have that directory.
+on_overlay() {
+	local layers
+
+	needs_disks && step_dirs && layers=$DIR.layers && on n1 sh -c 'mkdir $0
+		[ $2 != tmpfs ] || mount -t tmpfs layers $0; cd $0; mkdir lower upper work top
+		[ $2 != merged ] || mkdir lower/d
+		mount -t overlay top -o lowerdir=$0/lower,upperdir=$0/upper,workdir=$0/work top &&
+		install -d -o $1 top/d' "$layers" "$USER" "$1" || return
+	DIR=$layers/top/d
+	on n1 ln -s d "$DIR.real" && "${@:2}" && poll 30 on n1 umount "$layers/top" &&
+		{ [ "$1" != tmpfs ] || on n1 umount "$layers"; }
+}
+
+# A checkpoint on another node cannot see how the home counts. The restore must not guess.
+test_listing_right_or_refused() {
+	lists_on_fuse n2 && keep && put_down && allow_step 2 || return
+	if bring_back n1; then ends_with_7 && becomes 1 'ready 0' logged_lines; else restore_said "$DIR"; fi
+}
+
+# test_rewind NODE COMMAND...: the job has read all of a directory on NODE, and reads it again after
+# the command.
+test_rewind() {
+	needs_disks && step_dirs && as n1 touch "$DIR/a" "$DIR/b" &&
+		GPID=$(as n1 "$ctl" run -d --to "$1" -- perl -e '$| = 1; opendir D, $ARGV[0]; readdir D;
+		print "ready\n"; sleep 1 until -e "$ARGV[1].2"; 1 while readdir D; rewinddir D;
+		print join(" ", sort readdir D), "\n"; exit 7' "$DIR" "$STEP") && poll 90 has_logged ready &&
+		"${@:2}" && allow_step 2 && ends_with_7 && becomes 10 'ready . .. a b' logged_lines
+}
+
+is_restored() { keep && put_down && bring_back n1; }
+
 test_listing_on_users_fuse() {
 	local mode status=0
 
@@ -637,6 +670,8 @@ entries = os.scandir('$DIR'); next(entries); print('ready'); time.sleep(1000)") 
 }
 
 checkpoint_tests() {
+	local layer
+
 	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
 	add -                "restored: fp" test_restored fp
@@ -701,6 +736,17 @@ checkpoint_tests() {
 	add debug            "restored: a directory on home's FUSE mount, saved on another node" on_locking_fuse test_listing_on_fuse 0 n2
 	add -                "restored: a directory on FUSE that has changed since" on_locking_fuse test_listing_changes_later
 	add -                "restore refuses to guess a position on FUSE" on_locking_fuse test_listing_loses_place
+	for layer in upper merged tmpfs; do
+		add debug "overlay, $layer: a job comes home while it empties a directory" \
+			on_overlay $layer test_listing_comes_home
+		add debug "overlay, $layer: a job is restored while it empties a directory" \
+			on_overlay $layer test_listing_on_fuse
+		add -     "overlay, $layer: the same after a checkpoint on another node" \
+			on_overlay $layer test_listing_right_or_refused
+	done
+	add -                "rewinddir after a job has come home" test_rewind n2 move n1
+	add -                "rewinddir after a checkpoint on another node" test_rewind n2 is_restored
+	add slow             "rewinddir after a reboot of the home" test_rewind n2 reboots n1
 	add debug            "a job comes home while it empties a directory on FUSE" on_locking_fuse test_listing_comes_home
 	add -                "a job comes home after a checkpoint has read to the end of a directory on FUSE" on_locking_fuse test_listing_comes_home 150
 	add -                "checkpoint: root does not guess a position on a user's FUSE mount" test_listing_on_users_fuse

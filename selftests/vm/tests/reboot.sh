@@ -1388,6 +1388,22 @@ test_file_on_sshfs() {
 		poll 30 on n1 umount "$DIR"
 }
 
+# bindfs counts entries. The first job only reads its directory. The second removes what it has read.
+test_listing_on_fuse_in_reboot() {
+	local mount reads
+
+	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
+	needs_disks && step_dirs && mount="modprobe fuse; bindfs $DIR.real $DIR" &&
+		on n1 sh -c "install -d -o $USER $DIR.real $DIR.real/a $DIR.real/b && $mount" &&
+		as n1 sh -c 'cd $0/a; touch $(seq -f %0200g 300)' "$DIR.real" && on n1 ln -s b "$DIR.real/b.real" &&
+		reads=$(as n1 "$ctl" run -d --to n2 -- perl -e '$| = 1; opendir D, $ARGV[0]; @all = scalar readdir D;
+			print "ready\n"; sleep 1 until -e "$ARGV[1].2"; @seen{@all, readdir D} = ();
+			exit(keys %seen == 302 ? 7 : 1)' "$DIR/a" "$STEP") && GPID=$reads poll 90 has_logged ready &&
+		DIR=$DIR/b lists_on_fuse n2 && before_daemon "$mount" reboots n1 && allow_step 2 &&
+		GPID=$reads home_status 7 && home_status 1 && has_logged '.*Input/output error.*' &&
+		poll 30 on n1 umount "$DIR"
+}
+
 # test_bare_restore OPTION...
 test_bare_restore() {
 	works_in_mount_point "$@" && keep && put_down && poll 30 on n1 umount "$DIR" &&
@@ -1554,6 +1570,7 @@ reboot_tests() {
 	add slow "reboot: a saved job waits for its mount" test_bare_mount
 	add slow "reboot: an open file on FAT" test_file_on_fat
 	add slow "reboot: an open file on sshfs" test_file_on_sshfs
+	add slow "reboot: a listing on FUSE is right, or fails" test_listing_on_fuse_in_reboot
 	add slow "reboot: recover gives up a job that waits for its mount" test_bare_mount_given_up
 	add - "reboot: a restore refuses a bare mount point" test_bare_restore --pin
 	add - "reboot: the same with a checkpoint from a host" test_bare_restore --to n2

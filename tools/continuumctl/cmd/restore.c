@@ -84,6 +84,7 @@ struct restoring {
 	struct image_source source;
 	void *buffer;
 	char log_dir[PATH_MAX];
+	int64_t uptime_ns;		/* on the process's clock at the checkpoint; at least its age */
 	bool terminal;			/* the process has a terminal */
 	bool has_children;		/* of a distributed fork, for which it may still wait */
 	bool was_cut[CTM_STREAMS];	/* see is_cut() */
@@ -132,6 +133,8 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 		r->has_cut_pipe |= file->u[4];
 	if (rec->type == CTM_REC_FILE)
 		r->shares_offset |= has_shared_offset(file);
+	if (rec->type == CTM_REC_HEAD)
+		r->uptime_ns = (int64_t)head->boot_ns;
 	if (rec->type == CTM_REC_HEAD)
 		r->terminal = head->flags & CTM_ADOPT_TTY;
 	else if (rec->type == CTM_REC_UNCOLLECTED)
@@ -410,6 +413,19 @@ static bool is_reordered(const struct restoring *r, const char *path, uint64_t p
 	       (is_made_again(r, path) || (now.end == now.entries && strcmp(head->home, head->host)));
 }
 
+/* An overlay may count its entries. Only a checkpoint at home has the next name, for a search. */
+static bool has_lost_count(const struct restoring *r, const struct ctm_rec_file *f, const char *path)
+{
+	struct statfs fs;
+	struct stat st;
+
+	if (f->pos > UINT32_MAX || (is_at_home(r) && (f->u[3] || f->size)) || statfs(path, &fs) ||
+	    fs.f_type != OVERLAYFS_SUPER_MAGIC || stat(path, &st))
+		return false;
+	return timespec_ns(st.st_mtim) > r->source.reader.head.made_ns - r->uptime_ns &&
+	       f->pos != kept_file_identify(path).end;
+}
+
 static int refuse_listing(const char *path, const char *cause)
 {
 	fail(-ESTALE, "the process has read a part of %s, which has another order %s --force",
@@ -426,6 +442,8 @@ static int check_position(const struct restoring *r, const struct ctm_rec *rec)
 	if (rec->type != CTM_REC_FILE || !saved_files_listed(f) || r->force)
 		return 0;
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
+	if (has_lost_count(r, f, path))
+		return refuse_listing(path, "by now; it may miss entries with");
 	if (is_at_home(r))
 		return is_reordered(r, path, f->pos) ?
 		       refuse_listing(path, "by now; it may miss entries with") : 0;
