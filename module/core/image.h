@@ -598,7 +598,8 @@ enum ctm_file_kind {
  * In a checkpoint, u[4] of a regular PATH or MAPPED file may be one of these. size is then the
  * size of the file, and u[2] its modification time in ns, or 0. The restorer ignores all that;
  * "continuumctl restore" acts on it. A MAPPED file is WRITTEN if the process can change it, and its
- * contents are not saved.
+ * contents are not saved. For a WRITTEN PATH, "continuumctl checkpoint" may put a checksum of the
+ * file's last bytes into the upper half of u[0].
  */
 #define CTM_SAVED_WRITTEN	1	/* a PATH open for writing; with u[3], FILEDATA follows */
 #define CTM_SAVED_CONTENTS	2	/* a MAPPED file whose contents follow in FILEDATA */

@@ -366,9 +366,47 @@ int image_next(struct image_reader *r, void *buffer)
 	if (!r->next && ((const struct ctm_rec_head *)((struct ctm_rec *)buffer + 1))->gpid !=
 			r->head.gpid)
 		return reader_error(r, -EBADMSG, "its image belongs to another process than its header");
-	r->at += entry->length + (uint64_t)entry->pages * CTM_PAGE;
+	return image_skip(r);
+}
+
+bool image_skip(struct image_reader *r)
+{
+	if (r->next == r->head.records)
+		return false;
+	r->at += r->table[r->next].length + (uint64_t)r->table[r->next].pages * CTM_PAGE;
 	r->next++;
-	return 1;
+	return true;
+}
+
+/* The position in the file of the record that was passed last. */
+static uint64_t last_position(const struct image_reader *r)
+{
+	const struct image_entry *entry = &r->table[r->next - 1];
+
+	return sizeof(r->head) + r->at - entry->length - (uint64_t)entry->pages * CTM_PAGE;
+}
+
+long image_record(struct image_reader *r, void *buffer)
+{
+	const struct image_entry *entry = &r->table[r->next - 1];
+	int error = read_at(r, buffer, entry->length, last_position(r));
+
+	if (!error && image_sum(buffer, entry->length) != entry->sum)
+		error = reader_error(r, -EBADMSG, "record %llu is damaged", (unsigned long long)r->next - 1);
+	return error ?: (long)entry->length;
+}
+
+int image_update(struct image_reader *r, const struct ctm_rec *rec)
+{
+	struct image_entry *entry = &r->table[r->next - 1];
+	uint64_t entry_at = sizeof(r->head) + r->head.bytes + (r->next - 1) * sizeof(*entry);
+
+	entry->sum = image_sum(rec, entry->length);
+	r->head.table_sum = image_sum(r->table, r->head.records * sizeof(*entry));
+	r->head.sum = image_sum(&r->head, SUMMED);
+	return r->place->write(r->place, rec, entry->length, last_position(r)) ?:
+	       r->place->write(r->place, entry, sizeof(*entry), entry_at) ?:
+	       r->place->write(r->place, &r->head, sizeof(r->head), 0);
 }
 
 long image_pages(struct image_reader *r, void *buffer)

@@ -217,6 +217,32 @@ int image_next(struct image_reader *r, void *buffer);
 long image_pages(struct image_reader *r, void *buffer);
 
 /**
+ * image_skip() - pass the next record without reading it, in an image that has been validated
+ * @r: the reader; only image_record() and image_pages() may follow, until image_rewind()
+ *
+ * Return: false at the end of the image.
+ */
+bool image_skip(struct image_reader *r);
+
+/**
+ * image_record() - read the record that image_skip() has passed
+ * @r: the reader
+ * @buffer: IMAGE_BUFFER bytes
+ *
+ * Return: its length with the header, or -errno.
+ */
+long image_record(struct image_reader *r, void *buffer);
+
+/**
+ * image_update() - replace a record by one of the same length, in a backend that can be written
+ * @r: the reader
+ * @rec: takes the place of the record from image_next()
+ *
+ * Return: 0 or -errno.
+ */
+int image_update(struct image_reader *r, const struct ctm_rec *rec);
+
+/**
  * image_check_annex() - compare the annex with its checksum
  * @r: the reader
  * @buffer: IMAGE_BUFFER bytes

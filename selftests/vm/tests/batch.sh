@@ -866,6 +866,19 @@ test_batch_short_of_memory() {
 	[ $? = 1 ] && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
 }
 
+# The user runs the command by hand between two runs, with the same output file.
+test_batch_overwritten() {
+	local steps="exec >/local/steps.$count/own; $steps"
+
+	step_dirs && begin_batch && has_lines "$DIR/own" 1 && stop_batch_on n1 &&
+		as n1 sh -c 'seq 5 9 >$0' "$DIR/own" && allow_step 2 && allow_step 3 || return
+	for _ in 1 2; do
+		as n1 "$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" 2>&1 |
+			grep 'own has been replaced or emptied' || return
+	done
+	has_lines "$DIR/own" '5 6 7 8 9'
+}
+
 # The shell makes the job's output again, empty, before each run.
 test_batch_temporary_output() {
 	local out=/tmp/out.$count
@@ -1144,6 +1157,7 @@ batch_tests() {
 	add -     "batch: a changed file in /var/tmp is set aside" on_var_tmp test_batch_returns_to_shared /var/tmp 'a other'
 	add -     "batch: the state of another task of an array" test_batch_other_task
 	add -     "batch: a job that fails for lack of memory keeps its checkpoint" test_batch_short_of_memory
+	add - "batch: the output is overwritten between two runs" test_batch_overwritten
 	add -     "batch: a log that a shell has put aside" test_log_aside
 	add debug "batch: a shell in a redirection" test_batch_redirected
 	add -     "batch: its temporary output comes back" test_batch_temporary_output

@@ -81,6 +81,7 @@ struct batch {
 	int deputy_status;		/* as from wait(2), once @deputy is 0 */
 	uint64_t gpid;			/* 0 if the job has not started */
 	bool repeats;			/* it has run since the checkpoint from which it resumes */
+	bool was_stopped;		/* STOPPED was there at the start */
 	bool stopping;			/* SIGUSR1 or SIGTERM has come */
 	bool terminated;		/* SIGTERM has, and may have reached the job too */
 	bool interrupted;		/* SIGINT or SIGHUP has */
@@ -464,7 +465,8 @@ static int start_job(struct batch *b, bool resumes)
 	enum later_output output = b->keep_output ? OUTPUT_KEEP : OUTPUT_CUT;
 	int ends[2];
 
-	if (!unlinkat(b->directory, STOPPED, 0))
+	b->was_stopped = !unlinkat(b->directory, STOPPED, 0);
+	if (b->was_stopped)
 		output = b->keep_output ? output : OUTPUT_OF_OTHERS;
 	else if (errno == ENOENT)
 		b->repeats = resumes;
@@ -556,6 +558,11 @@ static bool save_job(struct batch *b, bool ends)
 
 /* ---- while the job runs ---- */
 
+static void mark_stopped(const struct batch *b)
+{
+	close(openat(b->directory, STOPPED, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+}
+
 /* An obstacle often passes, so a failure makes the next attempt due. */
 static void save_and_end(struct batch *b)
 {
@@ -565,8 +572,7 @@ static void save_and_end(struct batch *b)
 	end = monotonic_ms();
 	b->due = b->saved ? INT64_MAX : end + 4 * (end - start) + STOP_RETRY_MS;
 	if (b->saved)
-		close(openat(b->directory, STOPPED,
-			     O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+		mark_stopped(b);
 }
 
 static void stop_job(struct batch *b, int sig)
@@ -683,6 +689,9 @@ static void supervise(struct batch *b)
 	while (b->deputy)
 		await_work(b);
 	b->ended = true;
+	/* After a refusal, the next run must not take the changes of others for the job's. */
+	if (b->was_stopped && !b->gpid && WIFEXITED(b->deputy_status))
+		mark_stopped(b);
 	b->cut_off |= !!batch_input_withdraw();
 	if (keeps)
 		pthread_join(keeper, NULL);

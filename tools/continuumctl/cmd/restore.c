@@ -93,7 +93,7 @@ struct restoring {
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
 	uint32_t *first_fd;
-	bool *sends_contents;		/* by id - 1: the kernel has got its FILEDATA records */
+	bool *sends_contents;		/* for each record: it is FILEDATA, and the kernel has got it */
 	off_t shared_offset[CTM_RESTORE_SHARED_MAX];	/* for each of @call.shared */
 	int device;
 	struct ctm_restore call;
@@ -594,13 +594,6 @@ static int send_copies(struct restoring *r, struct ctm_rec_end *end)
 	return error;
 }
 
-static bool *contents_mark(struct restoring *r, const struct ctm_rec *rec)
-{
-	const struct ctm_rec_filedata *data = (const void *)(rec + 1);
-
-	return rec->type == CTM_REC_FILEDATA ? &r->sends_contents[data->id - 1] : NULL;
-}
-
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
 static int send_records(struct restoring *r)
 {
@@ -609,15 +602,13 @@ static int send_records(struct restoring *r)
 
 	image_rewind(&r->source.reader);
 	while ((more = image_next(&r->source.reader, rec)) > 0) {
-		bool *contents = contents_mark(r, rec);		/* the edit may change the id */
 		int sends = check_position(r, rec) ?: saved_temporary_edit(rec) ?:
 			    saved_files_edit(&r->saved, rec);
 
 		r->reported = sends < 0;
 		if (sends < 0)
 			return sends;
-		if (contents)
-			*contents = sends;
+		r->sends_contents[r->source.reader.next - 1] = sends && rec->type == CTM_REC_FILEDATA;
 		saved_limits_edit(rec, r->force);
 		if (rec->type == CTM_REC_HEAD)
 			edit_head(r, (void *)(rec + 1));
@@ -643,24 +634,27 @@ static int send_records(struct restoring *r)
 	return more;
 }
 
-/* A thread. After an error the restore fails, because it lacks data. */
+/* Return false after an error. @length may be -errno. */
+static bool feed(struct restoring *r, long length, size_t skip)
+{
+	return length >= 0 && !write_full(r->device, (char *)r->buffer + skip, (size_t)length - skip);
+}
+
+/*
+ * A thread. After an error the restore fails, because it lacks data. The kernel does not wait long,
+ * so this reads nothing but what it sends.
+ */
 static void *send_data(void *argument)
 {
+	const size_t head = sizeof(struct ctm_rec) + sizeof(struct ctm_rec_filedata);
 	struct restoring *r = argument;
-	const struct ctm_rec *rec = r->buffer;
-	const struct ctm_rec_filedata *data = (const void *)(rec + 1);
-	long length = 0;
+	struct image_reader *reader = &r->source.reader;
 
-	image_rewind(&r->source.reader);
-	while (length >= 0 && image_next(&r->source.reader, r->buffer) > 0) {
-		const bool *contents = contents_mark(r, rec);
-
-		if (contents && *contents && write_full(r->device, data->data, data->len))
-			break;
-		length = image_pages(&r->source.reader, r->buffer);
-		if (length > 0 && write_full(r->device, r->buffer, (size_t)length))
-			break;
-	}
+	image_rewind(reader);
+	while (image_skip(reader) && (r->sends_contents[reader->next - 1] ?
+				      feed(r, image_record(reader, r->buffer), head) :
+				      feed(r, image_pages(reader, r->buffer), 0)))
+		;
 	return NULL;
 }
 
@@ -1186,7 +1180,7 @@ static int prepare_restore(struct restoring *r)
 
 	r->buffer = aligned_alloc(CTM_PAGE, IMAGE_BUFFER);
 	r->first_fd = malloc((CTM_FILES_MAX + 1) * sizeof(*r->first_fd));
-	r->sends_contents = calloc(CTM_FILES_MAX, sizeof(*r->sends_contents));
+	r->sends_contents = calloc(IMAGE_RECORDS_MAX, sizeof(*r->sends_contents));
 	if (!r->buffer || !r->first_fd || !r->sends_contents)
 		return failed(-ENOMEM, "%s", strerror(ENOMEM));
 	if (config_in_force(CONFIG_FILE, &config, error, sizeof(error)))

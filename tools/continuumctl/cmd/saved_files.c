@@ -44,6 +44,8 @@
 #define LATE_NS		50000000	/* a last write may take that long, */
 #define SKEW_NS		2000000000	/* and a file server's time is inexact */
 #define MEMFD_NAME_MAX	249
+#define END_BYTES	512		/* of output, by which it is known again */
+#define SUMMED_MAX	256		/* files of a checkpoint that get such a checksum */
 #define PIECE		(128 << 10)	/* the most that a FILEDATA record has */
 
 struct saved_file {
@@ -796,6 +798,8 @@ static void edit_file(const struct saved_file *f, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *to = (void *)(rec + 1);
 
+	if (f)
+		to->u[0] = (uint32_t)to->u[0];
 	if (f && f->rewritten) {
 		to->isize = CTM_FILE_OWNED_BY | (to->u[1] - 1);
 		to->u[1] = 0;
@@ -1177,6 +1181,30 @@ static bool is_successor(const struct saved_file *f, int fd)
 	       born <= statx_ns(st.stx_mtime);
 }
 
+/* Return a checksum of the bytes before the saved size, or 0 if they cannot be read. */
+static uint32_t sum_of_end(const struct saved_file *f, struct stat *st)
+{
+	size_t length = f->rec->size < END_BYTES ? f->rec->size : END_BYTES;
+	int fd = open_file(f, O_RDONLY, st);
+	bool whole = pread(fd, piece, length, (off_t)(f->rec->size - length)) == (ssize_t)length;
+
+	close(fd);
+	return whole && length ? (uint32_t)image_sum(piece, length) | 1 : 0;
+}
+
+/* "command >FILE" keeps the inode, and may leave more than the process had written. */
+static bool is_overwritten(const struct saved_file *f, enum later_output how)
+{
+	uint32_t saved = (uint32_t)(f->rec->u[0] >> 32), now;
+	struct stat st;
+
+	/* Otherwise the process itself may have changed it. */
+	if (!saved || !(f->verified || how == OUTPUT_OF_OTHERS))
+		return false;
+	now = sum_of_end(f, &st);
+	return now && now != saved;
+}
+
 static int check_size(struct saved_file *f, enum later_output how)
 {
 	struct stat st;
@@ -1196,8 +1224,8 @@ static int check_size(struct saved_file *f, enum later_output how)
 	emptied = how == OUTPUT_KEEP && !st.st_size && f->rec->size <= CTM_LOCK_FILE_MAX && f->locked &&
 		  !is_successor(f, fd);
 	close(fd);
-	if (replaced && (uint64_t)st.st_size >= f->rec->size) {
-		fail(-ESTALE, f->verified ? "%s has been replaced: put the old file back" : SAVED_REPLACED,
+	if ((uint64_t)st.st_size >= f->rec->size && (replaced || is_overwritten(f, how))) {
+		fail(-ESTALE, f->verified ? "%s has been replaced or emptied: put the old file back" : SAVED_REPLACED,
 		     f->name);
 		return -ESTALE;
 	}
@@ -1420,6 +1448,31 @@ static int sync_file(struct saved_file *f, enum later_output how)
 	return error ? refuse(f, error, "it cannot be written") : 0;
 }
 
+/* A file that is not as the dump has seen it may be another node's, and gets no checksum. */
+static int sum_output(struct saved_file *f, enum later_output how)
+{
+	struct stat st;
+	uint64_t sum = sum_of_end(f, &st);
+
+	(void)how;
+	if (sum && (uint64_t)st.st_size == f->rec->size && has_saved_time(f, &st))
+		f->rec->u[0] |= sum << 32;
+	return 0;
+}
+
+/* Add the checksum to @rec, the last record of @reader, if its file is plain output. */
+static int note_output(struct saved_files *s, struct image_reader *reader, struct ctm_rec *rec)
+{
+	struct ctm_rec_file *file = (void *)(rec + 1);
+	struct saved_file *f = s->file[file->id - 1];
+
+	if (!f || !was_written(file) || (file->oflags & O_ACCMODE) != O_WRONLY || appends(f) ||
+	    !is_output(f) || !file->size || s->summed++ >= SUMMED_MAX || as_process(sum_output, f, OUTPUT_KEEP))
+		return 0;
+	file->u[0] = f->rec->u[0];
+	return image_update(reader, rec);
+}
+
 static void say_unsaved(const struct ctm_rec_file *file)
 {
 	char path[PATH_MAX];
@@ -1449,6 +1502,8 @@ int saved_files_sync(struct image_place *place)
 		if (rec->type == CTM_REC_FILE && !was_written(file))
 			file->mode = 0;
 		error = saved_files_scan(&s, rec) ?: saved_ipc_scan(rec);
+		if (!error && rec->type == CTM_REC_FILE)
+			error = note_output(&s, &reader, rec);
 	}
 	if (error >= 0)
 		error = each_written(&s, sync_file, OUTPUT_KEEP);

@@ -40,6 +40,7 @@ struct saved_files {
 	uint32_t file_at[SAVED_INHERITED_MAX];	/* by descriptor, for the member being edited */
 	struct ctm_rec_creds *creds[CTM_CREDS_MAX];
 	uint32_t sets, selected;
+	uint32_t summed;		/* files to which saved_files_sync() has given a checksum */
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
 	int64_t made_ns;		/* of the checkpoint; set before saved_files_edit() */
 	char cwd[CTM_PATH_MAX];		/* of the first member */
@@ -148,7 +149,10 @@ void saved_files_tell_rest(struct saved_files *s);
 /* Also removes a file that was created again but not filled. */
 void saved_files_free(struct saved_files *s);
 
-/* For a new checkpoint: flush what its process has written, so that a crash cannot shorten it. */
+/*
+ * For a new checkpoint: flush what its process has written, so that a crash cannot shorten it. Add
+ * checksums of the ends of its output files to the image.
+ */
 int saved_files_sync(struct image_place *place);
 
 /* If the caller is root, use the file system with the rights of @c, until they are returned. */
