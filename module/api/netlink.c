@@ -22,6 +22,7 @@
 #include "migrate/dest.h"
 #include "net/ktls.h"
 #include "net/peers.h"
+#include "process/access.h"
 #include "process/registry.h"
 #include "remote/deputy.h"
 #include "sched/load.h"
@@ -716,6 +717,7 @@ static int process_start(struct netlink_callback *cb)
 {
 	bool ended = nla_get_flag(genl_info_dump(cb)->attrs[CTM_PROCESS_A_ENDED]);
 	struct ctm_info *rows = NULL;
+	struct ctm_caller by;
 	unsigned int n = 0;
 	int err;
 
@@ -724,6 +726,9 @@ static int process_start(struct netlink_callback *cb)
 	err = ctm_process_snapshot(&rows, &n, ended);
 	if (err)
 		return dump_failed(cb, err);
+	ctm_caller_current(&by);
+	for (unsigned int i = 0; i < n; i++)
+		ctm_info_conceal(&rows[i], &by);
 	*get_dump(cb) = (struct dump){ .rows = rows, .n = n };
 	return 0;
 }

@@ -61,6 +61,7 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @written: user space writes this image for a restore; the fields below apply only then
  * @cred: credentials of the caller of CTM_RESTORE_BEGIN
  * @restart: see CTM_RESTORE_RESTART
+ * @parked: the process was parked at that time
  * @admin: that caller had CAP_SYS_ADMIN
  * @no_new_privs: that caller's no_new_privs
  * @idle: its policy is SCHED_IDLE
@@ -107,6 +108,7 @@ struct ctm_image_file {
 	bool written;
 	const struct cred *cred;
 	bool restart;
+	bool parked;
 	bool admin;
 	bool no_new_privs;
 	bool idle;

@@ -601,7 +601,8 @@ static int choose_gpid(struct ctm_image_file *s, const struct ctm_restore *arg, 
 	s->gpid = arg->gpid;
 	if (arg->flags & CTM_RESTORE_RESTART)
 		return begin_restart(s, why);
-	if (!as_new && resumes_parked(s, NULL))
+	s->parked = !as_new && resumes_parked(s, NULL);
+	if (s->parked)
 		return 0;
 	err = as_new ? 0 : check_gpid_free(arg->gpid, why);
 	if (err)
@@ -823,6 +824,10 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	}
 	if (parked && !s->admin)
 		return -EEXIST;
+	if (s->parked && !parked) {
+		strscpy(why, "it has been killed or given up meanwhile", CTM_REASON_MAX);
+		return -ECANCELED;
+	}
 	/* Any time may have passed since CTM_RESTORE_BEGIN. */
 	if (s->gpid == s->of && !parked && !may_reuse_gpid(s->gpid)) {
 		strscpy(why, "it is still alive on this node, or its children are", CTM_REASON_MAX);

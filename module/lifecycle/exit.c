@@ -109,6 +109,14 @@ void ctm_exit_lost(struct ctm_process *p)
 	ctm_exit_record(p, &lost, READ_ONCE(p->host));
 }
 
+void ctm_exit_killed(struct ctm_process *p)
+{
+	static const struct ctm_exit_report killed = { .status = SIGKILL, .end = CTM_END_EXIT };
+
+	ctm_exit_record(p, &killed, ctm_node_id());
+	ctm_record_hurry(p);
+}
+
 void ctm_exit_resume(struct ctm_process *p)
 {
 	void (*hook)(struct ctm_process *p) = READ_ONCE(end_hook);

@@ -98,7 +98,7 @@ int ctm_process_init(void)
 		return err;
 	}
 	ctm_exit_sweeper_start();
-	ctm_signals_on_change(ctm_record_changed);
+	ctm_signals_on_change(ctm_record_changed, ctm_exit_killed);
 	ctm_channel_serve(CTM_CHANNEL_DAEMON, ctm_serve_daemon_call);
 	ctm_node_on_peer_change(ctm_rehome_peer_changed);
 	ctm_node_on_peer_change(ctm_location_peer_changed);

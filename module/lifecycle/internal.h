@@ -67,6 +67,9 @@ bool ctm_process_discard(struct ctm_process *p);
  */
 void ctm_exit_lost(struct ctm_process *p);
 
+/* The same for a parked process that has got SIGKILL. */
+void ctm_exit_killed(struct ctm_process *p);
+
 /**
  * ctm_exit_resume() - finish what follows from an exit that happened before the node came up
  * @p: the ended process

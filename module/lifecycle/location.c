@@ -289,7 +289,7 @@ int ctm_process_lost(struct ctm_process *p)
 
 	if (p->ended)
 		return -ESRCH;
-	if (ctm_process_is_parked(p) && READ_ONCE(p->stalled)) {
+	if (ctm_process_is_stalled(p)) {
 		ctm_exit_lost(p);
 		return ctm_record_sync(p);
 	}

@@ -42,6 +42,7 @@ static void await_restart(struct ctm_process *p, char *why)
 /* No copy was found, so the home node declares the process lost. */
 static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char *why)
 {
+	bool saved = ctm_process_is_stalled(p);
 	int err;
 
 	if (!ctm_process_is_home(p))
@@ -58,7 +59,9 @@ static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char
 			 "see continuumd's log there");
 		return -EIO;
 	}
-	if (!err && ctm_process_is_protected(p))
+	if (!err && saved)
+		strscpy(why, "given up; root can still restore its checkpoint", CTM_REASON_MAX);
+	else if (!err && ctm_process_is_protected(p))
 		await_restart(p, why);
 	else if (!err)
 		strscpy(why, "no reachable node has a copy of it: host lost", CTM_REASON_MAX);

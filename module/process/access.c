@@ -59,6 +59,12 @@ void ctm_caller_current(struct ctm_caller *c)
 		c->flags |= CTM_CALLER_KILL;
 }
 
+void ctm_info_conceal(struct ctm_info *info, const struct ctm_caller *by)
+{
+	if (info->problem[0] && by->uid != info->uid && !(by->flags & CTM_CALLER_ADMIN))
+		strscpy_pad(info->problem, "only its owner can see the cause", sizeof(info->problem));
+}
+
 static bool owns(const struct cred *cred, const struct ctm_caller *by)
 {
 	kuid_t uid = make_kuid(&init_user_ns, by->uid);

@@ -9,6 +9,9 @@
 
 void ctm_caller_current(struct ctm_caller *c);
 
+/* Remove from @info what only its owner and an administrator may see, unless @by is one. */
+void ctm_info_conceal(struct ctm_info *info, const struct ctm_caller *by);
+
 /**
  * ctm_caller_is_refused() - check whether the caller acts under a subordinate uid
  * @served: the job whose deputy file the caller uses, or NULL

@@ -535,4 +535,10 @@ static inline bool ctm_process_is_parked(const struct ctm_process *p)
 	return READ_ONCE(p->entry) & CTM_ENTRY_PARKED;
 }
 
+/* Is it parked, and has a restore failed? */
+static inline bool ctm_process_is_stalled(const struct ctm_process *p)
+{
+	return ctm_process_is_parked(p) && READ_ONCE(p->stalled);
+}
+
 #endif /* CTM_PROCESS_H */

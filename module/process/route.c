@@ -161,7 +161,10 @@ int ctm_info(struct ctm_info *arg)
 		return 0;
 	}
 	err = ctm_route(CTM_RPC_INFO, &r, sizeof(r), arg, &len, CTM_ROUTE_MS);
-	return err ? err : len == sizeof(*arg) ? 0 : -EPROTO;
+	if (err || len != sizeof(*arg))
+		return err ?: -EPROTO;
+	ctm_info_conceal(arg, &r.by);
+	return 0;
 }
 
 /* ---- wait: asks the home node in time slices, so that no connection is held forever ---- */

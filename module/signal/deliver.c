@@ -96,6 +96,7 @@ static struct {
 };
 
 static void (*save_entry)(struct ctm_process *p);	/* set at module init */
+static void (*record_kill)(struct ctm_process *p);	/* the same */
 static struct workqueue_struct *workers;
 static void next_round(struct work_struct *work);
 static DECLARE_DELAYED_WORK(round_work, next_round);
@@ -801,6 +802,26 @@ static enum ctm_sig_outcome locate_process(struct ctm_process *p, u32 *host, u32
 	return o;
 }
 
+static bool may_end(const struct ctm_process *p, const struct ctm_sig *s)
+{
+	return s->uid == p->uid || s->euid == p->uid ||
+	       s->caller & (s->what == SIGKILL ? CTM_CALLER_KILL : CTM_CALLER_ADMIN);
+}
+
+/* A process whose restore has failed has no tasks, so it can only be killed as a whole. */
+static enum ctm_sig_outcome signal_stalled(struct ctm_process *p, const struct ctm_sig *s,
+					   const char **why)
+{
+	if (!may_end(p, s))
+		return CTM_SIG_DENIED;
+	if (!is_fatal(s) || s->has_info || s->flags & CTM_TARGET_IF_SAVED) {
+		*why = "it stays saved to disk (see continuumctl ps), and takes only SIGKILL";
+		return CTM_SIG_FAILED;
+	}
+	record_kill(p);
+	return CTM_SIG_DELIVERED;
+}
+
 /* The signal may never reach a host that is lost, and the process must not come back then. */
 static void forbid_restart(struct ctm_process *p, const struct ctm_sig *s)
 {
@@ -811,9 +832,7 @@ static void forbid_restart(struct ctm_process *p, const struct ctm_sig *s)
 	    s->flags & CTM_TARGET_IF_SAVED)
 		return;
 	spin_lock(&p->lock);
-	news = !(p->protection.flags & CTM_PROTECTION_KILLED) &&
-	       (s->uid == p->uid || s->euid == p->uid ||
-		s->caller & (s->what == SIGKILL ? CTM_CALLER_KILL : CTM_CALLER_ADMIN));
+	news = !(p->protection.flags & CTM_PROTECTION_KILLED) && may_end(p, s);
 	if (news)
 		p->protection.flags |= CTM_PROTECTION_KILLED;
 	spin_unlock(&p->lock);
@@ -826,13 +845,16 @@ static void handle_signal(const struct ctm_sig *s, u32 from)
 	struct ctm_process *p = ctm_process_find(s->gpid);
 	enum ctm_sig_outcome o = CTM_SIG_OPEN;
 	const char *why = NULL;
-	u32 host = 0, epoch = 0;
+	u32 host = 0, epoch = 0, error = 0;
 
 	if (p && READ_ONCE(p->here)) {
 		if (s->what > _NSIG)
 			queue_control_work(s, from);
 		else
 			o = apply_signal(p, s, &why);
+	} else if (p && ctm_process_is_stalled(p)) {
+		o = signal_stalled(p, s, &why);
+		error = o == CTM_SIG_FAILED ? EBUSY : 0;
 	} else if (p) {
 		forbid_restart(p, s);
 		o = locate_process(p, &host, &epoch);
@@ -843,7 +865,7 @@ static void handle_signal(const struct ctm_sig *s, u32 from)
 	if (host)
 		forward_signal(s, host, epoch);
 	if (o != CTM_SIG_OPEN)
-		answer_signal(s, from, o, 0, why);
+		answer_signal(s, from, o, error, why);
 }
 
 /* If the signal was already answered, repeat the answer or stop its gossip, and return true. */
@@ -1368,9 +1390,10 @@ void ctm_signals_post(struct ctm_process *p, int sig)
 
 /* ---- init and exit ---- */
 
-void ctm_signals_on_change(void (*fn)(struct ctm_process *p))
+void ctm_signals_on_change(void (*save)(struct ctm_process *p), void (*kill)(struct ctm_process *p))
 {
-	save_entry = fn;
+	save_entry = save;
+	record_kill = kill;
 }
 
 int ctm_signals_init(void)

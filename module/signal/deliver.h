@@ -155,12 +155,14 @@ int ctm_signals_load(struct ctm_process *p, const struct ctm_rec_applied *in, un
 void ctm_signals_forget(struct ctm_process *p);
 
 /**
- * ctm_signals_on_change() - say how to save an entry that a signal has changed at its home
- * @fn: the function, from a layer above; it may sleep
+ * ctm_signals_on_change() - name the functions of a layer above that a signal needs at home
+ * @save: saves an entry that the signal has changed; it may sleep
+ * @kill: records that SIGKILL has ended a parked process; it may sleep
  *
  * Context: Module init, before ctm_signals_init().
  */
-void ctm_signals_on_change(void (*fn)(struct ctm_process *p));
+void ctm_signals_on_change(void (*save)(struct ctm_process *p),
+			   void (*kill)(struct ctm_process *p));
 
 int ctm_signals_init(void);
 void ctm_signals_exit(void);

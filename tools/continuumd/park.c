@@ -352,6 +352,13 @@ static int create_store(const struct ctm_info *p)
 	return home_describe(-1, p->gpid, &entry) ?: fchown(store, entry.uid, entry.gid);
 }
 
+/* This mark lasts only for one boot. */
+static char *made_mark(__u64 gpid, char path[PATH_ROOM])
+{
+	snprintf(path, PATH_ROOM, "/run/continuum/%llu.files-made", gpid);
+	return path;
+}
+
 static void save_file(const struct ctm_info *p, const char *file)
 {
 	if ((store < 0 && create_store(p)) ||
@@ -364,21 +371,39 @@ static void save_files(int device, const struct ctm_info *p)
 	char path[PATH_ROOM];
 
 	unlink(image_path(p->gpid, FILES, path));
+	unlink(made_mark(p->gpid, path));
 	reboot_kept_files(device, p, save_file);
 	close(store);
 	store = -1;
 }
 
-static void restore_files(const struct owner *owner)
+static bool make_files(const struct owner *owner)
 {
 	char name[NAME_ROOM], path[PATH_ROOM];
+	bool made;
 
 	process_name(configuration, owner->gpid, name);
 	store = open(image_path(owner->gpid, FILES, path), O_RDONLY | O_CLOEXEC);
-	if (store >= 0 && work_on_store(owner, copy_in, NULL))
+	made = store < 0 || !work_on_store(owner, copy_in, NULL);
+	if (!made)
 		log_error("process %s: its temporary files cannot be made again", name);
 	close(store);
 	store = -1;
+	return made;
+}
+
+static void restore_files(const struct owner *owner)
+{
+	make_files(owner);
+}
+
+/* Another job may remove such a file between two attempts, and it must then stay removed. */
+static void restore_files_once(const struct owner *owner)
+{
+	char mark[PATH_ROOM];
+
+	if (access(made_mark(owner->gpid, mark), F_OK) && make_files(owner))
+		mknod(mark, S_IFREG | 0600, 0);
 }
 
 /* ---- at the stop ---- */
@@ -1269,7 +1294,7 @@ static int try_restore(int device, __u64 gpid, const char *image, bool suspended
 		return -ESTALE;
 	}
 	if (owner_of(gpid))
-		restore_files(owner_of(gpid));
+		restore_files_once(owner_of(gpid));
 	if (temporary_were_lost(gpid)) {
 		strcpy(why, "the reboot has removed one of its temporary files");
 		return -ESTALE;
@@ -1292,13 +1317,20 @@ static void report_stalled(int device, __u64 gpid, const char *why)
 }
 
 /* The checkpoint stays root's: it may have the memory of a member that its user may not trace. */
-static void give_up(int device, __u64 gpid, const char *why)
+void park_tell_kept(const struct config *config, __u64 gpid, const char *why)
 {
 	char name[NAME_ROOM], kept[PATH_ROOM];
 
-	reboot_kept_path(process_name(configuration, gpid, name), kept, sizeof(kept));
+	reboot_kept_path(process_name(config, gpid, name), kept, sizeof(kept));
+	if (access(kept, F_OK))
+		return;
 	log_error("process %s is not restored%s%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s",
 		  name, why[0] ? ", because " : "", why, kept);
+}
+
+static void give_up(int device, __u64 gpid, const char *why)
+{
+	park_tell_kept(configuration, gpid, why);
 	record_act(device, CTM_HOME_GIVE_UP, gpid);
 }
 
@@ -1350,6 +1382,7 @@ static void remove_companions(__u64 gpid)
 	char path[PATH_ROOM];
 
 	temporary_unpark(gpid);
+	unlink(made_mark(gpid, path));
 	unlink(image_path(gpid, RUNNING, path));
 	unlink(image_path(gpid, FILES, path));
 	lock_guard_end(image_path(gpid, LOCKS, path));

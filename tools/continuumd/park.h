@@ -74,4 +74,7 @@ void park_gather(const struct config *config, bool shutdown);
  */
 bool park_gather_more(void);
 
+/* If the checkpoint of a process that is not restored has been kept, log @why, and where it is. */
+void park_tell_kept(const struct config *config, __u64 gpid, const char *why);
+
 #endif /* CONTINUUMD_PARK_H */

@@ -347,6 +347,8 @@ static void load_entry(struct ctm_entry *entry, void *data)
 	if (own && !entry->end && !entry->host_boot && park_has_image(record.config, entry->gpid))
 		entry->state |= CTM_ENTRY_PARKED;
 	result = call(record.source.fd, &arg);
+	if (!result && own && !entry->end && !entry->host_boot && !(entry->state & CTM_ENTRY_PARKED))
+		park_tell_kept(record.config, entry->gpid, "this node went down during its restore");
 	if (!result && own && !entry->end && entry->host_boot && entry->protection.interval_ms)
 		load_journal(record.source.fd, entry, temporary_journal(entry->gpid, path));
 	/* EEXIST, EBUSY: the module has stayed loaded, and knows better. */

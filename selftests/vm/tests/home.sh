@@ -257,6 +257,19 @@ test_home_parks_files() {
 		home_whole "$work/all"
 }
 
+# The user runs the command again while its job is saved. Another job removes a file that it has open.
+test_home_parks_overwritten() {
+	local out=/local/overwritten.$count item=/tmp/item.$count
+
+	needs_disks && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'echo work >$1; exec >"$0" 3<$1; echo job
+		sleep 1000' "$out" "$item") && says "$out" job && home_stops && as n1 sh -c 'seq 10000 >$0' "$out" &&
+		ctl n1 up && all_alive && stays_saved "$out has been replaced or emptied" &&
+		! on n1 setpriv --reuid 4321 "$ctl" ps | grep "$out" &&
+		says_and_fails 'only SIGKILL' as n1 "$ctl" kill "$GPID" && as n1 rm "$item" &&
+		poll 120 on n1 sh -c '[ $(grep -c "$0 stays saved" $1) -gt 2 ]' "$GPID" /var/log/continuum/continuumd.log &&
+		on n1 test ! -e "$item" && put_down
+}
+
 # The user sets the output of a saved job aside, and makes another file of that name, for a while.
 test_home_parks_replaced() {
 	local out=/local/replaced.$count
@@ -795,6 +808,7 @@ home_tests() {
 		with_parameter exit_record_s 1 test_home_superseded
 	add slow "home: the record of a lost job does not expire" with_parameter exit_record_s 1 test_home_keeps_loss
 	add slow "home: the output of a saved job is replaced" test_home_parks_replaced
+	add slow "home: the output of a saved job is overwritten" test_home_parks_overwritten
 	add - "home: logs -f follows a truncated log" test_home_log_truncated n1
 	add - "home: logs -f follows a truncated log from another node" test_home_log_truncated n3
 	add -                "home: a signal to a member during the saving takes effect" test_home_parks_member_signal

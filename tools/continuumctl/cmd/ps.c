@@ -208,7 +208,7 @@ static void print_text(const struct ctm_info *processes, size_t count, struct tr
 	table_print(&table);
 	for (const struct ctm_info *p = processes; p < processes + count; p++)
 		if (stays_saved(p))
-			printf("! %s stays saved until it can be restored; recover gives it up: %s\n",
+			printf("! %s stays saved until it can be restored, or is killed: %s\n",
 			       gpid_text(p, text), p->problem);
 		else if (p->problem[0])
 			printf("! %s%s: %s\n", gpid_text(p, text),

@@ -679,6 +679,14 @@ static int call_begin(struct restoring *r)
 	return continuum_restore(r->device, &r->call);
 }
 
+static bool is_parked(const struct restoring *r)
+{
+	struct ctm_info info;
+
+	return !continuum_info(r->device, r->source.reader.head.gpid, &info) &&
+	       info.state == CTM_STATE_SUSPENDED && !info.pid && info.host == info.home;
+}
+
 static int begin_restore(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
@@ -687,7 +695,7 @@ static int begin_restore(struct restoring *r)
 	int error = continuum_info(r->device, head->gpid, &info);
 
 	r->lost_host = r->streams || (!error && info.end == CTM_END_HOST_LOST);
-	r->parked = !error && info.state == CTM_STATE_SUSPENDED && !info.pid && info.host == info.home;
+	r->parked = is_parked(r);
 	/* A node that has lost its disk issues the GPID again. */
 	if (r->started && !error && info.uid != head->uid && info.uid != getuid()) {
 		r->as_new = true;
@@ -704,6 +712,9 @@ static int begin_restore(struct restoring *r)
 		error = call_begin(r);
 	}
 	r->error = error;
+	/* continuumd restores only a job that still waits for that. */
+	if (!error && getenv(PARK_SHARES_VARIABLE) && !is_parked(r))
+		return failed(r->error = -ECANCELED, "it has been killed or given up meanwhile");
 	if (!error && keeps_children && r->call.gpid != head->gpid)
 		return failed(r->error = -ESTALE,
 			      "%s.%u has yet to wait for children of a distributed fork, and needs its own GPID for that: restore it on %s when they have ended, or use --force",
