@@ -62,7 +62,8 @@ void ctm_caller_current(struct ctm_caller *c)
 void ctm_info_conceal(struct ctm_info *info, const struct ctm_caller *by)
 {
 	if (info->problem[0] && by->uid != info->uid && !(by->flags & CTM_CALLER_ADMIN))
-		strscpy_pad(info->problem, "only its owner can see the cause", sizeof(info->problem));
+		strscpy_pad(info->problem, "only its owner can see the cause",
+			    sizeof(info->problem));
 }
 
 static bool owns(const struct cred *cred, const struct ctm_caller *by)
