@@ -67,6 +67,18 @@ void reboot_open_directories(int device, const struct ctm_info *p,
 void reboot_shared_offsets(int device, const struct ctm_info *p,
 			   void (*each)(const struct ctm_info *p, const char *tag));
 
+/* Has a stop saved @p to disk, and has it not run since? */
+static inline bool reboot_is_parked(const struct ctm_info *p)
+{
+	return p->state == CTM_STATE_SUSPENDED && !p->pid && p->host == p->home;
+}
+
+/* Has its restore failed too? @p->problem then has the cause. */
+static inline bool reboot_stays_saved(const struct ctm_info *p)
+{
+	return reboot_is_parked(p) && p->problem[0];
+}
+
 /* Name the file that keeps the checkpoint of the job @name if that cannot be restored. */
 void reboot_kept_path(const char *name, char *path, size_t room);
 

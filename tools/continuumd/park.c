@@ -1251,8 +1251,7 @@ void park_guard_locks(const struct config *config, bool with_files)
 
 static bool is_parked(int device, __u64 gpid, struct ctm_info *info)
 {
-	return !continuum_info(device, gpid, info) && info->state == CTM_STATE_SUSPENDED &&
-	       !info->pid;
+	return !continuum_info(device, gpid, info) && reboot_is_parked(info);
 }
 
 /* Let the restorer have the locks.  Return 0, or an error of lock_guard_check(). */

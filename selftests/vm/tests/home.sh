@@ -282,6 +282,18 @@ test_home_parks_replaced() {
 			! grep -v job $0' "$out" && put_down
 }
 
+# The repair comes only after another reboot. The job needs a file in /tmp that it has closed.
+test_home_parks_two_reboots() {
+	local out=/local/twice.$count
+
+	needs_disks && GPID=$(as n1 "$ctl" run -d --pin -- bash -c 'echo kept >/tmp/$1; exec >"$0"
+		trap "cat /tmp/$1; exit 7" USR1; echo ready; sleep 1000 & wait' "$out" "twice.$count") &&
+		says "$out" ready && home_stops && on n1 mv "$out" "$out.away" && reboots n1 && stays_saved "$out" &&
+		check_says "^$GPID .* stays saved on .*$out" && fails ctl n1 drain --retire --check &&
+		ctl n1 drain | grep "^$GPID .* stays saved" && reboots n1 && stays_saved "$out" &&
+		on n1 mv "$out.away" "$out" && poll 150 home_shows "n1 running" && home_ends && says "$out" kept
+}
+
 # Two jobs that a loop has started share the offset of its output, and are parked.
 test_home_parks_shared_output() {
 	local out=/local/both.$count jobs
@@ -808,6 +820,7 @@ home_tests() {
 		with_parameter exit_record_s 1 test_home_superseded
 	add slow "home: the record of a lost job does not expire" with_parameter exit_record_s 1 test_home_keeps_loss
 	add slow "home: the output of a saved job is replaced" test_home_parks_replaced
+	add slow "home: a job stays saved through a drain and another reboot" test_home_parks_two_reboots
 	add slow "home: the output of a saved job is overwritten" test_home_parks_overwritten
 	add - "home: logs -f follows a truncated log" test_home_log_truncated n1
 	add - "home: logs -f follows a truncated log from another node" test_home_log_truncated n3

@@ -640,9 +640,16 @@ static bool would_strand(int device, const struct ctm_info *p, const char *peer)
 	return false;
 }
 
+/* Report @p, which waits for a repair. Return true if it is left: it outlasts only a reboot. */
+static bool report_saved(const struct ctm_info *p, bool retires)
+{
+	report_process(p, retires ? "left" : "parked", "stays saved on this node's disk: ", p->problem);
+	return retires;
+}
+
 /* Return: DONE, or FAILED if processes remain on this node. */
 static int report_result(int device, const struct list *before, const struct list *after,
-			 const struct list *events, uint32_t node)
+			 const struct list *events, uint32_t node, bool retires)
 {
 	const struct ctm_info *p = before->items, *now;
 	char host[CTM_NAME_MAX];
@@ -660,6 +667,10 @@ static int report_result(int device, const struct list *before, const struct lis
 	for (size_t i = 0; i < after->count; i++) {
 		if (!is_hosted_on(&p[i], node))
 			continue;
+		if (reboot_stays_saved(&p[i])) {
+			left += report_saved(&p[i], retires);
+			continue;
+		}
 		left++;
 		if (report_findings(device, &p[i], "stop: ", "left", "is left: "))
 			continue;
@@ -713,7 +724,7 @@ static int drain(struct netlink *nl, bool force, bool retires)
 	if (!status) {
 		error = cluster_processes(nl, false, &after) ?: cluster_events(nl, &since, &events);
 		status = error ? fail(error, "%s", netlink_text_of(nl, error)) :
-			 report_result(device, &before, &after, &events, node.id);
+			 report_result(device, &before, &after, &events, node.id, retires);
 		if (!error && (retires ? retire(nl, device, node.id, force ? REHOME_FORCE : 0) :
 					 check_reboot(device, &after, node.id)))
 			status = FAILED;
@@ -946,6 +957,10 @@ static int check(struct netlink *nl, bool force, bool retires)
 	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++) {
 		if (!is_hosted_on(p, node.id))
 			continue;
+		if (reboot_stays_saved(p)) {
+			left += report_saved(p, retires);
+			continue;
+		}
 		if (error)
 			report_process(p, "left", "would be left: ", stop.text);
 		left += error || would_be_left(device, &list, &peers, p, force, retires, &parked);

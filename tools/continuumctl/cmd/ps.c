@@ -11,6 +11,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/reboot.h"
 #include "continuumctl/util/output.h"
 #include "ps_tree.h"
 
@@ -31,12 +32,6 @@ static uint64_t checkpoint_age_ms(const struct ctm_info *p)
 static bool has_checkpoint(const struct ctm_info *p)
 {
 	return p->saved_ns && p->state != CTM_STATE_ENDED;
-}
-
-/* A stop has saved it to disk, and its restore has failed. */
-static bool stays_saved(const struct ctm_info *p)
-{
-	return p->problem[0] && p->state == CTM_STATE_SUSPENDED && !p->pid;
 }
 
 static void add_protection(struct json_object *object, const struct ctm_info *p)
@@ -74,7 +69,7 @@ static struct json_object *to_json(const struct ctm_info *p, struct tree_source 
 	json_add_number(object, "cpu_ms", p->cpu_ns / 1000000);
 	json_add_number(object, "rss_kib", p->rss / 1024);
 	add_protection(object, p);
-	if (stays_saved(p))
+	if (reboot_stays_saved(p))
 		json_add_text(object, "restore_problem", p->problem);
 	if (trees) {
 		tree_fetch(trees, p, &tree);
@@ -207,7 +202,7 @@ static void print_text(const struct ctm_info *processes, size_t count, struct tr
 	}
 	table_print(&table);
 	for (const struct ctm_info *p = processes; p < processes + count; p++)
-		if (stays_saved(p))
+		if (reboot_stays_saved(p))
 			printf("! %s stays saved until it can be restored, or is killed: %s\n",
 			       gpid_text(p, text), p->problem);
 		else if (p->problem[0])

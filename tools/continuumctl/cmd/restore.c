@@ -683,8 +683,7 @@ static bool is_parked(const struct restoring *r)
 {
 	struct ctm_info info;
 
-	return !continuum_info(r->device, r->source.reader.head.gpid, &info) &&
-	       info.state == CTM_STATE_SUSPENDED && !info.pid && info.host == info.home;
+	return !continuum_info(r->device, r->source.reader.head.gpid, &info) && reboot_is_parked(&info);
 }
 
 static int begin_restore(struct restoring *r)
