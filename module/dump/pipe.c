@@ -60,28 +60,28 @@ static bool is_owned_by_leader(const struct ctm_files *t, const struct inode *in
 	return ret;
 }
 
+/* poll() reports a closed writer only to a reader of a FIFO that has seen one. */
+static bool awaits_writer(const struct ctm_open *o)
+{
+	return !READ_ONCE(file_inode(o->file)->i_pipe->writers) &&
+	       !(vfs_poll(o->file, NULL) & EPOLLHUP);
+}
+
 /*
  * Can the FIFO migrate with the process? On the home node other processes may open it by name. If
  * the members have only one end open, or opened it O_RDWR, they are waiting for such a process, and
- * the FIFO stays on the home node.
+ * the FIFO stays on the home node. A removed one becomes a pipe, which cannot wait for a writer.
  */
 static bool fifo_can_migrate(struct ctm_files *t, const struct ctm_open *o)
 {
 	const struct inode *inode = file_inode(o->file);
 
-	if (t->fork || (t->homefs && t->at_home && o->named))
+	if (t->fork || (o->named ? t->homefs && t->at_home : awaits_writer(o)))
 		return false;
 	return !t->at_home || t->checkpoint || !o->named ||
 	       (is_owned_by_leader(t, inode) && count_member_ends(t, inode, BOTH, FMODE_READ) &&
 		count_member_ends(t, inode, BOTH, FMODE_WRITE) &&
 		dir_exists_everywhere(o->file->f_path.dentry));
-}
-
-/* poll() reports a closed writer only to a reader that has seen one. */
-static bool awaits_writer(const struct ctm_open *o)
-{
-	return o->named && !READ_ONCE(file_inode(o->file)->i_pipe->writers) &&
-	       !(vfs_poll(o->file, NULL) & EPOLLHUP);
 }
 
 static u64 pipe_tag(const struct inode *inode)
