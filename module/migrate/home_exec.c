@@ -126,42 +126,55 @@ static bool is_32_bit(const struct linux_binprm *bprm)
 	return !memcmp(bprm->buf, ELFMAG, SELFMAG) && bprm->buf[EI_CLASS] == ELFCLASS32;
 }
 
-static bool home_has_handler(const struct linux_binprm *bprm)
+/* Return 0 if home has a handler for the program, -ENODATA if it has none, or another error. */
+static int ask_home(const struct linux_binprm *bprm)
 {
 	char name[XATTR_NAME_MAX + 1];
 	struct path root;
-	bool ret;
+	int err = -EOPNOTSUPP;
 
 	scnprintf(name, sizeof(name), CTM_VIEW_XATTR_FORMAT "%*phN%s", CTM_VIEW_FORMAT_BYTES,
 		  bprm->buf, strrchr(bprm->interp, '.') ?: "");
 	get_fs_root(current->fs, &root);
-	ret = ctm_fs_view(root.dentry->d_sb) &&
-	      !__vfs_getxattr(root.dentry, d_inode(root.dentry), name, NULL, 0);
+	if (ctm_fs_view(root.dentry->d_sb))
+		err = __vfs_getxattr(root.dentry, d_inode(root.dentry), name, NULL, 0);
 	path_put(&root);
-	return ret;
+	return err;
+}
+
+/* Keep this host's binfmt_misc from matching. Unlike zeros, blanks do not start modprobe. */
+static int hide_format(struct linux_binprm *bprm)
+{
+	memset(bprm->buf, ' ', sizeof(bprm->buf));
+	return bprm_change_interp("", bprm);
 }
 
 /*
- * Home's binfmt_misc may know the format. For text that has to be certain: a shell runs it when it
- * gets ENOEXEC, which the trampoline could not return. For a shell, a binary has a NUL in its first
+ * Return 1 if the program should run at home, whose binfmt_misc may know its format; otherwise 0 or
+ * -ENOMEM. The trampoline cannot return ENOEXEC, so home is asked first. Without an answer, text
+ * stays here, because a shell runs it after ENOEXEC. For a shell, a binary has a NUL in its first
  * line.
  */
-static bool is_foreign(const struct linux_binprm *bprm)
+static int check_format(struct linux_binprm *bprm)
 {
 	const struct elf64_hdr *elf = (const void *)bprm->buf;
 	size_t size = min_t(u64, i_size_read(file_inode(bprm->file)), sizeof(bprm->buf));
 	size_t text = strnlen(bprm->buf, size);
+	bool is_elf = !memcmp(bprm->buf, ELFMAG, SELFMAG);
+	int err;
 
-	if (!memcmp(bprm->buf, ELFMAG, SELFMAG))
-		return elf->e_machine != EM_X86_64;
-	return memcmp(bprm->buf, "#!", 2) &&
-	       ((text < size && !memchr(bprm->buf, '\n', text)) || home_has_handler(bprm));
+	if (is_elf ? elf->e_machine == EM_X86_64 : !memcmp(bprm->buf, "#!", 2))
+		return 0;
+	err = ask_home(bprm);
+	if (err == -ENODATA)
+		return hide_format(bprm);
+	return !err || is_elf || (text < size && !memchr(bprm->buf, '\n', text));
 }
 
 static int check_program(struct linux_binprm *bprm)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
-	int ret = -ENOEXEC;
+	int ret = -ENOEXEC, foreign;
 	bool must;
 
 	if (!p)
@@ -169,7 +182,10 @@ static int check_program(struct linux_binprm *bprm)
 	ctm_home_disk_exec(p);
 	must = READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS &&
 	       (gains_privileges(bprm) || is_unreadable(bprm) || is_32_bit(bprm));
-	if (must || (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && is_foreign(bprm))) {
+	foreign = !must && READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS ? check_format(bprm) : 0;
+	if (foreign < 0) {
+		ret = foreign;
+	} else if (must || foreign) {
 		if (ctm_process_is_home(p))
 			ctm_recall_note(p, WHY);
 		else if (current->vfork_done &&
@@ -185,6 +201,9 @@ static int check_program(struct linux_binprm *bprm)
 	ctm_process_put(p);
 	return ret;
 }
+
+/* binfmt_misc also inserts itself before the others, so it has to be loaded earlier. */
+MODULE_SOFTDEP("pre: binfmt_misc");
 
 static struct linux_binfmt format = { .module = THIS_MODULE, .load_binary = check_program };
 

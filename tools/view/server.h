@@ -490,7 +490,7 @@ void locks_interrupt(uint64_t unique);
 
 /* ---- formats.c ---- */
 
-/* @program is the end of a CTM_VIEW_XATTR_FORMAT. Return 0 if it has a handler, or -ENODATA. */
+/* @program is the end of a CTM_VIEW_XATTR_FORMAT. Return 0 if it has a handler, -ENODATA or -EDOM. */
 int formats_find(const char *program);
 
 /* ---- writers.c ---- */

@@ -2928,7 +2928,7 @@ static inline __u64 ctm_view_path_hash(const char *path)
 /*
  * This one, of the root, exists if home's binfmt_misc has a handler for a program. Its name goes on
  * with the first CTM_VIEW_FORMAT_BYTES of the program in hexadecimal, and with its extension
- * including the dot. The value is empty.
+ * including the dot. The value is empty. EDOM means that a handler looks only at later bytes.
  */
 #define CTM_VIEW_XATTR_FORMAT	"user.continuum.format."
 #define CTM_VIEW_FORMAT_BYTES	64

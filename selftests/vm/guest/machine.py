@@ -469,6 +469,31 @@ def test_binfmt(job):
         os.system("cd /proc/sys/fs; echo -1 >binfmt_misc/status; umount binfmt_misc")
 
 
+def test_no_format(job):
+    """Programs without a handler at home fail with ENOEXEC, also in a child of vfork(2)."""
+    with open("/bin/true", "rb") as f:
+        elf = f.read()
+    programs = {"binary": b"\1\0\2\3", "arm": elf[:18] + b"\xb7" + elf[19:],
+                "magic": b"HOST=1", "text.host": b"exit"}
+    for name, contents in programs.items():
+        with open(name, "wb") as f:
+            f.write(contents)
+        os.chmod(name, 0o755)
+    job.move(AWAY)
+    for name in programs:
+        job(f"error_of(os.posix_spawn, './{name}', ['x'], {{}})", "ENOEXEC")
+    job.is_on(AWAY)
+
+
+def test_removed_fifo(job):
+    """A removed named pipe that has never had a writer reports no hangup."""
+    job("os.mkfifo('fifo'); p = select.poll(); p.register(os.open('fifo', os.O_NONBLOCK))")
+    job("os.unlink('fifo')")
+    for node in AWAY, HOME:
+        job.move(node)
+        job("p.poll(0)", [])
+
+
 def test_statmount(job):
     """Since Linux 6.8, statmount(2) and listmount(2) describe home's mounts."""
     job("import ctypes, struct; got = ctypes.create_string_buffer(8192)")

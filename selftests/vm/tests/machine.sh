@@ -8,6 +8,17 @@ test_machine() {
 		"${NODES[-1]}"
 }
 
+# The lab loads the module with insmod, which ignores its soft dependency.
+test_host_formats() {
+	local status=0
+
+	on n2 sh -ec 'modprobe binfmt_misc; cd /proc/sys/fs; mount -t binfmt_misc x binfmt_misc
+		echo :magic:M::HOST::/bin/true: >binfmt_misc/register
+		echo :name:E::host::/bin/true: >binfmt_misc/register' && reload_module n2 &&
+		test_machine "$USER" no_format || status=1
+	on n2 sh -c 'cd /proc/sys/fs; echo -1 >binfmt_misc/status; umount binfmt_misc' && return $status
+}
+
 test_local_listing() {
 	local status=0
 
@@ -107,6 +118,8 @@ machine_tests() {
 	add -     "machine: addresses under setarch -R" test_random_addresses
 	add -     "machine: a 32-bit program" test_machine "$USER" i386
 	add -     "machine: a format that only home's binfmt_misc has" test_machine root binfmt
+	add debug "machine: formats that home lacks" test_host_formats
+	add -     "machine: a removed named pipe waits for a writer" test_machine "$USER" removed_fifo
 	add -     "machine: statmount and listmount" test_machine "$USER" statmount
 	add -     "machine: home's mount points" test_machine "$USER" mount_root
 	add wide,debug "machine: errors and options of connections" test_machine "$USER" reset
