@@ -443,6 +443,10 @@ static int call_table(void *data, struct ctm_homefs *arg)
 	if (arg->op == CTM_HOMEFS_RETURN)
 		return t->p && ctm_ipc_return(t->p, arg->type, arg->handle,
 					      arg->flags & CTM_HOMEFS_TEST) ? 0 : -ENOENT;
+	if (arg->op == CTM_HOMEFS_PRIVATE) {
+		WRITE_ONCE(t->appender.excluded, arg->type ? current : NULL);
+		return 0;
+	}
 	if (arg->op == CTM_HOMEFS_SWEEP) {
 		sweep_files(t);
 		return 0;

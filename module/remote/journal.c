@@ -427,7 +427,7 @@ static bool find_served(const struct dentry *file, struct ctm_writer *w)
 	const struct ctm_appender *a;
 
 	list_for_each_entry(a, &appenders, link) {
-		if (a->tgid != task_tgid(current) ||
+		if (a->tgid != task_tgid(current) || READ_ONCE(a->excluded) == current ||
 		    (a->thread ? a->thread != current : a->errors == file))
 			continue;
 		ctm_writer_init(w, a->p);

@@ -17,6 +17,7 @@
  * @thread: if it is set, only this thread of the server counts
  * @fsuid: with @thread: that of the member for which it writes
  * @errors: the server's standard error, only for comparison
+ * @excluded: a thread that is working on the server's own files, or NULL; only for comparison
  */
 struct ctm_appender {
 	struct list_head link;
@@ -25,6 +26,7 @@ struct ctm_appender {
 	const struct task_struct *thread;
 	u32 fsuid;
 	const struct dentry *errors;
+	const struct task_struct *excluded;
 };
 
 /**

@@ -87,6 +87,25 @@ void removed_init(void)
 	directory = open(REMOVED_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
+/* The copies are not the job's work, so a restart must not try to take them back. */
+static void mark_private(bool begin)
+{
+	homefs_call(server.table, CTM_HOMEFS_PRIVATE, &(struct ctm_homefs){ .type = begin });
+}
+
+/* Return the argument for end_private(). */
+static uid_t begin_private(void)
+{
+	mark_private(true);
+	return (uid_t)setfsuid(geteuid());
+}
+
+static void end_private(uid_t fsuid)
+{
+	return_to_fsuid(fsuid);
+	mark_private(false);
+}
+
 static bool job_writes(const struct node *node)
 {
 	for (const struct file *file = node->files; file; file = file->next)
@@ -230,13 +249,14 @@ static bool save(int from, const char *name, uint64_t floor)
 
 void removed_save(uint64_t floor)
 {
+	uid_t fsuid = begin_private();
 	bool any = false;
 
-	setfsuid(geteuid());
 	for (unsigned int i = 0; i < pending_count; i++)
 		any |= save(pending[i].fd, pending[i].name, pending[i].spare ? floor : 0);
 	if (any)
 		fsync(directory);
+	end_private(fsuid);
 }
 
 static const char *name_of(const struct kept_file *copy)
@@ -247,10 +267,10 @@ static const char *name_of(const struct kept_file *copy)
 
 void removed_discard(const struct kept_file *copy)
 {
-	int fsuid = setfsuid(geteuid());
+	uid_t fsuid = begin_private();
 
 	unlinkat(directory, name_of(copy), 0);
-	return_to_fsuid((uid_t)fsuid);
+	end_private(fsuid);
 }
 
 /* The job may yet give a name to a file of O_TMPFILE, so it is made again in its directory. */
@@ -288,7 +308,7 @@ int removed_open(const struct kept_file *copy, int flags)
 {
 	int mode = (flags & O_ACCMODE) == O_WRONLY ? O_WRONLY : O_RDWR;
 	int unnamed = copy->path[0] ? open(copy->path, O_TMPFILE | mode | O_CLOEXEC, 0) : -1;
-	int fsuid = setfsuid(geteuid());
+	uid_t fsuid = begin_private();
 	int fd = (int)checked(openat(directory, name_of(copy), O_RDWR | O_NOFOLLOW | O_CLOEXEC));
 
 	if (temporary_is_scratch(copy->path) && trusted_may_be_forged(unnamed)) {
@@ -300,6 +320,6 @@ int removed_open(const struct kept_file *copy, int flags)
 		fd = finish_copy(copy, remake_unnamed(unnamed, fd), flags);
 	else
 		close(unnamed);
-	return_to_fsuid((uid_t)fsuid);
+	end_private(fsuid);
 	return fd;
 }

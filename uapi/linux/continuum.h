@@ -2652,6 +2652,8 @@ struct ctm_serve {
  * @CTM_HOMEFS_COPIES: Host. start is the address of end struct ctm_copy, at most CTM_COPIES_MAX,
  *	for files of a view that were made again. Both of their numbers are as the view reports
  *	them. stat(2) in the process gpid goes on reporting what it did for the old files.
+ * @CTM_HOMEFS_PRIVATE: On a table. With type 1, the calling thread begins to work on the server's
+ *	own files, which the process's journal (CTM_IOC_APPENDS) leaves out. Type 0 ends that.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2681,6 +2683,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_COPIES	= 26,
 	CTM_HOMEFS_RIGHTS	= 27,
 	CTM_HOMEFS_GUESS	= 28,
+	CTM_HOMEFS_PRIVATE	= 29,
 };
 
 #define CTM_DEVICES_MAX		512

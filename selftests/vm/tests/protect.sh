@@ -520,6 +520,15 @@ test_protect_crash_after_reboot() {
 		told_event restarted 'n1 was lost' && allow_step 2 && ends_with_7 && has_lines "$DIR/out" line
 }
 
+# The host crashes while the home is shut down, which has copied the job's programs.
+test_protect_crash_in_reboot() {
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c "$steps" "$STEP") &&
+		becomes 60 1 logged_lines && poll 90 saved_since 0 && lab shutdown n1 && lab crash n2 &&
+		lab boot n2 && boots n1 && told_event restarted 'n2 was lost' && allow_step 2 && allow_step 3 &&
+		ends_with_7 && becomes 10 '1 2 3' logged_lines
+}
+
 # The restart says why the job does not run, and that its offset is its own now.
 test_protect_restart_notes() {
 	local begin
@@ -684,6 +693,7 @@ protect_tests() {
 	add slow "protect: a kill that was lost does not end the protection" test_protect_lost_kill
 	add slow "protect: its host shuts down without a drain" test_protect_host_shuts_down
 	add slow "protect: a crash follows a reboot" test_protect_crash_after_reboot
+	add slow "protect: the host crashes during a reboot of the home" test_protect_crash_in_reboot
 	add slow "protect: a restart names a suspension and a shared offset" test_protect_restart_notes
 	add slow "protect: the node with its blocks is cut off for a while" test_protect_blocks_away
 	add slow "protect: two nodes with its blocks crash at once" test_protect_blocks_lost
