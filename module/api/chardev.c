@@ -222,6 +222,7 @@ static int call_put(struct ctm_file *cf, void *arg)
 static int call_origin(struct ctm_file *cf, void *arg)
 {
 	struct ctm_origin *a = arg;
+	struct ctm_process *p;
 	int err = -EINVAL;
 
 	if (a->pad)
@@ -237,6 +238,10 @@ static int call_origin(struct ctm_file *cf, void *arg)
 	if (!err)
 		set_role(cf, ROLE_TICKET);
 	mutex_unlock(&cf->lock);
+	p = err ? NULL : ctm_process_of_task(current);
+	if (p)
+		ctm_temporary_use(p, NULL);
+	ctm_process_put(p);
 	return err ?: ctm_journal_note_job();
 }
 

@@ -10,6 +10,7 @@
 #include <linux/fdtable.h>
 #include <linux/file.h>
 #include <linux/fs.h>
+#include <linux/fs_struct.h>
 #include <linux/mount.h>
 #include <linux/sched/task_stack.h>
 #include <linux/uaccess.h>
@@ -70,16 +71,35 @@ static bool is_below_public(const struct dentry *d)
 	return false;
 }
 
+static bool is_temporary(const struct dentry *name)
+{
+	bool ret;
+
+	rcu_read_lock();
+	ret = name->d_sb->s_magic == TMPFS_MAGIC || is_below_public(name);
+	rcu_read_unlock();
+	return ret;
+}
+
+static bool is_on_first_home(struct ctm_process *p, const struct inode *inode)
+{
+	return inode && inode->i_nlink && ctm_process_is_home(p) && is_homes(p, inode->i_sb) &&
+	       !ctm_is_rehomed(p->gpid);
+}
+
+static void note_needed(struct ctm_process *p, const struct dentry *name)
+{
+	if (is_on_first_home(p, d_inode(name)) && is_temporary(name))
+		ctm_temporary_use(p, d_inode(name));
+}
+
 static void note_file(struct ctm_process *p, const struct dentry *name, const struct inode *inode,
 		      const struct path *path)
 {
-	if (!inode || !inode->i_nlink || !ctm_process_is_home(p) || !is_homes(p, inode->i_sb) ||
-	    ctm_is_rehomed(p->gpid))
+	if (!is_on_first_home(p, inode))
 		return;
-	rcu_read_lock();
-	if (inode->i_sb->s_magic == TMPFS_MAGIC || is_below_public(name))
+	if (is_temporary(name))
 		ctm_temporary_add(p, inode);
-	rcu_read_unlock();
 	if (ctm_fs_disk(inode->i_sb) && !S_ISSOCK(inode->i_mode))
 		ctm_temporary_add_lasting(p, inode, path);
 }
@@ -108,6 +128,8 @@ void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 		note_use(p, f->f_mode & FMODE_WRITE);
 	if (S_ISREG(inode->i_mode) && f->f_mode & FMODE_WRITE)
 		note_file(p, f->f_path.dentry, inode, &f->f_path);
+	else
+		note_needed(p, f->f_path.dentry);
 }
 
 /* An open of /dev/null with O_CREAT gets here too. Runs under RCU. */
@@ -219,7 +241,11 @@ static void note_inherited(const struct heritage *h)
 void ctm_home_disk_exec(struct ctm_process *p)
 {
 	struct heritage h = { .p = p };
+	struct path cwd;
 
+	get_fs_pwd(current->fs, &cwd);
+	note_needed(p, cwd.dentry);
+	path_put(&cwd);
 	if (!ctm_process_is_home(p) || !READ_ONCE(p->synced))
 		return;
 	ctm_gpid_text(p->gpid, h.log);

@@ -158,6 +158,26 @@ void ctm_temporary_add(struct ctm_process *p, const struct inode *inode)
 	rcu_read_unlock();
 }
 
+void ctm_temporary_use(struct ctm_process *p, const struct inode *inode)
+{
+	if (inode && (from_kuid(&init_user_ns, inode->i_uid) != READ_ONCE(p->uid) ||
+		      ctm_temporary_test(p, inode) & CTM_HOMEFS_OWN))
+		return;
+	rcu_read_lock();
+	WRITE_ONCE(ctm_process_eldest(p)->temporaries.shares, true);
+	rcu_read_unlock();
+}
+
+bool ctm_temporary_is_sharing(struct ctm_process *p)
+{
+	bool ret;
+
+	rcu_read_lock();
+	ret = READ_ONCE(ctm_process_eldest(p)->temporaries.shares);
+	rcu_read_unlock();
+	return ret;
+}
+
 /* Return true if the set knows where the file is. */
 static bool enter_lasting(struct ctm_temporaries *set, const struct inode *inode,
 			  const char *directory)
@@ -340,6 +360,7 @@ static void swap_sets(struct ctm_temporaries *set, struct ctm_temporaries *priva
 	swap(set->rest, private->rest);
 	swap(set->incomplete, private->incomplete);
 	swap(set->overflow, private->overflow);
+	swap(set->shares, private->shares);
 	spin_unlock(&set->lock);
 }
 

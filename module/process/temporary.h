@@ -34,6 +34,7 @@ struct path;
  * @rest: a directory above all of those, with a final slash
  * @incomplete: some temporary files could not be entered
  * @overflow: some lasting ones could not
+ * @shares: the family has used a temporary file of its user that was not in the set
  * @closed: the family has ended
  */
 struct ctm_temporaries {
@@ -43,7 +44,7 @@ struct ctm_temporaries {
 	struct ctm_file_place *places;
 	unsigned long unplaced;
 	struct { char path[128]; } rest;
-	bool incomplete, overflow, closed;
+	bool incomplete, overflow, shares, closed;
 };
 
 /**
@@ -52,6 +53,15 @@ struct ctm_temporaries {
  * @inode: the file, or NULL for files that cannot be identified
  */
 void ctm_temporary_add(struct ctm_process *p, const struct inode *inode);
+
+/*
+ * The family uses @inode, a temporary file or directory, and may depend on others of its user.
+ * NULL stands for those of a job that it starts.
+ */
+void ctm_temporary_use(struct ctm_process *p, const struct inode *inode);
+
+/* Has it used one of its user's that it has neither made nor written? */
+bool ctm_temporary_is_sharing(struct ctm_process *p);
 
 /**
  * ctm_temporary_add_lasting() - enter a file of a disk; a temporary one stays temporary

@@ -336,6 +336,7 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 		return call_place(t->member, arg);
 	if (test && arg->fd == -1) {
 		arg->state = ctm_temporary_test(t->member, NULL);
+		arg->handle = ctm_temporary_is_sharing(t->member);
 		return 0;
 	}
 	f = fget_raw(arg->fd);
@@ -346,6 +347,8 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 						  arg->type == 2);
 	else if (test)
 		arg->state = ctm_temporary_test(t->member, file_inode(f));
+	else if (arg->type == 2)
+		ctm_temporary_use(t->member, file_inode(f));
 	else if (!file_inode(f)->i_nlink)
 		ctm_temporary_remove(t->member, file_inode(f));
 	else if (!arg->type)

@@ -56,7 +56,7 @@ struct search {
 	/* for temporary_each() */
 	struct { unsigned long long device, inode; } *places;
 	unsigned int place_count;
-	enum { PASS_RECENT, PASS_PLACES, PASS_TREES, PASS_UNSURE, PASSES } pass;
+	enum { PASS_OWN, PASS_RECENT, PASS_PLACES, PASS_TREES, PASS_UNSURE, PASSES } pass;
 	struct temporary_limits left;
 	void *linked;			/* a tree of struct linked; NULL until one is needed */
 	void (*each)(const char *path, bool savable, void *data);
@@ -246,7 +246,7 @@ struct temporary_limits temporary_share(unsigned int users, uint64_t taken)
 
 	taken += RESERVE_BYTES;
 	room = room > taken ? (room - taken) / 4 * 3 / (users ?: 1) : 0;
-	return (struct temporary_limits){ TEMPORARY_FILES_MAX, room, UINT64_MAX, true };
+	return (struct temporary_limits){ TEMPORARY_FILES_MAX, room, UINT64_MAX, true, NULL };
 }
 
 /* The files are saved with their user's rights, though root may be searching now. */
@@ -259,7 +259,8 @@ static bool can_search(const struct search *s, const struct stat *st)
 /* The job's results must not lose their room to older files, nor its inputs to other trees. */
 static void search_by_age(struct search *s)
 {
-	for (s->pass = PASS_RECENT; s->pass < (s->left.unsure ? PASSES : PASS_UNSURE); s->pass++)
+	for (s->pass = s->left.own_first ? PASS_OWN : PASS_RECENT;
+	     s->pass < (s->left.unsure ? PASSES : PASS_UNSURE); s->pass++)
 		search_roots(s);
 }
 
@@ -383,6 +384,15 @@ static bool takes_tree(struct search *s, int directory, const char *name, const 
 	return !is_taken && is_tree_in_use(s, directory, name, st);
 }
 
+static bool is_own_entry(int table, int directory, const char *name)
+{
+	int fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	bool own = temporary_is_surely_own(table, fd);
+
+	close(fd);
+	return own;
+}
+
 /*
  * Return true if the entry is the user's. A directory is reported only if it has no such entry, or
  * if it has extended attributes.
@@ -407,7 +417,10 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 	if (can_search(s, st) && search_directory(s, directory, name, depth + 1, all) &&
 	    !kept_attributes_count(s->path))
 		return true;
-	if (s->pass == PASS_RECENT ? !recent : !all || recent)
+	if (s->pass <= PASS_RECENT ? !recent : !all || recent)
+		return true;
+	if (recent && s->left.own_first &&
+	    is_own_entry(*s->left.own_first, directory, name) != (s->pass == PASS_OWN))
 		return true;
 	if (s->each)
 		report(s, st, depth);
@@ -465,6 +478,19 @@ void temporary_note_own(int table, int fd)
 void temporary_note_lasting(int table, int fd)
 {
 	homefs_call(table, CTM_HOMEFS_TEMPORARY, &(struct ctm_homefs){ .fd = fd, .type = 1 });
+}
+
+void temporary_note_used(int table, int fd)
+{
+	homefs_call(table, CTM_HOMEFS_TEMPORARY, &(struct ctm_homefs){ .fd = fd, .type = 2 });
+}
+
+bool temporary_is_sharing(int table)
+{
+	struct ctm_homefs test = { .flags = CTM_HOMEFS_TEST, .fd = -1 };
+
+	return homefs_call(table, CTM_HOMEFS_TEMPORARY, &test) || test.handle ||
+	       test.state & CTM_HOMEFS_INCOMPLETE;
 }
 
 /* Put a directory with files of the job into s->path. Return false after the last one. */
@@ -629,15 +655,6 @@ static void take_sample(struct search *s, const struct stat *st)
 	}
 }
 
-static bool is_own_entry(const struct search *s, int directory, const char *name)
-{
-	int fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	bool own = temporary_is_surely_own(s->table, fd);
-
-	close(fd);
-	return own;
-}
-
 /* Is @name a directory with nothing but directories below it, all of this user and group? */
 static bool is_bare(int parent, const char *name, unsigned int depth)
 {
@@ -679,7 +696,7 @@ static bool visit_bare(struct search *s, int directory, const char *name, const 
 	known = tfind(&key, &s->seen, compare_seen);
 	if (known)
 		return (*known)->bare;
-	seen = all || is_own_entry(s, directory, name) ? malloc(sizeof(*seen)) : NULL;
+	seen = all || is_own_entry(s->table, directory, name) ? malloc(sizeof(*seen)) : NULL;
 	if (!seen)
 		return false;
 	key.bare = all || is_bare(directory, name, depth);
@@ -701,7 +718,7 @@ static bool visit_lasting(struct search *s, int directory, const char *name, con
 	    visit_bare(s, directory, name, st, depth, false))
 		return false;
 	if ((s->found <= SAMPLE_MAX || changed_ns(st) > changed_ns(&s->newest.st)) &&
-	    is_own_entry(s, directory, name))
+	    is_own_entry(s->table, directory, name))
 		take_sample(s, st);
 	s->ended |= s->visits && !--s->visits;
 	return s->visits && S_ISDIR(st->st_mode) &&

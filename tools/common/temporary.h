@@ -73,11 +73,13 @@ const struct temporary_copies *temporary_copies_of(const struct temporary_copies
  * @bytes: their total size, with a struct kept_file for each
  * @file_bytes: the size of one file
  * @unsure: include the files whose time of access would not show that the job has read them
+ * @own_first: if not NULL, the job's table; its own files then get their room before the others
  */
 struct temporary_limits {
 	unsigned int files;
 	uint64_t bytes, file_bytes;
 	bool unsure;
+	const int *own_first;
 };
 
 /**
@@ -152,6 +154,12 @@ bool temporary_is_surely_own(int table, int fd);
 
 /* Make @fd one of them, or forget it if it has been removed. */
 void temporary_note_own(int table, int fd);
+
+/* The job has looked up @fd, a temporary file or directory. */
+void temporary_note_used(int table, int fd);
+
+/* May it have used one of its user's that is not its own, since the boot? */
+bool temporary_is_sharing(int table);
 
 /* Was the file at @path made while continuumd read the stores? */
 bool temporary_was_restored(const char *path);

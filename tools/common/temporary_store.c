@@ -30,6 +30,7 @@
 #include "temporary_store.h"
 
 #define PROTECTED_DIR	STATE_DIR "/protected"
+#define SHARES		".shares"	/* suffix of a mark: see temporary_is_sharing() */
 #define LOST_MAX	32	/* names of unsaved files in a store */
 #define STALL_SECONDS	20
 #define SLOW_RATE	(64 << 10)	/* bytes per second; less does not count as progress */
@@ -116,6 +117,7 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 struct writer {
 	struct kept_writer out;
 	int table;
+	bool needs_all;		/* the job may depend on files that are not its own */
 	unsigned int lost_count;
 	char *lost;
 	void *parents;		/* a tree with the paths of the directories above the copies */
@@ -226,6 +228,21 @@ static void write_name(struct writer *w, const char *path)
 	kept_write_record(&w->out, &name, "", 0);
 }
 
+/* Is it the job's own, or has another program put it into a directory of the job? */
+static bool is_in_own_tree(int table, const char *file)
+{
+	char path[PATH_MAX], *slash;
+	bool own = false;
+
+	for (strcpy(path, file); !own && (slash = strrchr(path, '/')); *slash = '\0') {
+		int fd = open(path, O_PATH | O_NOFOLLOW);
+
+		own = fd < 0 || temporary_is_own(table, fd);
+		close(fd);
+	}
+	return own;
+}
+
 static void write_file(const char *path, bool savable, void *data)
 {
 	struct writer *w = data;
@@ -238,7 +255,8 @@ static void write_file(const char *path, bool savable, void *data)
 	if (save_copy(w, fd)) {
 		if (w->table >= 0)
 			write_inode(w, path, fd);
-	} else if (!lstat(path, &st) && w->lost_count++ < LOST_MAX) {
+	} else if (!lstat(path, &st) && (w->needs_all || is_in_own_tree(w->table, path)) &&
+		   w->lost_count++ < LOST_MAX) {
 		write_name(w, path);
 	}
 	close(fd);
@@ -249,6 +267,7 @@ int temporary_write(const struct ctm_entry *job, int fd, int table,
 {
 	struct writer w = {
 		.out = { .fd = fd, .room = limits->bytes, .syncs = true }, .table = table, .lost = lost,
+		.needs_all = !limits->own_first,
 	};
 
 	lost[0] = '\0';
@@ -453,6 +472,7 @@ struct work {
 	struct ctm_entry job;
 	int fd, table;
 	struct temporary_limits limits;
+	bool shares;
 	bool (*is_wanted)(const char *path, bool saved);
 	char lost[PATH_MAX];
 	struct revived revived;
@@ -516,7 +536,10 @@ static void note_fit(const char *path, bool savable, void *all_fit)
 	*(bool *)all_fit &= savable;
 }
 
-/* A file that the job may never have read must not keep it from restarting by its size. */
+/*
+ * A file that the job may never have read must not keep it from restarting by its size. Nor must
+ * any file of another program, unless the job has used one.
+ */
 static int write_files(void *data)
 {
 	struct work *w = data;
@@ -525,6 +548,8 @@ static int write_files(void *data)
 	w->limits.unsure = true;
 	temporary_each(&w->job, &w->limits, note_fit, &all_fit);
 	w->limits.unsure = all_fit;
+	w->shares |= temporary_is_sharing(w->table);
+	w->limits.own_first = all_fit || w->shares ? NULL : &w->table;
 	return temporary_write(&w->job, w->fd, w->table, &w->limits, w->lost);
 }
 
@@ -608,17 +633,19 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 	struct work *w = work_new();
 	struct protected_head head;
 	struct statvfs disk;
+	char mark[80];
 	int error;
 
 	if (!w)
 		return -ENOMEM;
 	mkdir(PROTECTED_DIR, 0700);
+	w->shares = !access(store_path(gpid, SHARES, mark), F_OK);	/* a boot resets the module's */
 	w->fd = memfd_create("temporary", MFD_CLOEXEC);
 	if (w->fd < 0 || statvfs(PROTECTED_DIR, &disk))
 		return work_end(w, -errno, lost);
 	w->limits = (struct temporary_limits){
 		PROTECTED_FILES, disk.f_bavail * disk.f_frsize / DISK_SHARE,
-		KEPT_FILE_MAX - sizeof(struct kept_file), false,
+		KEPT_FILE_MAX - sizeof(struct kept_file), false, NULL,
 	};
 	if (w->limits.bytes > PROTECTED_BYTES)
 		w->limits.bytes = PROTECTED_BYTES;
@@ -635,6 +662,8 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 		close(rivals[--rival_count]);
 	if (error == -ETIMEDOUT)
 		error = write_unlisted(w);
+	if (!error && w->shares && mknod(mark, S_IFREG | 0600, 0) && errno != EEXIST)
+		error = -errno;
 	error = error ?: is_stored(w) ? 0 : store(w);
 	if (!error && (home_describe(-1, gpid, &w->job) == -ESRCH || w->job.end))
 		temporary_forget(gpid);		/* continuumd has already done that */
@@ -694,6 +723,7 @@ void temporary_forget(__u64 gpid)
 
 	unlink(store_path(gpid, "", path));
 	unlink(store_path(gpid, ".new", path));
+	unlink(store_path(gpid, SHARES, path));
 	unlink(temporary_journal(gpid, path));
 	unlink(store_path(gpid, ".journal.new", path));
 }

@@ -78,7 +78,8 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
  * @table: the job's table if it may be using the files, whose permissions must then not change;
  *	otherwise -1
  * @limits: how much may be written
- * @lost: receives the path of a file that could not be saved, or ""
+ * @lost: receives the path of a file that could not be saved, or "". With @limits->own_first, only
+ *	the job's own files count, and those in its own directories.
  *
  * Context: needs the effective ids of the job's user.
  * Return: 0, or -errno if the store cannot be written.

@@ -128,6 +128,7 @@ static void look_ahead(fuse_req_t req, struct node *node)
 		link_send(&server.link, FRAME_AHEAD, node->by_id.key, found,
 			  fuse_add_direntry_plus(req, found, sizeof(found), name, &entry, 0));
 		node = node_of(entry.ino);
+		sync_note_found(node);
 	}
 }
 
@@ -141,6 +142,7 @@ static void do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		reply_result(req, result);
 		return;
 	}
+	sync_note_found(node_of(entry.ino));
 	if (directory && S_ISDIR(entry.attr.st_mode) && server.runs) {
 		directory->likely = entry.ino;
 		look_ahead(req, node_of(entry.ino));

@@ -407,6 +407,8 @@ void sync_note_fsync(struct node *node, uint64_t mark);
 /* The job has made or written @node, which may be NULL. If it is temporary, it is the job's now. */
 void sync_note_written(struct node *node);
 /* The same for a file that the job has just renamed to @name. */
+/* The job has looked up a node, and may depend on its user's temporary files from now on. */
+void sync_note_found(struct node *node);
 void sync_note_renamed(int directory, const char *name);
 /* Call these before and after @name is removed or replaced, the second with the first's result. */
 int sync_begin_removal(int directory, const char *name);

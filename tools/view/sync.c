@@ -228,6 +228,12 @@ void sync_note_written(struct node *node)
 		sync_note_change(node);
 }
 
+void sync_note_found(struct node *node)
+{
+	if (node && node->uid == geteuid() && is_temporary(node_fd(node)))
+		temporary_note_used(server.table, node_fd(node));
+}
+
 static int open_temporary(int directory, const char *name)
 {
 	return is_temporary(directory) ? openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) :

@@ -2629,6 +2629,8 @@ struct ctm_serve {
  *	the number of recorded files on the file system of fd. ESRCH if this is not the first home.
  *	Type 1 without CTM_HOMEFS_TEST records a lasting file, on another part of the node's disks.
  *	Only a test of that file finds it, and a count with type 2.
+ *	Type 2 without CTM_HOMEFS_TEST says that the family uses the temporary file fd. A test with
+ *	fd -1 sets handle to 1 if it has used one of its user's that was not recorded then.
  *	Type 1 with CTM_HOMEFS_TEST and fd -1 lists up to 256
  *	directories of disks that have recorded files: it copies number handle, or "", to the
  *	PATH_MAX bytes at the address start. The state then refers to lasting files. It lacks

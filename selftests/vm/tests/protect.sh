@@ -551,6 +551,26 @@ test_protect_large_temporary_file() {
 		told_event '[a-z ]+' 'not restarted.*removed /tmp/large'
 }
 
+# Other programs of the user have too much in /tmp. Only the jobs that have read there depend on it.
+test_protect_unrelated_temporary_files() {
+	local dir=/tmp/others.$count node readers=() jobs=()
+
+	needs_disks && step_dirs && as n1 sh -c 'mkdir $0; echo ready >$0/input' "$dir" || return
+	for node in n1 n2; do
+		protected --to $node -- sh -c 'echo >$2/used; cat $1/input; sleep 1000' "$STEP" "$dir" "$DIR" &&
+			poll 90 has_logged ready && readers+=("$GPID") &&
+			protected --to $node -- sh -c 'echo ready >$1; cat $1; until [ -e $0.1 ]; do sleep 1; done
+				grep -q ready $1 && exit 7' "$STEP" "/tmp/own.$count.$node" &&
+			poll 90 has_logged ready && jobs+=("$GPID") || return
+	done
+	as n1 sh -c 'head -c 2M /dev/zero >$0/large; cd /tmp; seq -f "$0.%g" 300 | xargs touch' "$dir" &&
+		is_saved "${readers[@]}" "${jobs[@]}" && lab crash n1 && lab crash n2 && lab boot n2 && boots n1 &&
+		allow_step 1 || return
+	for GPID in "${jobs[@]}"; do ends_with_7 || return; done
+	for GPID in "${readers[@]}"; do told_event '[a-z ]+' "not restarted.*removed $dir" || return; done
+	as n1 sh -c 'rm -rf $0 $0.*' "$dir"
+}
+
 # Saving the temporary files must not bring a job home that has one of them mapped.
 test_protect_mapped_temporary_file() {
 	local file=/tmp/mapped.$count
@@ -711,6 +731,7 @@ protect_tests() {
 	add slow "protect: busy temporary files in a crash" test_protect_busy_temporary_files
 	add slow "protect: the temporary files of another job" test_protect_others_temporary_files
 	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file
+	add slow "protect: temporary files that the job has not used" test_protect_unrelated_temporary_files
 	add - "protect: a mapped temporary file" test_protect_mapped_temporary_file
 	add slow "protect: an early checkpoint after a large change" test_protect_outdated
 	add - "protect: a refusal is told" test_protect_refusal
