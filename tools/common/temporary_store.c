@@ -700,7 +700,8 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 		return work_end(w, errno == ENOENT ? 0 : -errno, lost);
 	if (read_full(w->fd, &head, HEAD_SIZE) != HEAD_SIZE || head.magic != HEAD_MAGIC)
 		return work_end(w, -EIO, lost);
-	if (head.boot == read_boot_id())
+	revived->came_back = head.boot != read_boot_id() && temporary_are_back(job->family);
+	if (head.boot == read_boot_id() || revived->came_back)
 		return work_end(w, 0, lost);
 	copier = (struct copier){ .uid = head.uid, .gid = head.gid, .groups = groups };
 	user = getpwuid(head.uid);

@@ -19,12 +19,14 @@
 
 /**
  * struct revived - the files that were made again from the store of a protected job
+ * @came_back: none was, because an orderly reboot has brought the job's files back
  * @copy_count: of @copy
  * @copy: what the job must see of them and of their directories
  * @count: their number
  * @file: their paths, with their inode numbers in the store and now
  */
 struct revived {
+	bool came_back;
 	size_t copy_count;
 	struct ctm_copy copy[4 * PROTECTED_FILES];
 	size_t count;

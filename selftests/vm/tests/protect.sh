@@ -529,6 +529,26 @@ test_protect_crash_in_reboot() {
 		ends_with_7 && becomes 10 '1 2 3' logged_lines
 }
 
+# After its checkpoint, the job changes temporary files both before and after its home reboots.
+test_protect_changes_around_reboot() {
+	local dir=/tmp/around.$count begin
+
+	needs_disks || return
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'mkdir $1; cd $1; exec 3>open
+		echo 1 | tee closed >&3; echo 1 >count; echo 1
+		for i in 2 3; do until [ -e $0.$i ]; do sleep 0.2; done
+			echo $i | tee -a closed >&3; echo $(($(cat count) + 1)) >count
+			echo x >$(mktemp new.XXXXXX); echo $i; done
+		until [ -e $0.4 ]; do sleep 0.2; done; cat open closed count new.*; rm -r $1; exit 7' "$STEP" "$dir") &&
+		becomes 60 1 logged_lines && begin=${EPOCHREALTIME/./} && ctl n1 suspend "$GPID" &&
+		poll 90 saved_since "$begin" && begin=${EPOCHREALTIME/./} && ctl n1 resume "$GPID" &&
+		poll 90 saved_since "$begin" && on n2 pkill -STOP -x continuum-prote &&
+		allow_step 2 && becomes 60 '1 2' logged_lines && reboots n1 &&
+		allow_step 3 && becomes 90 '1 2 3' logged_lines && lab crash n2 && boots n2 &&
+		told_event restarted 'n2 was lost' && allow_step 4 && ends_with_7 &&
+		becomes 10 '1 2 3 1 2 3 1 2 3 3 x x' logged_lines
+}
+
 # The restart says why the job does not run, and that its offset is its own now.
 test_protect_restart_notes() {
 	local begin
@@ -714,6 +734,7 @@ protect_tests() {
 	add slow "protect: its host shuts down without a drain" test_protect_host_shuts_down
 	add slow "protect: a crash follows a reboot" test_protect_crash_after_reboot
 	add slow "protect: the host crashes during a reboot of the home" test_protect_crash_in_reboot
+	add slow "protect: temporary files change around a reboot" test_protect_changes_around_reboot
 	add slow "protect: a restart names a suspension and a shared offset" test_protect_restart_notes
 	add slow "protect: the node with its blocks is cut off for a while" test_protect_blocks_away
 	add slow "protect: two nodes with its blocks crash at once" test_protect_blocks_lost

@@ -844,8 +844,13 @@ static int undo_changes(struct restoring *r)
 		return check_abandoned(r);
 	defer_signals();
 	r->changes.has_store = this_node(r) == CTM_GPID_NODE(r->call.gpid) && r->revived;
-	if (r->changes.has_store)
+	if (r->changes.has_store && !r->revived->came_back)
 		saved_journal_renumber(&r->changes, r->revived);
+	else if (r->changes.has_store &&
+		 saved_journal_follow_reboots(&r->changes, temporary_copies_map(r->source.reader.head.uid))) {
+		fail(-ENOMEM, "%s", strerror(ENOMEM));
+		return -ENOMEM;
+	}
 	return saved_undo(&r->saved, &r->changes, has_local_journal(r));
 }
 

@@ -28,6 +28,7 @@
 #include "common/fdinfo.h"
 #include "common/io.h"
 #include "common/kept_file.h"
+#include "common/temporary.h"
 #include "common/trusted_path.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -1219,7 +1220,8 @@ static int check_size(struct saved_file *f, enum later_output how)
 	/* A reboot makes a temporary file again, and another job may have written to it since. */
 	replaced = (f->verified ? !kept_file_path(fd, (char[PATH_MAX]){ 0 }) :
 				  how != OUTPUT_KEEP && is_output(f)) &&
-		   is_successor(f, fd) && !saved_temporary_covers(f->rec->path);
+		   is_successor(f, fd) && !saved_temporary_covers(f->rec->path) &&
+		   !(kept_file_path(fd, (char[PATH_MAX]){ 0 }) && temporary_was_restored(f->rec->path));
 	/* A second instance empties a pid file before it finds that locked. */
 	emptied = how == OUTPUT_KEEP && !st.st_size && f->rec->size <= CTM_LOCK_FILE_MAX && f->locked &&
 		  !is_successor(f, fd);

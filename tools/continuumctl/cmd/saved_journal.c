@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -334,10 +335,25 @@ static bool names(const struct ctm_append *a, const char *path)
 		!strcmp(a->path + first + 1, path));
 }
 
-/* Return the first entry that gives @path the inode number @ino, or one that matches no file. */
-static struct ctm_append find_named(const struct saved_journal *j, const char *path, uint64_t ino)
+static bool is_reboot(const struct ctm_append *a)
 {
-	for (ssize_t i = 0; i < j->count; i++)
+	return a->kind == CTM_CHANGE_END && a->len;
+}
+
+/* Return the number of entries before the last reboot, or of all if none is marked. */
+static ssize_t count_before_reboot(const struct saved_journal *j)
+{
+	for (ssize_t i = j->count; i-- > 0; )
+		if (is_reboot(j->entry[i]))
+			return i;
+	return j->count;
+}
+
+/* Return the first of @end entries that gives @path the number @ino, or one that matches no file. */
+static struct ctm_append find_named(const struct saved_journal *j, ssize_t end, const char *path,
+				    uint64_t ino)
+{
+	for (ssize_t i = 0; i < end; i++)
 		if (j->entry[i]->ino == ino && names(j->entry[i], path))
 			return *j->entry[i];
 	return (struct ctm_append){ .ino = UINT64_MAX };
@@ -347,19 +363,20 @@ static struct ctm_append find_named(const struct saved_journal *j, const char *p
 void saved_journal_renumber(struct saved_journal *j, const struct revived *revived)
 {
 	static struct { uint64_t ino, now; uint32_t dev; } map[2 * PROTECTED_FILES];
+	const ssize_t end = count_before_reboot(j);
 	size_t count = 0, k;
 
 	for (k = 0; k < 2 * revived->count; k++) {
 		const struct revived_file *f = &revived->file[k % revived->count];
 		bool same = k < revived->count;
-		struct ctm_append a = find_named(j, f->path, same ? f->before : f->now);
+		struct ctm_append a = find_named(j, end, f->path, same ? f->before : f->now);
 
 		map[count].ino = a.ino;
 		map[count].dev = a.dev;
 		map[count].now = same ? f->now : ~f->now;
 		count += a.ino != UINT64_MAX;
 	}
-	for (ssize_t i = 0; i < j->count; i++) {
+	for (ssize_t i = 0; i < end; i++) {
 		struct ctm_append *a = j->entry[i];
 
 		for (k = 0; k < count && (a->ino != map[k].ino || a->dev != map[k].dev); k++)
@@ -367,6 +384,79 @@ void saved_journal_renumber(struct saved_journal *j, const struct revived *reviv
 		if (k < count)
 			a->ino = map[k].now;
 	}
+}
+
+/* A file as the entries of one boot have it. @copy is the file that has its place now, or NULL. */
+struct numbered {
+	uint64_t ino;
+	uint32_t dev, boots_ago;
+	const struct ctm_copy *copy;
+};
+
+static int compare_numbered(const void *one, const void *other)
+{
+	return memcmp(one, other, offsetof(struct numbered, copy));
+}
+
+static const struct ctm_copy *find_copy(const struct temporary_copies *lists, uint32_t boots_ago,
+					const struct ctm_append *a)
+{
+	const struct temporary_copies *list = &lists[boots_ago ? boots_ago - 1 : 0];
+
+	for (size_t i = 0; boots_ago <= COPIES_BOOTS && i < list->count; i++) {
+		const struct ctm_copy *e = &list->entry[i];
+
+		if ((boots_ago ? e->known : e->now).ino == a->ino &&
+		    saved_journal_mount(a).device == e->now.dev)
+			return e;
+	}
+	return NULL;
+}
+
+/* Only an entry with a path tells its file system. Return NULL if there is no memory. */
+static const struct numbered *find_numbered(void **tree, const struct temporary_copies *lists,
+					    uint32_t boots_ago, const struct ctm_append *a)
+{
+	static const struct numbered unknown;
+	struct numbered key = { a->ino, a->dev, boots_ago, NULL }, *new;
+	struct numbered **found = tfind(&key, tree, compare_numbered);
+
+	if (found || !a->path_len)
+		return found ? *found : &unknown;
+	key.copy = find_copy(lists, boots_ago, a);
+	new = malloc(sizeof(key));
+	if (new && tsearch(memcpy(new, &key, sizeof(key)), tree, compare_numbered))
+		return new;
+	free(new);
+	return NULL;
+}
+
+int saved_journal_follow_reboots(struct saved_journal *j, const struct temporary_copies *lists)
+{
+	uint32_t boots_ago = 0;
+	void *tree = NULL;
+	int error = 0;
+
+	for (ssize_t i = 0; i < j->count; i++)
+		boots_ago += is_reboot(j->entry[i]);
+	if (!lists || !boots_ago)
+		return 0;
+	for (ssize_t i = 0; !error && i < j->count; i++) {
+		struct ctm_append *a = j->entry[i];
+		const struct numbered *n;
+
+		boots_ago -= is_reboot(a);
+		if (!a->dev || a->kind == CTM_CHANGE_CREATE)
+			continue;
+		n = find_numbered(&tree, lists, boots_ago, a);
+		error = n ? 0 : -ENOMEM;
+		if (n && n->copy) {
+			a->ino = n->copy->now.ino;
+			a->dev = (uint32_t)n->copy->now.dev;	/* the module's has the generation too */
+		}
+	}
+	tdestroy(tree, free);
+	return error;
 }
 
 /* The process has not run since this node's boot, but other programs have. */

@@ -84,6 +84,9 @@ void saved_journal_set_half_undone(struct saved_journal *j, bool half);
 /* Give the entries the inode numbers that their files have since they were made again. */
 void saved_journal_renumber(struct saved_journal *j, const struct revived *revived);
 
+/* The same after orderly reboots. @lists is from temporary_copies_map(). Return: 0 or -ENOMEM */
+int saved_journal_follow_reboots(struct saved_journal *j, const struct temporary_copies *lists);
+
 /* Before a restart: warn if the lost host may have made appends that the journal lacks. */
 void saved_journal_doubt(const struct image_head *head);
 
