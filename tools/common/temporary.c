@@ -36,7 +36,6 @@
 #define DEPTH_MAX	(CTM_KEPT_DEPTH + 4)
 #define SAMPLE_MAX	15	/* lasting files of each directory, besides the newest */
 #define VISITS_MAX	4096	/* in the search for those that have left it */
-#define SLACK_S		2	/* the job runs before its mark is made */
 #define RELATIME_S	(24 * 3600)
 #define PUBLIC		(S_ISVTX | ACCESSPERMS)
 
@@ -86,9 +85,10 @@ time_t temporary_start_of(const struct ctm_entry *job)
 	if (lstat(path, &mark))
 		return 0;
 	if (readlink(path, text, sizeof(text) - 1) < 0 || sscanf(text, "%*u %*u %lld", &started) != 1)
-		return mark.st_mtime - SLACK_S;
+		return mark.st_mtime - TEMPORARY_SLACK_S;
 	started += time(NULL) - monotonic_ms() / 1000;
-	return (started < mark.st_mtime - SLACK_S ? started : mark.st_mtime) - SLACK_S;
+	return (started < mark.st_mtime - TEMPORARY_SLACK_S ? started : mark.st_mtime) -
+	       TEMPORARY_SLACK_S;
 }
 
 static bool is_recent(const struct stat *st, time_t since)

@@ -27,7 +27,9 @@
  */
 #define STARTED_DIR	"/run/continuum/started"
 
-/* Return the time from which files in /tmp may be those of @job. */
+#define TEMPORARY_SLACK_S	2	/* the job runs before its mark is made */
+
+/* Return the time from which files in /tmp may be those of @job. That is early by the slack. */
 time_t temporary_start_of(const struct ctm_entry *job);
 
 /*

@@ -118,6 +118,7 @@ struct writer {
 	struct kept_writer out;
 	int table;
 	bool needs_all;		/* the job may depend on files that are not its own */
+	time_t started;		/* at the latest; 0 if unknown */
 	unsigned int lost_count;
 	char *lost;
 	void *parents;		/* a tree with the paths of the directories above the copies */
@@ -243,13 +244,22 @@ static bool is_in_own_tree(int table, const char *file)
 	return own;
 }
 
+/* Another program is at work on it, and a crash must not bring an outdated state back. */
+static bool is_others_work(const struct writer *w, const char *path)
+{
+	struct stat st;
+
+	return !w->needs_all && w->started && !lstat(path, &st) && st.st_ctime > w->started &&
+	       !is_in_own_tree(w->table, path);
+}
+
 static void write_file(const char *path, bool savable, void *data)
 {
 	struct writer *w = data;
 	struct stat st;
 	int fd;
 
-	if (is_of_rival(path, w->table))
+	if (is_of_rival(path, w->table) || is_others_work(w, path))
 		return;
 	fd = savable ? temporary_open(path, w->table) : -1;
 	if (save_copy(w, fd)) {
@@ -271,6 +281,8 @@ int temporary_write(const struct ctm_entry *job, int fd, int table,
 	};
 
 	lost[0] = '\0';
+	w.started = temporary_start_of(job);
+	w.started += w.started ? TEMPORARY_SLACK_S : 0;
 	temporary_each(job, limits, write_file, &w);
 	twalk_r(w.parents, write_parent, &w);
 	tdestroy(w.parents, free);
@@ -305,11 +317,25 @@ static bool is_back(const struct kept_file *copy, int store, int table, int *sho
 	fd = kept_file_extract(copy, &(struct store_source){ { read_store }, store }.source);
 	if (fd == -ENOSPC || fd == -EDQUOT || fd == -ENOMEM || fd == -EROFS || fd == -EIO)
 		*shortage = fd;
+	/* Another user may have taken the name since the boot. */
+	if (fd == -EEXIST && is_ours(copy->path))
+		fd = open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	if (fd >= 0 && copy->mode & KEPT_OWN)
 		temporary_note_own(table, fd);
 	close(fd);
-	/* Another user may have taken the name since the boot. */
-	return fd >= 0 || (fd == -EEXIST && is_ours(copy->path));
+	return fd >= 0;
+}
+
+/* Another job may have brought the file back from an earlier checkpoint. */
+static void remove_older(const struct kept_file *copy)
+{
+	struct stat st;
+
+	if (!(copy->mode & (S_IFMT | KEPT_LOST | KEPT_LINK | KEPT_LINKED)) && kept_file_is_anchored(copy) &&
+	    !kept_file_stat(copy->path, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid() &&
+	    st.st_nlink == 1 && timespec_ns(st.st_mtim) < timespec_ns(copy->times[1]) &&
+	    timespec_ns(st.st_mtim) < boot_time_ns())
+		unlink(copy->path);
 }
 
 static void read_inode(const char *path, int store, struct revived *revived)
@@ -345,11 +371,15 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 			return shortage;
 		if (got != sizeof(copy) || !is_sound(&copy))
 			break;
-		if (copy.mode & KEPT_INODE)
+		if (copy.mode & KEPT_INODE) {
 			read_inode(copy.path, fd, revived);
-		else if ((!is_wanted || copy.mode & KEPT_LINKED ||
-			  is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
-			 !is_back(&copy, fd, table, &shortage))
+			continue;
+		}
+		if (revived)
+			remove_older(&copy);
+		if ((!is_wanted || copy.mode & KEPT_LINKED ||
+		     is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
+		    !is_back(&copy, fd, table, &shortage))
 			strcpy(lost, copy.path);
 	}
 	return -EIO;
@@ -549,7 +579,7 @@ static int write_files(void *data)
 	temporary_each(&w->job, &w->limits, note_fit, &all_fit);
 	w->limits.unsure = all_fit;
 	w->shares |= temporary_is_sharing(w->table);
-	w->limits.own_first = all_fit || w->shares ? NULL : &w->table;
+	w->limits.own_first = w->shares ? NULL : &w->table;
 	return temporary_write(&w->job, w->fd, w->table, &w->limits, w->lost);
 }
 

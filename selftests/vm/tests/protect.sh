@@ -463,6 +463,29 @@ test_protect_others_temporary_files() {
 		becomes 10 '1 2 new' logged_lines
 }
 
+checkpoints_now() {
+	local begin=${EPOCHREALTIME/./}
+
+	ctl n1 suspend "$GPID" && poll 90 saved_since "$begin" && begin=${EPOCHREALTIME/./} &&
+		ctl n1 resume "$GPID" && poll 90 saved_since "$begin"
+}
+
+# The checkpoint of a bystander has seen an older state of a counter, and another program's lock.
+test_protect_bystander() {
+	local file=/tmp/bystander.$count bystander
+
+	needs_disks && step_dirs && as n1 sh -c 'echo 0 >$0' "$file" &&
+		GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c ":>$DIR/used; $steps" "$STEP") &&
+		becomes 60 1 logged_lines && bystander=$GPID && sleep 2 && as n1 sh -c 'cat $0; mkdir $0.lock' "$file" &&
+		checkpoints_now && as n1 rmdir "$file.lock" &&
+		protected -- perl -e '$| = 1; $large = join "", map { pack "d", rand } 1 .. 1e5; $large x= 40;
+			system "echo 1 >$ARGV[1]"; print "1\n"; sleep 1 until -e "$ARGV[0].2";
+			system "cat $ARGV[1]; ls -d $ARGV[1]* | wc -l"; exit 7' "$STEP" "$file" &&
+		becomes 60 1 logged_lines && is_saved && lab crash n1 && boots n1 &&
+		told_event restarted 'n1 was lost' && GPID=$bystander told_event restarted 'n1 was lost' &&
+		as n1 "$ctl" kill -s KILL "$bystander" && allow_step 2 && ends_with_7 && becomes 10 '1 1 1' logged_lines
+}
+
 # The home's daemon dies when a suspended job has been restored, but the restart is not reported.
 test_protect_daemon_dies_in_restart() {
 	local begin catcher helper='continuum-protect restart'
@@ -531,7 +554,7 @@ test_protect_crash_in_reboot() {
 
 # After its checkpoint, the job changes temporary files both before and after its home reboots.
 test_protect_changes_around_reboot() {
-	local dir=/tmp/around.$count begin
+	local dir=/tmp/around.$count
 
 	needs_disks || return
 	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'mkdir $1; cd $1; exec 3>open
@@ -540,9 +563,7 @@ test_protect_changes_around_reboot() {
 			echo $i | tee -a closed >&3; echo $(($(cat count) + 1)) >count
 			echo x >$(mktemp new.XXXXXX); echo $i; done
 		until [ -e $0.4 ]; do sleep 0.2; done; cat open closed count new.*; rm -r $1; exit 7' "$STEP" "$dir") &&
-		becomes 60 1 logged_lines && begin=${EPOCHREALTIME/./} && ctl n1 suspend "$GPID" &&
-		poll 90 saved_since "$begin" && begin=${EPOCHREALTIME/./} && ctl n1 resume "$GPID" &&
-		poll 90 saved_since "$begin" && on n2 pkill -STOP -x continuum-prote &&
+		becomes 60 1 logged_lines && checkpoints_now && on n2 pkill -STOP -x continuum-prote &&
 		allow_step 2 && becomes 60 '1 2' logged_lines && reboots n1 &&
 		allow_step 3 && becomes 90 '1 2 3' logged_lines && lab crash n2 && boots n2 &&
 		told_event restarted 'n2 was lost' && allow_step 4 && ends_with_7 &&
@@ -751,6 +772,7 @@ protect_tests() {
 	add slow "protect: a rotated log and a renamed directory" test_protect_renames
 	add slow "protect: busy temporary files in a crash" test_protect_busy_temporary_files
 	add slow "protect: the temporary files of another job" test_protect_others_temporary_files
+	add slow "protect: a bystander brings no old temporary files back" test_protect_bystander
 	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file
 	add slow "protect: temporary files that the job has not used" test_protect_unrelated_temporary_files
 	add - "protect: a mapped temporary file" test_protect_mapped_temporary_file
