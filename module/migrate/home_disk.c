@@ -23,6 +23,7 @@
 #include "process/format.h"
 #include "process/temporary.h"
 #include "remote/homefs.h"
+#include "remote/journal.h"
 
 static bool is_homes(struct ctm_process *p, const struct super_block *sb)
 {
@@ -90,7 +91,7 @@ static bool is_on_first_home(struct ctm_process *p, const struct inode *inode)
 static void note_needed(struct ctm_process *p, const struct dentry *name)
 {
 	if (is_on_first_home(p, d_inode(name)) && is_temporary(name))
-		ctm_temporary_use(p, d_inode(name));
+		ctm_journal_note_input(p, d_inode(name));
 }
 
 static void note_file(struct ctm_process *p, const struct dentry *name, const struct inode *inode,

@@ -158,14 +158,17 @@ void ctm_temporary_add(struct ctm_process *p, const struct inode *inode)
 	rcu_read_unlock();
 }
 
-void ctm_temporary_use(struct ctm_process *p, const struct inode *inode)
+bool ctm_temporary_use(struct ctm_process *p, const struct inode *inode)
 {
+	bool before;
+
 	if (inode && (from_kuid(&init_user_ns, inode->i_uid) != READ_ONCE(p->uid) ||
 		      ctm_temporary_test(p, inode) & CTM_HOMEFS_OWN))
-		return;
+		return false;
 	rcu_read_lock();
-	WRITE_ONCE(ctm_process_eldest(p)->temporaries.shares, true);
+	before = xchg(&ctm_process_eldest(p)->temporaries.shares, true);
 	rcu_read_unlock();
+	return !before;
 }
 
 bool ctm_temporary_is_sharing(struct ctm_process *p)

@@ -56,9 +56,9 @@ void ctm_temporary_add(struct ctm_process *p, const struct inode *inode);
 
 /*
  * The family uses @inode, a temporary file or directory, and may depend on others of its user.
- * NULL stands for those of a job that it starts.
+ * NULL stands for those of a job that it starts. Return true if it did not depend on any before.
  */
-void ctm_temporary_use(struct ctm_process *p, const struct inode *inode);
+bool ctm_temporary_use(struct ctm_process *p, const struct inode *inode);
 
 /* Has it used one of its user's that it has neither made nor written? */
 bool ctm_temporary_is_sharing(struct ctm_process *p);

@@ -348,7 +348,7 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 	else if (test)
 		arg->state = ctm_temporary_test(t->member, file_inode(f));
 	else if (arg->type == 2)
-		ctm_temporary_use(t->member, file_inode(f));
+		ctm_journal_note_input(t->member, file_inode(f));
 	else if (!file_inode(f)->i_nlink)
 		ctm_temporary_remove(t->member, file_inode(f));
 	else if (!arg->type)

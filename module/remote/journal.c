@@ -367,7 +367,7 @@ static bool continues_appending(const struct journal *j, const struct ctm_append
 /* After a gap the restore refuses anyway. Repeated work sets modes and times again. */
 static bool needs_copy(const struct journal *j, const struct ctm_append *a)
 {
-	return j->kept && !(j->gaps & ~CTM_GAP_RIGHTS) &&
+	return j->kept && !(j->gaps & ~CTM_GAP_TOLERATED) &&
 	       (a->kind != CTM_CHANGE_ATTRIBUTES || ctm_append_has_xattr(a) ||
 		a->len & CTM_NEW_OWNER) &&
 	       a->kind != CTM_CHANGE_TIMES && !continues_appending(j, a);
@@ -657,6 +657,16 @@ int ctm_journal_note_job(void)
 	}
 	ctm_process_put(p);
 	return ctm_journal_wait(&w);
+}
+
+void ctm_journal_note_input(struct ctm_process *p, const struct inode *inode)
+{
+	struct ctm_writer w;
+
+	if (!ctm_temporary_use(p, inode) || !ctm_has_journal(p) || !ctm_process_is_protected(p))
+		return;
+	ctm_writer_init(&w, p);
+	ctm_journal_add_gap(&w, CTM_GAP_INPUT);
 }
 
 static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)

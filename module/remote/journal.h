@@ -94,6 +94,17 @@ int ctm_journal_wait(struct ctm_writer *w);
  */
 int ctm_journal_note_job(void);
 
+/**
+ * ctm_journal_note_input() - record that a process uses a temporary file
+ * @p: a process of this home
+ * @inode: the file
+ *
+ * The last checkpoint may lack the first file of another program, so that causes an early one.
+ *
+ * Context: Does not sleep.
+ */
+void ctm_journal_note_input(struct ctm_process *p, const struct inode *inode);
+
 /* Return a hash that tells files with the same inode number apart. It does not sleep. */
 u32 ctm_inode_origin(const struct inode *inode);
 

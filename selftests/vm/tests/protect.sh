@@ -409,6 +409,18 @@ test_protect_input_read_before() {
 		allow_step 2 && ends_with_7 && becomes 10 'one one' logged_lines
 }
 
+# The job first reads its input after a checkpoint, and the next is not due for an hour.
+test_protect_input_read_later() {
+	local file=/tmp/later.$count begin
+
+	needs_disks && step_dirs && as n1 sh -c 'echo one >$0; sleep 4' "$file" &&
+		GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c 'for i in 1 2; do
+			until [ -e $0.$i ]; do sleep 0.5; done; cat $1; done; exit 7' "$STEP" "$file") &&
+		poll 90 saved_since 0 && begin=${EPOCHREALTIME/./} && allow_step 1 &&
+		poll 90 saved_since "$begin" && lab crash n1 && boots n1 && allow_step 2 && ends_with_7 &&
+		becomes 10 'one one' logged_lines
+}
+
 # After its checkpoint, the job rotates its log and renames its working directory.
 test_protect_renames() {
 	needs_disks || return
@@ -767,6 +779,7 @@ protect_tests() {
 	add - "protect: protect_dir is not mounted" test_protect_unmounted
 	add slow "protect: the home crashes" test_protect_home_crash
 	add slow "protect: an input in /tmp whose time does not show the job's read" test_protect_input_read_before
+	add slow "protect: an input in /tmp that is read after a checkpoint" test_protect_input_read_later
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
 	add slow "protect: links and named pipes in a crash" test_protect_links
 	add slow "protect: a rotated log and a renamed directory" test_protect_renames

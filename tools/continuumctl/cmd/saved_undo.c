@@ -1549,7 +1549,7 @@ static int check_gaps(uint32_t gaps)
 	if (gaps & CTM_GAP_RIGHTS)
 		fprintf(stderr,
 			"continuumctl: a member with other rights than its user's has changed files since the checkpoint; that is not undone\n");
-	if (!(gaps & ~CTM_GAP_RIGHTS))
+	if (!(gaps & ~CTM_GAP_TOLERATED))
 		return 0;
 	fail(-ESTALE, "its files cannot be put back as they were at the checkpoint: %s" ADVICE,
 	     gaps & CTM_GAP_JOB ? "it has started other jobs since then, whose work would be repeated" :
