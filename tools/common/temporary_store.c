@@ -327,15 +327,15 @@ static bool is_back(const struct kept_file *copy, int store, int table, int *sho
 }
 
 /* Another job may have brought the file back from an earlier checkpoint. */
-static void remove_older(const struct kept_file *copy)
+static bool remove_older(const struct kept_file *copy)
 {
 	struct stat st;
 
-	if (!(copy->mode & (S_IFMT | KEPT_LOST | KEPT_LINK | KEPT_LINKED)) && kept_file_is_anchored(copy) &&
-	    !kept_file_stat(copy->path, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid() &&
-	    st.st_nlink == 1 && timespec_ns(st.st_mtim) < timespec_ns(copy->times[1]) &&
-	    timespec_ns(st.st_mtim) < boot_time_ns())
-		unlink(copy->path);
+	return !(copy->mode & (S_IFMT | KEPT_LOST | KEPT_LINK | KEPT_LINKED)) &&
+	       kept_file_is_anchored(copy) && !kept_file_stat(copy->path, &st) && S_ISREG(st.st_mode) &&
+	       st.st_uid == geteuid() && st.st_nlink == 1 &&
+	       timespec_ns(st.st_mtim) < timespec_ns(copy->times[1]) &&
+	       timespec_ns(st.st_mtim) < boot_time_ns() && !unlink(copy->path);
 }
 
 static void read_inode(const char *path, int store, struct revived *revived)
@@ -366,6 +366,9 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 
 	lost[0] = '\0';
 	for (; lseek(fd, at, SEEK_SET) >= 0; at += (off_t)(sizeof(copy) + kept_file_length(&copy))) {
+		unsigned int replaced = 0;
+		bool wanted, back;
+
 		got = read_full(fd, &copy, sizeof(copy));
 		if (!got)
 			return shortage;
@@ -375,11 +378,14 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 			read_inode(copy.path, fd, revived);
 			continue;
 		}
-		if (revived)
-			remove_older(&copy);
-		if ((!is_wanted || copy.mode & KEPT_LINKED ||
-		     is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
-		    !is_back(&copy, fd, table, &shortage))
+		wanted = !is_wanted || copy.mode & KEPT_LINKED ||
+			 is_wanted(copy.path, !(copy.mode & KEPT_LOST));
+		/* All jobs do this at once, so the older copy is looked for afterwards. */
+		do
+			back = !wanted || is_back(&copy, fd, table, &shortage);
+		while (revived && replaced++ < RIVALS_MAX && remove_older(&copy) &&
+		       lseek(fd, at + (off_t)sizeof(copy), SEEK_SET) >= 0);
+		if (!back)
 			strcpy(lost, copy.path);
 	}
 	return -EIO;

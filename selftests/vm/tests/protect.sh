@@ -475,10 +475,12 @@ test_protect_others_temporary_files() {
 		becomes 10 '1 2 new' logged_lines
 }
 
+# A suspension and its end each cause a checkpoint, once there is a first one.
 checkpoints_now() {
-	local begin=${EPOCHREALTIME/./}
+	local begin
 
-	ctl n1 suspend "$GPID" && poll 90 saved_since "$begin" && begin=${EPOCHREALTIME/./} &&
+	poll 90 saved_since 0 && begin=${EPOCHREALTIME/./} &&
+		ctl n1 suspend "$GPID" && poll 90 saved_since "$begin" && begin=${EPOCHREALTIME/./} &&
 		ctl n1 resume "$GPID" && poll 90 saved_since "$begin"
 }
 
