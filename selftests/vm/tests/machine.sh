@@ -118,7 +118,7 @@ machine_tests() {
 	add -     "machine: addresses under setarch -R" test_random_addresses
 	add -     "machine: a 32-bit program" test_machine "$USER" i386
 	add -     "machine: a format that only home's binfmt_misc has" test_machine root binfmt
-	add debug "machine: formats that home lacks" test_host_formats
+	add -     "machine: formats that home lacks" test_host_formats
 	add -     "machine: a removed named pipe waits for a writer" test_machine "$USER" removed_fifo
 	add -     "machine: statmount and listmount" test_machine "$USER" statmount
 	add -     "machine: home's mount points" test_machine "$USER" mount_root

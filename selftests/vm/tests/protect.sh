@@ -38,6 +38,15 @@ is_saved() {
 	done
 }
 
+# saves_after COMMAND...: it causes one checkpoint. An age looks too high by the time that ps takes.
+saves_after() {
+	local begin
+
+	poll 90 saved_since 0 && begin=${EPOCHREALTIME/./} && sleep 2 && "$@" && poll 90 saved_since "$begin"
+}
+
+checkpoints_now() { saves_after ctl n1 suspend "$GPID" && saves_after ctl n1 resume "$GPID"; }
+
 protect_shows() { [ "$(host) $(state)" = "$1" ]; }
 protect_is() { poll 90 protect_shows "$1" || { echo "$GPID: not $1"; ctl n1 ps -a; return 1; }; }
 
@@ -411,13 +420,12 @@ test_protect_input_read_before() {
 
 # The job first reads its input after a checkpoint, and the next is not due for an hour.
 test_protect_input_read_later() {
-	local file=/tmp/later.$count begin
+	local file=/tmp/later.$count
 
 	needs_disks && step_dirs && as n1 sh -c 'echo one >$0; sleep 4' "$file" &&
 		GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c 'for i in 1 2; do
 			until [ -e $0.$i ]; do sleep 0.5; done; cat $1; done; exit 7' "$STEP" "$file") &&
-		poll 90 saved_since 0 && begin=${EPOCHREALTIME/./} && allow_step 1 &&
-		poll 90 saved_since "$begin" && lab crash n1 && boots n1 && allow_step 2 && ends_with_7 &&
+		saves_after allow_step 1 && lab crash n1 && boots n1 && allow_step 2 && ends_with_7 &&
 		becomes 10 'one one' logged_lines
 }
 
@@ -459,7 +467,7 @@ test_protect_busy_temporary_files() {
 
 # Another job of the user was last saved before this one had changed and removed its files.
 test_protect_others_temporary_files() {
-	local file=/tmp/others.$count worker begin
+	local file=/tmp/others.$count worker
 
 	needs_disks || return
 	step_dirs && protected -- sh -c "echo old | tee $file.a >$file.b; echo 1
@@ -467,21 +475,11 @@ test_protect_others_temporary_files() {
 		until [ -e $STEP.3 ]; do sleep 0.2; done; cat $file.*; exit 7" &&
 		becomes 60 1 logged_lines && is_saved && worker=$GPID &&
 		GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c ":>$file-own; $steps" "$STEP") &&
-		becomes 60 1 logged_lines && begin=${EPOCHREALTIME/./} && ctl n1 suspend "$GPID" &&
-		poll 90 saved_since "$begin" || return
+		becomes 60 1 logged_lines && saves_after ctl n1 suspend "$GPID" || return
 	allow_step 2 && GPID=$worker becomes 60 '1 2' logged_lines && is_saved "$worker" &&
 		lab crash n1 && boots n1 && told_event restarted 'n1 was lost' &&
 		as n1 "$ctl" kill -s KILL "$GPID" && GPID=$worker && allow_step 3 && ends_with_7 &&
 		becomes 10 '1 2 new' logged_lines
-}
-
-# A suspension and its end each cause a checkpoint, once there is a first one.
-checkpoints_now() {
-	local begin
-
-	poll 90 saved_since 0 && begin=${EPOCHREALTIME/./} &&
-		ctl n1 suspend "$GPID" && poll 90 saved_since "$begin" && begin=${EPOCHREALTIME/./} &&
-		ctl n1 resume "$GPID" && poll 90 saved_since "$begin"
 }
 
 # The checkpoint of a bystander has seen an older state of a counter, and another program's lock.
