@@ -119,6 +119,22 @@ bool reboot_can_save(int device, const struct ctm_info *p)
 	return count == passing;
 }
 
+static bool awaits_job;
+
+/* See module/dump/classify.c. */
+static void note_inner_job(const struct ctm_info *p, const char *what)
+{
+	(void)p;
+	awaits_job |= !!strstr(what, "waits for a job that it has started");
+}
+
+bool reboot_awaits_job(int device, const struct ctm_info *p)
+{
+	awaits_job = false;
+	read_findings(device, p, "", note_inner_job);
+	return awaits_job;
+}
+
 static struct list *devices;
 
 static void add_device(dev_t number)

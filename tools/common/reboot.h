@@ -49,6 +49,9 @@ bool reboot_needs_saving(int device, const struct ctm_info *p);
 /* Is a checkpoint possible of a process that runs here and could migrate? */
 bool reboot_can_save(int device, const struct ctm_info *p);
 
+/* Does it wait for a job that it has started with "run" or continuum-sh? */
+bool reboot_awaits_job(int device, const struct ctm_info *p);
+
 /*
  * Add to @numbers the dev_t of each file system on which the process was started or has a file open.
  * Return the id of the mount on which it was started, or -1.

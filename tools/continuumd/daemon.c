@@ -270,7 +270,8 @@ static bool park_more(void)
 
 	if (park_is_busy() || park_awaits_migration() || drain_goes_on())
 		return true;
-	if (!daemon_state.closed && !daemon_state.hurried && park_gather_more())
+	if (!daemon_state.closed && !daemon_state.hurried &&
+	    (park_gather_more() || park_await_inner_jobs()))
 		return true;
 	if (!daemon_state.closed) {
 		daemon_state.closed = true;
@@ -282,9 +283,25 @@ static bool park_more(void)
 	return more && daemon_state.arrival_left_ms;
 }
 
+/* An inner job must come home to start another. */
+static void follow_inner_wait(void)
+{
+	static bool waits;
+	char error[256];
+
+	if (waits == park_awaits_inner_jobs())
+		return;
+	waits = !waits;
+	if (waits)
+		node_interrupt_drain();
+	else
+		node_drain(true, NULL, error, sizeof(error));
+}
+
 static void look_at_parking(struct timer *timer)
 {
 	notify(DRAIN_EXTEND);
+	follow_inner_wait();
 	if (park_is_busy() || park_more())
 		timer_set(timer, DRAIN_LOOK_MS);
 	else
@@ -357,6 +374,7 @@ static void terminate(struct timer *timer)
 	if (daemon_state.draining) {
 		daemon_state.drain_left_ms = 0;
 		daemon_state.hurried = true;
+		park_hurry();
 		return;
 	}
 	/* A restore needs this daemon to serve requests. */
@@ -539,11 +557,19 @@ static void request_process(struct client *client)
 		client_refuse(client, -result, "cannot take the request: %s", strerror(-result));
 }
 
+/* A shutdown waits for the jobs of "make SHELL=continuum-sh", and one of them may be a make too. */
+static bool is_needed_for_stop(struct client *client)
+{
+	return park_awaits_inner_jobs() && client->head.type == DAEMON_START &&
+	       !(client->head.flags & DAEMON_DETACH) && !confine_read(client) &&
+	       client->origin.flags & CTM_ORIGIN_FOREGROUND;
+}
+
 static void take_request(struct client *client)
 {
 	uint32_t type = client->head.type, group = daemon_state.config.allow_group;
 
-	if (daemon_state.stopping || daemon_state.draining)
+	if (daemon_state.stopping || (daemon_state.draining && !is_needed_for_stop(client)))
 		client_refuse(client, ESHUTDOWN, "continuumd is stopping");
 	else if (client->peer.uid && group != CONFIG_EVERYONE && !client_in_group(client, group))
 		client_refuse(client, EACCES, "only members of group %u may use Continuum here (allow_group)", group);

@@ -586,7 +586,7 @@ bool lock_guard_start(const char *list, const struct owner *owner)
 	return true;
 }
 
-void lock_guard_resume(const char *list, void (*prepare)(const struct owner *owner))
+void lock_guard_resume(const char *list, bool (*prepare)(const struct owner *owner))
 {
 	int guard = call_guard(list);
 

@@ -31,7 +31,7 @@ bool lock_guard_start(const char *list, const struct owner *owner);
  * @list: path of the list
  * @prepare: if not NULL, is called before a guard starts, to make the locked files again
  */
-void lock_guard_resume(const char *list, void (*prepare)(const struct owner *owner));
+void lock_guard_resume(const char *list, bool (*prepare)(const struct owner *owner));
 
 /**
  * lock_guard_check() - take the locks that are still missing, and check that all are held

@@ -359,6 +359,22 @@ int node_drain(bool on, bool *done, char *error, size_t room)
 	return result;
 }
 
+void node_interrupt_drain(void)
+{
+	char error[256];
+	struct netlink *nl = connect_kernel(error, sizeof(error));
+	struct nlmsghdr *request;
+
+	if (!nl)
+		return;
+	request = netlink_begin(nl, CTM_CMD_NODE_SET, false);
+	mnl_attr_put_u8(request, CTM_NODE_A_DRAIN, 0);
+	mnl_attr_put_u8(request, CTM_NODE_A_ACCEPTING, 0);
+	if (send_request(nl, request, error, sizeof(error)))
+		log_warning("drain: %s", error);
+	disconnect_kernel(nl);
+}
+
 int node_down(char *error, size_t room)
 {
 	struct netlink *nl = connect_kernel(error, room);

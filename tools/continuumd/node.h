@@ -53,6 +53,9 @@ int node_reload(const struct config *config, char *error, size_t room);
  */
 int node_drain(bool on, bool *done, char *error, size_t room);
 
+/* Until the next node_drain(), let this node's own jobs come home for a call, but no others. */
+void node_interrupt_drain(void);
+
 /* Join in the background.  Only a seed is retried for ever.  Returns 0, or -errno and @error. */
 int node_join(const struct address *address, bool as_seed, char *error, size_t room);
 

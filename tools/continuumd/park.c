@@ -71,12 +71,15 @@
 #define GATHER_MIN_MS	60000
 #define GATHER_MAX_MS	(10 * 60000)
 #define WAITS_MAX_MS	(15 * 60000)	/* in all; systemd forces a reboot after 30 minutes */
+#define INNER_DRAINS	10		/* inner jobs get this many times drain_seconds, */
+#define INNER_MAX_S	600		/* but no more than this */
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
 
 static const struct config *configuration;
 static pid_t worker, daemon_pid;
+static bool awaits_inner;	/* the worker is that of park_await_inner_jobs() */
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
 static bool shuts_down;		/* a process that is not parked is lost */
@@ -134,8 +137,9 @@ void park_reaped(pid_t pid, int status)
 	worker = 0;
 	if (WIFEXITED(status) && WEXITSTATUS(status) == PARK_STAYS_SAVED)
 		plan_retry();
-	else if (status && status != SIGALRM)
+	else if (awaits_inner || (status && status != SIGALRM))
 		repeat_turns();
+	awaits_inner = false;
 }
 
 static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
@@ -390,11 +394,6 @@ static bool make_files(const struct owner *owner)
 	close(store);
 	store = -1;
 	return made;
-}
-
-static void restore_files(const struct owner *owner)
-{
-	make_files(owner);
 }
 
 /* Another job may remove such a file between two attempts, and it must then stay removed. */
@@ -1034,6 +1033,66 @@ bool park_gather_more(void)
 	return park_is_busy();
 }
 
+static unsigned int inner_seconds(void)
+{
+	uint64_t seconds = (uint64_t)configuration->drain_seconds * INNER_DRAINS;
+
+	return seconds < INNER_MAX_S ? (unsigned int)seconds : INNER_MAX_S;
+}
+
+/* The daemon starts no more jobs for these processes, so each stops at its next start. */
+static void await_inner_jobs(int device, const struct list *chosen, uint32_t node)
+{
+	const struct ctm_info *p = chosen->items;
+	char name[NAME_ROOM];
+	bool any = false;
+
+	(void)node;
+	for (size_t i = 0; i < chosen->count; i++) {
+		if (!reboot_awaits_job(device, &p[i]))
+			continue;
+		any = true;
+		pin(device, &p[i]);
+		log_info("waiting up to %u s for the jobs that process %s has started",
+			 inner_seconds(), continuum_gpid_print(p[i].gpid, name));
+	}
+	for (size_t i = 0; any && i < chosen->count; i++)
+		while (reboot_awaits_job(device, &p[i]) && !is_orphan())
+			sleep(1);
+}
+
+static void end_inner_wait(struct timer *timer)
+{
+	(void)timer;
+	park_hurry();
+}
+
+/* The inner jobs may also have ended since a process had its turn. */
+bool park_await_inner_jobs(void)
+{
+	static struct timer deadline = { .expired = end_inner_wait };
+	static bool done;
+
+	if (done || !shuts_down || loop_now_ms() >= waits_end)
+		return false;
+	done = true;
+	work_on(node_id(configuration), may_stay, await_inner_jobs);
+	awaits_inner = worker > 0;
+	timer_set(&deadline, inner_seconds() * 1000);
+	return awaits_inner;
+}
+
+bool park_awaits_inner_jobs(void)
+{
+	return awaits_inner;
+}
+
+void park_hurry(void)
+{
+	if (awaits_inner)
+		kill(worker, SIGKILL);
+}
+
 /* One for each process.  That of a user's first process has the user's sums. */
 struct turn {
 	struct turn *user;
@@ -1238,7 +1297,7 @@ void park_guard_locks(const struct config *config, bool with_files)
 		snprintf(image, sizeof(image), "%.*s", (int)(strlen(list) - strlen(LOCKS)), list);
 		/* A worker of an earlier daemon moves the image away while it restores it. */
 		if (!access(image, F_OK))
-			lock_guard_resume(list, with_files ? restore_files : NULL);
+			lock_guard_resume(list, with_files ? make_files : NULL);
 		else if (lock >= 0)
 			lock_guard_end(list);
 	}

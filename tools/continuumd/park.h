@@ -74,6 +74,18 @@ void park_gather(const struct config *config, bool shutdown);
  */
 bool park_gather_more(void);
 
+/*
+ * In a shutdown, wait in the background for the inner jobs that have kept this node's processes
+ * from being saved.  Those processes then get another turn.  Return true if a worker has started.
+ */
+bool park_await_inner_jobs(void);
+
+/* Is that worker running?  An inner job may have to start others before it can end. */
+bool park_awaits_inner_jobs(void);
+
+/* End that wait. */
+void park_hurry(void);
+
 /* If the checkpoint of a process that is not restored has been kept, log @why, and where it is. */
 void park_tell_kept(const struct config *config, __u64 gpid, const char *why);
 

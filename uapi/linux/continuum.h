@@ -1363,7 +1363,8 @@ struct ctm_confinement {
 /**
  * struct ctm_origin - CTM_IOC_ORIGIN: record the calling thread's restrictions for continuumd
  * @size: sizeof(struct ctm_origin)
- * @flags: 0, or CTM_ORIGIN_READ to read the record of @ticket (CAP_SYS_ADMIN)
+ * @flags: 0, or CTM_ORIGIN_READ to read the record of @ticket (CAP_SYS_ADMIN). The record has
+ *         CTM_ORIGIN_FOREGROUND if the thread belongs to a job whose caller waits for it.
  * @ticket: out, or in with CTM_ORIGIN_READ: a random number that names the record
  * @confinement: out: the thread's cgroup and login uid
  * @cap_bset: out: its capability bounding set
@@ -1404,6 +1405,7 @@ struct ctm_origin {
 	char reason[CTM_REASON_MAX];
 };
 #define CTM_ORIGIN_READ		(1u << 0)
+#define CTM_ORIGIN_FOREGROUND	(1u << 1)
 
 /* ---- for continuumd, keepers and restorers (CAP_SYS_ADMIN in the initial user namespace) ---- */
 

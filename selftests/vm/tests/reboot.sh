@@ -976,6 +976,25 @@ test_shell_during_restart() {
 	goes_up n1 && all_alive && { wait $shell; [ $? = 7 ]; }
 }
 
+# Two recipes outlast the drain, and one of them needs a further job after that.
+test_reboot_during_make() {
+	local reboot recipes='all: a b c ; cat a b c
+a: ; :>a.begun; $(AWAIT); echo 1 >>a
+b: ; :>b.begun; $(AWAIT); $(SHELL) -c "echo 2" >>b
+c: a b ; echo 3 >>c
+AWAIT = until [ -e $(STEP).1 ]; do sleep 1; done'
+
+	needs_disks && step_dirs && as n1 sh -c 'echo "$1" >"$0/Makefile"' "$DIR" "$recipes" || return
+	GPID=$(as n1 "$ctl" run -d -- make -s -j2 -C "$DIR" SHELL="${ctl%ctl}-sh" STEP="$STEP") &&
+		poll 120 on n1 test -e "$DIR/a.begun" -a -e "$DIR/b.begun" || return
+	reboots n1 &
+	reboot=$!
+	poll 120 home_logged "waiting up to .* for the jobs that process $GPID has started"
+	allow_step 1
+	wait $reboot && home_status 0 && becomes 10 '1 2 3' logged_lines ||
+		{ on n1 tail -20 /var/log/continuum/continuumd.log; return 1; }
+}
+
 test_queue_absent_node() {
 	local status=0
 
@@ -1537,6 +1556,7 @@ reboot_tests() {
 	add -    "reboot: an error in continuum.conf" test_reboot_bad_configuration
 	add slow "reboot: drain --check knows of the last copies of blocks" test_reboot_last_copies
 	add -    "reboot: continuum-sh waits while continuumd restarts" test_shell_during_restart
+	add slow "reboot: a make with continuum-sh goes on after a reboot of its home" test_reboot_during_make
 	add -    "reboot: a queue says that its node is down" test_queue_absent_node
 	add slow "reboot: job_memory_max does not begin to apply at home" test_reboot_beyond_limit
 	add -    "reboot: drain --check knows that a job fits nowhere" test_check_makes_trial
