@@ -22,7 +22,7 @@ bool ctm_proc_is_home_setting(const char *path)
 {
 	static const char *const prefixes[] = {
 		"net/", "fs/inotify/", "fs/fanotify/", "fs/mqueue/", "fs/lease", "fs/protected_",
-		"kernel/shm", "kernel/msg", "kernel/sem", "kernel/keys/",
+		"kernel/shm", "kernel/msg", "kernel/sem", "kernel/keys/", "kernel/random/boot_id",
 	};
 	unsigned int i;
 

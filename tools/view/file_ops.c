@@ -207,12 +207,17 @@ static void do_release(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *inf
 /* ---- data ---- */
 
 /* The job may have changed the flags with F_SETFL, or opened the file at home with O_DIRECT. */
-static void match_flags(int fd, int flags)
+static void match_some_flags(int fd, int flags, int which)
 {
-	int now = fcntl(fd, F_GETFL), wanted = (now & ~(O_APPEND | O_DIRECT)) | (flags & O_APPEND);
+	int now = fcntl(fd, F_GETFL), wanted = (now & ~which) | (flags & which);
 
 	if (now != wanted)
 		fcntl(fd, F_SETFL, wanted);
+}
+
+static void match_flags(int fd, int flags)
+{
+	match_some_flags(fd, flags & O_APPEND, O_APPEND | O_DIRECT);
 }
 
 static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
@@ -223,6 +228,7 @@ static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 
 	if (fd < 0)
 		return;
+	match_some_flags(fd, info->flags, O_NOATIME);
 	got = checked(pread(fd, buffer, size < sizeof(buffer) ? size : sizeof(buffer), offset));
 	if (got == -EINVAL) {
 		match_flags(fd, info->flags);

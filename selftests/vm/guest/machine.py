@@ -288,6 +288,26 @@ def test_birth(job):
     job.is_on(AWAY)
 
 
+def test_boot_id(job):
+    """MPI libraries take processes with the same boot id for neighbours."""
+    is_as_at_home(job, "open('/proc/sys/kernel/random/boot_id').read()")
+    job.is_on(AWAY)
+
+
+def test_noatime(job):
+    """F_SETFL turns the update of the access time off and on."""
+    job("import fcntl")
+    job.move(AWAY)
+    for name, flags in ("quiet", os.O_NOATIME), ("plain", 0):
+        with open(name, "w") as f:
+            f.write("x")
+        os.utime(name, (1, 2))
+        job(f"fd = os.open('{name}', {os.O_NOATIME - flags}); fcntl.fcntl(fd, fcntl.F_SETFL, {flags})")
+        job("os.read(fd, 1)", b"x")
+        assert (os.stat(name).st_atime == 1) == bool(flags), name
+    job.is_on(AWAY)
+
+
 def test_closed(job):
     """No path leads through a directory that the job may not search."""
     job("os.makedirs('top/closed/cwd'); os.chdir('top/closed/cwd'); closed = os.open('..', 0)")

@@ -101,6 +101,8 @@ machine_tests() {
 	add debug "machine: rare calls on inherited pipes and files" test_machine "$USER" inherited
 	add debug "machine: files in /proc of a child that has ended" test_machine "$USER" former_child
 	add debug "machine: birth times" test_machine "$USER" birth
+	add -     "machine: the boot id" test_machine "$USER" boot_id
+	add -     "machine: O_NOATIME that is changed after the open" test_machine "$USER" noatime
 	add -     "machine: descriptors that cannot be opened again" test_machine root refused
 	add -     "machine: files of /proc and /sys in a checkpoint" test_machine "$USER" kernel_files
 	add debug "machine: a closed file is closed at home" test_machine root close
