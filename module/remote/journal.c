@@ -1125,6 +1125,9 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 	*resp_len = 0;
 	if (len < sizeof(*call))
 		return -EBADMSG;
+	/* A host turns to a new home before that has the earlier entries. */
+	if (call->op == OP_ADD && ctm_home_of(call->gpid) != ctm_node_id())
+		return -EAGAIN;
 	err = call->op == OP_ADD || call->op == CTM_APPENDS_REWIND ? ctm_journal_watch() : 0;
 	if (err)
 		return -EOPNOTSUPP;

@@ -193,7 +193,8 @@ void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
 	*c = (struct journal_copy){ .device = continuum_open(), .gpid = gpid, .uid = uid };
 }
 
-void journal_copy_update(struct journal_copy *c, const char *path)
+/* Return false if there is no journal to copy. */
+static bool write_copy(struct journal_copy *c, const char *path)
 {
 	struct excerpt e = { .start = c->serial ? c->stable : 0 };
 	bool idle = !c->idle && monotonic_ms() - c->changed_ms > IDLE_MS, behind = false;
@@ -206,9 +207,21 @@ void journal_copy_update(struct journal_copy *c, const char *path)
 	else if (!error && idle)
 		write_idle(c, path);
 	c->stuck = behind && !invalidate(path);
-	if (!c->stuck)
-		confirm(c, error ? 0 : c->serial);
 	free(e.bytes);
+	return !error;
+}
+
+/* The mirror is written second, so it has all that is confirmed. */
+void journal_copy_update(struct journal_copy *c, const char *path)
+{
+	bool exists = write_copy(c, path);
+
+	if (c->mirror) {
+		write_copy(c->mirror, c->mirror_path);
+		c->stuck |= c->mirror->stuck;
+	}
+	if (!c->stuck)
+		confirm(c, exists ? c->serial : 0);
 }
 
 void journal_copy_await(const struct journal_copy *c)

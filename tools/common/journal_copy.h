@@ -33,6 +33,8 @@
  * @idle: the copy says that the process is idle
  * @lacking: the journal lacks a change since the last checkpoint, so its restore may be refused
  * @stuck: an outdated copy can be neither written nor emptied, so the process has to wait
+ * @mirror: a second copy for which the process waits too, or NULL
+ * @mirror_path: its file
  */
 struct journal_copy {
 	int device;
@@ -43,6 +45,8 @@ struct journal_copy {
 	int64_t changed_ms;
 	bool idle, lacking;
 	_Atomic bool stuck;
+	struct journal_copy *mirror;
+	const char *mirror_path;
 };
 
 void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid);

@@ -22,6 +22,7 @@
 
 #include "common/call.h"
 #include "common/io.h"
+#include "common/journal_copy.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
@@ -233,6 +234,26 @@ static int take_files(const struct config *config, struct will *will)
 	return error ?: will_write(WILL_DIR, will);
 }
 
+/* The host goes on reporting the job's changes, and a restart needs the earlier ones too. */
+static int take_journal(const struct config *config, const struct will *will)
+{
+	struct journal_copy copy;
+	int directory, error;
+	char path[80];
+
+	if (will->entry.end || will->flags & WILL_ORPHAN || !claim_is_needed(&will->entry))
+		return 0;
+	directory = claim_open(config, &will->entry);
+	if (directory < 0)
+		return directory == -ENOENT ? 0 : directory;
+	snprintf(path, sizeof(path), "/proc/self/fd/%d/" CLAIM_JOURNAL, directory);
+	journal_copy_init(&copy, will->entry.gpid, will->entry.uid);
+	error = journal_copy_load(&copy, path);
+	close(copy.device);
+	close(directory);
+	return error;
+}
+
 static int adopt(const struct config *config, struct will *will)
 {
 	struct ctm_home arg = { .op = CTM_HOME_ADOPT, .entries = (uintptr_t)&will->entry };
@@ -246,7 +267,8 @@ static int adopt(const struct config *config, struct will *will)
 	continuum_where(will->forward.gpid, &known);
 	if (known.tenure > will->forward.tenure || (again && !(had.flags & WILL_PENDING)))
 		return 0;
-	error = (again ? 0 : take_files(config, will)) ?: rehome_call(-1, &arg);
+	error = (again ? 0 : take_files(config, will)) ?: take_journal(config, will) ?:
+		rehome_call(-1, &arg);
 	if (error && error != -EEXIST)
 		return error;
 	will->flags &= ~WILL_PENDING;

@@ -607,7 +607,7 @@ static void *watch_progress(void *unused)
 	return unused;
 }
 
-/* A restart takes these from the checkpoint. */
+/* A restart takes these from the checkpoint. A new home may lack the journal since the last one. */
 static uint64_t read_settings(void)
 {
 	struct ctm_entry entry;
@@ -615,7 +615,7 @@ static uint64_t read_settings(void)
 
 	if (continuum_info(job.device, job.gpid, &info) || home_describe(job.device, job.gpid, &entry))
 		return saved_settings;
-	return (uint64_t)info.lease_ms << 32 | (entry.flags & CTM_ADOPT_PIN);
+	return ((uint64_t)info.lease_ms << 32 | (entry.flags & CTM_ADOPT_PIN)) + ((uint64_t)info.home << 2);
 }
 
 /*

@@ -209,9 +209,7 @@ void will_start_watching(bool at_home)
 		watched.directory = claim_open(&job.config, &job.known.entry);
 	if (watched.directory >= 0)
 		watched.journal.serial = 0;	/* the copy has been in another file so far */
-	if (!at_home && watched.directory >= 0)
-		unlinkat(watched.directory, CLAIM_JOURNAL, 0);
-	else if (watched.directory >= 0)
+	if (at_home && watched.directory >= 0)
 		unlink(temporary_journal(job.gpid, path));
 	pthread_mutex_unlock(&lock);
 }
@@ -422,12 +420,45 @@ void will_abandon(void)
 		will_revoke(watched.directory);
 }
 
+/*
+ * A new home needs the journal too, so protect_dir has a mirror unless the job is tied to this one.
+ * Return the job's directory, or -1 without a mirror.
+ */
+static int start_mirror(void)
+{
+	static struct journal_copy mirror;
+	static char path[80];
+	int directory = claim_open(&job.config, &job.known.entry);
+	struct claim last;
+
+	if (directory < 0 || claim_check(directory, job.gpid, &last)) {
+		close(directory);
+		return -1;
+	}
+	snprintf(path, sizeof(path), "/proc/self/fd/%d/" CLAIM_JOURNAL, directory);
+	journal_copy_init(&mirror, job.gpid, job.known.entry.uid);
+	watched.journal.mirror = &mirror;
+	watched.journal.mirror_path = path;
+	return directory;
+}
+
 int will_keep_journal(void)
 {
+	bool mirrors = claim_is_needed(&job.known.entry);
+	int directory = -1;
+
 	journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
 	watched.at_home = true;
-	while (!stopping)
+	while (!stopping) {
+		if (mirrors && directory < 0)
+			directory = start_mirror();
+		if (mirrors && directory >= 0 && has_lasting_tie() &&
+		    (!unlinkat(directory, CLAIM_JOURNAL, 0) || errno == ENOENT)) {
+			watched.journal.mirror = NULL;
+			mirrors = false;
+		}
 		watch_once();
+	}
 	will_stop_watching();
 	return 0;
 }

@@ -731,8 +731,8 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 		result = -EACCES;
 	if (result == -ENOTCONN && server.adopted && !told) {
 		told = true;
-		log_warning("process %s: it uses a path that only its former home had, and gets ENOTCONN",
-			    server.job);
+		log_info("process %s: it has looked for a path of its former home; it ends as incomplete if it needs one",
+			 server.job);
 	}
 	if (result) {
 		if (fd >= 0)

@@ -520,6 +520,14 @@ static void forbid_success(struct ctm_rec_head *head, const char *why)
 	fprintf(stderr, "continuumctl: %s, so its exit status cannot be 0\n", why);
 }
 
+static bool has_new_home(const struct restoring *r)
+{
+	struct ctm_forward forward;
+
+	continuum_where(r->call.gpid, &forward);
+	return forward.tenure;
+}
+
 static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
 	if (r->started)
@@ -527,6 +535,8 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 	if (r->was_cut[STDIN_FILENO] && !r->parked && !r->started && !r->streams)
 		fprintf(stderr, "continuumctl: the rest of its standard input is lost; it now reads %s\n",
 			r->detach ? "/dev/null" : "this command's");
+	if (r->streams && r->saved.has_mark && r->changes.count < 0 && has_new_home(r))
+		forbid_success(head, "its new home does not know which files it has changed since the checkpoint");
 	if (!r->parked || !r->detach)
 		return;
 	/* A shell takes the failure of a read for the end of its input. */
