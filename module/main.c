@@ -40,6 +40,7 @@
 #include "process/timeouts.h"
 #include "process/sysv.h"
 #include "process/times.h"
+#include "process/vanished.h"
 #include "remote/epoll.h"
 #include "remote/file.h"
 #include "remote/fuse_locks.h"
@@ -116,6 +117,7 @@ static const struct part parts[] = {
 	{ "locks",	ctm_locks_selftest,	no_exit },
 	{ "nfs",	no_init,		ctm_nfs_exit },
 	{ "pipes",	ctm_pipe_close_init,	ctm_pipe_close_exit },
+	{ "vanished",	no_init,		ctm_vanished_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
 	{ "freeze",	ctm_freeze_guard_init,	ctm_freeze_guard_exit },
 	{ "journal",	ctm_journal_init,	ctm_journal_exit },

@@ -31,7 +31,7 @@ image := imagefile imageblocks imagezstd
 common := call claim config deputy deputy_group deputy_signals deputy_threads deputy_waker \
 	  descriptors estate disks fdinfo homefs io journal_copy kept_attributes kept_file \
 	  kept_writer key message reboot rehome stalled_fuse temporary temporary_annex \
-	  temporary_store tty
+	  temporary_store tty vanished
 
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view database record \

@@ -14,6 +14,7 @@
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/sysv.h"
+#include "process/vanished.h"
 #include "remote/changes.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
@@ -60,12 +61,25 @@ static void end_text(const struct ctm_exit_report *r, char *text, size_t room)
 			 r->end < ARRAY_SIZE(causes) && causes[r->end] ? causes[r->end] : "ended");
 }
 
+/* The home knows of some losses that the host does not. */
+static bool is_incomplete(struct ctm_process *p, const struct ctm_exit_report *r)
+{
+	bool lost = ctm_vanished_end(p) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS;
+
+	return lost && r->end == CTM_END_EXIT && !r->status;
+}
+
 /* wait() returns this record, which is kept for an hour. */
-void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32 host)
+void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *report, u32 host)
 {
 	void (*hook)(struct ctm_process *p) = READ_ONCE(end_hook);
+	struct ctm_exit_report amended = *report, *r = &amended;
 	char name[CTM_NAME_MAX], text[32];
 
+	if (is_incomplete(p, r)) {
+		r->status = SIGBUS;
+		r->end = CTM_END_INCOMPLETE;
+	}
 	ctm_peer_name(host, name);
 	if (host != ctm_node_id() && ctm_ipc_abandon(p))
 		ctm_homefs_wake();

@@ -23,6 +23,7 @@
 #include "net/peers.h"
 #include "process/format.h"
 #include "process/gpid.h"
+#include "process/vanished.h"
 #include "remote/deputy.h"
 #include "remote/file_log.h"
 #include "signal/deliver.h"
@@ -396,7 +397,7 @@ static int read_entries(struct ctm_home *arg)
 		p = entry_on_record(p);
 		ctm_record_describe(p, &e);
 		/* The entry is loaded only after the buffer of the log has gone with the module. */
-		if (e.state & CTM_ENTRY_HELD && ctm_rfiles_owe_log(p))
+		if ((e.state & CTM_ENTRY_HELD && ctm_rfiles_owe_log(p)) || ctm_vanished_is_missed(p))
 			e.flags |= CTM_ADOPT_FILE_LOSS;
 		ctm_process_put(p);
 		if (copy_to_user(to + arg->count, &e, sizeof(e)))
@@ -494,6 +495,8 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 		return ctm_rehome_seek(arg);
 	if (arg->op == CTM_HOME_FITS)
 		return check_fit(arg);
+	if (arg->op == CTM_HOME_VANISHED)
+		return ctm_vanished_set(arg);
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
 	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD ||

@@ -22,6 +22,7 @@
 #include "migrate/home_disk.h"
 #include "process/format.h"
 #include "process/temporary.h"
+#include "process/vanished.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
 
@@ -99,8 +100,10 @@ static void note_file(struct ctm_process *p, const struct dentry *name, const st
 {
 	if (!is_on_first_home(p, inode))
 		return;
-	if (is_temporary(name))
+	if (is_temporary(name)) {
 		ctm_temporary_add(p, inode);
+		ctm_vanished_note_made(p, name);
+	}
 	if (ctm_fs_disk(inode->i_sb) && !S_ISSOCK(inode->i_mode))
 		ctm_temporary_add_lasting(p, inode, path);
 }
@@ -131,6 +134,8 @@ void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 		note_file(p, f->f_path.dentry, inode, &f->f_path);
 	else
 		note_needed(p, f->f_path.dentry);
+	if (S_ISDIR(inode->i_mode) && inode->i_mode & S_ISVTX)
+		ctm_vanished_note_miss(p, &f->f_path, NULL);
 }
 
 /* An open of /dev/null with O_CREAT gets here too. Runs under RCU. */

@@ -20,6 +20,7 @@
 #include "core/image.h"
 #include "process/sysv.h"
 #include "process/temporary.h"
+#include "process/vanished.h"
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 #include "remote/journal.h"
@@ -357,7 +358,26 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 		ctm_temporary_add_lasting(t->member, file_inode(f),
 					  ctm_temporary_is_subtree(t->member, f->f_path.dentry) ?
 					  NULL : &f->f_path);
+	if (!test && !arg->type)
+		ctm_vanished_note_made(t->member, f->f_path.dentry);
 	fput(f);
+	return 0;
+}
+
+static int call_missed(struct table *t, const struct ctm_homefs *arg)
+{
+	char name[CTM_VANISHED_PATH] = "";
+	struct file *dir;
+
+	if (!t->member)
+		return -ESRCH;
+	if (arg->start && strncpy_from_user(name, u64_to_user_ptr(arg->start), sizeof(name) - 1) < 0)
+		return -EFAULT;
+	dir = fget_raw(arg->fd);
+	if (!dir)
+		return -EBADF;
+	ctm_vanished_note_miss(t->member, &dir->f_path, arg->start ? name : NULL);
+	fput(dir);
 	return 0;
 }
 
@@ -446,6 +466,8 @@ static int call_table(void *data, struct ctm_homefs *arg)
 	if (arg->op == CTM_HOMEFS_RETURN)
 		return t->p && ctm_ipc_return(t->p, arg->type, arg->handle,
 					      arg->flags & CTM_HOMEFS_TEST) ? 0 : -ENOENT;
+	if (arg->op == CTM_HOMEFS_MISSED)
+		return call_missed(t, arg);
 	if (arg->op == CTM_HOMEFS_PRIVATE) {
 		WRITE_ONCE(t->appender.excluded, arg->type ? current : NULL);
 		return 0;

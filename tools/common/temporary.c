@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <linux/magic.h>
 #include <mntent.h>
 #include <search.h>
@@ -33,6 +34,7 @@
 #define BACK_DIR	"/run/continuum/back"	/* has an empty file for each family */
 #define GONE		".gone"		/* suffix of a mark there */
 #define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
+#define REST_BYTES	(256u << 20)
 #define DEPTH_MAX	(CTM_KEPT_DEPTH + 4)
 #define SAMPLE_MAX	15	/* lasting files of each directory, besides the newest */
 #define VISITS_MAX	4096	/* in the search for those that have left it */
@@ -55,10 +57,13 @@ struct search {
 	/* for temporary_each() */
 	struct { unsigned long long device, inode; } *places;
 	unsigned int place_count;
-	enum { PASS_OWN, PASS_RECENT, PASS_PLACES, PASS_TREES, PASS_UNSURE, PASSES } pass;
+	enum { PASS_OWN, PASS_RECENT, PASS_PLACES, PASS_TREES, PASS_UNSURE, PASS_REST, PASSES } pass;
+	time_t started;
 	struct temporary_limits left;
 	void *linked;			/* a tree of struct linked; NULL until one is needed */
 	void (*each)(const char *path, bool savable, void *data);
+	/* for temporary_each_top() */
+	void (*each_top)(const char *path, const struct stat *st, void *data);
 	/* for temporary_each_own() */
 	int table;
 	bool (*each_own)(const char *path, const struct stat *st, void *data);
@@ -246,7 +251,7 @@ struct temporary_limits temporary_share(unsigned int users, uint64_t taken)
 
 	taken += RESERVE_BYTES;
 	room = room > taken ? (room - taken) / 4 * 3 / (users ?: 1) : 0;
-	return (struct temporary_limits){ TEMPORARY_FILES_MAX, room, UINT64_MAX, true, NULL };
+	return (struct temporary_limits){ TEMPORARY_FILES_MAX, room, UINT64_MAX, REST_BYTES, true, NULL };
 }
 
 /* The files are saved with their user's rights, though root may be searching now. */
@@ -259,9 +264,9 @@ static bool can_search(const struct search *s, const struct stat *st)
 /* The job's results must not lose their room to older files, nor its inputs to other trees. */
 static void search_by_age(struct search *s)
 {
-	for (s->pass = s->left.own_first ? PASS_OWN : PASS_RECENT;
-	     s->pass < (s->left.unsure ? PASSES : PASS_UNSURE); s->pass++)
-		search_roots(s);
+	for (s->pass = s->left.own_first ? PASS_OWN : PASS_RECENT; s->pass < PASSES; s->pass++)
+		if (s->pass != PASS_UNSURE || s->left.unsure)
+			search_roots(s);
 }
 
 /* A search without a callback only counts names. */
@@ -371,17 +376,68 @@ static bool is_tree_in_use(struct search *s, int directory, const char *name, co
 	return used;
 }
 
+/* Programs count on a boot to remove their stale locks. */
+static bool may_be_input(const char *name, const struct stat *st)
+{
+	return (S_ISDIR(st->st_mode) || S_ISLNK(st->st_mode) || (S_ISREG(st->st_mode) && st->st_size)) &&
+	       fnmatch("*[._-]lock", name, 0) && fnmatch("*.pid", name, 0);
+}
+
+/* Take the entry from s->left, and end the search unless it can surely be saved. */
+static bool visit_to_measure(struct search *s, int directory, const char *name, const struct stat *st,
+			     unsigned int depth, bool all)
+{
+	uint64_t size = S_ISDIR(st->st_mode) ? 0 : (uint64_t)st->st_size;
+	uint64_t bytes = sizeof(struct kept_file) + size;
+
+	s->ended = st->st_uid != s->uid || depth > CTM_KEPT_DEPTH || !s->left.files ||
+		   size > s->left.file_bytes || bytes > s->left.bytes || bytes > s->left.rest_bytes ||
+		   (s->left.own_first && st->st_ctime >= s->started) ||
+		   !(can_search(s, st) || S_ISLNK(st->st_mode) ||
+		     (S_ISREG(st->st_mode) && st->st_nlink == 1 && st->st_mode & S_IRUSR)) ||
+		   kept_attributes_count(s->path) < 0;
+	if (s->ended)
+		return false;
+	s->left.files--;
+	s->left.bytes -= bytes;
+	s->left.rest_bytes -= bytes;
+	return !S_ISDIR(st->st_mode) || search_directory(s, directory, name, depth + 1, all);
+}
+
+static bool is_taken_by(struct search *s, int pass, int directory, const char *name,
+			const struct stat *st)
+{
+	int now = s->pass;
+	bool taken;
+
+	s->pass = pass;
+	taken = is_tree_in_use(s, directory, name, st);
+	s->pass = now;
+	return taken;
+}
+
+/* The job has not used the tree, but may do so later. */
+static bool takes_as_rest(struct search *s, int directory, const char *name, const struct stat *st)
+{
+	static struct search trial;
+
+	trial = *s;
+	trial.visit = visit_to_measure;
+	if (!s->anchored || !may_be_input(name, st) ||
+	    !visit_to_measure(&trial, directory, name, st, 0, false) || trial.ended ||
+	    is_taken_by(s, s->left.unsure ? PASS_UNSURE : PASS_TREES, directory, name, st))
+		return false;
+	s->left.rest_bytes = trial.left.rest_bytes;
+	return true;
+}
+
 /* Is it this pass's turn to save the whole tree? */
 static bool takes_tree(struct search *s, int directory, const char *name, const struct stat *st)
 {
-	bool is_taken;
-
-	if (s->pass == PASS_TREES)
-		return is_tree_in_use(s, directory, name, st);
-	s->pass = PASS_TREES;
-	is_taken = is_tree_in_use(s, directory, name, st);
-	s->pass = PASS_UNSURE;
-	return !is_taken && is_tree_in_use(s, directory, name, st);
+	if (s->pass == PASS_REST)
+		return takes_as_rest(s, directory, name, st);
+	return (s->pass == PASS_TREES || !is_taken_by(s, PASS_TREES, directory, name, st)) &&
+	       is_tree_in_use(s, directory, name, st);
 }
 
 static bool is_own_entry(int table, int directory, const char *name)
@@ -439,11 +495,28 @@ void temporary_each(const struct ctm_entry *job, const struct temporary_limits *
 
 	if (job->end)
 		return;
-	s.since = job->flags & CTM_ADOPT_USED_DISK ? temporary_start_of(job) : LONG_MAX;
+	s.started = temporary_start_of(job);
+	s.since = job->flags & CTM_ADOPT_USED_DISK ? s.started : LONG_MAX;
 	find_places(&s);
 	search_by_age(&s);
 	linked_free(s.linked);
 	free(s.places);
+}
+
+static bool visit_top(struct search *s, int directory, const char *name, const struct stat *st,
+		      unsigned int depth, bool all)
+{
+	(void)directory, (void)depth, (void)all;
+	if (may_be_input(name, st))
+		s->each_top(s->path, st, s->data);
+	return false;
+}
+
+void temporary_each_top(void (*each)(const char *path, const struct stat *st, void *data), void *data)
+{
+	search_roots(&(struct search){
+		.root_mode = PUBLIC, .visit = visit_top, .each_top = each, .data = data,
+	});
 }
 
 /* ---- a job's own files ---- */

@@ -9,7 +9,8 @@
  * files and empty directories of the job's user that were changed or read since it started, in /tmp
  * or on a tmpfs that everyone can write. They count only if the job has used its home's disk at
  * all. So does everything of that user in a tree there that has such a file, or below a directory
- * in which a job was started.
+ * in which a job was started. The user's other trees get the room that is left, each as a whole. For
+ * those that are lost all the same, see vanished.h.
  */
 #ifndef COMMON_TEMPORARY_H
 #define COMMON_TEMPORARY_H
@@ -74,12 +75,13 @@ const struct temporary_copies *temporary_copies_of(const struct temporary_copies
  * @files: the number of files and empty directories
  * @bytes: their total size, with a struct kept_file for each
  * @file_bytes: the size of one file
+ * @rest_bytes: of those, for the trees that the job has not used so far
  * @unsure: include the files whose time of access would not show that the job has read them
  * @own_first: if not NULL, the job's table; its own files then get their room before the others
  */
 struct temporary_limits {
 	unsigned int files;
-	uint64_t bytes, file_bytes;
+	uint64_t bytes, file_bytes, rest_bytes;
 	bool unsure;
 	const int *own_first;
 };
@@ -102,6 +104,9 @@ struct temporary_limits temporary_share(unsigned int users, uint64_t taken);
  */
 void temporary_each(const struct ctm_entry *job, const struct temporary_limits *limits,
 		    void (*each)(const char *path, bool savable, void *data), void *data);
+
+/* Find the entries of /tmp and of each public tmpfs that may be a job's input, of all users. */
+void temporary_each_top(void (*each)(const char *path, const struct stat *st, void *data), void *data);
 
 /**
  * temporary_each_own() - find a job's own files and directories, in /tmp and on each tmpfs

@@ -37,6 +37,7 @@
 
 /* The store of a protected job is collected in memory at each checkpoint, so it has to be small. */
 #define PROTECTED_BYTES	(34u << 20)
+#define PROTECTED_REST	(4u << 20)	/* of that, for files that the job has not used */
 #define DISK_SHARE	128	/* it takes at most this part of the free space */
 #define HEAD_SIZE	sizeof(struct protected_head)
 #define HEAD_MAGIC	0x31504d544d544301ull	/* "\1CTMTMP1" */
@@ -681,7 +682,7 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 		return work_end(w, -errno, lost);
 	w->limits = (struct temporary_limits){
 		PROTECTED_FILES, disk.f_bavail * disk.f_frsize / DISK_SHARE,
-		KEPT_FILE_MAX - sizeof(struct kept_file), false, NULL,
+		KEPT_FILE_MAX - sizeof(struct kept_file), PROTECTED_REST, false, NULL,
 	};
 	if (w->limits.bytes > PROTECTED_BYTES)
 		w->limits.bytes = PROTECTED_BYTES;

@@ -409,6 +409,7 @@ static void reap_children(void)
 		capsule_reaped(pid, status);
 		park_reaped(pid, status);
 		disk_reaped(pid);
+		temporary_reaped(pid);
 		arbiter_reaped(pid);
 		helper_reaped(pid);
 		record_reaped(pid, status);

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <time.h>
@@ -26,8 +27,10 @@
 #include "common/rehome.h"
 #include "common/temporary_store.h"
 #include "common/trusted_path.h"
+#include "common/vanished.h"
 #include "lib/continuum.h"
 #include "log.h"
+#include "loop.h"
 #include "node.h"
 #include "notify.h"
 #include "park.h"
@@ -46,6 +49,8 @@
 #define LISTING_ALL_S	300		/* unless an equal part of this is more */
 #define SAVING_S	120		/* the same for saving the files */
 #define SAVING_ALL_S	900
+#define NAMES_MS	10000		/* between two looks at the names of all temporary files */
+#define NAMES_SOON_MS	200		/* after a start; many jobs may start at once */
 
 struct store_head {
 	uint64_t boot;
@@ -184,6 +189,78 @@ static unsigned int count_users(const struct ctm_entry *jobs, size_t count)
 	for (size_t i = 0; i < count; i++)
 		users += !i || jobs[i].uid != jobs[i - 1].uid;
 	return users;
+}
+
+/* ---- the names of all temporary files; see common/vanished.h ---- */
+
+static struct {
+	struct timer timer;
+	const struct config *config;
+	pid_t child;
+	bool soon;		/* the timer is set to NAMES_SOON_MS */
+} names;
+
+static struct vanished_jobs find_job_range(const struct config *config)
+{
+	struct vanished_jobs range = { 0 };
+	size_t count;
+	struct ctm_entry *jobs = find_jobs(config, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		uint32_t number = CTM_GPID_SEQ(jobs[i].family);
+
+		if (CTM_GPID_NODE(jobs[i].family) != node_id(config))
+			continue;
+		range.oldest = !range.oldest || number < range.oldest ? number : range.oldest;
+		range.newest = number > range.newest ? number : range.newest;
+	}
+	free(jobs);
+	return range;
+}
+
+static void update_names(const struct config *config)
+{
+	struct vanished_jobs range = find_job_range(config);
+	int error = vanished_update(&range, ask_for_time);
+
+	if (error)
+		log_warning("jobs may not be told of temporary files that a boot removes: %s",
+			    strerror(-error));
+}
+
+static void look_at_names(struct timer *timer)
+{
+	struct vanished_jobs range;
+
+	names.soon = names.child > 0;
+	if (names.soon) {
+		timer_set(timer, NAMES_SOON_MS);
+		return;
+	}
+	range = find_job_range(names.config);
+	names.child = fork();
+	if (!names.child) {
+		prctl(PR_SET_NAME, "continuum-temp");
+		close_range(STDERR_FILENO + 1, ~0U, 0);
+		_exit(!!vanished_update(&range, NULL));
+	}
+	if (range.oldest)
+		timer_set(timer, NAMES_MS);
+}
+
+void temporary_watch_names(const struct config *config)
+{
+	names.config = config;
+	names.timer.expired = look_at_names;
+	if (!names.soon)
+		timer_set(&names.timer, NAMES_SOON_MS);
+	names.soon = true;
+}
+
+void temporary_reaped(pid_t pid)
+{
+	if (pid == names.child)
+		names.child = 0;
 }
 
 /* ---- at the stop ---- */
@@ -333,6 +410,8 @@ void temporary_save(const struct config *config)
 		save_user(&share, part > SAVING_S ? part : SAVING_S);
 	}
 	free(jobs);
+	timer_cancel(&names.timer);
+	update_names(config);
 }
 
 void temporary_note_shutdown(void)
@@ -577,6 +656,8 @@ void temporary_restore(const struct config *config)
 		each_list(config, check_remote_job);
 	restore_stores(true);
 	each_list(config, check_list);
+	update_names(config);
+	temporary_watch_names(config);
 }
 
 void temporary_unpark(__u64 gpid)

@@ -13,6 +13,12 @@
 void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller, bool restored);
 void temporary_note_end(const struct ctm_entry *entry);
 
+/* A detached job has started. Keep the names of all temporary files on disk while there are jobs. */
+void temporary_watch_names(const struct config *config);
+
+/* Account for the end of the child @pid. */
+void temporary_reaped(pid_t pid);
+
 /* Write down which files are each job's own, once the view has stopped.  The node must be up. */
 void temporary_list(const struct config *config);
 

@@ -18,6 +18,7 @@
 #include "common/journal_copy.h"
 #include "common/reboot.h"
 #include "common/temporary_store.h"
+#include "common/vanished.h"
 #include "continuumctl/cmd/restore.h"
 #include "continuumctl/cmd/saved_progress.h"
 #include "continuumctl/util/output.h"
@@ -161,6 +162,7 @@ static int revive_files(void)
 		return job_fail(-EINVAL, "the reboot of its home has removed %s", lost);
 	done = true;
 	save_revived();
+	vanished_update(NULL, NULL);
 	return 0;
 }
 

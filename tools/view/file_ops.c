@@ -121,6 +121,8 @@ static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	struct node *node = node_of(id);
 	int result;
 
+	if (server.runs)
+		sync_note_missed(node, NULL);
 	if (node && adopt_open(node, info))
 		result = 0;
 	else if (files_guarded() && node && S_ISREG(node->mode) && !(info->flags & OPEN_FOR_EXEC) &&

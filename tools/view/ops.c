@@ -125,6 +125,8 @@ static void look_ahead(fuse_req_t req, struct node *node)
 			node->likely = entry.ino;
 		if (result && result != -ENOENT)
 			return;
+		if (result)
+			sync_note_missed(node, name);
 		link_send(&server.link, FRAME_AHEAD, node->by_id.key, found,
 			  fuse_add_direntry_plus(req, found, sizeof(found), name, &entry, 0));
 		node = node_of(entry.ino);
@@ -138,6 +140,8 @@ static void do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	struct fuse_entry_param entry;
 	int result = adopt_lookup(directory, name, &entry) ? 0 : look_up(directory, name, &entry);
 
+	if (result == -ENOENT)
+		sync_note_missed(directory, name);
 	if (result) {
 		reply_result(req, result);
 		return;

@@ -407,9 +407,11 @@ void sync_note_fsync(struct node *node, uint64_t mark);
 /* The job has made or written @node, which may be NULL. If it is temporary, it is the job's now. */
 void sync_note_written(struct node *node);
 /* The same for a file that the job has just renamed to @name. */
+void sync_note_renamed(int directory, const char *name);
 /* The job has looked up a node, and may depend on its user's temporary files from now on. */
 void sync_note_found(struct node *node);
-void sync_note_renamed(int directory, const char *name);
+/* It has not found @name in @directory. With NULL, it opens that node, which may be any. */
+void sync_note_missed(struct node *directory, const char *name);
 /* Call these before and after @name is removed or replaced, the second with the first's result. */
 int sync_begin_removal(int directory, const char *name);
 void sync_end_removal(int held);

@@ -230,8 +230,20 @@ void sync_note_written(struct node *node)
 
 void sync_note_found(struct node *node)
 {
-	if (node && node->uid == geteuid() && is_temporary(node_fd(node)))
+	static bool is_sharing;
+
+	if (is_sharing || !node || node->uid != geteuid() || !is_temporary(node_fd(node)))
+		return;
+	is_sharing = !temporary_is_surely_own(server.table, node_fd(node));
+	if (is_sharing)
 		temporary_note_used(server.table, node_fd(node));
+}
+
+void sync_note_missed(struct node *directory, const char *name)
+{
+	if (directory && S_ISDIR(directory->mode) && directory->mode & S_ISVTX)
+		homefs_call(server.table, CTM_HOMEFS_MISSED,
+			    &(struct ctm_homefs){ .fd = node_fd(directory), .start = (uintptr_t)name });
 }
 
 static int open_temporary(int directory, const char *name)

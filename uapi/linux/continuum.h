@@ -2312,6 +2312,9 @@ struct ctm_arbiter {
  * @CTM_HOME_STALLED: the restore of the parked process @gpid has failed, and will be repeated.
  *                    @entries has the cause, in CTM_PROBLEM_MAX bytes. CTM_IOC_RECOVER can give
  *                    the process up from now on.
+ * @CTM_HOME_VANISHED: replace the list of temporary files that a boot has removed with the @count
+ *                     struct ctm_vanished at @entries. A family that fails to find one of them, and
+ *                     does not make it again, ends as CTM_END_INCOMPLETE instead of with status 0.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
@@ -2337,6 +2340,7 @@ enum ctm_home_op {
 	CTM_HOME_GUARD		= 7,
 	CTM_HOME_SAVING		= 8,
 	CTM_HOME_STALLED	= 9,
+	CTM_HOME_VANISHED	= 10,
 	CTM_HOME_DESCRIBE	= 20,
 	CTM_HOME_EXAMINE	= 21,
 	CTM_HOME_TURN		= 22,
@@ -2344,6 +2348,26 @@ enum ctm_home_op {
 	CTM_HOME_FORWARD	= 24,
 	CTM_HOME_SEEK		= 25,
 	CTM_HOME_FITS		= 26,
+};
+
+#define CTM_VANISHED_MAX	1024
+#define CTM_VANISHED_PATH	128
+#define CTM_VANISHED_PUBLIC	(1u << 0)
+
+/**
+ * struct ctm_vanished - a file or directory in /tmp or on a public tmpfs that a boot has removed
+ * @newest: CTM_GPID_SEQ() of the last family that this node has started before that boot
+ * @uid: its owner. Listing its directory counts as missing it for the families of that user.
+ * @flags: CTM_VANISHED_PUBLIC if the families of other users can miss it too
+ * @pad: 0
+ * @path: absolute, without symbolic links, and NUL-terminated
+ */
+struct ctm_vanished {
+	__u32 newest;
+	__u32 uid;
+	__u32 flags;
+	__u32 pad;
+	char path[CTM_VANISHED_PATH];
 };
 
 /**
@@ -2660,6 +2684,8 @@ struct ctm_serve {
  *	them. stat(2) in the process gpid goes on reporting what it did for the old files.
  * @CTM_HOMEFS_PRIVATE: On a table. With type 1, the calling thread begins to work on the server's
  *	own files, which the process's journal (CTM_IOC_APPENDS) leaves out. Type 0 ends that.
+ * @CTM_HOMEFS_MISSED: On a table. The process has not found the name at the address start in the
+ *	directory fd, or with start 0 it lists that directory. See CTM_HOME_VANISHED.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2690,6 +2716,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_RIGHTS	= 27,
 	CTM_HOMEFS_GUESS	= 28,
 	CTM_HOMEFS_PRIVATE	= 29,
+	CTM_HOMEFS_MISSED	= 30,
 };
 
 #define CTM_DEVICES_MAX		512

@@ -429,6 +429,22 @@ test_protect_input_read_later() {
 		becomes 10 'one one' logged_lines
 }
 
+# The crash comes before any job has read its input. One input is too large for a checkpoint.
+test_protect_unread_input() {
+	local name=/tmp/unread.$count await='until [ -e $0.2 ]; do sleep 1; done' small large listed
+
+	needs_disks && step_dirs && as n1 sh -c 'find /tmp /dev/shm -mindepth 1 -user "$(id -u)" -delete
+		echo one >$0.small; seq 400000 >$0.large; sleep 4' "$name" || return
+	protected -- sh -c "$await"'; cat $1.small; rm $1.small; [ ! -e $1.small ]' "$STEP" "$name" && small=$GPID &&
+		protected -- sh -c "$await"'; cat $1.large | wc -l' "$STEP" "$name" && large=$GPID &&
+		protected -- sh -c "$await"'; ls /tmp | wc -l' "$STEP" && listed=$GPID &&
+		is_saved "$small" "$large" "$listed" && lab crash n1 && boots n1 &&
+		is_saved "$small" "$large" "$listed" && allow_step 2 || return
+	GPID=$small && home_status 0 && becomes 10 one logged_lines &&
+		GPID=$large && ends_incomplete && told_event outage "missed $name.large" &&
+		GPID=$listed && ends_incomplete
+}
+
 # After its checkpoint, the job rotates its log and renames its working directory.
 test_protect_renames() {
 	needs_disks || return
@@ -780,6 +796,7 @@ protect_tests() {
 	add slow "protect: the home crashes" test_protect_home_crash
 	add slow "protect: an input in /tmp whose time does not show the job's read" test_protect_input_read_before
 	add slow "protect: an input in /tmp that is read after a checkpoint" test_protect_input_read_later
+	add slow "protect: an input in /tmp that is not read yet comes back, or is missed loudly" test_protect_unread_input
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
 	add slow "protect: links and named pipes in a crash" test_protect_links
 	add slow "protect: a rotated log and a renamed directory" test_protect_renames

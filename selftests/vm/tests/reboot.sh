@@ -196,6 +196,34 @@ test_reboot_input_read_before() {
 		becomes 10 'one one' logged_lines
 }
 
+# reads_later NODE SCRIPT: start a job on NODE that runs SCRIPT after step 2. Its $0 is a name in /tmp.
+reads_later() {
+	GPID=$(as n1 "$ctl" run -d --pin --to "$1" -- sh -c "until [ -e $STEP.2 ]; do sleep 1; done; $2" \
+		"/tmp/later.$count")
+}
+
+# No job has read its input yet. A small one comes back, but another user's does not.
+test_reboot_unread_input() {
+	local name=/tmp/later.$count node right=() told=()
+
+	needs_disks && step_dirs && as n1 sh -c 'mkdir $0.d && echo 1 >$0.d/in && echo $$ >$0.lock' "$name" &&
+		on n1 sh -c 'echo 1 | tee $0.other $0.n1 $0.n2' "$name" && sleep 3 || return
+	for node in n1 n2; do
+		reads_later $node '[ ! -e $0.lock ] && cat $0.d/in' && right+=("$GPID") &&
+			reads_later $node "[ -e \$0.$node ] || echo 1 >\$0.$node; cat \$0.$node" && right+=("$GPID") &&
+			reads_later $node 'cat $0.other | wc -l' && told+=("$GPID") &&
+			reads_later $node 'cd /tmp; [ -e ./${0##*/}.other ] || :' && told+=("$GPID") || return
+	done
+	reboots n1 && allow_step 2 || return
+	for GPID in "${right[@]}"; do
+		home_status 0 && becomes 10 1 logged_lines || return
+	done
+	for GPID in "${told[@]}"; do
+		ends_incomplete || return
+	done
+	reads_later n1 '[ ! -e $0.other ]' && home_status 0
+}
+
 # One job has the file open, and comes back late. Another one opens it and writes before that.
 test_reboot_shared_log() {
 	local file=/tmp/shared.$count status=0
@@ -1493,6 +1521,7 @@ reboot_tests() {
 	add slow "reboot: SQLite, a renamed directory and an update" test_reboot_everyday_files
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: an input in /tmp whose time does not show the job's read" test_reboot_input_read_before
+	add slow "reboot: an input in /tmp that is not read yet comes back, or is missed loudly" test_reboot_unread_input
 	add slow "reboot: another program appends to an open file in /tmp first" test_reboot_shared_log
 	add slow "reboot: the working directory is renamed after the boot" test_reboot_later_rename
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes

@@ -1,0 +1,308 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Notices a job that looks for a temporary file of an earlier boot; see vanished.h.
+ *
+ * At home, return probes see the lookups that fail. They are registered only while the list has
+ * entries. For a job on another node, its file server reports them.
+ */
+#include <linux/file.h>
+#include <linux/fs.h>
+#include <linux/fs_struct.h>
+#include <linux/kprobes.h>
+#include <linux/slab.h>
+#include <linux/string.h>
+#include <linux/uaccess.h>
+
+#include "base/node.h"
+#include "compat/compat.h"
+#include "lifecycle/record.h"
+#include "process/format.h"
+#include "process/registry.h"
+#include "process/vanished.h"
+
+#define NOTES_MAX	64	/* of one family */
+#define CALLS_MAX	1024	/* lookups of jobs at one time */
+
+/* What a family has done about one file of the list. */
+struct note {
+	struct list_head link;
+	u64 family;
+	bool made, unsaved;
+	char path[CTM_VANISHED_PATH];
+};
+
+/* The first two arguments of both probed functions. */
+struct lookup {
+	int dirfd;
+	const struct filename *name;
+};
+
+static DEFINE_SPINLOCK(lock);		/* protects the next three */
+static struct ctm_vanished *files;
+static unsigned int file_count;
+static LIST_HEAD(notes);
+
+static DEFINE_MUTEX(probes_lock);	/* protects the probes, and serializes new lists */
+static struct kretprobe probes[2];
+static unsigned int probe_count;
+
+static bool concerns(const struct ctm_vanished *file, const struct ctm_process *p)
+{
+	return CTM_GPID_NODE(p->family) == ctm_node_id() &&
+	       CTM_GPID_SEQ(p->family) <= file->newest &&
+	       (file->flags & CTM_VANISHED_PUBLIC || file->uid == READ_ONCE(p->uid));
+}
+
+static void add_note(struct ctm_process *p, const struct ctm_vanished *file, bool made)
+{
+	unsigned int count = 0;
+	struct note *n;
+
+	lockdep_assert_held(&lock);
+	list_for_each_entry(n, &notes, link) {
+		if (n->family != p->family)
+			continue;
+		if (!strcmp(n->path, file->path)) {
+			n->unsaved |= made && !n->made;
+			n->made |= made;
+			return;
+		}
+		count++;
+	}
+	n = count < NOTES_MAX ? kmalloc(sizeof(*n), GFP_ATOMIC) : NULL;
+	if (n) {
+		*n = (struct note){ .family = p->family, .made = made, .unsaved = !made };
+		strscpy(n->path, file->path, sizeof(n->path));
+		list_add_tail(&n->link, &notes);
+	} else if (!made) {
+		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+	}
+}
+
+/* Write the start of the absolute path to @to. Return false if @dir has too long a name. */
+static bool make_absolute(const struct path *dir, const char *name, char *to, size_t room)
+{
+	const char *base = name[0] == '/' ? "" : d_path(dir, to, room);
+	size_t len;
+
+	if (IS_ERR(base))
+		return false;
+	len = strcmp(base, "/") ? strlen(base) : 0;
+	memmove(to, base, len);
+	for (to[len] = '\0'; *name && len < room - 1; name += *name == '/') {
+		int part = strchrnul(name, '/') - name;
+
+		if (part > 1 || (part && *name != '.'))
+			len += scnprintf(to + len, room - len, "/%.*s", part, name);
+		name += part;
+	}
+	return true;
+}
+
+/* Is @path the directory @top, or does it lie below? */
+static bool is_within(const char *path, const char *top)
+{
+	size_t len = str_has_prefix(path, top);
+
+	return len && (!path[len] || path[len] == '/');
+}
+
+static bool is_entry_of(const char *path, const char *dir)
+{
+	return is_within(path, dir) && strrchr(path, '/') == path + strlen(dir);
+}
+
+void ctm_vanished_note_miss(struct ctm_process *p, const struct path *dir, const char *name)
+{
+	char path[CTM_VANISHED_PATH + 1];
+	const struct ctm_vanished *f;
+
+	if (!READ_ONCE(file_count) || !make_absolute(dir, name ?: "", path, sizeof(path)))
+		return;
+	spin_lock(&lock);
+	for (f = files; f < files + file_count; f++)
+		if (concerns(f, p) &&
+		    (name ? is_within(path, f->path) :
+			    f->uid == READ_ONCE(p->uid) && is_entry_of(f->path, path)))
+			add_note(p, f, false);
+	spin_unlock(&lock);
+}
+
+/* A dentry has no path without its mount, but few directories are public. */
+void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name)
+{
+	const struct ctm_vanished *f;
+	const struct inode *dir;
+
+	if (!READ_ONCE(file_count))
+		return;
+	rcu_read_lock();
+	dir = d_inode_rcu(READ_ONCE(name->d_parent));
+	spin_lock(&lock);
+	for (f = files; dir && dir->i_mode & S_ISVTX && f < files + file_count; f++)
+		if (concerns(f, p) && !strcmp(kbasename(f->path), READ_ONCE(name->d_name.name)))
+			add_note(p, f, true);
+	spin_unlock(&lock);
+	rcu_read_unlock();
+}
+
+bool ctm_vanished_is_missed(const struct ctm_process *p)
+{
+	const struct note *n;
+	bool missed = false;
+
+	spin_lock(&lock);
+	list_for_each_entry(n, &notes, link)
+		missed |= n->family == p->gpid && !n->made;
+	spin_unlock(&lock);
+	return missed;
+}
+
+bool ctm_vanished_end(const struct ctm_process *p)
+{
+	char text[CTM_REASON_MAX] = "";
+	struct note *n, *next;
+
+	spin_lock(&lock);
+	list_for_each_entry_safe(n, next, &notes, link) {
+		if (n->family != p->gpid)
+			continue;
+		if (!n->made && !text[0])
+			scnprintf(text, sizeof(text), "it has missed %s, which a boot of its home removed",
+				  n->path);
+		list_del(&n->link);
+		kfree(n);
+	}
+	spin_unlock(&lock);
+	if (text[0])
+		ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, p->gpid, ctm_node_id(), text);
+	return text[0];
+}
+
+/* ---- the probes ---- */
+
+static int lookup_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	struct ctm_process *p;
+	bool watched;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	watched = p && ctm_process_is_home(p) && current->fs;
+	rcu_read_unlock();
+	*(struct lookup *)ri->data = (struct lookup){ regs->di, (const struct filename *)regs->si };
+	return !watched;
+}
+
+/* One function returns an int and the other a pointer. The callers free the name afterwards. */
+static int lookup_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	const struct lookup *l = (const struct lookup *)ri->data;
+	struct ctm_process *p;
+	struct file *dir;
+	struct path cwd;
+
+	if ((int)regs_return_value(regs) != -ENOENT || IS_ERR(l->name))
+		return 0;
+	dir = l->dirfd == AT_FDCWD ? NULL : fget_raw(l->dirfd);
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	cwd.mnt = READ_ONCE(current->fs->pwd.mnt);
+	cwd.dentry = READ_ONCE(current->fs->pwd.dentry);
+	if (p)
+		ctm_vanished_note_miss(p, dir ? &dir->f_path : &cwd, l->name->name);
+	rcu_read_unlock();
+	if (dir)
+		fput(dir);
+	return 0;
+}
+
+static void remove_probes(void)
+{
+	while (probe_count)
+		unregister_kretprobe(&probes[--probe_count]);
+}
+
+static int add_probes(void)
+{
+	static const char *const names[] = { "filename_lookup", CTM_SYMBOL_OPEN };
+	int err = 0;
+
+	while (!err && probe_count < ARRAY_SIZE(probes)) {
+		probes[probe_count] = (struct kretprobe){
+			.kp.symbol_name = names[probe_count], .data_size = sizeof(struct lookup),
+			.entry_handler = lookup_begins, .handler = lookup_ends, .maxactive = CALLS_MAX,
+		};
+		err = register_kretprobe(&probes[probe_count]);
+		probe_count += !err;
+	}
+	return err;
+}
+
+static u64 next_unsaved(void)
+{
+	struct note *n;
+	u64 family = 0;
+
+	spin_lock(&lock);
+	list_for_each_entry(n, &notes, link)
+		if (n->unsaved && (!family || n->family == family)) {
+			family = n->family;
+			n->unsaved = false;
+		}
+	spin_unlock(&lock);
+	return family;
+}
+
+/* The next boot forgets the notes, so the entries on disk have CTM_ADOPT_FILE_LOSS instead. */
+static void save_families(void)
+{
+	struct ctm_process *p;
+	u64 family;
+
+	while ((family = next_unsaved())) {
+		p = ctm_process_find(family);
+		if (p)
+			ctm_record_changed(p);
+		ctm_process_put(p);
+	}
+}
+
+int ctm_vanished_set(const struct ctm_home *arg)
+{
+	struct ctm_vanished *list = NULL;
+	unsigned int i;
+	int err = 0;
+
+	if (arg->count > CTM_VANISHED_MAX)
+		return -EINVAL;
+	if (arg->count)
+		list = vmemdup_user(u64_to_user_ptr(arg->entries), arg->count * sizeof(*list));
+	if (IS_ERR(list))
+		return PTR_ERR(list);
+	for (i = 0; i < arg->count; i++)
+		list[i].path[CTM_VANISHED_PATH - 1] = '\0';
+	mutex_lock(&probes_lock);
+	spin_lock(&lock);
+	swap(files, list);
+	WRITE_ONCE(file_count, arg->count);
+	spin_unlock(&lock);
+	if (arg->count)
+		err = add_probes();
+	else
+		remove_probes();
+	mutex_unlock(&probes_lock);
+	kvfree(list);
+	save_families();
+	return err;
+}
+
+void ctm_vanished_exit(void)
+{
+	struct note *n, *next;
+
+	remove_probes();
+	kvfree(files);
+	list_for_each_entry_safe(n, next, &notes, link)
+		kfree(n);
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Temporary files that a boot of this node has removed, and the jobs that have looked for them.
+ *
+ * Nothing tells in advance which files of other programs a job is going to read. A job that has
+ * outlived the boot and then misses one may take a wrong turn, so it must not end with status 0.
+ * That does not hold if it makes a new file of that name. See CTM_HOME_VANISHED.
+ *
+ * The functions that take notes do not sleep. They take any process of a family.
+ */
+#ifndef CTM_PROCESS_VANISHED_H
+#define CTM_PROCESS_VANISHED_H
+
+#include <linux/types.h>
+
+struct ctm_home;
+struct ctm_process;
+struct dentry;
+struct path;
+
+/**
+ * ctm_vanished_set() - replace the list of files
+ * @arg: as for CTM_HOME_VANISHED
+ *
+ * Context: May sleep.
+ * Return: 0, -EINVAL, -EFAULT, -ENOMEM, or the error of a probe that cannot be registered.
+ */
+int ctm_vanished_set(const struct ctm_home *arg);
+
+/**
+ * ctm_vanished_note_miss() - record that a process has not found a file
+ * @p: the process
+ * @dir: the directory that a relative @name refers to
+ * @name: the path, or NULL if @p lists @dir and so misses all files of its user there
+ */
+void ctm_vanished_note_miss(struct ctm_process *p, const struct path *dir, const char *name);
+
+/* @p has made or written the file @name, and no longer misses the one that it replaces. */
+void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name);
+
+/* Does the family whose first process is @p miss a file? */
+bool ctm_vanished_is_missed(const struct ctm_process *p);
+
+/* It has ended. Return true if it missed a file, and name that in an event. May sleep. */
+bool ctm_vanished_end(const struct ctm_process *p);
+
+void ctm_vanished_exit(void);
+
+#endif /* CTM_PROCESS_VANISHED_H */

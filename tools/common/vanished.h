@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The names in /tmp and on each public tmpfs, kept on disk while this node is the home of a job.
+ *
+ * The names that are missing after a boot go to the module (CTM_HOME_VANISHED). They stay there
+ * until they exist again, or until the jobs from before that boot have ended.
+ */
+#ifndef COMMON_VANISHED_H
+#define COMMON_VANISHED_H
+
+#include <stdint.h>
+
+/* The sequence numbers of this home's oldest and newest living family; 0 if there is none. */
+struct vanished_jobs {
+	uint32_t oldest, newest;
+};
+
+/**
+ * vanished_update() - bring the list on disk and the module's up to date
+ * @jobs: NULL if the caller has only made files again
+ * @waiting: if not NULL, is called every second
+ *
+ * Context: needs root. A child does the work, because users can stall it.
+ * Return: 0, -ETIMEDOUT after 20 s, or another -errno.
+ */
+int vanished_update(const struct vanished_jobs *jobs, void (*waiting)(void));
+
+#endif /* COMMON_VANISHED_H */
