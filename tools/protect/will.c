@@ -420,11 +420,8 @@ void will_abandon(void)
 		will_revoke(watched.directory);
 }
 
-/*
- * A new home needs the journal too, so protect_dir has a mirror unless the job is tied to this one.
- * Return the job's directory, or -1 without a mirror.
- */
-static int start_mirror(void)
+/* A new home needs the journal too. If the job has got one, the mirror is that node's. */
+static void start_mirror(void)
 {
 	static struct journal_copy mirror;
 	static char path[80];
@@ -433,30 +430,23 @@ static int start_mirror(void)
 
 	if (directory < 0 || claim_check(directory, job.gpid, &last)) {
 		close(directory);
-		return -1;
+		return;
 	}
 	snprintf(path, sizeof(path), "/proc/self/fd/%d/" CLAIM_JOURNAL, directory);
 	journal_copy_init(&mirror, job.gpid, job.known.entry.uid);
 	watched.journal.mirror = &mirror;
 	watched.journal.mirror_path = path;
-	return directory;
 }
 
 int will_keep_journal(void)
 {
 	bool mirrors = claim_is_needed(&job.known.entry);
-	int directory = -1;
 
 	journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
 	watched.at_home = true;
 	while (!stopping) {
-		if (mirrors && directory < 0)
-			directory = start_mirror();
-		if (mirrors && directory >= 0 && has_lasting_tie() &&
-		    (!unlinkat(directory, CLAIM_JOURNAL, 0) || errno == ENOENT)) {
-			watched.journal.mirror = NULL;
-			mirrors = false;
-		}
+		if (mirrors && !watched.journal.mirror)
+			start_mirror();
 		watch_once();
 	}
 	will_stop_watching();

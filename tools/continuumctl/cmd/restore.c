@@ -319,6 +319,11 @@ static int open_log_of(uint64_t gpid, const char *path)
 	return -1;
 }
 
+static bool has_new_home(uint64_t gpid)
+{
+	return continuum_where(gpid, &(struct ctm_forward){ 0 }) != CTM_GPID_NODE(gpid);
+}
+
 /* A job that has lost its first home cannot reach its log by path, so it gets the open file. */
 static void hand_over_log(struct restoring *r, struct ctm_rec *rec)
 {
@@ -520,14 +525,6 @@ static void forbid_success(struct ctm_rec_head *head, const char *why)
 	fprintf(stderr, "continuumctl: %s, so its exit status cannot be 0\n", why);
 }
 
-static bool has_new_home(const struct restoring *r)
-{
-	struct ctm_forward forward;
-
-	continuum_where(r->call.gpid, &forward);
-	return forward.tenure;
-}
-
 static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
 	if (r->started)
@@ -535,7 +532,7 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 	if (r->was_cut[STDIN_FILENO] && !r->parked && !r->started && !r->streams)
 		fprintf(stderr, "continuumctl: the rest of its standard input is lost; it now reads %s\n",
 			r->detach ? "/dev/null" : "this command's");
-	if (r->streams && r->saved.has_mark && r->changes.count < 0 && has_new_home(r))
+	if (r->streams && r->saved.has_mark && r->changes.count < 0 && has_new_home(r->call.gpid))
 		forbid_success(head, "its new home does not know which files it has changed since the checkpoint");
 	if (!r->parked || !r->detach)
 		return;
