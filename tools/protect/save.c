@@ -646,6 +646,14 @@ static bool usually_passes(int error)
 	       error == -EREMOTE || error == -EINTR;
 }
 
+/* The job is unprotected meanwhile, so a long interval must not follow a long failure. */
+static uint64_t retry_ms(int error, unsigned int failures)
+{
+	unsigned int most = usually_passes(error) ? 2 : 8;
+
+	return (uint64_t)RETRY_MS << (failures < most ? failures : most);
+}
+
 static int try_checkpoint(void)
 {
 	bool fresh = !series.chain.last;
@@ -702,9 +710,8 @@ int save_regularly(void)
 			job_tell(CTM_PROTECT_PROBLEM, "%s", job.why);
 		if (error == -ENOSPC)
 			make_room();
-		if (error && failures < 16 && (uint64_t)RETRY_MS << failures < interval)
-			wait = (uint64_t)RETRY_MS << (usually_passes(error) && failures > 2 ?
-						      2 : failures);
+		if (error && retry_ms(error, failures) < interval)
+			wait = retry_ms(error, failures);
 		/* Root's work for a user's job takes half of the time at most. */
 		rest_ms(took);
 		wait = wait > 2 * took ? wait - 2 * took : 0;
