@@ -79,6 +79,20 @@ struct operation {
 	int sig;
 };
 
+/* This node may be cut off from the others, which then do not hear of the kill. */
+static void kill_process(const struct operation *operation, struct target *t)
+{
+	struct ctm_info info;
+	bool held = operation->sig == SIGKILL && !continuum_info(operation->device, t->gpid, &info) &&
+		    info.state == CTM_STATE_HELD;
+
+	t->error = continuum_signal(operation->device, t->gpid, operation->sig, 0, 0, t->reason);
+	if (held && !t->error)
+		fprintf(stderr,
+			"continuumctl: %s: a held copy is killed; if another node has restarted the job meanwhile, kill it there too\n",
+			continuum_gpid_print(t->gpid, (char[CONTINUUM_GPID_MAX]){ 0 }));
+}
+
 static void apply_to_target(struct target *t, void *data)
 {
 	const struct operation *operation = data;
@@ -88,8 +102,7 @@ static void apply_to_target(struct target *t, void *data)
 	else if (!strcmp(operation->name, "resume"))
 		t->error = continuum_resume(operation->device, t->gpid, t->reason);
 	else
-		t->error = continuum_signal(operation->device, t->gpid, operation->sig, 0, 0,
-					    t->reason);
+		kill_process(operation, t);
 }
 
 /* Return true if the process is still on a host that answers. */
