@@ -190,11 +190,15 @@ static bool in_needed_call(void)
 	return false;
 }
 
+bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link)
+{
+	return i_size_read(link) == sizeof(CTM_VIEW_FORMER_HOME) - 1 &&
+	       ctm_inode_mtime(link).tv_sec == CTM_VIEW_FORMER_TIME && ctm_is_rehomed(p->gpid);
+}
+
 void ctm_home_disk_link(struct ctm_process *p, const struct inode *link)
 {
-	if (i_size_read(link) != sizeof(CTM_VIEW_FORMER_HOME) - 1 ||
-	    ctm_inode_mtime(link).tv_sec != CTM_VIEW_FORMER_TIME ||
-	    !ctm_is_rehomed(p->gpid) || !in_needed_call())
+	if (!ctm_home_disk_is_lost(p, link) || !in_needed_call())
 		return;
 	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	pr_warn_ratelimited("continuum: process %s: it cannot use a path of its former home\n",

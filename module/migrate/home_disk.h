@@ -56,6 +56,9 @@ void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt);
  */
 void ctm_home_disk_exec(struct ctm_process *p);
 
+/* Does this symbolic link stand for a part of the former home's disk? */
+bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link);
+
 /**
  * ctm_home_disk_link() - note that the current task follows a symbolic link
  * @p: its process

@@ -276,7 +276,17 @@ retire_lost_result() {
 	for GPID in "${jobs[@]::3}"; do ends_incomplete n2 || return; done
 }
 
+# The first directory of PATH is on the former home, like ~/.local/bin.
+retire_searches_path() {
+	local STEP=$SHARED/path.$count
+
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
+		PATH=/local/bin:/usr/bin; env timeout 60 echo found' "$STEP") && poll 60 has_logged ready &&
+		move n2 && ctl n1 drain --retire && allow_step 1 && home_status 0 n2 && retire_logs n2 | grep found
+}
+
 retire_tests() {
+	add -     "retire: a search of PATH goes past the former home" retired retire_searches_path
 	add slow  "retire: holes in a log take no room" retired retire_sparse_logs
 	add slow  "retire: a log with stripes, and one that keeps growing" retired retire_hostile_logs
 	add slow  "retire: the node holds an exit for a home that is down" retired retire_held_exit
