@@ -160,17 +160,17 @@ print("PASS")' "$STOP" "$dir") && says "$OUT" ^ready && move n2 && as n1 touch "
 		cd "$0" && echo new >new && mv new lib' "$dir" && reboots n1 && move n3 && stop
 }
 
-# A job in /tmp has not yet read the inputs that were there before it started.
+# A job in /tmp has not yet read the inputs that were there before it started. A lock stays away.
 test_reboot_inputs_in_tmp() {
 	local dir=/tmp/inputs.$count
 
 	needs_disks || return
 	OUT=$SHARED/inputs.$count STOP=$SHARED/inputs.$count.stop
-	as n1 sh -c 'mkdir "$0" && echo one >"$0/a.csv" && echo no >"$0.other"' "$dir" &&
-		poll 30 on n1 sh -c '[ $(($(date +%s) - $(stat -c %Z "$0.other"))) -gt 3 ]' "$dir" || return
+	as n1 sh -c 'mkdir "$0" && echo one >"$0/a.csv" && echo no >"$0.lock"' "$dir" &&
+		poll 30 on n1 sh -c '[ $(($(date +%s) - $(stat -c %Z "$0.lock"))) -gt 3 ]' "$dir" || return
 	GPID=$(as n1 sh -c 'cd "$0" && exec "$@"' "$dir" "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; echo ready
 		until [ -e "$1" ]; do sleep 0.5; done
-		[ "$(cat ./*.csv)" = one ] && [ ! -e "$PWD.other" ] && echo PASS' "$OUT" "$STOP") &&
+		[ "$(cat ./*.csv)" = one ] && [ ! -e "$PWD.lock" ] && echo PASS' "$OUT" "$STOP") &&
 		says "$OUT" ^ready && move n2 && ctl n1 drain --check && reboots n1 && move n3 && stop
 }
 
