@@ -397,7 +397,8 @@ static int read_entries(struct ctm_home *arg)
 		p = entry_on_record(p);
 		ctm_record_describe(p, &e);
 		/* The entry is loaded only after the buffer of the log has gone with the module. */
-		if ((e.state & CTM_ENTRY_HELD && ctm_rfiles_owe_log(p)) || ctm_vanished_is_missed(p))
+		if ((e.state & CTM_ENTRY_HELD && ctm_rfiles_owe_log(p)) ||
+		    ctm_vanished_is_missed(p))
 			e.flags |= CTM_ADOPT_FILE_LOSS;
 		ctm_process_put(p);
 		if (copy_to_user(to + arg->count, &e, sizeof(e)))

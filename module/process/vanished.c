@@ -168,8 +168,8 @@ bool ctm_vanished_end(const struct ctm_process *p)
 		if (n->family != p->gpid)
 			continue;
 		if (!n->made && !text[0])
-			scnprintf(text, sizeof(text), "it has missed %s, which a boot of its home removed",
-				  n->path);
+			scnprintf(text, sizeof(text),
+				  "it has missed %s, which a boot of its home removed", n->path);
 		list_del(&n->link);
 		kfree(n);
 	}
@@ -231,7 +231,8 @@ static int add_probes(void)
 	while (!err && probe_count < ARRAY_SIZE(probes)) {
 		probes[probe_count] = (struct kretprobe){
 			.kp.symbol_name = names[probe_count], .data_size = sizeof(struct lookup),
-			.entry_handler = lookup_begins, .handler = lookup_ends, .maxactive = CALLS_MAX,
+			.entry_handler = lookup_begins, .handler = lookup_ends,
+			.maxactive = CALLS_MAX,
 		};
 		err = register_kretprobe(&probes[probe_count]);
 		probe_count += !err;

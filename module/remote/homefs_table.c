@@ -371,7 +371,8 @@ static int call_missed(struct table *t, const struct ctm_homefs *arg)
 
 	if (!t->member)
 		return -ESRCH;
-	if (arg->start && strncpy_from_user(name, u64_to_user_ptr(arg->start), sizeof(name) - 1) < 0)
+	if (arg->start &&
+	    strncpy_from_user(name, u64_to_user_ptr(arg->start), sizeof(name) - 1) < 0)
 		return -EFAULT;
 	dir = fget_raw(arg->fd);
 	if (!dir)

@@ -224,6 +224,22 @@ test_reboot_unread_input() {
 	reads_later n1 '[ ! -e $0.other ]' && home_status 0
 }
 
+# The list of names gets another boot id, so that kernels without a disk have their probes tested.
+test_reboot_missed_lookups() {
+	local name=/tmp/later.$count list=/var/lib/continuum/temporary.names call jobs=() status=0
+
+	step_dirs && as n1 sh -c 'echo 1 >$0' "$name" || return
+	for call in 'cat $0 | :' 'cd /tmp; [ -e ${0##*/} ] || :' '[ -e $0 ] || { :>$0; rm $0; }'; do
+		reads_later n1 "$call" && jobs+=("$GPID") || return
+	done
+	poll 60 on n1 grep -qs "$name" $list &&
+		on n1 sh -c 'kill -KILL $(cat /run/continuum/continuumd.pid); flock $2 sh -c "rm $1
+			printf 12345678 | dd of=$0 conv=notrunc status=none"' $list "$name" \
+			/run/continuum/temporary.names.lock || status=1
+	goes_up n1 && allow_step 2 && home_status 0 && GPID=${jobs[0]} ends_incomplete &&
+		GPID=${jobs[1]} ends_incomplete && return $status
+}
+
 # One job has the file open, and comes back late. Another one opens it and writes before that.
 test_reboot_shared_log() {
 	local file=/tmp/shared.$count status=0
@@ -1522,6 +1538,7 @@ reboot_tests() {
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: an input in /tmp whose time does not show the job's read" test_reboot_input_read_before
 	add slow "reboot: an input in /tmp that is not read yet comes back, or is missed loudly" test_reboot_unread_input
+	add debug "reboot: open and stat miss a file of an earlier boot" test_reboot_missed_lookups
 	add slow "reboot: another program appends to an open file in /tmp first" test_reboot_shared_log
 	add slow "reboot: the working directory is renamed after the boot" test_reboot_later_rename
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes
