@@ -18,6 +18,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -800,25 +801,35 @@ static bool may_stay(const struct list *list, const struct ctm_info *p, uint32_t
 }
 
 /* Each user's processes get a child of their own, so that no user takes the time of another. */
-static void retain_all(int device, const struct list *chosen, uint32_t node)
+static void fork_for_users(const struct list *chosen, unsigned int seconds,
+			   void (*work)(int device, const struct ctm_info *p),
+			   void (*then)(int device, const struct ctm_info *p))
 {
 	const struct ctm_info *p = chosen->items;
 	size_t first;
+	int device;
 
-	(void)node;
 	for (size_t i = 0; i < chosen->count; i++) {
 		for (first = 0; p[first].uid != p[i].uid; first++)
 			;
 		if (first < i || fork())
 			continue;
-		alarm(RETAIN_S);
+		prctl(PR_SET_PDEATHSIG, SIGKILL);
+		alarm(seconds);
 		device = continuum_open();
-		for (; i < chosen->count; i++)
-			if (p[i].uid == p[first].uid)
-				retain_one(device, &p[i]);
+		for (; work; work = then, then = NULL)
+			for (i = first; i < chosen->count; i++)
+				if (p[i].uid == p[first].uid)
+					work(device, &p[i]);
 		_exit(0);
 	}
-	alarm(RETAIN_S);	/* a child may be unkillable */
+	alarm(seconds);		/* a child may be unkillable */
+}
+
+static void retain_all(int device, const struct list *chosen, uint32_t node)
+{
+	(void)device, (void)node;
+	fork_for_users(chosen, RETAIN_S, retain_one, NULL);
 }
 
 void park_retain(const struct config *config)
@@ -1035,42 +1046,38 @@ bool park_gather_more(void)
 
 static unsigned int inner_seconds(void)
 {
-	uint64_t seconds = (uint64_t)configuration->drain_seconds * INNER_DRAINS;
-
-	return seconds < INNER_MAX_S ? (unsigned int)seconds : INNER_MAX_S;
+	return (unsigned int)MIN(MIN(configuration->drain_seconds * (uint64_t)INNER_DRAINS, INNER_MAX_S),
+				 less(waits_end, loop_now_ms()) / 1000 + 1);
 }
 
-/* The daemon starts no more jobs for these processes, so each stops at its next start. */
+static void pin_outer_job(int device, const struct ctm_info *p)
+{
+	char name[NAME_ROOM];
+
+	if (!reboot_awaits_job(device, p))
+		return;
+	pin(device, p);
+	log_info("waiting up to %u s for the jobs that process %s has started", inner_seconds(),
+		 continuum_gpid_print(p->gpid, name));
+}
+
+/* The daemon starts no more jobs for it, so it stops at its next start. */
+static void await_outer_job(int device, const struct ctm_info *p)
+{
+	while (reboot_awaits_job(device, p))
+		sleep(1);
+}
+
 static void await_inner_jobs(int device, const struct list *chosen, uint32_t node)
 {
-	const struct ctm_info *p = chosen->items;
-	char name[NAME_ROOM];
-	bool any = false;
-
-	(void)node;
-	for (size_t i = 0; i < chosen->count; i++) {
-		if (!reboot_awaits_job(device, &p[i]))
-			continue;
-		any = true;
-		pin(device, &p[i]);
-		log_info("waiting up to %u s for the jobs that process %s has started",
-			 inner_seconds(), continuum_gpid_print(p[i].gpid, name));
-	}
-	for (size_t i = 0; any && i < chosen->count; i++)
-		while (reboot_awaits_job(device, &p[i]) && !is_orphan())
-			sleep(1);
-}
-
-static void end_inner_wait(struct timer *timer)
-{
-	(void)timer;
-	park_hurry();
+	(void)device, (void)node;
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	fork_for_users(chosen, inner_seconds(), pin_outer_job, await_outer_job);
 }
 
 /* The inner jobs may also have ended since a process had its turn. */
 bool park_await_inner_jobs(void)
 {
-	static struct timer deadline = { .expired = end_inner_wait };
 	static bool done;
 
 	if (done || !shuts_down || loop_now_ms() >= waits_end)
@@ -1078,7 +1085,6 @@ bool park_await_inner_jobs(void)
 	done = true;
 	work_on(node_id(configuration), may_stay, await_inner_jobs);
 	awaits_inner = worker > 0;
-	timer_set(&deadline, inner_seconds() * 1000);
 	return awaits_inner;
 }
 
