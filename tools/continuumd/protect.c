@@ -59,6 +59,7 @@ static _Noreturn void become_helper(const struct helper *h, pid_t parent)
 		[CTM_DUTY_RESTART] = "restart", [CTM_DUTY_REMOVE] = "remove",
 		[CTM_DUTY_CLAIM] = "claim", [CTM_DUTY_JOURNAL] = "journal",
 	};
+	const char *refusal = h->duty.duty == CTM_DUTY_JOURNAL ? "drop-mirror" : "refuse";
 	const char *keeper = protect.config->keeper, *slash = strrchr(keeper, '/');
 	char path[PATH_MAX + sizeof(PROGRAM)], gpid[24], epoch[16];
 	sigset_t none;
@@ -71,7 +72,7 @@ static _Noreturn void become_helper(const struct helper *h, pid_t parent)
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
 		_exit(1);
 	close_range(STDERR_FILENO + 1, ~0U, 0);
-	execl(path, PROGRAM, h->refusing ? "refuse" : duties[h->duty.duty], gpid, epoch,
+	execl(path, PROGRAM, h->refusing ? refusal : duties[h->duty.duty], gpid, epoch,
 	      protect.config_path, NULL);
 	log_error("%s: %s", path, strerror(errno));
 	_exit(1);
@@ -112,7 +113,7 @@ static bool may_start(struct helper *h)
 	if ((keeps || saves) && count_helpers(h, true) >= limit) {
 		if (keeps)
 			drop_journal_copy(&h->duty);
-		if (keeps || h->refusing || count_helpers(h, false) >= BRIEF_MAX)
+		if (h->refusing || count_helpers(h, false) >= BRIEF_MAX)
 			return false;
 		h->refusing = true;
 		return true;

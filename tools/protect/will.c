@@ -21,6 +21,7 @@
 #include "common/reboot.h"
 #include "common/rehome.h"
 #include "common/temporary_store.h"
+#include "continuumd/log.h"
 #include "job.h"
 #include "will.h"
 
@@ -420,15 +421,27 @@ void will_abandon(void)
 		will_revoke(watched.directory);
 }
 
+void will_drop_mirror(void)
+{
+	int directory = claim_open(&job.config, &job.known.entry);
+
+	unlinkat(directory, CLAIM_JOURNAL, 0);
+	close(directory);
+}
+
 /* A new home needs the journal too. If the job has got one, the mirror is that node's. */
 static void start_mirror(void)
 {
 	static struct journal_copy mirror;
 	static char path[80];
 	int directory = claim_open(&job.config, &job.known.entry);
-	struct claim last;
+	int error = directory < 0 ? directory : claim_check(directory, job.gpid, &(struct claim){ 0 });
 
-	if (directory < 0 || claim_check(directory, job.gpid, &last)) {
+	if (error == -ESTALE) {
+		log_info("process %s: it has got another home", job.name);
+		stopping = true;
+	}
+	if (error) {
 		close(directory);
 		return;
 	}

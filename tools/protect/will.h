@@ -29,4 +29,7 @@ int will_keep_journal(void);
 /* Remove the wills of this epoch and earlier ones from a job's directory. */
 bool will_revoke(int directory);	/* false if one may be left */
 
+/* Nobody keeps the journal's mirror in protect_dir up, and it must not pass for the whole. */
+void will_drop_mirror(void);
+
 #endif /* PROTECT_WILL_H */
