@@ -134,8 +134,6 @@ void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 		note_file(p, f->f_path.dentry, inode, &f->f_path);
 	else
 		note_needed(p, f->f_path.dentry);
-	if (S_ISDIR(inode->i_mode) && inode->i_mode & S_ISVTX)
-		ctm_vanished_note_miss(p, &f->f_path, NULL);
 }
 
 /* An open of /dev/null with O_CREAT gets here too. Runs under RCU. */

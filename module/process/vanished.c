@@ -28,28 +28,34 @@ struct note {
 	struct list_head link;
 	u64 family;
 	bool made, unsaved;
-	char path[CTM_VANISHED_PATH];
+	struct ctm_vanished file;
 };
 
-/* The first two arguments of both probed functions. */
+/* The first two arguments of both functions that look a path up. */
 struct lookup {
 	int dirfd;
 	const struct filename *name;
 };
 
-static DEFINE_SPINLOCK(lock);		/* protects the next three */
+static DEFINE_SPINLOCK(lock);		/* protects the next four */
 static struct ctm_vanished *files;
 static unsigned int file_count;
+static u32 newest;			/* the highest in @files, or 0 */
 static LIST_HEAD(notes);
 
 static DEFINE_MUTEX(probes_lock);	/* protects the probes, and serializes new lists */
-static struct kretprobe probes[2];
+static struct kretprobe probes[3];
 static unsigned int probe_count;
 
-static bool concerns(const struct ctm_vanished *file, const struct ctm_process *p)
+bool ctm_vanished_concerns(const struct ctm_process *p)
 {
-	return CTM_GPID_NODE(p->family) == ctm_node_id() &&
-	       CTM_GPID_SEQ(p->family) <= file->newest &&
+	return CTM_GPID_SEQ(p->family) <= READ_ONCE(newest) &&
+	       CTM_GPID_NODE(p->family) == ctm_node_id();
+}
+
+static bool can_miss(const struct ctm_process *p, const struct ctm_vanished *file)
+{
+	return CTM_GPID_SEQ(p->family) <= file->newest &&
 	       (file->flags & CTM_VANISHED_PUBLIC || file->uid == READ_ONCE(p->uid));
 }
 
@@ -62,7 +68,7 @@ static void add_note(struct ctm_process *p, const struct ctm_vanished *file, boo
 	list_for_each_entry(n, &notes, link) {
 		if (n->family != p->family)
 			continue;
-		if (!strcmp(n->path, file->path)) {
+		if (!strcmp(n->file.path, file->path)) {
 			n->unsaved |= made && !n->made;
 			n->made |= made;
 			return;
@@ -72,7 +78,7 @@ static void add_note(struct ctm_process *p, const struct ctm_vanished *file, boo
 	n = count < NOTES_MAX ? kmalloc(sizeof(*n), GFP_ATOMIC) : NULL;
 	if (n) {
 		*n = (struct note){ .family = p->family, .made = made, .unsaved = !made };
-		strscpy(n->path, file->path, sizeof(n->path));
+		n->file = *file;
 		list_add_tail(&n->link, &notes);
 	} else if (!made) {
 		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
@@ -92,8 +98,11 @@ static bool make_absolute(const struct path *dir, const char *name, char *to, si
 	for (to[len] = '\0'; *name && len < room - 1; name += *name == '/') {
 		int part = strchrnul(name, '/') - name;
 
-		if (part > 1 || (part && *name != '.'))
+		if (part == 2 && name[0] == '.' && name[1] == '.')
+			len = len ? strrchr(to, '/') - to : 0;
+		else if (part > 1 || (part && *name != '.'))
 			len += scnprintf(to + len, room - len, "/%.*s", part, name);
+		to[len] = '\0';
 		name += part;
 	}
 	return true;
@@ -117,30 +126,45 @@ void ctm_vanished_note_miss(struct ctm_process *p, const struct path *dir, const
 	char path[CTM_VANISHED_PATH + 1];
 	const struct ctm_vanished *f;
 
-	if (!READ_ONCE(file_count) || !make_absolute(dir, name ?: "", path, sizeof(path)))
+	if (!ctm_vanished_concerns(p) || !make_absolute(dir, name ?: "", path, sizeof(path)))
 		return;
 	spin_lock(&lock);
 	for (f = files; f < files + file_count; f++)
-		if (concerns(f, p) &&
+		if (can_miss(p, f) &&
 		    (name ? is_within(path, f->path) :
-			    f->uid == READ_ONCE(p->uid) && is_entry_of(f->path, path)))
+			    f->flags & CTM_VANISHED_LISTED && f->uid == READ_ONCE(p->uid) &&
+			    is_entry_of(f->path, path)))
 			add_note(p, f, false);
 	spin_unlock(&lock);
 }
 
-/* A dentry has no path without its mount, but few directories are public. */
+/* A dentry has no mount, so compare only the names below the public directory. Needs RCU. */
+static bool is_at(const struct dentry *d, const struct ctm_vanished *file)
+{
+	const char *end = file->path + strlen(file->path), *start, *name;
+	const struct inode *top;
+
+	for (; end >= file->path + file->shown; d = READ_ONCE(d->d_parent), end = start - 1) {
+		for (start = end; start[-1] != '/'; )
+			start--;
+		name = READ_ONCE(d->d_name.name);
+		if (strncmp(name, start, end - start) || name[end - start])
+			return false;
+	}
+	top = d_inode_rcu(d);
+	return top && top->i_mode & S_ISVTX;
+}
+
 void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name)
 {
 	const struct ctm_vanished *f;
-	const struct inode *dir;
 
-	if (!READ_ONCE(file_count))
+	if (!ctm_vanished_concerns(p))
 		return;
 	rcu_read_lock();
-	dir = d_inode_rcu(READ_ONCE(name->d_parent));
 	spin_lock(&lock);
-	for (f = files; dir && dir->i_mode & S_ISVTX && f < files + file_count; f++)
-		if (concerns(f, p) && !strcmp(kbasename(f->path), READ_ONCE(name->d_name.name)))
+	for (f = files; f < files + file_count; f++)
+		if (can_miss(p, f) && is_at(name, f))
 			add_note(p, f, true);
 	spin_unlock(&lock);
 	rcu_read_unlock();
@@ -169,7 +193,9 @@ bool ctm_vanished_end(const struct ctm_process *p)
 			continue;
 		if (!n->made && !text[0])
 			scnprintf(text, sizeof(text),
-				  "it has missed %s, which a boot of its home removed", n->path);
+				  "it has missed %.*s%s, which a boot of its home removed",
+				  n->file.shown, n->file.path,
+				  n->file.path[n->file.shown] ? "/..." : "");
 		list_del(&n->link);
 		kfree(n);
 	}
@@ -181,14 +207,33 @@ bool ctm_vanished_end(const struct ctm_process *p)
 
 /* ---- the probes ---- */
 
+/* Return the process of the current task, if it may miss a file at home. Needs RCU. */
+static struct ctm_process *watched_process(void)
+{
+	struct ctm_process *p = ctm_process_under(current);
+
+	return p && ctm_vanished_concerns(p) && ctm_process_is_home(p) && current->fs ? p : NULL;
+}
+
+static int listing_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	const struct file *dir = (const struct file *)regs->di;
+	struct ctm_process *p;
+
+	rcu_read_lock();
+	p = watched_process();
+	if (p && file_inode(dir)->i_mode & S_ISVTX)
+		ctm_vanished_note_miss(p, &dir->f_path, NULL);
+	rcu_read_unlock();
+	return 1;
+}
+
 static int lookup_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
 {
-	struct ctm_process *p;
 	bool watched;
 
 	rcu_read_lock();
-	p = ctm_process_under(current);
-	watched = p && ctm_process_is_home(p) && current->fs;
+	watched = watched_process();
 	rcu_read_unlock();
 	*(struct lookup *)ri->data = (struct lookup){ regs->di, (const struct filename *)regs->si };
 	return !watched;
@@ -206,7 +251,7 @@ static int lookup_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 		return 0;
 	dir = l->dirfd == AT_FDCWD ? NULL : fget_raw(l->dirfd);
 	rcu_read_lock();
-	p = ctm_process_under(current);
+	p = watched_process();
 	cwd.mnt = READ_ONCE(current->fs->pwd.mnt);
 	cwd.dentry = READ_ONCE(current->fs->pwd.dentry);
 	if (p)
@@ -225,14 +270,14 @@ static void remove_probes(void)
 
 static int add_probes(void)
 {
-	static const char *const names[] = { "filename_lookup", CTM_SYMBOL_OPEN };
+	static const char *const names[] = { "iterate_dir", "filename_lookup", CTM_SYMBOL_OPEN };
 	int err = 0;
 
 	while (!err && probe_count < ARRAY_SIZE(probes)) {
 		probes[probe_count] = (struct kretprobe){
 			.kp.symbol_name = names[probe_count], .data_size = sizeof(struct lookup),
-			.entry_handler = lookup_begins, .handler = lookup_ends,
-			.maxactive = CALLS_MAX,
+			.entry_handler = probe_count ? lookup_begins : listing_begins,
+			.handler = lookup_ends, .maxactive = CALLS_MAX,
 		};
 		err = register_kretprobe(&probes[probe_count]);
 		probe_count += !err;
@@ -273,6 +318,7 @@ int ctm_vanished_set(const struct ctm_home *arg)
 {
 	struct ctm_vanished *list = NULL;
 	unsigned int i;
+	u32 highest = 0;
 	int err = 0;
 
 	if (arg->count > CTM_VANISHED_MAX)
@@ -281,12 +327,17 @@ int ctm_vanished_set(const struct ctm_home *arg)
 		list = vmemdup_user(u64_to_user_ptr(arg->entries), arg->count * sizeof(*list));
 	if (IS_ERR(list))
 		return PTR_ERR(list);
-	for (i = 0; i < arg->count; i++)
+	for (i = 0; i < arg->count; i++) {
+		list[i].path[0] = '/';
 		list[i].path[CTM_VANISHED_PATH - 1] = '\0';
+		list[i].shown = clamp_t(u32, list[i].shown, 1, strlen(list[i].path));
+		highest = max(highest, list[i].newest);
+	}
 	mutex_lock(&probes_lock);
 	spin_lock(&lock);
 	swap(files, list);
-	WRITE_ONCE(file_count, arg->count);
+	file_count = arg->count;
+	WRITE_ONCE(newest, highest);
 	spin_unlock(&lock);
 	if (arg->count)
 		err = add_probes();

@@ -27,11 +27,14 @@ struct path;
  */
 int ctm_vanished_set(const struct ctm_home *arg);
 
+/* Is the family of @p older than a boot that has removed a file of the list? */
+bool ctm_vanished_concerns(const struct ctm_process *p);
+
 /**
  * ctm_vanished_note_miss() - record that a process has not found a file
  * @p: the process
  * @dir: the directory that a relative @name refers to
- * @name: the path, or NULL if @p lists @dir and so misses all files of its user there
+ * @name: the path, or NULL if @p lists @dir and so misses its CTM_VANISHED_LISTED entries
  */
 void ctm_vanished_note_miss(struct ctm_process *p, const struct path *dir, const char *name);
 

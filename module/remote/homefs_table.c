@@ -369,8 +369,8 @@ static int call_missed(struct table *t, const struct ctm_homefs *arg)
 	char name[CTM_VANISHED_PATH] = "";
 	struct file *dir;
 
-	if (!t->member)
-		return -ESRCH;
+	if (!t->member || !ctm_vanished_concerns(t->member))
+		return -ENODATA;
 	if (arg->start &&
 	    strncpy_from_user(name, u64_to_user_ptr(arg->start), sizeof(name) - 1) < 0)
 		return -EFAULT;

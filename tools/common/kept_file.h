@@ -76,6 +76,7 @@ struct kept_file {
 #define KEPT_BARE	(1u << 21)	/* with KEPT_LASTING: a directory with no file below it */
 #define KEPT_EARLIER	(1u << 20)	/* with KEPT_INODE: @contents has those of an earlier boot */
 #define KEPT_NEEDED	(1u << 19)	/* with KEPT_LASTING: a temporary file whose copy has failed */
+#define KEPT_REST	(1u << 18)	/* no job is known to need it */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -32,6 +33,7 @@
 #include "trusted_path.h"
 
 #define BACK_DIR	"/run/continuum/back"	/* has an empty file for each family */
+#define REST_DIR	"/run/continuum/rest"	/* the same for each tree of temporary_note_rest() */
 #define GONE		".gone"		/* suffix of a mark there */
 #define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
 #define REST_BYTES	(256u << 20)
@@ -61,9 +63,11 @@ struct search {
 	time_t started;
 	struct temporary_limits left;
 	void *linked;			/* a tree of struct linked; NULL until one is needed */
-	void (*each)(const char *path, bool savable, void *data);
-	/* for temporary_each_top() */
-	void (*each_top)(const char *path, const struct stat *st, void *data);
+	void (*each)(const char *path, enum temporary_fate fate, void *data);
+	/* for temporary_each_input() */
+	bool (*enters)(uid_t uid, void *data);
+	void (*each_input)(const char *path, const struct stat *st, unsigned int depth, bool has_data,
+			   void *data);
 	/* for temporary_each_own() */
 	int table;
 	bool (*each_own)(const char *path, const struct stat *st, void *data);
@@ -304,7 +308,9 @@ static void report(struct search *s, const struct stat *st, unsigned int depth)
 		linked_is_charged(&s->linked, st, true);
 	s->left.files -= savable;
 	s->left.bytes -= savable ? sizeof(struct kept_file) + size : 0;
-	s->each(s->path, savable, s->data);
+	if (savable || s->pass != PASS_REST)
+		s->each(s->path, !savable ? TEMPORARY_LOST :
+				 s->pass == PASS_REST ? TEMPORARY_REST : TEMPORARY_SAVED, s->data);
 }
 
 static bool is_place(const struct search *s, unsigned long long device, unsigned long long inode)
@@ -377,10 +383,23 @@ static bool is_tree_in_use(struct search *s, int directory, const char *name, co
 }
 
 /* Programs count on a boot to remove their stale locks. */
-static bool may_be_input(const char *name, const struct stat *st)
+static bool is_lock(const char *path)
+{
+	static const char *const patterns[] = {
+		"*/lock", "*[._-]lock", "*lockdir", "*lockfile", "*.lck", "*.pid", "/run/lock/*",
+		"/dev/shm/sem.*",
+	};
+
+	for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++)
+		if (!fnmatch(patterns[i], path, 0))
+			return true;
+	return false;
+}
+
+static bool may_be_input(const char *path, const struct stat *st)
 {
 	return (S_ISDIR(st->st_mode) || S_ISLNK(st->st_mode) || (S_ISREG(st->st_mode) && st->st_size)) &&
-	       fnmatch("*[._-]lock", name, 0) && fnmatch("*.pid", name, 0);
+	       !is_lock(path);
 }
 
 /* Take the entry from s->left, and end the search unless it can surely be saved. */
@@ -423,7 +442,7 @@ static bool takes_as_rest(struct search *s, int directory, const char *name, con
 
 	trial = *s;
 	trial.visit = visit_to_measure;
-	if (!s->anchored || !may_be_input(name, st) ||
+	if (!s->anchored || !may_be_input(s->path, st) ||
 	    !visit_to_measure(&trial, directory, name, st, 0, false) || trial.ended ||
 	    is_taken_by(s, s->left.unsure ? PASS_UNSURE : PASS_TREES, directory, name, st))
 		return false;
@@ -458,7 +477,8 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 {
 	bool recent = is_recent(st, s->since);
 
-	if (st->st_uid != s->uid || is_bound(directory, name, st))
+	if (st->st_uid != s->uid || is_bound(directory, name, st) ||
+	    (s->pass == PASS_REST && is_lock(s->path)))
 		return false;
 	if (S_ISDIR(st->st_mode) && is_place(s, st->st_dev, st->st_ino)) {
 		if (s->pass >= PASS_TREES)
@@ -485,11 +505,53 @@ static bool visit_to_save(struct search *s, int directory, const char *name, con
 	return true;
 }
 
+static char *rest_path(const struct stat *top, char path[80])
+{
+	snprintf(path, 80, REST_DIR "/%lu.%lu", top->st_dev, top->st_ino);
+	return path;
+}
+
+void temporary_note_rest(const char *path, unsigned int depth)
+{
+	char top[PATH_MAX], mark[80];
+	struct stat st;
+	int user;
+
+	for (strcpy(top, path); depth && strrchr(top, '/'); depth--)
+		*strrchr(top, '/') = '\0';
+	if (lstat(top, &st))
+		return;
+	user = setfsuid(0);
+	if (!mkdir(REST_DIR, UNLISTED_MODE))
+		chmod(REST_DIR, UNLISTED_MODE);
+	if (mknod(rest_path(&st, mark), S_IFREG | 0644, 0))
+		utimensat(AT_FDCWD, mark, NULL, 0);
+	return_to_fsuid((uid_t)user);
+}
+
+/* A tree that was only made again has new times, and would take the room of those in use. */
+static bool visit_tree_to_save(struct search *s, int directory, const char *name,
+			       const struct stat *st, unsigned int depth, bool all)
+{
+	const time_t since = s->since, started = s->started;
+	struct stat mark;
+	bool found;
+
+	if (!depth && st->st_uid == s->uid && !stat(rest_path(st, (char[80]){ 0 }), &mark)) {
+		s->since = MAX(since, mark.st_mtime + 1);
+		s->started = MAX(started, mark.st_mtime + 1);
+	}
+	found = visit_to_save(s, directory, name, st, depth, all);
+	s->since = since;
+	s->started = started;
+	return found;
+}
+
 void temporary_each(const struct ctm_entry *job, const struct temporary_limits *limits,
-		    void (*each)(const char *path, bool savable, void *data), void *data)
+		    void (*each)(const char *path, enum temporary_fate fate, void *data), void *data)
 {
 	struct search s = {
-		.uid = job->uid, .root_mode = PUBLIC, .visit = visit_to_save, .left = *limits,
+		.uid = job->uid, .root_mode = PUBLIC, .visit = visit_tree_to_save, .left = *limits,
 		.each = each, .data = data,
 	};
 
@@ -503,19 +565,31 @@ void temporary_each(const struct ctm_entry *job, const struct temporary_limits *
 	free(s.places);
 }
 
-static bool visit_top(struct search *s, int directory, const char *name, const struct stat *st,
-		      unsigned int depth, bool all)
+/* Return true if the entry is a file with data, or may have one below it. */
+static bool visit_input(struct search *s, int directory, const char *name, const struct stat *st,
+			unsigned int depth, bool all)
 {
-	(void)directory, (void)depth, (void)all;
-	if (may_be_input(name, st))
-		s->each_top(s->path, st, s->data);
-	return false;
+	bool has_data = true;
+
+	if (depth && !s->visits)
+		return true;
+	s->visits -= !!depth;
+	if (!may_be_input(s->path, st))
+		return false;
+	if (S_ISDIR(st->st_mode) && s->visits && s->enters(st->st_uid, s->data))
+		has_data = search_directory(s, directory, name, depth + 1, all);
+	if (!depth || !S_ISDIR(st->st_mode))
+		s->each_input(s->path, st, depth, has_data, s->data);
+	return has_data;
 }
 
-void temporary_each_top(void (*each)(const char *path, const struct stat *st, void *data), void *data)
+void temporary_each_input(bool (*enters)(uid_t uid, void *data),
+			  void (*each)(const char *path, const struct stat *st, unsigned int depth,
+				       bool has_data, void *data), void *data)
 {
 	search_roots(&(struct search){
-		.root_mode = PUBLIC, .visit = visit_top, .each_top = each, .data = data,
+		.root_mode = PUBLIC, .visit = visit_input, .visits = VISITS_MAX, .enters = enters,
+		.each_input = each, .data = data,
 	});
 }
 

@@ -95,18 +95,34 @@ struct temporary_limits {
  */
 struct temporary_limits temporary_share(unsigned int users, uint64_t taken);
 
+enum temporary_fate {
+	TEMPORARY_LOST,		/* it is beyond the limits, or those of kept_file.h */
+	TEMPORARY_SAVED,
+	TEMPORARY_REST,		/* it is saved, although the job has not used it */
+};
+
 /**
  * temporary_each() - find the files to save
  * @job: a job of this home, from CTM_HOME_DESCRIBE
  * @limits: for all of them together
- * @each: is called for each; @savable says whether it is within @limits and those of kept_file.h
+ * @each: is called for each
  * @data: passed to @each
  */
 void temporary_each(const struct ctm_entry *job, const struct temporary_limits *limits,
-		    void (*each)(const char *path, bool savable, void *data), void *data);
+		    void (*each)(const char *path, enum temporary_fate fate, void *data), void *data);
 
-/* Find the entries of /tmp and of each public tmpfs that may be a job's input, of all users. */
-void temporary_each_top(void (*each)(const char *path, const struct stat *st, void *data), void *data);
+/* A TEMPORARY_REST file was made again, @depth directories deep in its tree. That is no use of it. */
+void temporary_note_rest(const char *path, unsigned int depth);
+
+/**
+ * temporary_each_input() - find the entries of /tmp and of each public tmpfs that a job may read
+ * @enters: tells whether the trees of a user are searched too, for their files
+ * @each: is called for each. @depth is 0 for a top entry; @has_data is false for a tree without files.
+ * @data: passed to both
+ */
+void temporary_each_input(bool (*enters)(uid_t uid, void *data),
+			  void (*each)(const char *path, const struct stat *st, unsigned int depth,
+				       bool has_data, void *data), void *data);
 
 /**
  * temporary_each_own() - find a job's own files and directories, in /tmp and on each tmpfs

@@ -122,7 +122,8 @@ struct writer {
 	time_t started;		/* at the latest; 0 if unknown */
 	unsigned int lost_count;
 	char *lost;
-	void *parents;		/* a tree with the paths of the directories above the copies */
+	bool rest;		/* the present file is TEMPORARY_REST */
+	void *parents[2];	/* by @rest: trees with the paths of the directories above the copies */
 };
 
 /* The owner may lack the permission to read, but can always take it. */
@@ -158,10 +159,10 @@ static void note_parents(struct writer *w, const struct kept_file *copy)
 	strcpy(path, copy->path);
 	for (uint32_t i = 0; i < copy->depth; i++) {
 		*strrchr(path, '/') = '\0';
-		if (tfind(path, &w->parents, compare_paths))
+		if (tfind(path, &w->parents[w->rest], compare_paths))
 			return;
 		new = strdup(path);
-		if (!new || !tsearch(new, &w->parents, compare_paths))
+		if (!new || !tsearch(new, &w->parents[w->rest], compare_paths))
 			free(new);
 	}
 }
@@ -178,6 +179,7 @@ static void write_parent(const void *node, VISIT order, void *writer)
 		return;
 	if (kept_file_describe_any(fd, &copy, false)) {
 		copy.times[0] = copy.times[1];		/* the search has just read it */
+		copy.mode |= w->rest ? KEPT_REST : 0;
 		kept_write(&w->out, &copy, fd);
 	}
 	close(fd);
@@ -189,7 +191,7 @@ static bool save_copy(struct writer *w, int fd)
 
 	if (!kept_file_describe_any(fd, &copy, false))
 		return false;
-	copy.mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
+	copy.mode |= (temporary_is_own(w->table, fd) ? KEPT_OWN : 0) | (w->rest ? KEPT_REST : 0);
 	if (!kept_write(&w->out, &copy, fd))
 		return false;
 	note_parents(w, &copy);
@@ -254,19 +256,20 @@ static bool is_others_work(const struct writer *w, const char *path)
 	       !is_in_own_tree(w->table, path);
 }
 
-static void write_file(const char *path, bool savable, void *data)
+static void write_file(const char *path, enum temporary_fate fate, void *data)
 {
 	struct writer *w = data;
 	struct stat st;
 	int fd;
 
-	if (is_of_rival(path, w->table) || is_others_work(w, path))
+	w->rest = fate == TEMPORARY_REST;
+	if (is_of_rival(path, w->table) || (!w->rest && is_others_work(w, path)))
 		return;
-	fd = savable ? temporary_open(path, w->table) : -1;
+	fd = fate != TEMPORARY_LOST ? temporary_open(path, w->table) : -1;
 	if (save_copy(w, fd)) {
 		if (w->table >= 0)
 			write_inode(w, path, fd);
-	} else if (!lstat(path, &st) && (w->needs_all || is_in_own_tree(w->table, path)) &&
+	} else if (!w->rest && !lstat(path, &st) && (w->needs_all || is_in_own_tree(w->table, path)) &&
 		   w->lost_count++ < LOST_MAX) {
 		write_name(w, path);
 	}
@@ -285,8 +288,11 @@ int temporary_write(const struct ctm_entry *job, int fd, int table,
 	w.started = temporary_start_of(job);
 	w.started += w.started ? TEMPORARY_SLACK_S : 0;
 	temporary_each(job, limits, write_file, &w);
-	twalk_r(w.parents, write_parent, &w);
-	tdestroy(w.parents, free);
+	for (int rest = 0; rest < 2; rest++) {
+		w.rest = rest;
+		twalk_r(w.parents[rest], write_parent, &w);
+		tdestroy(w.parents[rest], free);
+	}
 	linked_free(w.out.linked);
 	return w.out.error;
 }
@@ -368,7 +374,7 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 	lost[0] = '\0';
 	for (; lseek(fd, at, SEEK_SET) >= 0; at += (off_t)(sizeof(copy) + kept_file_length(&copy))) {
 		unsigned int replaced = 0;
-		bool wanted, back;
+		bool wanted, rest, back;
 
 		got = read_full(fd, &copy, sizeof(copy));
 		if (!got)
@@ -381,12 +387,15 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 		}
 		wanted = !is_wanted || copy.mode & KEPT_LINKED ||
 			 is_wanted(copy.path, !(copy.mode & KEPT_LOST));
+		rest = copy.mode & KEPT_REST;
 		/* All jobs do this at once, so the older copy is looked for afterwards. */
 		do
-			back = !wanted || is_back(&copy, fd, table, &shortage);
+			back = !wanted || is_back(&copy, fd, table, rest ? &(int){ 0 } : &shortage);
 		while (revived && replaced++ < RIVALS_MAX && remove_older(&copy) &&
 		       lseek(fd, at + (off_t)sizeof(copy), SEEK_SET) >= 0);
-		if (!back)
+		if (rest && back)
+			temporary_note_rest(copy.path, copy.depth);
+		else if (!rest && !back)
 			strcpy(lost, copy.path);
 	}
 	return -EIO;
@@ -567,10 +576,10 @@ static int work_end(struct work *w, int error, char lost[PATH_MAX])
 	return error;
 }
 
-static void note_fit(const char *path, bool savable, void *all_fit)
+static void note_fit(const char *path, enum temporary_fate fate, void *all_fit)
 {
 	(void)path;
-	*(bool *)all_fit &= savable;
+	*(bool *)all_fit &= fate != TEMPORARY_LOST;
 }
 
 /*

@@ -19,7 +19,8 @@
 #define LIST_FILE	STATE_DIR "/temporary.names"
 #define LOCK_FILE	"/run/continuum/temporary.names.lock"
 #define UPDATE_S	20
-#define USER_MAX	(CTM_VANISHED_MAX / 4)
+#define USER_MAX	256	/* top entries, and as many files below them */
+#define OTHERS_MAX	1024	/* of all users without jobs */
 
 /* An entry whose ctm_vanished.newest is 0 has existed in @boot. */
 struct names {
@@ -65,20 +66,42 @@ static bool exists(const char *path)
 		      &(struct statx){ 0 });
 }
 
-static void add_name(const char *path, const struct stat *st, void *data)
-{
-	struct names *list = data;
-	unsigned int of_user = 0;
-	struct ctm_vanished *e;
+struct listing {
+	struct names *list;
+	const struct vanished_jobs *jobs;
+	unsigned int count[VANISHED_USERS + 1][2];	/* the last is for the other users */
+};
 
-	for (e = list->entry; e < list->entry + list->count; e++)
-		of_user += e->uid == st->st_uid;
-	if (list->count == CTM_VANISHED_MAX || of_user >= USER_MAX || strlen(path) >= sizeof(e->path))
+static unsigned int index_of(const struct vanished_jobs *jobs, uid_t uid)
+{
+	for (unsigned int i = 0; i < jobs->user_count; i++)
+		if (jobs->user[i] == uid)
+			return i;
+	return VANISHED_USERS;
+}
+
+static bool has_jobs(uid_t uid, void *listing)
+{
+	return index_of(((struct listing *)listing)->jobs, uid) < VANISHED_USERS;
+}
+
+static void add_name(const char *path, const struct stat *st, unsigned int depth, bool has_data,
+		     void *listing)
+{
+	struct listing *l = listing;
+	unsigned int user = index_of(l->jobs, st->st_uid), *count = &l->count[user][!!depth];
+	struct ctm_vanished *e = &l->list->entry[l->list->count];
+
+	if (l->list->count == CTM_VANISHED_MAX || strlen(path) >= sizeof(e->path) ||
+	    ++*count > (user < VANISHED_USERS ? USER_MAX : OTHERS_MAX))
 		return;
+	l->list->count++;
 	e->uid = st->st_uid;
-	e->flags = st->st_mode & (S_IRGRP | S_IROTH) ? CTM_VANISHED_PUBLIC : 0;
-	strcpy(e->path, path);
-	list->count++;
+	if (!depth)
+		e->flags = (st->st_mode & (S_IRGRP | S_IROTH) ? CTM_VANISHED_PUBLIC : 0) |
+			   (has_data ? CTM_VANISHED_LISTED : 0);
+	for (e->shown = (__u32)strlen(strcpy(e->path, path)); depth; )
+		depth -= path[--e->shown] == '/';
 }
 
 /* Copy the entries that a boot has removed, and that a living job may miss. */
@@ -104,13 +127,15 @@ static int update(const struct vanished_jobs *jobs)
 	new.boot = read_boot_id();
 	if (!jobs && (!old.count || old.boot != new.boot))
 		return 0;
-	jobs = jobs ?: &(const struct vanished_jobs){ 1, 1 };
-	select_missing(&old, jobs, &new);
+	select_missing(&old, jobs ?: &(const struct vanished_jobs){ .oldest = 1 }, &new);
 	error = rehome_call(-1, &(struct ctm_home){
 		.op = CTM_HOME_VANISHED, .count = (__u32)new.count, .entries = (uintptr_t)new.entry,
 	});
-	if (jobs->oldest)
-		temporary_each_top(add_name, &new);
+	for (size_t i = 0; !jobs && i < old.count; i++)
+		if (!old.entry[i].newest)
+			new.entry[new.count++] = old.entry[i];
+	if (jobs && jobs->oldest)
+		temporary_each_input(has_jobs, add_name, &(struct listing){ .list = &new, .jobs = jobs });
 	if ((old.count || new.count) && memcmp(&old, &new, size_of(&new)))
 		error = store(&new) ?: error;
 	return error;

@@ -10,9 +10,18 @@
 
 #include <stdint.h>
 
-/* The sequence numbers of this home's oldest and newest living family; 0 if there is none. */
+#define VANISHED_USERS	64
+
+/**
+ * struct vanished_jobs - the living families of this home
+ * @oldest: the lowest of their sequence numbers, or 0 if there is none
+ * @newest: the highest
+ * @user_count: of @user
+ * @user: their users, whose files are listed first and also inside trees
+ */
 struct vanished_jobs {
-	uint32_t oldest, newest;
+	uint32_t oldest, newest, user_count;
+	uint32_t user[VANISHED_USERS];
 };
 
 /**

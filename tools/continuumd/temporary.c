@@ -213,6 +213,9 @@ static struct vanished_jobs find_job_range(const struct config *config)
 			continue;
 		range.oldest = !range.oldest || number < range.oldest ? number : range.oldest;
 		range.newest = number > range.newest ? number : range.newest;
+		if (range.user_count < VANISHED_USERS &&
+		    (!range.user_count || range.user[range.user_count - 1] != jobs[i].uid))
+			range.user[range.user_count++] = jobs[i].uid;
 	}
 	free(jobs);
 	return range;

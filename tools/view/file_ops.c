@@ -121,8 +121,6 @@ static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	struct node *node = node_of(id);
 	int result;
 
-	if (server.runs)
-		sync_note_missed(node, NULL);
 	if (node && adopt_open(node, info))
 		result = 0;
 	else if (files_guarded() && node && S_ISREG(node->mode) && !(info->flags & OPEN_FOR_EXEC) &&
@@ -547,9 +545,9 @@ static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 	int fd = fd_or_reply(req, info);
 	long got;
 
-	(void)id;
 	if (fd < 0)
 		return;
+	sync_note_missed(node_of(id), NULL);
 	size = size < sizeof(buffer) / 2 ? size : sizeof(buffer) / 2;
 	got = is_listed_at_home(file_of(info->fh)) ? -CTM_VIEW_RECALL :
 	      file_check_listing(file_of(info->fh), offset);

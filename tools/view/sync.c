@@ -241,9 +241,12 @@ void sync_note_found(struct node *node)
 
 void sync_note_missed(struct node *directory, const char *name)
 {
-	if (directory && S_ISDIR(directory->mode) && directory->mode & S_ISVTX)
-		homefs_call(server.table, CTM_HOMEFS_MISSED,
-			    &(struct ctm_homefs){ .fd = node_fd(directory), .start = (uintptr_t)name });
+	static bool is_needless;
+
+	if (directory && !is_needless)
+		is_needless = homefs_call(server.table, CTM_HOMEFS_MISSED, &(struct ctm_homefs){
+			.fd = node_fd(directory), .start = (uintptr_t)name,
+		}) == -ENODATA;
 }
 
 static int open_temporary(int directory, const char *name)

@@ -2350,23 +2350,24 @@ enum ctm_home_op {
 	CTM_HOME_FITS		= 26,
 };
 
-#define CTM_VANISHED_MAX	1024
+#define CTM_VANISHED_MAX	4096
 #define CTM_VANISHED_PATH	128
-#define CTM_VANISHED_PUBLIC	(1u << 0)
+#define CTM_VANISHED_PUBLIC	(1u << 0)	/* the families of other users can miss it too */
+#define CTM_VANISHED_LISTED	(1u << 1)	/* its owner's miss it if they list its directory */
 
 /**
  * struct ctm_vanished - a file or directory in /tmp or on a public tmpfs that a boot has removed
  * @newest: CTM_GPID_SEQ() of the last family that this node has started before that boot
- * @uid: its owner. Listing its directory counts as missing it for the families of that user.
- * @flags: CTM_VANISHED_PUBLIC if the families of other users can miss it too
- * @pad: 0
+ * @uid: its owner
+ * @flags: CTM_VANISHED_*
+ * @shown: the length of @path up to the end of its top entry, which every user may see
  * @path: absolute, without symbolic links, and NUL-terminated
  */
 struct ctm_vanished {
 	__u32 newest;
 	__u32 uid;
 	__u32 flags;
-	__u32 pad;
+	__u32 shown;
 	char path[CTM_VANISHED_PATH];
 };
 
@@ -2685,7 +2686,8 @@ struct ctm_serve {
  * @CTM_HOMEFS_PRIVATE: On a table. With type 1, the calling thread begins to work on the server's
  *	own files, which the process's journal (CTM_IOC_APPENDS) leaves out. Type 0 ends that.
  * @CTM_HOMEFS_MISSED: On a table. The process has not found the name at the address start in the
- *	directory fd, or with start 0 it lists that directory. See CTM_HOME_VANISHED.
+ *	directory fd, or with start 0 it lists that directory. See CTM_HOME_VANISHED. ENODATA if
+ *	no such file concerns the process, and further calls are needless.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,

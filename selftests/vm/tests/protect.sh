@@ -432,17 +432,32 @@ test_protect_input_read_later() {
 # The crash comes before any job has read its input. One input is too large for a checkpoint.
 test_protect_unread_input() {
 	local name=/tmp/unread.$count await='until [ -e $0.2 ]; do sleep 1; done' small large listed
+	local deep
 
 	needs_disks && step_dirs && as n1 sh -c 'find /tmp /dev/shm -mindepth 1 -user "$(id -u)" -delete
-		echo one >$0.small; seq 400000 >$0.large; sleep 4' "$name" || return
+		echo one >$0.small; seq 400000 >$0.large; mkdir $0.d; cp $0.large $0.d/in; sleep 4' "$name" || return
 	protected -- sh -c "$await"'; cat $1.small; rm $1.small; [ ! -e $1.small ]' "$STEP" "$name" && small=$GPID &&
 		protected -- sh -c "$await"'; cat $1.large | wc -l' "$STEP" "$name" && large=$GPID &&
 		protected -- sh -c "$await"'; ls /tmp | wc -l' "$STEP" && listed=$GPID &&
-		is_saved "$small" "$large" "$listed" && lab crash n1 && boots n1 &&
-		is_saved "$small" "$large" "$listed" && allow_step 2 || return
+		protected -- sh -c ':>$1.d/out; '"$await"'; cat $1.d/in | wc -l' "$STEP" "$name" && deep=$GPID &&
+		is_saved "$small" "$large" "$listed" "$deep" && lab crash n1 && boots n1 &&
+		is_saved "$small" "$large" "$listed" "$deep" && allow_step 2 || return
 	GPID=$small && home_status 0 && becomes 10 one logged_lines &&
 		GPID=$large && ends_incomplete && told_event outage "missed $name.large" &&
-		GPID=$listed && ends_incomplete
+		GPID=$listed && ends_incomplete && GPID=$deep && ends_incomplete &&
+		told_event outage "missed $name.d/\.\.\.,"
+}
+
+# The reboot brings back an unrelated file that no checkpoint could take.
+test_protect_unused_after_reboot() {
+	local name=/tmp/unused.$count
+
+	needs_disks && step_dirs && as n1 sh -c 'find /tmp /dev/shm -mindepth 1 -user "$(id -u)" -delete
+		echo one >$0.in; seq 400000 >$0.large; sleep 4' "$name" &&
+		protected --pin -- sh -c 'for i in 1 2; do until [ -e $0.$i ]; do sleep 1; done; cat $1.in; done' \
+			"$STEP" "$name" && is_saved && reboots n1 && on n1 test -s "$name.large" && allow_step 1 &&
+		becomes 60 one logged_lines && is_saved && lab crash n1 && boots n1 && allow_step 2 &&
+		home_status 0 && becomes 10 'one one' logged_lines
 }
 
 # After its checkpoint, the job rotates its log and renames its working directory.
@@ -797,6 +812,7 @@ protect_tests() {
 	add slow "protect: an input in /tmp whose time does not show the job's read" test_protect_input_read_before
 	add slow "protect: an input in /tmp that is read after a checkpoint" test_protect_input_read_later
 	add slow "protect: an input in /tmp that is not read yet comes back, or is missed loudly" test_protect_unread_input
+	add slow "protect: an unused file that a reboot has kept does not bar a restart" test_protect_unused_after_reboot
 	add slow "protect: temporary files in a crash" test_protect_temporary_files
 	add slow "protect: links and named pipes in a crash" test_protect_links
 	add slow "protect: a rotated log and a renamed directory" test_protect_renames

@@ -206,10 +206,10 @@ reads_later() {
 test_reboot_unread_input() {
 	local name=/tmp/later.$count node right=() told=()
 
-	needs_disks && step_dirs && as n1 sh -c 'mkdir $0.d && echo 1 >$0.d/in && echo $$ >$0.lock' "$name" &&
+	needs_disks && step_dirs && as n1 sh -c 'mkdir $0.d && echo 1 >$0.d/in && echo $$ | tee $0.lock >$0.d/app.pid' "$name" &&
 		on n1 sh -c 'echo 1 | tee $0.other $0.n1 $0.n2' "$name" && sleep 3 || return
 	for node in n1 n2; do
-		reads_later $node '[ ! -e $0.lock ] && cat $0.d/in' && right+=("$GPID") &&
+		reads_later $node '[ ! -e $0.lock -a ! -e $0.d/app.pid ] && cat $0.d/in' && right+=("$GPID") &&
 			reads_later $node "[ -e \$0.$node ] || echo 1 >\$0.$node; cat \$0.$node" && right+=("$GPID") &&
 			reads_later $node 'cat $0.other | wc -l' && told+=("$GPID") &&
 			reads_later $node 'cd /tmp; [ -e ./${0##*/}.other ] || :' && told+=("$GPID") || return
@@ -229,7 +229,7 @@ test_reboot_missed_lookups() {
 	local name=/tmp/later.$count list=/var/lib/continuum/temporary.names call jobs=() status=0
 
 	step_dirs && as n1 sh -c 'echo 1 >$0' "$name" || return
-	for call in 'cat $0 | :' 'cd /tmp; [ -e ${0##*/} ] || :' '[ -e $0 ] || { :>$0; rm $0; }'; do
+	for call in 'cat $0 | :' 'cd /usr; [ -e ../$0 ] || :' ': </tmp; [ -e $0 ] || { :>$0; rm $0; }'; do
 		reads_later n1 "$call" && jobs+=("$GPID") || return
 	done
 	poll 60 on n1 grep -qs "$name" $list &&

@@ -201,10 +201,10 @@ static void note_open(const struct ctm_info *p, const char *path)
 		add_path(&temporaries.needed, path);
 }
 
-static void note_saved(const char *path, bool savable, void *unused)
+static void note_saved(const char *path, enum temporary_fate fate, void *unused)
 {
 	(void)unused;
-	if (savable)
+	if (fate != TEMPORARY_LOST)
 		add_path(&temporaries.saved, path);
 	else
 		report_unsaved(path);
