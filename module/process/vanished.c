@@ -349,12 +349,15 @@ int ctm_vanished_set(const struct ctm_home *arg)
 	return err;
 }
 
+/* Processes can still end afterwards. */
 void ctm_vanished_exit(void)
 {
 	struct note *n, *next;
 
-	remove_probes();
-	kvfree(files);
+	ctm_vanished_set(&(struct ctm_home){ 0 });
+	spin_lock(&lock);
 	list_for_each_entry_safe(n, next, &notes, link)
 		kfree(n);
+	INIT_LIST_HEAD(&notes);
+	spin_unlock(&lock);
 }

@@ -19,6 +19,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -414,6 +415,8 @@ void temporary_save(const struct config *config)
 	}
 	free(jobs);
 	timer_cancel(&names.timer);
+	if (names.child > 0)		/* it would keep the module from being unloaded */
+		waitpid(names.child, NULL, 0);
 	update_names(config);
 }
 
