@@ -20,7 +20,7 @@
 #include "process/registry.h"
 #include "process/vanished.h"
 
-#define NOTES_MAX	64	/* of one family */
+#define NOTES_MAX	1024	/* of one family */
 #define CALLS_MAX	1024	/* lookups of jobs at one time */
 
 /* What a family has done about one file of the list. */
@@ -85,13 +85,13 @@ static void add_note(struct ctm_process *p, const struct ctm_vanished *file, boo
 	}
 }
 
-/* Write the start of the absolute path to @to. Return false if @dir has too long a name. */
+/* Write the start of the absolute path to @to. Return false if @dir has none, or a long one. */
 static bool make_absolute(const struct path *dir, const char *name, char *to, size_t room)
 {
 	const char *base = name[0] == '/' ? "" : d_path(dir, to, room);
 	size_t len;
 
-	if (IS_ERR(base))
+	if (IS_ERR(base) || (*base && *base != '/'))
 		return false;
 	len = strcmp(base, "/") ? strlen(base) : 0;
 	memmove(to, base, len);

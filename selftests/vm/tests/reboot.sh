@@ -228,12 +228,12 @@ test_reboot_unread_input() {
 test_reboot_missed_lookups() {
 	local name=/tmp/later.$count list=/var/lib/continuum/temporary.names call jobs=() status=0
 
-	step_dirs && as n1 sh -c 'echo 1 >$0' "$name" || return
-	for call in 'cat $0 | :' 'cd /usr; [ -e ../$0 ] || :' ': </tmp; [ -e $0 ] || { :>$0; rm $0; }'; do
+	step_dirs && as n1 sh -c 'echo 1 | tee $0 >$0.own' "$name" || return
+	for call in 'cat $0 | :' 'cd /usr; [ -e ../$0 ] || :' ': </tmp; [ -e $0.own ] || { :>$0.own; rm $0.own; }'; do
 		reads_later n1 "$call" && jobs+=("$GPID") || return
 	done
 	poll 60 on n1 grep -qs "$name" $list &&
-		on n1 sh -c 'kill -KILL $(cat /run/continuum/continuumd.pid); flock $2 sh -c "rm $1
+		on n1 sh -c 'kill -KILL $(cat /run/continuum/continuumd.pid); flock $2 sh -c "rm $1 $1.own
 			printf 12345678 | dd of=$0 conv=notrunc status=none"' $list "$name" \
 			/run/continuum/temporary.names.lock || status=1
 	goes_up n1 && allow_step 2 && home_status 0 && GPID=${jobs[0]} ends_incomplete &&
