@@ -254,8 +254,8 @@ retire_limits_deputy() {
 	local inner
 
 	OUT=$SHARED/retire.$count.$RANDOM
-	GPID=$(as n1 "$ctl" run -d --fs host -- sh -c 'until [ -e "$1.go" ]; do sleep 0.3; done
-		"$0" run -d --fs host --to n2 sleep 600 >"$1" && exit 7' "$ctl" "$OUT") && move n2 &&
+	GPID=$(as n1 "$ctl" run -d --fs host --to n2 -- sh -c 'until [ -e "$1.go" ]; do sleep 0.3; done
+		"$0" run -d --fs host --to n2 sleep 600 >"$1" && exit 7' "$ctl" "$OUT") &&
 		ctl n1 drain --retire | grep "^$GPID .* has its home on n3" && touch "$(here "$OUT").go" &&
 		home_status 7 n3 && inner=$(cat "$(here "$OUT")") || return
 	on n3 sh -c 'cat "/proc/$(pgrep -nf "^continuumd --deputy")/cgroup"' >"$work/said"
