@@ -133,7 +133,7 @@ static int directory_open(struct storage *s)
 		 open_directory(s->user_dir, job_directory(name), false);
 	if (s->dir == -ENOENT)
 		return job_fail(-ENOENT,
-				"protect_dir on %s lacks its directory: it has ended on a new home that is away, or the nodes do not share that file system",
+				"protect_dir on %s lacks its directory: all nodes must share that file system, or it has ended on a new home that is away",
 				job.config.name);
 	return s->dir < 0 ? s->dir : each_entry(s->dir, list_piece, s);
 }

@@ -13,6 +13,7 @@
 #include "common/deputy.h"
 #include "common/io.h"
 #include "common/stalled_fuse.h"
+#include "continuumctl/util/arbiter.h"
 #include "continuumctl/util/call.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
@@ -79,12 +80,20 @@ struct operation {
 	int sig;
 };
 
+/* The permit comes first, because the state of a remote job can take seconds. */
+static bool is_held_here(int device, uint64_t gpid)
+{
+	struct ctm_arbiter permit;
+	struct ctm_info info;
+
+	return arbiter_state(&permit) && !permit.left_ms && !continuum_info(device, gpid, &info) &&
+	       info.state == CTM_STATE_HELD;
+}
+
 /* This node may be cut off from the others, which then do not hear of the kill. */
 static void kill_process(const struct operation *operation, struct target *t)
 {
-	struct ctm_info info;
-	bool held = operation->sig == SIGKILL && !continuum_info(operation->device, t->gpid, &info) &&
-		    info.state == CTM_STATE_HELD;
+	bool held = operation->sig == SIGKILL && is_held_here(operation->device, t->gpid);
 
 	t->error = continuum_signal(operation->device, t->gpid, operation->sig, 0, 0, t->reason);
 	if (held && !t->error)
