@@ -354,8 +354,8 @@ test_reload_under_load() {
 restless() {
 	local stem=$SHARED/restless.$count status=0
 
-	GPID=$(as n1 "$ctl" run -d -- bash -c 'boot=/proc/sys/kernel/random/boot_id; read -r home <$boot
-		while read -r host <$boot && [ $host = $home ]; do
+	GPID=$(as n1 "$ctl" run -d -- bash -c 'boot=/proc/cmdline; read -r home <$boot
+		while read -r host <$boot && [ "$host" = "$home" ]; do
 			eval "exec $((10 + ++i % 20))>>$0.$i"
 			((i != 20)) || echo ready >"$0.ready"
 		done; echo "$host" >"$0.left"; exec sleep 900' "$stem") || return
