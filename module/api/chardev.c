@@ -219,6 +219,17 @@ static int call_put(struct ctm_file *cf, void *arg)
 	return err;
 }
 
+static int read_ticket(struct ctm_origin *a)
+{
+	int err = ctm_ticket_read(a);
+	struct ctm_process *outer = err ? NULL : ctm_ticket_process(a->ticket);
+
+	if (outer && ctm_deputy_is_foreground(outer))
+		a->flags |= CTM_ORIGIN_FOREGROUND;
+	ctm_process_put(outer);
+	return err;
+}
+
 static int call_origin(struct ctm_file *cf, void *arg)
 {
 	struct ctm_origin *a = arg;
@@ -228,7 +239,7 @@ static int call_origin(struct ctm_file *cf, void *arg)
 	if (a->pad)
 		return -EINVAL;
 	if (a->flags & CTM_ORIGIN_READ)
-		return ctm_ticket_read(a);
+		return read_ticket(a);
 	if (mutex_lock_interruptible(&cf->lock))
 		return -ERESTARTSYS;
 	if (cf->role == ROLE_NONE) {

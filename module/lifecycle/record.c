@@ -482,6 +482,21 @@ static int check_fit(const struct ctm_home *arg)
 	return ctm_peer_by_id(arg->serial, &host) ?: ctm_abi_may_take(&host.abi, arg->count, NULL);
 }
 
+/* The next boot forgets what a family misses, so its entry on disk has CTM_ADOPT_FILE_LOSS. */
+static int set_vanished(const struct ctm_home *arg)
+{
+	struct ctm_process *p;
+	u64 family;
+
+	while ((family = ctm_vanished_next_unsaved())) {
+		p = ctm_process_find(family);
+		if (p)
+			ctm_record_changed(p);
+		ctm_process_put(p);
+	}
+	return ctm_vanished_set(arg);
+}
+
 int ctm_record_call(struct ctm_home *arg, const void *file)
 {
 	if (arg->pad)
@@ -497,7 +512,7 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 	if (arg->op == CTM_HOME_FITS)
 		return check_fit(arg);
 	if (arg->op == CTM_HOME_VANISHED)
-		return ctm_vanished_set(arg);
+		return set_vanished(arg);
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
 	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD ||

@@ -24,7 +24,6 @@
 #include "process/origin.h"
 #include "process/recall.h"
 #include "process/registry.h"
-#include "remote/deputy.h"
 
 #define ROOT_CGROUP_ID	1
 
@@ -240,7 +239,6 @@ struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg)
 	ticket->origin = *arg;
 	outer = ctm_process_of_task(current);
 	ticket->gpid = outer ? outer->gpid : 0;
-	ticket->origin.flags = outer && ctm_deputy_is_foreground(outer) ? CTM_ORIGIN_FOREGROUND : 0;
 	ctm_process_put(outer);
 	mutex_lock(&tickets_lock);
 	hash_add(tickets, &ticket->node, arg->ticket);

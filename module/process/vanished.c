@@ -15,7 +15,6 @@
 
 #include "base/node.h"
 #include "compat/compat.h"
-#include "lifecycle/record.h"
 #include "process/format.h"
 #include "process/registry.h"
 #include "process/vanished.h"
@@ -96,7 +95,7 @@ static bool make_absolute(const struct path *dir, const char *name, char *to, si
 	len = strcmp(base, "/") ? strlen(base) : 0;
 	memmove(to, base, len);
 	for (to[len] = '\0'; *name && len < room - 1; name += *name == '/') {
-		int part = strchrnul(name, '/') - name;
+		int part = strcspn(name, "/");
 
 		if (part == 2 && name[0] == '.' && name[1] == '.')
 			len = len ? strrchr(to, '/') - to : 0;
@@ -285,7 +284,7 @@ static int add_probes(void)
 	return err;
 }
 
-static u64 next_unsaved(void)
+u64 ctm_vanished_next_unsaved(void)
 {
 	struct note *n;
 	u64 family = 0;
@@ -298,20 +297,6 @@ static u64 next_unsaved(void)
 		}
 	spin_unlock(&lock);
 	return family;
-}
-
-/* The next boot forgets the notes, so the entries on disk have CTM_ADOPT_FILE_LOSS instead. */
-static void save_families(void)
-{
-	struct ctm_process *p;
-	u64 family;
-
-	while ((family = next_unsaved())) {
-		p = ctm_process_find(family);
-		if (p)
-			ctm_record_changed(p);
-		ctm_process_put(p);
-	}
 }
 
 int ctm_vanished_set(const struct ctm_home *arg)
@@ -345,7 +330,6 @@ int ctm_vanished_set(const struct ctm_home *arg)
 		remove_probes();
 	mutex_unlock(&probes_lock);
 	kvfree(list);
-	save_families();
 	return err;
 }
 

@@ -44,7 +44,10 @@ void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name);
 /* Does the family whose first process is @p miss a file? */
 bool ctm_vanished_is_missed(const struct ctm_process *p);
 
-/* It has ended. Return true if it missed a file, and name that in an event. May sleep. */
+/* Return a family for which that may have changed since it was last returned, or 0. */
+u64 ctm_vanished_next_unsaved(void);
+
+/* The family of @p has ended. Return true if it missed a file, and name that in an event. */
 bool ctm_vanished_end(const struct ctm_process *p);
 
 void ctm_vanished_exit(void);
