@@ -245,11 +245,13 @@ bool mounts_sample(const char *path, struct tree_sample *sample)
 {
 	const struct dirent *entry;
 	size_t count = 0;
+	struct statfs fs;
 	struct statx st;
 	DIR *directory;
+	bool overlay = !statfs(path, &fs) && fs.f_type == OVERLAYFS_SUPER_MAGIC;
 
 	memset(sample, 0, sizeof(*sample));
-	if (!mounts_is_own(path))
+	if (!overlay && !mounts_is_own(path))
 		return false;
 	directory = opendir(path);
 	while (directory && count < SAMPLE_SIZE && (entry = readdir(directory))) {
@@ -257,6 +259,9 @@ bool mounts_sample(const char *path, struct tree_sample *sample)
 		    statx(dirfd(directory), entry->d_name,
 			  AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT | AT_SYMLINK_NOFOLLOW,
 			  STATX_INO | STATX_CTIME, &st) || st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+			continue;
+		/* An overlay may number directories as it meets them. Two nodes agree only by chance. */
+		if (overlay && st.stx_ino != entry->d_ino)
 			continue;
 		sample->entry[count].ino = st.stx_ino;
 		sample->entry[count++].changed_ns = st.stx_ctime.tv_sec * NS + st.stx_ctime.tv_nsec;

@@ -78,6 +78,15 @@ numbers_libraries() {
 	[ $? = 7 ]
 }
 
+# The root of each node is an overlay. gcc would drop a directory of -I as a copy of /usr/include.
+test_numbers_overlay() {
+	local twice
+
+	twice=$(as n1 "$ctl" run --to n2 find /usr/include /usr/lib /etc "$top/module" "$top/tools" \
+		-maxdepth 2 -type d -printf '%D:%i\n' 2>/dev/null | sort | uniq -c | sort -rn | head -n 1)
+	[[ $twice =~ ^\ *1\  ]] || { echo "directories with one number: $twice"; return 1; }
+}
+
 # The job makes memfds on n2 until one has the number of the library that it has loaded on n1.
 test_numbers_memfd() {
 	STEP=$SHARED/step.$count
@@ -183,5 +192,6 @@ numbers_tests() {
 	add -     "numbers: find -xdev goes on after its disk is renumbered" test_numbers_disks walk
 	add -     "numbers: the tmpfs of a host is another file system" test_numbers_host_tmpfs
 	add -     "numbers: dlopen tells the disks of two nodes apart" test_numbers_disks libraries
+	add -     "numbers: directories of the host and the home differ" test_numbers_overlay
 	add -     "numbers: dlopen tells the memfds of two nodes apart" test_numbers_memfd
 }
