@@ -90,7 +90,7 @@ static inline unsigned int trusted_mounter(unsigned long long mount)
  */
 static inline unsigned int trusted_server(long fd)
 {
-	struct trusted_statfs fs;
+	struct trusted_statfs fs = { 0 };
 	struct statx st;
 
 	if (trusted_call(__NR_fstatfs, fd, &fs, 0, 0, 0))
@@ -109,7 +109,7 @@ static inline int trusted_may_be_forged(long fd)
 /* In the view of a home's files, everything is on FUSE. */
 static inline int trusted_is_in_view(void)
 {
-	struct trusted_statfs fs;
+	struct trusted_statfs fs = { 0 };
 
 	return !trusted_call(__NR_statfs, (long)"/", &fs, 0, 0, 0) && fs.type == FUSE_SUPER_MAGIC;
 }

@@ -925,7 +925,7 @@ static bool would_be_left(int device, const struct list *list, const struct list
 static bool would_stay_away(const struct list *list, const struct ctm_info *p, struct parked *parked)
 {
 	struct daemon_reply reply = { 0 };
-	char text[CTM_NAME_MAX + sizeof(reply.text)];
+	char text[CTM_NAME_MAX + 2 + sizeof(reply.text)];
 
 	if (has_relatives(list, p) || would_be_parked(p, parked, &reply))
 		return false;		/* its host names a family */
