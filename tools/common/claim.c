@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "claim.h"
+#include "journal_copy.h"
 #include "lib/cluster.h"
 #include "lib/continuum.h"
 #include "rehome.h"
@@ -69,6 +70,24 @@ int claim_open(const struct config *config, const struct ctm_entry *job)
 	close(top);
 	close(user);
 	return fd;
+}
+
+char *claim_journal(int directory, char path[CLAIM_PATH_MAX])
+{
+	snprintf(path, CLAIM_PATH_MAX, "/proc/self/fd/%d/appends", directory);
+	return path;
+}
+
+int claim_load_journal(const struct config *config, const struct ctm_entry *job)
+{
+	int error, directory = claim_is_needed(job) ? claim_open(config, job) : -ENOENT;
+	char path[CLAIM_PATH_MAX];
+
+	if (directory < 0)
+		return directory == -ENOENT ? 0 : directory;
+	error = journal_copy_load(job, claim_journal(directory, path));
+	close(directory);
+	return error;
 }
 
 static char *link_name(uint32_t number, char name[NAME_ROOM])

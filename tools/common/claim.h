@@ -20,9 +20,7 @@
 #include "config.h"
 
 #define CLAIM_DIRECTORY_MAX	64
-
-/* While the job runs at home, its directory has the copy of its journal of changes. */
-#define CLAIM_JOURNAL		"appends"
+#define CLAIM_PATH_MAX		80
 
 /**
  * struct claim - one claim
@@ -48,6 +46,12 @@ int claim_open_private(int parent, const char *name);
 
 /* Open the job's directory. -ENOENT: it is gone. -ENXIO: protect_dir is not available. */
 int claim_open(const struct config *config, const struct ctm_entry *job);
+
+/* Return the path of the copy of the job's journal in its open @directory. */
+char *claim_journal(int directory, char path[CLAIM_PATH_MAX]);
+
+/* Give that copy to the module, if the job has one; see journal_copy_load(). */
+int claim_load_journal(const struct config *config, const struct ctm_entry *job);
 
 int claim_read_last(int directory, uint64_t gpid, struct claim *claim);
 

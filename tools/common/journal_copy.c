@@ -279,9 +279,10 @@ static void load_all(const struct journal_copy *c, const char *bytes, const stru
 		load_piece(c, &arg, sizeof(reboot));
 }
 
-int journal_copy_load(const struct journal_copy *c, const char *path)
+int journal_copy_load(const struct ctm_entry *job, const char *path)
 {
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	struct journal_copy c;
 	struct stat st;
 	ssize_t got;
 	char *bytes;
@@ -291,10 +292,12 @@ int journal_copy_load(const struct journal_copy *c, const char *path)
 	bytes = fd < 0 || fstat(fd, &st) ? NULL : malloc((size_t)st.st_size + 1);
 	got = bytes ? read_full(fd, bytes, (size_t)st.st_size) : -errno;
 	st.st_size = got;
+	journal_copy_init(&c, job->gpid, job->uid);
 	if (got < 0)
-		journal_copy_abandon(c, path);
+		journal_copy_abandon(&c, path);
 	else
-		load_all(c, bytes, &st);
+		load_all(&c, bytes, &st);
+	close(c.device);
 	free(bytes);
 	close(fd);
 	return got < 0 ? (int)got : 0;

@@ -71,7 +71,7 @@ void journal_copy_abandon(const struct journal_copy *c, const char *path);
  * After a reboot, give the copy at @path to the module, unless that has a journal already. Return 0,
  * or -errno if the copy cannot be read. It is then abandoned.
  */
-int journal_copy_load(const struct journal_copy *c, const char *path);
+int journal_copy_load(const struct ctm_entry *job, const char *path);
 
 /* Return when a copy that ends with @last was written, or 0 if the process was idle then. */
 static inline int64_t journal_copy_busy_ns(const struct ctm_append *last, const struct stat *st)

@@ -22,7 +22,6 @@
 
 #include "common/call.h"
 #include "common/io.h"
-#include "common/journal_copy.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
@@ -237,21 +236,8 @@ static int take_files(const struct config *config, struct will *will)
 /* The host goes on reporting the job's changes, and a restart needs the earlier ones too. */
 static int take_journal(const struct config *config, const struct will *will)
 {
-	struct journal_copy copy;
-	int directory, error;
-	char path[80];
-
-	if (will->entry.end || will->flags & WILL_ORPHAN || !claim_is_needed(&will->entry))
-		return 0;
-	directory = claim_open(config, &will->entry);
-	if (directory < 0)
-		return directory == -ENOENT ? 0 : directory;
-	snprintf(path, sizeof(path), "/proc/self/fd/%d/" CLAIM_JOURNAL, directory);
-	journal_copy_init(&copy, will->entry.gpid, will->entry.uid);
-	error = journal_copy_load(&copy, path);
-	close(copy.device);
-	close(directory);
-	return error;
+	return will->entry.end || will->flags & WILL_ORPHAN ? 0 :
+	       claim_load_journal(config, &will->entry);
 }
 
 static int adopt(const struct config *config, struct will *will)

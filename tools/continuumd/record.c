@@ -305,30 +305,23 @@ static void device_ready(struct source *source, uint32_t events)
 /* ---- start and stop ---- */
 
 /* The job goes on with its files as soon as this node is up, and its journal must go on too. */
-static void load_journal(int device, const struct ctm_entry *entry, const char *path)
+static void load_journal(const struct ctm_entry *entry, bool has_run_here)
 {
-	const struct journal_copy copy = { .device = device, .gpid = entry->gpid, .uid = entry->uid };
-	int error = journal_copy_load(&copy, path);
+	char path[80];
+	int error = access(temporary_journal(entry->gpid, path), F_OK) && has_run_here ?
+		    claim_load_journal(record.config, entry) : journal_copy_load(entry, path);
 
 	if (error)
-		log_error("%s: %s; the process cannot be restarted before its next checkpoint", path,
-			  strerror(-error));
+		log_error("process %s: its journal: %s; it cannot be restarted before its next checkpoint",
+			  continuum_gpid_print(entry->gpid, path), strerror(-error));
 }
 
 void record_load_journal(int device, __u64 gpid)
 {
 	struct ctm_entry entry;
-	int directory = -1;
-	char path[80];
 
-	if (home_describe(device, gpid, &entry) || !entry.protection.interval_ms)
-		return;
-	if (access(temporary_journal(gpid, path), F_OK) && claim_is_needed(&entry))
-		directory = claim_open(record.config, &entry);
-	if (directory >= 0)
-		snprintf(path, sizeof(path), "/proc/self/fd/%d/" CLAIM_JOURNAL, directory);
-	load_journal(device, &entry, path);
-	close(directory);
+	if (!home_describe(device, gpid, &entry) && entry.protection.interval_ms)
+		load_journal(&entry, true);
 }
 
 static void load_entry(struct ctm_entry *entry, void *data)
@@ -352,7 +345,7 @@ static void load_entry(struct ctm_entry *entry, void *data)
 	if (!result && own && !entry->end && !entry->host_boot && !(entry->state & CTM_ENTRY_PARKED))
 		park_tell_kept(record.config, entry->gpid, "this node went down during its restore");
 	if (!result && own && !entry->end && entry->host_boot && entry->protection.interval_ms)
-		load_journal(record.source.fd, entry, temporary_journal(entry->gpid, path));
+		load_journal(entry, false);
 	/* EEXIST, EBUSY: the module has stayed loaded, and knows better. */
 	if (result == -EEXIST || result == -EBUSY)
 		results_keep_doubt(entry);

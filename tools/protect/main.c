@@ -230,12 +230,6 @@ static int refuse(void)
 			  job.config.protect_user_jobs, job.config.name);
 }
 
-static int drop_mirror(void)
-{
-	will_drop_mirror();
-	return 0;
-}
-
 static void on_term(int sig)
 {
 	(void)sig;
@@ -247,7 +241,7 @@ int main(int argc, char **argv)
 	static const struct { const char *name; int (*run)(void); } duties[] = {
 		{ "prepare", prepare }, { "save", save_regularly }, { "restart", restart },
 		{ "remove", remove_state }, { "refuse", refuse }, { "claim", claim },
-		{ "journal", will_keep_journal }, { "drop-mirror", drop_mirror },
+		{ "journal", will_keep_journal }, { "drop-mirror", will_drop_mirror },
 	};
 	char error[512];
 

@@ -18,7 +18,6 @@
 #include "common/journal_copy.h"
 #include "common/reboot.h"
 #include "common/temporary_store.h"
-#include "common/vanished.h"
 #include "continuumctl/cmd/restore.h"
 #include "continuumctl/cmd/saved_progress.h"
 #include "continuumctl/util/output.h"
@@ -40,7 +39,7 @@ static struct storage store;
 static struct state state;
 static char path[PATH_MAX];			/* the assembled checkpoint, or "" */
 static int streams[CTM_STREAMS] = { -1, -1, -1 };
-static char journal[80];			/* the copy of the journal, or "" */
+static char journal[CLAIM_PATH_MAX];		/* the copy of the journal, or "" */
 static struct revived revived;
 static int lock_fd;
 static int order_fd = -1;			/* see announce_restart() */
@@ -81,7 +80,7 @@ static int assemble(void)
 	if (error)
 		return error == -ENODATA ? error : -EINPROGRESS;
 	if (access(temporary_journal(job.gpid, journal), F_OK) && errno == ENOENT)
-		snprintf(journal, sizeof(journal), "/proc/self/fd/%d/" CLAIM_JOURNAL, store.dir);
+		claim_journal(store.dir, journal);
 	if (access(journal, F_OK) && errno == ENOENT)
 		journal[0] = '\0';
 	snprintf(path, sizeof(path), STATE_DIR "/%s.restart", job.name);
@@ -162,7 +161,6 @@ static int revive_files(void)
 		return job_fail(-EINVAL, "the reboot of its home has removed %s", lost);
 	done = true;
 	save_revived();
-	vanished_update(NULL, NULL);
 	return 0;
 }
 
@@ -315,7 +313,7 @@ static void leave_journal(void)
 {
 	struct journal_copy copy = { .device = job.device, .gpid = job.gpid, .uid = job.known.entry.uid };
 
-	if (journal[0] && !journal_copy_load(&copy, journal))
+	if (journal[0] && !journal_copy_load(&job.known.entry, journal))
 		journal_copy_end(&copy);
 }
 

@@ -68,7 +68,10 @@ static struct {
 
 static _Atomic uint64_t progress_ns;	/* of the checkpoint that is being made; else 0 */
 static unsigned int without_rounds;	/* that many of the next checkpoints */
-static uint64_t saved_settings;		/* see read_settings() */
+/* A restart takes these from the checkpoint. A new home may lack the journal since the last one. */
+static struct settings {
+	uint32_t lease_ms, pin, home;
+} saved_settings;
 static bool saved_suspended;		/* the job was suspended at its last checkpoint */
 static uint64_t stalled_ns;		/* how long it has waited without progress */
 
@@ -607,15 +610,21 @@ static void *watch_progress(void *unused)
 	return unused;
 }
 
-/* A restart takes these from the checkpoint. A new home may lack the journal since the last one. */
-static uint64_t read_settings(void)
+static struct settings read_settings(void)
 {
 	struct ctm_entry entry;
 	struct ctm_info info;
 
 	if (continuum_info(job.device, job.gpid, &info) || home_describe(job.device, job.gpid, &entry))
 		return saved_settings;
-	return ((uint64_t)info.lease_ms << 32 | (entry.flags & CTM_ADOPT_PIN)) + ((uint64_t)info.home << 2);
+	return (struct settings){ info.lease_ms, entry.flags & CTM_ADOPT_PIN, info.home };
+}
+
+static bool settings_have_changed(void)
+{
+	const struct settings now = read_settings();
+
+	return memcmp(&now, &saved_settings, sizeof(now));
 }
 
 /*
@@ -635,7 +644,7 @@ static void await_change(uint64_t ms, uint64_t rest)
 		rest_ms(step);
 		waited += step;
 		if (waited >= rest && !(waited % ASK_MS) &&
-		    (job_is_outdated() || read_settings() != saved_settings))
+		    (job_is_outdated() || settings_have_changed()))
 			return;
 	}
 }

@@ -28,6 +28,7 @@
 #define NAME_ROOM	48
 #define LOG_MAX		(1ull << 30)
 #define LOG_OVERLAP	4096u
+#define NEEDS_HOME	(CTM_ADOPT_USED_DISK | CTM_ADOPT_FOREGROUND | CTM_ADOPT_TTY | CTM_ADOPT_FORKED)
 #define JOURNAL_LOCKS	"/run/continuum/journals.lock"
 
 static struct will will;
@@ -285,13 +286,10 @@ static bool has_lasting_tie(void)
 	return !rehome_call(job.device, &arg) && arg.count & (CTM_TIES_SOFT | CTM_TIE_FAMILY);
 }
 
-static char *journal_path(char path[80])
+static char *journal_path(char path[CLAIM_PATH_MAX])
 {
-	if (watched.directory >= 0)
-		snprintf(path, 80, "/proc/self/fd/%d/" CLAIM_JOURNAL, watched.directory);
-	else
-		temporary_journal(job.gpid, path);
-	return path;
+	return watched.directory >= 0 ? claim_journal(watched.directory, path) :
+					temporary_journal(job.gpid, path);
 }
 
 /* When the job moves, the next helper may start before this one has ended. */
@@ -299,7 +297,7 @@ static void copy_journal(void)
 {
 	struct flock range = { .l_type = F_WRLCK, .l_start = CTM_GPID_SEQ(job.gpid), .l_len = 1 };
 	static int locks = -1;
-	char path[80];
+	char path[CLAIM_PATH_MAX];
 
 	if (!watched.at_home)
 		return;
@@ -421,34 +419,53 @@ void will_abandon(void)
 		will_revoke(watched.directory);
 }
 
-void will_drop_mirror(void)
+int will_drop_mirror(void)
 {
 	int directory = claim_open(&job.config, &job.known.entry);
+	char path[CLAIM_PATH_MAX];
 
-	unlinkat(directory, CLAIM_JOURNAL, 0);
+	if (directory >= 0)
+		unlink(claim_journal(directory, path));
 	close(directory);
+	return 0;
 }
 
 /* A new home needs the journal too. If the job has got one, the mirror is that node's. */
-static void start_mirror(void)
+static int start_mirror(void)
 {
 	static struct journal_copy mirror;
-	static char path[80];
+	static char path[CLAIM_PATH_MAX];
 	int directory = claim_open(&job.config, &job.known.entry);
 	int error = directory < 0 ? directory : claim_check(directory, job.gpid, &(struct claim){ 0 });
+
+	if (error) {
+		close(directory);
+		return error;
+	}
+	journal_copy_init(&mirror, job.gpid, job.known.entry.uid);
+	watched.journal.mirror = &mirror;
+	watched.journal.mirror_path = claim_journal(directory, path);
+	return 0;
+}
+
+/* A new home would take an outdated mirror for the whole journal, so the job's changes wait. */
+static bool must_wait_for_mirror(void)
+{
+	static bool told;
+	int error = start_mirror();
 
 	if (error == -ESTALE) {
 		log_info("process %s: it has got another home", job.name);
 		stopping = true;
 	}
-	if (error) {
-		close(directory);
-		return;
-	}
-	snprintf(path, sizeof(path), "/proc/self/fd/%d/" CLAIM_JOURNAL, directory);
-	journal_copy_init(&mirror, job.gpid, job.known.entry.uid);
-	watched.journal.mirror = &mirror;
-	watched.journal.mirror_path = path;
+	if (!error || error == -ENOENT || stopping || job_call(CTM_PROTECT_ENTRY) ||
+	    job.known.entry.flags & NEEDS_HOME)
+		return false;
+	if (!told)
+		job_tell(CTM_PROTECT_NOTE, "its changes to files wait until %s can open protect_dir: %s",
+			 job.config.name, error == -ENXIO ? "it is not mounted" : strerror(-error));
+	told = true;
+	return true;
 }
 
 int will_keep_journal(void)
@@ -457,11 +474,11 @@ int will_keep_journal(void)
 
 	journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
 	watched.at_home = true;
-	while (!stopping) {
-		if (mirrors && !watched.journal.mirror)
-			start_mirror();
-		watch_once();
-	}
+	while (!stopping)
+		if (mirrors && !watched.journal.mirror && must_wait_for_mirror())
+			usleep(CTM_APPENDS_AWAIT_MS * 1000);
+		else
+			watch_once();
 	will_stop_watching();
 	return 0;
 }

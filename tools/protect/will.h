@@ -30,6 +30,6 @@ int will_keep_journal(void);
 bool will_revoke(int directory);	/* false if one may be left */
 
 /* Nobody keeps the journal's mirror in protect_dir up, and it must not pass for the whole. */
-void will_drop_mirror(void);
+int will_drop_mirror(void);
 
 #endif /* PROTECT_WILL_H */
