@@ -683,13 +683,6 @@ static inline bool ctm_task_amx(struct task_struct *t)
 #include <asm/unaligned.h>
 #endif
 
-/* ---- process/vanished.c ---- */
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(7, 0, 0)
-#define CTM_SYMBOL_OPEN		"do_file_open"
-#else
-#define CTM_SYMBOL_OPEN		"do_filp_open"
-#endif
-
 /* ---- store/data.c ---- */
 /* "mm: update shmem_[kernel]_file_*() functions to use vma_flags_t" (7.0) */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(7, 0, 0)

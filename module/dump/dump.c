@@ -23,6 +23,7 @@
 #include "process/pids.h"
 #include "process/raw_clock.h"
 #include "process/usage.h"
+#include "process/vanished.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
 #include "remote/nfs.h"
@@ -335,6 +336,8 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	/* Only this node could find out later whether the silent home has kept its changes. */
 	if (c->checkpoint && !c->increment && READ_ONCE(c->p->loss_unknown))
 		h.flags |= CTM_ADOPT_LOSS;
+	if (c->checkpoint && ctm_vanished_is_missed(c->p))
+		h.flags |= CTM_ADOPT_FILE_LOSS;
 	/* Privileged programs start at home, so that is the CPU which they may rely on. */
 	if (c->checkpoint && ctm_process_is_home(c->p) && ctm_beyond_baseline(c))
 		h.flags &= ~CTM_ADOPT_CPU;

@@ -61,12 +61,15 @@ static void end_text(const struct ctm_exit_report *r, char *text, size_t room)
 			 r->end < ARRAY_SIZE(causes) && causes[r->end] ? causes[r->end] : "ended");
 }
 
-/* The home knows of some losses that the host does not. */
-static bool is_incomplete(struct ctm_process *p, const struct ctm_exit_report *r)
+/* Amend an exit after the losses that the CTM_ADOPT_* @flags name. */
+static void apply_flags(struct ctm_exit_report *r, u32 flags)
 {
-	bool lost = ctm_vanished_end(p) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS;
+	u32 losses = CTM_ADOPT_LOSS | (r->status ? 0 : CTM_ADOPT_FILE_LOSS);
 
-	return lost && r->end == CTM_END_EXIT && !r->status;
+	if (r->end == CTM_END_EXIT && flags & losses) {
+		r->status = SIGBUS;
+		r->end = CTM_END_INCOMPLETE;
+	}
 }
 
 /* wait() returns this record, which is kept for an hour. */
@@ -76,10 +79,9 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *report
 	struct ctm_exit_report amended = *report, *r = &amended;
 	char name[CTM_NAME_MAX], text[32];
 
-	if (is_incomplete(p, r)) {
-		r->status = SIGBUS;
-		r->end = CTM_END_INCOMPLETE;
-	}
+	/* The home knows of some losses that the host does not. */
+	if (ctm_vanished_end(p) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
+		apply_flags(r, CTM_ADOPT_FILE_LOSS);
 	ctm_peer_name(host, name);
 	if (host != ctm_node_id() && ctm_ipc_abandon(p))
 		ctm_homefs_wake();
@@ -185,14 +187,11 @@ static void copy_result(struct ctm_process *p, struct ctm_exit_report *r)
 
 static void apply_loss(struct ctm_process *p, struct ctm_exit_report *r)
 {
-	u32 losses = CTM_ADOPT_LOSS | (r->status ? 0 : CTM_ADOPT_FILE_LOSS);
-
 	if (READ_ONCE(p->end_wanted) == CTM_END_HOST_LOST) {
 		r->status = READ_ONCE(p->host_stops) ? HOST_STOPS : SIGKILL;
 		r->end = CTM_END_HOST_LOST;
-	} else if (r->end == CTM_END_EXIT && READ_ONCE(p->flags) & losses) {
-		r->status = SIGBUS;
-		r->end = CTM_END_INCOMPLETE;
+	} else {
+		apply_flags(r, READ_ONCE(p->flags));
 	}
 }
 

@@ -20,6 +20,7 @@
 #include "process/format.h"
 #include "process/permit.h"
 #include "process/sysv.h"
+#include "process/vanished.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 
@@ -176,6 +177,19 @@ static void adopt_protection(struct ctm_process *p, const struct ctm_protection 
 	spin_unlock(&p->lock);
 }
 
+/* The host does not know of a miss, so its checkpoints lack CTM_ADOPT_FILE_LOSS. */
+static void note_miss(struct ctm_process *p)
+{
+	bool missed = ctm_vanished_is_missed(p);
+
+	spin_lock(&p->lock);
+	if (missed)
+		p->protection.flags |= CTM_PROTECTION_MISSED;
+	else if (!(p->flags & CTM_ADOPT_FILE_LOSS))	/* that is all that a boot leaves of it */
+		p->protection.flags &= ~CTM_PROTECTION_MISSED;
+	spin_unlock(&p->lock);
+}
+
 int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	struct ctm_protect_call *c = memcpy(resp, req, sizeof(*c));
@@ -187,6 +201,8 @@ int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t 
 	if (err)
 		goto out;
 	adopt_protection(p, &c->protection);
+	if (c->op == CTM_PROTECT_SAVED)
+		note_miss(p);
 	if (c->op != CTM_PROTECT_GET) {
 		take_report(p, c->op, &c->protection, from);
 		ctm_record_changed(p);

@@ -2,25 +2,55 @@
 /*
  * Notices a job that looks for a temporary file of an earlier boot; see vanished.h.
  *
- * At home, return probes see the lookups that fail. They are registered only while the list has
- * entries. For a job on another node, its file server reports them.
+ * At home, probes on the dentry cache see each step of a lookup, also behind a symbolic link. They
+ * are registered only while the list has entries. For a job on another node, its file server
+ * reports the lookups that fail.
  */
-#include <linux/file.h>
 #include <linux/fs.h>
-#include <linux/fs_struct.h>
-#include <linux/kprobes.h>
+#include <linux/namei.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 #include <linux/uaccess.h>
+#include <linux/unistd.h>
 
 #include "base/node.h"
-#include "compat/compat.h"
+#include "base/redirect.h"
 #include "process/format.h"
 #include "process/registry.h"
 #include "process/vanished.h"
 
 #define NOTES_MAX	1024	/* of one family */
-#define CALLS_MAX	1024	/* lookups of jobs at one time */
+
+/**
+ * struct entry - one file of the list
+ * @file: as continuumd has given it
+ * @below: the part of its path that follows the public directory, such as /tmp
+ * @dev: the file system of that directory
+ * @ino: its inode number
+ * @generation: tells the subvolumes of btrfs apart
+ * @exists: some program has made the file again
+ */
+struct entry {
+	struct ctm_vanished file;
+	const char *below;
+	dev_t dev;
+	unsigned long ino;
+	u32 generation;
+	bool exists;
+};
+
+/**
+ * struct place - a path in the form of &entry.below; a dentry has no mount, and so no whole path
+ * @top: the public directory
+ * @below: the rest, in @text
+ * @text: has room for a directory and a name
+ */
+struct place {
+	const struct inode *top;
+	char *below;
+	char text[2 * CTM_VANISHED_PATH];
+};
 
 /* What a family has done about one file of the list. */
 struct note {
@@ -30,21 +60,13 @@ struct note {
 	struct ctm_vanished file;
 };
 
-/* The first two arguments of both functions that look a path up. */
-struct lookup {
-	int dirfd;
-	const struct filename *name;
-};
-
 static DEFINE_SPINLOCK(lock);		/* protects the next four */
-static struct ctm_vanished *files;
-static unsigned int file_count;
-static u32 newest;			/* the highest in @files, or 0 */
+static struct entry *entries;
+static unsigned int entry_count;
+static u32 newest;			/* the highest in @entries, or 0 */
 static LIST_HEAD(notes);
 
 static DEFINE_MUTEX(probes_lock);	/* protects the probes, and serializes new lists */
-static struct kretprobe probes[3];
-static unsigned int probe_count;
 
 bool ctm_vanished_concerns(const struct ctm_process *p)
 {
@@ -60,8 +82,8 @@ static bool can_miss(const struct ctm_process *p, const struct ctm_vanished *fil
 
 static void add_note(struct ctm_process *p, const struct ctm_vanished *file, bool made)
 {
+	struct note *n, *spare = NULL;
 	unsigned int count = 0;
-	struct note *n;
 
 	lockdep_assert_held(&lock);
 	list_for_each_entry(n, &notes, link) {
@@ -72,7 +94,13 @@ static void add_note(struct ctm_process *p, const struct ctm_vanished *file, boo
 			n->made |= made;
 			return;
 		}
+		spare = spare ?: n->made ? n : NULL;
 		count++;
+	}
+	if (count == NOTES_MAX && spare) {
+		list_del(&spare->link);
+		kfree(spare);
+		count--;
 	}
 	n = count < NOTES_MAX ? kmalloc(sizeof(*n), GFP_ATOMIC) : NULL;
 	if (n) {
@@ -84,27 +112,43 @@ static void add_note(struct ctm_process *p, const struct ctm_vanished *file, boo
 	}
 }
 
-/* Write the start of the absolute path to @to. Return false if @dir has none, or a long one. */
-static bool make_absolute(const struct path *dir, const char *name, char *to, size_t room)
+/* Set @at to the path of @d. Return false unless a sticky directory is above it. Needs RCU. */
+static bool find_place(const struct dentry *d, struct place *at)
 {
-	const char *base = name[0] == '/' ? "" : d_path(dir, to, room);
-	size_t len;
+	char *start = at->text + CTM_VANISHED_PATH;
 
-	if (IS_ERR(base) || (*base && *base != '/'))
-		return false;
-	len = strcmp(base, "/") ? strlen(base) : 0;
-	memmove(to, base, len);
-	for (to[len] = '\0'; *name && len < room - 1; name += *name == '/') {
-		int part = strcspn(name, "/");
+	*start = '\0';
+	for (at->top = NULL; ; d = READ_ONCE(d->d_parent)) {
+		const struct inode *inode = d_inode_rcu(d);
+		const char *name = READ_ONCE(d->d_name.name);
+		size_t len = strlen(name);
 
-		if (part == 2 && name[0] == '.' && name[1] == '.')
-			len = len ? strrchr(to, '/') - to : 0;
-		else if (part > 1 || (part && *name != '.'))
-			len += scnprintf(to + len, room - len, "/%.*s", part, name);
-		to[len] = '\0';
-		name += part;
+		if (inode && S_ISDIR(inode->i_mode) && inode->i_mode & S_ISVTX) {
+			at->top = inode;
+			at->below = start;
+		}
+		if (IS_ROOT(d) || len >= start - at->text)
+			return at->top;
+		start = memcpy(start - len, name, len);
+		*--start = '/';
 	}
-	return true;
+}
+
+/* A lookup has the rest of its path behind @name. Other names may not even be terminated. */
+static void add_name(struct place *at, const char *name)
+{
+	char *to = at->text + CTM_VANISHED_PATH;
+
+	for (*to++ = '/'; to < at->text + sizeof(at->text) - 1; to++)
+		if (copy_from_kernel_nofault(to, name++, 1) || !*to)
+			break;
+	*to = '\0';
+}
+
+static bool has_top(const struct entry *e, const struct place *at)
+{
+	return e->ino == at->top->i_ino && e->dev == at->top->i_sb->s_dev &&
+	       e->generation == at->top->i_generation;
 }
 
 /* Is @path the directory @top, or does it lie below? */
@@ -115,57 +159,48 @@ static bool is_within(const char *path, const char *top)
 	return len && (!path[len] || path[len] == '/');
 }
 
-static bool is_entry_of(const char *path, const char *dir)
+static bool is_listed_in(const struct entry *e, const char *dir, const struct ctm_process *p)
 {
-	return is_within(path, dir) && strrchr(path, '/') == path + strlen(dir);
+	size_t len = strlen(dir);
+
+	return e->file.flags & CTM_VANISHED_LISTED && e->file.uid == READ_ONCE(p->uid) &&
+	       !strncmp(e->below, dir, len) && strrchr(e->below, '/') == e->below + len;
 }
 
-void ctm_vanished_note_miss(struct ctm_process *p, const struct path *dir, const char *name)
+void ctm_vanished_note_miss(struct ctm_process *p, const struct dentry *dir, const char *name)
 {
-	char path[CTM_VANISHED_PATH + 1];
-	const struct ctm_vanished *f;
+	const struct entry *e;
+	struct place at;
 
-	if (!ctm_vanished_concerns(p) || !make_absolute(dir, name ?: "", path, sizeof(path)))
-		return;
+	rcu_read_lock();
+	if (!ctm_vanished_concerns(p) || !find_place(dir, &at))
+		goto out;
+	if (name)
+		add_name(&at, name);
 	spin_lock(&lock);
-	for (f = files; f < files + file_count; f++)
-		if (can_miss(p, f) &&
-		    (name ? is_within(path, f->path) :
-			    f->flags & CTM_VANISHED_LISTED && f->uid == READ_ONCE(p->uid) &&
-			    is_entry_of(f->path, path)))
-			add_note(p, f, false);
+	for (e = entries; e < entries + entry_count; e++)
+		if (!e->exists && has_top(e, &at) && can_miss(p, &e->file) &&
+		    (name ? is_within(at.below, e->below) : is_listed_in(e, at.below, p)))
+			add_note(p, &e->file, false);
 	spin_unlock(&lock);
-}
-
-/* A dentry has no mount, so compare only the names below the public directory. Needs RCU. */
-static bool is_at(const struct dentry *d, const struct ctm_vanished *file)
-{
-	const char *end = file->path + strlen(file->path), *start, *name;
-	const struct inode *top;
-
-	for (; end >= file->path + file->shown; d = READ_ONCE(d->d_parent), end = start - 1) {
-		for (start = end; start[-1] != '/'; )
-			start--;
-		name = READ_ONCE(d->d_name.name);
-		if (strncmp(name, start, end - start) || name[end - start])
-			return false;
-	}
-	top = d_inode_rcu(d);
-	return top && top->i_mode & S_ISVTX;
+out:
+	rcu_read_unlock();
 }
 
 void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name)
 {
-	const struct ctm_vanished *f;
+	const struct entry *e;
+	struct place at;
 
-	if (!ctm_vanished_concerns(p))
-		return;
 	rcu_read_lock();
+	if (!ctm_vanished_concerns(p) || !find_place(name, &at))
+		goto out;
 	spin_lock(&lock);
-	for (f = files; f < files + file_count; f++)
-		if (can_miss(p, f) && is_at(name, f))
-			add_note(p, f, true);
+	for (e = entries; e < entries + entry_count; e++)
+		if (has_top(e, &at) && can_miss(p, &e->file) && !strcmp(at.below, e->below))
+			add_note(p, &e->file, true);
 	spin_unlock(&lock);
+out:
 	rcu_read_unlock();
 }
 
@@ -206,83 +241,67 @@ bool ctm_vanished_end(const struct ctm_process *p)
 
 /* ---- the probes ---- */
 
-/* Return the process of the current task, if it may miss a file at home. Needs RCU. */
-static struct ctm_process *watched_process(void)
+static void watch(const struct dentry *dir, const struct qstr *name)
 {
-	struct ctm_process *p = ctm_process_under(current);
-
-	return p && ctm_vanished_concerns(p) && ctm_process_is_home(p) && current->fs ? p : NULL;
-}
-
-static int listing_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
-{
-	const struct file *dir = (const struct file *)regs->di;
 	struct ctm_process *p;
 
 	rcu_read_lock();
-	p = watched_process();
-	if (p && file_inode(dir)->i_mode & S_ISVTX)
-		ctm_vanished_note_miss(p, &dir->f_path, NULL);
+	p = ctm_process_under(current);
+	if (p && ctm_process_is_home(p))
+		ctm_vanished_note_miss(p, dir, name ? name->name : NULL);
 	rcu_read_unlock();
-	return 1;
 }
 
-static int lookup_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+static int on_listing(struct kprobe *kp, struct pt_regs *regs)
 {
-	bool watched;
-
-	rcu_read_lock();
-	watched = watched_process();
-	rcu_read_unlock();
-	*(struct lookup *)ri->data = (struct lookup){ regs->di, (const struct filename *)regs->si };
-	return !watched;
-}
-
-/* One function returns an int and the other a pointer. The callers free the name afterwards. */
-static int lookup_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
-{
-	const struct lookup *l = (const struct lookup *)ri->data;
-	struct ctm_process *p;
-	struct file *dir;
-	struct path cwd;
-
-	if ((int)regs_return_value(regs) != -ENOENT || IS_ERR(l->name))
-		return 0;
-	dir = l->dirfd == AT_FDCWD ? NULL : fget_raw(l->dirfd);
-	rcu_read_lock();
-	p = watched_process();
-	cwd.mnt = READ_ONCE(current->fs->pwd.mnt);
-	cwd.dentry = READ_ONCE(current->fs->pwd.dentry);
-	if (p)
-		ctm_vanished_note_miss(p, dir ? &dir->f_path : &cwd, l->name->name);
-	rcu_read_unlock();
-	if (dir)
-		fput(dir);
+	watch(((const struct file *)regs->di)->f_path.dentry, NULL);
 	return 0;
 }
 
-static void remove_probes(void)
+/* A job that only removes a file does not miss it. */
+static int on_lookup(struct kprobe *kp, struct pt_regs *regs)
 {
-	while (probe_count)
-		unregister_kretprobe(&probes[--probe_count]);
+	u32 call = task_pt_regs(current)->orig_ax;
+
+	if (call != __NR_unlink && call != __NR_unlinkat && call != __NR_rmdir)
+		watch((const struct dentry *)regs->di, (const struct qstr *)regs->si);
+	return 0;
 }
 
-static int add_probes(void)
+/* A directory that is renamed brings its @contents along. */
+static void note_existing(const struct dentry *name, bool contents)
 {
-	static const char *const names[] = { "iterate_dir", "filename_lookup", CTM_SYMBOL_OPEN };
-	int err = 0;
+	struct place at;
+	struct entry *e;
 
-	while (!err && probe_count < ARRAY_SIZE(probes)) {
-		probes[probe_count] = (struct kretprobe){
-			.kp.symbol_name = names[probe_count], .data_size = sizeof(struct lookup),
-			.entry_handler = probe_count ? lookup_begins : listing_begins,
-			.handler = lookup_ends, .maxactive = CALLS_MAX,
-		};
-		err = register_kretprobe(&probes[probe_count]);
-		probe_count += !err;
+	rcu_read_lock();
+	if (find_place(name, &at)) {
+		spin_lock(&lock);
+		for (e = entries; e < entries + entry_count; e++)
+			e->exists |= has_top(e, &at) && is_within(e->below, at.below) &&
+				     (contents || !e->below[strlen(at.below)]);
+		spin_unlock(&lock);
 	}
-	return err;
+	rcu_read_unlock();
 }
+
+static int on_instantiate(struct kprobe *kp, struct pt_regs *regs)
+{
+	if (regs->si)
+		note_existing((const struct dentry *)regs->di, false);
+	return 0;
+}
+
+static int on_move(struct kprobe *kp, struct pt_regs *regs)
+{
+	note_existing((const struct dentry *)regs->si, true);
+	return 0;
+}
+
+CTM_DEFINE_REDIRECTS(lookups, CTM_PROBE("__d_lookup_rcu", on_lookup),
+		     CTM_PROBE("__d_lookup", on_lookup), CTM_PROBE("iterate_dir", on_listing),
+		     CTM_PROBE("security_d_instantiate", on_instantiate),
+		     CTM_PROBE("d_move", on_move));
 
 u64 ctm_vanished_next_unsaved(void)
 {
@@ -299,36 +318,82 @@ u64 ctm_vanished_next_unsaved(void)
 	return family;
 }
 
+/* If the public directory is gone, @e gets no top, and nothing finds it. */
+static int take_entry(struct entry *e, const struct ctm_vanished __user *from)
+{
+	char *path = e->file.path, top[CTM_VANISHED_PATH];
+	struct path dir;
+
+	if (copy_from_user(&e->file, from, sizeof(e->file)))
+		return -EFAULT;
+	path[0] = '/';
+	path[CTM_VANISHED_PATH - 1] = '\0';
+	e->file.shown = clamp_t(u32, e->file.shown, 1, strlen(path));
+	for (e->below = path + e->file.shown - 1; *e->below != '/'; )
+		e->below--;
+	strscpy(top, path, e->below - path + 1);
+	if (kern_path(top, LOOKUP_FOLLOW, &dir))
+		return 0;
+	e->dev = dir.dentry->d_sb->s_dev;
+	e->ino = d_inode(dir.dentry)->i_ino;
+	e->generation = d_inode(dir.dentry)->i_generation;
+	path_put(&dir);
+	return 0;
+}
+
+/* A file may have been made since continuumd has looked. Its lists keep their order. */
+static void keep_existing(struct entry *list, unsigned int count)
+{
+	const struct entry *old = entries, *end = entries + entry_count;
+	struct entry *e;
+
+	lockdep_assert_held(&lock);
+	for (e = list; e < list + count; e++) {
+		while (old < end && strcmp(old->file.path, e->file.path))
+			old++;
+		e->exists = old < end && old->exists;
+	}
+}
+
+static int replace_list(struct entry *list, unsigned int count, u32 highest)
+{
+	int err = 0;
+
+	mutex_lock(&probes_lock);
+	spin_lock(&lock);
+	keep_existing(list, count);
+	swap(entries, list);
+	entry_count = count;
+	WRITE_ONCE(newest, highest);
+	spin_unlock(&lock);
+	if (count)
+		err = ctm_redirects_register(&lookups);
+	else
+		ctm_redirects_unregister(&lookups);
+	mutex_unlock(&probes_lock);
+	kvfree(list);
+	return err;
+}
+
 int ctm_vanished_set(const struct ctm_home *arg)
 {
-	struct ctm_vanished *list = NULL;
+	const struct ctm_vanished __user *from = u64_to_user_ptr(arg->entries);
+	struct entry *list;
 	unsigned int i;
 	u32 highest = 0;
 	int err = 0;
 
 	if (arg->count > CTM_VANISHED_MAX)
 		return -EINVAL;
-	if (arg->count)
-		list = vmemdup_user(u64_to_user_ptr(arg->entries), arg->count * sizeof(*list));
-	if (IS_ERR(list))
-		return PTR_ERR(list);
-	for (i = 0; i < arg->count; i++) {
-		list[i].path[0] = '/';
-		list[i].path[CTM_VANISHED_PATH - 1] = '\0';
-		list[i].shown = clamp_t(u32, list[i].shown, 1, strlen(list[i].path));
-		highest = max(highest, list[i].newest);
+	list = kvcalloc(arg->count, sizeof(*list), GFP_KERNEL);
+	if (!list)
+		return -ENOMEM;
+	for (i = 0; !err && i < arg->count; i++) {
+		err = take_entry(&list[i], from + i);
+		highest = max(highest, list[i].file.newest);
 	}
-	mutex_lock(&probes_lock);
-	spin_lock(&lock);
-	swap(files, list);
-	file_count = arg->count;
-	WRITE_ONCE(newest, highest);
-	spin_unlock(&lock);
-	if (arg->count)
-		err = add_probes();
-	else
-		remove_probes();
-	mutex_unlock(&probes_lock);
+	if (!err)
+		return replace_list(list, arg->count, highest);
 	kvfree(list);
 	return err;
 }
@@ -338,7 +403,7 @@ void ctm_vanished_exit(void)
 {
 	struct note *n, *next;
 
-	ctm_vanished_set(&(struct ctm_home){ 0 });
+	replace_list(NULL, 0, 0);
 	spin_lock(&lock);
 	list_for_each_entry_safe(n, next, &notes, link)
 		kfree(n);

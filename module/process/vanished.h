@@ -16,7 +16,6 @@
 struct ctm_home;
 struct ctm_process;
 struct dentry;
-struct path;
 
 /**
  * ctm_vanished_set() - replace the list of files
@@ -33,10 +32,10 @@ bool ctm_vanished_concerns(const struct ctm_process *p);
 /**
  * ctm_vanished_note_miss() - record that a process has not found a file
  * @p: the process
- * @dir: the directory that a relative @name refers to
- * @name: the path, or NULL if @p lists @dir and so misses its CTM_VANISHED_LISTED entries
+ * @dir: a directory
+ * @name: a path relative to it, or NULL if @p lists @dir and so misses its CTM_VANISHED_LISTED entries
  */
-void ctm_vanished_note_miss(struct ctm_process *p, const struct path *dir, const char *name);
+void ctm_vanished_note_miss(struct ctm_process *p, const struct dentry *dir, const char *name);
 
 /* @p has made or written the file @name, and no longer misses the one that it replaces. */
 void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name);

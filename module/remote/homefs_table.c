@@ -377,7 +377,7 @@ static int call_missed(struct table *t, const struct ctm_homefs *arg)
 	dir = fget_raw(arg->fd);
 	if (!dir)
 		return -EBADF;
-	ctm_vanished_note_miss(t->member, &dir->f_path, arg->start ? name : NULL);
+	ctm_vanished_note_miss(t->member, dir->f_path.dentry, arg->start ? name : NULL);
 	fput(dir);
 	return 0;
 }

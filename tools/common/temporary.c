@@ -269,7 +269,8 @@ static bool can_search(const struct search *s, const struct stat *st)
 static void search_by_age(struct search *s)
 {
 	for (s->pass = s->left.own_first ? PASS_OWN : PASS_RECENT; s->pass < PASSES; s->pass++)
-		if (s->pass != PASS_UNSURE || s->left.unsure)
+		if ((s->pass != PASS_UNSURE || s->left.unsure) &&
+		    (s->pass != PASS_REST || s->left.rest_bytes))
 			search_roots(s);
 }
 
@@ -578,7 +579,7 @@ static bool visit_input(struct search *s, int directory, const char *name, const
 		return false;
 	if (S_ISDIR(st->st_mode) && s->visits && s->enters(st->st_uid, s->data))
 		has_data = search_directory(s, directory, name, depth + 1, all);
-	if (!depth || !S_ISDIR(st->st_mode))
+	if (!depth || has_data)
 		s->each_input(s->path, st, depth, has_data, s->data);
 	return has_data;
 }

@@ -589,10 +589,12 @@ static void note_fit(const char *path, enum temporary_fate fate, void *all_fit)
 static int write_files(void *data)
 {
 	struct work *w = data;
+	struct temporary_limits trial = w->limits;
 	bool all_fit = true;
 
-	w->limits.unsure = true;
-	temporary_each(&w->job, &w->limits, note_fit, &all_fit);
+	trial.unsure = true;
+	trial.rest_bytes = 0;
+	temporary_each(&w->job, &trial, note_fit, &all_fit);
 	w->limits.unsure = all_fit;
 	w->shares |= temporary_is_sharing(w->table);
 	w->limits.own_first = w->shares ? NULL : &w->table;

@@ -19,8 +19,7 @@
 #define LIST_FILE	STATE_DIR "/temporary.names"
 #define LOCK_FILE	"/run/continuum/temporary.names.lock"
 #define UPDATE_S	20
-#define USER_MAX	256	/* top entries, and as many files below them */
-#define OTHERS_MAX	1024	/* of all users without jobs */
+#define OTHERS_MAX	512	/* entries of all users without jobs */
 
 /* An entry whose ctm_vanished.newest is 0 has existed in @boot. */
 struct names {
@@ -91,15 +90,16 @@ static void add_name(const char *path, const struct stat *st, unsigned int depth
 	struct listing *l = listing;
 	unsigned int user = index_of(l->jobs, st->st_uid), *count = &l->count[user][!!depth];
 	struct ctm_vanished *e = &l->list->entry[l->list->count];
+	/* Half of a user's share is for top entries, and half for those below them. */
+	unsigned int most = user == VANISHED_USERS ? OTHERS_MAX :
+			    (CTM_VANISHED_MAX - 2 * OTHERS_MAX) / 2 / l->jobs->user_count;
 
-	if (l->list->count == CTM_VANISHED_MAX || strlen(path) >= sizeof(e->path) ||
-	    ++*count > (user < VANISHED_USERS ? USER_MAX : OTHERS_MAX))
+	if (l->list->count == CTM_VANISHED_MAX || strlen(path) >= sizeof(e->path) || ++*count > most)
 		return;
 	l->list->count++;
 	e->uid = st->st_uid;
-	if (!depth)
-		e->flags = (st->st_mode & (S_IRGRP | S_IROTH) ? CTM_VANISHED_PUBLIC : 0) |
-			   (has_data ? CTM_VANISHED_LISTED : 0);
+	e->flags = (!depth && st->st_mode & (S_IRGRP | S_IROTH) ? CTM_VANISHED_PUBLIC : 0) |
+		   (has_data ? CTM_VANISHED_LISTED : 0);
 	for (e->shown = (__u32)strlen(strcpy(e->path, path)); depth; )
 		depth -= path[--e->shown] == '/';
 }
@@ -125,16 +125,11 @@ static int update(const struct vanished_jobs *jobs)
 	load(&old);
 	memset(&new, 0, sizeof(new));
 	new.boot = read_boot_id();
-	if (!jobs && (!old.count || old.boot != new.boot))
-		return 0;
-	select_missing(&old, jobs ?: &(const struct vanished_jobs){ .oldest = 1 }, &new);
+	select_missing(&old, jobs, &new);
 	error = rehome_call(-1, &(struct ctm_home){
 		.op = CTM_HOME_VANISHED, .count = (__u32)new.count, .entries = (uintptr_t)new.entry,
 	});
-	for (size_t i = 0; !jobs && i < old.count; i++)
-		if (!old.entry[i].newest)
-			new.entry[new.count++] = old.entry[i];
-	if (jobs && jobs->oldest)
+	if (jobs->oldest)
 		temporary_each_input(has_jobs, add_name, &(struct listing){ .list = &new, .jobs = jobs });
 	if ((old.count || new.count) && memcmp(&old, &new, size_of(&new)))
 		error = store(&new) ?: error;

@@ -26,7 +26,7 @@ struct vanished_jobs {
 
 /**
  * vanished_update() - bring the list on disk and the module's up to date
- * @jobs: NULL if the caller has only made files again
+ * @jobs: the jobs that may miss files
  * @waiting: if not NULL, is called every second
  *
  * Context: needs root. A child does the work, because users can stall it.

@@ -155,7 +155,7 @@ static int by_user_and_age(const void *a, const void *b)
 	return (x->family > y->family) - (x->family < y->family);
 }
 
-/* Return the living processes of this home, in that order.  The caller frees them. */
+/* Return the living processes of this home, in that order, or NULL.  The caller frees them. */
 static struct ctm_entry *find_jobs(const struct config *config, size_t *count)
 {
 	struct ctm_entry *jobs = NULL;
@@ -171,8 +171,10 @@ static struct ctm_entry *find_jobs(const struct config *config, size_t *count)
 			.op = CTM_HOME_DESCRIBE, .serial = node_id(config), .count = room,
 			.entries = (uintptr_t)jobs,
 		};
-		if (!jobs || rehome_call(-1, &arg))
-			return jobs;
+		if (!jobs || rehome_call(-1, &arg)) {
+			free(jobs);
+			return NULL;
+		}
 	} while (arg.count == room);
 	for (size_t i = 0; i < arg.count; i++) {
 		home_use_owner(&jobs[i]);
@@ -201,31 +203,33 @@ static struct {
 	bool soon;		/* the timer is set to NAMES_SOON_MS */
 } names;
 
-static struct vanished_jobs find_job_range(const struct config *config)
+static int find_job_range(const struct config *config, struct vanished_jobs *range)
 {
-	struct vanished_jobs range = { 0 };
 	size_t count;
 	struct ctm_entry *jobs = find_jobs(config, &count);
 
+	*range = (struct vanished_jobs){ 0 };
+	if (!jobs)
+		return -EAGAIN;
 	for (size_t i = 0; i < count; i++) {
 		uint32_t number = CTM_GPID_SEQ(jobs[i].family);
 
 		if (CTM_GPID_NODE(jobs[i].family) != node_id(config))
 			continue;
-		range.oldest = !range.oldest || number < range.oldest ? number : range.oldest;
-		range.newest = number > range.newest ? number : range.newest;
-		if (range.user_count < VANISHED_USERS &&
-		    (!range.user_count || range.user[range.user_count - 1] != jobs[i].uid))
-			range.user[range.user_count++] = jobs[i].uid;
+		range->oldest = !range->oldest || number < range->oldest ? number : range->oldest;
+		range->newest = number > range->newest ? number : range->newest;
+		if (range->user_count < VANISHED_USERS &&
+		    (!range->user_count || range->user[range->user_count - 1] != jobs[i].uid))
+			range->user[range->user_count++] = jobs[i].uid;
 	}
 	free(jobs);
-	return range;
+	return 0;
 }
 
 static void update_names(const struct config *config)
 {
-	struct vanished_jobs range = find_job_range(config);
-	int error = vanished_update(&range, ask_for_time);
+	struct vanished_jobs range;
+	int error = find_job_range(config, &range) ?: vanished_update(&range, ask_for_time);
 
 	if (error)
 		log_warning("jobs may not be told of temporary files that a boot removes: %s",
@@ -241,7 +245,10 @@ static void look_at_names(struct timer *timer)
 		timer_set(timer, NAMES_SOON_MS);
 		return;
 	}
-	range = find_job_range(names.config);
+	if (find_job_range(names.config, &range)) {
+		timer_set(timer, NAMES_MS);
+		return;
+	}
 	names.child = fork();
 	if (!names.child) {
 		prctl(PR_SET_NAME, "continuum-temp");

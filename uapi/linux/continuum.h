@@ -1454,7 +1454,7 @@ struct ctm_pids {
  *   not have noticed, so the exit status 0 becomes that of SIGBUS.
  * - CTM_ADOPT_SAVED: it has a checkpoint, so its appends are recorded; see struct ctm_appends.
  * - CTM_ADOPT_USED_DISK, CTM_ADOPT_USED_LOOPBACK, CTM_ADOPT_FOREGROUND, CTM_ADOPT_FORKED: set by
- *   the module; see CTM_TIE_*.
+ *   the module; see CTM_TIE_*. The caller may set the first one in advance.
  * - CTM_ADOPT_REHOMED: only from CTM_IOC_LAND: its home is not the node that issued its GPID.
  *
  * The file becomes the keeper's file; see "Keeper and deputy files" below. Closing it ends the
@@ -2143,6 +2143,8 @@ struct ctm_protection {
 #define CTM_PROTECTION_IN_DIR		(1u << 0)	/* it has a directory in protect_dir */
 #define CTM_PROTECTION_IN_BLOCKS	(1u << 1)
 #define CTM_PROTECTION_FORKED		(1u << 2)	/* it has used CTM_IOC_DIST_FORK */
+#define CTM_PROTECTION_KILLED		(1u << 3)	/* a SIGKILL for it has passed its home */
+#define CTM_PROTECTION_MISSED		(1u << 4)	/* a checkpoint has a miss; see CTM_HOME_VANISHED */
 
 /**
  * struct ctm_entry - what a node must remember of one process across a reboot
@@ -3065,5 +3067,4 @@ static inline __u64 ctm_view_path_hash(const char *path)
 #define CTM_IOC_PROTECT		CTM_IOC(0x6c)
 #define CTM_IOC_INCREMENT	CTM_IOC(0x6d)
 
-#define CTM_PROTECTION_KILLED		(1u << 3)	/* a SIGKILL for it has passed its home */
 #endif /* _UAPI_LINUX_CONTINUUM_H */

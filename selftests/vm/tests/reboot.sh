@@ -226,18 +226,24 @@ test_reboot_unread_input() {
 
 # The list of names gets another boot id, so that kernels without a disk have their probes tested.
 test_reboot_missed_lookups() {
-	local name=/tmp/later.$count list=/var/lib/continuum/temporary.names call jobs=() status=0
+	local name=/tmp/later.$count list=/var/lib/continuum/temporary.names call right=() told=() status=0
 
-	step_dirs && as n1 sh -c 'echo 1 | tee $0 >$0.own' "$name" || return
-	for call in 'cat $0 | :' 'cd /usr; [ -e ../$0 ] || :' ': </tmp; [ -e $0.own ] || { :>$0.own; rm $0.own; }'; do
-		reads_later n1 "$call" && jobs+=("$GPID") || return
+	step_dirs && as n1 sh -c 'mkdir -p $0.d/sub && echo 1 | tee $0 $0.own $0.again $0.d/a $0.d/sub/b &&
+		ln -s $0 $1/link' "$name" "$DIR" || return
+	for call in 'cat $0 | :' 'cd /usr; [ -e ../$0 ] || :' "[ -e $DIR/link ] || :" 'echo $0.d/*'; do
+		reads_later n1 "$call" && told+=("$GPID") || return
 	done
-	poll 60 on n1 grep -qs "$name" $list &&
-		on n1 sh -c 'kill -KILL $(cat /run/continuum/continuumd.pid); flock $2 sh -c "rm $1 $1.own
-			printf 12345678 | dd of=$0 conv=notrunc status=none"' $list "$name" \
-			/run/continuum/temporary.names.lock || status=1
-	goes_up n1 && allow_step 2 && home_status 0 && GPID=${jobs[0]} ends_incomplete &&
-		GPID=${jobs[1]} ends_incomplete && return $status
+	for call in ': </tmp; [ -e $0.own ] || { :>$0.own; rm $0.own; }' 'cat $0.again $0.d/a' \
+		'[ ! -e /dev/shm/${0##*/} ]' 'unlink $0 || :'; do
+		reads_later n1 "$call" && right+=("$GPID") || return
+	done
+	reads_later n1 'echo $0.d/*' && told+=("$GPID") && poll 60 on n1 grep -qs "$name" $list &&
+		kill_daemon n1 && on n1 flock /run/continuum/temporary.names.lock sh -c 'rm -r $1 $1.own $1.again $1.d/sub
+			printf 12345678 | dd of=$0 conv=notrunc status=none' $list "$name" || status=1
+	goes_up n1 && as n1 sh -c 'echo 2 >$0.again' "$name" && move n2 && allow_step 2 || return
+	for GPID in "${right[@]}"; do home_status 0 || return; done
+	for GPID in "${told[@]}"; do ends_incomplete || return; done
+	return $status
 }
 
 # One job has the file open, and comes back late. Another one opens it and writes before that.
@@ -1538,7 +1544,7 @@ reboot_tests() {
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: an input in /tmp whose time does not show the job's read" test_reboot_input_read_before
 	add slow "reboot: an input in /tmp that is not read yet comes back, or is missed loudly" test_reboot_unread_input
-	add debug "reboot: open and stat miss a file of an earlier boot" test_reboot_missed_lookups
+	add debug "reboot: lookups and listings miss a file of an earlier boot" test_reboot_missed_lookups
 	add slow "reboot: another program appends to an open file in /tmp first" test_reboot_shared_log
 	add slow "reboot: the working directory is renamed after the boot" test_reboot_later_rename
 	add slow "reboot: temporary files with odd permissions" test_reboot_odd_modes

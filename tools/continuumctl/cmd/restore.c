@@ -525,6 +525,13 @@ static void forbid_success(struct ctm_rec_head *head, const char *why)
 	fprintf(stderr, "continuumctl: %s, so its exit status cannot be 0\n", why);
 }
 
+static bool has_missed_file(uint64_t gpid)
+{
+	struct ctm_entry entry;
+
+	return !home_describe(-1, gpid, &entry) && entry.protection.flags & CTM_PROTECTION_MISSED;
+}
+
 static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
 	if (r->started)
@@ -534,6 +541,8 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 			r->detach ? "/dev/null" : "this command's");
 	if (r->streams && r->saved.has_mark && r->changes.count < 0 && has_new_home(r->call.gpid))
 		forbid_success(head, "its new home does not know which files it has changed since the checkpoint");
+	if (r->streams && has_missed_file(r->call.gpid))
+		forbid_success(head, "it has missed a temporary file that a boot of its home removed");
 	if (!r->parked || !r->detach)
 		return;
 	/* A shell takes the failure of a read for the end of its input. */
