@@ -285,7 +285,19 @@ retire_searches_path() {
 		move n2 && ctl n1 drain --retire && allow_step 1 && home_status 0 n2 && retire_logs n2 | grep found
 }
 
+# A search on a new home would find the other "seq".
+retire_own_programs() {
+	local bin=/local/bin.$count
+
+	as n1 sh -c 'mkdir "$0" && ln -s /bin/true "$0/seq"' "$bin" &&
+		GPID=$(as n1 env PATH="$bin:/usr/bin" "$ctl" run -d --protect 1h /bin/sleep 900 2>"$work/said") &&
+		grep "needs the disk of its home n1 ($bin).* out of PATH" "$work/said" &&
+		fails ctl n1 drain --retire --check >"$work/said" && grep "^$GPID .*needs this node.* PATH" "$work/said" &&
+		as n1 "$ctl" kill -s KILL "$GPID" && home_status 137
+}
+
 retire_tests() {
+	add -     "retire: a job needs the programs in its PATH" retired retire_own_programs
 	add -     "retire: a search of PATH goes past the former home" retired retire_searches_path
 	add slow  "retire: holes in a log take no room" retired retire_sparse_logs
 	add slow  "retire: a log with stripes, and one that keeps growing" retired retire_hostile_logs

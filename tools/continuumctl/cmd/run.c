@@ -474,6 +474,7 @@ int command_run(int argc, char **argv)
 		return status;
 	/* make removes a half-written target only if a signal has killed its child. */
 	opts.dies_alike = is_run_by_make();
+	opts.needs_disk = opts.detach && !opts.host_fs && home_need_programs();
 	if (opts.protect_ms)
 		home_need_tell(argv + optind, opts.host_fs, opts.detach);
 	if (opts.protect_ms && !opts.detach)

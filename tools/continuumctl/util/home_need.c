@@ -3,6 +3,7 @@
  * Looks at the working directory, the program, the arguments and the standard streams of a job that
  * is about to start. What it opens later is not known yet; common/rehome.c has the real test.
  */
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,10 +16,27 @@
 #include "lib/text.h"
 #include "view/mounts.h"
 
-static char trees[16 * VIEW_TEXT_MAX];
+static const struct config *get_config(void)
+{
+	static struct config config;
+	static int error = 1;
+	char unused[PATH_MAX];
+
+	if (error > 0)
+		error = config_in_force(CONFIG_FILE, &config, unused, sizeof(unused)) ? -1 : 0;
+	return error ? NULL : &config;
+}
 
 static bool is_own(const char *name, char path[PATH_MAX])
 {
+	static char trees[16 * VIEW_TEXT_MAX];
+	static bool described;
+
+	if (!described) {
+		strcpy(local_paths, get_config() ? get_config()->local_paths : "");
+		mounts_describe(trees, sizeof(trees));
+	}
+	described = true;
 	return realpath(name, path) && !estate_has(trees, path);
 }
 
@@ -37,18 +55,37 @@ static bool names_own(const char *argument, char path[PATH_MAX])
 	return is_own(directory, path);
 }
 
-static bool runs_own(const char *program, char path[PATH_MAX])
+static bool has_entries(const char *directory)
 {
-	const char *at = strchr(program, '/') ? NULL : getenv("PATH");
+	DIR *list = opendir(directory);
+	const struct dirent *e = NULL;
+
+	while (list && (e = readdir(list)) && e->d_name[0] == '.')
+		;
+	if (list)
+		closedir(list);
+	return e;
+}
+
+/* Every program maps the C library, so /usr needs no look. */
+static bool searches_own(char path[PATH_MAX])
+{
+	const char *at = getenv("PATH");
 	char name[PATH_MAX];
 
 	for (size_t length; at && *at; at += length + !!at[length]) {
 		length = strcspn(at, ":");
-		snprintf(name, sizeof(name), "%.*s/%s", (int)length, at, program);
-		if (!access(name, X_OK))
-			return is_own(name, path);
+		snprintf(name, sizeof(name), "%.*s", (int)length, at);
+		if (name[0] == '/' && realpath(name, path) && !path_is_within(path, "/usr") &&
+		    has_entries(path) && is_own(name, path))
+			return true;
 	}
 	return false;
+}
+
+bool home_need_programs(void)
+{
+	return searches_own((char[PATH_MAX]){ 0 });
 }
 
 static bool find_own(char **command, bool host_fs, char path[PATH_MAX])
@@ -63,7 +100,7 @@ static bool find_own(char **command, bool host_fs, char path[PATH_MAX])
 	}
 	if (host_fs)
 		return false;
-	if (is_own(".", path) || runs_own(command[0], path))
+	if (is_own(".", path))
 		return true;
 	while (*command && !names_own(*command, path))
 		command++;
@@ -72,33 +109,35 @@ static bool find_own(char **command, bool host_fs, char path[PATH_MAX])
 
 void home_need_tell(char **command, bool host_fs, bool detached)
 {
-	static struct config config;
+	const struct config *config = get_config();
+	const char *remedy = "use a shared file system";
 	char path[PATH_MAX];
 
-	if (config_in_force(CONFIG_FILE, &config, path, sizeof(path)))
+	if (!config)
 		return;
 	/* Without an arbiter, no job gets another home after a crash. */
-	if (config.arbiter_count && (!detached || !config.protect_dir[0])) {
-		fprintf(stderr, "continuumctl: the job needs its home %s, because %s\n", config.name,
+	if (config->arbiter_count && (!detached || !config->protect_dir[0])) {
+		fprintf(stderr, "continuumctl: the job needs its home %s, because %s\n", config->name,
 			detached ? "that node has no protect_dir; it waits if that node is down" :
 				   "it runs in the foreground; use -d to let it outlive that node");
 		return;
 	}
 	if (!detached)
 		return;
-	if (!geteuid() && !config.allow_root) {
+	if (!geteuid() && !config->allow_root) {
 		fprintf(stderr,
 			"continuumctl: a job of root stays on %s (allow_root), so it waits if that node is down; run it as another user to avoid this\n",
-			config.name);
+			config->name);
 		return;
 	}
-	strcpy(local_paths, config.local_paths);
-	mounts_describe(trees, sizeof(trees));
-	if (!find_own(command, host_fs, path))
-		return;
+	if (!find_own(command, host_fs, path)) {
+		if (host_fs || !searches_own(path))
+			return;
+		remedy = "take that directory out of PATH";
+	}
 	text_clean(path);
 	fprintf(stderr,
 		"continuumctl: the job needs the disk of its home %s (%s), so it waits if that node is down; %s to avoid this\n",
-		config.name, path, path_is_within(path, "/usr") ?
-		"root can set local_paths = /usr" : "use a shared file system");
+		config->name, path,
+		path_is_within(path, "/usr") ? "root can set local_paths = /usr" : remedy);
 }

@@ -1,11 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Tells the user of "run --protect" that the job cannot do without its home.
+ * Finds out at its start that a job cannot do without its home.
  */
 #ifndef CONTINUUMCTL_HOME_NEED_H
 #define CONTINUUMCTL_HOME_NEED_H
 
 #include <stdbool.h>
+
+/**
+ * home_need_programs() - does PATH have a directory with programs on this node's own disk?
+ *
+ * On another home, a search would go past it without an error, and might find another program.
+ *
+ * Return: true if so.
+ */
+bool home_need_programs(void);
 
 /**
  * home_need_tell() - print a note if a job will need this node from the start

@@ -257,7 +257,8 @@ int start_request_build(struct start_request *req, const struct run_options *opt
 		return result;
 	start->size = sizeof(*start);
 	start->flags = (opts->pin ? CTM_ADOPT_PIN : 0) | (opts->linger ? CTM_ADOPT_LINGER : 0) |
-		       (opts->host_fs ? 0 : CTM_ADOPT_HOMEFS);
+		       (opts->host_fs ? 0 : CTM_ADOPT_HOMEFS) |
+		       (opts->needs_disk ? CTM_ADOPT_USED_DISK : 0);
 	start->ttl = opts->ttl;
 	start->flags |= CTM_ADOPT_CPU_OF(opts->cpu_level);
 	start->lease_ms = opts->lease_ms;

@@ -18,6 +18,7 @@ struct run_options {
 	const char *to;		/* node on which the command starts, or NULL */
 	bool queue;		/* wait for a free CPU first */
 	bool pin, linger, host_fs, detach, json;
+	bool needs_disk;	/* it may use its home's own disk, although it has not yet */
 	bool dies_alike;	/* as in struct deputy */
 	uint32_t ttl, lease_ms;	/* 0: the default */
 	uint32_t protect_ms;	/* 0: it is not protected */
