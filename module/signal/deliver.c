@@ -48,6 +48,7 @@
 #define CONTROL_USER	64		/* of these, per sender */
 #define DIRECT_HOPS	3u		/* origin, home, host, and a new host after a migration */
 #define DEFAULT_MS	10000u
+#define KILL_ECHO	(10 * HZ)	/* the copies of a signal arrive within DEFAULT_MS */
 #define OWED_S		(24 * 3600)	/* how long a SIGKILL is repeated */
 #define OWED_PAUSE_MS	1000		/* between its attempts */
 #define FREEZE_MS	8000u		/* short enough to answer before the sender gives up */
@@ -840,6 +841,14 @@ static void forbid_restart(struct ctm_process *p, const struct ctm_sig *s)
 		save_entry(p);
 }
 
+/* This signal, or an earlier copy of it, has ended the process by preventing its restart. */
+static bool has_prevented_restart(const struct ctm_process *p, const struct ctm_sig *s)
+{
+	return is_fatal(s) && may_end(p, s) && p->exit.end == CTM_END_HOST_LOST &&
+	       READ_ONCE(p->protection.flags) & CTM_PROTECTION_KILLED &&
+	       time_before(jiffies, p->ended_at + KILL_ECHO);
+}
+
 static void handle_signal(const struct ctm_sig *s, u32 from)
 {
 	struct ctm_process *p = ctm_process_find(s->gpid);
@@ -858,6 +867,8 @@ static void handle_signal(const struct ctm_sig *s, u32 from)
 	} else if (p) {
 		forbid_restart(p, s);
 		o = locate_process(p, &host, &epoch);
+		if (o == CTM_SIG_GONE && has_prevented_restart(p, s))
+			o = CTM_SIG_DELIVERED;
 	} else if (ctm_home_of(s->gpid) == ctm_node_id()) {
 		o = unknown_at_home(s->gpid);
 	}

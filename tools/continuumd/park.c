@@ -716,7 +716,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return 0;
 	}
-	log_error("process %s cannot be saved to disk, and runs on.  %s", name, reason);
+	log_error("process %s cannot be saved to disk%s%s", name, reason[0] ? ": " : "", reason);
 	unlink(image_path(p->gpid, "", path));
 	unlink(image_path(p->gpid, SUSPENDED, path));
 	unlink(image_path(p->gpid, FILES, path));

@@ -403,6 +403,13 @@ static bool resume_cut(struct appended *f)
 	return !error;
 }
 
+/* A new home has only a copy of the job's log, which ends at about the checkpoint. */
+static bool is_copy_of_log(const struct appended *f)
+{
+	return f->entry[0]->ino != f->st.stx_ino &&
+	       !strcmp(f->base, continuum_gpid_print(f->gpid, (char[CONTINUUM_GPID_MAX]){ 0 }));
+}
+
 static void undo_file(struct appended *f)
 {
 	bool changed = false, alone;
@@ -422,7 +429,7 @@ static void undo_file(struct appended *f)
 	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
 	if (!saved_fault_check(statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS,
 				     &f->st), f->name) &&
-	    S_ISREG(f->st.stx_mode) && resume_cut(f)) {
+	    S_ISREG(f->st.stx_mode) && !is_copy_of_log(f) && resume_cut(f)) {
 		f->error = was_replaced(f) ? -ESTALE : 0;
 		if (f->error)
 			fail(-ESTALE, SAVED_REPLACED, f->name);
