@@ -4,6 +4,7 @@
  * is about to start. What it opens later is not known yet; common/rehome.c has the real test.
  */
 #include <dirent.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,6 +68,14 @@ static bool has_entries(const char *directory)
 	return e;
 }
 
+/* A build tree or /opt/continuum is in PATH for the sake of this command, not for the job. */
+static bool is_ours(const char *directory)
+{
+	char self[PATH_MAX];
+
+	return realpath("/proc/self/exe", self) && !strcmp(dirname(self), directory);
+}
+
 /* Every program maps the C library, so /usr needs no look. */
 static bool searches_own(char path[PATH_MAX])
 {
@@ -77,7 +86,7 @@ static bool searches_own(char path[PATH_MAX])
 		length = strcspn(at, ":");
 		snprintf(name, sizeof(name), "%.*s", (int)length, at);
 		if (name[0] == '/' && realpath(name, path) && !path_is_within(path, "/usr") &&
-		    has_entries(path) && is_own(name, path))
+		    !is_ours(path) && has_entries(path) && is_own(name, path))
 			return true;
 	}
 	return false;
