@@ -96,21 +96,25 @@ static void note_needed(struct ctm_process *p, const struct dentry *name)
 }
 
 static void note_file(struct ctm_process *p, const struct dentry *name, const struct inode *inode,
-		      const struct path *path)
+		      const struct path *path, bool anew)
 {
 	if (!is_on_first_home(p, inode))
 		return;
 	if (is_temporary(name)) {
 		ctm_temporary_add(p, inode);
-		ctm_vanished_note_made(p, name);
+		ctm_vanished_note_made(p, name, anew);
 	}
 	if (ctm_fs_disk(inode->i_sb) && !S_ISSOCK(inode->i_mode))
 		ctm_temporary_add_lasting(p, inode, path);
 }
 
+/* For open(2), ctm_home_disk_open() follows, and has the flags. */
 void ctm_home_disk_name(struct ctm_process *p, const struct dentry *name, const struct inode *inode)
 {
-	note_file(p, name, inode, NULL);
+	u32 call = task_pt_regs(current)->orig_ax;
+
+	note_file(p, name, inode, NULL,
+		  call != __NR_open && call != __NR_openat && call != __NR_openat2);
 }
 
 /* ctm_home_disk_name() gets no mount, and so no path. */
@@ -123,15 +127,35 @@ void ctm_home_disk_mkdir(struct ctm_process *p, const struct path *parent, struc
 		ctm_temporary_add_place(p, &(struct path){ .mnt = parent->mnt, .dentry = name });
 }
 
+/* Only root can give a file this name in log_dir. */
+static bool is_log(const struct ctm_process *p, const struct file *f)
+{
+	char name[CTM_GPID_TEXT + 1], log[CTM_GPID_TEXT];
+	const struct inode *dir;
+	bool roots;
+
+	rcu_read_lock();
+	dir = d_inode_rcu(READ_ONCE(f->f_path.dentry->d_parent));
+	roots = dir && uid_eq(dir->i_uid, GLOBAL_ROOT_UID) && !(dir->i_mode & 0022);
+	rcu_read_unlock();
+	if (!roots || !(f->f_flags & O_APPEND))
+		return false;
+	snprintf(name, sizeof(name), "%pD", f);
+	ctm_gpid_text(p->gpid, log);
+	return !strcmp(name, log);
+}
+
 void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 {
 	const struct inode *inode = file_inode(f);
 
+	if (READ_ONCE(p->arriving) && is_log(p, f))	/* a restore opens it by its path */
+		return;
 	if ((S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) && is_homes(p, inode->i_sb) &&
 	    (f->f_mode & FMODE_WRITE || !is_system_file(f)))
 		note_use(p, f->f_mode & FMODE_WRITE);
 	if (S_ISREG(inode->i_mode) && f->f_mode & FMODE_WRITE)
-		note_file(p, f->f_path.dentry, inode, &f->f_path);
+		note_file(p, f->f_path.dentry, inode, &f->f_path, f->f_flags & (O_TRUNC | O_EXCL));
 	else
 		note_needed(p, f->f_path.dentry);
 }
@@ -203,26 +227,6 @@ void ctm_home_disk_link(struct ctm_process *p, const struct inode *link)
 			    ctm_gpid_string(p->gpid));
 }
 
-struct heritage {
-	struct ctm_process *p;
-	char log[CTM_GPID_TEXT];
-};
-
-/* Only root can give a file this name in log_dir. */
-static bool is_log(const struct heritage *h, struct file *f)
-{
-	char name[CTM_GPID_TEXT + 1];
-	const struct inode *dir;
-	bool roots;
-
-	rcu_read_lock();
-	dir = d_inode_rcu(READ_ONCE(f->f_path.dentry->d_parent));
-	roots = dir && uid_eq(dir->i_uid, GLOBAL_ROOT_UID) && !(dir->i_mode & 0022);
-	rcu_read_unlock();
-	snprintf(name, sizeof(name), "%pD", f);
-	return roots && f->f_flags & O_APPEND && !strcmp(name, h->log);
-}
-
 static int take_written(const void *result, struct file *f, unsigned int fd)
 {
 	if (!(f->f_mode & FMODE_WRITE))
@@ -232,15 +236,15 @@ static int take_written(const void *result, struct file *f, unsigned int fd)
 }
 
 /* The process's lock must not be taken under that of the descriptor table. */
-static void note_inherited(const struct heritage *h)
+static void note_inherited(struct ctm_process *p)
 {
 	struct file *f;
 	int next = 0;
 
 	while (!fatal_signal_pending(current) &&
 	       (next = iterate_fd(current->files, next, take_written, &f))) {
-		if (!is_log(h, f))
-			ctm_home_disk_open(h->p, f);
+		if (!is_log(p, f))
+			ctm_home_disk_open(p, f);
 		fput(f);
 		cond_resched();
 	}
@@ -248,7 +252,6 @@ static void note_inherited(const struct heritage *h)
 
 void ctm_home_disk_exec(struct ctm_process *p)
 {
-	struct heritage h = { .p = p };
 	struct path cwd;
 
 	get_fs_pwd(current->fs, &cwd);
@@ -256,8 +259,7 @@ void ctm_home_disk_exec(struct ctm_process *p)
 	path_put(&cwd);
 	if (!ctm_process_is_home(p) || !READ_ONCE(p->synced))
 		return;
-	ctm_gpid_text(p->gpid, h.log);
-	note_inherited(&h);
+	note_inherited(p);
 	if (ctm_home_calls_caught())
 		return;
 	note_use(p, true);

@@ -159,11 +159,12 @@ static bool is_within(const char *path, const char *top)
 	return len && (!path[len] || path[len] == '/');
 }
 
+/* /tmp itself always has files of other users. */
 static bool is_listed_in(const struct entry *e, const char *dir, const struct ctm_process *p)
 {
 	size_t len = strlen(dir);
 
-	return e->file.flags & CTM_VANISHED_LISTED && e->file.uid == READ_ONCE(p->uid) &&
+	return e->file.flags & CTM_VANISHED_LISTED && (len || e->file.uid == READ_ONCE(p->uid)) &&
 	       !strncmp(e->below, dir, len) && strrchr(e->below, '/') == e->below + len;
 }
 
@@ -187,7 +188,7 @@ out:
 	rcu_read_unlock();
 }
 
-void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name)
+void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name, bool anew)
 {
 	const struct entry *e;
 	struct place at;
@@ -197,7 +198,8 @@ void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name)
 		goto out;
 	spin_lock(&lock);
 	for (e = entries; e < entries + entry_count; e++)
-		if (has_top(e, &at) && can_miss(p, &e->file) && !strcmp(at.below, e->below))
+		if (has_top(e, &at) && can_miss(p, &e->file) && !strcmp(at.below, e->below) &&
+		    (anew || !(e->file.flags & CTM_VANISHED_LISTED)))
 			add_note(p, &e->file, true);
 	spin_unlock(&lock);
 out:

@@ -4,7 +4,7 @@
  *
  * Nothing tells in advance which files of other programs a job is going to read. A job that has
  * outlived the boot and then misses one may take a wrong turn, so it must not end with status 0.
- * That does not hold if it makes a new file of that name. See CTM_HOME_VANISHED.
+ * That does not hold if it replaces the file. See CTM_HOME_VANISHED.
  *
  * The functions that take notes do not sleep. They take any process of a family.
  */
@@ -37,8 +37,13 @@ bool ctm_vanished_concerns(const struct ctm_process *p);
  */
 void ctm_vanished_note_miss(struct ctm_process *p, const struct dentry *dir, const char *name);
 
-/* @p has made or written the file @name, and no longer misses the one that it replaces. */
-void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name);
+/**
+ * ctm_vanished_note_made() - record that a process has made a file in place of a missing one
+ * @p: the process
+ * @name: the new file
+ * @anew: the call would have replaced the old contents. Otherwise @p still misses those.
+ */
+void ctm_vanished_note_made(struct ctm_process *p, const struct dentry *name, bool anew);
 
 /* Does the family whose first process is @p miss a file? */
 bool ctm_vanished_is_missed(const struct ctm_process *p);

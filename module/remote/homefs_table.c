@@ -358,8 +358,6 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 		ctm_temporary_add_lasting(t->member, file_inode(f),
 					  ctm_temporary_is_subtree(t->member, f->f_path.dentry) ?
 					  NULL : &f->f_path);
-	if (!test && !arg->type)
-		ctm_vanished_note_made(t->member, f->f_path.dentry);
 	fput(f);
 	return 0;
 }
@@ -377,7 +375,10 @@ static int call_missed(struct table *t, const struct ctm_homefs *arg)
 	dir = fget_raw(arg->fd);
 	if (!dir)
 		return -EBADF;
-	ctm_vanished_note_miss(t->member, dir->f_path.dentry, arg->start ? name : NULL);
+	if (arg->type)
+		ctm_vanished_note_made(t->member, dir->f_path.dentry, arg->type == CTM_MISSED_REPLACED);
+	else
+		ctm_vanished_note_miss(t->member, dir->f_path.dentry, arg->start ? name : NULL);
 	fput(dir);
 	return 0;
 }

@@ -75,14 +75,27 @@ static mode_t safe_mode(const char *path, const struct stat *st)
 	       st->st_mode & ~(mode_t)(S_IRWXG | S_IRWXO) : st->st_mode;
 }
 
+/* Is this a directory of root in a public one? continuumd makes such a nest again after a boot. */
+static bool is_nest(const char *path, const struct stat *st)
+{
+	char directory[PATH_MAX];
+	struct stat above;
+
+	return !st->st_uid && geteuid() && !(st->st_mode & (S_IWGRP | S_IWOTH)) &&
+	       ancestor(path, 1, directory) && !lstat(directory, &above) &&
+	       (above.st_mode & PUBLIC) == PUBLIC;
+}
+
 /* With @anywhere, the caller checks the directories above the noted ones before it restores. */
-static bool note_parents(struct kept_file *copy, bool anywhere)
+static bool note_parents(struct kept_file *copy, bool is_directory, bool anywhere)
 {
 	char directory[PATH_MAX];
 	struct stat st;
 
 	while (ancestor(copy->path, copy->depth + 1, directory) && !lstat(directory, &st)) {
 		if ((st.st_mode & PUBLIC) == PUBLIC && outlasts_boot(directory, &st))
+			return true;
+		if ((copy->depth || is_directory) && is_nest(directory, &st))
 			return true;
 		if (anywhere && (copy->depth == KEPT_PARENTS || (!st.st_uid && geteuid())))
 			return true;
@@ -169,8 +182,8 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 	if (trusted_may_be_forged(fd) || fstat(fd, &st) || st.st_uid != geteuid() ||
 	    (!S_ISDIR(st.st_mode) && !st.st_nlink) || S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode) ||
 	    !(kept_file_path(fd, copy->path) || anywhere) || copy->path[0] != '/' ||
-	    !kept_file_find_name(&st, copy->path) || !note_parents(copy, anywhere) ||
-	    kept_attributes_save(copy->path) < 0)
+	    !kept_file_find_name(&st, copy->path) ||
+	    !note_parents(copy, S_ISDIR(st.st_mode), anywhere) || kept_attributes_save(copy->path) < 0)
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	if (!S_ISLNK(st.st_mode))

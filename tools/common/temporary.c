@@ -61,6 +61,7 @@ struct search {
 	unsigned int place_count;
 	enum { PASS_OWN, PASS_RECENT, PASS_PLACES, PASS_TREES, PASS_UNSURE, PASS_REST, PASSES } pass;
 	time_t started;
+	bool in_nest;			/* see temporary_is_nest() */
 	struct temporary_limits left;
 	void *linked;			/* a tree of struct linked; NULL until one is needed */
 	void (*each)(const char *path, enum temporary_fate fate, void *data);
@@ -274,6 +275,9 @@ static void search_by_age(struct search *s)
 			search_roots(s);
 }
 
+static bool visit_tree_to_save(struct search *s, int directory, const char *name,
+			       const struct stat *st, unsigned int depth, bool all);
+
 /* A search without a callback only counts names. */
 static bool has_all_names(struct search *s, const struct stat *st)
 {
@@ -282,6 +286,9 @@ static bool has_all_names(struct search *s, const struct stat *st)
 	if (!s->linked) {
 		count = *s;
 		count.each = NULL;
+		count.visit = visit_tree_to_save;
+		count.in_nest = false;
+		count.left.rest_bytes = UINT64_MAX;
 		search_by_age(&count);
 		s->linked = count.linked;
 	}
@@ -399,8 +406,7 @@ static bool is_lock(const char *path)
 
 static bool may_be_input(const char *path, const struct stat *st)
 {
-	return (S_ISDIR(st->st_mode) || S_ISLNK(st->st_mode) || (S_ISREG(st->st_mode) && st->st_size)) &&
-	       !is_lock(path);
+	return (S_ISDIR(st->st_mode) || S_ISLNK(st->st_mode) || S_ISREG(st->st_mode)) && !is_lock(path);
 }
 
 /* Take the entry from s->left, and end the search unless it can surely be saved. */
@@ -413,15 +419,16 @@ static bool visit_to_measure(struct search *s, int directory, const char *name, 
 	s->ended = st->st_uid != s->uid || depth > CTM_KEPT_DEPTH || !s->left.files ||
 		   size > s->left.file_bytes || bytes > s->left.bytes || bytes > s->left.rest_bytes ||
 		   (s->left.own_first && st->st_ctime >= s->started) ||
-		   !(can_search(s, st) || S_ISLNK(st->st_mode) ||
-		     (S_ISREG(st->st_mode) && st->st_nlink == 1 && st->st_mode & S_IRUSR)) ||
+		   !can_be_copied(s, st) || (S_ISREG(st->st_mode) && !(st->st_mode & S_IRUSR)) ||
 		   kept_attributes_count(s->path) < 0;
 	if (s->ended)
 		return false;
 	s->left.files--;
 	s->left.bytes -= bytes;
 	s->left.rest_bytes -= bytes;
-	return !S_ISDIR(st->st_mode) || search_directory(s, directory, name, depth + 1, all);
+	if (S_ISDIR(st->st_mode))
+		search_directory(s, directory, name, depth + 1, all);
+	return !s->ended;
 }
 
 static bool is_taken_by(struct search *s, int pass, int directory, const char *name,
@@ -439,13 +446,15 @@ static bool is_taken_by(struct search *s, int pass, int directory, const char *n
 /* The job has not used the tree, but may do so later. */
 static bool takes_as_rest(struct search *s, int directory, const char *name, const struct stat *st)
 {
-	static struct search trial;
+	struct search trial = *s;
+	bool fits;
 
-	trial = *s;
+	if (!may_be_input(s->path, st))
+		return false;
 	trial.visit = visit_to_measure;
-	if (!s->anchored || !may_be_input(s->path, st) ||
-	    !visit_to_measure(&trial, directory, name, st, 0, false) || trial.ended ||
-	    is_taken_by(s, s->left.unsure ? PASS_UNSURE : PASS_TREES, directory, name, st))
+	fits = !s->each || (s->anchored && visit_to_measure(&trial, directory, name, st, 0, false));
+	s->linked = trial.linked;
+	if (!fits || is_taken_by(s, s->left.unsure ? PASS_UNSURE : PASS_TREES, directory, name, st))
 		return false;
 	s->left.rest_bytes = trial.left.rest_bytes;
 	return true;
@@ -530,6 +539,32 @@ void temporary_note_rest(const char *path, unsigned int depth)
 	return_to_fsuid((uid_t)user);
 }
 
+bool temporary_is_nest(const struct stat *st)
+{
+	return S_ISDIR(st->st_mode) && !st->st_uid && st->st_mode & S_IXOTH &&
+	       (st->st_mode & S_ISVTX || !(st->st_mode & (S_IWGRP | S_IWOTH)));
+}
+
+/* The user's entries there count as top entries. libpam-tmpdir names them by the uid. */
+static void search_nest(struct search *s, int directory, const char *name, const struct stat *st)
+{
+	size_t length = strlen(s->path);
+	char below[NAME_MAX + 16];
+	struct stat own;
+
+	s->in_nest = true;
+	snprintf(below, sizeof(below), "%s/%u", name, s->uid);
+	if (st->st_mode & S_IROTH) {
+		search_directory(s, directory, name, 0, false);
+	} else if (!fstatat(directory, below, &own, AT_SYMLINK_NOFOLLOW) && own.st_dev == s->device &&
+		   length + 16 < sizeof(s->path)) {
+		strcat(s->path, below + strlen(name));
+		s->visit(s, directory, below, &own, 0, false);
+		s->path[length] = '\0';
+	}
+	s->in_nest = false;
+}
+
 /* A tree that was only made again has new times, and would take the room of those in use. */
 static bool visit_tree_to_save(struct search *s, int directory, const char *name,
 			       const struct stat *st, unsigned int depth, bool all)
@@ -538,6 +573,8 @@ static bool visit_tree_to_save(struct search *s, int directory, const char *name
 	struct stat mark;
 	bool found;
 
+	if (!depth && s->uid && !s->in_nest && temporary_is_nest(st))
+		search_nest(s, directory, name, st);
 	if (!depth && st->st_uid == s->uid && !stat(rest_path(st, (char[80]){ 0 }), &mark)) {
 		s->since = MAX(since, mark.st_mtime + 1);
 		s->started = MAX(started, mark.st_mtime + 1);
@@ -566,32 +603,38 @@ void temporary_each(const struct ctm_entry *job, const struct temporary_limits *
 	free(s.places);
 }
 
-/* Return true if the entry is a file with data, or may have one below it. */
+/*
+ * Return true if the entry is a file with data, or may have one below it. Without @all, an entry
+ * below the top lies in a nest.
+ */
 static bool visit_input(struct search *s, int directory, const char *name, const struct stat *st,
 			unsigned int depth, bool all)
 {
-	bool has_data = true;
+	bool enters = all || s->enters(st->st_uid, s->data);
+	bool has_data = !S_ISREG(st->st_mode) || st->st_size;
 
-	if (depth && !s->visits)
+	if (depth && !(enters ? s->visits : st->st_mode & (S_IRGRP | S_IROTH)))
 		return true;
-	s->visits -= !!depth;
+	s->visits -= depth && enters;
 	if (!may_be_input(s->path, st))
 		return false;
-	if (S_ISDIR(st->st_mode) && s->visits && s->enters(st->st_uid, s->data))
-		has_data = search_directory(s, directory, name, depth + 1, all);
-	if (!depth || has_data)
-		s->each_input(s->path, st, depth, has_data, s->data);
+	if (S_ISDIR(st->st_mode) && s->visits && (enters || (!depth && temporary_is_nest(st))))
+		has_data = search_directory(s, directory, name, depth + 1, enters);
+	s->each_input(s->path, st, depth, has_data, s->data);
 	return has_data;
 }
 
-void temporary_each_input(bool (*enters)(uid_t uid, void *data),
+bool temporary_each_input(bool (*enters)(uid_t uid, void *data),
 			  void (*each)(const char *path, const struct stat *st, unsigned int depth,
 				       bool has_data, void *data), void *data)
 {
-	search_roots(&(struct search){
+	struct search s = {
 		.root_mode = PUBLIC, .visit = visit_input, .visits = VISITS_MAX, .enters = enters,
 		.each_input = each, .data = data,
-	});
+	};
+
+	search_roots(&s);
+	return s.visits;
 }
 
 /* ---- a job's own files ---- */

@@ -114,13 +114,22 @@ void temporary_each(const struct ctm_entry *job, const struct temporary_limits *
 /* A TEMPORARY_REST file was made again, @depth directories deep in its tree. That is no use of it. */
 void temporary_note_rest(const char *path, unsigned int depth);
 
+/*
+ * A nest is a directory of root in /tmp in which users have their own entries, such as /tmp/user.
+ * Those are saved like the entries of /tmp itself, and vanished_make_nests() makes it again.
+ */
+bool temporary_is_nest(const struct stat *st);
+
 /**
  * temporary_each_input() - find the entries of /tmp and of each public tmpfs that a job may read
  * @enters: tells whether the trees of a user are searched too, for their files
- * @each: is called for each. @depth is 0 for a top entry; @has_data is false for a tree without files.
+ * @each: is called for each, and for a directory after its entries. @depth is 0 for a top entry.
+ *        @has_data is false for an empty file, and for a tree that has only those.
  * @data: passed to both
+ *
+ * Return: false if the trees have too many entries, so that some were left out.
  */
-void temporary_each_input(bool (*enters)(uid_t uid, void *data),
+bool temporary_each_input(bool (*enters)(uid_t uid, void *data),
 			  void (*each)(const char *path, const struct stat *st, unsigned int depth,
 				       bool has_data, void *data), void *data);
 

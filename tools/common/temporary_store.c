@@ -28,6 +28,7 @@
 #include "io.h"
 #include "kept_writer.h"
 #include "temporary_store.h"
+#include "vanished.h"
 
 #define PROTECTED_DIR	STATE_DIR "/protected"
 #define SHARES		".shares"	/* suffix of a mark: see temporary_is_sharing() */
@@ -388,6 +389,10 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 		wanted = !is_wanted || copy.mode & KEPT_LINKED ||
 			 is_wanted(copy.path, !(copy.mode & KEPT_LOST));
 		rest = copy.mode & KEPT_REST;
+		/* Other jobs would take the state of a checkpoint for the last one. */
+		if (rest && revived && !S_ISFIFO(copy.mode) && !S_ISSOCK(copy.mode) &&
+		    vanished_is_outdated(copy.path, timespec_ns(copy.times[1])))
+			continue;
 		/* All jobs do this at once, so the older copy is looked for afterwards. */
 		do
 			back = !wanted || is_back(&copy, fd, table, rest ? &(int){ 0 } : &shortage);
@@ -755,6 +760,7 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 	user = getpwuid(head.uid);
 	if (user && getgrouplist(user->pw_name, head.gid, groups, &count) > 0)
 		copier.group_count = (size_t)count;
+	vanished_load();
 	error = work_as(&copier, read_files, w, job->gpid);
 	memcpy(revived, &w->revived, (size_t)((char *)&w->revived.file[w->revived.count] -
 					      (char *)&w->revived));

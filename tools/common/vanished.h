@@ -8,6 +8,7 @@
 #ifndef COMMON_VANISHED_H
 #define COMMON_VANISHED_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define VANISHED_USERS	64
@@ -33,5 +34,19 @@ struct vanished_jobs {
  * Return: 0, -ETIMEDOUT after 20 s, or another -errno.
  */
 int vanished_update(const struct vanished_jobs *jobs, void (*waiting)(void));
+
+/**
+ * vanished_make_nests() - make the listed nests again, with the users' directories in them
+ *
+ * Context: needs root. Call it after a boot, before the stores are read and the list is updated.
+ * Return: as for vanished_update().
+ */
+int vanished_make_nests(void);
+
+/* Read the list for the next function. This needs root. */
+void vanished_load(void);
+
+/* Was the file at @path, whose copy has this mtime, changed or removed before the boot? */
+bool vanished_is_outdated(const char *path, int64_t modified_ns);
 
 #endif /* COMMON_VANISHED_H */

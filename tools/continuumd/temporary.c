@@ -548,6 +548,8 @@ static void restore_stores(bool remove)
 	clock_gettime(CLOCK_REALTIME_COARSE, &times[0]);
 	read_full(mark, &done, sizeof(done));
 	close(mark);
+	if ((done != mounts || soft_reboot) && vanished_make_nests())
+		log_warning("root's directories in /tmp cannot be made again");
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
 		any |= (done != mounts || soft_reboot) && restore_store(&complete);

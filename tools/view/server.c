@@ -149,13 +149,14 @@ static void note_changes(const void *reply)
 
 	switch (opcode) {
 	case FUSE_CREATE:	/* a sync of the new file writes its name too */
-		sync_note_written(node_of(entry->nodeid));
+		sync_note_made(node_of(entry->nodeid),
+			       ((const struct fuse_create_in *)argument)->flags & (O_TRUNC | O_EXCL));
 		sync_note_change(node_of(entry->nodeid));
 		return;
 	case FUSE_OPEN:
 		if (!(((const struct fuse_open_in *)argument)->flags & O_TRUNC))
 			return;
-		sync_note_written(node_of(request->nodeid));
+		sync_note_made(node_of(request->nodeid), true);
 		break;
 	case FUSE_SETATTR:
 		if (((const struct fuse_setattr_in *)argument)->valid & FATTR_SIZE)
@@ -169,7 +170,7 @@ static void note_changes(const void *reply)
 		sync_note_change(node_of(((const struct fuse_rename_in *)argument)->newdir));
 		break;
 	case FUSE_MKNOD: case FUSE_MKDIR: case FUSE_SYMLINK: case FUSE_LINK:
-		sync_note_written(node_of(entry->nodeid));
+		sync_note_made(node_of(entry->nodeid), true);
 		break;
 	case FUSE_UNLINK: case FUSE_RMDIR: case FUSE_SETXATTR: case FUSE_REMOVEXATTR:
 		break;

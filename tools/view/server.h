@@ -410,6 +410,8 @@ void sync_note_written(struct node *node);
 void sync_note_renamed(int directory, const char *name);
 /* The job has looked up a node, and may depend on its user's temporary files from now on. */
 void sync_note_found(struct node *node);
+/* It has made @node; with @anew by a call that would not have kept old contents. */
+void sync_note_made(struct node *node, bool anew);
 /* It has not found @name in @directory. With NULL, it lists that directory. */
 void sync_note_missed(struct node *directory, const char *name);
 /* Call these before and after @name is removed or replaced, the second with the first's result. */

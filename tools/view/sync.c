@@ -239,14 +239,26 @@ void sync_note_found(struct node *node)
 		temporary_note_used(server.table, node_fd(node));
 }
 
-void sync_note_missed(struct node *directory, const char *name)
+static void tell_missed(int fd, const char *name, uint32_t type)
 {
 	static bool is_needless;
 
-	if (directory && !is_needless)
+	if (!is_needless)
 		is_needless = homefs_call(server.table, CTM_HOMEFS_MISSED, &(struct ctm_homefs){
-			.fd = node_fd(directory), .start = (uintptr_t)name,
+			.fd = fd, .start = (uintptr_t)name, .type = type,
 		}) == -ENODATA;
+}
+
+void sync_note_missed(struct node *directory, const char *name)
+{
+	if (directory)
+		tell_missed(node_fd(directory), name, 0);
+}
+
+void sync_note_made(struct node *node, bool anew)
+{
+	sync_note_written(node);
+	tell_missed(node_fd(node), NULL, anew ? CTM_MISSED_REPLACED : CTM_MISSED_CREATED);
 }
 
 static int open_temporary(int directory, const char *name)
@@ -262,6 +274,7 @@ void sync_note_renamed(int directory, const char *name)
 	if (fd < 0)
 		return;
 	temporary_note_own(server.table, fd);
+	tell_missed(fd, NULL, CTM_MISSED_REPLACED);
 	close(fd);
 }
 

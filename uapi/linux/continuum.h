@@ -2316,7 +2316,7 @@ struct ctm_arbiter {
  *                    the process up from now on.
  * @CTM_HOME_VANISHED: replace the list of temporary files that a boot has removed with the @count
  *                     struct ctm_vanished at @entries. A family that fails to find one of them, and
- *                     does not make it again, ends as CTM_END_INCOMPLETE instead of with status 0.
+ *                     does not replace it, ends as CTM_END_INCOMPLETE instead of with status 0.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
@@ -2355,7 +2355,7 @@ enum ctm_home_op {
 #define CTM_VANISHED_MAX	4096
 #define CTM_VANISHED_PATH	128
 #define CTM_VANISHED_PUBLIC	(1u << 0)	/* the families of other users can miss it too */
-#define CTM_VANISHED_LISTED	(1u << 1)	/* its owner's miss it if they list its directory */
+#define CTM_VANISHED_LISTED	(1u << 1)	/* it had data, which its owner's miss in a listing */
 
 /**
  * struct ctm_vanished - a file or directory in /tmp or on a public tmpfs that a boot has removed
@@ -2688,8 +2688,9 @@ struct ctm_serve {
  * @CTM_HOMEFS_PRIVATE: On a table. With type 1, the calling thread begins to work on the server's
  *	own files, which the process's journal (CTM_IOC_APPENDS) leaves out. Type 0 ends that.
  * @CTM_HOMEFS_MISSED: On a table. The process has not found the name at the address start in the
- *	directory fd, or with start 0 it lists that directory. See CTM_HOME_VANISHED. ENODATA if
- *	no such file concerns the process, and further calls are needless.
+ *	directory fd, or with start 0 it lists that directory. See CTM_HOME_VANISHED. With the
+ *	type CTM_MISSED_*, it has made the file fd instead. ENODATA if no such file concerns the
+ *	process, and further calls are needless.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2722,6 +2723,9 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_PRIVATE	= 29,
 	CTM_HOMEFS_MISSED	= 30,
 };
+
+#define CTM_MISSED_CREATED	1	/* by a call that would have kept old contents */
+#define CTM_MISSED_REPLACED	2
 
 #define CTM_DEVICES_MAX		512
 #define CTM_DEVICE_DISK		1ull

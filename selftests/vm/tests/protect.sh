@@ -448,6 +448,22 @@ test_protect_unread_input() {
 		told_event outage "missed $name.d/\.\.\.,"
 }
 
+# Other programs change and remove files after the checkpoint of a job that never uses them.
+test_protect_outdated_input() {
+	local name=/tmp/later.$count list=/var/lib/continuum/temporary.names other call jobs=()
+
+	needs_disks && step_dirs && as n1 sh -c 'find /tmp /dev/shm -mindepth 1 -user "$(id -u)" -delete
+		echo 1 | tee $0 $0.gone $0.log; sleep 4' "$name" &&
+		protected --pin -- sh -c 'until [ -e $0.2 ]; do sleep 1; done' "$STEP" && other=$GPID && is_saved &&
+		on n1 pkill -STOP -x continuum-prote && as n1 sh -c 'echo 2 | tee $0 $0.log; mv $0.gone $0.new' "$name" || return
+	for call in 'cat $0 | :' 'echo 3 >>$0.log'; do
+		reads_later n2 "$call" && jobs+=("$GPID") || return
+	done
+	poll 60 on n1 grep -qs "$name.new" $list && lab crash n1 && boots n1 && GPID=$other protect_is "n1 running" &&
+		on n1 test ! -e "$name" -a ! -e "$name.gone" && allow_step 2 && GPID=$other home_status 0 || return
+	for GPID in "${jobs[@]}"; do ends_incomplete || return; done
+}
+
 # The reboot brings back an unrelated file that no checkpoint could take.
 test_protect_unused_after_reboot() {
 	local name=/tmp/unused.$count
@@ -811,6 +827,7 @@ protect_tests() {
 	add slow "protect: the home crashes" test_protect_home_crash
 	add slow "protect: an input in /tmp whose time does not show the job's read" test_protect_input_read_before
 	add slow "protect: an input in /tmp that is read after a checkpoint" test_protect_input_read_later
+	add slow "protect: a restart does not bring outdated files of others back" test_protect_outdated_input
 	add slow "protect: an input in /tmp that is not read yet comes back, or is missed loudly" test_protect_unread_input
 	add slow "protect: an unused file that a reboot has kept does not bar a restart" test_protect_unused_after_reboot
 	add slow "protect: temporary files in a crash" test_protect_temporary_files

@@ -224,13 +224,40 @@ test_reboot_unread_input() {
 	reads_later n1 '[ ! -e $0.other ]' && home_status 0
 }
 
+# Root's directories hold those of the user, as with libpam-tmpdir. The other files are rare kinds.
+test_reboot_lived_in_tmp() {
+	local name=/tmp/later.$count uid node job jobs=()
+
+	needs_disks && step_dirs && uid=$(on n1 id -u "$USER") &&
+		on n1 sh -c 'mkdir -m 711 $0.user; mkdir -m 1777 $0.scratch; install -d -m 700 -o $1 $0.user/$1' \
+			"$name" "$uid" &&
+		as n1 sh -c 'mkdir $0.out $0.odd $0.scratch/d; :>$0.done; echo 1 | tee $0.odd/a $0.scratch/d/a
+			ln $0.odd/a $0.odd/b; mkfifo $0.odd/pipe' "$name" && sleep 3 || return
+	for node in n1 n2; do
+		for job in '[ -e $0.done ] && :>$0.out/r && cat $0.odd/b' 'cat $0.scratch/d/*' \
+			"cat $name.user/$uid/own.$node"; do
+			reads_later $node "$job" && jobs+=("$GPID") || return
+		done
+		GPID=$(as n1 "$ctl" run -d --pin --to $node -- sh -c 'echo 1 >$1; until [ -e $0.2 ]; do sleep 1; done
+			cat $1' "$STEP" "$name.user/$uid/own.$node") && jobs+=("$GPID") &&
+			has_lines "$name.user/$uid/own.$node" 1 || return
+	done
+	reboots n1 && allow_step 2 || return
+	for GPID in "${jobs[@]}"; do
+		home_status 0 && becomes 10 1 logged_lines || return
+	done
+	[ "$(on n1 stat -c %a:%u "$name.user" "$name.scratch" "$name.user/$uid" | xargs)" = \
+		"711:0 1777:0 700:$uid" ]
+}
+
 # The list of names gets another boot id, so that kernels without a disk have their probes tested.
 test_reboot_missed_lookups() {
 	local name=/tmp/later.$count list=/var/lib/continuum/temporary.names call right=() told=() status=0
 
-	step_dirs && as n1 sh -c 'mkdir -p $0.d/sub && echo 1 | tee $0 $0.own $0.again $0.d/a $0.d/sub/b &&
+	step_dirs && as n1 sh -c 'mkdir -p $0.d/sub && echo 1 | tee $0 $0.own $0.again $0.log $0.d/a $0.d/sub/b &&
 		ln -s $0 $1/link' "$name" "$DIR" || return
-	for call in 'cat $0 | :' 'cd /usr; [ -e ../$0 ] || :' "[ -e $DIR/link ] || :" 'echo $0.d/*'; do
+	for call in 'cat $0 | :' 'cd /usr; [ -e ../$0 ] || :' "[ -e $DIR/link ] || :" 'echo $0.d/*' \
+		'echo 2 >>$0.log'; do
 		reads_later n1 "$call" && told+=("$GPID") || return
 	done
 	for call in ': </tmp; [ -e $0.own ] || { :>$0.own; rm $0.own; }' 'cat $0.again $0.d/a' \
@@ -238,7 +265,7 @@ test_reboot_missed_lookups() {
 		reads_later n1 "$call" && right+=("$GPID") || return
 	done
 	reads_later n1 'echo $0.d/*' && told+=("$GPID") && poll 60 on n1 grep -qs "$name" $list &&
-		kill_daemon n1 && on n1 flock /run/continuum/temporary.names.lock sh -c 'rm -r $1 $1.own $1.again $1.d/sub
+		kill_daemon n1 && on n1 flock /run/continuum/temporary.names.lock sh -c 'rm -r $1 $1.log $1.own $1.again $1.d/sub
 			printf 12345678 | dd of=$0 conv=notrunc status=none' $list "$name" || status=1
 	goes_up n1 && as n1 sh -c 'echo 2 >$0.again' "$name" && move n2 && allow_step 2 || return
 	for GPID in "${right[@]}"; do home_status 0 || return; done
@@ -1544,6 +1571,7 @@ reboot_tests() {
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: an input in /tmp whose time does not show the job's read" test_reboot_input_read_before
 	add slow "reboot: an input in /tmp that is not read yet comes back, or is missed loudly" test_reboot_unread_input
+	add slow "reboot: markers, links and directories of root in /tmp" test_reboot_lived_in_tmp
 	add debug "reboot: lookups and listings miss a file of an earlier boot" test_reboot_missed_lookups
 	add slow "reboot: another program appends to an open file in /tmp first" test_reboot_shared_log
 	add slow "reboot: the working directory is renamed after the boot" test_reboot_later_rename
