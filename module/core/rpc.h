@@ -92,7 +92,8 @@ static_assert(sizeof(struct ctm_route) == 24, "wire");
 /*
  * CTM_RPC_APPENDS: the fields are those of struct ctm_appends. A READ returns the serial and the
  * entries. With an @op of 0, entries of a host follow. @mark then numbers the batch, and @offset
- * has the CTM_GAP_* that precede it.
+ * has the CTM_GAP_* that precede it, and in its upper half the epoch of the sender. The home
+ * answers ESTALE to an outdated copy, and EAGAIN while its disk lacks the entries.
  */
 struct ctm_appends_call {
 	__u64 gpid;

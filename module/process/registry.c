@@ -416,6 +416,7 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 	p->unsynced_by = 0;
 	p->loss_unknown = false;
 	p->host_stops = false;
+	p->outdated = false;
 	p->exit_told = false;
 	p->end_announced = false;
 	p->mapped_nfs = false;

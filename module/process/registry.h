@@ -273,6 +273,7 @@ struct ctm_process {
 	/* changes to home's files that a crash would lose; see CTM_HOMEFS_UNSYNCED */
 	bool checkpoint_outdated;	/* at home: CTM_PROTECT_OUTDATED */
 	bool loss_unknown;		/* on the host: CTM_LOSS_UNKNOWN */
+	bool outdated;			/* its home has restarted it; see remote/journal.c */
 	bool host_stops;		/* on the host: CTM_LOSS_HOST */
 	atomic_t settings;		/* on the host: counts changes of pin, ttl and lease */
 	bool synced;			/* at home: there are none; no lock */
@@ -283,7 +284,10 @@ struct ctm_process {
 
 #define CTM_EXPIRING	0
 
-enum { CTM_AWAITS_FILES, CTM_AWAITS_TERMINAL, CTM_AWAITS_RELAY, CTM_AWAITS_REPLY };
+enum {
+	CTM_AWAITS_FILES, CTM_AWAITS_TERMINAL, CTM_AWAITS_RELAY, CTM_AWAITS_REPLY,
+	CTM_AWAITS_JOURNAL,
+};
 
 /* These lookups return the process with a reference, or NULL. They work in any context. */
 struct ctm_process *ctm_process_find(u64 gpid);

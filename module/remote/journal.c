@@ -9,7 +9,8 @@
  *
  * The journal is at home, so that it outlives the host. The view's server and the deputy append
  * there, and are seen there. A host sends the other entries, and lets the write go on when home has
- * its entry or does not answer. If a change gets no entry, the marks before it say so (CTM_GAP_*).
+ * its entry or does not answer. A process that could be restarted waits for the answer, and so an
+ * outdated copy changes nothing. If a change gets no entry, the marks before it say so (CTM_GAP_*).
  *
  * A program can keep a copy of the journal on disk, for a crash of the home. A change then waits
  * for that copy, which is the write-ahead rule (Gray and Reuter, Transaction Processing, 10.3.7).
@@ -29,6 +30,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "process/format.h"
+#include "process/permit.h"
 #include "remote/changes.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
@@ -44,6 +46,7 @@
 #define USER_ENDED	64		/* journals of a user whose processes have ended */
 #define CALL_MS		2000
 #define KEEP_MS		10000
+#define BATCH_KEEP_MS	(CALL_MS / 2)	/* then the host asks again */
 #define REWRITTEN	BIT_ULL(CTM_APPENDS_SHIFT)
 #define RETRIES		600		/* a second apart; more while the process is here */
 #define BATCH_BYTES	(CTM_RPC_MAX - sizeof(struct ctm_appends_call))
@@ -62,8 +65,11 @@ struct journal {
 	bool outgoing;
 	u32 gaps;			/* of all marks; @outgoing: that home has yet to hear of */
 	u64 batch;			/* the number of the last batch from a host */
+	u64 batch_needs;		/* the serial that the copy must have for that batch */
 	struct ctm_appends_call *again;	/* @outgoing: a batch that may not have arrived */
 	size_t again_len;
+	u32 epoch;			/* @outgoing: of the copy that has added to it last */
+	bool refused;			/* @outgoing: the home cannot keep journals */
 	unsigned int failures;
 	unsigned long retry;		/* after a failure: when to try again */
 	u64 queued, sent;		/* @outgoing: tickets of the last entries */
@@ -418,7 +424,7 @@ void ctm_writer_init(struct ctm_writer *w, const struct ctm_process *p)
 	*w = (struct ctm_writer){
 		.gpid = p->gpid, .uid = READ_ONCE(p->uid), .epoch = READ_ONCE(p->epoch),
 		.fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid),
-		.outgoing = !ctm_process_is_home(p),
+		.outgoing = !ctm_process_is_home(p), .restartable = ctm_process_can_restart(p),
 	};
 }
 
@@ -498,7 +504,8 @@ static struct journal *journal_for(struct ctm_writer *w)
 		return NULL;
 	}
 	j->queued = ++tickets;
-	w->ticket = w->outgoing && !j->failures ? j->queued : 0;
+	j->epoch = w->epoch;
+	w->ticket = w->outgoing && (w->restartable || !j->failures) ? j->queued : 0;
 	return j;
 }
 
@@ -563,7 +570,8 @@ static int check_ticket(const struct ctm_writer *w)
 	spin_lock(&lock);
 	j = find_journal(w->gpid, w->uid, w->outgoing, false);
 	if (j && w->outgoing)
-		err = j->failures || j->sent >= w->ticket ? 0 : -EAGAIN;
+		err = (w->restartable ? j->refused : j->failures) || j->sent >= w->ticket ?
+		      0 : -EAGAIN;
 	else if (j && j->restores != w->restores)
 		err = -EIO;		/* a file server, for a copy that has been given up */
 	else if (j && j->kept && j->on_disk < w->ticket)
@@ -631,6 +639,30 @@ static int await_keeper(const struct ctm_writer *w)
 	return err;
 }
 
+/* A restart would not take back a change that its home has not heard of, and would repeat it. */
+static int await_home(const struct ctm_writer *w)
+{
+	time64_t end = ktime_get_seconds() + ctm_home_timeout();
+	struct ctm_process *p = ctm_process_find(w->gpid);
+	int err;
+
+	if (!p)
+		return -EIO;
+	for (;;) {
+		err = await_ticket(w, CALL_MS);
+		if (!err && (READ_ONCE(p->outdated) || !ctm_permit_allows(p)))
+			err = schedule_timeout_killable(HZ / 10) ? -EINTR : -EAGAIN;
+		if (err != -EAGAIN || ktime_get_seconds() >= end)
+			break;
+		set_bit(CTM_AWAITS_JOURNAL, &p->awaits);
+	}
+	clear_bit(CTM_AWAITS_JOURNAL, &p->awaits);
+	if (err == -EAGAIN)
+		ctm_process_missed_home(p);
+	ctm_process_put(p);
+	return err == -EAGAIN ? -EIO : err;
+}
+
 int ctm_journal_wait(struct ctm_writer *w)
 {
 	int err;
@@ -641,7 +673,8 @@ int ctm_journal_wait(struct ctm_writer *w)
 		return 0;
 	if (w->outgoing)
 		mod_delayed_work(wq, &sender, 0);
-	err = w->outgoing ? await_ticket(w, 2 * CALL_MS) : await_keeper(w);
+	err = !w->outgoing ? await_keeper(w) : w->restartable ? await_home(w) :
+	      await_ticket(w, 2 * CALL_MS);
 	w->ticket = 0;
 	return err == -EAGAIN ? 0 : err;
 }
@@ -881,13 +914,31 @@ static size_t take_batch(struct journal *j, struct ctm_appends_call *call)
 		return j->again_len;
 	}
 	*call = (struct ctm_appends_call){ .op = OP_ADD, .uid = j->uid, .gpid = j->gpid,
-					   .mark = get_random_u64() | 1, .offset = j->gaps };
+					   .mark = get_random_u64() | 1,
+					   .offset = (u64)j->epoch << 32 | j->gaps };
 	n = copy_entries(j, list_first_entry(&j->entries, struct entry, link), &skip, call + 1,
 			 &room);
 	for (left = j->bytes - n; j->bytes > left; )
 		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
 	j->gaps = 0;
 	return sizeof(*call) + n;
+}
+
+static u32 epoch_of(const struct ctm_appends_call *batch)
+{
+	return upper_32_bits(batch->offset);
+}
+
+/* The home kills an outdated copy. Its changes wait for that. */
+static int send_batch(const struct ctm_appends_call *call, size_t len)
+{
+	int err = ctm_rpc(ctm_home_of(call->gpid), CTM_RPC_APPENDS, call, len, NULL, NULL, CALL_MS);
+	struct ctm_process *p = err == -ESTALE ? ctm_process_find(call->gpid) : NULL;
+
+	if (p && READ_ONCE(p->epoch) == epoch_of(call))
+		WRITE_ONCE(p->outdated, true);
+	ctm_process_put(p);
+	return err == -ESTALE ? 0 : err;
 }
 
 /* Send the queue of one process. Home knows a repeated batch by its number. */
@@ -907,7 +958,7 @@ static int send_queue(u64 gpid, u32 uid)
 		len = take_batch(j, call);
 		last = is_sent(j) ? j->queued : j->sent;
 		spin_unlock(&lock);
-		err = ctm_rpc(ctm_home_of(gpid), CTM_RPC_APPENDS, call, len, NULL, NULL, CALL_MS);
+		err = send_batch(call, len);
 		again = err ? kmemdup(call, len, GFP_KERNEL | __GFP_NOWARN) : NULL;
 		spin_lock(&lock);
 		j->again = again;
@@ -915,8 +966,9 @@ static int send_queue(u64 gpid, u32 uid)
 		if (err && !again)
 			note_gaps(j, CTM_GAP_FULL | call->offset);
 		j->failures = err ? j->failures + 1 : 0;
+		j->refused = err == -EOPNOTSUPP;
 		j->retry = jiffies + HZ;
-		j->sent = last;
+		j->sent = err ? j->sent : last;
 		wake_up_all(&sent_wait);
 	}
 	if (j && (is_sent(j) || (j->failures > RETRIES && !ctm_process_lives(gpid, uid))))
@@ -971,8 +1023,10 @@ int ctm_journal_mark(struct ctm_process *p, u64 *result)
 	spin_unlock(&p->lock);
 	spin_lock(&lock);
 	j = find_journal(p->gpid, uid, outgoing, true);
-	if (j)
+	if (j) {
+		j->epoch = mark.epoch;
 		add_entry(j, &mark);
+	}
 	spin_unlock(&lock);
 	err = outgoing ? send_queue(p->gpid, uid) : 0;
 	if (err)
@@ -988,6 +1042,7 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 {
 	const struct ctm_append *a = (const void *)(call + 1);
 	struct journal *j = find_journal(call->gpid, call->uid, false, false);
+	bool urgent = false;
 
 	if (j && call->mark && call->mark == j->batch)
 		return 0;
@@ -998,12 +1053,48 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 		    len < ctm_append_size(a))
 			return -EBADMSG;
 		j = j ?: find_journal(call->gpid, call->uid, false, a->mark);
-		if (j)
-			add_entry(j, a);
+		if (!j)
+			continue;
+		urgent |= !a->mark && needs_copy(j, a);
+		add_entry(j, a);
 	}
-	if (j)
-		j->batch = call->mark;
+	if (!j)
+		return 0;
+	j->batch = call->mark;
+	j->batch_needs = urgent && j->trusted ? j->serial : 0;
+	if (j->batch_needs)
+		ask_for_copy(j);
 	return 0;
+}
+
+/* Has the process been restarted since the copy of this @epoch? */
+static bool is_outdated(u64 gpid, u32 epoch)
+{
+	struct ctm_process *p = ctm_process_find(gpid);
+	bool ret = p && READ_ONCE(p->lost.node) && epoch <= READ_ONCE(p->lost.epoch);
+
+	ctm_process_put(p);
+	return ret;
+}
+
+/* The host's change waits for the copy on disk too. Only the first call for a batch sleeps. */
+static int serve_batch(const struct ctm_appends_call *call, size_t len)
+{
+	struct ctm_writer w = { .gpid = call->gpid, .uid = call->uid };
+	const struct journal *j;
+	bool repeated;
+	int err;
+
+	if (is_outdated(call->gpid, epoch_of(call)))
+		return -ESTALE;
+	spin_lock(&lock);
+	j = find_journal(call->gpid, call->uid, false, false);
+	repeated = j && j->batch == call->mark;
+	err = add_batch(call, len - sizeof(*call));
+	w.ticket = j ? j->batch_needs : 0;
+	w.restores = j ? j->restores : 0;
+	spin_unlock(&lock);
+	return err ?: await_ticket(&w, repeated ? 0 : BATCH_KEEP_MS);
 }
 
 /* Several copies of a checkpoint have its mark. One that still runs keeps what it has appended. */
@@ -1131,10 +1222,10 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 	err = call->op == OP_ADD || call->op == CTM_APPENDS_REWIND ? ctm_journal_watch() : 0;
 	if (err)
 		return -EOPNOTSUPP;
-	spin_lock(&lock);
 	if (call->op == OP_ADD)
-		err = add_batch(call, len - sizeof(*call));
-	else if (call->op == CTM_APPENDS_READ)
+		return serve_batch(call, len);
+	spin_lock(&lock);
+	if (call->op == CTM_APPENDS_READ)
 		err = read_journals(call, resp, resp_len);
 	else if (call->op == CTM_APPENDS_CONFIRM)
 		err = confirm_mark(call);

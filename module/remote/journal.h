@@ -36,6 +36,7 @@ struct ctm_appender {
  * @fsuid: of the member
  * @epoch: for its entries
  * @outgoing: this node is not its home
+ * @restartable: its home would restart it if this node were lost
  * @more_rights: the task has rights that the owner lacks, so its changes get no entries
  * @in_memory: the file does not outlast a crash
  * @failed: an entry has found no memory
@@ -45,7 +46,7 @@ struct ctm_appender {
 struct ctm_writer {
 	u64 gpid;
 	u32 uid, fsuid, epoch;
-	bool outgoing, more_rights, in_memory, failed;
+	bool outgoing, restartable, more_rights, in_memory, failed;
 	u64 ticket;
 	unsigned int restores;
 };
@@ -80,7 +81,8 @@ void ctm_journal_add_gap(struct ctm_writer *w, u32 gap);
  * ctm_journal_wait() - wait, with a deadline, until the home or its disk has the entries
  * @w: as for ctm_journal_add()
  *
- * Return: 0, -ENOMEM, -EINTR after a fatal signal, or -EIO if a restore has begun meanwhile.
+ * Return: 0, -ENOMEM, -EINTR after a fatal signal, or -EIO if a restore has begun meanwhile or
+ * home_timeout has passed.
  */
 int ctm_journal_wait(struct ctm_writer *w);
 

@@ -408,9 +408,9 @@ static int explain_ties(uint32_t ties, char *why)
 		"it ends with the command that started it (see run -d)",
 		"it belongs to a family of forks, which its home keeps track of",
 		"it has files, pipes or sockets open there (see continuumctl explain)",
-		"it has used files on its home's own disk, or has programs there in its PATH (--force disregards this)",
+		"it has used files on its home's own disk, or has programs there in its PATH (drain --force disregards this)",
 		"it is migrating, or does not run",
-		"it has used a service on its home's 127.0.0.1 or an abstract socket, and may do so again (--force disregards this)",
+		"it has used a service on its home's 127.0.0.1 or an abstract socket, and may do so again (drain --force disregards this)",
 	};
 
 	for (unsigned int i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
