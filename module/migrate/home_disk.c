@@ -127,22 +127,9 @@ void ctm_home_disk_mkdir(struct ctm_process *p, const struct path *parent, struc
 		ctm_temporary_add_place(p, &(struct path){ .mnt = parent->mnt, .dentry = name });
 }
 
-/* Only root can give a file this name in log_dir. */
 static bool is_log(const struct ctm_process *p, const struct file *f)
 {
-	char name[CTM_GPID_TEXT + 1], log[CTM_GPID_TEXT];
-	const struct inode *dir;
-	bool roots;
-
-	rcu_read_lock();
-	dir = d_inode_rcu(READ_ONCE(f->f_path.dentry->d_parent));
-	roots = dir && uid_eq(dir->i_uid, GLOBAL_ROOT_UID) && !(dir->i_mode & 0022);
-	rcu_read_unlock();
-	if (!roots || !(f->f_flags & O_APPEND))
-		return false;
-	snprintf(name, sizeof(name), "%pD", f);
-	ctm_gpid_text(p->gpid, log);
-	return !strcmp(name, log);
+	return f->f_flags & O_APPEND && ctm_is_log_of(p->gpid, f);
 }
 
 void ctm_home_disk_open(struct ctm_process *p, const struct file *f)

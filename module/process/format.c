@@ -3,6 +3,7 @@
  * Names a process in messages and events.
  */
 #include <linux/cred.h>
+#include <linux/fs.h>
 #include <linux/kernel.h>
 
 #include "base/events.h"
@@ -32,4 +33,19 @@ void ctm_event_process(u32 type, u64 gpid, u32 node, const char *text)
 	ctm_process_put(p);
 	ctm_peer_name(node, name);
 	ctm_event_send(type, gpid, uid, node, name, text);
+}
+
+/* Only root can give a file this name in log_dir. */
+bool ctm_is_log_of(u64 gpid, const struct file *f)
+{
+	char name[CTM_GPID_TEXT + 1];
+	const struct inode *dir;
+	bool roots;
+
+	rcu_read_lock();
+	dir = d_inode_rcu(READ_ONCE(f->f_path.dentry->d_parent));
+	roots = dir && uid_eq(dir->i_uid, GLOBAL_ROOT_UID) && !(dir->i_mode & 0022);
+	rcu_read_unlock();
+	snprintf(name, sizeof(name), "%pD", f);
+	return roots && !strcmp(name, ctm_gpid_string(gpid));
 }

@@ -10,6 +10,8 @@
 #include <linux/continuum.h>
 #include <linux/continuum_netlink.h>
 
+struct file;
+
 #define CTM_GPID_TEXT	(CTM_NAME_MAX + 12)
 
 /**
@@ -21,6 +23,9 @@
  * Return: @buf.
  */
 const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT]);
+
+/* Is @f the log of this process, which is named by its GPID? This does not sleep. */
+bool ctm_is_log_of(u64 gpid, const struct file *f);
 
 #define ctm_gpid_string(gpid)	ctm_gpid_text(gpid, (char[CTM_GPID_TEXT]){ })
 

@@ -18,6 +18,7 @@
 #include "compat/compat.h"
 #include "core/fs_magic.h"
 #include "core/image.h"
+#include "process/format.h"
 #include "process/sysv.h"
 #include "process/temporary.h"
 #include "process/vanished.h"
@@ -170,7 +171,7 @@ static int put_file(struct table *t, struct ctm_homefs *arg)
 	arg->state = mount_state(f);
 	/* The host notes this too, but the home decides which temporary files a reboot keeps. */
 	if (t->p && !uid_eq(file_inode(f)->i_uid, GLOBAL_ROOT_UID) && !ctm_is_rehomed(t->p->gpid) &&
-	    !(READ_ONCE(t->p->flags) & CTM_ADOPT_USED_DISK))
+	    !(READ_ONCE(t->p->flags) & CTM_ADOPT_USED_DISK) && !ctm_is_log_of(t->p->gpid, f))
 		ctm_process_add_flags(t->p, CTM_ADOPT_USED_DISK);
 	fput(f);
 	return err;

@@ -529,7 +529,6 @@ static void add_for(struct ctm_writer *w, struct ctm_append *a)
 	urgent = !w->in_memory && needs_copy(j, a);
 	a->epoch = w->epoch;
 	a->fsuid = w->fsuid;
-	a->flags |= w->outgoing ? CTM_APPEND_REMOTE : 0;
 	memset(a->path + a->path_len, 0, ctm_append_size(a) - sizeof(*a) - a->path_len);
 	add_entry(j, a);
 	if (urgent)

@@ -1000,7 +1000,6 @@ struct ctm_increment {
 
 #define CTM_APPEND_SAMPLE	16
 #define CTM_APPEND_CREATED	(1u << 0)	/* the process has created the file */
-#define CTM_APPEND_REMOTE	(1u << 1)	/* a remote host has reported the entry */
 #define CTM_APPEND_READ		(1u << 2)	/* the process may have read the file */
 #define CTM_APPEND_WHOLE	(1u << 3)	/* the change concerns all of the file */
 #define CTM_APPEND_ACL		(1u << 4)	/* the file has an access control list */

@@ -968,8 +968,6 @@ static int cut_output(struct restoring *r)
 	r->error = saved_files_cut(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output);
 	if (r->error || r->has_rival)
 		return r->error ? RUN_FAILED : DONE;
-	if (r->streams)
-		saved_journal_doubt(head);
 	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
 				      r->streams || (r->journal && r->output != OUTPUT_KEEP));
 	if (r->error)

@@ -98,25 +98,6 @@ bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool a
 	return found;
 }
 
-void saved_journal_doubt(const struct image_head *head)
-{
-	struct saved_journal j = { .bytes = malloc(JOURNAL_ROOM) };
-	const struct ctm_append *a = NULL;
-	size_t at = 0;
-
-	if (j.bytes)
-		fetch(&j, (struct ctm_appends){ .uid = head->uid, .gpid = head->gpid });
-	for (; at < j.length; at += ctm_append_size(a)) {
-		a = (void *)(j.bytes + at);
-		if (a->flags & CTM_APPEND_REMOTE)
-			break;
-	}
-	if (at < j.length)
-		fprintf(stderr,
-			"continuumctl: what the process has done to shared file systems while its host was cut off, if it was, is unknown and may be repeated\n");
-	free(j.bytes);
-}
-
 /* Is there a whole and valid entry at @at? */
 static bool has_entry(const struct saved_journal *j, size_t at)
 {

@@ -87,9 +87,6 @@ void saved_journal_renumber(struct saved_journal *j, const struct revived *reviv
 /* The same after orderly reboots. @lists is from temporary_copies_map(). Return: 0 or -ENOMEM */
 int saved_journal_follow_reboots(struct saved_journal *j, const struct temporary_copies *lists);
 
-/* Before a restart: warn if the lost host may have made appends that the journal lacks. */
-void saved_journal_doubt(const struct image_head *head);
-
 /* Note that @gpid is restored from @head. Return true if another such copy runs on some node. */
 bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers);
 
