@@ -34,6 +34,7 @@
 #define SEARCH_MIN_MS	1000			/* pause between searches for orphans */
 #define SEARCH_MAX_MS	60000
 #define TASK_S		600
+#define COPY_S		30			/* after a partition, TCP takes minutes to fail */
 #define TIED_S		10			/* pause before a tied job is examined again */
 #define WILL_KEPT_S	(30 * 24 * 3600)	/* longer than a node stays away */
 #define GUESTS_MAX	4096
@@ -187,8 +188,10 @@ static void copy_estates(struct timer *timer)
 			if (homes[k] != home)
 				continue;
 			homes[k] = 0;
-			if (in_task)
-				close(rehome_estate(configuration, guests[k].gpid, PREPARE_MS / 2000));
+			if (!in_task)
+				continue;
+			alarm(COPY_S);
+			close(rehome_estate(configuration, guests[k].gpid, PREPARE_MS / 2000));
 		}
 		if (in_task)
 			_exit(0);
