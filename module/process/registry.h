@@ -273,7 +273,7 @@ struct ctm_process {
 	/* changes to home's files that a crash would lose; see CTM_HOMEFS_UNSYNCED */
 	bool checkpoint_outdated;	/* at home: CTM_PROTECT_OUTDATED */
 	bool loss_unknown;		/* on the host: CTM_LOSS_UNKNOWN */
-	bool outdated;			/* its home has restarted it; see remote/journal.c */
+	bool outdated;			/* on the host: its home has restarted it */
 	bool host_stops;		/* on the host: CTM_LOSS_HOST */
 	atomic_t settings;		/* on the host: counts changes of pin, ttl and lease */
 	bool synced;			/* at home: there are none; no lock */

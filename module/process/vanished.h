@@ -33,7 +33,7 @@ bool ctm_vanished_concerns(const struct ctm_process *p);
  * ctm_vanished_note_miss() - record that a process has not found a file
  * @p: the process
  * @dir: a directory
- * @name: a path relative to it, or NULL if @p lists @dir and so misses its CTM_VANISHED_LISTED entries
+ * @name: a path relative to it, or NULL if @p lists @dir and misses its CTM_VANISHED_LISTED entries
  */
 void ctm_vanished_note_miss(struct ctm_process *p, const struct dentry *dir, const char *name);
 

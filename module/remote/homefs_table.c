@@ -377,7 +377,8 @@ static int call_missed(struct table *t, const struct ctm_homefs *arg)
 	if (!dir)
 		return -EBADF;
 	if (arg->type)
-		ctm_vanished_note_made(t->member, dir->f_path.dentry, arg->type == CTM_MISSED_REPLACED);
+		ctm_vanished_note_made(t->member, dir->f_path.dentry,
+				       arg->type == CTM_MISSED_REPLACED);
 	else
 		ctm_vanished_note_miss(t->member, dir->f_path.dentry, arg->start ? name : NULL);
 	fput(dir);

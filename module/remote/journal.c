@@ -649,8 +649,10 @@ static int await_home(const struct ctm_writer *w)
 		return -EIO;
 	for (;;) {
 		err = await_ticket(w, CALL_MS);
-		if (!err && (READ_ONCE(p->outdated) || !ctm_permit_allows(p)))
-			err = schedule_timeout_killable(HZ / 10) ? -EINTR : -EAGAIN;
+		if (!err && (READ_ONCE(p->outdated) || !ctm_permit_allows(p))) {
+			schedule_timeout_killable(HZ / 10);
+			err = fatal_signal_pending(current) ? -EINTR : -EAGAIN;
+		}
 		if (err != -EAGAIN || ktime_get_seconds() >= end)
 			break;
 		set_bit(CTM_AWAITS_JOURNAL, &p->awaits);

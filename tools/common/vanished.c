@@ -137,7 +137,7 @@ static void add_name(const char *path, const struct stat *st, unsigned int depth
 		n->mode = mode_to_make(path, st);
 	e->uid = st->st_uid;
 	e->flags = has_data ? CTM_VANISHED_LISTED : 0;
-	if ((!depth || user == VANISHED_USERS) && st->st_mode & (S_IRGRP | S_IROTH))
+	if ((!depth || (depth == 1 && user == VANISHED_USERS)) && st->st_mode & (S_IRGRP | S_IROTH))
 		e->flags |= CTM_VANISHED_PUBLIC;
 	for (e->shown = (__u32)strlen(strcpy(e->path, path)); depth; )
 		depth -= path[--e->shown] == '/';

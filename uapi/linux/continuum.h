@@ -2143,7 +2143,7 @@ struct ctm_protection {
 #define CTM_PROTECTION_IN_BLOCKS	(1u << 1)
 #define CTM_PROTECTION_FORKED		(1u << 2)	/* it has used CTM_IOC_DIST_FORK */
 #define CTM_PROTECTION_KILLED		(1u << 3)	/* a SIGKILL for it has passed its home */
-#define CTM_PROTECTION_MISSED		(1u << 4)	/* a checkpoint has a miss; see CTM_HOME_VANISHED */
+#define CTM_PROTECTION_MISSED		(1u << 4)	/* a checkpoint follows a missed file */
 
 /**
  * struct ctm_entry - what a node must remember of one process across a reboot
@@ -2354,7 +2354,7 @@ enum ctm_home_op {
 #define CTM_VANISHED_MAX	4096
 #define CTM_VANISHED_PATH	128
 #define CTM_VANISHED_PUBLIC	(1u << 0)	/* the families of other users can miss it too */
-#define CTM_VANISHED_LISTED	(1u << 1)	/* it had data, which its owner's miss in a listing */
+#define CTM_VANISHED_LISTED	(1u << 1)	/* it had data, which a listing misses */
 
 /**
  * struct ctm_vanished - a file or directory in /tmp or on a public tmpfs that a boot has removed
