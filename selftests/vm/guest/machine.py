@@ -303,7 +303,7 @@ def test_noatime(job):
             f.write("x")
         os.utime(name, (1, 2))
         job(f"fd = os.open('{name}', {os.O_NOATIME - flags})")
-        job(f"fcntl.fcntl(fd, fcntl.F_SETFL, {flags})")
+        job(f"fcntl.fcntl(fd, fcntl.F_SETFL, {flags})", 0)
         job("os.read(fd, 1)", b"x")
         assert (os.stat(name).st_atime == 1) == bool(flags), name
     job.is_on(AWAY)
