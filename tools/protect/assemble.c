@@ -21,7 +21,7 @@ struct window {
 	uint64_t **chunks;		/* page numbers, or 0 for zeros */
 };
 
-/* A PAGES part. */
+/* A PAGES or PACKED part, which begins at the offset @at. */
 struct extent {
 	uint64_t first, count, at;
 	size_t piece;
@@ -40,6 +40,8 @@ static struct {
 	uint64_t pages;
 	struct parts image, mapped;
 } replay;
+
+static uint64_t part_buffer[(sizeof(struct part) + PART_MAX) / sizeof(uint64_t)];
 
 static int invalid(void)
 {
@@ -182,8 +184,7 @@ static int replay_part(struct part *part)
 static int read_piece(struct storage *s, size_t index, uint64_t previous, struct parts *parts,
 		      struct piece_end *end)
 {
-	static uint64_t buffer[(sizeof(struct part) + PART_MAX) / sizeof(uint64_t)];
-	struct part *part = (void *)buffer;
+	struct part *part = (void *)part_buffer;
 	const struct piece_begin *begin = (const void *)(part + 1);
 	uint64_t serial = s->pieces[index].serial, at = 0;
 	int error = store_select(s, index) ?: piece_next(s, serial, &at, part);
@@ -194,11 +195,10 @@ static int read_piece(struct storage *s, size_t index, uint64_t previous, struct
 		return job_fail(-EBADMSG, "another version of Continuum has written it");
 	if (begin->previous != previous)
 		return job_fail(-EBADMSG, "the one before it is missing");
-	while (!(error = piece_next(s, serial, &at, part)) && part->type != PART_END) {
+	for (uint64_t start = at;
+	     !(error = piece_next(s, serial, &at, part)) && part->type != PART_END; start = at) {
 		size_t size = sizeof(*part) + part->length;
-		struct extent e = {
-			replay.pages + 1, part->length / CTM_PAGE, at - part->length, index,
-		};
+		struct extent e = { replay.pages + 1, part->length / CTM_PAGE, start, index };
 
 		if (part->type != PART_PAGES) {
 			parts_add(parts, memcpy(must(malloc(size)), part, size));
@@ -532,8 +532,10 @@ static int by_page(const void *a, const void *b)
 	       (x->at > y->at) - (x->at < y->at);
 }
 
-static int fill_gaps(struct storage *s, char *buffer)
+static int fill_gaps(struct storage *s)
 {
+	struct part *part = (void *)part_buffer;
+	const char *buffer = (const char *)(part + 1);
 	const struct gap *gap = out.gaps, *end = gap + out.gap_count;
 	size_t selected = SIZE_MAX;
 
@@ -541,6 +543,7 @@ static int fill_gaps(struct storage *s, char *buffer)
 		qsort(out.gaps, out.gap_count, sizeof(*gap), by_page);
 	for (size_t i = 0; !out.error && gap < end && i < replay.extent_count; i++) {
 		const struct extent *e = &replay.extents[i];
+		uint64_t at = e->at;
 		int error;
 
 		if (gap->page >= e->first + e->count)
@@ -549,9 +552,11 @@ static int fill_gaps(struct storage *s, char *buffer)
 			return invalid();
 		error = selected == e->piece ? 0 : store_select(s, e->piece);
 		selected = e->piece;
-		error = error ?: store_read(s, buffer, e->count * CTM_PAGE, e->at);
+		error = error ?: piece_next(s, s->pieces[e->piece].serial, &at, part);
 		if (error)
 			return error;
+		if (part->length != e->count * CTM_PAGE)
+			return invalid();
 		while (gap < end && gap->page < e->first + e->count) {
 			struct gap row = *gap++;
 
@@ -594,7 +599,7 @@ int state_write(struct storage *s, struct state *state, int fd)
 	out.at = sizeof(struct image_head);
 	out.records = out.pages = out.gap_count = out.due_count = 0;
 	out.error = 0;
-	error = lay_out(state) ?: fill_gaps(s, (char *)buffer);
+	error = lay_out(state) ?: fill_gaps(s);
 	if (error)
 		return error;
 	image_write_begin(&w, &out.file.place);

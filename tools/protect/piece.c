@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <zstd.h>
 
 #define XXH_INLINE_ALL		/* header-only, so there is no library to link */
 #include <xxhash.h>
@@ -15,6 +16,7 @@
 
 #define BUFFER		(1u << 20)
 #define SLOTS_MIN	4096
+#define ZSTD_LEVEL	1
 
 struct known_page {
 	struct page_hash hash;
@@ -114,6 +116,7 @@ static int put_part(struct chain *c, enum part_type type, const void *data, size
 
 	part.sum = part_sum(&part, piece->serial, piece->bytes + c->buffered, summed,
 			    summed_length);
+	c->open_bytes += sizeof(part) + length;
 	return append(c, &part, sizeof(part)) ?: append(c, data, length);
 }
 
@@ -160,6 +163,25 @@ static void add_to_runs(struct chain *c, uint64_t number)
 			(struct run){ number, 1 };
 }
 
+/* Store pages compressed if that saves an eighth. */
+static int put_pages(struct chain *c, const char *pages, const struct page_hash *hashes,
+		     size_t count)
+{
+	static char packed[CTM_PAGES_MAX * CTM_PAGE];
+	static ZSTD_CCtx *context;
+	size_t plain = count * CTM_PAGE, length;
+
+	if (!context)
+		context = must(ZSTD_createCCtx());
+	length = ZSTD_compressCCtx(context, packed, plain / 8 * 7, pages, plain, ZSTD_LEVEL);
+	if (ZSTD_isError(length))
+		return put_part(c, PART_PAGES, pages, plain, hashes, count * sizeof(*hashes));
+	memset(packed + length, 0, padded(length) - length);
+	length = padded(length);
+	c->open_bytes += plain - length;
+	return put_part(c, PART_PACKED, packed, length, packed, length);
+}
+
 int chain_add_pages(struct chain *c, char *pages, size_t count)
 {
 	struct page_hash hashes[CTM_PAGES_MAX];
@@ -180,8 +202,7 @@ int chain_add_pages(struct chain *c, char *pages, size_t count)
 		}
 		add_to_runs(c, slot->number);
 	}
-	return fresh ? put_part(c, PART_PAGES, pages, fresh * CTM_PAGE, hashes,
-				fresh * sizeof(*hashes)) : 0;
+	return fresh ? put_pages(c, pages, hashes, fresh) : 0;
 }
 
 int chain_put(struct chain *c, enum part_type type, const void *data, size_t length)
@@ -207,9 +228,12 @@ int chain_end(struct chain *c, const struct piece_end *end)
 	if (error)
 		return error;
 	c->last = c->store->piece.serial;
-	c->bytes += c->store->piece.bytes;
-	if (!c->pieces++)
+	c->bytes += c->open_bytes;
+	c->open_bytes = 0;
+	if (!c->pieces++) {
 		c->base_bytes = c->bytes;
+		c->base_stored = c->store->piece.bytes;
+	}
 	return 0;
 }
 
@@ -222,6 +246,22 @@ void chain_free(struct chain *c)
 }
 
 /* ---- reading ---- */
+
+/* Turn a PACKED part into its PAGES. */
+static bool unpack(struct part *part)
+{
+	static char pages[CTM_PAGES_MAX * CTM_PAGE];
+	size_t length = ZSTD_findFrameCompressedSize(part + 1, part->length);
+
+	if (!ZSTD_isError(length))
+		length = ZSTD_decompress(pages, sizeof(pages), part + 1, length);
+	if (ZSTD_isError(length) || length % CTM_PAGE)
+		return false;
+	memcpy(part + 1, pages, length);
+	part->type = PART_PAGES;
+	part->length = (uint32_t)length;
+	return true;
+}
 
 int piece_next(struct storage *s, uint64_t serial, uint64_t *at, struct part *part)
 {
@@ -246,7 +286,10 @@ int piece_next(struct storage *s, uint64_t serial, uint64_t *at, struct part *pa
 	}
 	if (part->sum != part_sum(part, serial, *at, summed, length))
 		goto damaged;
-	*at += sizeof(*part) + part->length;
+	length = part->length;
+	if (part->type == PART_PACKED && !unpack(part))
+		goto damaged;
+	*at += sizeof(*part) + length;
 	return 0;
 damaged:
 	return job_fail(-EBADMSG, "wrong checksum at byte %llu", (unsigned long long)*at);

@@ -5,7 +5,7 @@
  * A chain is a base and the increments after it. Together these pieces hold one stream of
  * CTM_IOC_INCREMENT, and each ends with an image of the job. A piece is a sequence of parts:
  *
- *   BEGIN, { PAGES, RECORD, MAPPED }*, END
+ *   BEGIN, { PAGES, PACKED, RECORD, MAPPED }*, END
  *
  * A chain stores each distinct page once, and numbers these pages from 1. A record refers to its
  * data by runs of such numbers. So an increment has only what is new, even if the kernel reports a
@@ -28,9 +28,10 @@ enum part_type {
 	PART_RECORD	= 3,	/* a record without its data, padded to 8 bytes; struct run[] */
 	PART_MAPPED	= 4,	/* struct mapped_file, padded to 8 bytes; struct run[] */
 	PART_END	= 5,	/* struct piece_end */
+	PART_PACKED	= 6,	/* PAGES as one zstd frame, padded to 8 bytes */
 };
 
-/* @sum is XXH64 of the payload, or for pages of their hashes.  See part_sum(). */
+/* @sum is XXH64 of the payload, or for PAGES of their hashes.  See part_sum(). */
 struct part {
 	uint32_t type;
 	uint32_t length;
@@ -90,7 +91,10 @@ bool is_mapped_file(const struct mapped_file *m, const struct ctm_rec_file *file
 struct chain {
 	struct storage *store;
 	uint64_t last;			/* serial of the last piece, or 0 */
-	uint64_t pieces, base_bytes, bytes;
+	uint64_t pieces;
+	uint64_t base_bytes, bytes;	/* of the first and of all pieces, before compression */
+	uint64_t open_bytes;		/* likewise, of the piece that is being written */
+	uint64_t base_stored;		/* of the first piece, after compression */
 	uint64_t pages;
 	struct known_page *known;	/* a hash table with @slots entries */
 	uint64_t slots;
@@ -119,6 +123,8 @@ void chain_free(struct chain *c);
  * @serial: the piece
  * @at: the offset of the part; receives that of the next
  * @part: receives the header, and after it up to PART_MAX bytes
+ *
+ * A PACKED part is returned as the PAGES that it stands for.
  *
  * Return: 0, -EBADMSG if the part is damaged, or another -errno.
  */

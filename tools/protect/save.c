@@ -390,7 +390,7 @@ static bool should_fold(uint64_t rss)
 	uint64_t live = c->base_bytes > rss ? c->base_bytes : rss;
 
 	if (series.store.writing)	/* it holds the rounds of failed attempts */
-		return series.store.piece.bytes > 3 * rss + (64u << 20);
+		return c->open_bytes > 3 * rss + (64u << 20);
 	return c->pieces >= CHAIN_PIECES || c->bytes > live / 4 * 7 ||
 	       series.windows > CTM_WINDOWS_MAX / 2;
 }
@@ -400,7 +400,7 @@ static int leave_room_for_base(uint64_t rss)
 {
 	const struct chain *c = &series.chain;
 	struct storage *s = &series.store;
-	uint64_t base = c->base_bytes + (rss > series.base_rss ? rss - series.base_rss : 0), room;
+	uint64_t base = c->base_stored + (rss > series.base_rss ? rss - series.base_rss : 0), room;
 
 	if (!c->last)
 		series.base_rss = rss;
