@@ -22,13 +22,13 @@
 #include "common/rehome.h"
 #include "common/temporary_store.h"
 #include "continuumd/log.h"
+#include "core/forward.h"
 #include "job.h"
 #include "will.h"
 
 #define NAME_ROOM	48
 #define LOG_MAX		(1ull << 30)
 #define LOG_OVERLAP	4096u
-#define NEEDS_HOME	(CTM_ADOPT_USED_DISK | CTM_ADOPT_FOREGROUND | CTM_ADOPT_TTY | CTM_ADOPT_FORKED)
 #define JOURNAL_LOCKS	"/run/continuum/journals.lock"
 
 static struct will will;
@@ -459,7 +459,7 @@ static bool must_wait_for_mirror(void)
 		stopping = true;
 	}
 	if (!error || error == -ENOENT || stopping || job_call(CTM_PROTECT_ENTRY) ||
-	    job.known.entry.flags & NEEDS_HOME)
+	    ctm_forward_ties(job.known.entry.flags))
 		return false;
 	if (!told)
 		job_tell(CTM_PROTECT_NOTE, "its changes to files wait until %s can open protect_dir: %s",
