@@ -68,10 +68,9 @@ static bool outlasts_boot(const char *directory, const struct stat *st)
 		more.stx_attributes & STATX_ATTR_MOUNT_ROOT);
 }
 
-/* Until its access control list is back, a file's mode could admit users whom the list keeps out. */
-static mode_t safe_mode(const char *path, const struct stat *st)
+mode_t kept_safe_mode(const char *path, const struct stat *st)
 {
-	return getxattr(path, "system.posix_acl_access", NULL, 0) > 0 ?
+	return lgetxattr(path, "system.posix_acl_access", NULL, 0) > 0 ?
 	       st->st_mode & ~(mode_t)(S_IRWXG | S_IRWXO) : st->st_mode;
 }
 
@@ -104,7 +103,7 @@ static bool note_parents(struct kept_file *copy, bool is_directory, bool anywher
 		    (!st.st_uid && st.st_mode & (S_IWGRP | S_IWOTH) && !(st.st_mode & S_ISVTX)))
 			return false;
 		if (copy->depth++ < KEPT_PARENTS)
-			copy->parents[copy->depth - 1] = safe_mode(directory, &st) & ALLPERMS;
+			copy->parents[copy->depth - 1] = kept_safe_mode(directory, &st) & ALLPERMS;
 	}
 	return anywhere && !ancestor(copy->path, copy->depth + 1, directory);
 }
@@ -187,7 +186,7 @@ bool kept_file_describe_any(int fd, struct kept_file *copy, bool anywhere)
 		return false;
 	kept_file_set_length(copy, S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
 	if (!S_ISLNK(st.st_mode))
-		st.st_mode = safe_mode(copy->path, &st);
+		st.st_mode = kept_safe_mode(copy->path, &st);
 	copy->mode = st.st_mode & (S_ISREG(st.st_mode) ? SET_ID | ACCESSPERMS : S_IFMT | ALLPERMS);
 	copy->mode |= !S_ISDIR(st.st_mode) && st.st_nlink > 1 ? KEPT_LINKED : 0;
 	copy->gid = st.st_gid;
@@ -312,7 +311,7 @@ static int link_to_own(const struct kept_file *copy, const char *first)
 	if (fd < 0)
 		return fd;
 	if (fstat(fd, &st) || st.st_uid != geteuid() ||
-	    safe_mode(first, &st) & ~copy->mode & (S_IWGRP | S_IWOTH))
+	    kept_safe_mode(first, &st) & ~copy->mode & (S_IWGRP | S_IWOTH))
 		error = -EACCES;
 	else
 		error = add_name(fd, copy->path);

@@ -102,6 +102,9 @@ struct kept_identity kept_file_identify(const char *path);
  */
 bool kept_file_is_placeholder(mode_t mode, uint64_t size);
 
+/* Until its access control list is back, a file's mode could admit users whom the list keeps out. */
+mode_t kept_safe_mode(const char *path, const struct stat *st);
+
 /* Is @fd /tmp, in it, or on a tmpfs? @path must be zeroed, and receives its path. */
 bool kept_file_path(int fd, char path[PATH_MAX]);
 

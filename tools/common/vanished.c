@@ -8,12 +8,12 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "config.h"
 #include "homefs.h"
 #include "io.h"
+#include "kept_file.h"
 #include "temporary_store.h"
 #include "trusted_path.h"
 #include "vanished.h"
@@ -105,13 +105,6 @@ static bool has_jobs(uid_t uid, void *listing)
 	return index_of(((struct listing *)listing)->jobs, uid) < VANISHED_USERS;
 }
 
-/* Without its access control list, the mode could admit users whom that keeps out. */
-static uint32_t mode_to_make(const char *path, const struct stat *st)
-{
-	return lgetxattr(path, "system.posix_acl_access", NULL, 0) > 0 ?
-	       st->st_mode & ~(mode_t)(S_IRWXG | S_IRWXO) : st->st_mode;
-}
-
 static void add_name(const char *path, const struct stat *st, unsigned int depth, bool has_data,
 		     void *listing)
 {
@@ -134,7 +127,7 @@ static void add_name(const char *path, const struct stat *st, unsigned int depth
 	n->modified_ns = S_ISDIR(st->st_mode) ? 0 : timespec_ns(st->st_mtim);
 	n->gid = st->st_gid;
 	if (is_nest || (depth == 1 && S_ISDIR(st->st_mode) && user < VANISHED_USERS))
-		n->mode = mode_to_make(path, st);
+		n->mode = kept_safe_mode(path, st);
 	e->uid = st->st_uid;
 	e->flags = has_data ? CTM_VANISHED_LISTED : 0;
 	if ((!depth || (depth == 1 && user == VANISHED_USERS)) && st->st_mode & (S_IRGRP | S_IROTH))

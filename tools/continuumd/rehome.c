@@ -34,7 +34,7 @@
 #define SEARCH_MIN_MS	1000			/* pause between searches for orphans */
 #define SEARCH_MAX_MS	60000
 #define TASK_S		600
-#define COPY_S		30			/* after a partition, TCP takes minutes to fail */
+#define COPY_S		30			/* a copy that hangs keeps the next one out */
 #define TIED_S		10			/* pause before a tied job is examined again */
 #define WILL_KEPT_S	(30 * 24 * 3600)	/* longer than a node stays away */
 #define GUESTS_MAX	4096
