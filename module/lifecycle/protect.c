@@ -25,7 +25,6 @@
 #include "remote/homefs.h"
 
 #define ASK_MS		5000
-#define EPOCH_STEP	4	/* above any epoch that a handoff or "recover" can have given out */
 #define PLACES		(CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)
 
 void ctm_protect_begin(struct ctm_process *p, u32 interval_ms)
@@ -54,7 +53,7 @@ static void begin_restart(struct ctm_process *p, bool undone)
 	spin_lock(&p->lock);
 	first = !p->ended && !p->here && !p->restarting && (p->host_boot || p->unconfirmed);
 	if (first) {
-		p->epoch += EPOCH_STEP;
+		p->epoch += CTM_RESTART_EPOCHS;
 		p->lost = (struct ctm_lost_copy){
 			.node = p->host, .epoch = p->epoch - 1, .boot = p->host_boot,
 			.silent_ns = p->silent_ns, .undone = undone,

@@ -79,6 +79,9 @@ struct ctm_recall {
 	atomic_t opening;		/* members that wait in remote/file_open.c; no lock */
 };
 
+/* A restart skips all epochs that a handoff or "recover" can have given out. */
+#define CTM_RESTART_EPOCHS	4
+
 /* The copy of a protected process that was given up with its host; lifecycle/protect.c. */
 struct ctm_lost_copy {
 	u32 node;

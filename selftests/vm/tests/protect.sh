@@ -153,6 +153,32 @@ test_protect_memory() {
 	regains n2 && poll 30 has_no_copy n2 && poll 30 sees_no_blocks on
 }
 
+# The job has 16 MiB of text in which no two pages are equal, and 2 MiB that do not compress.
+test_protect_compressed() {
+	local size
+
+	scale_job 'import zlib
+m = b"".join(b"%4095d\n" % i for i in range(4096)) + os.urandom(2 << 20); check = zlib.crc32(m)' \
+		pass 'assert zlib.crc32(m) == check' --protect 1h --to n2 && checkpoints_now || return
+	size=$(on n1 sh -c 'cat "$0"/*/*."$1"-*/[0-9]* | wc -c' $protect_dir "${GPID#*.}")
+	((size < 16 << 20)) || { echo "its checkpoints have $size bytes"; return 1; }
+	loses n2 && protect_recovers && regains n2 && stop
+}
+
+# The old copy waits to add 1 to a shared file. Its home reboots before the two meet again.
+test_protect_outdated_copy() {
+	local counter=$SHARED/counter.$count
+
+	needs_disks && step_dirs && protected --to n2 -- sh -c 'echo 0 >$1; until [ -e $0.1 ]; do sleep 0.2; done
+		read -r n <$1; echo $((n + 1)) >$1.new; mv $1.new $1; until [ -e $0.2 ]; do sleep 0.2; done
+		exit 7' "$STEP" "$counter" && has_lines "$counter" 0 && is_saved && loses n2 || return
+	allow_step 1 && protect_recovers && has_lines "$counter" 1 && as n1 sh -c 'echo 5 >$0' "$counter" &&
+		lab reboot n1 && protect_is "n3 running"
+	local status=$?
+	lab net n2 heal && booted n1 && [ $status = 0 ] && poll 30 has_no_copy n2 &&
+		has_lines "$counter" 5 && allow_step 2 && ends_with_7
+}
+
 protect_newest() { ctl n1 ps -j | grep -o '"gpid": *"[^"]*"' | tail -n 1 | cut -d'"' -f4; }
 
 # Jobs in the foreground keep their pipe and their terminal. Input cannot be read twice.
@@ -820,6 +846,8 @@ protect_tests() {
 	add slow "protect: two nodes with its blocks crash at once" test_protect_blocks_lost
 	add - "protect: a capability without allow_root is told" configured n1 'allow_root = no' names_capability
 	add slow "protect: a checkpoint with a wrong mode is kept" test_protect_opened
+	add slow "protect: checkpoints are compressed" test_protect_compressed
+	add slow "protect: an outdated copy changes no file after a reboot of its home" test_protect_outdated_copy
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: a job that is given up keeps its temporary files" test_protect_given_up_files
