@@ -4,12 +4,15 @@
  *
  * The request is routed to the host. From then on the values migrate with the process.
  */
+#include <linux/sched/signal.h>
 #include <linux/string.h>
 
+#include "base/node.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/property.h"
 #include "lifecycle/ttl.h"
 #include "process/access.h"
+#include "process/format.h"
 #include "process/route.h"
 
 static int out_of_range(char *why, const char *text)
@@ -58,16 +61,37 @@ static int set_waiting(struct ctm_process *p, u64 on, char *why)
 	return 0;
 }
 
+/*
+ * At home, the member that wrote would have died in the page fault. Here it may be exiting with
+ * status 0, so no other member must go on. A parent comes before its children in the list.
+ */
+static void stop_members(struct ctm_process *p)
+{
+	struct task_struct *leader = ctm_process_leader(p), *t;
+
+	if (!leader)
+		return;
+	ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, p->gpid, ctm_node_id(),
+			  "its home did not take the changes to a mapped file");
+	send_sig(SIGBUS, leader, 1);
+	rcu_read_lock();
+	for_each_process(t)
+		if (!same_thread_group(t, leader) && ctm_process_under(t) == p)
+			send_sig(SIGKILL, t, 1);
+	rcu_read_unlock();
+	put_task_struct(leader);
+}
+
 static int set_loss(struct ctm_process *p, u64 loss, char *why)
 {
 	bool restarts = ctm_process_can_restart(p);
 
-	if (loss > CTM_LOSS_HOST)
-		return out_of_range(why, "loss: 0 to 5");
+	if (loss > CTM_LOSS_MAPPING)
+		return out_of_range(why, "loss: 0 to 6");
 	if (loss == CTM_LOSS_HOST && !restarts)
 		return out_of_range(why, "its home would not restart it");
 	spin_lock(&p->lock);
-	if (loss == CTM_LOSS_LIKELY)
+	if (loss == CTM_LOSS_LIKELY || loss == CTM_LOSS_MAPPING)
 		p->flags |= CTM_ADOPT_LOSS;
 	if (loss == CTM_LOSS_FILE || loss == CTM_LOSS_CALL)
 		p->flags |= CTM_ADOPT_FILE_LOSS;
@@ -77,6 +101,8 @@ static int set_loss(struct ctm_process *p, u64 loss, char *why)
 	spin_unlock(&p->lock);
 	if (loss > CTM_LOSS_UNKNOWN && restarts)
 		ctm_expiry_undo(p);
+	if (loss == CTM_LOSS_MAPPING)
+		stop_members(p);
 	return 0;
 }
 

@@ -8,7 +8,6 @@
  * have open already; the page fault of a new mapping then ends only when the job is being frozen.
  */
 #include <errno.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -406,26 +405,4 @@ bool recall_continue(void)
 	}
 	start_checks();
 	return held;
-}
-
-/* ---- lost changes ---- */
-
-static void send_sigbus(void *data)
-{
-	for (const uint64_t *gpid = data; *gpid; gpid++)
-		continuum_signal(relay.device, *gpid, SIGBUS, 0, 0, NULL);
-}
-
-void recall_report_loss(int error)
-{
-	uint64_t *gpids;
-
-	if (relay.lost)
-		return;
-	relay.lost = true;
-	log_warning(
-		"process %s gets SIGBUS: its home did not take the changes to a mapped file: %s",
-		relay.job, strerror(error));
-	relay_jobs(&gpids, NULL);
-	run_aside(send_sigbus, free, gpids);
 }

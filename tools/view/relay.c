@@ -299,6 +299,18 @@ void relay_report_lost_call(uint32_t tid)
 		set_property(CTM_SET_LOSS, CTM_LOSS_CALL, &(unsigned int){ CTM_LOSS_NONE });
 }
 
+void relay_report_lost_mapping(int error)
+{
+	static unsigned int told;
+
+	if (!told)
+		log_warning(
+			"process %s gets SIGBUS: its home did not take the changes to a mapped file: %s",
+			relay.job, strerror(error));
+	relay.lost = true;
+	set_property(CTM_SET_LOSS, CTM_LOSS_MAPPING, &told);
+}
+
 /* ---- the connection ---- */
 
 static const char *connect_error(int error)

@@ -92,6 +92,9 @@ bool relay_abandoned(void);
 /* A call of @tid is about to fail, so its job cannot succeed. A protected job restarts instead. */
 void relay_report_lost_call(uint32_t tid);
 
+/* Changes to a mapped file are lost. The job gets SIGBUS before the write is answered. */
+void relay_report_lost_mapping(int error);
+
 /* ---- requests.c ---- */
 
 /* Handle all requests that /dev/fuse has. Return false if the view is no longer mounted. */
@@ -189,8 +192,6 @@ bool recall_holds_replies(void);
 bool recall_continue(void);
 /* Answer the checks whose pages have reached home. Call this right after requests_read(). */
 void recall_answer_checks(void);
-/* Changes to a mapped file are lost. The job gets SIGBUS, as it would from a full disk. */
-void recall_report_loss(int error);
 
 /* ---- ahead.c ---- */
 

@@ -668,8 +668,9 @@ enum ctm_property {
  * @CTM_LOSS_FILE: sets CTM_ADOPT_FILE_LOSS for good
  * @CTM_LOSS_CALL: a call is about to fail. This sets that flag too, but keeps CTM_LOSS_UNKNOWN.
  * @CTM_LOSS_HOST: the host shuts down. The state stays as it is; only for a protected process.
+ * @CTM_LOSS_MAPPING: like CTM_LOSS_LIKELY. The leader also gets SIGBUS, and all others SIGKILL.
  *
- * The last four end a protected process, and its home restarts it from its checkpoint.
+ * The last five end a protected process, and its home restarts it from its checkpoint.
  */
 enum ctm_loss {
 	CTM_LOSS_NONE		= 0,
@@ -678,6 +679,7 @@ enum ctm_loss {
 	CTM_LOSS_FILE		= 3,
 	CTM_LOSS_CALL		= 4,
 	CTM_LOSS_HOST		= 5,
+	CTM_LOSS_MAPPING	= 6,
 };
 
 /**
