@@ -146,6 +146,7 @@ enum ctm_rec_type {
 	CTM_REC_TEXTS		= 71,	/* optional; read by the module; struct ctm_rec_text[] */
 	CTM_REC_COPIES		= 72,	/* optional; read by the module; struct ctm_copy[] */
 	CTM_REC_MOUNT		= 73,	/* optional; read by "continuumctl restore" */
+	CTM_REC_LOCALS		= 74,	/* optional; read by the module; struct ctm_rec_local[] */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -474,6 +475,22 @@ static inline __u64 ctm_name_sum(__u64 sum, __u64 hash)
 struct ctm_rec_text {
 	__u64 pos;
 	__u32 fd, len;
+};
+
+#define CTM_LOCALS_MAX	512u
+
+/**
+ * struct ctm_rec_local - a file or directory in use that may lie in local_paths
+ * @path: the ctm_name_hash() of its path
+ * @known: the number that the process sees
+ * @now: the number of the destination's copy; 0 in an image
+ * @known_ns: the ctime that belongs to @known
+ * @now_ns: the ctime that belongs to @now
+ */
+struct ctm_rec_local {
+	__u64 path;
+	struct ctm_file_number known, now;
+	__s64 known_ns, now_ns;
 };
 
 /**

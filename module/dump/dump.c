@@ -536,7 +536,7 @@ static int put_all(struct ctm_dump *c)
 	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {
 		ctm_dump_platform, ctm_dump_files, allow_examination, ctm_dump_semaphores,
-		ctm_dump_queues, ctm_dump_common, ctm_dump_fds, put_tty,
+		ctm_dump_queues, ctm_dump_common, ctm_dump_fds, put_tty, ctm_dump_locals,
 	};
 	static const step_fn other_files[] = { ctm_dump_fds };
 	static const step_fn memory[] = {

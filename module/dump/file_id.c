@@ -212,14 +212,8 @@ static void list_file(struct ident_list *l, struct file *f, u32 flags)
 static void list_cwd(struct ident_list *l, struct task_struct *t)
 {
 	struct path pwd, above;
-	bool there;
 
-	task_lock(t);
-	there = t->fs;
-	if (there)
-		get_fs_pwd(t->fs, &pwd);
-	task_unlock(t);
-	if (!there)
+	if (!ctm_cwd_of(t, &pwd))
 		return;
 	ctm_follow_rename(&pwd, t, true, &l->follow_until);
 	ctm_dir_remains(&pwd, &above);

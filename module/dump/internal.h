@@ -642,6 +642,7 @@ void ctm_explain_offered(struct ctm_explain_ctx *x, struct ctm_files *t);
 int ctm_dump_files(struct ctm_dump *c);		/* FILE and FILEDATA records of all members */
 int ctm_dump_fds(struct ctm_dump *c);		/* FD and EPOLL records */
 int ctm_dump_inodes(struct ctm_dump *c);
+int ctm_dump_locals(struct ctm_dump *c);
 int ctm_dump_mounts(struct ctm_dump *c);	/* mounts.c */
 int ctm_dump_texts(struct ctm_dump *c);		/* text.c */
 enum ctm_seek ctm_text_position(const struct file *f);

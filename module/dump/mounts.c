@@ -138,14 +138,12 @@ static int put_mount(struct ctm_dump *c, struct recorded *seen, const struct pat
 
 static int put_cwd_mount(struct ctm_dump *c, struct recorded *seen, struct task_struct *t)
 {
-	struct path pwd = { };
+	struct path pwd;
 	int err;
 
-	task_lock(t);
-	if (t->fs)
-		get_fs_pwd(t->fs, &pwd);
-	task_unlock(t);
-	err = pwd.dentry ? put_mount(c, seen, &pwd) : 0;
+	if (!ctm_cwd_of(t, &pwd))
+		return 0;
+	err = put_mount(c, seen, &pwd);
 	path_put(&pwd);
 	return err;
 }

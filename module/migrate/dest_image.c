@@ -517,12 +517,29 @@ static int keep_copies(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 	return 0;
 }
 
+/* Each member looks for these files in its last wait. */
+static int keep_locals(struct ctm_mig_dst *l, const struct ctm_rec *rec)
+{
+	u32 count = rec->len / sizeof(*l->locals);
+
+	if (rec->len % sizeof(*l->locals) || count > CTM_LOCALS_MAX || l->locals)
+		return -EBADMSG;
+	l->locals = kmemdup(rec + 1, rec->len, GFP_KERNEL_ACCOUNT);
+	if (!l->locals)
+		return -ENOMEM;
+	/* Pairs with match_locals(). */
+	smp_store_release(&l->local_count, count);
+	return 0;
+}
+
 static int handle_numbers(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
 	int err;
 
 	if (rec->type == CTM_REC_DEVICES)
 		err = ctm_devices_restore(l->p, (const void *)(rec + 1), rec->len);
+	else if (rec->type == CTM_REC_LOCALS)
+		err = keep_locals(l, rec);
 	else if (rec->type == CTM_REC_END)
 		err = l->copy_count ? ctm_inodes_restore(l->p, l->copies, l->copy_count) : 0;
 	else
@@ -560,6 +577,7 @@ static int handle_record(struct ctm_mig_dst *l)
 	case CTM_REC_HEAD:
 		ctm_process_note_cpuset(l->p, task_pid(current));
 		ctm_inodes_restore(l->p, NULL, 0);	/* the restorer compares real numbers */
+		ctm_locals_restore(l->p, NULL, 0);
 		return handle_head(l);
 	case CTM_REC_RAW_CLOCK:		/* any value concerns only the process itself */
 		if (rec->len == sizeof(s64))
@@ -580,6 +598,7 @@ static int handle_record(struct ctm_mig_dst *l)
 	case CTM_REC_DEVICES:
 	case CTM_REC_INODES:
 	case CTM_REC_COPIES:
+	case CTM_REC_LOCALS:
 		return handle_numbers(l, rec);
 	case CTM_REC_QUEUE:
 		if (l->queues < ARRAY_SIZE(l->queue))

@@ -37,6 +37,7 @@ static void free_restore(struct kref *ref)
 	xa_destroy(&l->thread_sets);
 	kvfree(l->commit);
 	kvfree(l->copies);
+	kfree(l->locals);
 	kvfree(l->buf);
 	kfree(l);
 }

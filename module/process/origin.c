@@ -61,6 +61,18 @@ bool ctm_root_of(struct task_struct *t, struct path *root)
 	return alive;
 }
 
+bool ctm_cwd_of(struct task_struct *t, struct path *cwd)
+{
+	bool alive;
+
+	task_lock(t);
+	alive = t->fs;
+	if (alive)
+		get_fs_pwd(t->fs, cwd);
+	task_unlock(t);
+	return alive;
+}
+
 bool ctm_same_root(struct task_struct *a, struct task_struct *b)
 {
 	struct path root[2];

@@ -84,6 +84,9 @@ bool ctm_ns_of(struct task_struct *t, struct nsproxy *ns);
  */
 bool ctm_root_of(struct task_struct *t, struct path *root);
 
+/* The same for its working directory. */
+bool ctm_cwd_of(struct task_struct *t, struct path *cwd);
+
 /**
  * ctm_same_root() - compare the root directories of two tasks
  * @a: one task

@@ -59,6 +59,7 @@ static void release_process(struct kref *ref)
 	kvfree(p->applied);
 	kfree_rcu(rcu_dereference_protected(p->devices, true), rcu);
 	ctm_job_inodes_put(rcu_dereference_protected(p->inodes, true));
+	kfree_rcu(rcu_dereference_protected(p->locals, true), rcu);
 	kfree(p->dirty_sample);
 	kfree_rcu(p, rcu);
 }

@@ -48,6 +48,12 @@ struct ctm_job_devices {
 	bool differ;
 };
 
+/* See remote/homefs_devices.c. An array of struct ctm_rec_local follows. */
+struct ctm_job_locals {
+	struct rcu_head rcu;
+	u32 count;
+};
+
 /* See core/inodes.h. It never changes. The memory of @table follows. */
 struct ctm_job_inodes {
 	struct rcu_head rcu;
@@ -219,6 +225,7 @@ struct ctm_process {
 	u64 took;			/* number of the last answered TAKE; migrates */
 	struct ctm_job_devices __rcu *devices;	/* those that it knew when it was restored */
 	struct ctm_job_inodes __rcu *inodes;
+	struct ctm_job_locals __rcu *locals;
 	u64 last_child;			/* the highest GPID that it has reserved, or 0; migrates */
 
 	/* home part: valid when ctm_home_of(gpid) == ctm_node_id() */

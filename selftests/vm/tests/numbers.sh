@@ -87,6 +87,20 @@ test_numbers_overlay() {
 	[[ $twice =~ ^\ *1\  ]] || { echo "directories with one number: $twice"; return 1; }
 }
 
+# test_numbers_local_paths NODE...: find waits deep in /usr, and tar in a large file there.
+test_numbers_local_paths() {
+	local node pause='echo paused >&2; until [ -e $0 ]; do sleep 0.5; done'
+
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d --to "$1" -- bash -eo pipefail -c '
+		tar -cf - -C /usr/lib/x86_64-linux-gnu libc.so.6 | { head -c 20000; sh -c "$1" $0; cat; } >/dev/null &
+		find /usr -path "/usr/lib/gcc/*/include/stddef.h" -exec sh -c "$1" $0 \; -o \
+			-regex "/usr\(/lib\(/gcc.*\)?\)?" -o -prune
+		wait $!; exit 7' "$STEP.2" "$pause") && becomes 60 'paused paused' logged_lines || return
+	for node in "${@:2}"; do move "$node" || return; done
+	allow_step 2 && ends_with_7 || { logged_lines; return 1; }
+}
+
 # The job makes memfds on n2 until one has the number of the library that it has loaded on n1.
 test_numbers_memfd() {
 	STEP=$SHARED/step.$count
@@ -193,5 +207,7 @@ numbers_tests() {
 	add -     "numbers: the tmpfs of a host is another file system" test_numbers_host_tmpfs
 	add -     "numbers: dlopen tells the disks of two nodes apart" test_numbers_disks libraries
 	add -     "numbers: directories of the host and the home differ" test_numbers_overlay
+	add debug "numbers: find goes on in local_paths after it leaves home" test_numbers_local_paths n1 n2 n3
+	add -     "numbers: find goes on in local_paths after it comes home" test_numbers_local_paths n2 n1
 	add -     "numbers: dlopen tells the memfds of two nodes apart" test_numbers_memfd
 }
