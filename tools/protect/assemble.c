@@ -191,7 +191,7 @@ static int read_piece(struct storage *s, size_t index, uint64_t previous, struct
 
 	if (error)
 		return error;
-	if (part->type != PART_BEGIN || begin->magic != PIECE_MAGIC)
+	if (part->type != PART_BEGIN || (begin->magic != PIECE_MAGIC && begin->magic != PIECE_MAGIC_1))
 		return job_fail(-EBADMSG, "another version of Continuum has written it");
 	if (begin->previous != previous)
 		return job_fail(-EBADMSG, "the one before it is missing");

@@ -230,10 +230,9 @@ int chain_end(struct chain *c, const struct piece_end *end)
 	c->last = c->store->piece.serial;
 	c->bytes += c->open_bytes;
 	c->open_bytes = 0;
-	if (!c->pieces++) {
+	c->stored += c->store->piece.bytes;
+	if (!c->pieces++)
 		c->base_bytes = c->bytes;
-		c->base_stored = c->store->piece.bytes;
-	}
 	return 0;
 }
 

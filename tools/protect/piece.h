@@ -18,7 +18,8 @@
 
 #include "store.h"
 
-#define PIECE_MAGIC	0x314345504d544301ull	/* "\1CTMPEC1" */
+#define PIECE_MAGIC	0x324345504d544301ull	/* "\1CTMPEC2" */
+#define PIECE_MAGIC_1	0x314345504d544301ull	/* such a piece has no PACKED parts */
 #define PART_MAX	(4u << 20)
 #define FILEDATA_MAX	(128u << 10)
 
@@ -94,7 +95,7 @@ struct chain {
 	uint64_t pieces;
 	uint64_t base_bytes, bytes;	/* of the first and of all pieces, before compression */
 	uint64_t open_bytes;		/* likewise, of the piece that is being written */
-	uint64_t base_stored;		/* of the first piece, after compression */
+	uint64_t stored;		/* of all pieces, after compression */
 	uint64_t pages;
 	struct known_page *known;	/* a hash table with @slots entries */
 	uint64_t slots;

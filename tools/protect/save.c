@@ -400,8 +400,11 @@ static int leave_room_for_base(uint64_t rss)
 {
 	const struct chain *c = &series.chain;
 	struct storage *s = &series.store;
-	uint64_t base = c->base_stored + (rss > series.base_rss ? rss - series.base_rss : 0), room;
+	uint64_t stored = c->stored + s->piece.bytes + c->buffered, room;
+	/* Increments may have replaced pages that compressed well with ones that do not. */
+	uint64_t base = stored < c->base_bytes ? stored : c->base_bytes;
 
+	base += rss > series.base_rss ? rss - series.base_rss : 0;
 	if (!c->last)
 		series.base_rss = rss;
 	if (!c->last || !s->kind->room)
