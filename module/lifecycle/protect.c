@@ -53,7 +53,7 @@ static void begin_restart(struct ctm_process *p, bool undone)
 	spin_lock(&p->lock);
 	first = !p->ended && !p->here && !p->restarting && (p->host_boot || p->unconfirmed);
 	if (first) {
-		p->epoch += CTM_RESTART_EPOCHS;
+		p->epoch += 2 * CTM_EPOCH_LAG;
 		p->lost = (struct ctm_lost_copy){
 			.node = p->host, .epoch = p->epoch - 1, .boot = p->host_boot,
 			.silent_ns = p->silent_ns, .undone = undone,

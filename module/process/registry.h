@@ -85,8 +85,11 @@ struct ctm_recall {
 	atomic_t opening;		/* members that wait in remote/file_open.c; no lock */
 };
 
-/* A restart skips all epochs that a handoff or "recover" can have given out. */
-#define CTM_RESTART_EPOCHS	4
+/*
+ * A handoff or "recover" gives out fewer than CTM_EPOCH_LAG epochs that the home does not know. A
+ * restart skips twice as many, so that the lost copy lags behind by more than a live one can.
+ */
+#define CTM_EPOCH_LAG	4
 
 /* The copy of a protected process that was given up with its host; lifecycle/protect.c. */
 struct ctm_lost_copy {

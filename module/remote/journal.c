@@ -1068,15 +1068,12 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 	return 0;
 }
 
-/*
- * Has the process been restarted since the copy of this @epoch? A reboot forgets the lost copy. But
- * the batches of a protected process never lag behind it by as many epochs as a restart skips.
- */
+/* Has the process been restarted since the copy of this @epoch? A reboot forgets p->lost. */
 static bool is_outdated(u64 gpid, u32 epoch)
 {
 	struct ctm_process *p = ctm_process_find(gpid);
 	bool ret = p && ctm_process_is_protected(p) &&
-		   (epoch + CTM_RESTART_EPOCHS <= READ_ONCE(p->epoch) ||
+		   ((u64)epoch + CTM_EPOCH_LAG <= READ_ONCE(p->epoch) ||
 		    (READ_ONCE(p->lost.node) && epoch <= READ_ONCE(p->lost.epoch)));
 
 	ctm_process_put(p);
