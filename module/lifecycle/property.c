@@ -69,17 +69,17 @@ static void stop_members(struct ctm_process *p)
 {
 	struct task_struct *leader = ctm_process_leader(p), *t;
 
-	if (!leader)
-		return;
 	ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, p->gpid, ctm_node_id(),
 			  "its home did not take the changes to a mapped file");
-	send_sig(SIGBUS, leader, 1);
 	rcu_read_lock();
+	if (leader)		/* others may outlive it for some seconds */
+		kill_pid(task_tgid(leader), SIGBUS, 1);
 	for_each_process(t)
-		if (!same_thread_group(t, leader) && ctm_process_under(t) == p)
+		if (ctm_process_under(t) == p && !(leader && same_thread_group(t, leader)))
 			send_sig(SIGKILL, t, 1);
 	rcu_read_unlock();
-	put_task_struct(leader);
+	if (leader)
+		put_task_struct(leader);
 }
 
 static int set_loss(struct ctm_process *p, u64 loss, char *why)

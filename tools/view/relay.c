@@ -28,6 +28,7 @@
 #define START_MS	30000
 #define RECONNECT_MS	500
 #define WATCH_MS	100
+#define SAME_LOSS_MS	1000
 #define WAITING_MS	1000
 #define ABANDON_MS	5000
 #define PROVOKED_MAX	(1u << 20)	/* twice the checks that may wait */
@@ -299,16 +300,21 @@ void relay_report_lost_call(uint32_t tid)
 		set_property(CTM_SET_LOSS, CTM_LOSS_CALL, &(unsigned int){ CTM_LOSS_NONE });
 }
 
-void relay_report_lost_mapping(int error)
+/* A leader that handles SIGBUS may start another writer, but one loss fails many writes. */
+void relay_report_lost_mapping(uint64_t node, int error)
 {
-	static unsigned int told;
+	static uint64_t last_node, last_ms;
+	bool is_new = node != last_node || now_ms() > last_ms + SAME_LOSS_MS;
 
-	if (!told)
+	if (!last_ms)
 		log_warning(
 			"process %s gets SIGBUS: its home did not take the changes to a mapped file: %s",
 			relay.job, strerror(error));
 	relay.lost = true;
-	set_property(CTM_SET_LOSS, CTM_LOSS_MAPPING, &told);
+	if (is_new)
+		set_property(CTM_SET_LOSS, CTM_LOSS_MAPPING, &(unsigned int){ CTM_LOSS_NONE });
+	last_node = node;
+	last_ms = now_ms();
 }
 
 /* ---- the connection ---- */

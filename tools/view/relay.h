@@ -92,8 +92,8 @@ bool relay_abandoned(void);
 /* A call of @tid is about to fail, so its job cannot succeed. A protected job restarts instead. */
 void relay_report_lost_call(uint32_t tid);
 
-/* Changes to a mapped file are lost. The job gets SIGBUS before the write is answered. */
-void relay_report_lost_mapping(int error);
+/* Changes to the mapped file @node are lost. The job gets SIGBUS before the write is answered. */
+void relay_report_lost_mapping(uint64_t node, int error);
 
 /* ---- requests.c ---- */
 

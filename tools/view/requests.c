@@ -254,7 +254,7 @@ static void fail_request(struct request *request, int error)
 	if (is_late_close(request) || close_later(request, error))
 		return;
 	if (is_writeback(header_of(request)))
-		relay_report_lost_mapping(error);
+		relay_report_lost_mapping(header_of(request)->nodeid, error);
 	if (error == EIO && is_loss(request))
 		relay_report_lost_call(header_of(request)->pid);
 	if (!request->answered)
@@ -809,7 +809,7 @@ static void inspect_reply(const struct request *request, struct fuse_out_header 
 
 	looked_up.until = 0;	/* this reply may confirm a change that is later than that lookup */
 	if (out->error && is_writeback(in))
-		relay_report_lost_mapping(-out->error);
+		relay_report_lost_mapping(in->nodeid, -out->error);
 	ahead_assign(in);
 	if (in->opcode == FUSE_LOOKUP && size == sizeof(struct fuse_entry_out))
 		note_entry(in, (void *)(out + 1));

@@ -354,13 +354,13 @@ os._exit(0)' "$dir/mapped" || status=$?
 	grep 'No space left' <<<"$said" && [ $status = 135 ] || { echo "$said; exit status $status"; return 1; }
 }
 
-# The writer exits with 0 before its pages reach the full disk. The script must not go on.
+# test_view_full_script SCRIPT: the writer exits with 0 before its pages reach the full disk.
 test_view_full_script() {
 	local dir=/tmp/view.$count status=0
 
 	on n1 sh -c 'mkdir "$0" && mount -t tmpfs -o size=64k,mode=1777 small "$0"' "$dir" || return
-	as n1 env -C "$dir" "$ctl" run --to n2 bash -c 'trap "sleep 2" EXIT; : >source
-		sh -c "python3 -c \"\$0\" && rm source" "$0"; :' 'import mmap, os
+	as n1 env -C "$dir" "$ctl" run --to n2 bash -c ': >source
+		work() { sh -c "python3 -c \"\$0\" && rm source" "$0"; }; '"$1" 'import mmap, os
 fd = os.open("mapped", os.O_RDWR | os.O_CREAT)
 os.ftruncate(fd, 1 << 20)
 m = mmap.mmap(fd, 0)
@@ -718,7 +718,9 @@ view_tests() {
 	add debug,slow       "view: the file server is stopped" test_view_server_stopped
 	add debug            "view: standard streams by name" test_view_streams
 	add -                "view: a full disk" test_view_full
-	add debug            "view: a script does not go on after lost changes to a mapping" test_view_full_script
+	add debug            "view: a script does not go on after lost changes to a mapping" test_view_full_script \
+		'trap "sleep 2" EXIT; work; :'
+	add -                "view: nor does a child that outlives the command" test_view_full_script 'work &'
 	add -                "view: a user's quota" test_view_quota
 	add debug,slow       "view: the file server talks but does not answer" test_view_server_lies chatter
 	add debug,slow       "view: the file server gives random answers" test_view_server_lies random
