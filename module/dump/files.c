@@ -910,11 +910,13 @@ int ctm_dump_locals(struct ctm_dump *c)
 	const struct ctm_files *t = &ctm_state(c)->files;
 	struct ctm_locals l = {
 		.p = c->p, .task = c->leader, .list = c->buf + sizeof(struct ctm_rec),
+		/* A restore would find the home's other files too, which may have changed. */
+		.only_kept = c->checkpoint && t->at_home,
 	};
 	struct ctm_tgroup *m;
 	struct path cwd;
 
-	if (c->checkpoint || !t->homefs)
+	if (!(READ_ONCE(c->p->flags) & CTM_ADOPT_HOMEFS))
 		return 0;
 	l.buf = (char *)(l.list + CTM_LOCALS_MAX);
 	list_locals(&l, t, true);

@@ -520,13 +520,15 @@ static int keep_copies(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 /* Each member looks for these files in its last wait. */
 static int keep_locals(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
-	u32 count = rec->len / sizeof(*l->locals);
+	u32 i, count = rec->len / sizeof(*l->locals);
 
 	if (rec->len % sizeof(*l->locals) || count > CTM_LOCALS_MAX || l->locals)
 		return -EBADMSG;
 	l->locals = kmemdup(rec + 1, rec->len, GFP_KERNEL_ACCOUNT);
 	if (!l->locals)
 		return -ENOMEM;
+	for (i = 0; i < count; i++)
+		l->locals[i].now.dev = 0;
 	/* Pairs with match_locals(). */
 	smp_store_release(&l->local_count, count);
 	return 0;

@@ -278,6 +278,7 @@ int ctm_inodes_restore(struct ctm_process *p, struct ctm_copy *list, u32 count);
  * @buf: CTM_PATH_MAX bytes
  * @list: has room for CTM_LOCALS_MAX entries
  * @count: of @list
+ * @only_kept: list only files whose numbers are from another node already
  */
 struct ctm_locals {
 	struct ctm_process *p;
@@ -285,6 +286,7 @@ struct ctm_locals {
 	char *buf;
 	struct ctm_rec_local *list;
 	u32 count;
+	bool only_kept;
 };
 
 /**

@@ -643,17 +643,18 @@ static void walk_up(struct ctm_locals *l, const struct path *path,
 
 static bool add_local(struct ctm_locals *l, struct ctm_rec_local *e, struct ctm_rec_local *listed)
 {
+	bool wanted = !listed && l->count < CTM_LOCALS_MAX;
 	struct ctm_file_number known;
 
-	if (listed || l->count == CTM_LOCALS_MAX)
-		return false;
 	rcu_read_lock();
+	wanted = wanted && (!l->only_kept || find_local(l->p, e->now));
 	known = known_number(l->p, e->now, true, &e->now_ns, &(s64){ 0 });
 	rcu_read_unlock();
-	l->list[l->count++] = (struct ctm_rec_local){
-		.path = e->path, .known = known, .known_ns = e->now_ns,
-	};
-	return true;
+	if (wanted)
+		l->list[l->count++] = (struct ctm_rec_local){
+			.path = e->path, .known = known, .known_ns = e->now_ns,
+		};
+	return wanted;
 }
 
 void ctm_locals_add(struct ctm_locals *l, const struct path *path)

@@ -87,7 +87,7 @@ test_numbers_overlay() {
 	[[ $twice =~ ^\ *1\  ]] || { echo "directories with one number: $twice"; return 1; }
 }
 
-# test_numbers_local_paths NODE...: find waits deep in /usr, and tar in a large file there.
+# test_numbers_local_paths NODE|saved...: find waits deep in /usr, and tar in a large file there.
 test_numbers_local_paths() {
 	local node pause='echo paused >&2; until [ -e $0 ]; do sleep 0.5; done'
 
@@ -97,7 +97,9 @@ test_numbers_local_paths() {
 		find /usr -path "/usr/lib/gcc/*/include/stddef.h" -exec sh -c "$1" $0 \; -o \
 			-regex "/usr\(/lib\(/gcc.*\)?\)?" -o -prune
 		wait $!; exit 7' "$STEP.2" "$pause") && becomes 60 'paused paused' logged_lines || return
-	for node in "${@:2}"; do move "$node" || return; done
+	for node in "${@:2}"; do
+		if [ "$node" = saved ]; then keep && put_down && bring_back n1; else move "$node"; fi || return
+	done
 	allow_step 2 && ends_with_7 || { logged_lines; return 1; }
 }
 
@@ -209,5 +211,6 @@ numbers_tests() {
 	add -     "numbers: directories of the host and the home differ" test_numbers_overlay
 	add debug "numbers: find goes on in local_paths after it leaves home" test_numbers_local_paths n1 n2 n3
 	add -     "numbers: find goes on in local_paths after it comes home" test_numbers_local_paths n2 n1
+	add -     "numbers: find goes on in local_paths after restores" test_numbers_local_paths n2 saved saved
 	add -     "numbers: dlopen tells the memfds of two nodes apart" test_numbers_memfd
 }
