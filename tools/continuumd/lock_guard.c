@@ -459,7 +459,7 @@ static void judge(struct verdict *v)
 		save_list();
 	if (head.broken[0])
 		strcpy(v->why, head.broken);
-	v->result = head.broken[0] ? -EBUSY : unmounted ? -ENOMEDIUM : v->why[0] ? -EAGAIN : getpid();
+	v->result = head.broken[0] ? -EBUSY : unmounted ? -EINPROGRESS : v->why[0] ? -EAGAIN : getpid();
 }
 
 static struct sockaddr_un address_of(const char *list)

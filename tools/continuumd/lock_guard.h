@@ -40,7 +40,7 @@ void lock_guard_resume(const char *list, bool (*prepare)(const struct owner *own
  * @why: receives the cause of a failure
  *
  * Return: the guard's pid, or 0 if there is no list.  -EBUSY if another program may have had one
- * of the locks, -ENOMEDIUM if a file server is not mounted, or -EAGAIN if a later call can succeed.
+ * of the locks, -EINPROGRESS if a file server is not mounted, or -EAGAIN if a later call can succeed.
  */
 int lock_guard_check(const char *list, int64_t until, char why[LOCK_GUARD_WHY_MAX]);
 
