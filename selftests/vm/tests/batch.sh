@@ -309,6 +309,13 @@ test_batch() {
 		has_lines "$DIR/said" '' && on n1 test ! -e "$DIR/state"
 }
 
+# As after "git clean". A resume would refuse the checkpoint, so the job must not be ended.
+test_batch_state_removed() {
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && as n1 rm "$DIR/state/continuum.command" &&
+		signal_batch USR1 && poll 30 on n1 grep 'not saved: files in .* have been removed' "$DIR/said" &&
+		allow_step 2 && allow_step 3 && batch_exits 7
+}
+
 # shared_batch NODE: run a job whose state and output are on 9p, where each node has its own locks.
 shared_batch() {
 	as "$1" sh -c 'echo $$ >"$0/pid.$1"; shift; exec "$@" >>"$0/out"' "$DIR" "$1" \
@@ -1113,6 +1120,7 @@ test_unlisted_shm() {
 batch_tests() {
 	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
+	add -     "batch: its state has been removed" test_batch_state_removed
 	add -     "batch: a second command on another node" test_batch_two_nodes
 	add -     "batch: a stopped command keeps its directory" test_batch_stopped_owner
 	add -     "batch: a command that was replaced ends" test_batch_replaced_owner

@@ -89,6 +89,7 @@ struct batch {
 	bool saved;			/* the job was ended at its checkpoint */
 	char said[MESSAGE_MAX];		/* by the last checkpoint */
 	bool refused;			/* that has failed */
+	bool lost_state;		/* has_lost_state() has said so */
 	bool cut_off;			/* its input has failed, so it was killed */
 	bool filled;			/* it, or the job, has met a full disk */
 	bool faulty;			/* a file system gives errors after the job has failed */
@@ -531,6 +532,18 @@ static void cut_off(struct batch *b)
 	kill(b->deputy, SIGKILL);
 }
 
+/* A job that tidies its working directory can remove the files that a resume needs. */
+static bool has_lost_state(struct batch *b)
+{
+	if (has_file(b, COMMAND) || errno != ENOENT)
+		return false;
+	if (!b->lost_state)
+		fail(0, "the job is not saved: files in %s have been removed; put --state where the job does not clean up",
+		     b->state);
+	b->lost_state = true;
+	return true;
+}
+
 static bool save_job(struct batch *b, bool ends)
 {
 	char gpid[CONTINUUM_GPID_MAX];
@@ -543,7 +556,7 @@ static bool save_job(struct batch *b, bool ends)
 
 	if (error == -EBUSY)
 		cut_off(b);
-	if (error)
+	if (error || has_lost_state(b))
 		return false;
 	errors = memfd_create("errors", MFD_CLOEXEC);
 	if (ends)
