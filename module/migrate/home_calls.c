@@ -117,17 +117,17 @@ static bool follows_protected(const struct home_call *c, struct ctm_process *p,
 	return !(u8)regs->dx && is_protected((const struct inode *)regs->si);
 }
 
-static bool runs_lost_program(const struct home_call *c, struct ctm_process *p,
-			      struct pt_regs *regs)
+static bool searches_lost(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	return !(u8)regs->dx && (u32)task_pt_regs(current)->orig_ax == __NR_execve &&
-	       ctm_home_disk_is_lost(p, (const struct inode *)regs->si);
+	return !(u8)regs->dx && ctm_home_disk_is_lost(p, (const struct inode *)regs->si) &&
+	       ((u32)task_pt_regs(current)->orig_ax == __NR_execve ||
+		ctm_home_disk_seeks_settings());
 }
 
-/* execvp(3) tries the next directory of PATH after this error, but not after ENOTCONN. */
-static long skip_program(struct ctm_process *p, const struct pt_regs *a)
+/* After ENOTCONN, execvp(3) does not try the next directory of PATH, and git gives up. */
+static long skip_lost(struct ctm_process *p, const struct pt_regs *a)
 {
-	return -ENODEV;
+	return (u32)a->orig_ax == __NR_execve ? -ENODEV : -ENOENT;
 }
 
 /* Only home knows whether a file without a name comes from O_TMPFILE, and so may get one. */
@@ -1043,7 +1043,7 @@ static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
 	ASK("security_file_open", opens_file,	use_protected),
 	ASK("security_inode_follow_link", follows_protected, use_protected),
-	ASK("security_inode_follow_link", runs_lost_program, skip_program),
+	ASK("security_inode_follow_link", searches_lost, skip_lost),
 	ASK("security_file_receive", is_nscd_cache, withhold_file),
 	FUNCTION("mnt_want_write", changes_mount, HOST_FILE),
 	FUNCTION("mnt_want_write_file", changes_file, HOST_FILE),

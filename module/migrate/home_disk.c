@@ -127,76 +127,209 @@ void ctm_home_disk_mkdir(struct ctm_process *p, const struct path *parent, struc
 		ctm_temporary_add_place(p, &(struct path){ .mnt = parent->mnt, .dentry = name });
 }
 
+/* A process inherits its log. A restore opens it by its path, and a script as /dev/stderr. */
 static bool is_log(const struct ctm_process *p, const struct file *f)
 {
-	return f->f_flags & O_APPEND && ctm_is_log_of(p->gpid, f);
+	return f->f_mode & FMODE_WRITE && (f->f_flags & O_APPEND || !(f->f_mode & FMODE_CREATED)) &&
+	       ctm_is_log_of(p->gpid, f);
 }
 
 void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 {
+	bool changes = f->f_mode & (FMODE_WRITE | FMODE_CREATED) || f->f_flags & O_TRUNC;
 	const struct inode *inode = file_inode(f);
 
-	if (READ_ONCE(p->arriving) && is_log(p, f))	/* a restore opens it by its path */
+	if (is_log(p, f))
 		return;
-	if ((S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) && is_homes(p, inode->i_sb) &&
-	    (f->f_mode & FMODE_WRITE || !is_system_file(f)))
-		note_use(p, f->f_mode & FMODE_WRITE);
+	if ((S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode) ||
+	     (S_ISFIFO(inode->i_mode) && changes)) &&
+	    is_homes(p, inode->i_sb) && (changes || !is_system_file(f)))
+		note_use(p, changes);
 	if (S_ISREG(inode->i_mode) && f->f_mode & FMODE_WRITE)
 		note_file(p, f->f_path.dentry, inode, &f->f_path, f->f_flags & (O_TRUNC | O_EXCL));
 	else
 		note_needed(p, f->f_path.dentry);
 }
 
+static void note_lost(struct ctm_process *p)
+{
+	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+	pr_warn_ratelimited("continuum: process %s: it cannot use a path of its former home\n",
+			    ctm_gpid_string(p->gpid));
+}
+
 /* An open of /dev/null with O_CREAT gets here too. Runs under RCU. */
 void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
 {
-	if (is_homes(p, mnt->mnt_sb) &&
-	    !(ctm_fs_view(mnt->mnt_sb) && !strcmp(READ_ONCE(mnt->mnt_root->d_name.name), "dev")))
+	const char *top = READ_ONCE(mnt->mnt_root->d_name.name);
+
+	if (!is_homes(p, mnt->mnt_sb) || (ctm_fs_view(mnt->mnt_sb) && !strcmp(top, "dev")))
+		return;
+	if (ctm_is_rehomed(p->gpid) && !strcmp(top, "shm"))	/* it is read-only */
+		note_lost(p);
+	/* ctm_home_disk_open() follows, and can tell the log from other files. */
+	if (ctm_process_is_home(p) && ctm_in_open_call())
+		WRITE_ONCE(p->synced, false);
+	else
 		note_use(p, true);
 }
 
-/* Programs search for settings, libraries and the state of services, and can do without them. */
-static bool may_be_optional(unsigned long name)
+/* ---- paths of a former home ---- */
+
+#define NAME_ROOM	256
+#define ENVIRONMENT_MAX	SZ_32K		/* a probe does not search more */
+
+/* What a system call does with its path. */
+enum use { IGNORES, TESTS, READS, NEEDS };
+
+/* A place in the program's memory. A fault ends the text, because the user could cause many. */
+struct cursor {
+	unsigned long at, end;
+};
+
+static char peek(struct cursor *c)
 {
-	static const char *const trees[] = { "/etc/", "/usr/", "/opt/", "/run/", "/var/" };
-	char path[256] = "";
-	const char *dot;
+	char byte;
+
+	if (c->at < c->end && !copy_from_user_nofault(&byte, (char __user *)c->at, 1))
+		return byte;
+	c->end = 0;
+	return '\0';
+}
+
+/* Move @c past the bytes that it has in common with @text, and return the rest of that. */
+static const char *skip_common(struct cursor *c, const char *text)
+{
+	for (; *text && peek(c) == *text; text++)
+		c->at++;
+	return text;
+}
+
+/* Move @c past the next NUL or @separator, and return which it was. */
+static char skip_item(struct cursor *c, char separator)
+{
+	char byte;
+
+	do {
+		byte = peek(c);
+		c->at++;
+	} while (byte && byte != separator);
+	return byte;
+}
+
+/* Did the program start with @path as an item of @variable, or with @below, a directory above it? */
+static bool is_in_environment(const char *variable, const char *path, bool below)
+{
+	const struct mm_struct *mm = current->mm;
+	struct cursor c = { mm->env_start, min(mm->env_end, mm->env_start + ENVIRONMENT_MAX) };
+	const char *rest;
+
+	while (c.end && *skip_common(&c, variable))
+		skip_item(&c, '\0');
+	do {
+		rest = skip_common(&c, path);
+		c.at += !*rest && peek(&c) == '/';
+		if (rest > path && strchr(":", peek(&c)) &&
+		    (!*rest || (below && (*rest == '/' || rest[-1] == '/'))))
+			return true;
+	} while (skip_item(&c, ':'));
+	return false;
+}
+
+static bool is_hidden(const char *path)
+{
+	for (; (path = strstr(path, "/.")); path++)
+		if (!strchr("./", path[2]))
+			return true;
+	return false;
+}
+
+static bool is_library(const char *path)
+{
+	const char *suffix = strstr(kbasename(path), ".so");
+
+	return suffix && strstr(path, "/lib") && !suffix[3 + strspn(suffix + 3, ".0123456789")];
+}
+
+/* Programs search for settings, libraries and the state of services, and can do without them. */
+static bool may_be_optional(const char *path)
+{
+	static const char *const trees[] = {
+		"/etc/", "/usr/", "/run/", "/var/run/", "/var/cache/", "/var/db/", "/var/lib/sss/",
+	};
 	unsigned int i;
 
-	for (i = 0; i < sizeof(path) - 1; i++)
-		if (copy_from_user_nofault(path + i, (char __user *)name + i, 1) || !path[i])
-			break;
 	for (i = 0; i < ARRAY_SIZE(trees); i++)
 		if (str_has_prefix(path, trees[i]))
-			return !str_has_prefix(path, "/var/tmp/");
-	for (dot = path; (dot = strstr(dot, "/.")); dot++)
-		if (!strchr("./", dot[2]))
 			return true;
-	return !strcmp(path, "/tmp") || (strstr(path, "/lib") && strstr(path, ".so"));
+	return !strcmp(path, "/tmp") || is_hidden(path) || is_library(path);
 }
 
-/* cp(1) begins with O_PATH. Who makes a temporary file checks the result, and may try elsewhere. */
-static bool opens_data(unsigned long name, unsigned int flags)
+static bool has_code(const char *path)
 {
-	return flags & (O_ACCMODE | O_CREAT | O_PATH) ? !(flags & (O_EXCL | __O_TMPFILE)) :
-							!may_be_optional(name);
+	static const char *const names[] = { "/bin", "/sbin", "/lib", "/lib64" };
+	const char *at;
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(names) && !str_has_prefix(path, "/var/"); i++)
+		for (at = path; (at = strstr(at, names[i])); at++)
+			if (strchr("/", at[strlen(names[i])]))
+				return true;
+	return false;
 }
 
-static bool in_needed_call(void)
+/* Shells and the dynamic linker test these by themselves. So does gcc, for its temporary files. */
+static bool is_searched(const char *path)
+{
+	return !strcmp(path, "/var/tmp") || has_code(path) ||
+	       is_in_environment("PATH=", path, true) ||
+	       is_in_environment("LD_LIBRARY_PATH=", path, true) ||
+	       is_in_environment("OLDPWD=", path, false) ||
+	       is_in_environment("HOME=", path, false) || is_in_environment("TMPDIR=", path, false);
+}
+
+/* cp(1) begins with O_PATH. */
+static enum use use_of_open(unsigned int flags)
+{
+	return flags & (O_ACCMODE | O_CREAT | O_PATH) ? NEEDS : READS;
+}
+
+/* Classify the current system call. For TESTS and READS, *@name is the address of its path. */
+static enum use use_of_call(unsigned long *name)
 {
 	const struct pt_regs *a = task_pt_regs(current);
 
+	*name = a->di;
 	switch ((u32)a->orig_ax) {
 	case __NR_open:
-		return opens_data(a->di, a->si);
+		return use_of_open(a->si);
+	case __NR_stat: case __NR_lstat: case __NR_access:
+		return TESTS;
 	case __NR_openat:
-		return opens_data(a->si, a->dx);
+		*name = a->si;
+		return use_of_open(a->dx);
+	case __NR_newfstatat: case __NR_statx: case __NR_faccessat: case __NR_faccessat2:
+		*name = a->si;
+		return TESTS;
 	case __NR_creat: case __NR_mkdir: case __NR_mkdirat: case __NR_chdir:
 	case __NR_rename: case __NR_renameat: case __NR_renameat2:
 	case __NR_link: case __NR_linkat: case __NR_symlink: case __NR_symlinkat:
-		return true;
+		return NEEDS;
 	}
-	return false;
+	return IGNORES;
+}
+
+/* Like use_of_call(), but copy the path, or its start. */
+static enum use describe_call(char path[NAME_ROOM])
+{
+	struct cursor name = { .end = TASK_SIZE_MAX };
+	enum use use = use_of_call(&name.at);
+	unsigned int i = 0;
+
+	for (; (use == TESTS || use == READS) && i < NAME_ROOM - 1 && peek(&name); name.at++)
+		path[i++] = peek(&name);
+	path[i] = '\0';
+	return use;
 }
 
 bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link)
@@ -207,11 +340,23 @@ bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link
 
 void ctm_home_disk_link(struct ctm_process *p, const struct inode *link)
 {
-	if (!ctm_home_disk_is_lost(p, link) || !in_needed_call())
+	char path[NAME_ROOM];
+	enum use use;
+
+	if (!ctm_home_disk_is_lost(p, link) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
 		return;
-	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
-	pr_warn_ratelimited("continuum: process %s: it cannot use a path of its former home\n",
-			    ctm_gpid_string(p->gpid));
+	use = describe_call(path);
+	if (use == NEEDS ||
+	    (use != IGNORES && !may_be_optional(path) && (use == READS || !is_searched(path))))
+		note_lost(p);
+}
+
+bool ctm_home_disk_seeks_settings(void)
+{
+	char path[NAME_ROOM];
+
+	describe_call(path);
+	return is_hidden(path);
 }
 
 static int take_written(const void *result, struct file *f, unsigned int fd)
@@ -230,8 +375,7 @@ static void note_inherited(struct ctm_process *p)
 
 	while (!fatal_signal_pending(current) &&
 	       (next = iterate_fd(current->files, next, take_written, &f))) {
-		if (!is_log(p, f))
-			ctm_home_disk_open(p, f);
+		ctm_home_disk_open(p, f);
 		fput(f);
 		cond_resched();
 	}

@@ -64,11 +64,14 @@ bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link
  * @p: its process
  * @link: the link
  *
- * A process that tries to use data or work on its former home's disk gets CTM_ADOPT_FILE_LOSS.
- * Other calls do not count, because most programs search for files that they can do without.
+ * A process that tests, reads or writes a file on its former home's disk gets CTM_ADOPT_FILE_LOSS.
+ * Some paths do not count, because most programs search for files that they can do without.
  *
  * Context: Does not sleep.
  */
 void ctm_home_disk_link(struct ctm_process *p, const struct inode *link);
+
+/* Does the current system call test or read a hidden file? Does not sleep. */
+bool ctm_home_disk_seeks_settings(void);
 
 #endif /* CTM_MIGRATE_HOME_DISK_H */

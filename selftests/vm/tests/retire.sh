@@ -262,18 +262,35 @@ retire_limits_deputy() {
 	as n3 "$ctl" kill -s KILL "$inner" && grep /continuum-files- "$work/said" || { cat "$work/said"; return 1; }
 }
 
-# Two scripts cannot write their result: on the host, and on the new home. The third lacks its input.
-# The last only probes.
+# Each script fails to use the former home, and exits with 0. Every second one runs on the new home.
 retire_lost_result() {
-	local STEP=$SHARED/lost.$count call jobs=()
+	local STEP=$SHARED/lost.$count call jobs=() i
 
-	for call in 'echo result >/local/result' 'cp /etc/passwd /local' 'cat /local/input | wc' \
-		'[ -e /local/option ] || cat /local/.rc || mktemp'; do
+	for call in 'echo result >/local/result' 'cp /etc/passwd /local' 'cat /local/lib1.sorted | wc' \
+		'seq 9 | tac | wc' '[ -e /local/robin/option ]' ': >/dev/shm/result' 'cat /var/lib/input'; do
 		GPID=$(as n1 "$ctl" run -d -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
-			eval "$1"; true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
+			(eval "$1"); true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
 	done
-	ctl n1 drain --retire && GPID=${jobs[1]} retire_move n2 n3 && allow_step 1 && home_status 0 n2 || return
-	for GPID in "${jobs[@]::3}"; do ends_incomplete n2 || return; done
+	ctl n1 drain --retire || return
+	for i in 1 3 5; do GPID=${jobs[i]} retire_move n2 n3 || return; done
+	allow_step 1
+	for GPID in "${jobs[@]}"; do ends_incomplete n3 || return; done
+}
+
+# These programs only look for settings and libraries on the former home. The log is no tie.
+retire_probes() {
+	local STEP=$SHARED/probe.$count jobs=()
+
+	for _ in 1 2; do
+		GPID=$(as n1 env HOME=/local OLDPWD=/local/old LD_LIBRARY_PATH=/local/libs/ "$ctl" run -d -- bash -ec '
+			: >/dev/stderr; echo ready >>/dev/stderr; until [ -e "$0.1" ]; do sleep 1; done
+			git check-ref-format --branch main; git config -l; bash -c :; python3 -c "import json"; perl -e 1
+			echo done >>/dev/stderr' "$STEP") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
+	done
+	ctl n1 drain --retire && retire_move n2 n3 && allow_step 1 || return
+	for GPID in "${jobs[@]}"; do
+		home_status 0 n2 && retire_logs n2 | grep -x 'done' || { retire_logs n2; return 1; }
+	done
 }
 
 # The first directory of PATH is on the former home, like ~/.local/bin.
@@ -315,4 +332,5 @@ retire_tests() {
 	add -     "retire: run --protect names the libraries of the home" retire_needs_libraries
 	add slow  "retire: the new home restarts a shell in a redirection" retired retire_redirected
 	add -     "retire: a job that cannot write to its former home says so" retired retire_lost_result
+	add debug "retire: programs do without the settings of a former home" retired retire_probes
 }
