@@ -1099,13 +1099,21 @@ void park_hurry(void)
 		kill(worker, SIGKILL);
 }
 
+/* Another job may be its server, so such a process is saved first and restored last. */
+static bool is_client(int device, __u64 gpid)
+{
+	struct ctm_entry entry;
+
+	return !home_describe(device, gpid, &entry) && entry.flags & CTM_ADOPT_USED_LOOPBACK;
+}
+
 /* One for each process.  That of a user's first process has the user's sums. */
 struct turn {
 	struct turn *user;
 	uint64_t bytes, ms;
 	uint64_t busy_at;	/* when its last attempt found it busy, or 0 */
 	uint64_t first_at;	/* when its first attempt began */
-	bool due;
+	bool due, is_client;
 };
 
 /* A user can make each attempt slow, so the user who has taken the least time comes next. */
@@ -1114,7 +1122,8 @@ static struct turn *next_turn(struct turn *turns, size_t count)
 	struct turn *next = NULL;
 
 	for (struct turn *t = turns; t < turns + count; t++)
-		if (t->due && (!next || t->user->ms < next->user->ms))
+		if (t->due && (!next || t->user->ms < next->user->ms ||
+			       (t->user->ms == next->user->ms && t->is_client > next->is_client)))
 			next = t;
 	if (next)
 		next->due = false;
@@ -1167,7 +1176,10 @@ static void park_fairly(int device, const struct list *list, bool *chosen)
 	for (size_t i = 0; i < list->count; i++) {
 		for (first = 0; first < i && !(chosen[first] && p[first].uid == p[i].uid); first++)
 			;
-		turns[i] = (struct turn){ .user = &turns[first], .due = chosen[i] };
+		turns[i] = (struct turn){
+			.user = &turns[first], .due = chosen[i],
+			.is_client = chosen[i] && is_client(device, p[i].gpid),
+		};
 		users += chosen[i] && first == i;
 	}
 	while (users > 1 && (t = next_turn(turns, list->count))) {
@@ -1517,6 +1529,18 @@ static void offer_share_queue(void)
 	setenv(PARK_SHARES_VARIABLE, text, 1);
 }
 
+static void put_clients_last(int device, struct dirent **images, int count)
+{
+	for (int i = 0, servers = 0; i < count; i++) {
+		struct dirent *image = images[i];
+
+		if (is_client(device, gpid_of(configuration, image)))
+			continue;
+		memmove(images + servers + 1, images + servers, (size_t)(i - servers) * sizeof(*images));
+		images[servers++] = image;
+	}
+}
+
 /* During a boot, a disk can stall, and an address can come late.  Return the exit status. */
 static int restore_patiently(int device, struct dirent **images, int count)
 {
@@ -1524,6 +1548,7 @@ static int restore_patiently(int device, struct dirent **images, int count)
 	int tries = RESTORE_TRIES;
 
 	offer_share_queue();
+	put_clients_last(device, images, count);
 	while (restore_each(device, images, count, tries == 1, &waiting) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
 	return waiting.count ? PARK_STAYS_SAVED : 0;
