@@ -70,7 +70,7 @@ static void stop_members(struct ctm_process *p)
 	struct task_struct *leader = ctm_process_leader(p), *t;
 
 	ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, p->gpid, ctm_node_id(),
-			  "its home did not take the changes to a mapped file");
+			  "its home cannot read or write a mapped file");
 	rcu_read_lock();
 	if (leader)		/* others may outlive it for some seconds */
 		kill_pid(task_tgid(leader), SIGBUS, 1);

@@ -223,9 +223,15 @@ static void match_flags(int fd, int flags)
 static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 		    struct fuse_file_info *info)
 {
-	int fd = fd_or_reply(req, info);
+	const struct file *file = file_of(info->fh);
 	long got;
+	int fd;
 
+	if (file && !file->record.handle && node_of(id))
+		server.hint = (struct frame_head){
+			.flags = FRAME_F_GONE, .node = id, .ino = node_of(id)->by_ino.key,
+		};
+	fd = fd_or_reply(req, info);
 	if (fd < 0)
 		return;
 	match_some_flags(fd, info->flags, O_NOATIME);

@@ -573,6 +573,9 @@ int node_fd(struct node *node)
 		result = closed->parent && depth < DEPTH_MAX ? open_by_name(closed) : -ESTALE;
 		if (result == -ESTALE && closed != node && !node->device)
 			result = open_by_path(node);
+		/* fstat(2) names no open file, and the kernel cannot look one up again. */
+		if (result == -ESTALE && (node->files || node->held))
+			server.hint.flags |= FRAME_F_GONE;
 		if (result)
 			return result;
 	}

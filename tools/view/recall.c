@@ -66,6 +66,13 @@ static bool is_conflict(const struct frame_head *head)
 	       relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS;
 }
 
+bool recall_is_mapped(const struct frame_head *head)
+{
+	uint32_t state;
+
+	return !ask_cache(head, 0, &state) && state & CTM_HOMEFS_MAPPED;
+}
+
 /* A page fault has no other way to read. The job goes home if others write a mapped file. */
 bool recall_repeat_reads(const struct frame_head *head)
 {

@@ -307,9 +307,8 @@ void relay_report_lost_mapping(uint64_t node, int error)
 	bool is_new = node != last_node || now_ms() > last_ms + SAME_LOSS_MS;
 
 	if (!last_ms)
-		log_warning(
-			"process %s gets SIGBUS: its home did not take the changes to a mapped file: %s",
-			relay.job, strerror(error));
+		log_warning("process %s gets SIGBUS: its home cannot read or write a mapped file: %s",
+			    relay.job, strerror(error));
 	relay.lost = true;
 	if (is_new)
 		set_property(CTM_SET_LOSS, CTM_LOSS_MAPPING, &(unsigned int){ CTM_LOSS_NONE });

@@ -92,7 +92,7 @@ bool relay_abandoned(void);
 /* A call of @tid is about to fail, so its job cannot succeed. A protected job restarts instead. */
 void relay_report_lost_call(uint32_t tid);
 
-/* Changes to the mapped file @node are lost. The job gets SIGBUS before the write is answered. */
+/* The mapped file @node, or a change to it, is lost. The job gets SIGBUS before the reply. */
 void relay_report_lost_mapping(uint64_t node, int error);
 
 /* ---- requests.c ---- */
@@ -190,6 +190,8 @@ void recall_forget_checks(void);
 bool recall_holds_replies(void);
 /* Continue what is held back. Return true if this has to be called again within a millisecond. */
 bool recall_continue(void);
+/* Does a job map the node that @head names? */
+bool recall_is_mapped(const struct frame_head *head);
 /* Answer the checks whose pages have reached home. Call this right after requests_read(). */
 void recall_answer_checks(void);
 

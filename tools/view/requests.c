@@ -848,6 +848,15 @@ static void pass_reply(const struct fuse_in_header *in, const struct frame_head 
 		requests_deliver(out);
 }
 
+/* A page fault would kill only one member, for which the others might wait for ever. */
+static void report_gone(const struct fuse_in_header *in, const struct frame_head *hint, int error)
+{
+	if (in->opcode == FUSE_READ && error == EIO && recall_is_mapped(hint))
+		relay_report_lost_mapping(in->nodeid, error);
+	else if (error == ESTALE && task_member(in->pid))
+		relay_report_lost_call(in->pid);
+}
+
 void requests_take_reply(const struct frame_head *head, struct fuse_out_header *out)
 {
 	struct map_entry *entry = head->size < sizeof(*out) || out->len != head->size ? NULL :
@@ -861,6 +870,9 @@ void requests_take_reply(const struct frame_head *head, struct fuse_out_header *
 	}
 	relay.heard = now_ms();
 	inspect_reply(request, out);
+	if (hint.flags & FRAME_F_GONE)
+		report_gone(header_of(request), head, -out->error);
+	hint.flags &= ~FRAME_F_GONE;
 	if (!may_purge(header_of(request)))
 		hint.flags &= ~FRAME_F_STALE;
 	if (!request->answered)

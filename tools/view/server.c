@@ -397,6 +397,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 {
 	switch (head->type) {
 	case FRAME_FUSE:
+		server.hint.flags &= ~FRAME_F_GONE;	/* the server looks nodes up by itself too */
 		execute_request(data, head->size);
 		break;
 	case FRAME_NODE:

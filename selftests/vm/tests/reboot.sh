@@ -893,15 +893,51 @@ test_reboot_earlier_files() {
 
 # A crash loses the removed inputs of two jobs. One reads on, and its shell takes EIO for the end.
 test_reboot_lost_input() {
-	local input=/local/input.$count reader
+	local input=/local/input.$count reader asker
 
 	needs_disks || return
 	STOP=$SHARED/input.$count.stop
 	as n1 sh -c 'seq 400000 >"$0"' "$input" &&
 		in_tmp reads n1 "exec <$input" 'while read -r line; do :; done' && reader=$GPID &&
+		in_tmp asks n1 "exec <$input" 'cat | wc' && asker=$GPID &&
 		in_tmp holds n1 "exec <$input" : && as n1 rm "$input" && on n1 sync && poll 60 servers_rest &&
 		lab crash n1 && boots n1 && touch "$(here "$STOP")" && home_status 0 &&
-		GPID=$reader home_status 135
+		GPID=$reader home_status 135 && GPID=$asker home_status 135
+}
+
+# One client is older than its server, and one is younger. A connection may be reset, but not refused.
+test_reboot_clients() {
+	local role jobs=() job='import os, socket, sys, time
+step, role, address = sys.argv[1], sys.argv[2], ("127.0.0.1", int(sys.argv[3]))
+if role == "server": server = socket.create_server(address); server.settimeout(1)
+print("ready")
+while not os.path.exists(step + ".1"): time.sleep(0.2)
+while not os.path.exists(step + (".3" if role == "server" else ".2")):
+	try: (server.accept()[0] if role == "server" else socket.create_connection(address)).close()
+	except (TimeoutError, ConnectionResetError, ConnectionAbortedError): pass
+	if role != "server": print("asked"); time.sleep(0.2)'
+
+	needs_disks && STEP=$SHARED/step.$count || return
+	for role in client server client; do
+		GPID=$(as n1 "$ctl" run -d --pin -- /usr/bin/python3 -uSc "$job" "$STEP" $role $((4800 + count))) &&
+			poll 60 has_logged ready && jobs+=("$GPID") || return
+	done
+	allow_step 1 && poll 60 has_logged asked && GPID=${jobs[0]} poll 60 has_logged asked && reboots n1 || return
+	for GPID in "${jobs[@]}"; do home_finds 'n1 running' || { logged_lines; return 1; }; done
+	allow_step 2 && GPID=${jobs[0]} home_status 0 && home_status 0 && allow_step 3 && GPID=${jobs[1]} home_status 0
+}
+
+# As in Python's multiprocessing, a worker is the first to touch a removed file in /dev/shm.
+test_reboot_lost_mapping() {
+	needs_disks && STEP=$SHARED/step.$count || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- /usr/bin/python3 -uSc 'import mmap, os, signal, sys, time
+fd = os.open(name := f"/dev/shm/pool.{os.getpid()}", os.O_RDWR | os.O_CREAT); os.unlink(name)
+os.ftruncate(fd, 8 << 20); shared = mmap.mmap(fd, 0)
+if os.fork(): signal.pause()
+print("ready")
+while not os.path.exists(sys.argv[1]): time.sleep(0.5)
+shared[-1]' "$STEP.1") && poll 90 has_logged ready && on n1 sync && poll 60 servers_rest &&
+		lab crash n1 && boots n1 && allow_step 1 && home_status 135
 }
 
 # One file is open, and one is older than the list that its directory passes on to new files.
@@ -1623,6 +1659,8 @@ reboot_tests() {
 	add slow "reboot: large temporary files survive" test_reboot_large_files
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add slow "reboot: a job that reads a lost input does not succeed" test_reboot_lost_input
+	add slow "reboot: saved clients do not run without their saved server" test_reboot_clients
+	add slow "reboot: a worker that has lost a mapping ends its job" test_reboot_lost_mapping
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
 	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests
