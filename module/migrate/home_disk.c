@@ -217,7 +217,7 @@ static char skip_item(struct cursor *c, char separator)
 	return byte;
 }
 
-/* Did the program start with @path as an item of @variable, or with @below, a directory above it? */
+/* Is @path an item of the program's first @variable? With @below, a path in one counts too. */
 static bool is_in_environment(const char *variable, const char *path, bool below)
 {
 	const struct mm_struct *mm = current->mm;

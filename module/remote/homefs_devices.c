@@ -707,7 +707,8 @@ int ctm_locals_match(struct ctm_rec_local *list, u32 count)
 
 static bool has_changed(const struct ctm_rec_local *e)
 {
-	return e->now.dev && (memcmp(&e->now, &e->known, sizeof(e->now)) || e->now_ns != e->known_ns);
+	return e->now.dev &&
+	       (memcmp(&e->now, &e->known, sizeof(e->now)) || e->now_ns != e->known_ns);
 }
 
 int ctm_locals_restore(struct ctm_process *p, const struct ctm_rec_local *list, u32 count)
@@ -718,7 +719,9 @@ int ctm_locals_restore(struct ctm_process *p, const struct ctm_rec_local *list, 
 	for (i = 0; i < count; i++) {
 		if (!has_changed(list + i))
 			continue;
-		job = job ?: kzalloc(sizeof(*job) + (count - i) * sizeof(*list), GFP_KERNEL_ACCOUNT);
+		if (!job)
+			job = kzalloc(sizeof(*job) + (count - i) * sizeof(*list),
+				      GFP_KERNEL_ACCOUNT);
 		if (!job)
 			return -ENOMEM;
 		locals_of(job)[job->count++] = list[i];
