@@ -743,7 +743,7 @@ protect_second_waits() {
 }
 
 test_protect_quotas() {
-	protect_sets n1 'protect_user_max = 256K' protect_refused protect_user_max &&
+	protect_sets n1 'protect_user_max = 1M' protect_refused protect_user_max &&
 		protect_sets n1 'protect_user_jobs = 1' protect_second_waits
 }
 
