@@ -71,9 +71,12 @@ int process_log_create(struct process_log *log, const struct config *config,
 
 	if (result)
 		return result;
-	snprintf(log->path, sizeof(log->path), "%s/.start-%d-%u", config->log_dir, getpid(),
-		 counter++);
-	log->fd = open(log->path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	/* A crash can leave such a name behind, and the next boot may give the same pid again. */
+	do {
+		snprintf(log->path, sizeof(log->path), "%s/.start-%d-%u", config->log_dir, getpid(),
+			 counter++);
+		log->fd = open(log->path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	} while (log->fd < 0 && errno == EEXIST);
 	if (log->fd < 0) {
 		result = -errno;
 		log->path[0] = '\0';

@@ -35,6 +35,14 @@ home_logged() { on n1 grep -qE "$1" /var/log/continuum/continuumd.log; }
 # home_cycles COMMAND: take n1's module down, run the shell COMMAND there, and bring it up.
 home_cycles() { ctl n1 down && on n1 sh -c "$1" && goes_up n1 && all_alive; }
 
+# These are the temporary names of logs, as a crash leaves them for a daemon with the same pid.
+test_home_stale_log_names() {
+	on n1 sh -c 'cd /var/log/continuum && for pid in $(pgrep -x continuumd); do
+		seq -f ".start-$pid-%g" 0 999; done | xargs touch' && as n1 "$ctl" run -d true
+	local status=$?
+	on n1 sh -c 'rm /var/log/continuum/.start-*' && return $status
+}
+
 # One crash finds a process in each state: ended, at home, away, and ending while home is down.
 test_home_crash() {
 	local ended here away ending
@@ -819,6 +827,7 @@ home_tests() {
 	add slow "home: a copy stays given up after its successor has ended" \
 		with_parameter exit_record_s 1 test_home_superseded
 	add slow "home: the record of a lost job does not expire" with_parameter exit_record_s 1 test_home_keeps_loss
+	add -    "home: a job starts although a crash has left names of logs" test_home_stale_log_names
 	add slow "home: the output of a saved job is replaced" test_home_parks_replaced
 	add slow "home: a job stays saved through a drain and another reboot" test_home_parks_two_reboots
 	add slow "home: the output of a saved job is overwritten" test_home_parks_overwritten
