@@ -111,6 +111,13 @@ static void merge_protection(struct ctm_info *to, const struct ctm_info *other)
 	to->restarts = other->restarts;
 }
 
+/* The home has recorded the exit, and wait() has returned, before the host hears of that. */
+static bool confirms_exit(const struct ctm_info *record, const struct ctm_info *held)
+{
+	return record->state == CTM_STATE_ENDED && held->state == CTM_STATE_WAITING && !held->pid &&
+	       record->epoch >= held->epoch;
+}
+
 /*
  * If several nodes list a process, its host's entry wins. A source still takes itself for the host
  * until it hears that the destination has started the process, but it has an older epoch.
@@ -129,8 +136,9 @@ static int snapshot_add(struct snapshot *s, struct ctm_info *in, u32 from)
 	if (!*slot) {
 		s->v[s->n++] = *in;
 		*slot = s->n;
-	} else if (in->host == from && in->state != CTM_STATE_ENDED &&
-		   in->epoch >= s->v[*slot - 1].epoch) {
+	} else if (confirms_exit(in, &s->v[*slot - 1]) ||
+		   (in->host == from && in->state != CTM_STATE_ENDED &&
+		    in->epoch >= s->v[*slot - 1].epoch && !confirms_exit(&s->v[*slot - 1], in))) {
 		merge_protection(in, &s->v[*slot - 1]);
 		s->v[*slot - 1] = *in;
 	} else {

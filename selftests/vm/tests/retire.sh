@@ -274,7 +274,7 @@ retire_lost_result() {
 	ctl n1 drain --retire || return
 	for i in 1 3 5; do GPID=${jobs[i]} retire_move n2 n3 || return; done
 	allow_step 1
-	for GPID in "${jobs[@]}"; do ends_incomplete n3 || return; done
+	for GPID in "${jobs[@]}"; do ends_incomplete n2 || return; done
 }
 
 # These programs only look for settings and libraries on the former home. The log is no tie.
