@@ -58,6 +58,7 @@
  * @kind: for System V calls: the kind of object
  * @by_id: the first argument is the id of a System V object
  * @by_name: it is the key of one, or the name of a message queue
+ * @error: if set, the call fails with it at once. The probed function then need not allow sleep.
  * @instead: if set, it makes the call with home's help. It gets the registers of the program.
  */
 struct home_call {
@@ -67,6 +68,7 @@ struct home_call {
 	int cap;
 	enum ctm_ipc_kind kind;
 	bool by_id, by_name;
+	int error;
 	long (*instead)(struct ctm_process *p, const struct pt_regs *args);
 };
 
@@ -117,17 +119,18 @@ static bool follows_protected(const struct home_call *c, struct ctm_process *p,
 	return !(u8)regs->dx && is_protected((const struct inode *)regs->si);
 }
 
+/* After ECHILD, the kernel repeats an RCU walk in the mode that may sleep. */
 static bool searches_lost(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	return !(u8)regs->dx && ctm_home_disk_is_lost(p, (const struct inode *)regs->si) &&
-	       ((u32)task_pt_regs(current)->orig_ax == __NR_execve ||
-		ctm_home_disk_seeks_settings());
+	bool rcu = (u8)regs->dx;
+
+	return rcu == !!c->error && ctm_home_disk_is_lost(p, (const struct inode *)regs->si) &&
+	       ctm_home_disk_searches();
 }
 
-/* After ENOTCONN, execvp(3) does not try the next directory of PATH, and git gives up. */
 static long skip_lost(struct ctm_process *p, const struct pt_regs *a)
 {
-	return (u32)a->orig_ax == __NR_execve ? -ENODEV : -ENOENT;
+	return ctm_home_disk_search(p);
 }
 
 /* Only home knows whether a file without a name comes from O_TMPFILE, and so may get one. */
@@ -1025,6 +1028,8 @@ static bool drops_name(const struct home_call *c, struct ctm_process *p, struct 
 #define CALL(name, check, reason)	FUNCTION("__x64_sys_" name, check, reason)
 #define ASK(name, check, call) \
 	{ .probe.symbol_name = name, .needs_home = check, .instead = call }
+#define FAIL(name, check, code) \
+	{ .probe.symbol_name = name, .needs_home = check, .error = code }
 #define ADMIN(name, capability) \
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = changes_machine, \
 	  .cap = capability, .why = "calls " name "(2)" }
@@ -1044,6 +1049,7 @@ static struct home_call calls[] = {
 	ASK("security_file_open", opens_file,	use_protected),
 	ASK("security_inode_follow_link", follows_protected, use_protected),
 	ASK("security_inode_follow_link", searches_lost, skip_lost),
+	FAIL("security_inode_follow_link", searches_lost, -ECHILD),
 	ASK("security_file_receive", is_nscd_cache, withhold_file),
 	FUNCTION("mnt_want_write", changes_mount, HOST_FILE),
 	FUNCTION("mnt_want_write_file", changes_file, HOST_FILE),
@@ -1194,6 +1200,8 @@ static struct ctm_process *check_call(const struct home_call *c, struct pt_regs 
 	if (p && names_lost_object(c, p, regs))
 		return ERR_PTR(-ENOTCONN);
 	if (p && c->needs_home(c, p, regs)) {
+		if (c->error)
+			return ERR_PTR(c->error);
 		if (!ctm_process_is_home(p) || c->instead)
 			return p;
 		ctm_recall_note(p, c->why);

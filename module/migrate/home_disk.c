@@ -12,6 +12,7 @@
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
 #include <linux/mount.h>
+#include <linux/namei.h>
 #include <linux/sched/task_stack.h>
 #include <linux/uaccess.h>
 #include <linux/unistd.h>
@@ -180,7 +181,7 @@ void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
 #define ENVIRONMENT_MAX	SZ_32K		/* a probe does not search more */
 
 /* What a system call does with its path. */
-enum use { IGNORES, TESTS, READS, NEEDS };
+enum use { IGNORES, TESTS, READS, RUNS, NEEDS };
 
 /* A place in the program's memory. A fault ends the text, because the user could cause many. */
 struct cursor {
@@ -236,12 +237,13 @@ static bool is_in_environment(const char *variable, const char *path, bool below
 	return false;
 }
 
-static bool is_hidden(const char *path)
+/* Return the slash before the first hidden name in @path, or NULL. */
+static char *first_hidden(char *path)
 {
 	for (; (path = strstr(path, "/.")); path++)
 		if (!strchr("./", path[2]))
-			return true;
-	return false;
+			break;
+	return path;
 }
 
 static bool is_library(const char *path)
@@ -251,7 +253,7 @@ static bool is_library(const char *path)
 	return suffix && strstr(path, "/lib") && !suffix[3 + strspn(suffix + 3, ".0123456789")];
 }
 
-/* Programs search for settings, libraries and the state of services, and can do without them. */
+/* Programs search for libraries and the state of services, and can do without them. */
 static bool may_be_optional(const char *path)
 {
 	static const char *const trees[] = {
@@ -262,7 +264,7 @@ static bool may_be_optional(const char *path)
 	for (i = 0; i < ARRAY_SIZE(trees); i++)
 		if (str_has_prefix(path, trees[i]))
 			return true;
-	return !strcmp(path, "/tmp") || is_hidden(path) || is_library(path);
+	return !strcmp(path, "/tmp") || is_library(path);
 }
 
 static bool has_code(const char *path)
@@ -294,7 +296,7 @@ static enum use use_of_open(unsigned int flags)
 	return flags & (O_ACCMODE | O_CREAT | O_PATH) ? NEEDS : READS;
 }
 
-/* Classify the current system call. For TESTS and READS, *@name is the address of its path. */
+/* Classify the current system call. Unless it NEEDS its path, *@name is the address of that. */
 static enum use use_of_call(unsigned long *name)
 {
 	const struct pt_regs *a = task_pt_regs(current);
@@ -305,6 +307,8 @@ static enum use use_of_call(unsigned long *name)
 		return use_of_open(a->si);
 	case __NR_stat: case __NR_lstat: case __NR_access:
 		return TESTS;
+	case __NR_execve:
+		return RUNS;
 	case __NR_openat:
 		*name = a->si;
 		return use_of_open(a->dx);
@@ -326,7 +330,7 @@ static enum use describe_call(char path[NAME_ROOM])
 	enum use use = use_of_call(&name.at);
 	unsigned int i = 0;
 
-	for (; (use == TESTS || use == READS) && i < NAME_ROOM - 1 && peek(&name); name.at++)
+	for (; use != IGNORES && use != NEEDS && i < NAME_ROOM - 1 && peek(&name); name.at++)
 		path[i++] = peek(&name);
 	path[i] = '\0';
 	return use;
@@ -338,25 +342,72 @@ bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link
 	       ctm_inode_mtime(link).tv_sec == CTM_VIEW_FORMER_TIME && ctm_is_rehomed(p->gpid);
 }
 
+/* ctm_home_disk_search() judges hidden files. */
+static bool is_missed(enum use use, char *path)
+{
+	if (use == IGNORES || may_be_optional(path) || first_hidden(path))
+		return false;
+	if (use == RUNS)
+		return !is_in_environment("PATH=", path, true);
+	return use != TESTS || !is_searched(path);
+}
+
 void ctm_home_disk_link(struct ctm_process *p, const struct inode *link)
 {
 	char path[NAME_ROOM];
-	enum use use;
 
-	if (!ctm_home_disk_is_lost(p, link) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
-		return;
-	use = describe_call(path);
-	if (use == NEEDS ||
-	    (use != IGNORES && !may_be_optional(path) && (use == READS || !is_searched(path))))
+	if (ctm_home_disk_is_lost(p, link) && !(READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS) &&
+	    is_missed(describe_call(path), path))
 		note_lost(p);
 }
 
-bool ctm_home_disk_seeks_settings(void)
+bool ctm_home_disk_searches(void)
 {
 	char path[NAME_ROOM];
 
-	describe_call(path);
-	return is_hidden(path);
+	return describe_call(path) == RUNS || first_hidden(path);
+}
+
+/* A link to the former home would lead here again, until the stack is full. */
+static int look_up(const char *name, unsigned int flags)
+{
+	struct path found;
+	int err = kern_path(name, flags | LOOKUP_NO_SYMLINKS, &found);
+
+	if (!err)
+		path_put(&found);
+	return err;
+}
+
+/* Would the former home have refused @name too? It has a hidden name after the slash @hidden. */
+static bool was_absent(const char *name, char *hidden)
+{
+	int err;
+
+	if (strstr(name, "/../"))
+		return false;
+	*hidden = '\0';
+	err = look_up(name, LOOKUP_DIRECTORY);
+	*hidden = '/';
+	if (err)
+		return err == -EACCES;
+	err = look_up(name, 0);
+	return err == -ENOENT || err == -EACCES;
+}
+
+long ctm_home_disk_search(struct ctm_process *p)
+{
+	char name[sizeof(CTM_VIEW_FORMER_NAMES) + NAME_ROOM] = CTM_VIEW_FORMER_NAMES;
+	char *path = name + strlen(name), *hidden;
+	enum use use = describe_call(path);
+
+	hidden = first_hidden(path);
+	if (hidden ? !may_be_optional(path) && !was_absent(name, hidden) : is_missed(use, path)) {
+		if (signal_pending(current))
+			return restart_syscall();
+		note_lost(p);
+	}
+	return use == RUNS ? -ENODEV : -ENOENT;
 }
 
 static int take_written(const void *result, struct file *f, unsigned int fd)

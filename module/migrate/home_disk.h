@@ -71,7 +71,19 @@ bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link
  */
 void ctm_home_disk_link(struct ctm_process *p, const struct inode *link);
 
-/* Does the current system call test or read a hidden file? Does not sleep. */
-bool ctm_home_disk_seeks_settings(void);
+/* Does the current system call run a program, or test or read a hidden file? Does not sleep. */
+bool ctm_home_disk_searches(void);
+
+/**
+ * ctm_home_disk_search() - fail such a call, which has met a link to the former home
+ * @p: the process of the current task
+ *
+ * The process gets CTM_ADOPT_FILE_LOSS for a program that is not in its PATH, and for a hidden
+ * file, unless CTM_VIEW_FORMER_NAMES shows that it did not exist.
+ *
+ * Context: Sleeps.
+ * Return: an error with which the search goes on. After ENOTCONN, execvp(3) and git give up.
+ */
+long ctm_home_disk_search(struct ctm_process *p);
 
 #endif /* CTM_MIGRATE_HOME_DISK_H */

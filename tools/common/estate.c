@@ -8,6 +8,9 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <linux/openat2.h>
+#include <mntent.h>
+#include <pwd.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +26,10 @@
 
 #define FILE_MAX	(2u << 20)
 #define COPIES_MAX	(32u << 20)
+#define ENTRIES_MAX	20000	/* that are read from one directory of a user */
+#define HOME_NAMES_MAX	2048	/* in and below one home directory */
+#define NAMES_MAX	65536
+#define LINKS_MAX	8
 
 struct item {
 	uint32_t mode, uid, gid, path_length;
@@ -34,6 +41,9 @@ struct packing {
 	FILE *out;
 	const char *trees;
 	size_t copied;
+	unsigned int names, names_end;	/* in ESTATE_NAMES so far, and the present limit */
+	void *listed;			/* tsearch(3): the paths that put_hidden() has had */
+	void *served;			/* the same: mount points that are not on a disk */
 	char path[PATH_MAX];
 };
 
@@ -171,6 +181,18 @@ static bool put_name(struct packing *p, int directory, const struct dirent *entr
 	return S_ISREG(st.st_mode) && put_copy(p, directory, name, O_NOFOLLOW);
 }
 
+static bool is_dots(const char *name)
+{
+	return !strcmp(name, ".") || !strcmp(name, "..");
+}
+
+/* Replace what follows the first @length bytes of p->path. Return false if that is too long. */
+static bool set_last_name(struct packing *p, size_t length, const char *name)
+{
+	return snprintf(p->path + length, sizeof(p->path) - length, "/%s", name) <
+	       (int)(sizeof(p->path) - length);
+}
+
 static void put_contents(struct packing *p, int directory)
 {
 	size_t length = strlen(p->path);
@@ -180,11 +202,9 @@ static void put_contents(struct packing *p, int directory)
 	for (int i = 0; i < count; free(names[i++])) {
 		const char *name = names[i]->d_name;
 
-		if (!strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, &ESTATE_LOST[1]) ||
-		    length + strlen(name) + 2 > sizeof(p->path))
+		if (is_dots(name) || !strcmp(name, &ESTATE_LOST[1]) ||
+		    !strcmp(name, &ESTATE_NAMES[1]) || !set_last_name(p, length, name))
 			continue;
-		p->path[length] = '/';
-		strcpy(p->path + length + 1, name);
 		if (!put_name(p, directory, names[i]))
 			put_item(p, &(struct stat){ .st_mode = S_IFLNK }, ESTATE_LOST,
 				 strlen(ESTATE_LOST));
@@ -192,6 +212,188 @@ static void put_contents(struct packing *p, int directory)
 	p->path[length] = '\0';
 	free(names);
 }
+
+/* ---- ESTATE_NAMES ---- */
+
+/* A program does the same work without its cache. */
+static bool is_wanted(const char *name, unsigned int depth)
+{
+	return !is_dots(name) && (depth || (name[0] == '.' && strcmp(name, ".cache")));
+}
+
+static bool has_room_for(const struct packing *p, DIR *list, unsigned int depth)
+{
+	unsigned int names = p->names, entries = 0;
+	const struct dirent *e;
+
+	for (errno = 0; (e = readdir(list)); names += is_wanted(e->d_name, depth))
+		if (++entries > ENTRIES_MAX)
+			return false;
+	return !errno && names <= p->names_end;
+}
+
+/*
+ * Put p->path with the names in @fd, and close that. @depth counts from the first hidden name. A
+ * search of PATH passes directories such as ~/.local/bin, so those go one level deeper.
+ */
+static bool put_names(struct packing *p, int fd, unsigned int depth)
+{
+	struct open_how how = {
+		.flags = O_DIRECTORY | O_CLOEXEC, .resolve = RESOLVE_NO_XDEV | RESOLVE_NO_SYMLINKS,
+	};
+	size_t length = strlen(p->path);
+	DIR *list = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *e;
+	struct stat st;
+	bool listed = list && !fstat(fd, &st) && !has_acl(fd) && has_room_for(p, list, depth);
+
+	p->names++;
+	put_item(p, listed ? &st : &(struct stat){ .st_mode = S_IFREG }, "", 0);
+	if (listed)
+		rewinddir(list);
+	for (unsigned int i = 0; listed && i < ENTRIES_MAX && p->names < p->names_end + HOME_NAMES_MAX &&
+	     (e = readdir(list)); i++)
+		if (is_wanted(e->d_name, depth) && set_last_name(p, length, e->d_name))
+			put_names(p, depth && (depth > 1 || strcmp(e->d_name, "bin")) ? -1 :
+				  (int)syscall(SYS_openat2, fd, e->d_name, &how, sizeof(how)), depth + 1);
+	p->path[length] = '\0';
+	if (list)
+		closedir(list);
+	else
+		close(fd);
+	return listed;
+}
+
+static int compare_paths(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
+
+/* A file server may be down, and a look at a directory can trigger a mount. */
+static void find_served(struct packing *p)
+{
+	static const char disks[] = " ext2 ext3 ext4 xfs btrfs zfs f2fs bcachefs overlay tmpfs ";
+	FILE *table = setmntent("/proc/self/mounts", "re");
+	const struct mntent *m;
+	char type[32], *path;
+
+	while (table && (m = getmntent(table))) {
+		snprintf(type, sizeof(type), " %s ", m->mnt_type);
+		if (strstr(disks, type) || tfind(m->mnt_dir, &p->served, compare_paths))
+			continue;
+		path = strdup(m->mnt_dir);
+		if (path)
+			tsearch(path, &p->served, compare_paths);
+	}
+	if (table)
+		endmntent(table);
+}
+
+static bool is_served(const struct packing *p, char *path)
+{
+	bool found = tfind(path, &p->served, compare_paths);
+
+	for (char *slash = path; !found && (slash = strchr(slash + 1, '/')); *slash = '/') {
+		*slash = '\0';
+		found = tfind(path, &p->served, compare_paths);
+	}
+	return found;
+}
+
+/* Follow root's links at the end of @real. Return true if it then lies on this node's own disk. */
+static bool is_on_own_disk(const struct packing *p, char real[PATH_MAX])
+{
+	char target[PATH_MAX], *last;
+	struct stat st;
+	ssize_t length;
+
+	for (int i = 0; i < LINKS_MAX && !estate_has(p->trees, real) && !is_served(p, real); i++) {
+		if (lstat(real, &st) || !S_ISLNK(st.st_mode))
+			return true;
+		length = st.st_uid ? -1 : readlink(real, target, sizeof(target) - 1);
+		last = length > 0 && target[0] == '/' ? real : strrchr(real, '/') + 1;
+		if (length <= 0 || last - real + length >= PATH_MAX)
+			break;
+		*(char *)mempcpy(last, target, (size_t)length) = '\0';
+	}
+	return false;
+}
+
+/* Put the directory @real as p->path, once. Return false if nothing can be put below it. */
+static bool put_hidden(struct packing *p, const char *real)
+{
+	char *path;
+	int fd;
+
+	if (tfind(p->path, &p->listed, compare_paths))
+		return true;
+	if (p->names >= NAMES_MAX)
+		return false;
+	p->names_end = p->names + HOME_NAMES_MAX;
+	fd = open(real, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0 && errno == ENOENT)
+		put_item(p, &(struct stat){ .st_mode = S_IFDIR | 0755 }, "", 0);
+	else if (!put_names(p, fd, 0))
+		return false;
+	path = strdup(p->path);
+	return path && tsearch(path, &p->listed, compare_paths);
+}
+
+/* git and others also search the directories above @home. */
+static void put_home(struct packing *p, const char *home)
+{
+	char *copy = strdup(home), *rest = copy, *name, real[PATH_MAX] = "";
+
+	strcpy(p->path, ESTATE_NAMES);
+	while ((name = strsep(&rest, "/"))) {
+		if (!name[0])
+			continue;
+		if (name[0] == '.' || strlen(real) + strlen(name) + 2 > sizeof(real) ||
+		    !set_last_name(p, strlen(p->path), name) ||
+		    !is_on_own_disk(p, strcat(strcat(real, "/"), name)) || !put_hidden(p, real))
+			break;
+	}
+	free(copy);
+}
+
+/* Hidden files come and go in /tmp all the time, and each change would make a new estate. */
+static void put_homes_in(struct packing *p, const char *parent)
+{
+	struct dirent **names = NULL;
+	int count = scandir(*parent ? parent : "/", &names, NULL, alphasort);
+	char home[PATH_MAX];
+
+	for (int i = 0; i < count; free(names[i++])) {
+		snprintf(home, sizeof(home), "%s/%s", parent, names[i]->d_name);
+		if (names[i]->d_type != DT_REG && strcmp(home, "/tmp"))
+			put_home(p, home);
+	}
+	free(names);
+}
+
+/* This is the last part of an estate. The name service could have a million users. */
+static void put_all_names(struct packing *p)
+{
+	FILE *users = fopen("/etc/passwd", "re");
+	char homes[PATH_MAX] = "/home";
+	const struct passwd *user;
+
+	find_served(p);
+	strcpy(p->path, ESTATE_NAMES);
+	if (put_hidden(p, "/")) {
+		while (users && (user = fgetpwent(users)))
+			put_home(p, user->pw_dir);
+		put_homes_in(p, "");
+		if (is_on_own_disk(p, homes))
+			put_homes_in(p, "/home");
+	}
+	if (users)
+		fclose(users);
+	tdestroy(p->listed, free);
+	tdestroy(p->served, free);
+}
+
+/* ---- the whole ---- */
 
 int estate_pack(const struct config *config, int fd)
 {
@@ -216,6 +418,7 @@ int estate_pack(const struct config *config, int fd)
 	close(root);
 	put_directory(&p, "/dev/shm");
 	put_directory(&p, ESTATE_LOST);
+	put_all_names(&p);
 	failed = ferror(p.out);
 	return fclose(p.out) || failed ? -ENOSPC : 0;
 }
@@ -228,13 +431,32 @@ static int is_newer(const char *path, const struct stat *st, int type, struct FT
 	return type != FTW_NS && st->st_ctime >= packed_at && st->st_ctime <= time(NULL);
 }
 
-bool estate_has_changed(time_t since)
+static bool has_other_names(int fd)
+{
+	static struct estate estate;
+	char *now = NULL, *then;
+	size_t size = 0;
+	struct packing p = { .trees = estate.trees };
+	bool differ;
+
+	if (estate_read(fd, &estate) || !(p.out = open_memstream(&now, &size)))
+		return true;
+	put_all_names(&p);
+	then = fclose(p.out) ? NULL : malloc(size);
+	differ = !then || pread(fd, then, size, lseek(fd, 0, SEEK_END) - (off_t)size) != (ssize_t)size ||
+		 memcmp(now, then, size);
+	free(then);
+	free(now);
+	return differ;
+}
+
+bool estate_has_changed(int fd, time_t since)
 {
 	struct stat st;
 
 	packed_at = since;
 	return (!stat("/etc/resolv.conf", &st) && is_newer(NULL, &st, FTW_F, NULL)) ||
-	       nftw("/etc", is_newer, 16, FTW_PHYS);
+	       nftw("/etc", is_newer, 16, FTW_PHYS) || has_other_names(fd);
 }
 
 /* ---- unpacking ---- */
@@ -313,7 +535,9 @@ static int unpack_item(int root, const struct item *item, int from)
 	directory = (int)syscall(SYS_openat2, root, path[0] ? path : "/", &how, sizeof(how));
 	error = directory < 0 ? -errno : make_file(directory, slash + 1, item, from);
 	close(directory);
-	return error;
+	/* A user can change a directory while it is read, and so have a name listed twice. */
+	return is_below(path, ESTATE_NAMES, strlen(ESTATE_NAMES)) &&
+	       (error == -EEXIST || error == -ENOTDIR) ? 0 : error;
 }
 
 static int unpack_into(int top, int fd)

@@ -9,7 +9,9 @@
  *   directories that lead to them;
  * - a copy of all that everyone can read in its /etc;
  * - the symbolic links beside these, such as /bin;
- * - a link to ESTATE_LOST for every other name. Each call on that mount fails with ENOTCONN.
+ * - a link to ESTATE_LOST for every other name. Each call on that mount fails with ENOTCONN;
+ * - the names of the hidden files in home directories, in ESTATE_NAMES. The module looks there to
+ *   tell whether a job misses its settings, or never had any.
  *
  * An estate travels as one packed file. A node unpacks it once, into a directory that is named
  * after its hash. Each adopted job has a link to that directory.
@@ -26,6 +28,7 @@
 
 #define ESTATE_DIR	STATE_DIR "/estates"
 #define ESTATE_LOST	CTM_VIEW_FORMER_HOME
+#define ESTATE_NAMES	CTM_VIEW_FORMER_NAMES
 #define ESTATE_PACKED	"packed"	/* in an unpacked estate: the packed file, and the root */
 #define ESTATE_ROOT	"root"
 #define ESTATE_MAX	(64u << 20)
@@ -46,8 +49,8 @@ struct estate {
 /* Write this node's estate to the empty file @fd. Return 0 or -errno. */
 int estate_pack(const struct config *config, int fd);
 
-/* Has anything in /etc changed in the second @since, or later? */
-bool estate_has_changed(time_t since);
+/* Does the packed estate @fd, which was begun in the second @since, lack a later change? */
+bool estate_has_changed(int fd, time_t since);
 
 /* Read the start of the packed estate @fd. Return 0 or -errno. */
 int estate_read(int fd, struct estate *estate);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/sem.h>
@@ -233,7 +234,7 @@ static int pack_estate(const struct config *config, int had, int fd)
 	struct stat st;
 
 	if (!fstat(had, &st) && labs(begun->tv_sec - st.st_mtime) < PACKED_S &&
-	    !estate_has_changed(st.st_mtime))
+	    !estate_has_changed(had, st.st_mtime))
 		return -EALREADY;
 	return estate_pack(config, fd) ?: futimens(fd, begun) ? -errno : 0;
 }
@@ -245,7 +246,6 @@ static int refresh_estate(const struct config *config, const struct ctm_forward 
 	char fresh[] = ESTATE_DIR "/new-XXXXXX";
 	int fd, error, had = open(path, O_RDONLY | O_CLOEXEC);
 
-	mkdir(ESTATE_DIR, 0700);
 	fd = mkostemp(fresh, O_CLOEXEC);
 	error = fd < 0 ? -errno : f->home == self.id ? pack_estate(config, had, fd) :
 						       fetch_estate(f, had, fd);
@@ -259,21 +259,38 @@ static int refresh_estate(const struct config *config, const struct ctm_forward 
 	return error;
 }
 
+/* Many jobs can ask at once. One packs this node's estate, and the others wait for the result. */
+static int refresh_if_old(const struct config *config, const struct ctm_forward *f,
+			  const char *path, int max_age)
+{
+	time_t asked = time(NULL);
+	int lock, error = 0;
+	struct stat st;
+
+	mkdir(ESTATE_DIR, 0700);
+	lock = open(ESTATE_DIR, O_DIRECTORY | O_CLOEXEC);
+	if (f->home == self.id)
+		flock(lock, LOCK_EX);
+	if (stat(path, &st) ||
+	    (!f->tenure && (asked - st.st_ctime >= max_age || st.st_ctime > time(NULL))))
+		error = refresh_estate(config, f, path);
+	close(lock);
+	return error;
+}
+
 int rehome_estate(const struct config *config, uint64_t gpid, int max_age)
 {
 	int fd, error = cluster_survey(&self, NULL);
 	char path[ESTATE_PATH_MAX];
 	struct ctm_forward f;
-	struct stat st;
 
 	if (error)
 		return error;
 	continuum_where(gpid, &f);
 	if (f.tenure && f.home == self.id)
 		estate_of_job(gpid, ESTATE_PACKED, path);
-	else if (copy_path(&f, path) && max_age >= 0 &&
-		 (stat(path, &st) || (!f.tenure && labs(time(NULL) - st.st_ctime) >= max_age)))
-		error = refresh_estate(config, &f, path);
+	else if (copy_path(&f, path) && max_age >= 0)
+		error = refresh_if_old(config, &f, path, max_age);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	return fd >= 0 ? fd : error ?: -errno;
 }

@@ -2994,6 +2994,12 @@ static inline __u64 ctm_view_path_hash(const char *path)
 #define CTM_VIEW_FORMER_HOME	"/.former-home"
 #define CTM_VIEW_FORMER_TIME	7117
 
+/*
+ * This tree tells which hidden files the former home had. Each of its directories has all hidden
+ * names of the original, or all names if it lies in a hidden one. A file stands for anything else.
+ */
+#define CTM_VIEW_FORMER_NAMES	"/.former-names"
+
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"
 

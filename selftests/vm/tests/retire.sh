@@ -293,6 +293,24 @@ retire_probes() {
 	done
 }
 
+# The user has settings for git only, and a program in ~/.local/bin. The jobs have not used them yet.
+retire_lost_settings() {
+	local STEP=$SHARED/settings.$count home=/home/settings.$count call jobs=() i
+
+	on n1 sh -c 'mkdir -p "$0/.local/bin" "$0/.config/git" "$0/.cache/pip" && echo "[user]" >"$0/.gitconfig" &&
+		ln -s /bin/true "$0/.local/bin/seq" && chown -R "$1" "$0" && chmod 700 "$0"' "$home" "$USER" || return
+	for call in 'python3 -c "import json"; cat ~/.cache/pip/x ~/.config/other/x; PATH=~/.local/bin:$PATH; tr a b </dev/null' \
+		'git config -l' 'cat ~/.config/git/config' 'PATH=~/.local/bin:$PATH; seq 1' 'cat /local/data/.secret' /local/bin/tool \
+		'cat /../local/data/.secret ~/.config/../../../local/data'; do
+		GPID=$(as n1 env HOME="$home" "$ctl" run -d -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
+			(eval "$1"); true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
+	done
+	ctl n1 drain --retire && on n1 rm -r "$home" || return
+	for i in 1 3 6; do GPID=${jobs[i]} retire_move n2 n3 || return; done
+	allow_step 1 && GPID=${jobs[0]} home_status 0 n2 || return
+	for GPID in "${jobs[@]:1}"; do ends_incomplete n2 || return; done
+}
+
 # The first directory of PATH is on the former home, like ~/.local/bin.
 retire_searches_path() {
 	local STEP=$SHARED/path.$count
@@ -332,5 +350,6 @@ retire_tests() {
 	add -     "retire: run --protect names the libraries of the home" retire_needs_libraries
 	add slow  "retire: the new home restarts a shell in a redirection" retired retire_redirected
 	add -     "retire: a job that cannot write to its former home says so" retired retire_lost_result
+	add debug "retire: a job that misses its settings says so" retired retire_lost_settings
 	add debug "retire: programs do without the settings of a former home" retired retire_probes
 }
