@@ -239,7 +239,8 @@ void node_report(const struct node *node)
 	*record = (struct node_record){
 		.parent = node->parent ? node->parent->by_id.key : 0, .ino = node->by_ino.key,
 		.born_ns = node->born_ns, .type = node->mode & S_IFMT, .locked = node->locked,
-		.mapped = node->mapped, .held = node->held, .own = node->uid == server.owner,
+		.mapped = node->mapped, .own = node->uid == server.owner,
+		.held = (node->held ? NODE_HELD : 0) | (node->removed ? NODE_REMOVED : 0),
 	};
 	memcpy(record->name, text, size);
 }
@@ -513,11 +514,13 @@ static bool is_forbidden(int fd, const struct statx *st, const struct node *pare
 static int open_by_name(struct node *node)
 {
 	/* O_DIRECTORY triggers an automount. */
-	int fd = openat(node->parent->fd, node->name,
-			O_PATH | O_NOFOLLOW | O_CLOEXEC | (S_ISDIR(node->mode) ? O_DIRECTORY : 0));
+	int flags = O_PATH | O_NOFOLLOW | O_CLOEXEC | (S_ISDIR(node->mode) ? O_DIRECTORY : 0), fd;
 	struct statx st;
 	bool unknown;
 
+	if (node->removed)
+		return -ESTALE;
+	fd = openat(node->parent->fd, node->name, flags);
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
 	unknown = get_statx(fd, "", &st);
@@ -562,8 +565,35 @@ static int open_by_path(struct node *node)
 	return -ESTALE;
 }
 
+/* A removed directory is empty and stays so. Any other such directory can therefore stand in. */
+static int replace_removed(struct node *node)
+{
+	struct node *above = node->parent;
+	unsigned int depth = 1;
+	struct statx st;
+	int fd;
+
+	for (; above && above->removed; above = above->parent)
+		depth++;
+	fd = depth <= UCHAR_MAX ? node_fd(above) : -ESTALE;
+	fd = fd < 0 ? fd : removed_make_directory(fd, depth);
+	if (fd < 0 || get_statx(fd, "", &st)) {
+		close(fd);
+		return -ESTALE;
+	}
+	node->fd = fd;
+	update_node(node, &st);
+	node_report(node);
+	return 0;
+}
+
 int node_fd(struct node *node)
 {
+	if (node && node->fd < 0 && node->removed && (node->files || node->held) &&
+	    replace_removed(node)) {
+		server.hint.flags |= FRAME_F_GONE;
+		return -ESTALE;
+	}
 	for (unsigned int depth = 0; node && node->fd < 0; depth++) {
 		struct node *closed = node;
 		int result;
@@ -747,6 +777,7 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	if (created)
 		node = new_node(server.next_id++, st.stx_ino, st.stx_mode);
 	node->users++;
+	node->removed = false;
 	other_mount = node->mount != st.stx_mnt_id;
 	update_node(node, &st);
 	/* An open that follows must get this one of the file's names. */
@@ -846,6 +877,18 @@ static void find_name(struct node *node)
 	node_put(found, 1);
 }
 
+static void follow_rename(struct node *node)
+{
+	char reply[CTM_VIEW_PATH_AT + PATH_MAX];
+
+	node->removed = S_ISDIR(node->mode) && file_path(node->fd, reply) > 0 &&
+			reply[CTM_VIEW_PATH_AT - 1];
+	if (node->removed)
+		node_report(node);
+	else
+		find_name(node);
+}
+
 void nodes_follow_renames(void)
 {
 	uint64_t *ids = must_alloc((by_id.count + 1) * sizeof(*ids));
@@ -855,7 +898,7 @@ void nodes_follow_renames(void)
 		ids[count++] = entry->key;
 	for (size_t i = 0; i < count; i++)
 		if (has_moved(node_of(ids[i])))
-			find_name(node_of(ids[i]));
+			follow_rename(node_of(ids[i]));
 	free(ids);
 }
 
@@ -886,7 +929,8 @@ void node_restore(uint64_t id, const struct node_record *record, size_t size)
 	node->born_ns = record->born_ns;
 	node->locked = record->locked;
 	node->mapped = record->mapped;
-	node->held = record->held;
+	node->held = record->held & NODE_HELD;
+	node->removed = record->held & NODE_REMOVED;
 	node->uid = record->own ? server.owner : (uid_t)-1;
 	if (sizeof(*record) + strlen(record->name) + 1 < size) {
 		char *rest;

@@ -323,3 +323,27 @@ int removed_open(const struct kept_file *copy, int flags)
 	end_private(fsuid);
 	return fd;
 }
+
+/* Each level gets a name that no other program wants. */
+int removed_make_directory(int parent, unsigned int depth)
+{
+	char name[32];
+	int fd = -1, below;
+
+	snprintf(name, sizeof(name), ".removed.%d", getpid());
+	mark_private(true);
+	if (!mkdirat(parent, name, S_IRWXU))
+		fd = openat(parent, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	mark_private(false);
+	if (fd < 0)
+		return -ESTALE;
+	below = depth > 1 ? removed_make_directory(fd, depth - 1) : dup(fd);
+	close(fd);
+	mark_private(true);
+	if (unlinkat(parent, name, AT_REMOVEDIR)) {
+		close(below);
+		below = -1;
+	}
+	mark_private(false);
+	return below < 0 ? -ESTALE : below;
+}

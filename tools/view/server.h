@@ -61,6 +61,7 @@
  * @locked: the job may hold locks on it
  * @mapped: the job may have a mapping of it
  * @held: the job may have an O_PATH descriptor of it, or work in it, so @fd stays open
+ * @removed: it is a directory that was found removed when a server stopped
  * @mounted: it is the root of a mount
  * @unmounted: it was one for an earlier server, and this one has found the bare mount point
  * @protected: the host was last told CTM_VIEW_PROTECTED
@@ -108,7 +109,7 @@ struct node {
 	uint64_t checking_since;
 	unsigned int waiting;
 	struct kept_file *kept;
-	bool copied, named, mounted, unmounted;
+	bool copied, named, removed, mounted, unmounted;
 	struct timespec copied_ctime;
 	uint32_t stamp;
 };
@@ -383,6 +384,8 @@ void removed_save(uint64_t floor);	/* from removed_floor() */
 /* Open a copy with these open(2) flags, and remove it. Gives an fd or -errno. */
 int removed_open(const struct kept_file *copy, int flags);
 void removed_discard(const struct kept_file *copy);
+/* Make @depth nested directories in @parent, and remove them. Return the deepest, or -ESTALE. */
+int removed_make_directory(int parent, unsigned int depth);
 
 /* ---- sizes.c ---- */
 

@@ -131,7 +131,8 @@ struct object_frame {
  * @locked: 1 if the job may hold locks on it
  * @own: 1 if it belongs to the job's user
  * @mapped: 1 if the job may have a mapping of it
- * @held: 1 if the job may have opened it with O_PATH, or have it as a working directory
+ * @held: NODE_HELD if the job may have opened it with O_PATH, or have it as a working directory;
+ *	NODE_REMOVED for a directory that has been removed
  * @name: its name in @parent, with a NUL. For a mount's root or a third user's directory, another
  *	string may follow: the uid, and then "m" if it is such a root. A file with a stamp has
  *	that string too, followed by "s" and the stamp.
@@ -147,6 +148,9 @@ struct node_record {
 	uint8_t held;
 	char name[];
 };
+
+#define NODE_HELD	(1u << 0)
+#define NODE_REMOVED	(1u << 1)
 
 /**
  * struct file_record - an open file

@@ -853,6 +853,21 @@ test_reboot_open_directory() {
 	for GPID in "$GPID" "$away"; do home_status 7 && becomes 10 'ready file' logged_lines || return; done
 }
 
+# Another directory has the name of the job's. The job still finds its own empty, and comes home.
+test_reboot_removed_directory() {
+	local dir=/local/gone.$count
+
+	needs_disks && step_dirs && as n1 mkdir -p "$dir/a/b" &&
+		GPID=$(as n1 env -C "$dir/a/b" "$ctl" run -d -- sh -ec 'echo ready
+			for step in 1 2; do
+				until [ -e "$0.$step" ]; do sleep 0.3; done
+				ls -A; [ "$(stat -c %h .)" = 0 ]; touch new 2>/dev/null && exit 1; [ ../.. -ef "$1" ]; echo $step
+			done; exit 7' "$STEP" "$dir") && poll 60 has_logged ready && move n2 &&
+		as n1 sh -c 'rm -r "$0/a" && mkdir -p "$0/a/b/other"' "$dir" && check_says 'can reboot' && reboots n1 &&
+		allow_step 1 && becomes 60 'ready 1' logged_lines && move n1 && allow_step 2 && home_status 7 &&
+		becomes 10 'ready 1 2' logged_lines && [ "$(on n1 find "$dir" -mindepth 1 -printf '%P ')" = 'a a/b a/b/other ' ]
+}
+
 # The job has a socket, but its checkpoint cannot be written. It leaves after all.
 test_reboot_retained_in_vain() {
 	needs_disks || return
@@ -1659,7 +1674,8 @@ reboot_tests() {
 	add slow "reboot: large temporary files survive" test_reboot_large_files
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add slow "reboot: a job that reads a lost input does not succeed" test_reboot_lost_input
-	add slow "reboot: saved clients do not run without their saved server" test_reboot_clients
+	add slow "reboot: a removed working directory stays removed" test_reboot_removed_directory
+	add slow "reboot: clients wait for their saved server" test_reboot_clients
 	add slow "reboot: a worker that has lost a mapping ends its job" test_reboot_lost_mapping
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
