@@ -538,6 +538,20 @@ test_changes_later_segment() {
 		as "$1" ipcrm -M $key && bring_back "$1" && ends_with_7 && becomes 10 1 logged_lines
 }
 
+# It would find two messages in the queue that it has made after the checkpoint.
+test_changes_later_queue() {
+	local name=later.$count
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- perl -e '$| = 1; ($step, $name) = @ARGV;
+		sub at { open my $f, ">", "$step.$_[0]"; select undef, undef, undef, 0.2 until -e "$step.$_[1]" }
+		at 1, 2; $queue = syscall 240, $name, 0102, 0600, 0; syscall 242, $queue, $text = "x", 1, 0, 0;
+		syscall 245, $queue, 0, $state = "\0" x 64; print unpack("x24 q", $state), "\n";
+		at 3, 4; syscall 241, $name; exit 7' "$STEP" "$name") && reached_step 1 && keep &&
+		allow_step 2 && reached_step 3 && put_down && allow_step 4 &&
+		refused n1 "remove /dev/mqueue/$name" "$IMAGE" &&
+		as n1 rm "/dev/mqueue/$name" && bring_back n1 && ends_with_7 && becomes 10 1 logged_lines
+}
+
 # On the other node, another program of the user has semaphores with the same id.
 test_changes_other_semaphores() {
 	local make='$| = 1; $id = semget(0, 1, 0600); semop($id, pack("s!3", 0, $ARGV[0], 0)); print "$id\n"' id
@@ -689,6 +703,7 @@ changes_tests() {
 	add slow  "changes: the home crashes" test_changes_home_crash
 	add -     "changes: a segment that is newer than the checkpoint" test_changes_later_segment n1
 	add -     "changes: such a segment on another node" test_changes_later_segment n2
+	add -     "changes: a POSIX queue that is newer than the checkpoint" test_changes_later_queue
 	add -     "changes: the semaphores of another program stay" test_changes_other_semaphores
 	add debug "changes: a file keeps its ctime when an append is taken back" test_changes_append_times n1
 	add - "changes: a file keeps its ctime when a remote append is taken back" test_changes_append_times n2

@@ -2,7 +2,9 @@
 /*
  * The System V objects of a checkpoint; see saved_ipc.h.
  */
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,14 +12,17 @@
 #include <sys/msg.h>
 #include <sys/sem.h>
 #include <sys/shm.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "continuumctl/util/ctl.h"
+#include "lib/text.h"
 #include "saved_ipc.h"
 
 #define NS_PER_S	1000000000
+#define QUEUE_DIR	"/dev/mqueue"
 
 /* A plain call would count as a use, and would keep the job that has the object at home. */
 #define PEEK(call, a, b, c, d) \
@@ -157,6 +162,28 @@ static bool is_saved(const struct object *found)
 	return false;
 }
 
+/* A checkpoint is refused while the process has a POSIX queue of its own, so none is saved. */
+static int check_later_queues(uid_t uid, time_t from, time_t to)
+{
+	DIR *queues = opendir(QUEUE_DIR);
+	struct dirent *e = NULL;
+	struct stat st;
+
+	while (queues && (e = readdir(queues)))
+		if (!fstatat(dirfd(queues), e->d_name, &st, AT_SYMLINK_NOFOLLOW) && S_ISREG(st.st_mode) &&
+		    st.st_uid == uid && st.st_ctime >= from && st.st_ctime <= to)
+			break;
+	if (e) {
+		text_clean(e->d_name);
+		fail(-EEXIST,
+		     "the process may have created or used a message queue after the checkpoint: remove " QUEUE_DIR "/%s, or use --force if it is another program's",
+		     e->d_name);
+	}
+	if (queues)
+		closedir(queues);
+	return e ? -EEXIST : 0;
+}
+
 int saved_ipc_check_later(const struct image_head *head, int64_t ended_ns)
 {
 	static const enum kind kinds[] = { SEGMENT, SEMAPHORES, QUEUE };
@@ -176,7 +203,7 @@ int saved_ipc_check_later(const struct image_head *head, int64_t ended_ns)
 			return -EEXIST;
 		}
 	}
-	return 0;
+	return check_later_queues(head->uid, from, to);
 }
 
 void saved_ipc_remove(uid_t creator)

@@ -38,7 +38,8 @@ int saved_ipc_check_rival(const char *rival);
  *
  * A process that creates such an object again gets EEXIST, or adds to its own results. The kernel
  * does not record which job has created one. So any object counts that has a key, was created or
- * set by the same user between the checkpoint and @ended_ns, and has not been used since.
+ * set by the same user between the checkpoint and @ended_ns, and has not been used since. So
+ * does a POSIX message queue of that user that was last used in that time.
  *
  * Return: 0, or -EEXIST after printing an error.
  */
