@@ -192,6 +192,9 @@ static const char *why_lost(struct file *f, const char *path)
 		return "an object that is shared with a program outside";
 	if (ctm_file_has_lock(f))
 		return "a lock";
+	if (S_ISREG(inode->i_mode) && inode->i_nlink > (magic == OVERLAYFS_SUPER_MAGIC) &&
+	    d_unlinked(f->f_path.dentry))
+		return "a file whose name was removed, and that has another hard link";
 	if (!inode->i_nlink || d_unlinked(f->f_path.dentry))
 		return "a removed file that is shared, locked or too large to save";
 	if (magic == TMPFS_MAGIC || magic == RAMFS_MAGIC || magic == HUGETLBFS_MAGIC ||

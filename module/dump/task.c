@@ -141,25 +141,23 @@ static bool view_lacks(const struct ctm_explain_ctx *x, const struct path *dir)
 
 static void check_cwd(struct ctm_explain_ctx *x)
 {
-	struct path pwd = { };
 	const char *why = NULL;
+	struct path pwd;
 
-	task_lock(x->leader);
-	if (x->leader->fs)
-		get_fs_pwd(x->leader->fs, &pwd);
-	task_unlock(x->leader);
-	if (pwd.dentry && x->at_home)
+	if (!ctm_cwd_of(x->leader, &pwd))
+		return;
+	if (x->at_home)
 		ctm_explain_device(x, pwd.dentry->d_sb);
-	if (pwd.dentry && !ctm_follow_rename(&pwd, x->leader, false, &x->follow_until))
+	if (!ctm_follow_rename(&pwd, x->leader, false, &x->follow_until))
 		why = "was moved elsewhere by another node";
-	else if (pwd.dentry && d_unlinked(pwd.dentry))
+	else if (d_unlinked(pwd.dentry))
 		why = ctm_dir_removed_refused(&pwd, x->leader);
 	if (why)
 		ctm_stop(x, "its working directory %s: cannot move", why);
-	else if (x->checkpoint && pwd.dentry && !may_enter(x->leader, &pwd))
+	else if (x->checkpoint && !may_enter(x->leader, &pwd))
 		ctm_stop(x, "its user may not enter its working directory again: %s",
 			 ctm_refusal_text(true));
-	else if (!x->checkpoint && pwd.dentry && view_lacks(x, &pwd))
+	else if (!x->checkpoint && view_lacks(x, &pwd))
 		ctm_stop(x,
 			 "its user may not search a directory above its working directory: cannot move");
 	path_put(&pwd);
