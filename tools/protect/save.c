@@ -607,7 +607,7 @@ static void *watch_progress(void *unused)
 
 		if (since && clock_ns(CLOCK_MONOTONIC) > since + 2 * PATIENCE_NS)
 			job_tell(CTM_PROTECT_PROBLEM,
-				 "its checkpoint is stuck: the store, or one of its files, does not answer");
+				 "its checkpoint makes no progress: the node is overloaded, or the store or a file does not answer");
 		sleep(10);
 	}
 	return unused;
