@@ -840,9 +840,9 @@ holds_directory() {
 		poll 90 has_logged ready
 }
 
-# An open directory comes back, unless it is an old one that nothing has used.
+# An open directory comes back, unless nothing has used it and its name is that of a lock.
 test_reboot_open_directory() {
-	local old=/tmp/unused.$count away
+	local old=/tmp/unused.$count.lock away
 
 	needs_disks && step_dirs && as n1 mkdir "$old" &&
 		poll 30 on n1 sh -c '[ $(($(date +%s) - $(stat -c %Z "$0"))) -gt 3 ]' "$old" &&
