@@ -23,6 +23,7 @@
 #include "net/peers.h"
 #include "process/format.h"
 #include "process/gpid.h"
+#include "process/servers.h"
 #include "process/vanished.h"
 #include "remote/deputy.h"
 #include "remote/file_log.h"
@@ -287,6 +288,8 @@ static int load_entry(const struct ctm_home *arg)
 	p = adopt ? ctm_process_recall(&e, fill_process) : recall(&e);
 	if (IS_ERR(p))
 		return PTR_ERR(p);
+	if (e.state & CTM_ENTRY_SERVES)
+		ctm_servers_changed();
 	if (adopt) {
 		ctm_record_changed(p);
 		ctm_process_settle(p, HZ);	/* its host may have rebooted by now */
@@ -423,8 +426,13 @@ static int park(struct ctm_process *p, bool if_saved)
 
 	if (if_saved && ctm_signals_close_if_saved(p))
 		return -ESTALE;
-	if ((!if_saved && READ_ONCE(p->state) != CTM_STATE_SUSPENDED) || !ctm_process_discard(p))
+	if (!if_saved && READ_ONCE(p->state) != CTM_STATE_SUSPENDED)
 		return -EINVAL;
+	WRITE_ONCE(p->parking, true);
+	if (!ctm_process_discard(p)) {
+		WRITE_ONCE(p->parking, false);
+		return -EINVAL;
+	}
 	spin_lock(&p->lock);
 	p->entry |= CTM_ENTRY_PARKED;
 	p->stalled = false;
@@ -452,6 +460,16 @@ static int stall(struct ctm_process *p, const struct ctm_home *arg)
 	return 0;
 }
 
+/* park() has the entry saved. */
+static void set_serves(struct ctm_process *p, bool serves)
+{
+	spin_lock(&p->lock);
+	p->entry = serves ? p->entry | CTM_ENTRY_SERVES : p->entry & ~CTM_ENTRY_SERVES;
+	spin_unlock(&p->lock);
+	if (serves)
+		ctm_servers_changed();
+}
+
 static int act_on_process(const struct ctm_home *arg)
 {
 	struct ctm_process *p = ctm_process_find(arg->gpid);
@@ -463,6 +481,8 @@ static int act_on_process(const struct ctm_home *arg)
 		err = park(p, arg->count);
 	else if (arg->op == CTM_HOME_SAVING)
 		err = ctm_signals_set_saving(p, arg->count);
+	else if (arg->op == CTM_HOME_SERVES)
+		set_serves(p, arg->count);
 	else if (!ctm_process_is_parked(p))
 		err = -EINVAL;
 	else if (arg->op == CTM_HOME_GUARD)
@@ -516,7 +536,7 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
 	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD ||
-	    arg->op == CTM_HOME_SAVING || arg->op == CTM_HOME_STALLED)
+	    arg->op == CTM_HOME_SAVING || arg->op == CTM_HOME_STALLED || arg->op == CTM_HOME_SERVES)
 		return act_on_process(arg);
 	if (READ_ONCE(recorder) != file)
 		return -EINVAL;

@@ -571,6 +571,17 @@ enum ctm_family ctm_process_family(u64 family)
 	return ret;
 }
 
+bool ctm_process_is_being_saved(const struct ctm_process *p)
+{
+	bool ret;
+
+	rcu_read_lock();
+	ret = READ_ONCE(p->saving) &&
+	      pid_task(find_pid_ns(READ_ONCE(p->saver), &init_pid_ns), PIDTYPE_TGID);
+	rcu_read_unlock();
+	return ret;
+}
+
 bool ctm_process_host_gone(const struct ctm_process *p, bool rebooted)
 {
 	struct ctm_peer_info host;

@@ -254,6 +254,7 @@ struct ctm_process {
 	u64 offered;			/* the child in the answer to that TAKE, or 0 */
 
 	unsigned long terminated;	/* jiffies of a SIGTERM from outside, or 0; no lock */
+	bool parking;			/* CTM_HOME_PARK has begun, and not failed; no lock */
 	bool stalled;			/* see CTM_HOME_STALLED; no lock */
 	pid_t lock_guard;		/* see CTM_HOME_GUARD; no lock */
 	struct ctm_recall recall;
@@ -551,6 +552,9 @@ static inline bool ctm_process_is_parked(const struct ctm_process *p)
 {
 	return READ_ONCE(p->entry) & CTM_ENTRY_PARKED;
 }
+
+/* Does a worker of continuumd that has announced a checkpoint (CTM_HOME_SAVING) still live? */
+bool ctm_process_is_being_saved(const struct ctm_process *p);
 
 /* Is it parked, and has a restore failed? */
 static inline bool ctm_process_is_stalled(const struct ctm_process *p)

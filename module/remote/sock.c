@@ -45,6 +45,16 @@ const char *ctm_sock_stays(const struct sock *sk)
 	}
 }
 
+/* A process in the foreground does not survive the reboot, and the shutdown may wait for it. */
+bool ctm_sock_may_be_held(struct ctm_process *p, int family)
+{
+	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
+	struct ctm_rfiles *rf = p ? smp_load_acquire(&p->rfiles) : NULL;
+
+	return (family == AF_UNIX || family == AF_INET || family == AF_INET6) && rf &&
+	       !READ_ONCE(ctm_home_server(rf)->foreground);
+}
+
 u32 ctm_unix_name(struct sock *sk, char *to)
 {
 	const struct unix_address *a = ctm_unix_address(sk);

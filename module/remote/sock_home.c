@@ -32,6 +32,7 @@
 
 #include "compat/compat.h"
 #include "process/recall.h"
+#include "process/servers.h"
 #include "remote/changes.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
@@ -495,6 +496,8 @@ static s64 create_socket(struct ctm_hop *op)
 
 	if (op->b > IPPROTO_MAX || !ctm_sock_type_ok(family, type, op->b))
 		return -EINVAL;
+	if (ctm_sock_may_be_held(op->rf->p, family) && ctm_servers_hold(op->rf->p))
+		return CTM_RW_LATER;
 	if (op->stronger)
 		return READ_ONCE(op->rf->p->flags) & CTM_ADOPT_HOMEFS ?
 		       recall(op, "makes a socket in a privileged program") : CTM_RW_STAY_LOCAL;

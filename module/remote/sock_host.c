@@ -42,6 +42,7 @@
 #include "core/image.h"
 #include "process/origin.h"
 #include "process/recall.h"
+#include "process/servers.h"
 #include "process/usage.h"
 #include "remote/file_internal.h"
 #include "remote/homefs.h"
@@ -539,6 +540,8 @@ out:
 	if (ret) {
 		if (sock)
 			sock_release(sock);
+		if (ret == CTM_RW_LATER)
+			return ctm_servers_await();
 		return ret == -ERESTARTSYS ? restart_syscall() : ctm_or_recall(ret);
 	}
 	__module_get(THIS_MODULE);

@@ -35,6 +35,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "process/recall.h"
+#include "process/servers.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 #include "remote/sock_probe.h"
@@ -99,6 +100,18 @@ static int create_at_home(struct net *net, int family, int type, int protocol, s
 	return ctm_redirect_end(ctm_recall_caller("creates a rare kind of socket"));
 }
 
+/* Runs in place of __sock_create() at home. */
+static int create_unless_held(struct net *net, int family, int type, int protocol,
+			      struct socket **res)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	bool held = p && ctm_servers_hold(p);
+
+	ctm_process_put(p);
+	return ctm_redirect_end(held ? ctm_servers_await() :
+				       create_local(net, family, type, protocol, res));
+}
+
 /* ---- checking that the probe works ---- */
 
 #define TEST_PROTOCOL	0x43544d	/* invalid, so the call fails if it is not redirected */
@@ -135,6 +148,20 @@ static bool on_remote_host(bool with_view)
 	return away;
 }
 
+static bool may_be_held_here(int family)
+{
+	struct ctm_process *p;
+	bool ret;
+
+	if (!ctm_servers_may_hold() || (u32)current_pt_regs()->orig_ax != __NR_socket)
+		return false;
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	ret = p && ctm_process_is_home(p) && ctm_sock_may_be_held(p, family);
+	rcu_read_unlock();
+	return ret;
+}
+
 static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
 	int family = (int)regs->si, type = (int)regs->dx;
@@ -147,6 +174,8 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 		return 0;
 	if ((struct net *)regs->di != &init_net)
 		return 0;
+	if (may_be_held_here(family))
+		return ctm_redirect(regs, create_unless_held);
 	if (!ctm_sock_type_ok(family, type, (int)regs->cx))
 		return belongs_to_network(family, regs->cx) && on_remote_host(true) &&
 		       ctm_redirect(regs, create_at_home);

@@ -345,17 +345,13 @@ static bool is_stale(struct ctm_process *p, u32 epoch)
 static bool waits_for_saving(const struct ctm_process *p, const struct ctm_sig *s)
 {
 	u8 from = s->what == CTM_SIG_SUSPEND ? CTM_SAVING_BEGUN : CTM_SAVING_FINAL;
-	bool saver_lives;
 
 	if (READ_ONCE(p->saving) < from || !s->what || is_fatal(s))
 		return false;
 	if (s->what == CTM_SIG_SUSPEND && s->caller & CTM_CALLER_ADMIN &&
 	    s->flags & (CTM_TARGET_SAVING | CTM_TARGET_IF_SAVED))
 		return false;
-	rcu_read_lock();
-	saver_lives = pid_task(find_pid_ns(p->saver, &init_pid_ns), PIDTYPE_TGID);
-	rcu_read_unlock();
-	return saver_lives;
+	return ctm_process_is_being_saved(p);
 }
 
 /*
@@ -475,7 +471,7 @@ int ctm_signals_set_saving(struct ctm_process *p, u32 saving)
 	if (saving > CTM_SAVING_FINAL)
 		return -EINVAL;
 	mutex_lock(&p->signal_lock);
-	p->saver = task_tgid_nr(current);
+	WRITE_ONCE(p->saver, task_tgid_nr(current));
 	WRITE_ONCE(p->saving, READ_ONCE(p->here) ? saving : CTM_SAVING_NONE);
 	mutex_unlock(&p->signal_lock);
 	return 0;

@@ -96,6 +96,11 @@ bool reboot_loses_lock(int device, const struct ctm_info *p)
 	return has_finding(device, p, "reboot: a lock: ");
 }
 
+bool reboot_serves(int device, const struct ctm_info *p)
+{
+	return has_finding(device, p, "save: a socket");
+}
+
 bool reboot_needs_saving(int device, const struct ctm_info *p)
 {
 	return has_finding(device, p, "save: ");

@@ -46,6 +46,9 @@ bool reboot_loses_lock(int device, const struct ctm_info *p);
 /* Would a checkpoint prevent one of them, such as that of a listening socket? */
 bool reboot_needs_saving(int device, const struct ctm_info *p);
 
+/* Has it a socket that waits for peers, and that a checkpoint keeps? */
+bool reboot_serves(int device, const struct ctm_info *p);
+
 /* Is a checkpoint possible of a process that runs here and could migrate? */
 bool reboot_can_save(int device, const struct ctm_info *p);
 

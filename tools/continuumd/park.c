@@ -56,6 +56,8 @@
 #define BUSY_MS		120000		/* for a process that cannot be frozen, or a slow home */
 #define GUARDS_MS	10000		/* for all guards to take their locks */
 #define SHARERS_MS	10000		/* to find the processes that share an open file */
+#define SERVERS_S	10		/* to find those of one user that listen */
+#define REQUESTS_MS	2000		/* for the clients of a server to finish a request */
 #define LOOK_MS		200
 #define HOME_TRIES	5
 #define SAVE_TRIES	3
@@ -1099,12 +1101,12 @@ void park_hurry(void)
 		kill(worker, SIGKILL);
 }
 
-/* Another job may be its server, so such a process is saved first and restored last. */
-static bool is_client(int device, __u64 gpid)
+/* A client may have its socket already, so a server is saved last and restored first. */
+static bool is_server(int device, __u64 gpid)
 {
 	struct ctm_entry entry;
 
-	return !home_describe(device, gpid, &entry) && entry.flags & CTM_ADOPT_USED_LOOPBACK;
+	return !home_describe(device, gpid, &entry) && entry.state & CTM_ENTRY_SERVES;
 }
 
 /* One for each process.  That of a user's first process has the user's sums. */
@@ -1113,7 +1115,7 @@ struct turn {
 	uint64_t bytes, ms;
 	uint64_t busy_at;	/* when its last attempt found it busy, or 0 */
 	uint64_t first_at;	/* when its first attempt began */
-	bool due, is_client;
+	bool due, is_server;
 };
 
 /* A user can make each attempt slow, so the user who has taken the least time comes next. */
@@ -1123,7 +1125,7 @@ static struct turn *next_turn(struct turn *turns, size_t count)
 
 	for (struct turn *t = turns; t < turns + count; t++)
 		if (t->due && (!next || t->user->ms < next->user->ms ||
-			       (t->user->ms == next->user->ms && t->is_client > next->is_client)))
+			       (t->user->ms == next->user->ms && t->is_server < next->is_server)))
 			next = t;
 	if (next)
 		next->due = false;
@@ -1178,7 +1180,7 @@ static void park_fairly(int device, const struct list *list, bool *chosen)
 			;
 		turns[i] = (struct turn){
 			.user = &turns[first], .due = chosen[i],
-			.is_client = chosen[i] && is_client(device, p[i].gpid),
+			.is_server = chosen[i] && is_server(device, p[i].gpid),
 		};
 		users += chosen[i] && first == i;
 	}
@@ -1248,6 +1250,47 @@ static void pin_sharers(int device, const struct list *list, const bool *chosen)
 		kill(pid, SIGKILL);
 }
 
+static void note_server(int device, const struct ctm_info *p)
+{
+	rehome_call(device, &(struct ctm_home){
+		.op = CTM_HOME_SERVES, .gpid = p->gpid, .count = reboot_serves(device, p),
+	});
+}
+
+static _Noreturn void note_servers(const struct list *list, const bool *chosen)
+{
+	struct list copies = { 0 };
+	struct ctm_info *copy;
+
+	for (size_t i = 0; i < list->count; i++)
+		if (chosen[i] && (copy = list_grow(&copies, sizeof(*copy))))
+			*copy = ((struct ctm_info *)list->items)[i];
+	fork_for_users(&copies, SERVERS_S, note_server, NULL);
+	while (wait(NULL) > 0)
+		;
+	_exit(0);
+}
+
+/* From now on, other processes get no new sockets.  So they find no server gone. */
+static void hold_clients(int device, const struct list *list, const bool *chosen)
+{
+	const struct ctm_info *p = list->items;
+	pid_t pid = fork();
+	bool any = false;
+
+	if (!pid)
+		note_servers(list, chosen);
+	if (pid > 0)
+		waitpid(pid, NULL, 0);
+	for (size_t i = 0; i < list->count; i++)
+		if (chosen[i] && is_server(device, p[i].gpid)) {
+			set_saving(device, p[i].gpid, CTM_SAVING_BEGUN);
+			any = true;
+		}
+	if (any)
+		usleep(REQUESTS_MS * 1000);
+}
+
 bool park_all(const struct config *config, bool shutdown)
 {
 	uint32_t node = node_id(config);
@@ -1282,6 +1325,8 @@ bool park_all(const struct config *config, bool shutdown)
 			chosen[i] = chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL));
 		if (count > 1)
 			pin_sharers(device, &list, chosen);
+		if (shutdown)
+			hold_clients(device, &list, chosen);
 		lock = open(PARKING_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 		flock(lock, LOCK_EX);
 		park_fairly(device, &list, chosen);
@@ -1529,12 +1574,12 @@ static void offer_share_queue(void)
 	setenv(PARK_SHARES_VARIABLE, text, 1);
 }
 
-static void put_clients_last(int device, struct dirent **images, int count)
+static void put_servers_first(int device, struct dirent **images, int count)
 {
 	for (int i = 0, servers = 0; i < count; i++) {
 		struct dirent *image = images[i];
 
-		if (is_client(device, gpid_of(configuration, image)))
+		if (!is_server(device, gpid_of(configuration, image)))
 			continue;
 		memmove(images + servers + 1, images + servers, (size_t)(i - servers) * sizeof(*images));
 		images[servers++] = image;
@@ -1548,7 +1593,7 @@ static int restore_patiently(int device, struct dirent **images, int count)
 	int tries = RESTORE_TRIES;
 
 	offer_share_queue();
-	put_clients_last(device, images, count);
+	put_servers_first(device, images, count);
 	while (restore_each(device, images, count, tries == 1, &waiting) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
 	return waiting.count ? PARK_STAYS_SAVED : 0;

@@ -2215,6 +2215,7 @@ struct ctm_entry {
 #define CTM_ENTRY_HELD		(1u << 6)	/* an exit that this node holds for another home */
 #define CTM_ENTRY_PAUSED	(1u << 7)	/* it needs a deputy, after CTM_EV_PAUSE */
 #define CTM_ENTRY_SUPERSEDES	(1u << 8)	/* a lost host may still have an earlier copy */
+#define CTM_ENTRY_SERVES	(1u << 9)	/* see CTM_HOME_SERVES */
 
 /*
  * If continuumd cannot save a consent in time, the module creates this file, with the process's
@@ -2318,6 +2319,9 @@ struct ctm_arbiter {
  * @CTM_HOME_VANISHED: replace the list of temporary files that a boot has removed with the @count
  *                     struct ctm_vanished at @entries. A family that fails to find one of them, and
  *                     does not replace it, ends as CTM_END_INCOMPLETE instead of with status 0.
+ * @CTM_HOME_SERVES: with @count 1, note that @gpid has a listening or bound socket; 0 clears that.
+ *                   While such a process is being saved or is parked, socket(2) waits in the other
+ *                   detached processes of this home. After CTM_HOME_STALLED, only its user's wait.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
@@ -2344,6 +2348,7 @@ enum ctm_home_op {
 	CTM_HOME_SAVING		= 8,
 	CTM_HOME_STALLED	= 9,
 	CTM_HOME_VANISHED	= 10,
+	CTM_HOME_SERVES		= 11,
 	CTM_HOME_DESCRIBE	= 20,
 	CTM_HOME_EXAMINE	= 21,
 	CTM_HOME_TURN		= 22,

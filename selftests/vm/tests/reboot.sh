@@ -920,26 +920,33 @@ test_reboot_lost_input() {
 		GPID=$reader home_status 135 && GPID=$asker home_status 135
 }
 
-# One client is older than its server, and one is younger. A connection may be reset, but not refused.
+# Each client asks by TCP and by a unix socket, and fails at the first error. One is older than its
+# server, one is younger, and one runs on another node.
 test_reboot_clients() {
-	local role jobs=() job='import os, socket, sys, time
-step, role, address = sys.argv[1], sys.argv[2], ("127.0.0.1", int(sys.argv[3]))
-if role == "server": server = socket.create_server(address); server.settimeout(1)
+	local role jobs=() job='import os, select, socket, sys, time
+step, role = sys.argv[1:3]
+addresses = {socket.AF_INET: ("127.0.0.1", int(sys.argv[3])), socket.AF_UNIX: "/local/server." + sys.argv[3]}
+if role == "server": servers = [socket.create_server(a, family=f) for f, a in addresses.items()]
 print("ready")
 while not os.path.exists(step + ".1"): time.sleep(0.2)
-while not os.path.exists(step + (".3" if role == "server" else ".2")):
-	try: (server.accept()[0] if role == "server" else socket.create_connection(address)).close()
-	except (TimeoutError, ConnectionResetError, ConnectionAbortedError): pass
-	if role != "server": print("asked"); time.sleep(0.2)'
+while role == "server" and not os.path.exists(step + ".3"):
+	for server in select.select(servers, [], [], 1)[0]:
+		with server.accept()[0] as client: client.send(b"x")
+while not os.path.exists(step + ".2"):
+	for family, address in addresses.items():
+		with socket.socket(family) as server: server.connect(address); assert server.recv(1) == b"x"
+	print("asked"); time.sleep(0.2)'
 
 	needs_disks && STEP=$SHARED/step.$count || return
-	for role in client server client; do
-		GPID=$(as n1 "$ctl" run -d --pin -- /usr/bin/python3 -uSc "$job" "$STEP" $role $((4800 + count))) &&
+	for role in 'client --pin' 'server --pin' 'client --pin' 'client --to=n2'; do
+		GPID=$(as n1 "$ctl" run -d "${role#* }" -- /usr/bin/python3 -uSc "$job" "$STEP" "${role% *}" $((4800 + count))) &&
 			poll 60 has_logged ready && jobs+=("$GPID") || return
 	done
 	allow_step 1 && poll 60 has_logged asked && GPID=${jobs[0]} poll 60 has_logged asked && reboots n1 || return
-	for GPID in "${jobs[@]}"; do home_finds 'n1 running' || { logged_lines; return 1; }; done
-	allow_step 2 && GPID=${jobs[0]} home_status 0 && home_status 0 && allow_step 3 && GPID=${jobs[1]} home_status 0
+	for GPID in "${jobs[@]::3}"; do home_finds 'n1 running' || { logged_lines; return 1; }; done
+	allow_step 2 || return
+	for GPID in "${jobs[0]}" "${jobs[@]:2}"; do home_status 0 || { logged_lines; return 1; }; done
+	allow_step 3 && GPID=${jobs[1]} home_status 0
 }
 
 # As in Python's multiprocessing, a worker is the first to touch a removed file in /dev/shm.

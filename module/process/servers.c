@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Saved servers; see servers.h.
+ */
+#include <linux/sched/signal.h>
+
+#include "process/servers.h"
+
+#define LOOK_TIME	(HZ / 4)
+#define HOLD_TIME	(30 * 60 * HZ)	/* systemd gives a shutdown as long */
+
+static DEFINE_MUTEX(servers_lock);	/* for the changes of these two: */
+static bool any;			/* a process may have CTM_ENTRY_SERVES */
+static unsigned long until;		/* jiffies; continuumd may never restore it */
+
+struct search {
+	struct ctm_process *client;
+	bool any, holds;
+};
+
+void ctm_servers_changed(void)
+{
+	mutex_lock(&servers_lock);
+	until = jiffies + HOLD_TIME;
+	WRITE_ONCE(any, true);
+	mutex_unlock(&servers_lock);
+}
+
+bool ctm_servers_may_hold(void)
+{
+	return READ_ONCE(any);
+}
+
+/* A user can keep a job stalled until home_timeout, so other users do not wait for that one. */
+static bool holds(const struct ctm_process *server, const struct ctm_process *client)
+{
+	if (server->gpid == client->gpid)
+		return false;
+	if (!ctm_process_is_parked(server))
+		return ctm_process_is_being_saved(server) || READ_ONCE(server->parking);
+	return !READ_ONCE(server->stalled) || READ_ONCE(server->uid) == READ_ONCE(client->uid);
+}
+
+static bool look_at(struct ctm_process *p, void *arg)
+{
+	const struct ctm_process *server;
+	struct search *s = arg;
+
+	spin_lock(&p->lock);
+	server = p->replaced ?: p;
+	if (READ_ONCE(server->entry) & CTM_ENTRY_SERVES && !READ_ONCE(server->ended)) {
+		s->any = true;
+		s->holds = holds(server, s->client);
+	}
+	spin_unlock(&p->lock);
+	return !s->holds;
+}
+
+bool ctm_servers_hold(struct ctm_process *p)
+{
+	struct search s = { .client = p };
+
+	if (!ctm_servers_may_hold() || READ_ONCE(p->forking))
+		return false;
+	mutex_lock(&servers_lock);
+	if (time_before(jiffies, until))
+		ctm_process_each(look_at, &s);
+	WRITE_ONCE(any, s.any);
+	mutex_unlock(&servers_lock);
+	return s.holds;
+}
+
+int ctm_servers_await(void)
+{
+	schedule_timeout_interruptible(LOOK_TIME);
+	return restart_syscall();
+}
