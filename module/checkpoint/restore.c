@@ -20,6 +20,7 @@
 #include <linux/sched/task.h>
 #include <linux/securebits.h>
 #include <linux/slab.h>
+#include <linux/swap.h>
 #include <linux/time.h>
 #include <linux/uio.h>
 
@@ -900,6 +901,14 @@ static int assign_pids(struct restore_ctx *r, const struct ctm_image_file *s, ch
 	return err;
 }
 
+/* A home can save more processes than its memory holds. The OOM killer would end one of them. */
+static int check_room_beside_others(u64 rss, char *why)
+{
+	u64 swap = (u64)get_nr_swap_pages() << PAGE_SHIFT;
+
+	return ctm_process_count_here() && rss > swap ? ctm_dest_check_memory(rss - swap, why) : 0;
+}
+
 static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 			 const struct ctm_restore *arg, char *why)
 {
@@ -910,7 +919,8 @@ static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 	/* The policy for incoming processes does not apply to one that never left. */
 	parked = resumes_parked(s, &r->offer);
 	r->order.resumes = parked || (s->admin && CTM_GPID_NODE(s->of) == ctm_node_id());
-	err = parked ? 0 : ctm_dest_validate_restore(&r->order, why);
+	err = parked ? check_room_beside_others(le64_to_cpu(r->offer.rss), why) :
+		       ctm_dest_validate_restore(&r->order, why);
 	if (!err && s->gpid != s->of && !(arg->flags & CTM_RESTORE_AS_NEW))
 		err = check_gpid_free(s->of, why);	/* again: the writes took time */
 	if (!err)

@@ -83,6 +83,7 @@
 static const struct config *configuration;
 static pid_t worker, daemon_pid;
 static bool awaits_inner;	/* the worker is that of park_await_inner_jobs() */
+static bool restores;		/* the worker is that of park_restore_all() */
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
 static bool shuts_down;		/* a process that is not parked is lost */
@@ -138,11 +139,12 @@ void park_reaped(pid_t pid, int status)
 	if (pid != worker)
 		return;
 	worker = 0;
-	if (WIFEXITED(status) && WEXITSTATUS(status) == PARK_STAYS_SAVED)
+	if (restores && status)		/* PARK_STAYS_SAVED, or it was killed */
 		plan_retry();
 	else if (awaits_inner || (status && status != SIGALRM))
 		repeat_turns();
 	awaits_inner = false;
+	restores = false;
 }
 
 static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
@@ -1599,6 +1601,26 @@ static int restore_patiently(int device, struct dirent **images, int count)
 	return waiting.count ? PARK_STAYS_SAVED : 0;
 }
 
+/* If a saved process waits for memory, return the largest one that could leave instead, or 0. */
+static __u64 find_crowding(void)
+{
+	const struct ctm_info *largest = NULL;
+	struct list all = { 0 };
+	bool waits = false;
+	__u64 gpid;
+
+	node_processes(&all);
+	for (const struct ctm_info *p = all.items; p < (struct ctm_info *)all.items + all.count; p++) {
+		waits |= reboot_stays_saved(p) && strstr(p->problem, CTM_NO_ROOM);
+		if (p->pid && p->host == p->home && p->state == CTM_STATE_RUNNING &&
+		    !(p->flags & CTM_ADOPT_PIN) && (!largest || p->rss > largest->rss))
+			largest = p;
+	}
+	gpid = waits && largest && node_has_takers() ? largest->gpid : 0;
+	free(all.items);
+	return gpid;
+}
+
 static void restore_later(struct timer *timer)
 {
 	(void)timer;
@@ -1611,6 +1633,7 @@ void park_restore_all(const struct config *config)
 	static struct timer later = { .expired = restore_later };
 	int device, count, lock = lock_images(LOCK_EX | LOCK_NB);
 	struct dirent **images;
+	__u64 crowding;
 
 	configuration = config;
 	close(lock);
@@ -1628,8 +1651,13 @@ void park_restore_all(const struct config *config)
 		retry.mounts = (struct pollfd){ open("/proc/self/mounts", O_RDONLY | O_CLOEXEC), POLLPRI, 0 };
 		retry.until = loop_now_ms() + config->home_timeout * 1000ull;
 	}
-	if (owners && (device = start_worker()) >= 0)
+	crowding = owners ? find_crowding() : 0;
+	if (owners && (device = start_worker()) >= 0) {
+		if (crowding)
+			migrate_patiently(crowding, 0);
 		_exit(restore_patiently(device, images, count));
+	}
+	restores = worker > 0;
 	if (count < 0 ? errno != ENOENT : count && worker <= 0)
 		timer_set(&later, RESTORE_PAUSE_S * 1000);
 	free(owners);

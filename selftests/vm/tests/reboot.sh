@@ -1270,7 +1270,7 @@ test_reboot_stranded_guest() {
 	ctl n1 set accept on && ctl n2 reload && [ $status = 0 ] && poll 60 eval '[ "$(state)" = running ]' && stop
 }
 
-# The home's memory holds only one of the two jobs at a time.
+# The home's memory holds only one of the two jobs at a time. The first leaves to make room.
 test_reboot_guests_in_turn() {
 	local n jobs=() status=0
 
@@ -1284,10 +1284,9 @@ test_reboot_guests_in_turn() {
 	poll 30 sees_no_room n1 && ctl n1 drain --check && LIMIT=$((300 * SLOW)) home_stops &&
 		[ "$(on n1 sh -c 'ls /var/lib/continuum/parked' | grep -cx '[0-9]*')" = 2 ] ||
 		{ on n1 tail /var/log/continuum/continuumd.log; status=1; }
-	ctl n1 up && all_alive || return
+	ctl n1 up && all_alive && GPID=${jobs[1]} && stays_saved 'no room' || status=1
 	for n in "${NODES[@]}"; do ctl "$n" set accept on || return; done
-	GPID=${jobs[0]} && poll 120 home_shows "n1 running" && home_ends && GPID=${jobs[1]} &&
-		poll 120 home_shows "n1 running" && home_ends && return $status
+	poll 180 home_shows "n1 running" && home_ends && GPID=${jobs[0]} && home_ends && return $status
 }
 
 # Root has restored the user's job. The user's files in /tmp still survive the next reboot.
