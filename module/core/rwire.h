@@ -223,7 +223,7 @@ struct ctm_rw_cred {
 #define CTM_RW_SETID		(1ull << 63)
 /* Result of CTM_RW_SOCK_CREATE: the task must not depend on this deputy. */
 #define CTM_RW_STAY_LOCAL	(-ENOANO)
-/* Result of CTM_RW_SOCK_CREATE: the task must ask again in a moment; see process/servers.h. */
+/* Result of CTM_RW_SOCK_CREATE and _BIND: ask again in a moment; see process/servers.h. */
 #define CTM_RW_LATER		(-ENOCSI)
 /* Result of an operation that had no effect: the task must make it at home. */
 #define CTM_RW_RECALL		(-EREMCHG)

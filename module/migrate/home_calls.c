@@ -34,6 +34,7 @@
 #include "migrate/home_calls.h"
 #include "migrate/home_disk.h"
 #include "process/recall.h"
+#include "process/servers.h"
 #include "process/sysv.h"
 #include "process/temporary.h"
 #include "remote/file.h"
@@ -335,6 +336,24 @@ static bool gets_option(const struct home_call *c, struct ctm_process *p, struct
 static bool sets_option(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	return needs_real_socket(regs, true);
+}
+
+/* For a process on a remote host, remote/sock_home.c asks the same. */
+static bool may_miss_server(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+	sa_family_t family = a->di;
+
+	if ((u32)a->orig_ax == __NR_bind &&
+	    copy_from_user_nofault(&family, (void __user *)a->si, sizeof(family)))
+		family = AF_INET;
+	return ctm_process_is_home(p) && current->nsproxy->net_ns == &init_net &&
+	       ctm_sock_may_be_held(p, family ?: AF_INET);
+}
+
+static long await_servers(struct ctm_process *p, const struct pt_regs *a)
+{
+	return ctm_servers_hold(p) ? ctm_servers_await() : restart_syscall();
 }
 
 /* Any task can get here, even one that is exiting. */
@@ -1145,6 +1164,8 @@ static struct home_call calls[] = {
 	ASK("__x64_sys_ioctl",	uses_mode,	use_mode),
 	ASK("__x64_sys_fcntl",	uses_mode,	use_mode),
 	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
+	ASK("__x64_sys_socket",	may_miss_server, await_servers),
+	ASK("__x64_sys_bind",	may_miss_server, await_servers),
 	ASK("__x64_sys_setsockopt", uses_option, ask_option),
 	ASK("__x64_sys_getsockopt", uses_option, ask_option),
 	QUEUE("mq_open",	opens_queue),

@@ -256,6 +256,7 @@ struct ctm_process {
 	unsigned long terminated;	/* jiffies of a SIGTERM from outside, or 0; no lock */
 	bool parking;			/* CTM_HOME_PARK has begun, and not failed; no lock */
 	bool stalled;			/* see CTM_HOME_STALLED; no lock */
+	unsigned long unheld_at;	/* servers.c: jiffies; no lock */
 	pid_t lock_guard;		/* see CTM_HOME_GUARD; no lock */
 	struct ctm_recall recall;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */

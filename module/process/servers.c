@@ -4,6 +4,7 @@
  */
 #include <linux/sched/signal.h>
 
+#include "base/node.h"
 #include "process/servers.h"
 
 #define LOOK_TIME	(HZ / 4)
@@ -26,19 +27,25 @@ void ctm_servers_changed(void)
 	mutex_unlock(&servers_lock);
 }
 
-bool ctm_servers_may_hold(void)
+bool ctm_servers_may_hold(const struct ctm_process *p)
 {
-	return READ_ONCE(any);
+	return READ_ONCE(any) && jiffies - READ_ONCE(p->unheld_at) > LOOK_TIME;
 }
 
-/* A user can keep a job stalled until home_timeout, so other users do not wait for that one. */
+static bool has_outlived_boot(const struct ctm_process *p)
+{
+	return p->confinement.boot != ctm_node_boot() || READ_ONCE(p->entry) & CTM_ENTRY_RESTORED;
+}
+
+/* A stalled server may never come back. Only its user's processes from before the boot wait. */
 static bool holds(const struct ctm_process *server, const struct ctm_process *client)
 {
 	if (server->gpid == client->gpid)
 		return false;
 	if (!ctm_process_is_parked(server))
 		return ctm_process_is_being_saved(server) || READ_ONCE(server->parking);
-	return !READ_ONCE(server->stalled) || READ_ONCE(server->uid) == READ_ONCE(client->uid);
+	return !READ_ONCE(server->stalled) ||
+	       (READ_ONCE(server->uid) == READ_ONCE(client->uid) && has_outlived_boot(client));
 }
 
 static bool look_at(struct ctm_process *p, void *arg)
@@ -60,13 +67,13 @@ bool ctm_servers_hold(struct ctm_process *p)
 {
 	struct search s = { .client = p };
 
-	if (!ctm_servers_may_hold() || READ_ONCE(p->forking))
-		return false;
 	mutex_lock(&servers_lock);
 	if (time_before(jiffies, until))
 		ctm_process_each(look_at, &s);
 	WRITE_ONCE(any, s.any);
 	mutex_unlock(&servers_lock);
+	if (!s.holds)
+		WRITE_ONCE(p->unheld_at, jiffies);
 	return s.holds;
 }
 

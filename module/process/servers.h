@@ -4,6 +4,7 @@
  *
  * A client waits in socket(2). It could not wait in connect(2), because its socket would not
  * survive the reboot. So the address is not known yet, and each saved server holds up each client.
+ * bind(2) waits too, or a process could take the server's address, and with it the clients.
  */
 #ifndef CTM_PROCESS_SERVERS_H
 #define CTM_PROCESS_SERVERS_H
@@ -13,11 +14,11 @@
 /* Call this after a process has got CTM_ENTRY_SERVES. It may sleep. */
 void ctm_servers_changed(void);
 
-/* If this is false, then so is ctm_servers_hold(). For any context. */
-bool ctm_servers_may_hold(void);
+/* Is ctm_servers_hold() worth a call? Not for a moment after it has said no. For any context. */
+bool ctm_servers_may_hold(const struct ctm_process *p);
 
 /**
- * ctm_servers_hold() - decide whether a process has to wait for a new socket
+ * ctm_servers_hold() - decide whether a process has to wait in socket(2) or bind(2)
  * @p: a detached process of this home
  *
  * Context: Takes the registry's lock.

@@ -876,7 +876,8 @@ static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 /*
  * Returns true if the leader is exiting and no other member is left. Home drops the files when it
  * gets the exit record, before it reports the exit. Closing each file as well would be wasted work,
- * and would need a connection even if the process never used a file.
+ * and would need a connection even if the process never used a file. It is also true for each
+ * member of a process that is destroyed, because home then resets its connections.
  */
 static bool capsule_exiting(const struct ctm_rhost *host)
 {
@@ -897,6 +898,7 @@ static bool capsule_exiting(const struct ctm_rhost *host)
 		ret = other->flags & PF_EXITING;
 		put_task_struct(other);
 	}
+	ret |= READ_ONCE(p->end_why) == CTM_END_DESTROYED;
 	ctm_process_put(p);
 	return ret;
 }

@@ -645,8 +645,17 @@ void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
 		hfile_drop(hf);
 }
 
+/* Does @p run on without the files of the table, or can it do so from a checkpoint? */
+static bool outlives_table(const struct ctm_process *p)
+{
+	if (READ_ONCE(p->ended))
+		return READ_ONCE(p->exit.end) == CTM_END_DESTROYED;
+	return !READ_ONCE(p->here) && !READ_ONCE(p->forking);
+}
+
 void ctm_hfile_close_all(struct ctm_rfiles *rf)
 {
+	bool goes_on = rf->p && outlives_table(rf->p);
 	struct ctm_hfile *hf;
 
 	do {
@@ -655,6 +664,8 @@ void ctm_hfile_close_all(struct ctm_rfiles *rf)
 		if (hf)
 			hfile_unlink(hf);
 		spin_unlock(&rf->lock);
+		if (hf && goes_on && file_count(hf->file) == 1)
+			ctm_sock_resets(hf->file);
 		if (hf)
 			hfile_drop(hf);
 	} while (hf);

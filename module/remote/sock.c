@@ -10,6 +10,7 @@
 #include <net/af_unix.h>
 
 #include "compat/compat.h"
+#include "process/servers.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
@@ -52,7 +53,7 @@ bool ctm_sock_may_be_held(struct ctm_process *p, int family)
 	struct ctm_rfiles *rf = p ? smp_load_acquire(&p->rfiles) : NULL;
 
 	return (family == AF_UNIX || family == AF_INET || family == AF_INET6) && rf &&
-	       !READ_ONCE(ctm_home_server(rf)->foreground);
+	       ctm_servers_may_hold(p) && !READ_ONCE(ctm_home_server(rf)->foreground);
 }
 
 u32 ctm_unix_name(struct sock *sk, char *to)

@@ -80,7 +80,7 @@ u32 ctm_unix_name(struct sock *sk, char *to);
 const struct sk_buff *ctm_nth_skb(struct sock *sk, unsigned int nr);
 u64 ctm_sock_timeout_us(long timeout);		/* 0 for no timeout */
 
-/* Does ctm_servers_hold() apply to a new socket of @p, which may be NULL? For any context. */
+/* Must ctm_servers_hold() be asked before @p, or NULL, makes or binds a socket? For any context. */
 bool ctm_sock_may_be_held(struct ctm_process *p, int family);
 
 /* Returns true for the kinds of socket that a remote host can use at home. */

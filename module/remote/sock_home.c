@@ -535,6 +535,8 @@ static s64 do_bind(struct ctm_hop *op, struct socket *sock)
 	struct sockaddr_storage to = {};
 	int err, umask;
 
+	if (ctm_sock_may_be_held(op->rf->p, sock->sk->sk_family) && ctm_servers_hold(op->rf->p))
+		return CTM_RW_LATER;
 	memcpy(&to, op->data, op->len);
 	if (is_inet(sock))
 		return kernel_bind(sock, (struct sockaddr_unsized *)&to, op->len);

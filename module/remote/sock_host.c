@@ -582,7 +582,7 @@ static int call_with_addr(struct socket *sock, enum ctm_rw_op_code code, const v
 	ctm_rop_put(op);
 	if (!ret && binds)
 		refresh_name(&to);
-	return ctm_or_recall(ret);
+	return ret == CTM_RW_LATER ? ctm_servers_await() : ctm_or_recall(ret);
 }
 
 static int ask_name(struct socket *sock, struct sockaddr *name, int peer, bool checked)
@@ -679,6 +679,9 @@ static int accept_at_home(struct socket *sock, struct socket *new, int flags)
 	ret = attach_new_socket(new, n->host, op,
 				ctm_rop_call_for(n->host, op, sock_rcvtimeo(sock->sk, false)));
 	ctm_rop_put(op);
+	/* A server expects that its connections can break, but not that it loses its port. */
+	if (ret == -EIO && ctm_rnode_lost(n) && ctm_rhost_member(n->host))
+		ctm_outage_loss(n->host);
 	return ret;
 }
 

@@ -35,10 +35,10 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "process/recall.h"
-#include "process/servers.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 #include "remote/sock_probe.h"
+#include "remote/sock_save.h"
 
 typedef int create_fn(struct net *net, int family, int type, int protocol, struct socket **res,
 		      u64 kern);
@@ -100,18 +100,6 @@ static int create_at_home(struct net *net, int family, int type, int protocol, s
 	return ctm_redirect_end(ctm_recall_caller("creates a rare kind of socket"));
 }
 
-/* Runs in place of __sock_create() at home. */
-static int create_unless_held(struct net *net, int family, int type, int protocol,
-			      struct socket **res)
-{
-	struct ctm_process *p = ctm_process_of_task(current);
-	bool held = p && ctm_servers_hold(p);
-
-	ctm_process_put(p);
-	return ctm_redirect_end(held ? ctm_servers_await() :
-				       create_local(net, family, type, protocol, res));
-}
-
 /* ---- checking that the probe works ---- */
 
 #define TEST_PROTOCOL	0x43544d	/* invalid, so the call fails if it is not redirected */
@@ -148,20 +136,6 @@ static bool on_remote_host(bool with_view)
 	return away;
 }
 
-static bool may_be_held_here(int family)
-{
-	struct ctm_process *p;
-	bool ret;
-
-	if (!ctm_servers_may_hold() || (u32)current_pt_regs()->orig_ax != __NR_socket)
-		return false;
-	rcu_read_lock();
-	p = ctm_process_under(current);
-	ret = p && ctm_process_is_home(p) && ctm_sock_may_be_held(p, family);
-	rcu_read_unlock();
-	return ret;
-}
-
 static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
 	int family = (int)regs->si, type = (int)regs->dx;
@@ -174,8 +148,6 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 		return 0;
 	if ((struct net *)regs->di != &init_net)
 		return 0;
-	if (may_be_held_here(family))
-		return ctm_redirect(regs, create_unless_held);
 	if (!ctm_sock_type_ok(family, type, (int)regs->cx))
 		return belongs_to_network(family, regs->cx) && on_remote_host(true) &&
 		       ctm_redirect(regs, create_at_home);
@@ -290,6 +262,19 @@ static int send_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(send_pre_handler);
 
+/* Such a process can go on from its checkpoint. */
+static bool is_parked_or_destroyed(void)
+{
+	const struct ctm_process *p;
+	bool ret;
+
+	rcu_read_lock();
+	p = current->flags & PF_EXITING ? ctm_process_under(current) : NULL;
+	ret = p && (READ_ONCE(p->parking) || READ_ONCE(p->end_why) == CTM_END_DESTROYED);
+	rcu_read_unlock();
+	return ret;
+}
+
 /*
  * A socket that is in flight in one of a job's is closed by the worker of fput(), which serves the
  * whole machine. No task waits for such a close, so it must not linger. A time of 0 means a reset.
@@ -300,6 +285,8 @@ static int close_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 
 	if (current->flags & PF_KTHREAD && sk && !sk->sk_kern_sock && sk->sk_lingertime)
 		WRITE_ONCE(sk->sk_lingertime, 1);
+	if (is_parked_or_destroyed())
+		ctm_sock_resets((struct file *)regs->si);
 	return 0;
 }
 NOKPROBE_SYMBOL(close_pre_handler);

@@ -819,6 +819,26 @@ void ctm_sock_frees_port(struct file *f)
 		sk->sk_reuse = SK_CAN_REUSE;
 }
 
+void ctm_sock_resets(struct file *f)
+{
+	struct sock *peer, *sk = ctm_sock_of(f);
+
+	if (!sk || sk->sk_type == SOCK_DGRAM || ctm_rsock_node(f))
+		return;
+	/* After shutdown(2), the end of the data is real, and some of it may be unsent. */
+	if ((sk->sk_family == AF_INET || sk->sk_family == AF_INET6) &&
+	    !(READ_ONCE(sk->sk_shutdown) & SEND_SHUTDOWN)) {
+		WRITE_ONCE(sk->sk_lingertime, 0);
+		set_bit(SOCK_LINGER, &sk->sk_flags);
+	}
+	peer = sk->sk_family == AF_UNIX ? ctm_unix_peer(sk) : NULL;
+	if (!peer)
+		return;
+	if (!(READ_ONCE(peer->sk_shutdown) & RCV_SHUTDOWN))
+		WRITE_ONCE(peer->sk_err, ECONNRESET);
+	sock_put(peer);
+}
+
 static int free_port(const void *arg, struct file *f, unsigned int fd)
 {
 	ctm_sock_frees_port(f);

@@ -44,6 +44,15 @@ int ctm_rsock_save(struct file *f, enum ctm_sock_part part, u32 at, void *buf, u
  * Context: Any.
  */
 void ctm_sock_frees_port(struct file *f);
+/**
+ * ctm_sock_resets() - make the last close of a connection reset it
+ * @f: any open file of a process that goes on without it. A proxy is left to its home.
+ *
+ * Otherwise the peer would take the close for the end of the data.
+ *
+ * Context: A task. Does not sleep.
+ */
+void ctm_sock_resets(struct file *f);
 int ctm_sock_save_init(void);
 void ctm_sock_save_exit(void);
 

@@ -77,6 +77,7 @@
 #define INNER_DRAINS	10		/* inner jobs get this many times drain_seconds, */
 #define INNER_MAX_S	600		/* but no more than this */
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
+#define HOLDS_CLIENTS	"(older jobs of its user wait for it) "
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
 
@@ -1435,7 +1436,8 @@ static void report_stalled(int device, __u64 gpid, const char *why)
 	char text[CTM_PROBLEM_MAX] = "";
 	struct ctm_home arg = { .op = CTM_HOME_STALLED, .gpid = gpid, .entries = (uintptr_t)text };
 
-	memcpy(text, why, strnlen(why, sizeof(text) - 1));
+	snprintf(text, sizeof(text), "%s", is_server(device, gpid) ? HOLDS_CLIENTS : "");
+	strncat(text, why, sizeof(text) - 1 - strlen(text));
 	rehome_call(device, &arg);
 }
 

@@ -2320,8 +2320,9 @@ struct ctm_arbiter {
  *                     struct ctm_vanished at @entries. A family that fails to find one of them, and
  *                     does not replace it, ends as CTM_END_INCOMPLETE instead of with status 0.
  * @CTM_HOME_SERVES: with @count 1, note that @gpid has a listening or bound socket; 0 clears that.
- *                   While such a process is being saved or is parked, socket(2) waits in the other
- *                   detached processes of this home. After CTM_HOME_STALLED, only its user's wait.
+ *                   While such a process is being saved or is parked, socket(2) and bind(2) wait in
+ *                   the other detached processes of this home. After CTM_HOME_STALLED, only those
+ *                   of its user wait, and only if they are older than the boot.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to

@@ -949,6 +949,50 @@ while not os.path.exists(step + ".2"):
 	allow_step 3 && GPID=${jobs[1]} home_status 0
 }
 
+# The senders are saved. Each receiver runs on, and would take a close for the end of the data.
+test_reboot_resets() {
+	local port=$((4800 + count)) node where address jobs=() job='import socket, sys, time
+family, address = (socket.AF_UNIX, sys.argv[2]) if "/" in sys.argv[2] else (socket.AF_INET, (sys.argv[2], int(sys.argv[3])))
+if sys.argv[1] == "receives":
+	server = socket.create_server(address, family=family); print("ready"); peer = server.accept()[0]; server.close()
+	try:
+		while peer.recv(9): print("got")
+	except OSError: sys.exit(7)
+else:
+	peer = socket.socket(family); peer.connect(address)
+	while True: peer.send(b"x"); time.sleep(1)'
+
+	needs_disks || return
+	for where in "n2 n2" "n1 /local/resets.$count"; do
+		read -r node address <<<"$where" && port=$((port + 200))
+		GPID=$(as "$node" "$ctl" run -d --to n2 -- /usr/bin/python3 -uSc "$job" receives "$address" $port) &&
+			poll 60 eval 'as "$node" "$ctl" logs "$GPID" | grep -q ready' && jobs+=("$GPID") &&
+			as n1 "$ctl" run -d --pin -- /usr/bin/python3 -uSc "$job" sends "$address" $port &&
+			poll 60 eval 'as "$node" "$ctl" logs "$GPID" | grep -q got' || return
+	done
+	reboots n1 || return
+	for GPID in "${jobs[@]}"; do home_status 7 n2 || return; done
+	poll 120 nothing_runs
+}
+
+# Another user's job keeps trying to bind the server's port, and is restored first.
+test_reboot_taken_port() {
+	local port=$((4800 + count)) rival job='import os, socket, sys, time
+own, other = socket.create_server(("127.0.0.1", int(sys.argv[2]))), socket.socket(); print("ready")
+while not os.path.exists(sys.argv[1] + ".1"): time.sleep(0.2)
+while not os.path.exists(sys.argv[1] + ".2"):
+	try: other.bind(("127.0.0.1", int(sys.argv[3]))); sys.exit(1)
+	except OSError: time.sleep(0.05)
+sys.exit(7)'
+
+	needs_disks && STEP=$SHARED/step.$count || return
+	rival=$(USER=daemon as n1 "$ctl" run -d --pin -- /usr/bin/python3 -uSc "$job" "$STEP" $((port + 200)) $port) &&
+		poll 60 eval 'ctl n1 logs "$rival" | grep -q ready' &&
+		GPID=$(as n1 "$ctl" run -d --pin -- /usr/bin/python3 -uSc "$job" "$STEP" $port $port) &&
+		poll 60 has_logged ready && allow_step 1 && reboots n1 && home_finds 'n1 running' &&
+		ctl n1 kill -s KILL "$rival" && { ctl n1 wait "$rival"; [ $? = 137 ]; } && allow_step 2 && home_status 7
+}
+
 # As in Python's multiprocessing, a worker is the first to touch a removed file in /dev/shm.
 test_reboot_lost_mapping() {
 	needs_disks && STEP=$SHARED/step.$count || return

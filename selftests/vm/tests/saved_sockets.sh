@@ -38,6 +38,25 @@ sockets_twice() {
 		bring_back n1 && move n2 && keep b && put_down && bring_back n1 && verified restored
 }
 
+# test_sockets_peer_reset NODE: the peer of a job that is killed at its checkpoint sees no end of data.
+test_sockets_peer_reset() {
+	local peer path=/tmp/reset.$count status=0
+
+	OUT=$SHARED/reset.$count
+	as n1 sh -c 'exec "$@" >"$0"' "$OUT" python3 -uSc 'import socket, sys
+servers = [socket.create_server(("127.0.0.1", int(sys.argv[1]))), socket.create_server(sys.argv[2], family=socket.AF_UNIX)]
+print("listens"); peers = [s.accept()[0] for s in servers]; print("ready")
+for peer in peers:
+	try: sys.exit(f"{peer} has given {peer.recv(1)}")
+	except ConnectionResetError: pass' $((4800 + count)) "$path" &
+	peer=$!
+	says "$OUT" ^listens && GPID=$(as n1 "$ctl" run -d --to "$1" -- timeout 900 python3 -Sc 'import signal, socket, sys
+tcp, unix = socket.create_connection(("127.0.0.1", sys.argv[1])), socket.socket(socket.AF_UNIX)
+unix.connect(sys.argv[2]); signal.pause()' $((4800 + count)) "$path") && says "$OUT" ^ready &&
+		as n1 "$ctl" checkpoint --kill "$GPID" "$OUT.image" || { status=1; on n1 pkill -f "$path"; }
+	wait $peer && return $status
+}
+
 test_sockets_abroad() {
 	local run_options=(--to n2)
 
@@ -304,5 +323,7 @@ saved_sockets_tests() {
 	add -     "saved sockets: a UDP buffer that was lowered" test_sockets_lowered_buffer
 	add -     "saved sockets: pending errors" sockets_errors
 	add -     "saved sockets: pending errors, on a remote host" sockets_errors n2
+	add -     "saved sockets: a peer sees a reset, not an end" test_sockets_peer_reset n1
+	add -     "saved sockets: the same from a remote host" test_sockets_peer_reset n2
 	add -     "saved sockets: datagrams keep their destination" test_sockets_packet_info
 }
