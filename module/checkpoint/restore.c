@@ -906,7 +906,8 @@ static int check_room_beside_others(u64 rss, char *why)
 {
 	u64 swap = (u64)get_nr_swap_pages() << PAGE_SHIFT;
 
-	return ctm_process_count_here() && rss > swap ? ctm_dest_check_memory(rss - swap, why) : 0;
+	return ctm_process_count_here() && rss > swap && ctm_dest_check_memory(rss - swap, why) ?
+	       -ENOMEM : 0;
 }
 
 static int start_process(struct restore_ctx *r, struct ctm_image_file *s,

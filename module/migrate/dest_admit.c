@@ -34,7 +34,7 @@ int ctm_dest_check_memory(u64 rss, char *why)
 
 	if (rss + ROOM_SPARE <= room)
 		return 0;
-	snprintf(why, CTM_REASON_MAX, "%s: " CTM_NO_ROOM " %llu MiB, has %llu MiB", ctm_node_name(),
+	snprintf(why, CTM_REASON_MAX, "%s: no room: needs %llu MiB, has %llu MiB", ctm_node_name(),
 		 rss >> 20, room >> 20);
 	return -EXDEV;
 }

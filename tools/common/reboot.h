@@ -18,6 +18,7 @@
 /* Gives their restores three descriptors, as "MEMFD RECEIVE SEND"; see saved_shares.h. */
 #define PARK_SHARES_VARIABLE	"CONTINUUM_PARK_SHARES"
 #define PARK_STAYS_SAVED	75	/* the exit status of such a restore that should be repeated later */
+#define PARK_NO_MEMORY		76	/* the same, if it lacks memory */
 
 /**
  * reboot_losses_if() - find what one process would lose

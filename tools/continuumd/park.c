@@ -84,7 +84,7 @@
 static const struct config *configuration;
 static pid_t worker, daemon_pid;
 static bool awaits_inner;	/* the worker is that of park_await_inner_jobs() */
-static bool restores;		/* the worker is that of park_restore_all() */
+static bool lacks_memory;	/* a restore of this worker, or of the last one */
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
 static bool shuts_down;		/* a process that is not parked is lost */
@@ -140,12 +140,12 @@ void park_reaped(pid_t pid, int status)
 	if (pid != worker)
 		return;
 	worker = 0;
-	if (restores && status)		/* PARK_STAYS_SAVED, or it was killed */
+	lacks_memory = WEXITSTATUS(status) == PARK_NO_MEMORY;
+	if (lacks_memory || WEXITSTATUS(status) == PARK_STAYS_SAVED)
 		plan_retry();
 	else if (awaits_inner || (status && status != SIGALRM))
 		repeat_turns();
 	awaits_inner = false;
-	restores = false;
 }
 
 static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
@@ -239,7 +239,10 @@ static int await_ctl(pid_t pid, uid_t uid)
 	close(end.fd);
 	if (waitpid(pid, &status, 0) != pid || !WIFEXITED(status))
 		return -EINTR;
-	return WEXITSTATUS(status) == PARK_STAYS_SAVED ? -EINPROGRESS : status ? -EIO : 0;
+	lacks_memory |= WEXITSTATUS(status) == PARK_NO_MEMORY;
+	if (WEXITSTATUS(status) == PARK_NO_MEMORY || WEXITSTATUS(status) == PARK_STAYS_SAVED)
+		return -EINPROGRESS;
+	return status ? -EIO : 0;
 }
 
 static int first_ctl = -1;	/* continuumctl as it was at the daemon's start */
@@ -934,6 +937,7 @@ static uint64_t leaving_deadline(const struct list *list, uid_t uid)
 }
 
 static bool has_takers;		/* for the worker, which cannot ask */
+static bool has_takers_now;	/* the same, in a later round */
 static uint64_t gather_room;	/* the same: what the disk can take */
 static bool parked_since_gathering;
 static bool fetches_sharers;	/* see parked_offsets.h */
@@ -944,10 +948,10 @@ static bool fetches_sharers;	/* see parked_offsets.h */
  */
 static bool must_fetch(int device, const struct ctm_info *p)
 {
-	if (fetches_sharers)
-		return parked_offsets_match(device, p) && !reboot_losses(device, p, NULL);
+	if (fetches_sharers && parked_offsets_match(device, p) && !reboot_losses(device, p, NULL))
+		return true;
 	return shuts_down && reboot_needs_saving(device, p) &&
-	       (has_takers || reboot_loses_lock(device, p));
+	       (has_takers_now || reboot_loses_lock(device, p));
 }
 
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
@@ -1001,6 +1005,7 @@ void park_gather(const struct config *config, bool shutdown)
 	configuration = config;
 	shuts_down = shutdown;
 	has_takers = node_has_takers();
+	has_takers_now = has_takers;
 	gather_room = room_beside_own(node_id(config));
 	waits_end = loop_now_ms() + WAITS_MAX_MS;
 	work_on(node_id(config), has_takers && !shutdown ? is_guest : is_guest_or_own, send_all_home);
@@ -1040,8 +1045,9 @@ bool park_gather_more(void)
 	if (park_is_busy() || !parked_since_gathering)
 		return park_is_busy();
 	/* A process that cannot be saved must be able to leave again. */
-	fetches_sharers = has_takers;
-	if (fetches_sharers && !(parked_offsets_any() && node_has_takers()))
+	has_takers_now = has_takers && node_has_takers();
+	fetches_sharers = has_takers_now && parked_offsets_any();
+	if (has_takers && !fetches_sharers && !shuts_down)
 		return false;
 	parked_since_gathering = false;
 	gather_room = disk_room();
@@ -1600,25 +1606,22 @@ static int restore_patiently(int device, struct dirent **images, int count)
 	put_servers_first(device, images, count);
 	while (restore_each(device, images, count, tries == 1, &waiting) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
-	return waiting.count ? PARK_STAYS_SAVED : 0;
+	return !waiting.count ? 0 : lacks_memory ? PARK_NO_MEMORY : PARK_STAYS_SAVED;
 }
 
-/* If a saved process waits for memory, return the largest one that could leave instead, or 0. */
+/* Return the largest process that could leave to make room for a saved one, or 0. */
 static __u64 find_crowding(void)
 {
 	const struct ctm_info *largest = NULL;
 	struct list all = { 0 };
-	bool waits = false;
 	__u64 gpid;
 
 	node_processes(&all);
-	for (const struct ctm_info *p = all.items; p < (struct ctm_info *)all.items + all.count; p++) {
-		waits |= reboot_stays_saved(p) && strstr(p->problem, CTM_NO_ROOM);
+	for (const struct ctm_info *p = all.items; p < (struct ctm_info *)all.items + all.count; p++)
 		if (p->pid && p->host == p->home && p->state == CTM_STATE_RUNNING &&
 		    !(p->flags & CTM_ADOPT_PIN) && (!largest || p->rss > largest->rss))
 			largest = p;
-	}
-	gpid = waits && largest && node_has_takers() ? largest->gpid : 0;
+	gpid = largest && node_has_takers() ? largest->gpid : 0;
 	free(all.items);
 	return gpid;
 }
@@ -1653,13 +1656,13 @@ void park_restore_all(const struct config *config)
 		retry.mounts = (struct pollfd){ open("/proc/self/mounts", O_RDONLY | O_CLOEXEC), POLLPRI, 0 };
 		retry.until = loop_now_ms() + config->home_timeout * 1000ull;
 	}
-	crowding = owners ? find_crowding() : 0;
+	crowding = owners && lacks_memory ? find_crowding() : 0;
+	lacks_memory = false;
 	if (owners && (device = start_worker()) >= 0) {
 		if (crowding)
 			migrate_patiently(crowding, 0);
 		_exit(restore_patiently(device, images, count));
 	}
-	restores = worker > 0;
 	if (count < 0 ? errno != ENOENT : count && worker <= 0)
 		timer_set(&later, RESTORE_PAUSE_S * 1000);
 	free(owners);

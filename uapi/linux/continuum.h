@@ -2394,9 +2394,6 @@ enum ctm_saving {
 	CTM_SAVING_FINAL	= 2,
 };
 
-/* A reason has these words if a node lacks the memory for a process. */
-#define CTM_NO_ROOM		"no room: needs"
-
 /* What keeps a process from getting another home. */
 #define CTM_TIE_TERMINAL	(1u << 0)
 #define CTM_TIE_CALLER		(1u << 1)	/* it ends with the command that started it */

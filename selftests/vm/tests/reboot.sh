@@ -1333,6 +1333,18 @@ test_reboot_guests_in_turn() {
 	poll 180 home_shows "n1 running" && home_ends && GPID=${jobs[0]} && home_ends && return $status
 }
 
+# The job with the lock fits into the home's memory only once the other one is saved.
+test_reboot_fetch_in_turn() {
+	local pinned job='$| = 1; $SIG{USR1} = sub { exit 7 }; open L, ">", $ARGV[0] and flock L, 2;
+		$a = "x"; $a x= 220 << 20; print "ready\n"; sleep 1 while 1'
+
+	needs_disks && GPID=$(as n1 "$ctl" run -d --pin -- perl -e "$job") && poll 120 has_logged ready &&
+		pinned=$GPID && GPID=$(as n1 "$ctl" run -d --to n2 -- perl -e "$job" "/local/turn.$count") &&
+		poll 120 has_logged ready && LIMIT=$((300 * SLOW)) reboots n1 &&
+		GPID=$pinned poll 120 home_shows "n1 running" && GPID=$pinned home_ends &&
+		poll 180 home_shows "n1 running" && fails as n1 flock -n "/local/turn.$count" true && home_ends
+}
+
 # Root has restored the user's job. The user's files in /tmp still survive the next reboot.
 test_reboot_restored_by_root() {
 	local file=/tmp/by_root.$count
@@ -1725,6 +1737,9 @@ reboot_tests() {
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add slow "reboot: a job that reads a lost input does not succeed" test_reboot_lost_input
 	add slow "reboot: a removed working directory stays removed" test_reboot_removed_directory
+	add slow "reboot: a connection that is lost does not end as usual" test_reboot_resets
+	add slow "reboot: no job takes the port of a saved one" test_reboot_taken_port
+	add slow "reboot: a lock is fetched when the saved jobs have made room" test_reboot_fetch_in_turn
 	add slow "reboot: clients wait for their saved server" test_reboot_clients
 	add slow "reboot: a worker that has lost a mapping ends its job" test_reboot_lost_mapping
 	add -    "reboot: files of the host move on" test_reboot_host_files

@@ -1248,7 +1248,9 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	free(r->first_fd);
 	free(r->buffer);
 	/* Parked jobs that share an open file get it back only if they are restored together. */
-	return status && r->parked && r->detach && !r->shares_offset ? PARK_STAYS_SAVED : status;
+	if (!status || !r->parked || !r->detach || r->shares_offset)
+		return status;
+	return r->error == -ENOMEM ? PARK_NO_MEMORY : PARK_STAYS_SAVED;
 }
 
 int restore_batch_job(const char *path, const char *journal, enum later_output output, bool force,
