@@ -157,6 +157,12 @@ static bool may_keep_directory(struct ctm_explain_ctx *x, struct file *f, const 
 	       !is_read_in_part(x, f);
 }
 
+/* A removed file of an overlay's lower layer keeps its link. */
+static bool has_other_link(const struct inode *inode)
+{
+	return inode->i_nlink > (inode->i_sb->s_magic == OVERLAYFS_SUPER_MAGIC);
+}
+
 static bool is_saved_removed(const struct ctm_explain_ctx *x, const struct ctm_files *t,
 			     struct file *f)
 {
@@ -170,7 +176,7 @@ static bool is_saved_removed(const struct ctm_explain_ctx *x, const struct ctm_f
 	    !(f->f_mode & FMODE_READ || (own && inode->i_mode & 0400)))
 		return false;
 	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
-	return inode->i_nlink <= (inode->i_sb->s_magic == OVERLAYFS_SUPER_MAGIC) &&
+	return !has_other_link(inode) &&
 	       ((!(f->f_mode & FMODE_WRITE) && !writers) || readers + writers == 1 ||
 		has_all_users(x, t, f, readers + writers));
 }
@@ -192,8 +198,7 @@ static const char *why_lost(struct file *f, const char *path)
 		return "an object that is shared with a program outside";
 	if (ctm_file_has_lock(f))
 		return "a lock";
-	if (S_ISREG(inode->i_mode) && inode->i_nlink > (magic == OVERLAYFS_SUPER_MAGIC) &&
-	    d_unlinked(f->f_path.dentry))
+	if (S_ISREG(inode->i_mode) && has_other_link(inode) && d_unlinked(f->f_path.dentry))
 		return "a file whose name was removed, and that has another hard link";
 	if (!inode->i_nlink || d_unlinked(f->f_path.dentry))
 		return "a removed file that is shared, locked or too large to save";
