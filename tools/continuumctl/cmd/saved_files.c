@@ -39,6 +39,7 @@
 #include "saved_ipc.h"
 #include "saved_progress.h"
 #include "saved_temporary.h"
+#include "saved_undo.h"
 #include "view/mounts.h"
 
 #define NS		1000000000ll	/* in a second */
@@ -1232,7 +1233,8 @@ static int check_size(struct saved_file *f, enum later_output how)
 		return -ESTALE;
 	}
 	if ((uint64_t)st.st_size >= f->rec->size) {
-		if (!is_output(f) && f->rec->u[2] && !has_saved_time(f, &st))
+		if (!is_output(f) && f->rec->u[2] && !has_saved_time(f, &st) &&
+		    !saved_undo_has_put_back(f->rec->path))
 			say_changed(f);
 		return 0;
 	}

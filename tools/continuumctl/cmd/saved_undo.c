@@ -758,6 +758,15 @@ static bool may_be_revived(const struct undo *u, const struct place *p, const st
 	       kept_file_path(p->directory, (char[PATH_MAX]){ 0 });
 }
 
+/* Return when the file at @p was made, or 0 if that is unknown. A removal has that in its len. */
+static uint64_t birth_of(const struct place *p)
+{
+	struct statx st;
+
+	return statx(p->directory, p->base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) ||
+	       !(st.stx_mask & STATX_BTIME) ? 0 : (uint64_t)statx_ns(st.stx_btime);
+}
+
 /*
  * Has another program made the directory at @p since the removal @a, as one does to take a lock?
  * A file system can give it the same inode number. One that a restore has made has the old time.
@@ -765,14 +774,10 @@ static bool may_be_revived(const struct undo *u, const struct place *p, const st
 static bool is_new_directory(struct undo *u, const struct place *p, const struct ctm_append *a,
 			     const struct file *f)
 {
-	struct statx st;
-
 	if (!S_ISDIR(a->mode) || !p->exists || u->saved->force || name_of(u, a->path)->stays ||
 	    place_has_time(p, a) || place_has_time(p, f->described) || may_be_revived(u, p, a))
 		return false;
-	return p->st.st_ino != a->ino ||
-	       (a->len && !statx(p->directory, p->base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) &&
-		st.stx_mask & STATX_BTIME && (uint64_t)statx_ns(st.stx_btime) != a->len);
+	return p->st.st_ino != a->ino || (a->len && (birth_of(p) ?: a->len) != a->len);
 }
 
 /* Has the removal @a failed, or has an earlier restore come this far? */
@@ -784,6 +789,9 @@ static bool is_still_there(struct undo *u, const struct place *p, const struct c
 	if (is_new_directory(u, p, a, f))
 		return false;
 	if (has_file(p, f) && (has_more_names(a) || place_looks_like(p, a)))
+		return true;
+	/* A crash can lose the removal, and any of the changes before it. */
+	if (u->journal->lags && has_file(p, f) && a->len && birth_of(p) == a->len)
 		return true;
 	return !f->created && place_looks_like(p, f->sized ?: a);
 }
@@ -836,6 +844,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 		adopt_file(f, &p);
 		f->remade |= f->heir && f->heir->remade && f->heir->now == f->now;
 		note_name(f, a->path);
+		name_of(u, a->path)->taken = false;	/* a later removal has not known the file */
 		return 0;
 	}
 	name_of(u, a->path)->taken = p.exists;
@@ -1506,8 +1515,23 @@ static void note_outputs(struct undo *u)
 	}
 }
 
+static void *put_back;		/* a tree of paths */
+
+static int compare_paths(const void *one, const void *other)
+{
+	return strcmp(one, other);
+}
+
+bool saved_undo_has_put_back(const char *path)
+{
+	return tfind(path, &put_back, compare_paths);
+}
+
 static void tell_changes(struct undo *u)
 {
+	for (const struct file *f = u->files; f; f = f->next)
+		if (f->changed && !f->created && !saved_undo_has_put_back(f->origin))
+			must(tsearch(must(strdup(f->origin)), &put_back, compare_paths));
 	for (const struct file *f = u->files; f; f = f->next)
 		if (f->changed && !f->created)
 			say(u, f->origin, f->copy[0] ? PUT_BACK "; what it had is in " : PUT_BACK,

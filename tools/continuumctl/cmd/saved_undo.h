@@ -22,4 +22,7 @@
  */
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home);
 
+/* Has saved_undo() said that it has put @path back? Its time can still differ from the checkpoint's. */
+bool saved_undo_has_put_back(const char *path);
+
 #endif /* CONTINUUMCTL_SAVED_UNDO_H */
