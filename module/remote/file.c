@@ -590,6 +590,7 @@ void ctm_rfiles_abandon(struct ctm_process *p)
 		return;
 	ctm_hlock_forget(rf);
 	ctm_home_disconnect(rf);
+	ctm_hfile_reset_sockets(rf);
 	while ((handle = next_abandoned(rf))) {
 		ctm_hfile_close(rf, handle);
 		cond_resched();

@@ -421,6 +421,8 @@ struct ctm_hfile *ctm_hfile_next(struct ctm_rfiles *rf, u64 after);
 void ctm_hfile_put(struct ctm_hfile *hf);
 void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle);
 void ctm_hfile_close_all(struct ctm_rfiles *rf);
+/* Call ctm_sock_resets() for each file that only the table has, and no restart needs. */
+void ctm_hfile_reset_sockets(struct ctm_rfiles *rf);
 __poll_t ctm_hfile_poll(struct ctm_hfile *hf, struct poll_table_struct *pt);
 /* Requeue the operations that are parked on @hf: now, at each wakeup, or in @ms milliseconds. */
 void ctm_hfile_unpark(struct ctm_hfile *hf);

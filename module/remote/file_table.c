@@ -653,19 +653,31 @@ static bool outlives_table(const struct ctm_process *p)
 	return !READ_ONCE(p->here) && !READ_ONCE(p->forking);
 }
 
+void ctm_hfile_reset_sockets(struct ctm_rfiles *rf)
+{
+	struct ctm_hfile *hf;
+	u64 after = 0;
+
+	while ((hf = ctm_hfile_next(rf, after))) {
+		after = hf->handle;
+		if (file_count(hf->file) == 1 && !READ_ONCE(hf->for_restart))
+			ctm_sock_resets(hf->file);
+		ctm_hfile_put(hf);
+	}
+}
+
 void ctm_hfile_close_all(struct ctm_rfiles *rf)
 {
-	bool goes_on = rf->p && outlives_table(rf->p);
 	struct ctm_hfile *hf;
 
+	if (rf->p && outlives_table(rf->p))
+		ctm_hfile_reset_sockets(rf);
 	do {
 		spin_lock(&rf->lock);
 		hf = list_first_entry_or_null(&rf->files, struct ctm_hfile, link);
 		if (hf)
 			hfile_unlink(hf);
 		spin_unlock(&rf->lock);
-		if (hf && goes_on && file_count(hf->file) == 1)
-			ctm_sock_resets(hf->file);
 		if (hf)
 			hfile_drop(hf);
 	} while (hf);

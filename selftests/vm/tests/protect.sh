@@ -416,6 +416,22 @@ test_protect_home_crash() {
 		becomes 10 '1 2 3' logged_lines
 }
 
+# The home holds the connection of the lost copy. Its peer must not see an end of the data.
+test_protect_peer_reset() {
+	local peer port=$((4800 + count))
+
+	OUT=$SHARED/reset.$count
+	as n1 sh -c 'exec "$@" >"$0"' "$OUT" python3 -uSc 'import socket, sys
+server = socket.create_server(("127.0.0.1", int(sys.argv[1]))); server.settimeout(300); print("listens")
+peer = server.accept()[0]; peer.settimeout(300); print("ready")
+try: sys.exit(f"it has got {peer.recv(1)}")
+except ConnectionResetError: pass' $port &
+	peer=$!
+	says "$OUT" ^listens && protected --to n2 -- bash -c "exec 3<>/dev/tcp/127.0.0.1/$port; exec sleep 900" &&
+		says "$OUT" ^ready && saves_after true && lab crash n2 && boots n2 && wait $peer &&
+		protect_is "n1 running" && as n1 "$ctl" kill -s KILL "$GPID" && home_status 137
+}
+
 # The crash takes the files in /tmp. One job works there, and sort has closed its runs there.
 test_protect_temporary_files() {
 	local sorter worker wait='until [ -e "$0.2" ]; do sleep 0.2; done'
@@ -853,6 +869,7 @@ protect_tests() {
 	add slow "protect: a job that is given up keeps its temporary files" test_protect_given_up_files
 	add - "protect: protect_dir is not mounted" test_protect_unmounted
 	add slow "protect: the home crashes" test_protect_home_crash
+	add slow "protect: the peer of a lost copy sees a reset" test_protect_peer_reset
 	add slow "protect: an input in /tmp whose time does not show the job's read" test_protect_input_read_before
 	add slow "protect: an input in /tmp that is read after a checkpoint" test_protect_input_read_later
 	add slow "protect: a restart does not bring outdated files of others back" test_protect_outdated_input
