@@ -178,10 +178,11 @@ void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
 /* ---- paths of a former home ---- */
 
 #define NAME_ROOM	256
+#define JVM_COUNTERS	"/tmp/hsperfdata_"	/* only jstat and similar tools need them */
 #define ENVIRONMENT_MAX	SZ_32K		/* a probe does not search more */
 
 /* What a system call does with its path. */
-enum use { IGNORES, TESTS, READS, RUNS, NEEDS };
+enum use { IGNORES, TESTS, READS, RUNS, MAKES, NEEDS };
 
 /* A place in the program's memory. A fault ends the text, because the user could cause many. */
 struct cursor {
@@ -258,6 +259,7 @@ static bool may_be_optional(const char *path)
 {
 	static const char *const trees[] = {
 		"/etc/", "/usr/", "/run/", "/var/run/", "/var/cache/", "/var/db/", "/var/lib/sss/",
+		"/tmp/.java_pid", JVM_COUNTERS,
 	};
 	unsigned int i;
 
@@ -283,7 +285,8 @@ static bool has_code(const char *path)
 /* Shells and the dynamic linker test these by themselves. So does gcc, for its temporary files. */
 static bool is_searched(const char *path)
 {
-	return !strcmp(path, "/var/tmp") || has_code(path) ||
+	return !strcmp(path, "/var/tmp") ||
+	       (has_code(path) && !is_in_environment("HOME=", path, true)) ||
 	       is_in_environment("PATH=", path, true) ||
 	       is_in_environment("LD_LIBRARY_PATH=", path, true) ||
 	       is_in_environment("OLDPWD=", path, false) ||
@@ -315,7 +318,9 @@ static enum use use_of_call(unsigned long *name)
 	case __NR_newfstatat: case __NR_statx: case __NR_faccessat: case __NR_faccessat2:
 		*name = a->si;
 		return TESTS;
-	case __NR_creat: case __NR_mkdir: case __NR_mkdirat: case __NR_chdir:
+	case __NR_mkdir:
+		return MAKES;
+	case __NR_creat: case __NR_mkdirat: case __NR_chdir:
 	case __NR_rename: case __NR_renameat: case __NR_renameat2:
 	case __NR_link: case __NR_linkat: case __NR_symlink: case __NR_symlinkat:
 		return NEEDS;
@@ -345,6 +350,8 @@ bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link
 /* ctm_home_disk_search() judges hidden files. */
 static bool is_missed(enum use use, char *path)
 {
+	if (use == MAKES)
+		return !str_has_prefix(path, JVM_COUNTERS);
 	if (use == IGNORES || may_be_optional(path) || first_hidden(path))
 		return false;
 	if (use == RUNS)
@@ -364,8 +371,9 @@ void ctm_home_disk_link(struct ctm_process *p, const struct inode *link)
 bool ctm_home_disk_searches(void)
 {
 	char path[NAME_ROOM];
+	enum use use = describe_call(path);
 
-	return describe_call(path) == RUNS || first_hidden(path);
+	return use == RUNS || (use != MAKES && first_hidden(path));
 }
 
 /* A link to the former home would lead here again, until the stack is full. */

@@ -299,9 +299,9 @@ retire_lost_settings() {
 
 	on n1 sh -c 'mkdir -p "$0/.local/bin" "$0/.config/git" "$0/.cache/pip" && echo "[user]" >"$0/.gitconfig" &&
 		ln -s /bin/true "$0/.local/bin/seq" && chown -R "$1" "$0" && chmod 700 "$0"' "$home" "$USER" || return
-	for call in 'python3 -c "import json"; cat ~/.cache/pip/x ~/.config/other/x; PATH=~/.local/bin:$PATH; tr a b </dev/null' \
+	for call in 'java -Xint -Xmx32m -version; python3 -c "import json"; cat ~/.cache/pip/x ~/.config/other/x; PATH=~/.local/bin:$PATH; tr a b </dev/null' \
 		'git config -l' 'cat ~/.config/git/config' 'PATH=~/.local/bin:$PATH; seq 1' 'cat /local/data/.secret' /local/bin/tool \
-		'cat /../local/data/.secret ~/.config/../../../local/data'; do
+		'cat /../local/data/.secret ~/.config/../../../local/data' '[ -x ~/bin/tool ]'; do
 		GPID=$(as n1 env HOME="$home" "$ctl" run -d -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
 			(eval "$1"); true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
 	done

@@ -77,9 +77,9 @@ static bool is_ours(const char *directory)
 }
 
 /* Every program maps the C library, so /usr needs no look. */
-static bool searches_own(char path[PATH_MAX])
+static bool lists_own(const char *variable, char path[PATH_MAX])
 {
-	const char *at = getenv("PATH");
+	const char *at = getenv(variable);
 	char name[PATH_MAX];
 
 	for (size_t length; at && *at; at += length + !!at[length]) {
@@ -90,6 +90,11 @@ static bool searches_own(char path[PATH_MAX])
 			return true;
 	}
 	return false;
+}
+
+static bool searches_own(char path[PATH_MAX])
+{
+	return lists_own("PATH", path) || lists_own("LD_LIBRARY_PATH", path);
 }
 
 bool home_need_programs(void)
@@ -142,7 +147,7 @@ void home_need_tell(char **command, bool host_fs, bool detached)
 	if (!find_own(command, host_fs, path)) {
 		if (host_fs || !searches_own(path))
 			return;
-		remedy = "take that directory out of PATH";
+		remedy = "take that directory out of PATH or LD_LIBRARY_PATH";
 	}
 	text_clean(path);
 	fprintf(stderr,
