@@ -10,7 +10,6 @@
 #include <linux/openat2.h>
 #include <mntent.h>
 #include <pwd.h>
-#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +21,7 @@
 
 #include "estate.h"
 #include "io.h"
+#include "path_set.h"
 #include "view/mounts.h"
 
 #define FILE_MAX	(2u << 20)
@@ -42,8 +42,8 @@ struct packing {
 	const char *trees;
 	size_t copied;
 	unsigned int names, names_end;	/* in ESTATE_NAMES so far, and the present limit */
-	void *listed;			/* tsearch(3): the paths that put_hidden() has had */
-	void *served;			/* the same: mount points that are not on a disk */
+	void *listed;			/* the set of paths that put_hidden() has had */
+	void *served;			/* that of the mount points that are not on a disk */
 	char path[PATH_MAX];
 };
 
@@ -264,26 +264,18 @@ static bool put_names(struct packing *p, int fd, unsigned int depth)
 	return listed;
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-	return strcmp(a, b);
-}
-
 /* A file server may be down, and a look at a directory can trigger a mount. */
 static void find_served(struct packing *p)
 {
 	static const char disks[] = " ext2 ext3 ext4 xfs btrfs zfs f2fs bcachefs overlay tmpfs ";
 	FILE *table = setmntent("/proc/self/mounts", "re");
 	const struct mntent *m;
-	char type[32], *path;
+	char type[32];
 
 	while (table && (m = getmntent(table))) {
 		snprintf(type, sizeof(type), " %s ", m->mnt_type);
-		if (strstr(disks, type) || tfind(m->mnt_dir, &p->served, compare_paths))
-			continue;
-		path = strdup(m->mnt_dir);
-		if (path)
-			tsearch(path, &p->served, compare_paths);
+		if (!strstr(disks, type))
+			path_set_add(&p->served, m->mnt_dir);
 	}
 	if (table)
 		endmntent(table);
@@ -291,11 +283,11 @@ static void find_served(struct packing *p)
 
 static bool is_served(const struct packing *p, char *path)
 {
-	bool found = tfind(path, &p->served, compare_paths);
+	bool found = path_set_has(p->served, path);
 
 	for (char *slash = path; !found && (slash = strchr(slash + 1, '/')); *slash = '/') {
 		*slash = '\0';
-		found = tfind(path, &p->served, compare_paths);
+		found = path_set_has(p->served, path);
 	}
 	return found;
 }
@@ -322,10 +314,9 @@ static bool is_on_own_disk(const struct packing *p, char real[PATH_MAX])
 /* Put the directory @real as p->path, once. Return false if nothing can be put below it. */
 static bool put_hidden(struct packing *p, const char *real)
 {
-	char *path;
 	int fd;
 
-	if (tfind(p->path, &p->listed, compare_paths))
+	if (path_set_has(p->listed, p->path))
 		return true;
 	if (p->names >= NAMES_MAX)
 		return false;
@@ -335,8 +326,7 @@ static bool put_hidden(struct packing *p, const char *real)
 		put_item(p, &(struct stat){ .st_mode = S_IFDIR | 0755 }, "", 0);
 	else if (!put_names(p, fd, 0))
 		return false;
-	path = strdup(p->path);
-	return path && tsearch(path, &p->listed, compare_paths);
+	return path_set_add(&p->listed, p->path);
 }
 
 /* git and others also search the directories above @home. */

@@ -27,6 +27,7 @@
 #include "homefs.h"
 #include "io.h"
 #include "kept_writer.h"
+#include "path_set.h"
 #include "temporary_store.h"
 #include "vanished.h"
 
@@ -148,23 +149,16 @@ int temporary_open(const char *path, int table)
 	return fd;
 }
 
-static int compare_paths(const void *one, const void *other)
-{
-	return strcmp(one, other);
-}
-
 static void note_parents(struct writer *w, const struct kept_file *copy)
 {
-	char path[PATH_MAX], *new;
+	char path[PATH_MAX];
 
 	strcpy(path, copy->path);
 	for (uint32_t i = 0; i < copy->depth; i++) {
 		*strrchr(path, '/') = '\0';
-		if (tfind(path, &w->parents[w->rest], compare_paths))
+		if (path_set_has(w->parents[w->rest], path))
 			return;
-		new = strdup(path);
-		if (!new || !tsearch(new, &w->parents[w->rest], compare_paths))
-			free(new);
+		path_set_add(&w->parents[w->rest], path);
 	}
 }
 

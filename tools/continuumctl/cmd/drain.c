@@ -23,6 +23,7 @@
 #include "common/call.h"
 #include "common/homefs.h"
 #include "common/io.h"
+#include "common/path_set.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
 #include "common/temporary.h"
@@ -148,30 +149,17 @@ static void note_loss(const char *what)
 
 /*
  * The temporary files of one process. It needs those in @needed: its own, large open ones, and open
- * directories. The stop would save those in @saved. Both are trees of tsearch(3).
+ * directories. The stop would save those in @saved. Both are sets of paths.
  */
 static struct {
 	void *needed, *saved;
 	unsigned int needed_count, unsaved;
 } temporaries;
 
-static int compare_paths(const void *a, const void *b)
-{
-	return strcmp(a, b);
-}
-
 /* @directory ends with a slash, and is equal to each path below it. */
 static int compare_directory(const void *directory, const void *path)
 {
 	return strncmp(directory, path, strlen(directory));
-}
-
-static void add_path(void **tree, const char *path)
-{
-	char *copy = tfind(path, tree, compare_paths) ? NULL : strdup(path);
-
-	if (copy)
-		tsearch(copy, tree, compare_paths);
 }
 
 static void report_unsaved(const char *path)
@@ -188,7 +176,7 @@ static void report_unsaved(const char *path)
 static bool note_own(const char *path, const struct stat *st, void *unused)
 {
 	(void)st, (void)unused;
-	add_path(&temporaries.needed, path);
+	path_set_add(&temporaries.needed, path);
 	return ++temporaries.needed_count < TEMPORARY_OWN_MAX;
 }
 
@@ -198,14 +186,14 @@ static void note_open(const struct ctm_info *p, const char *path)
 
 	(void)p;
 	if (!lstat(path, &st) && (S_ISDIR(st.st_mode) || st.st_size > CTM_KEPT_BYTES))
-		add_path(&temporaries.needed, path);
+		path_set_add(&temporaries.needed, path);
 }
 
 static void note_saved(const char *path, enum temporary_fate fate, void *unused)
 {
 	(void)unused;
 	if (fate != TEMPORARY_LOST)
-		add_path(&temporaries.saved, path);
+		path_set_add(&temporaries.saved, path);
 	else
 		report_unsaved(path);
 }
@@ -219,7 +207,7 @@ static void check_needed(const void *node, VISIT visit, int depth)
 
 	(void)depth;
 	snprintf(directory, sizeof(directory), "%s/", path);
-	if ((visit == postorder || visit == leaf) && !tfind(path, &temporaries.saved, compare_paths) &&
+	if ((visit == postorder || visit == leaf) && !path_set_has(temporaries.saved, path) &&
 	    !tfind(directory, &temporaries.saved, compare_directory) && !lstat(path, &st))
 		report_unsaved(path);
 }

@@ -25,6 +25,7 @@
 
 #include "common/io.h"
 #include "common/kept_file.h"
+#include "common/path_set.h"
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
 #include "saved_fault.h"
@@ -1515,27 +1516,22 @@ static void note_outputs(struct undo *u)
 	}
 }
 
-static void *put_back;		/* a tree of paths */
-
-static int compare_paths(const void *one, const void *other)
-{
-	return strcmp(one, other);
-}
+static void *put_back;		/* a set of paths */
 
 bool saved_undo_has_put_back(const char *path)
 {
-	return tfind(path, &put_back, compare_paths);
+	return path_set_has(put_back, path);
 }
 
 static void tell_changes(struct undo *u)
 {
 	for (const struct file *f = u->files; f; f = f->next)
-		if (f->changed && !f->created && !saved_undo_has_put_back(f->origin))
-			must(tsearch(must(strdup(f->origin)), &put_back, compare_paths));
-	for (const struct file *f = u->files; f; f = f->next)
-		if (f->changed && !f->created)
+		if (f->changed && !f->created) {
+			if (!path_set_add(&put_back, f->origin))
+				must(NULL);
 			say(u, f->origin, f->copy[0] ? PUT_BACK "; what it had is in " : PUT_BACK,
 			    f->copy);
+		}
 		else if (f->gone && !f->removed && !exists(u, f))
 			say(u, f->last, REMOVED, "");
 	for (unsigned int i = 0; i < u->removals; i++)
