@@ -120,13 +120,21 @@ static bool follows_protected(const struct home_call *c, struct ctm_process *p,
 	return !(u8)regs->dx && is_protected((const struct inode *)regs->si);
 }
 
+static bool meets_lost(const struct ctm_process *p, const struct pt_regs *regs)
+{
+	return ctm_home_disk_is_lost(p, (const struct inode *)regs->si) && ctm_home_disk_searches();
+}
+
 /* After ECHILD, the kernel repeats an RCU walk in the mode that may sleep. */
+static bool searches_lost_rcu(const struct home_call *c, struct ctm_process *p,
+			      struct pt_regs *regs)
+{
+	return (u8)regs->dx && meets_lost(p, regs);
+}
+
 static bool searches_lost(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	bool rcu = (u8)regs->dx;
-
-	return rcu == !!c->error && ctm_home_disk_is_lost(p, (const struct inode *)regs->si) &&
-	       ctm_home_disk_searches();
+	return !(u8)regs->dx && meets_lost(p, regs);
 }
 
 static long skip_lost(struct ctm_process *p, const struct pt_regs *a)
@@ -1068,7 +1076,7 @@ static struct home_call calls[] = {
 	ASK("security_file_open", opens_file,	use_protected),
 	ASK("security_inode_follow_link", follows_protected, use_protected),
 	ASK("security_inode_follow_link", searches_lost, skip_lost),
-	FAIL("security_inode_follow_link", searches_lost, -ECHILD),
+	FAIL("security_inode_follow_link", searches_lost_rcu, -ECHILD),
 	ASK("security_file_receive", is_nscd_cache, withhold_file),
 	FUNCTION("mnt_want_write", changes_mount, HOST_FILE),
 	FUNCTION("mnt_want_write_file", changes_file, HOST_FILE),

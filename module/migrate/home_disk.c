@@ -152,11 +152,12 @@ void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 		note_needed(p, f->f_path.dentry);
 }
 
-static void note_lost(struct ctm_process *p)
+/* @path may be "" if it is not known. */
+static void note_lost(struct ctm_process *p, const char *path)
 {
 	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
-	pr_warn_ratelimited("continuum: process %s: it cannot use a path of its former home\n",
-			    ctm_gpid_string(p->gpid));
+	pr_warn_ratelimited("continuum: process %s: it cannot use a path of its former home%s%*pE\n",
+			    ctm_gpid_string(p->gpid), *path ? ": " : "", (int)strlen(path), path);
 }
 
 /* An open of /dev/null with O_CREAT gets here too. Runs under RCU. */
@@ -167,7 +168,7 @@ void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
 	if (!is_homes(p, mnt->mnt_sb) || (ctm_fs_view(mnt->mnt_sb) && !strcmp(top, "dev")))
 		return;
 	if (ctm_is_rehomed(p->gpid) && !strcmp(top, "shm"))	/* it is read-only */
-		note_lost(p);
+		note_lost(p, "/dev/shm");
 	/* ctm_home_disk_open() follows, and can tell the log from other files. */
 	if (ctm_process_is_home(p) && ctm_in_open_call())
 		WRITE_ONCE(p->synced, false);
@@ -219,8 +220,8 @@ static char skip_item(struct cursor *c, char separator)
 	return byte;
 }
 
-/* Is @path an item of the program's first @variable? With @below, a path in one counts too. */
-static bool is_in_environment(const char *variable, const char *path, bool below)
+/* Is @path an item of the program's first @variable? */
+static bool is_in_environment(const char *variable, const char *path)
 {
 	const struct mm_struct *mm = current->mm;
 	struct cursor c = { mm->env_start, min(mm->env_end, mm->env_start + ENVIRONMENT_MAX) };
@@ -231,8 +232,7 @@ static bool is_in_environment(const char *variable, const char *path, bool below
 	do {
 		rest = skip_common(&c, path);
 		c.at += !*rest && peek(&c) == '/';
-		if (rest > path && strchr(":", peek(&c)) &&
-		    (!*rest || (below && (*rest == '/' || rest[-1] == '/'))))
+		if (rest > path && !*rest && strchr(":", peek(&c)))
 			return true;
 	} while (skip_item(&c, ':'));
 	return false;
@@ -247,18 +247,11 @@ static char *first_hidden(char *path)
 	return path;
 }
 
-static bool is_library(const char *path)
-{
-	const char *suffix = strstr(kbasename(path), ".so");
-
-	return suffix && strstr(path, "/lib") && !suffix[3 + strspn(suffix + 3, ".0123456789")];
-}
-
-/* Programs search for libraries and the state of services, and can do without them. */
+/* Programs search for the state of services, and can do without it. */
 static bool may_be_optional(const char *path)
 {
 	static const char *const trees[] = {
-		"/etc/", "/usr/", "/run/", "/var/run/", "/var/cache/", "/var/db/", "/var/lib/sss/",
+		"/etc/", "/run/", "/var/run/", "/var/cache/", "/var/db/", "/var/lib/sss/",
 		"/tmp/.java_pid", JVM_COUNTERS,
 	};
 	unsigned int i;
@@ -266,31 +259,14 @@ static bool may_be_optional(const char *path)
 	for (i = 0; i < ARRAY_SIZE(trees); i++)
 		if (str_has_prefix(path, trees[i]))
 			return true;
-	return !strcmp(path, "/tmp") || is_library(path);
-}
-
-static bool has_code(const char *path)
-{
-	static const char *const names[] = { "/bin", "/sbin", "/lib", "/lib64" };
-	const char *at;
-	unsigned int i;
-
-	for (i = 0; i < ARRAY_SIZE(names) && !str_has_prefix(path, "/var/"); i++)
-		for (at = path; (at = strstr(at, names[i])); at++)
-			if (strchr("/", at[strlen(names[i])]))
-				return true;
-	return false;
+	return !strcmp(path, "/tmp");
 }
 
 /* Shells and the dynamic linker test these by themselves. So does gcc, for its temporary files. */
-static bool is_searched(const char *path)
+static bool is_tested_anyway(const char *path)
 {
-	return !strcmp(path, "/var/tmp") ||
-	       (has_code(path) && !is_in_environment("HOME=", path, true)) ||
-	       is_in_environment("PATH=", path, true) ||
-	       is_in_environment("LD_LIBRARY_PATH=", path, true) ||
-	       is_in_environment("OLDPWD=", path, false) ||
-	       is_in_environment("HOME=", path, false) || is_in_environment("TMPDIR=", path, false);
+	return !strcmp(path, "/var/tmp") || is_in_environment("LD_LIBRARY_PATH=", path) ||
+	       is_in_environment("OLDPWD=", path) || is_in_environment("TMPDIR=", path);
 }
 
 /* cp(1) begins with O_PATH. */
@@ -347,75 +323,81 @@ bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link
 	       ctm_inode_mtime(link).tv_sec == CTM_VIEW_FORMER_TIME && ctm_is_rehomed(p->gpid);
 }
 
-/* ctm_home_disk_search() judges hidden files. */
-static bool is_missed(enum use use, char *path)
-{
-	if (use == MAKES)
-		return !str_has_prefix(path, JVM_COUNTERS);
-	if (use == IGNORES || may_be_optional(path) || first_hidden(path))
-		return false;
-	if (use == RUNS)
-		return !is_in_environment("PATH=", path, true);
-	return use != TESTS || !is_searched(path);
-}
-
 void ctm_home_disk_link(struct ctm_process *p, const struct inode *link)
 {
 	char path[NAME_ROOM];
+	enum use use;
 
-	if (ctm_home_disk_is_lost(p, link) && !(READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS) &&
-	    is_missed(describe_call(path), path))
-		note_lost(p);
+	if (!ctm_home_disk_is_lost(p, link) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
+		return;
+	use = describe_call(path);
+	if (use == NEEDS || (use == MAKES && !str_has_prefix(path, JVM_COUNTERS)))
+		note_lost(p, path);
 }
 
 bool ctm_home_disk_searches(void)
 {
-	char path[NAME_ROOM];
-	enum use use = describe_call(path);
+	unsigned long name;
+	enum use use = use_of_call(&name);
 
-	return use == RUNS || (use != MAKES && first_hidden(path));
+	return use == TESTS || use == READS || use == RUNS;
 }
 
-/* A link to the former home would lead here again, until the stack is full. */
-static int look_up(const char *name, unsigned int flags)
+/* Return the mode or -errno. A link to the former home would lead here again and again. */
+static int mode_of(const char *name)
 {
 	struct path found;
-	int err = kern_path(name, flags | LOOKUP_NO_SYMLINKS, &found);
+	int ret = kern_path(name, LOOKUP_NO_SYMLINKS, &found);
 
-	if (!err)
-		path_put(&found);
-	return err;
+	if (ret)
+		return ret;
+	ret = d_inode(found.dentry)->i_mode;
+	path_put(&found);
+	return ret;
 }
 
-/* Would the former home have refused @name too? It has a hidden name after the slash @hidden. */
-static bool was_absent(const char *name, char *hidden)
+/* Would a directory with @mode have the name after @slash, if the original had it? */
+static bool would_list(int mode, char *slash)
 {
-	int err;
+	return mode & (CTM_VIEW_FORMER_ALL | CTM_VIEW_FORMER_ABSENT) ||
+	       first_hidden(slash) == slash ||
+	       (str_has_prefix(slash, "/bin") && strchr("/", slash[4]));
+}
 
-	if (strstr(name, "/../"))
+/* Would the former home have refused @path too? @name is CTM_VIEW_FORMER_NAMES, followed by it. */
+static bool was_absent(const char *name, char *path)
+{
+	char *slash = path + strlen(path);
+	int mode;
+
+	if (*path != '/' || slash - path == NAME_ROOM - 1 || strstr(path, "/../"))
 		return false;
-	*hidden = '\0';
-	err = look_up(name, LOOKUP_DIRECTORY);
-	*hidden = '/';
-	if (err)
-		return err == -EACCES;
-	err = look_up(name, 0);
-	return err == -ENOENT || err == -EACCES;
+	mode = mode_of(name);
+	if (mode >= 0)
+		return mode & CTM_VIEW_FORMER_ABSENT;
+	while (mode == -ENOENT && slash > path) {
+		while (*--slash != '/')
+			;
+		*slash = '\0';
+		mode = mode_of(name);
+		*slash = '/';
+	}
+	return mode < 0 ? mode == -EACCES : would_list(mode, slash);
 }
 
 long ctm_home_disk_search(struct ctm_process *p)
 {
 	char name[sizeof(CTM_VIEW_FORMER_NAMES) + NAME_ROOM] = CTM_VIEW_FORMER_NAMES;
-	char *path = name + strlen(name), *hidden;
+	char *path = name + strlen(name);
 	enum use use = describe_call(path);
 
-	hidden = first_hidden(path);
-	if (hidden ? !may_be_optional(path) && !was_absent(name, hidden) : is_missed(use, path)) {
-		if (signal_pending(current))
-			return restart_syscall();
-		note_lost(p);
-	}
-	return use == RUNS ? -ENODEV : -ENOENT;
+	if (was_absent(name, path))
+		return -ENOENT;
+	if (signal_pending(current))
+		return restart_syscall();
+	if (!may_be_optional(path) && !(use == TESTS && is_tested_anyway(path)))
+		note_lost(p, path);
+	return use == RUNS ? -ENODEV : first_hidden(path) ? -ENOENT : -ENOTCONN;
 }
 
 static int take_written(const void *result, struct file *f, unsigned int fd)

@@ -64,25 +64,24 @@ bool ctm_home_disk_is_lost(const struct ctm_process *p, const struct inode *link
  * @p: its process
  * @link: the link
  *
- * A process that tests, reads or writes a file on its former home's disk gets CTM_ADOPT_FILE_LOSS.
- * Some paths do not count, because most programs search for files that they can do without.
+ * A process that writes to its former home's disk, or enters it, gets CTM_ADOPT_FILE_LOSS.
  *
  * Context: Does not sleep.
  */
 void ctm_home_disk_link(struct ctm_process *p, const struct inode *link);
 
-/* Does the current system call run a program, or test or read a hidden file? Does not sleep. */
+/* Does the current system call test, read or run a file? Does not sleep. */
 bool ctm_home_disk_searches(void);
 
 /**
  * ctm_home_disk_search() - fail such a call, which has met a link to the former home
  * @p: the process of the current task
  *
- * The process gets CTM_ADOPT_FILE_LOSS for a program that is not in its PATH, and for a hidden
- * file, unless CTM_VIEW_FORMER_NAMES shows that it did not exist.
+ * The process gets CTM_ADOPT_FILE_LOSS, unless CTM_VIEW_FORMER_NAMES shows that the file did not
+ * exist. A few other paths do not count, because most programs can do without them.
  *
  * Context: Sleeps.
- * Return: an error with which the search goes on. After ENOTCONN, execvp(3) and git give up.
+ * Return: -errno, but not ENOTCONN for a program or a hidden file: execvp(3) and git give up.
  */
 long ctm_home_disk_search(struct ctm_process *p);
 

@@ -13,6 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/utsname.h>
@@ -30,6 +32,9 @@
 #define HOME_NAMES_MAX	2048	/* in and below one home directory */
 #define NAMES_MAX	65536
 #define LINKS_MAX	8
+#define SEARCHED_DIR	STATE_DIR "/searched"	/* a file for each uid, with a line for each path */
+#define SEARCHED_MAX	4096	/* bytes of such a file */
+#define SEARCHED_NAMES_MAX 512	/* in and below one directory of such a path */
 
 struct item {
 	uint32_t mode, uid, gid, path_length;
@@ -41,8 +46,10 @@ struct packing {
 	FILE *out;
 	const char *trees;
 	size_t copied;
-	unsigned int names, names_end;	/* in ESTATE_NAMES so far, and the present limit */
-	void *listed;			/* the set of paths that put_hidden() has had */
+	unsigned int names;		/* in ESTATE_NAMES so far */
+	unsigned int names_end;		/* its limit for the present directory */
+	unsigned int all_names_end;	/* its limit for further directories */
+	void *listed;			/* the set of paths that put_listing() has had */
 	void *served;			/* that of the mount points that are not on a disk */
 	char path[PATH_MAX];
 };
@@ -218,7 +225,8 @@ static void put_contents(struct packing *p, int directory)
 /* A program does the same work without its cache. */
 static bool is_wanted(const char *name, unsigned int depth)
 {
-	return !is_dots(name) && (depth || (name[0] == '.' && strcmp(name, ".cache")));
+	return !is_dots(name) &&
+	       (depth || !strcmp(name, "bin") || (name[0] == '.' && strcmp(name, ".cache")));
 }
 
 static bool has_room_for(const struct packing *p, DIR *list, unsigned int depth)
@@ -248,9 +256,11 @@ static bool put_names(struct packing *p, int fd, unsigned int depth)
 	bool listed = list && !fstat(fd, &st) && !has_acl(fd) && has_room_for(p, list, depth);
 
 	p->names++;
-	put_item(p, listed ? &st : &(struct stat){ .st_mode = S_IFREG }, "", 0);
-	if (listed)
+	if (listed) {
+		st.st_mode = S_IFDIR | (st.st_mode & ACCESSPERMS) | (depth ? CTM_VIEW_FORMER_ALL : 0);
 		rewinddir(list);
+	}
+	put_item(p, listed ? &st : &(struct stat){ .st_mode = S_IFREG }, "", 0);
 	for (unsigned int i = 0; listed && i < ENTRIES_MAX && p->names < p->names_end + HOME_NAMES_MAX &&
 	     (e = readdir(list)); i++)
 		if (is_wanted(e->d_name, depth) && set_last_name(p, length, e->d_name))
@@ -292,14 +302,14 @@ static bool is_served(const struct packing *p, char *path)
 	return found;
 }
 
-/* Follow root's links at the end of @real. Return true if it then lies on this node's own disk. */
-static bool is_on_own_disk(const struct packing *p, char real[PATH_MAX])
+/* Follow up to @links links of root at the end of @real. Does it then lie on this node's own disk? */
+static bool is_on_own_disk(const struct packing *p, char real[PATH_MAX], int links)
 {
 	char target[PATH_MAX], *last;
 	struct stat st;
 	ssize_t length;
 
-	for (int i = 0; i < LINKS_MAX && !estate_has(p->trees, real) && !is_served(p, real); i++) {
+	for (int i = 0; i <= links && !estate_has(p->trees, real) && !is_served(p, real); i++) {
 		if (lstat(real, &st) || !S_ISLNK(st.st_mode))
 			return true;
 		length = st.st_uid ? -1 : readlink(real, target, sizeof(target) - 1);
@@ -311,36 +321,53 @@ static bool is_on_own_disk(const struct packing *p, char real[PATH_MAX])
 	return false;
 }
 
-/* Put the directory @real as p->path, once. Return false if nothing can be put below it. */
-static bool put_hidden(struct packing *p, const char *real)
+/*
+ * Put the directory @real as p->path, once. @depth is as for put_names(). Return false if nothing
+ * can be put below it.
+ */
+static bool put_listing(struct packing *p, const char *real, unsigned int depth, bool searched)
 {
+	struct open_how how = {
+		.flags = O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC, .resolve = searched ? RESOLVE_NO_SYMLINKS : 0,
+	};
 	int fd;
 
 	if (path_set_has(p->listed, p->path))
 		return true;
-	if (p->names >= NAMES_MAX)
+	if (p->names >= p->all_names_end)
 		return false;
-	p->names_end = p->names + HOME_NAMES_MAX;
-	fd = open(real, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	if (fd < 0 && errno == ENOENT)
-		put_item(p, &(struct stat){ .st_mode = S_IFDIR | 0755 }, "", 0);
-	else if (!put_names(p, fd, 0))
+	p->names_end = p->names + (searched ? SEARCHED_NAMES_MAX : HOME_NAMES_MAX);
+	fd = (int)syscall(SYS_openat2, AT_FDCWD, real, &how, sizeof(how));
+	if (fd < 0 && errno == ENOENT) {
+		p->names++;
+		put_item(p, &(struct stat){ .st_mode = S_IFDIR | CTM_VIEW_FORMER_ABSENT | 0755 }, "", 0);
+	} else if (!put_names(p, fd, depth)) {
 		return false;
+	}
 	return path_set_add(&p->listed, p->path);
 }
 
-/* git and others also search the directories above @home. */
-static void put_home(struct packing *p, const char *home)
+/*
+ * Put @path and the directories above it, which git and others search. A user has chosen a path that
+ * is @searched, so only a link in the root is followed. Others could lead past a closed directory.
+ */
+static void put_path(struct packing *p, const char *path, bool searched)
 {
-	char *copy = strdup(home), *rest = copy, *name, real[PATH_MAX] = "";
+	char *copy = strdup(path), *rest = copy, *name, real[PATH_MAX] = "";
 
 	strcpy(p->path, ESTATE_NAMES);
 	while ((name = strsep(&rest, "/"))) {
+		bool is_last = !rest || !rest[strspn(rest, "/")];
+		int links = searched && real[0] ? 0 : LINKS_MAX;
+
 		if (!name[0])
 			continue;
-		if (name[0] == '.' || strlen(real) + strlen(name) + 2 > sizeof(real) ||
+		if ((name[0] == '.' && !(searched && is_wanted(name, 0))) ||
+		    strlen(real) + strlen(name) + 2 > sizeof(real) ||
 		    !set_last_name(p, strlen(p->path), name) ||
-		    !is_on_own_disk(p, strcat(strcat(real, "/"), name)) || !put_hidden(p, real))
+		    !is_on_own_disk(p, strcat(strcat(real, "/"), name), links) ||
+		    (searched && !strcmp(real, "/tmp")) ||	/* see put_homes_in() */
+		    !put_listing(p, real, searched && is_last, searched))
 			break;
 	}
 	free(copy);
@@ -356,8 +383,35 @@ static void put_homes_in(struct packing *p, const char *parent)
 	for (int i = 0; i < count; free(names[i++])) {
 		snprintf(home, sizeof(home), "%s/%s", parent, names[i]->d_name);
 		if (names[i]->d_type != DT_REG && strcmp(home, "/tmp"))
-			put_home(p, home);
+			put_path(p, home, false);
 	}
+	free(names);
+}
+
+static void put_searched_by(struct packing *p, const char *uid)
+{
+	char text[SEARCHED_MAX + 1] = "", *rest = text, *path;
+	int fd;
+
+	snprintf(text, sizeof(text), SEARCHED_DIR "/%s", uid);
+	fd = open(text, O_RDONLY | O_CLOEXEC);
+	memset(text, 0, sizeof(text));
+	if (!flock(fd, LOCK_SH))
+		read_full(fd, text, SEARCHED_MAX);
+	close(fd);
+	p->all_names_end = MIN(p->names + HOME_NAMES_MAX, 2 * NAMES_MAX);
+	while ((path = strsep(&rest, "\n")))
+		put_path(p, path, true);
+}
+
+static void put_searched(struct packing *p)
+{
+	struct dirent **names = NULL;
+	int count = scandir(SEARCHED_DIR, &names, NULL, alphasort);
+
+	for (int i = 0; i < count; free(names[i++]))
+		if (!is_dots(names[i]->d_name))
+			put_searched_by(p, names[i]->d_name);
 	free(names);
 }
 
@@ -369,18 +423,69 @@ static void put_all_names(struct packing *p)
 	const struct passwd *user;
 
 	find_served(p);
+	p->all_names_end = NAMES_MAX;
 	strcpy(p->path, ESTATE_NAMES);
-	if (put_hidden(p, "/")) {
+	if (put_listing(p, "/", 0, false)) {
+		put_path(p, "/home", true);	/* a library's RUNPATH often has the place of its build */
+		put_path(p, "/opt", true);
 		while (users && (user = fgetpwent(users)))
-			put_home(p, user->pw_dir);
+			put_path(p, user->pw_dir, false);
 		put_homes_in(p, "");
-		if (is_on_own_disk(p, homes))
+		if (is_on_own_disk(p, homes, LINKS_MAX))
 			put_homes_in(p, "/home");
+		put_searched(p);
 	}
 	if (users)
 		fclose(users);
 	tdestroy(p->listed, free);
 	tdestroy(p->served, free);
+}
+
+/* ---- search paths ---- */
+
+static bool has_line(const char *text, const char *line)
+{
+	for (const char *at = text; (at = strstr(at, line)); at++)
+		if (at == text || at[-1] == '\n')
+			return true;
+	return false;
+}
+
+/* Append the directories of @list that @text lacks. The oldest lines make room. */
+static bool add_searched(char text[SEARCHED_MAX + 1], const char *list)
+{
+	char line[NAME_MAX + 2];	/* the module knows no longer paths */
+	bool added = false;
+
+	for (size_t length; *list; list += length + !!list[length]) {
+		length = strcspn(list, ":");
+		snprintf(line, sizeof(line), "%.*s\n", (int)length, list);
+		if (line[0] != '/' || length > NAME_MAX || strcspn(line, "\n") != length ||
+		    has_line(text, line))
+			continue;
+		while (strlen(text) + strlen(line) > SEARCHED_MAX)
+			memmove(text, strchrnul(text, '\n') + 1, strlen(strchrnul(text, '\n')));
+		strcat(text, line);
+		added = true;
+	}
+	return added;
+}
+
+void estate_note_search(uid_t uid, const char *list)
+{
+	char text[SEARCHED_MAX + 1] = "", path[sizeof(SEARCHED_DIR) + 16], *end;
+	int fd;
+
+	mkdir(SEARCHED_DIR, 0700);
+	snprintf(path, sizeof(path), SEARCHED_DIR "/%u", uid);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (!flock(fd, LOCK_EX) && read_full(fd, text, SEARCHED_MAX) >= 0) {
+		end = strrchr(text, '\n');	/* a crash can leave half a line */
+		*(end ? end + 1 : text) = '\0';
+		if (add_searched(text, list) && pwrite(fd, text, strlen(text), 0) > 0)
+			(void)!ftruncate(fd, (off_t)strlen(text));
+	}
+	close(fd);
 }
 
 /* ---- the whole ---- */
@@ -488,6 +593,7 @@ static int make_link(const char *target, int directory, const char *name)
 static int make_file(int directory, const char *name, const struct item *item, int from)
 {
 	const struct timespec times[2] = { { .tv_sec = item->mtime }, { .tv_sec = item->mtime } };
+	const mode_t marks = S_ISDIR(item->mode) ? CTM_VIEW_FORMER_ALL | CTM_VIEW_FORMER_ABSENT : 0;
 	char target[PATH_MAX] = "";
 	int fd, error = 0;
 
@@ -502,7 +608,8 @@ static int make_file(int directory, const char *name, const struct item *item, i
 	if (fd < 0)
 		return -errno;
 	error = copy_full(fd, from, item->size);
-	if (!error && (fchown(fd, item->uid, item->gid) || fchmod(fd, item->mode & ACCESSPERMS) ||
+	if (!error && (fchown(fd, item->uid, item->gid) ||
+		       fchmod(fd, item->mode & (ACCESSPERMS | marks)) ||
 		       (item->mtime && futimens(fd, times))))
 		error = -errno;
 	close(fd);
@@ -516,18 +623,21 @@ static int unpack_item(int root, const struct item *item, int from)
 	};
 	char path[PATH_MAX] = "", *slash;
 	int directory, error;
+	bool is_name;
 
 	if (item->path_length >= sizeof(path) ||
 	    read_full(from, path, item->path_length) != item->path_length || path[0] != '/')
 		return -EBADMSG;
 	slash = strrchr(path, '/');
 	*slash = '\0';
+	is_name = is_below(path, ESTATE_NAMES, strlen(ESTATE_NAMES));
 	directory = (int)syscall(SYS_openat2, root, path[0] ? path : "/", &how, sizeof(how));
+	if (directory >= 0 && S_ISDIR(item->mode) && is_name)	/* a file may have stood for it so far */
+		unlinkat(directory, slash + 1, 0);
 	error = directory < 0 ? -errno : make_file(directory, slash + 1, item, from);
 	close(directory);
-	/* A user can change a directory while it is read, and so have a name listed twice. */
-	return is_below(path, ESTATE_NAMES, strlen(ESTATE_NAMES)) &&
-	       (error == -EEXIST || error == -ENOTDIR) ? 0 : error;
+	/* A name can be listed twice. */
+	return is_name && (error == -EEXIST || error == -ENOTDIR) ? 0 : error;
 }
 
 static int unpack_into(int top, int fd)

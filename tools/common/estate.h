@@ -10,8 +10,8 @@
  * - a copy of all that everyone can read in its /etc;
  * - the symbolic links beside these, such as /bin;
  * - a link to ESTATE_LOST for every other name. Each call on that mount fails with ENOTCONN;
- * - the names of the hidden files in home directories, in ESTATE_NAMES. The module looks there to
- *   tell whether a job misses its settings, or never had any.
+ * - the names of the hidden files in home directories, and of the files in search paths, in
+ *   ESTATE_NAMES. The module looks there to tell whether a job misses a file, or never had it.
  *
  * An estate travels as one packed file. A node unpacks it once, into a directory that is named
  * after its hash. Each adopted job has a link to that directory.
@@ -45,6 +45,15 @@ struct estate {
 	char log_dir[PATH_MAX];
 	char trees[16 * VIEW_TEXT_MAX];
 };
+
+/**
+ * estate_note_search() - have future estates list the directories of a search path
+ * @uid: the user who starts a job with it
+ * @list: the value of PATH or LD_LIBRARY_PATH
+ *
+ * If this fails, a job that searches there on a new home ends as incomplete.
+ */
+void estate_note_search(uid_t uid, const char *list);
 
 /* Write this node's estate to the empty file @fd. Return 0 or -errno. */
 int estate_pack(const struct config *config, int fd);

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/estate.h"
 #include "detach.h"
 #include "helper.h"
 #include "keeper.h"
@@ -175,6 +176,16 @@ static unsigned int log_fds_of(const struct client *client)
 	return client->head.flags & DAEMON_DETACH ? client->head.log_fds & 6 : 0;
 }
 
+static void note_search_paths(const struct keeper_start *start)
+{
+	const char *text = start->strings;
+
+	for (__u32 i = 0; i <= start->argc + start->envc; i++, text += strlen(text) + 1)
+		if (i > start->argc && (!strncmp(text, "PATH=", strlen("PATH=")) ||
+					!strncmp(text, "LD_LIBRARY_PATH=", strlen("LD_LIBRARY_PATH="))))
+			estate_note_search(start->uid, strchr(text, '=') + 1);
+}
+
 /* Replace the client's memfd, request->fds[0], by one with the client's real credentials. */
 static int rewrite_request(struct start *start, const struct client *client, struct request *request)
 {
@@ -184,6 +195,8 @@ static int rewrite_request(struct start *start, const struct client *client, str
 	if (result)
 		return result;
 	start_request_set_owner(&req, client);
+	if (start->flags & DAEMON_DETACH && !(req.start->flags & CTM_ADOPT_USED_DISK))
+		note_search_paths(req.start);
 	result = add_log(start, log_fds_of(client), &req, request) ?: start_request_memfd(&req);
 	start_request_free(&req);
 	if (result < 0)

@@ -3001,10 +3001,12 @@ static inline __u64 ctm_view_path_hash(const char *path)
 #define CTM_VIEW_FORMER_TIME	7117
 
 /*
- * This tree tells which hidden files the former home had. Each of its directories has all hidden
- * names of the original, or all names if it lies in a hidden one. A file stands for anything else.
+ * This tree tells which files the former home had. Each directory has all hidden names of the
+ * original, and "bin". Its mode can say more. A regular file stands for anything else.
  */
 #define CTM_VIEW_FORMER_NAMES	"/.former-names"
+#define CTM_VIEW_FORMER_ALL	04000	/* the directory has all names */
+#define CTM_VIEW_FORMER_ABSENT	02000	/* the original did not exist */
 
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"

@@ -297,10 +297,10 @@ retire_probes() {
 retire_lost_settings() {
 	local STEP=$SHARED/settings.$count home=/home/settings.$count call jobs=() i
 
-	on n1 sh -c 'mkdir -p "$0/.local/bin" "$0/.config/git" "$0/.cache/pip" && echo "[user]" >"$0/.gitconfig" &&
-		ln -s /bin/true "$0/.local/bin/seq" && chown -R "$1" "$0" && chmod 700 "$0"' "$home" "$USER" || return
+	on n1 sh -c 'mkdir -p "$0/.local/bin" "$0/bin" "$0/.config/git" "$0/.cache/pip" && echo "[user]" >"$0/.gitconfig" &&
+		ln -s /bin/true "$0/.local/bin/seq" && ln -s /bin/true "$0/bin/tool" && chown -R "$1" "$0" && chmod 700 "$0"' "$home" "$USER" || return
 	for call in 'java -Xint -Xmx32m -version; python3 -c "import json"; cat ~/.cache/pip/x ~/.config/other/x; PATH=~/.local/bin:$PATH; tr a b </dev/null' \
-		'git config -l' 'cat ~/.config/git/config' 'PATH=~/.local/bin:$PATH; seq 1' 'cat /local/data/.secret' /local/bin/tool \
+		'git config -l' 'cat ~/.config/git/config' 'PATH=~/.local/bin:$PATH; seq 1' 'cat /local/data/.secret' /local/data/tool \
 		'cat /../local/data/.secret ~/.config/../../../local/data' '[ -x ~/bin/tool ]'; do
 		GPID=$(as n1 env HOME="$home" "$ctl" run -d -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
 			(eval "$1"); true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
@@ -320,6 +320,26 @@ retire_searches_path() {
 		move n2 && ctl n1 drain --retire && allow_step 1 && home_status 0 n2 && retire_logs n2 | grep found
 }
 
+# Each job would find the "seq" or zlib of /usr instead of that on its former home. The first has
+# only started with a PATH that leads to an empty and to a missing directory.
+retire_lost_programs() {
+	local STEP=$SHARED/programs.$count tree=/opt/tree.$count call jobs=() i
+
+	on n1 sh -c 'mkdir -p "$0/bin" "$0/lib" "$0/empty" && ln -s /bin/true "$0/bin/seq" &&
+		cp -L /usr/lib/x86_64-linux-gnu/libz.so.1 "$0/lib"' "$tree" || return
+	for call in 'seq 1; env seq 1; bash -c "seq 1"; [ -e /opt/none/file ]' "PATH=$tree/bin:\$PATH; seq 1" \
+		"env PATH=$tree/bin:/usr/bin seq 1" "LD_LIBRARY_PATH=$tree/lib python3 -c pass" '[ -d ~ ]'; do
+		GPID=$(as n1 env HOME=/local PATH="$tree/empty:$tree/missing/bin:/usr/bin" LD_LIBRARY_PATH="$tree/empty" \
+			"$ctl" run -d -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
+			(eval "$1"); true' "$STEP" "$call") && poll 60 has_logged ready && move n2 && jobs+=("$GPID") || return
+	done
+	ctl n1 drain --retire && on n1 rm -r "$tree" || return
+	for i in 1 3; do GPID=${jobs[i]} retire_move n2 n3 || return; done
+	allow_step 1 && GPID=${jobs[0]} home_status 0 n2 || return
+	for GPID in "${jobs[@]:1}"; do ends_incomplete n2 || return; done
+	GPID=${jobs[2]} retire_logs n2 | grep -x 1
+}
+
 # A search on a new home would find the other "seq".
 retire_own_programs() {
 	local bin=/local/bin.$count
@@ -334,6 +354,7 @@ retire_own_programs() {
 retire_tests() {
 	add -     "retire: a job needs the programs in its PATH" retired retire_own_programs
 	add -     "retire: a search of PATH goes past the former home" retired retire_searches_path
+	add -     "retire: a job that misses a program or library says so" retired retire_lost_programs
 	add slow  "retire: holes in a log take no room" retired retire_sparse_logs
 	add slow  "retire: a log with stripes, and one that keeps growing" retired retire_hostile_logs
 	add slow  "retire: the node holds an exit for a home that is down" retired retire_held_exit
