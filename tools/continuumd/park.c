@@ -84,7 +84,8 @@
 static const struct config *configuration;
 static pid_t worker, daemon_pid;
 static bool awaits_inner;	/* the worker is that of park_await_inner_jobs() */
-static bool lacks_memory;	/* a restore of this worker, or of the last one */
+static bool lacks_memory;	/* in a worker: one of its restores does */
+static bool needs_room;		/* the last worker has ended with PARK_NO_MEMORY */
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
 static bool shuts_down;		/* a process that is not parked is lost */
@@ -140,8 +141,8 @@ void park_reaped(pid_t pid, int status)
 	if (pid != worker)
 		return;
 	worker = 0;
-	lacks_memory = WEXITSTATUS(status) == PARK_NO_MEMORY;
-	if (lacks_memory || WEXITSTATUS(status) == PARK_STAYS_SAVED)
+	needs_room = WEXITSTATUS(status) == PARK_NO_MEMORY;
+	if (needs_room || WEXITSTATUS(status) == PARK_STAYS_SAVED)
 		plan_retry();
 	else if (awaits_inner || (status && status != SIGALRM))
 		repeat_turns();
@@ -648,9 +649,9 @@ static void release_retained(int device, const struct ctm_info *p)
 	char path[PATH_ROOM];
 	bool pinned = !unlink(image_path(p->gpid, PINNED, path));
 	bool fetched = p->host == p->home && !unlink(image_path(p->gpid, FETCHED, path));
-	/* The drain has not sent it to a node from which it could not come back. */
-	bool spared = shuts_down && p->host == p->home && !(p->flags & CTM_ADOPT_PIN) &&
-		      p->state == CTM_STATE_RUNNING && is_listed(&tried, p->gpid);
+	/* The drain has left it here, because it is pinned or could not come back. */
+	bool spared = shuts_down && p->host == p->home && p->state == CTM_STATE_RUNNING &&
+		      is_listed(&tried, p->gpid);
 
 	if (!park_has_image(configuration, p->gpid) &&
 	    (pinned ? !continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL) :
@@ -757,13 +758,19 @@ static bool can_be_parked(const struct list *list, const struct ctm_info *p, uin
 	return is_detached(p->gpid, owner);
 }
 
+static bool is_unpinned(int device, __u64 gpid)
+{
+	struct ctm_entry entry;
+
+	return !home_describe(device, gpid, &entry) && !(entry.flags & CTM_ADOPT_PIN);
+}
+
 /* Keep the drain from taking the process, until release_retained(). */
 static void pin(int device, const struct ctm_info *p)
 {
 	char path[PATH_ROOM];
-	struct ctm_entry entry;
 
-	if (!home_describe(device, p->gpid, &entry) && !(entry.flags & CTM_ADOPT_PIN) &&
+	if (is_unpinned(device, p->gpid) &&
 	    !mknod(image_path(p->gpid, PINNED, path), S_IFREG | 0600, 0))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 1, NULL);
 }
@@ -1619,7 +1626,7 @@ static __u64 find_crowding(void)
 	node_processes(&all);
 	for (const struct ctm_info *p = all.items; p < (struct ctm_info *)all.items + all.count; p++)
 		if (p->pid && p->host == p->home && p->state == CTM_STATE_RUNNING &&
-		    !(p->flags & CTM_ADOPT_PIN) && (!largest || p->rss > largest->rss))
+		    (!largest || p->rss > largest->rss) && is_unpinned(-1, p->gpid))
 			largest = p;
 	gpid = largest && node_has_takers() ? largest->gpid : 0;
 	free(all.items);
@@ -1656,8 +1663,7 @@ void park_restore_all(const struct config *config)
 		retry.mounts = (struct pollfd){ open("/proc/self/mounts", O_RDONLY | O_CLOEXEC), POLLPRI, 0 };
 		retry.until = loop_now_ms() + config->home_timeout * 1000ull;
 	}
-	crowding = owners && lacks_memory ? find_crowding() : 0;
-	lacks_memory = false;
+	crowding = owners && needs_room ? find_crowding() : 0;
 	if (owners && (device = start_worker()) >= 0) {
 		if (crowding)
 			migrate_patiently(crowding, 0);

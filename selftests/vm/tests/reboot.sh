@@ -1333,7 +1333,10 @@ test_reboot_guests_in_turn() {
 	poll 180 home_shows "n1 running" && home_ends && GPID=${jobs[0]} && home_ends && return $status
 }
 
-# The job with the lock fits into the home's memory only once the other one is saved.
+attempts_exceed() { (($(on n1 grep -c "process $GPID stays saved" /var/log/continuum/continuumd.log) > $1)); }
+
+# The job with the lock fits into the home's memory only once the other one is saved. After the
+# boot, the home must not send that one away to make room, because it is pinned.
 test_reboot_fetch_in_turn() {
 	local pinned job='$| = 1; $SIG{USR1} = sub { exit 7 }; open L, ">", $ARGV[0] and flock L, 2;
 		$a = "x"; $a x= 220 << 20; print "ready\n"; sleep 1 while 1'
@@ -1341,7 +1344,7 @@ test_reboot_fetch_in_turn() {
 	needs_disks && GPID=$(as n1 "$ctl" run -d --pin -- perl -e "$job") && poll 120 has_logged ready &&
 		pinned=$GPID && GPID=$(as n1 "$ctl" run -d --to n2 -- perl -e "$job" "/local/turn.$count") &&
 		poll 120 has_logged ready && LIMIT=$((300 * SLOW)) reboots n1 &&
-		GPID=$pinned poll 120 home_shows "n1 running" && GPID=$pinned home_ends &&
+		poll 180 attempts_exceed 1 && GPID=$pinned home_shows "n1 running" && GPID=$pinned home_ends &&
 		poll 180 home_shows "n1 running" && fails as n1 flock -n "/local/turn.$count" true && home_ends
 }
 
