@@ -26,6 +26,7 @@
 #include "process/servers.h"
 #include "process/vanished.h"
 #include "remote/deputy.h"
+#include "remote/file.h"
 #include "remote/file_log.h"
 #include "signal/deliver.h"
 
@@ -533,6 +534,10 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 		return check_fit(arg);
 	if (arg->op == CTM_HOME_VANISHED)
 		return set_vanished(arg);
+	if (arg->op == CTM_HOME_RESET) {
+		ctm_rfiles_disconnect_sockets();
+		return 0;
+	}
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
 	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP || arg->op == CTM_HOME_GUARD ||

@@ -278,6 +278,8 @@ u64 ctm_open_file_tag(const struct file *f);
 int ctm_give_descriptor(struct file *f, s32 *fd);
 /* At home: drops the locks, operations and all other files of the lost copy. May sleep. */
 void ctm_rfiles_abandon(struct ctm_process *p);
+/* At home: calls ctm_sock_disconnect() for the files of processes on other nodes. May sleep. */
+void ctm_rfiles_disconnect_sockets(void);
 /* called when the last reference to @p is dropped */
 void ctm_rfiles_free(struct ctm_process *p);
 

@@ -666,6 +666,28 @@ void ctm_hfile_reset_sockets(struct ctm_rfiles *rf)
 	}
 }
 
+static bool is_served(struct ctm_process *p, void *unused)
+{
+	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
+	return smp_load_acquire(&p->rfiles) && !READ_ONCE(p->here) && !READ_ONCE(p->ended);
+}
+
+void ctm_rfiles_disconnect_sockets(void)
+{
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(is_served, NULL, &v);
+	struct ctm_hfile *hf;
+	u64 after;
+
+	for (i = 0; i < n; i++)
+		for (after = 0; (hf = ctm_hfile_next(v[i]->rfiles, after)); cond_resched()) {
+			after = hf->handle;
+			ctm_sock_disconnect(hf->file);
+			ctm_hfile_put(hf);
+		}
+	ctm_process_collect_put(v, n);
+}
+
 void ctm_hfile_close_all(struct ctm_rfiles *rf)
 {
 	struct ctm_hfile *hf;

@@ -839,6 +839,19 @@ void ctm_sock_resets(struct file *f)
 	sock_put(peer);
 }
 
+void ctm_sock_disconnect(struct file *f)
+{
+	struct sockaddr_storage none = { .ss_family = AF_UNSPEC };
+	struct sock *sk = ctm_sock_of(f);
+
+	/* As in ctm_sock_resets(), the peer may still get all data after shutdown(2). */
+	if (sk && !ctm_rsock_node(f) && sk->sk_type == SOCK_STREAM &&
+	    sk->sk_protocol == IPPROTO_TCP &&
+	    BIT(READ_ONCE(sk->sk_state)) & (TCPF_ESTABLISHED | TCPF_CLOSE_WAIT))
+		kernel_connect(sock_from_file(f), (struct sockaddr_unsized *)&none,
+			       sizeof(none), 0);
+}
+
 static int free_port(const void *arg, struct file *f, unsigned int fd)
 {
 	ctm_sock_frees_port(f);

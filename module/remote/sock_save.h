@@ -53,6 +53,8 @@ void ctm_sock_frees_port(struct file *f);
  * Context: A task. Does not sleep.
  */
 void ctm_sock_resets(struct file *f);
+/* If @f is a TCP connection of this node, reset it now. Both ends get ECONNRESET. May sleep. */
+void ctm_sock_disconnect(struct file *f);
 int ctm_sock_save_init(void);
 void ctm_sock_save_exit(void);
 

@@ -25,6 +25,7 @@
 #include "arbiter.h"
 #include "capsule.h"
 #include "client.h"
+#include "common/homefs.h"
 #include "common/io.h"
 #include "confine.h"
 #include "detach.h"
@@ -78,6 +79,7 @@ static struct {
 	bool draining;
 	bool hurried;			/* by a second SIGTERM */
 	bool shutdown;			/* the last result of machine_stops() */
+	bool shutdown_is_certain;	/* that result is no guess */
 	bool closed;			/* no further process can arrive */
 	bool stopping;
 	int pid_file;
@@ -207,20 +209,23 @@ static void stop_standby_and_finish(void)
 /* Is the whole machine going down?  Init systems other than systemd create /run/nologin then. */
 static bool machine_stops(void)
 {
-	static bool stops;
 	char state[16] = "";
 	FILE *answer;
 
-	if (access("/run/systemd/system", F_OK))
-		return !access("/run/nologin", F_OK);
-	if (stops)
+	if (access("/run/systemd/system", F_OK)) {
+		daemon_state.shutdown_is_certain = !access("/run/nologin", F_OK);
+		return daemon_state.shutdown_is_certain;
+	}
+	if (daemon_state.shutdown_is_certain)
 		return true;
 	notify(DRAIN_EXTEND);
 	answer = popen("timeout 50 systemctl is-system-running", "re");
-	stops = answer && fscanf(answer, "%15s", state) == 1 && !strcmp(state, "stopping");
+	daemon_state.shutdown_is_certain = answer && fscanf(answer, "%15s", state) == 1 &&
+					   !strcmp(state, "stopping");
 	if (answer)
 		pclose(answer);
-	return stops || !state[0] || !strcmp(state, "unknown");		/* it is safer to save the jobs */
+	/* In doubt, it is safer to save the jobs. */
+	return daemon_state.shutdown_is_certain || !state[0] || !strcmp(state, "unknown");
 }
 
 /* If processes remain, node_down() lists them, and the node stays up for the next daemon. */
@@ -250,6 +255,8 @@ static void finish_terminating(void)
 		log_warning("the node stays up: %s", error);
 		node_drain(false, NULL, error, sizeof(error));
 	}
+	if (daemon_state.shutdown_is_certain)
+		rehome_call(-1, &(struct ctm_home){ .op = CTM_HOME_RESET });
 	stop_standby_and_finish();
 }
 

@@ -2323,6 +2323,8 @@ struct ctm_arbiter {
  *                   While such a process is being saved or is parked, socket(2) and bind(2) wait in
  *                   the other detached processes of this home. After CTM_HOME_STALLED, only those
  *                   of its user wait, and only if they are older than the boot.
+ * @CTM_HOME_RESET: reset the TCP connections that this node holds for processes on other nodes.
+ *                  A reboot would end them without a word to their peers. The node may be down.
  * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
  *                     the node @serial, or with @serial 0 is any other node.
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
@@ -2350,6 +2352,7 @@ enum ctm_home_op {
 	CTM_HOME_STALLED	= 9,
 	CTM_HOME_VANISHED	= 10,
 	CTM_HOME_SERVES		= 11,
+	CTM_HOME_RESET		= 12,
 	CTM_HOME_DESCRIBE	= 20,
 	CTM_HOME_EXAMINE	= 21,
 	CTM_HOME_TURN		= 22,

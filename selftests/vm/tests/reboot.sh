@@ -949,9 +949,10 @@ while not os.path.exists(step + ".2"):
 	allow_step 3 && GPID=${jobs[1]} home_status 0
 }
 
-# The senders are saved. Each receiver runs on, and would take a close for the end of the data.
+# Two senders are saved, and one runs on another node. Each receiver runs on. It would take a close
+# for the end of the data, and wait for ever without one.
 test_reboot_resets() {
-	local port=$((4800 + count)) node where address jobs=() job='import socket, sys, time
+	local port=$((4800 + count)) node where address place jobs=() job='import socket, sys, time
 family, address = (socket.AF_UNIX, sys.argv[2]) if "/" in sys.argv[2] else (socket.AF_INET, (sys.argv[2], int(sys.argv[3])))
 if sys.argv[1] == "receives":
 	server = socket.create_server(address, family=family); print("ready"); peer = server.accept()[0]; server.close()
@@ -963,11 +964,11 @@ else:
 	while True: peer.send(b"x"); time.sleep(1)'
 
 	needs_disks || return
-	for where in "n2 n2" "n1 /local/resets.$count"; do
-		read -r node address <<<"$where" && port=$((port + 200))
+	for where in "n2 n2 --pin" "n1 /local/resets.$count --pin" "n2 n2 --to=n3"; do
+		read -r node address place <<<"$where" && port=$((port + 200))
 		GPID=$(as "$node" "$ctl" run -d --to n2 -- /usr/bin/python3 -uSc "$job" receives "$address" $port) &&
 			poll 60 eval 'as "$node" "$ctl" logs "$GPID" | grep -q ready' && jobs+=("$GPID") &&
-			as n1 "$ctl" run -d --pin -- /usr/bin/python3 -uSc "$job" sends "$address" $port &&
+			as n1 "$ctl" run -d "$place" -- /usr/bin/python3 -uSc "$job" sends "$address" $port &&
 			poll 60 eval 'as "$node" "$ctl" logs "$GPID" | grep -q got' || return
 	done
 	reboots n1 || return
