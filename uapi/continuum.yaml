@@ -650,6 +650,11 @@ attribute-sets:
         type: string
         value: 23
         doc: Why its last checkpoint or restart has failed, or empty.
+      -
+        name: flags
+        type: u32
+        value: 24
+        doc: Bit 0 is set while it waits for a server that its home has saved to disk.
   -
     name: blocks
     enum-name: ctm-blocks-attr
@@ -952,7 +957,7 @@ operations:
         reply:
           attributes: [gpid, home, host, state, pid, uid, epoch, hops, ttl, cpu-ns, rss,
             comm, home-name, host-name, family, end, lease-ms, protect-ms, restarts, saved-ns,
-            problem]
+            problem, flags]
     -
       name: event
       value: 9

@@ -757,7 +757,8 @@ static int put_process(struct sk_buff *skb, const struct dump *d)
 	    nla_put_u32(skb, CTM_PROCESS_A_PROTECT_MS, i->protect_ms) ||
 	    nla_put_u32(skb, CTM_PROCESS_A_RESTARTS, i->restarts) ||
 	    nla_put_u64_64bit(skb, CTM_PROCESS_A_SAVED_NS, i->saved_ns, CTM_PROCESS_A_PAD) ||
-	    nla_put_string(skb, CTM_PROCESS_A_PROBLEM, i->problem))
+	    nla_put_string(skb, CTM_PROCESS_A_PROBLEM, i->problem) ||
+	    nla_put_u32(skb, CTM_PROCESS_A_FLAGS, i->flags))
 		return -EMSGSIZE;
 	return 0;
 }

@@ -11,6 +11,7 @@
 #include "lifecycle/list.h"
 #include "net/peers.h"
 #include "process/mock.h"
+#include "process/servers.h"
 #include "process/usage.h"
 
 #define LIST_TIMEOUT_MS		2000
@@ -36,6 +37,14 @@ static int compare_gpids(const void *a, const void *b)
 	return (x->gpid > y->gpid) - (x->gpid < y->gpid);
 }
 
+/* CTM_IOC_INFO returns no flags, because a program may pass the same structure again. */
+static void describe(struct ctm_process *p, struct ctm_info *info)
+{
+	ctm_process_info(p, info);
+	if (ctm_servers_awaited(p))
+		info->flags |= CTM_INFO_AWAITS_SERVER;
+}
+
 /* Reply in ascending GPID order, so that the next request can continue after the last entry. */
 int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
@@ -48,7 +57,7 @@ int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *re
 	n = ctm_process_collect(is_listed, &r, &v);
 	sort(v, n, sizeof(*v), compare_gpids, NULL);
 	for (i = 0; i < n && i < room; i++)
-		ctm_process_info(v[i], (struct ctm_info *)resp + i);
+		describe(v[i], (struct ctm_info *)resp + i);
 	ctm_process_collect_put(v, n);
 	*resp_len = i * sizeof(struct ctm_info);
 	return 0;
@@ -157,7 +166,7 @@ static int snapshot_own(struct snapshot *s, bool ended)
 
 	n = ctm_process_collect(is_listed, &r, &v);
 	for (i = 0; i < n && !err; i++) {
-		ctm_process_info(v[i], &info);
+		describe(v[i], &info);
 		err = snapshot_add(s, &info, ctm_node_id());
 	}
 	ctm_process_collect_put(v, n);

@@ -257,6 +257,7 @@ struct ctm_process {
 	bool parking;			/* CTM_HOME_PARK has begun, and not failed; no lock */
 	bool stalled;			/* see CTM_HOME_STALLED; no lock */
 	unsigned long unheld_at;	/* servers.c: jiffies; no lock */
+	unsigned long awaited_at;	/* the same, or 0 */
 	pid_t lock_guard;		/* see CTM_HOME_GUARD; no lock */
 	struct ctm_recall recall;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */

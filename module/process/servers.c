@@ -8,6 +8,7 @@
 #include "process/servers.h"
 
 #define LOOK_TIME	(HZ / 4)
+#define SHOWN_TIME	HZ
 #define HOLD_TIME	(30 * 60 * HZ)	/* systemd gives a shutdown as long */
 
 static DEFINE_MUTEX(servers_lock);	/* for the changes of these two: */
@@ -77,8 +78,20 @@ bool ctm_servers_hold(struct ctm_process *p)
 	return s.holds;
 }
 
+bool ctm_servers_awaited(const struct ctm_process *p)
+{
+	unsigned long at = READ_ONCE(p->awaited_at);
+
+	return at && jiffies - at < SHOWN_TIME;
+}
+
 int ctm_servers_await(void)
 {
+	struct ctm_process *p = ctm_process_of_task(current);
+
+	if (p)
+		WRITE_ONCE(p->awaited_at, jiffies);
+	ctm_process_put(p);
 	schedule_timeout_interruptible(LOOK_TIME);
 	return restart_syscall();
 }

@@ -27,6 +27,9 @@ bool ctm_servers_may_hold(const struct ctm_process *p);
  */
 bool ctm_servers_hold(struct ctm_process *p);
 
+/* Has a member of @p, which runs on this node, just been in ctm_servers_await()? */
+bool ctm_servers_awaited(const struct ctm_process *p);
+
 /**
  * ctm_servers_await() - sleep for a moment in a system call that has to wait
  *

@@ -147,6 +147,7 @@ static int take_process(const struct nlmsghdr *message, void *data)
 		return -ENOMEM;
 	netlink_parse(message, a, CTM_PROCESS_A_MAX);
 	info->gpid = netlink_u64(a[CTM_PROCESS_A_GPID]);
+	info->flags = netlink_u32(a[CTM_PROCESS_A_FLAGS]);
 	info->home = netlink_u32(a[CTM_PROCESS_A_HOME]);
 	info->host = netlink_u32(a[CTM_PROCESS_A_HOST]);
 	info->state = netlink_u32(a[CTM_PROCESS_A_STATE]);

@@ -114,6 +114,9 @@ enum ctm_end {
 	CTM_END_INCOMPLETE	= 7,
 };
 
+/* In the flags of a listed process: it waits in socket(2) or bind(2); see CTM_HOME_SERVES. */
+#define CTM_INFO_AWAITS_SERVER	(1u << 0)
+
 /**
  * struct ctm_info - CTM_IOC_INFO: get information about a process
  * @size: sizeof(struct ctm_info)

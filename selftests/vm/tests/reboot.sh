@@ -949,6 +949,27 @@ while not os.path.exists(step + ".2"):
 	allow_step 3 && GPID=${jobs[1]} home_status 0
 }
 
+# The server's output file is away after the boot, so its restore fails for a while.
+test_reboot_client_is_shown() {
+	local out=/local/served.$count server node jobs=()
+
+	needs_disks && STEP=$SHARED/step.$count || return
+	for node in n2 n3; do
+		jobs+=("$(as n1 "$ctl" run -d --to $node -- python3 -Sc 'import os, socket, sys, time
+while not os.path.exists(sys.argv[1]): time.sleep(0.2)
+socket.socket()' "$STEP.${node#n}")") || return
+	done
+	server=$(as n1 "$ctl" run -d --pin -- python3 -Sc 'import signal, socket, sys
+own = socket.create_server(("", 0)); print("ready", file=(out := open(sys.argv[1], "w")), flush=True)
+signal.pause()' "$out") && says "$out" ready && on n1 touch /run/nologin && home_stops &&
+		on n1 mv "$out" "$out.away" && reboots n1 && GPID=$server stays_saved "$out" &&
+		GPID=${jobs[1]} move n1 && allow_step 2 && allow_step 3 || return
+	GPID=${jobs[0]} home_finds 'n2 waiting' && GPID=${jobs[1]} home_finds 'n1 waiting' &&
+		ps_has "^! ${jobs[0]} gets no new socket" && on n1 mv "$out.away" "$out" || return
+	for GPID in "${jobs[@]}"; do home_status 0 || return; done
+	GPID=$server && as n1 "$ctl" kill "$GPID" && home_status 143
+}
+
 # Two senders are saved, and one runs on another node. Each receiver runs on. It would take a close
 # for the end of the data, and wait for ever without one.
 test_reboot_resets() {
@@ -1745,6 +1766,7 @@ reboot_tests() {
 	add slow "reboot: no job takes the port of a saved one" test_reboot_taken_port
 	add slow "reboot: a lock is fetched when the saved jobs have made room" test_reboot_fetch_in_turn
 	add slow "reboot: clients wait for their saved server" test_reboot_clients
+	add slow "reboot: ps shows a job that waits for a saved server" test_reboot_client_is_shown
 	add slow "reboot: a worker that has lost a mapping ends its job" test_reboot_lost_mapping
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved

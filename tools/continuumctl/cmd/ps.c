@@ -45,6 +45,16 @@ static void add_protection(struct json_object *object, const struct ctm_info *p)
 	json_add_text(object, "protect_problem", p->problem);
 }
 
+static bool awaits_server(const struct ctm_info *p)
+{
+	return p->state == CTM_STATE_RUNNING && p->flags & CTM_INFO_AWAITS_SERVER;
+}
+
+static bool is_waiting(const struct ctm_info *p)
+{
+	return p->state == CTM_STATE_WAITING || awaits_server(p);
+}
+
 static struct json_object *to_json(const struct ctm_info *p, struct tree_source *trees)
 {
 	struct json_object *object = json_object_new_object();
@@ -53,8 +63,8 @@ static struct json_object *to_json(const struct ctm_info *p, struct tree_source 
 	json_add_text(object, "gpid", gpid_text(p, text));
 	json_add_text(object, "comm", p->comm);
 	json_add_number(object, "uid", p->uid);
-	json_add_text(object, "state", process_state_text(p->state));
-	if (p->state == CTM_STATE_WAITING)
+	json_add_text(object, "state", process_state_text(is_waiting(p) ? CTM_STATE_WAITING : p->state));
+	if (is_waiting(p))
 		json_add_text(object, "waiting_for", node_text(p->home_name, p->home, text));
 	json_add_text(object, "home", node_text(p->home_name, p->home, text));
 	json_add_text(object, "host", node_text(p->host_name, p->host, text));
@@ -112,7 +122,7 @@ static void add_process(struct table *table, const struct ctm_info *p, bool with
 	table_add(table, "%s", user_text(p->uid, text));
 	if (p->end > CTM_END_EXIT)
 		table_add(table, "ended (%s)", end_text(p->end));
-	else if (p->state == CTM_STATE_WAITING)
+	else if (is_waiting(p))
 		table_add(table, "waiting (for %s)", node_text(p->home_name, p->home, text));
 	else
 		table_add(table, "%s", process_state_text(p->state));
@@ -205,6 +215,9 @@ static void print_text(const struct ctm_info *processes, size_t count, struct tr
 		if (reboot_stays_saved(p))
 			printf("! %s stays saved until it can be restored, or is killed: %s\n",
 			       gpid_text(p, text), p->problem);
+		else if (awaits_server(p))
+			printf("! %s gets no new socket until its home has restored the saved jobs that listen\n",
+			       gpid_text(p, text));
 		else if (p->problem[0])
 			printf("! %s%s: %s\n", gpid_text(p, text),
 			       p->state == CTM_STATE_ENDED || p->state == CTM_STATE_LIMBO ? "" :
