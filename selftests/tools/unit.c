@@ -859,6 +859,16 @@ static void test_clean(void)
 	CHECK(cleans("\xc0\xaf", "??") && cleans("\xed\xa0\x80", "???") && cleans("\xf4\x90\x80\x80", "????"));
 }
 
+static void test_shorten(void)
+{
+	char text[12];
+
+	text_shorten(text, sizeof(text), "eleven\nlong");
+	CHECK(!strcmp(text, "eleven?long"));
+	text_shorten(text, sizeof(text), "file /a/long/path: full");
+	CHECK(!strcmp(text, "file...full"));
+}
+
 /* The kernel's event for a process that names itself "\n\x1b[2J\xff". */
 static void test_hostile_event(void)
 {
@@ -1236,6 +1246,7 @@ static const struct ktap_test tests[] = {
 	{ "events of top", test_top_events },
 	{ "report", test_report },
 	{ "names", test_clean },
+	{ "long messages", test_shorten },
 	{ "an event of a hostile name", test_hostile_event },
 	{ "peers fit on a screen", test_peers_fit },
 	{ "tree", test_tree },

@@ -4,6 +4,7 @@
  */
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "text.h"
@@ -49,4 +50,15 @@ void text_clean_lines(char *text)
 		*end = '\n';
 	}
 	text_clean(text);
+}
+
+void text_shorten(char *to, size_t room, const char *text)
+{
+	size_t length = strlen(text), kept = room - sizeof("..."), head = kept / 2;
+
+	if (length < room)
+		memcpy(to, text, length + 1);
+	else
+		snprintf(to, room, "%.*s...%s", (int)head, text, text + length - (kept - head));
+	text_clean(to);
 }

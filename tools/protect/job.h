@@ -24,7 +24,7 @@ struct job {
 	pid_t daemon;
 	int device;
 	struct ctm_protect known;	/* the result of the last successful job_call() */
-	char why[CTM_REASON_MAX];	/* the cause of the last error */
+	char why[4 * CTM_REASON_MAX];	/* the cause of the last error */
 };
 
 extern struct job job;

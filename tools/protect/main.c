@@ -61,15 +61,17 @@ bool job_is_outdated(void)
 int job_tell(enum ctm_protect_op op, const char *format, ...)
 {
 	struct ctm_protect arg = { 0 };
+	char text[2 * sizeof(job.why)];
 	va_list args;
 
 	va_start(args, format);
-	vsnprintf(arg.text, sizeof(arg.text), format, args);
+	vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	text_clean(arg.text);
-	memcpy(arg.entry.protection.problem, arg.text, CTM_PROBLEM_MAX - 1);
+	text_clean(text);
+	text_shorten(arg.text, sizeof(arg.text), text);
+	text_shorten(arg.entry.protection.problem, CTM_PROBLEM_MAX, text);
 	if (op != CTM_PROTECT_PROBLEM)	/* that is repeated for as long as it lasts */
-		log_info("process %s: %s", job.name, arg.text);
+		log_info("process %s: %s", job.name, text);
 	return call(&arg, op);
 }
 
