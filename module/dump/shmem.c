@@ -110,7 +110,7 @@ static unsigned int count_opens(const struct ctm_files *t, const struct file *f,
  * Sum over all aliases: sem_open() creates its file under a temporary name, so two users may hold
  * different dentries. A dentry that is still linked has one extra reference for its name.
  */
-static bool is_open_outside(const struct ctm_files *t, struct inode *inode)
+static bool is_open_outside(struct ctm_files *t, struct inode *inode)
 {
 	unsigned int held = 0, have = 0;
 	const struct ctm_open *o;
@@ -122,6 +122,7 @@ static bool is_open_outside(const struct ctm_files *t, struct inode *inode)
 	for_each_alias(alias, inode)
 		held += d_count(alias) - !d_unhashed(alias);
 	spin_unlock(&inode->i_lock);
+	t->unsure |= held > have;	/* a member may be opening or closing it */
 	return held > have;
 }
 

@@ -330,7 +330,20 @@ with_delay() {
 	lab net n2 heal && return $status
 }
 
+# The job has another open file of its memfd for most of the time, but no other process has.
+test_reopened_memfd() {
+	local i
+
+	start_python 'import _thread; name = "/proc/self/fd/%d" % os.memfd_create("ours")
+def reopen():
+	while True: os.close(os.open(name, os.O_RDONLY))
+_thread.start_new_thread(reopen, ())' || return
+	for i in {1..12}; do move "n$((i % 2 + 1))" || return; done
+	put_down
+}
+
 files_tests() {
+	add -     "files: a memfd that the job keeps opening" test_reopened_memfd
 	add debug            "a shared file is mapped and locked at home" test_shared_file_recalls
 	add -                "mappings and locks keep a job without the view at home" test_host_files_stay
 	add gate,debug,versions "home pipes and files" test_home home
