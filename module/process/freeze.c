@@ -85,7 +85,7 @@ static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *w
 		if (stopped && !smp_load_acquire(&t->on_cpu))
 			continue;
 		snprintf(why, CTM_REASON_MAX,
-			 "thread %d (%.16s) does not stop: it waits for a file system, a device or its deputy",
+			 "thread %d (%.16s) does not stop: it waits for a file system, a device, or its file server or deputy at home",
 			 task_pid_nr(t), t->comm);
 		ret = 0;
 		break;

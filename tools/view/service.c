@@ -555,8 +555,10 @@ static void begin_stop(void)
 	watch_end(&service.socket);
 	watch_end(&service.listener);
 	for (struct child *child = service.children; child; child = child->next)
-		if (child->news.fd >= 0)
+		if (child->news.fd >= 0) {
 			send_with_fd(child->news.fd, &message, sizeof(message), -1);
+			kill(child->pid, SIGCONT);	/* for a stopped server, a reboot is a crash */
+		}
 }
 
 static bool has_servers(void)

@@ -997,6 +997,15 @@ else:
 	poll 120 nothing_runs
 }
 
+# The job's last write is not on the home's disk yet when its file server is stopped.
+test_reboot_stopped_server() {
+	needs_disks && step_dirs || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- bash -c 'exec 3>"$1"; echo 1 >&3; echo ready
+		until [ -e "$0.1" ]; do sleep 0.5; done; echo 2 >&3' "$STEP" "$DIR/out") &&
+		poll 60 has_logged ready && as n1 pkill -STOP -x continuum-files && reboots n1 &&
+		allow_step 1 && home_status 0 && has_lines "$DIR/out" '1 2'
+}
+
 # Another user's job keeps trying to bind the server's port, and is restored first.
 test_reboot_taken_port() {
 	local port=$((4800 + count)) rival job='import os, socket, sys, time
@@ -1762,6 +1771,7 @@ reboot_tests() {
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add slow "reboot: a job that reads a lost input does not succeed" test_reboot_lost_input
 	add slow "reboot: a removed working directory stays removed" test_reboot_removed_directory
+	add slow "reboot: a file server is stopped" test_reboot_stopped_server
 	add slow "reboot: a connection that is lost does not end as usual" test_reboot_resets
 	add slow "reboot: no job takes the port of a saved one" test_reboot_taken_port
 	add slow "reboot: a lock is fetched when the saved jobs have made room" test_reboot_fetch_in_turn
