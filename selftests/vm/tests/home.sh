@@ -51,7 +51,9 @@ test_home_crash() {
 	home_job && ended=$GPID && home_ends && home_job && here=$GPID &&
 		home_job n2 && ending=$GPID && home_job n2 && away=$GPID && lab crash n1 || return
 	GPID=$ending
-	as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 home_lacks n2 && boots n1 || return
+	as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 home_lacks n2 &&
+		poll 60 eval 'ctl n2 ps 2>&1 | grep "n1 does not answer, so jobs may be missing"' &&
+		ctl n2 ps "$here" 2>&1 | grep 'its home n1 does not answer' && boots n1 || return
 	home_status 7 && GPID=$ended home_status 7 n2 || return
 	GPID=$here home_status 125 && grep -q 'host lost' "$work/said" || return
 	GPID=$away

@@ -232,8 +232,40 @@ static int by_gpid(const void *a, const void *b)
 	return order ? order : (x->gpid > y->gpid) - (x->gpid < y->gpid);
 }
 
+static bool is_silent(const struct peer *peer)
+{
+	return peer->state == CTM_NL_PEER_SUSPECT || peer->state == CTM_NL_PEER_DEAD;
+}
+
+static void name_silent(const struct list *peers)
+{
+	const struct peer *peer = peers->items;
+	size_t count = 0, first = 0;
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (is_silent(&peer[i]) && !count++)
+			first = i;
+	fflush(stdout);
+	if (count)
+		fprintf(stderr, "continuumctl: %s%s not answer, so jobs may be missing (see continuumctl peers)\n",
+			peer[first].name, count > 1 ? " and other nodes do" : " does");
+}
+
+static int report_unlisted(const struct list *peers, uint64_t gpid, const char *name)
+{
+	const struct peer *peer = peers->items;
+	struct ctm_forward forward;
+	uint32_t home = continuum_where(gpid, &forward);
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (peer[i].id == home && peer[i].state != CTM_NL_PEER_ALIVE)
+			return fail(-ESRCH, "%s: its home %s does not answer, and it runs on no other node",
+				    name, peer[i].name);
+	return fail(-ESRCH, "%s: no such process", name);
+}
+
 /* Filter the list down to the named processes. Return: DONE, or NOT_FOUND if one is missing. */
-static int keep_named(struct list *list, char **names)
+static int keep_named(struct list *list, const struct list *peers, char **names)
 {
 	struct ctm_info *processes = list->items;
 	size_t kept = 0;
@@ -256,7 +288,7 @@ static int keep_named(struct list *list, char **names)
 			processes[i] = processes[kept];
 			processes[kept++] = found;
 		} else {
-			status = fail(-ESRCH, "%s: no such process", *names);
+			status = report_unlisted(peers, gpid, *names);
 		}
 	}
 	list->count = kept;
@@ -270,7 +302,7 @@ int command_ps(int argc, char **argv)
 		{ 0 }
 	};
 	struct tree_source source = { 0 }, *trees = NULL;
-	struct list list = { 0 };
+	struct list list = { 0 }, peers = { 0 };
 	struct netlink *nl;
 	bool json = false, all = false;
 	int status = DONE;
@@ -296,17 +328,21 @@ int command_ps(int argc, char **argv)
 	error = cluster_processes(nl, all, &list);
 	if (error)
 		status = fail(error, "%s", netlink_text_of(nl, error));
+	cluster_peers(nl, &peers);
 	close_netlink(nl);
 	if (!error && optind < argc)
-		status = keep_named(&list, argv + optind);
+		status = keep_named(&list, &peers, argv + optind);
 	if (list.count)
 		qsort(list.items, list.count, sizeof(struct ctm_info), by_gpid);
 	if (json && !error)
 		print_json(list.items, list.count, trees);
 	else if (!error && status != USAGE)
 		print_text(list.items, list.count, trees);
+	if (!error && !json && optind == argc)
+		name_silent(&peers);
 	if (trees)
 		close(source.device);
+	free(peers.items);
 	free(list.items);
 	return status;
 }
