@@ -8,17 +8,23 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <linux/magic.h>
+#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "io.h"
 #include "journal_copy.h"
+#include "path_set.h"
 
 #define IDLE_MS		(CTM_APPENDS_IDLE_MS + 50)	/* the module counts in ticks */
+#define RECENT_BYTES	16384	/* at the end of a journal that was rewritten: these may be new */
 
 /* The entries of the journal from @start on. */
 struct excerpt {
@@ -149,6 +155,79 @@ static void note_lacks(struct journal_copy *c, const struct excerpt *e)
 	}
 }
 
+/* ---- the order of the job's changes on its own disks ---- */
+
+/* These have one log, so the fsync(2) of the copy at @path commits all earlier changes too. */
+static bool shares_log(int directory, const char *path)
+{
+	struct stat theirs, ours;
+	struct statfs fs;
+
+	return !fstat(directory, &theirs) && !stat(path, &ours) && theirs.st_dev == ours.st_dev &&
+	       !fstatfs(directory, &fs) && (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC);
+}
+
+/* The directory may have gone, or be unreadable. A link could lead to a server that is down. */
+static void sync_nearest(const void *node, VISIT visit, void *copy_path)
+{
+	struct open_how how = { .flags = O_DIRECTORY | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS };
+	char path[PATH_MAX], *name = strcpy(path, *(char *const *)node);
+	int fd;
+
+	if (visit != postorder && visit != leaf)
+		return;
+	while ((fd = (int)syscall(SYS_openat2, AT_FDCWD, name, &how, sizeof(how))) < 0 && name[1])
+		name = dirname(name);
+	if (!shares_log(fd, copy_path))
+		fsync(fd);
+	close(fd);
+}
+
+static void add_parent(void **set, const char *path, size_t length)
+{
+	char copy[PATH_MAX];
+
+	if (snprintf(copy, sizeof(copy), "%.*s", (int)length, path) > 0 && copy[0] == '/')
+		path_set_add(set, dirname(copy));
+}
+
+static bool changes_name(const struct ctm_append *a)
+{
+	return a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_LINK ||
+	       a->kind == CTM_CHANGE_REMOVE || a->kind == CTM_CHANGE_RENAME ||
+	       a->kind == CTM_CHANGE_EXCHANGE;
+}
+
+/*
+ * Commit the changes of names that precede the new entries of @e. Another member may have made its
+ * change only after the last call, so the directories of the new entries count too.
+ */
+static void commit_names(struct journal_copy *c, const char *path, const struct excerpt *e)
+{
+	bool grows = c->serial && !was_rewritten(e->serial, c->serial);
+	const struct ctm_append *a;
+	void *next = NULL;
+	size_t first;
+
+	for (size_t at = 0; at < e->length; at += ctm_append_size(a)) {
+		a = (const void *)(e->bytes + at);
+		if ((grows ? e->start + at < c->length : at + RECENT_BYTES < e->length) || a->mark ||
+		    !a->dev || a->flags & CTM_APPEND_FUSE || (!changes_name(a) && a->kind != CTM_CHANGE_SIZE))
+			continue;
+		first = strnlen(a->path, a->path_len);
+		add_parent(&c->unsynced, a->path, first);
+		if (changes_name(a))
+			add_parent(&next, a->path, first);
+		if (a->kind == CTM_CHANGE_RENAME && first < a->path_len)
+			add_parent(&next, a->path + first + 1, a->path_len - first - 1);
+	}
+	twalk_r(c->unsynced, sync_nearest, (void *)path);
+	tdestroy(c->unsynced, free);
+	c->unsynced = next;
+}
+
+/* ---- writing the copy ---- */
+
 /* Return false if the copy may still be there, and would pass for the whole journal. */
 static bool invalidate(const char *path)
 {
@@ -194,7 +273,7 @@ void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
 }
 
 /* Return false if there is no journal to copy. */
-static bool write_copy(struct journal_copy *c, const char *path)
+static bool write_copy(struct journal_copy *c, const char *path, bool is_mirror)
 {
 	struct excerpt e = { .start = c->serial ? c->stable : 0 };
 	bool idle = !c->idle && monotonic_ms() - c->changed_ms > IDLE_MS, behind = false;
@@ -202,10 +281,13 @@ static bool write_copy(struct journal_copy *c, const char *path)
 
 	while ((error = fetch(c, &e)) == -ESTALE)
 		e.start = 0;
-	if (!error && e.serial != c->serial)
+	if (!error && e.serial != c->serial) {
+		if (!is_mirror)
+			commit_names(c, path, &e);
 		behind = write_changes(c, path, &e);
-	else if (!error && idle)
+	} else if (!error && idle) {
 		write_idle(c, path);
+	}
 	c->stuck = behind && !invalidate(path);
 	free(e.bytes);
 	return !error;
@@ -214,10 +296,10 @@ static bool write_copy(struct journal_copy *c, const char *path)
 /* The mirror is written second, so it has all that is confirmed. */
 void journal_copy_update(struct journal_copy *c, const char *path)
 {
-	bool exists = write_copy(c, path);
+	bool exists = write_copy(c, path, false);
 
 	if (c->mirror) {
-		write_copy(c->mirror, c->mirror_path);
+		write_copy(c->mirror, c->mirror_path, true);
 		c->stuck |= c->mirror->stuck;
 	}
 	if (!c->stuck)

@@ -8,6 +8,10 @@
  *
  * Such an entry with a length of 1 marks a reboot. Its position is journal_copy_busy_ns() of the
  * copy that was loaded then.
+ *
+ * The copy may be on another disk than the files, and could then have many changes that a crash has
+ * taken from them. So each change of a name is committed before the next entry is. A restore then
+ * finds at most the last one missing, as if it had failed.
  */
 #ifndef COMMON_JOURNAL_COPY_H
 #define COMMON_JOURNAL_COPY_H
@@ -33,6 +37,7 @@
  * @idle: the copy says that the process is idle
  * @lacking: the journal lacks a change since the last checkpoint, so its restore may be refused
  * @stuck: an outdated copy can be neither written nor emptied, so the process has to wait
+ * @unsynced: the set of directories whose names the last entries change
  * @mirror: a second copy for which the process waits too, or NULL
  * @mirror_path: its file
  */
@@ -45,6 +50,7 @@ struct journal_copy {
 	int64_t changed_ms;
 	bool idle, lacking;
 	_Atomic bool stuck;
+	void *unsynced;
 	struct journal_copy *mirror;
 	const char *mirror_path;
 };

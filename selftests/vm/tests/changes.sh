@@ -490,10 +490,13 @@ test_changes_daemon_returns() {
 		: >"$work/restore" && changes_end
 }
 
-# The copy of the journal is on another disk, so the crash takes the rename and the removal.
-test_changes_lost_rename() {
-	local steps='echo A >a; echo B >b; echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
-		cat a b; mv a b; rm b; : >"$0.3"; until [ -e "$0.4" ]; do sleep 0.2; done; exit 7'
+# test_changes_lost_names SETUP CHANGES: the copy of the journal is on another disk, so a crash could
+# take any number of the last changes. The restored job lists its files, and finds those of SETUP.
+test_changes_lost_names() {
+	local steps='list() { ls -ARF; find . -type f | sort | xargs cat; }; mkdir job; cd job; '$1'
+		list >../before; echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		list | diff ../before - && echo same; [ -e "$0.4" ] && exit 7
+		'$2'; : >"$0.3"; sleep 600'
 
 	needs_disks && step_dirs || return
 	steps="cd $DIR; $steps"
@@ -501,7 +504,7 @@ test_changes_lost_rename() {
 		has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
 		poll 60 test -e "$(here "$STEP.state/continuum.appends")" && on n1 sync && allow_step 2 &&
 		reached_step 3 && lab crash n1 && boots n1 && allow_step 4 && begin_batch &&
-		batch_exits 7 && has_lines "$DIR/out" '1 A B'
+		batch_exits 7 && has_lines "$DIR/out" '1 same'
 }
 
 # The home reboots in order, and the host loses power before the next checkpoint.
@@ -620,7 +623,17 @@ changes_tests() {
 	add slow       "changes: continuumd dies before the crash of a guest's home" \
 		test_changes_dead_daemon n2
 	add slow,debug "changes: they wait for continuumd" test_changes_daemon_returns
-	add slow       "changes: a crash loses a rename" test_changes_lost_rename
+	add slow       "changes: a crash loses a rename" test_changes_lost_names \
+		'echo A >a; echo B >b' 'mv a b; rm b'
+	add slow       "changes: a crash loses none of the moves of equal files" test_changes_lost_names \
+		'echo A >a; echo B >b; touch -r a b' 'mv a now; rm now; mv b now; sync'
+	add slow       "changes: a crash loses a rename, but no later write" test_changes_lost_names \
+		'mkdir todo work; seq 2000 >todo/x' \
+		'mv todo/x work; dd if=/dev/zero of=work/x bs=4k count=1 conv=notrunc oflag=direct'
+	add slow       "changes: a crash loses the removal of a link" test_changes_lost_names \
+		'echo A >a' 'ln a b; rm a; rm b'
+	add slow       "changes: a crash loses the rotation of directories" test_changes_lost_names \
+		'mkdir d out; echo A >d/a' 'mv d d.old; rm -r d.old; mv out out.old; mkdir out'
 	add slow       "changes: the journal outlasts a reboot of the home" test_changes_after_reboot
 	add wide,debug "changes: taken back" test_changes disk n1
 	add gate,debug "changes: random calls are taken back" test_changes disk n1 at_random

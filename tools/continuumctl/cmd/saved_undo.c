@@ -1088,51 +1088,6 @@ static int undo_append(struct undo *u, size_t index)
 	return saved_appends_take_back(u->saved, u->journal, f->later, f->later_count);
 }
 
-/* The inode number of a removed file may be another file's by now, and its copy has a new one. */
-static bool is_unchanged(const struct place *p, const struct ctm_append *a, const struct file *f)
-{
-	if (!f->removed)
-		return has_file(p, f);
-	return S_ISREG(a->mode) && (place_looks_like(p, a) || place_looks_like(p, f->sized ?: a));
-}
-
-static void redo_entry(const struct ctm_append *a, struct file *f)
-{
-	PLACE(p, a->path);
-	PLACE(to, a->kind == CTM_CHANGE_RENAME ? second_part(a) : "");
-
-	if (!is_unchanged(&p, a, f) || f->foreign)
-		return;
-	adopt_file(f, &p);
-	if (a->kind == CTM_CHANGE_RENAME && !to.exists)
-		renameat(p.directory, p.base, to.directory, to.base);
-	else if (a->kind == CTM_CHANGE_REMOVE && f->removed && p.st.st_nlink == 1 && f->sized &&
-		 !f->lost)
-		unlinkat(p.directory, p.base, 0);
-}
-
-/*
- * After a crash, the disk may lack the last changes of names, and an old file that was renamed may
- * be under any of its names. So repeat history first, as ARIES does (Mohan et al., 1992). Only a
- * file that the journal can make again is removed.
- */
-static void go_forwards(struct undo *u)
-{
-	const struct file *moved = u->files;
-
-	while (moved && (moved->created || !moved->renamed_at || !moved->removed))
-		moved = moved->next;
-	for (size_t i = 0; moved && i < (size_t)u->journal->count; i++) {
-		const struct ctm_append *a = u->journal->entry[i];
-
-		place_confine(a);
-		if ((a->kind == CTM_CHANGE_RENAME || a->kind == CTM_CHANGE_REMOVE) &&
-		    !u->file[i]->created && act_as(u, a->fsuid))
-			redo_entry(a, u->file[i]);
-	}
-	place_confine(NULL);
-}
-
 static const char *describe(int error)
 {
 	return error == -EEXIST ? "another file has its name" :
@@ -1344,8 +1299,6 @@ static int replay_or_decide(struct undo *u)
 	find_origins(u, true);
 	for (struct file *f = u->files; f && !error; f = f->next)
 		error = decide(u, f);
-	if (!error && u->journal->lags && saved_files_may_cut())
-		go_forwards(u);
 	for (struct file *f = u->files; f; f = f->next) {
 		f->checked_ns = realtime_ns();
 		states[i++] = f->state;
