@@ -324,13 +324,15 @@ int removed_open(const struct kept_file *copy, int flags)
 	return fd;
 }
 
-/* Each level gets a name that no other program wants. */
+/* Each level gets a name that no other user can guess and take first. */
 int removed_make_directory(int parent, unsigned int depth)
 {
+	unsigned long long number = (unsigned long long)realtime_ns();
 	char name[32];
 	int fd = -1, below;
 
-	snprintf(name, sizeof(name), ".removed.%d", getpid());
+	(void)!getrandom(&number, sizeof(number), 0);
+	snprintf(name, sizeof(name), ".removed.%016llx", number);
 	mark_private(true);
 	if (!mkdirat(parent, name, S_IRWXU))
 		fd = openat(parent, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
