@@ -248,9 +248,13 @@ static bool is_worth_saving(struct file *f, const char *path)
 
 static void note_loss(struct ctm_explain_ctx *x, struct file *f, const char *why, const char *path)
 {
+	struct task_struct *member = x->leader;
+
 	ctm_note(x, "reboot", "%s: %s", why, path);
+	x->leader = x->top;	/* continuumd reads the line, whichever member has the file */
 	if (x->reboot && is_worth_saving(f, path))
 		ctm_note(x, "save", "%s", why);
+	x->leader = member;
 }
 
 /* The tag alone would soon be that of another file, once this one is closed. */

@@ -949,7 +949,8 @@ while not os.path.exists(step + ".2"):
 	allow_step 3 && GPID=${jobs[1]} home_status 0
 }
 
-# The server's output file is away after the boot, so its restore fails for a while.
+# The server is a child, as of a script. Its output file is away after the boot, so its restore fails
+# for a while.
 test_reboot_client_is_shown() {
 	local out=/local/served.$count server node jobs=()
 
@@ -959,7 +960,8 @@ test_reboot_client_is_shown() {
 while not os.path.exists(sys.argv[1]): time.sleep(0.2)
 socket.socket()' "$STEP.${node#n}")") || return
 	done
-	server=$(as n1 "$ctl" run -d --pin -- python3 -Sc 'import signal, socket, sys
+	server=$(as n1 "$ctl" run -d --pin -- python3 -Sc 'import os, signal, socket, sys
+if os.fork(): os.wait()
 own = socket.create_server(("", 0)); print("ready", file=(out := open(sys.argv[1], "w")), flush=True)
 signal.pause()' "$out") && says "$out" ready && on n1 touch /run/nologin && home_stops &&
 		on n1 mv "$out" "$out.away" && reboots n1 && GPID=$server stays_saved "$out" &&
