@@ -333,6 +333,7 @@ int node_drain(bool on, bool *done, char *error, size_t room)
 {
 	struct netlink *nl = connect_kernel(error, room);
 	static int64_t until;		/* a daemon drains only once */
+	static bool begun;		/* that ends an earlier "drain --force", which ignores pins */
 	struct nlmsghdr *request;
 	struct node node;
 	int result;
@@ -340,7 +341,8 @@ int node_drain(bool on, bool *done, char *error, size_t room)
 	if (!nl)
 		return -errno;
 	result = cluster_node(nl, &node);
-	if (!result && node.up && (!on || strcmp(node.mode, "draining"))) {
+	if (!result && node.up && (!on || !begun || strcmp(node.mode, "draining"))) {
+		begun = true;
 		request = netlink_begin(nl, CTM_CMD_NODE_SET, false);
 		mnl_attr_put_u8(request, CTM_NODE_A_DRAIN, on);
 		/*

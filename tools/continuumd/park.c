@@ -47,10 +47,11 @@
 
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
-#define PINNED		".pinned"	/* suffix of a mark: pin() has pinned it */
 #define RUNNING		".running"	/* suffix of a mark: a worker is saving it, and found it running */
-#define FETCHED		".fetched"	/* suffix of a mark: park_gather() has taken it from its host */
 #define LOCKS		".locks"	/* suffix: its file locks; see lock_guard.h */
+#define PINNED		".pinned"	/* suffix for boot_mark(): pin() has pinned it */
+#define FETCHED		".fetched"	/* the same: park_gather() has taken it from its host */
+#define FILES_MADE	".files-made"	/* the same: its FILES are back */
 #define RETAIN_S	30		/* a user can stall the examination */
 #define PATIENCE_MS	20000
 #define BUSY_MS		120000		/* for a process that cannot be frozen, or a slow home */
@@ -152,6 +153,13 @@ void park_reaped(pid_t pid, int status)
 static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
 {
 	snprintf(path, PATH_ROOM, PARK_DIR "/%llu%s", process_number(configuration, gpid), suffix);
+	return path;
+}
+
+/* Such a mark lasts only for one boot. */
+static char *boot_mark(__u64 gpid, const char *suffix, char path[PATH_ROOM])
+{
+	snprintf(path, PATH_ROOM, RUN_DIR "/%llu%s", gpid, suffix);
 	return path;
 }
 
@@ -366,13 +374,6 @@ static int create_store(const struct ctm_info *p)
 	return home_describe(-1, p->gpid, &entry) ?: fchown(store, entry.uid, entry.gid);
 }
 
-/* This mark lasts only for one boot. */
-static char *made_mark(__u64 gpid, char path[PATH_ROOM])
-{
-	snprintf(path, PATH_ROOM, "/run/continuum/%llu.files-made", gpid);
-	return path;
-}
-
 static void save_file(const struct ctm_info *p, const char *file)
 {
 	if ((store < 0 && create_store(p)) ||
@@ -385,7 +386,7 @@ static void save_files(int device, const struct ctm_info *p)
 	char path[PATH_ROOM];
 
 	unlink(image_path(p->gpid, FILES, path));
-	unlink(made_mark(p->gpid, path));
+	unlink(boot_mark(p->gpid, FILES_MADE, path));
 	reboot_kept_files(device, p, save_file);
 	close(store);
 	store = -1;
@@ -411,7 +412,7 @@ static void restore_files_once(const struct owner *owner)
 {
 	char mark[PATH_ROOM];
 
-	if (access(made_mark(owner->gpid, mark), F_OK) && make_files(owner))
+	if (access(boot_mark(owner->gpid, FILES_MADE, mark), F_OK) && make_files(owner))
 		mknod(mark, S_IFREG | 0600, 0);
 }
 
@@ -534,6 +535,21 @@ static void remove_unfinished(__u64 gpid)
 	globfree(&found);
 }
 
+/* The image must not have the pin of pin(), but the process needs it whenever it runs. */
+static void set_own_pin(int device, __u64 gpid, bool on)
+{
+	char path[PATH_ROOM];
+
+	if (!access(boot_mark(gpid, PINNED, path), F_OK))
+		continuum_set(device, gpid, CTM_SET_PIN, on, NULL);
+}
+
+static int resume_unsaved(int device, __u64 gpid, char *reason)
+{
+	set_own_pin(device, gpid, true);
+	return continuum_resume(device, gpid, reason);
+}
+
 /*
  * Suspend the process and write its image.  @suspended is cleared if the process is found running.
  * Return 0, -EBUSY if another operation on it has not ended in time, -EINTR if the writer was
@@ -555,8 +571,7 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 	error = suspend_here(device, p, reason);
 	if (error)
 		return error == -ETIMEDOUT ? -EBUSY : -EIO;
-	if (!access(image_path(p->gpid, PINNED, path), F_OK))
-		continuum_set(device, p->gpid, CTM_SET_PIN, 0, NULL);
+	set_own_pin(device, p->gpid, false);
 	save_files(device, p);
 	parked_offsets_note(device, p);
 	if (!list_files(p->gpid))
@@ -586,7 +601,7 @@ static int save_patiently(int device, const struct ctm_info *p, enum ctm_saving 
 			set_saving(device, p->gpid, CTM_SAVING_BEGUN);
 		if (error != -EIO || !shuts_down || *suspended || tries == PASSING_TRIES ||
 		    loop_now_ms() >= until || loop_now_ms() >= waits_end || is_orphan() ||
-		    continuum_resume(device, p->gpid, NULL) || !reboot_can_save(device, p))
+		    resume_unsaved(device, p->gpid, NULL) || !reboot_can_save(device, p))
 			return error;
 		usleep(tries * LOOK_MS * 1000 / 4);
 	}
@@ -647,8 +662,8 @@ static bool is_listed(const struct list *list, __u64 gpid)
 static void release_retained(int device, const struct ctm_info *p)
 {
 	char path[PATH_ROOM];
-	bool pinned = !unlink(image_path(p->gpid, PINNED, path));
-	bool fetched = p->host == p->home && !unlink(image_path(p->gpid, FETCHED, path));
+	bool pinned = !unlink(boot_mark(p->gpid, PINNED, path));
+	bool fetched = p->host == p->home && !unlink(boot_mark(p->gpid, FETCHED, path));
 	/* The drain has left it here, because it is pinned or could not come back. */
 	bool spared = shuts_down && p->host == p->home && p->state == CTM_STATE_RUNNING &&
 		      is_listed(&tried, p->gpid);
@@ -734,7 +749,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 		reserve(device, p->gpid, false);
 	set_saving(device, p->gpid, CTM_SAVING_BEGUN);
 	if (!suspended)
-		continuum_resume(device, p->gpid, reason);
+		resume_unsaved(device, p->gpid, reason);
 	set_saving(device, p->gpid, CTM_SAVING_NONE);
 	return error == -EBUSY ? error : -EIO;
 }
@@ -771,7 +786,7 @@ static void pin(int device, const struct ctm_info *p)
 	char path[PATH_ROOM];
 
 	if (is_unpinned(device, p->gpid) &&
-	    !mknod(image_path(p->gpid, PINNED, path), S_IFREG | 0600, 0))
+	    !mknod(boot_mark(p->gpid, PINNED, path), S_IFREG | 0600, 0))
 		continuum_set(device, p->gpid, CTM_SET_PIN, 1, NULL);
 }
 
@@ -982,7 +997,7 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
 		if (fork())
 			continue;
 		if (fetch)
-			mknod(image_path(p[i].gpid, FETCHED, path), S_IFREG | 0600, 0);
+			mknod(boot_mark(p[i].gpid, FETCHED, path), S_IFREG | 0600, 0);
 		send_home(continuum_open(), p[i].gpid, fetch ? CTM_MIGRATE_FETCH : 0,
 			  leaving_deadline(chosen, p[i].uid));
 		_exit(0);
@@ -1520,7 +1535,7 @@ static void remove_companions(__u64 gpid)
 	char path[PATH_ROOM];
 
 	temporary_unpark(gpid);
-	unlink(made_mark(gpid, path));
+	unlink(boot_mark(gpid, FILES_MADE, path));
 	unlink(image_path(gpid, RUNNING, path));
 	unlink(image_path(gpid, FILES, path));
 	lock_guard_end(image_path(gpid, LOCKS, path));

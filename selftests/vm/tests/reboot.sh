@@ -1008,6 +1008,20 @@ test_reboot_stopped_server() {
 		allow_step 1 && home_status 0 && has_lines "$DIR/out" '1 2'
 }
 
+# The shutdown fetches the jobs one after the other. The forced drain must not send them away again.
+test_reboot_after_forced_drain() {
+	local i jobs=()
+
+	needs_disks && STEP=$SHARED/step.$count || return
+	for i in 1 2 3; do
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec 3>"$1"; flock 3; echo ready
+			until [ -e "$0.1" ]; do sleep 0.5; done' "$STEP" "/local/forced.$count.$i") &&
+			poll 60 has_logged ready && jobs+=("$GPID") || return
+	done
+	fails ctl n1 drain --force && [ "$(host)" != n1 ] && reboots n1 && allow_step 1 || return
+	for GPID in "${jobs[@]}"; do home_status 0 || return; done
+}
+
 # Another user's job keeps trying to bind the server's port, and is restored first.
 test_reboot_taken_port() {
 	local port=$((4800 + count)) rival job='import os, socket, sys, time
@@ -1774,6 +1788,7 @@ reboot_tests() {
 	add slow "reboot: a job that reads a lost input does not succeed" test_reboot_lost_input
 	add slow "reboot: a removed working directory stays removed" test_reboot_removed_directory
 	add slow "reboot: a file server is stopped" test_reboot_stopped_server
+	add slow "reboot: locks are kept after a forced drain" test_reboot_after_forced_drain
 	add slow "reboot: a connection that is lost does not end as usual" test_reboot_resets
 	add slow "reboot: no job takes the port of a saved one" test_reboot_taken_port
 	add slow "reboot: a lock is fetched when the saved jobs have made room" test_reboot_fetch_in_turn
