@@ -355,7 +355,9 @@ void temporary_list(const struct config *config)
 		if (!i || jobs[i].uid != jobs[i - 1].uid)
 			until = time(NULL) + (part > LISTING_S ? part : LISTING_S);
 		ask_for_time();
-		if (!i || jobs[i].family != jobs[i - 1].family)
+		/* A parked job has the list that was made with its image. */
+		if ((!i || jobs[i].family != jobs[i - 1].family) &&
+		    (time(NULL) < until || !(jobs[i].state & CTM_ENTRY_PARKED)))
 			list_family(&jobs[i], time(NULL) < until);
 	}
 	free(jobs);
