@@ -154,6 +154,7 @@ static int reload(char *error, size_t room)
 	memcpy(fresh.cluster, daemon_state.config.cluster, sizeof(fresh.cluster));
 	memcpy(fresh.address, daemon_state.config.address, sizeof(fresh.address));
 	fresh.port = daemon_state.config.port;
+	fresh.id = daemon_state.config.id;
 	daemon_state.config = fresh;
 	config_accept(daemon_state.config_path);
 	result = apply_restrictions(&fresh, error, room) ?: node_reload(&daemon_state.config, error, room);

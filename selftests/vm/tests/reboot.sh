@@ -1361,6 +1361,20 @@ test_reboot_stranded_guest() {
 	ctl n1 set accept on && ctl n2 reload && [ $status = 0 ] && poll 60 eval '[ "$(state)" = running ]' && stop
 }
 
+# Each of the two jobs would fit beside the one on n2, but not both.
+test_check_adds_memory() {
+	local node jobs=() status=0
+
+	for node in n2 n1 n1; do
+		GPID=$(as n1 "$ctl" run -d --to $node -- perl -e '$| = 1; $SIG{USR1} = sub { exit 7 };
+			$a = "x"; $a x= $ARGV[0] << 20; print "ready\n"; sleep 1 while 1' $((${#jobs[@]} ? 120 : 200))) &&
+			poll 120 has_logged ready && jobs+=("$GPID") || return
+	done
+	ctl n3 set accept off && poll 30 check_says 'would be saved to disk.*no memory for all' || status=1
+	for GPID in "${jobs[@]}"; do home_ends || return; done
+	ctl n3 set accept on && return $status
+}
+
 # The home's memory holds only one of the two jobs at a time. The first leaves to make room.
 test_reboot_guests_in_turn() {
 	local n jobs=() status=0
@@ -1789,6 +1803,7 @@ reboot_tests() {
 	add slow "reboot: a removed working directory stays removed" test_reboot_removed_directory
 	add slow "reboot: a file server is stopped" test_reboot_stopped_server
 	add slow "reboot: locks are kept after a forced drain" test_reboot_after_forced_drain
+	add slow "reboot: drain --check adds up the memory of the jobs" test_check_adds_memory
 	add slow "reboot: a connection that is lost does not end as usual" test_reboot_resets
 	add slow "reboot: no job takes the port of a saved one" test_reboot_taken_port
 	add slow "reboot: a lock is fetched when the saved jobs have made room" test_reboot_fetch_in_turn

@@ -347,6 +347,8 @@ static uint64_t beyond_reserve(uint64_t bytes)
 struct parked {
 	uint64_t sum, largest;		/* of their memory */
 	struct list here;		/* the GPIDs of those that run on this node */
+	uint64_t leaving;		/* the memory of the processes that would migrate instead */
+	bool needs_drain;		/* one of those would end before continuumd stops */
 };
 
 static bool is_parked_here(const struct parked *parked, uint64_t gpid)
@@ -455,6 +457,8 @@ static int check_node(struct netlink *nl, const struct list *list, uint32_t node
 
 	if (!retires && config_read(CONFIG_FILE, &config, text, sizeof(text)))
 		return fail(-EINVAL, "continuumd would not start again: %s", text);
+	if (!retires && count_users(list, node) && config.id && config.id != node)
+		return fail(-EINVAL, "this node would lose its jobs, because %s has another id", CONFIG_FILE);
 	if (!retires && count_users(list, node) && drain_check_next_kernel())
 		return FAILED;
 	return drain_check_lingering() ?: check_blocks(nl);
@@ -804,6 +808,22 @@ static const char *why_unfit(int device, const struct list *peers, const struct 
 	return stranded ?: obstacle;
 }
 
+/* Each trial has had the other nodes to itself. */
+static bool fits_with_others(const struct list *peers, const struct ctm_info *p, struct parked *parked)
+{
+	const struct peer *peer = peers->items;
+	uint64_t room = 0;
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (peer[i].id != p->host && peer[i].state == CTM_NL_PEER_ALIVE && peer[i].accepting &&
+		    peer[i].compatible)
+			room += (uint64_t)peer[i].load.free_mib << 20;
+	if (parked->leaving && parked->leaving + p->rss > room)
+		return false;
+	parked->leaving += p->rss;
+	return true;
+}
+
 /* An image may not compress at all, and its dump is on the disk too until it is finished. */
 static bool would_be_parked(const struct ctm_info *p, struct parked *parked,
 			    struct daemon_reply *reply)
@@ -891,8 +911,12 @@ static bool would_be_left(int device, const struct list *list, const struct list
 		why = "it is pinned";
 	if (!why && p->home == p->host && p->state == CTM_STATE_RUNNING)
 		why = why_unfit(device, peers, p, force);
-	if (!why && !retires && ends_with_service(p, text, sizeof(text)))
+	if (!why && !fits_with_others(peers, p, parked))
+		why = "the other nodes have no memory for all processes of this one";
+	if (!why && !retires && ends_with_service(p, text, sizeof(text))) {
 		report_process(p, "early", "must be drained before the reboot: ", text);
+		parked->needs_drain = true;
+	}
 	if (!why)
 		return false;
 	if (!retires && report_findings(device, p, "unsaved: ", "left", "would be left: "))
@@ -964,7 +988,8 @@ static int check(struct netlink *nl, bool force, bool retires)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
 		puts(retires ? "this node can be retired without losing work" :
-			       "this node can reboot without losing work");
+		     parked.needs_drain ? "this node can reboot after continuumctl drain" :
+					  "this node can reboot without losing work");
 	free(parked.here.items);
 	free(peers.items);
 	free(list.items);
