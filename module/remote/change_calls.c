@@ -28,6 +28,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "remote/changes.h"
+#include "remote/name_claims.h"
 
 #define NR_FCHMODAT2	452		/* since Linux 6.6 */
 #define NR_SETXATTRAT	463		/* since Linux 6.13 */
@@ -555,13 +556,21 @@ static bool follows_link(const struct request *r)
 
 static int note_request(struct ctm_writer *w, const struct request *r, const struct vfsmount *mnt)
 {
+	struct ctm_name_claim *claim =
+		ctm_names_claim(w->gpid, mnt->mnt_sb, r->name.text,
+				r->op == XATTR ? NULL : r->other.text);
 	struct path path;
-	int err = find_name(&r->name, follows_link(r), &path);
+	int err;
 
+	if (fatal_signal_pending(current))	/* it may not have its claim */
+		return -EINTR;
+	err = find_name(&r->name, follows_link(r), &path);
 	if (err == -ENOENT && (r->op == MAKE || (r->op == OPEN && r->flags & O_CREAT)))
 		return note_new(w, r);
 	if (err)
 		return err == -ENOMEM ? err : 0;
+	if (r->op == OPEN && !(d_is_reg(path.dentry) && r->flags & O_TRUNC))
+		ctm_names_release(claim);	/* it may be a named pipe */
 	if (path.mnt == mnt)
 		err = note_existing(w, r, &path);
 	path_put(&path);
@@ -888,6 +897,7 @@ CTM_DEFINE_REDIRECTS(redirects,
 
 int ctm_change_calls_init(void)
 {
+	ctm_name_claims_init();
 	return ctm_redirects_register(&redirects);
 }
 

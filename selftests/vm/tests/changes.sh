@@ -507,6 +507,23 @@ test_changes_lost_names() {
 		batch_exits 7 && has_lines "$DIR/out" '1 same'
 }
 
+# Workers take files from a queue, and all of them replace one file. The job is killed afterwards.
+test_changes_workers() {
+	local steps='list() { ls -AR; cat status; }; mkdir job; cd job; mkdir todo w1 w2 w3; seq 12 | (cd todo; xargs touch)
+		echo 0 >status; list >../before; echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		list | diff ../before - && echo same; [ -e "$0.4" ] && exit 7
+		for w in w1 w2 w3; do
+			perl -e "for (1 .. 12) { rename qq(todo/\$_), qq($w/\$_); open F, q(>), q($w/new); print F 1;
+				close F; rename q($w/new), q(status) }" &
+		done; wait; : >"$0.3"; sleep 600'
+
+	step_dirs || return
+	steps="cd $DIR; $steps"
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
+		allow_step 2 && reached_step 3 && signal_batch KILL && batch_exits 137 && left_running &&
+		allow_step 4 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 same'
+}
+
 # The home reboots in order, and the host loses power before the next checkpoint.
 test_changes_after_reboot() {
 	needs_disks && changes_dirs disk && protected --to n2 -- "$changes" work "$DIR" "$STEP" PORTABLE &&
@@ -623,6 +640,7 @@ changes_tests() {
 	add slow       "changes: continuumd dies before the crash of a guest's home" \
 		test_changes_dead_daemon n2
 	add slow,debug "changes: they wait for continuumd" test_changes_daemon_returns
+	add debug      "changes: workers rename the same files" test_changes_workers
 	add slow       "changes: a crash loses a rename" test_changes_lost_names \
 		'echo A >a; echo B >b' 'mv a b; rm b'
 	add slow       "changes: a crash loses none of the moves of equal files" test_changes_lost_names \
