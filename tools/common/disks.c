@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -19,27 +20,14 @@
 
 #define CLUSTER_MS	20000	/* for all of them; by default, Slurm kills a job 30 s after SIGTERM */
 #define CLUSTERS_MAX	256
+#define ALL_MS		120000
 
-/* sync(2) would also wait for network file systems and for users' FUSE servers. */
-int reboot_sync_disks(void)
+/* The root of a container has its changes on a disk that is not mounted there. */
+static bool is_written_disk(const struct mntent *m)
 {
-	FILE *mounts = setmntent("/proc/self/mounts", "re");
-	const struct mntent *m;
-	int error = 0, fd;
-
-	if (!mounts)
-		return -errno;
-	while ((m = getmntent(mounts))) {
-		if ((strncmp(m->mnt_fsname, "/dev/", 5) && strcmp(m->mnt_type, "zfs")) ||
-		    !strncmp(m->mnt_type, "fuse", 4) || hasmntopt(m, MNTOPT_RO))
-			continue;
-		fd = open(m->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-		if (fd < 0 ? errno == EIO : syncfs(fd))
-			error = -errno;
-		close(fd);
-	}
-	endmntent(mounts);
-	return error;
+	return (!strncmp(m->mnt_fsname, "/dev/", 5) || !strcmp(m->mnt_type, "zfs") ||
+		(!strcmp(m->mnt_type, "overlay") && !strcmp(m->mnt_dir, "/"))) &&
+	       strncmp(m->mnt_type, "fuse", 4) && !hasmntopt(m, MNTOPT_RO);
 }
 
 static bool needs_sync(const struct mntent *m)
@@ -48,7 +36,7 @@ static bool needs_sync(const struct mntent *m)
 		!strcmp(m->mnt_type, "gpfs")) && !hasmntopt(m, MNTOPT_RO);
 }
 
-/* A child does it, because the server may be down. Return its pid or -errno. */
+/* A child does it, because a server may be down. A @path of NULL means all. Return its pid or -errno. */
 static pid_t start_sync(const char *path)
 {
 	pid_t pid = fork();
@@ -57,7 +45,9 @@ static pid_t start_sync(const char *path)
 	if (pid)
 		return pid < 0 ? -errno : pid;
 	close_range(0, ~0u, 0);
-	fd = open(path, O_RDONLY | O_DIRECTORY);
+	if (!path)
+		sync();
+	fd = path ? open(path, O_RDONLY | O_DIRECTORY) : -1;
 	_exit(fd >= 0 && syncfs(fd) ? errno : 0);
 }
 
@@ -76,6 +66,55 @@ static int await_sync(pid_t *pid, int64_t end_ms)
 	}
 	*pid = 0;
 	return WIFEXITED(status) ? -WEXITSTATUS(status) : -ETIMEDOUT;
+}
+
+/* Return a directory of the user's on the disk whose mount point has @st, or -1. */
+static int open_within(const struct stat *st)
+{
+	const char *const places[] = { ".", getenv("HOME"), getenv("TMPDIR") };
+	struct stat place;
+
+	for (size_t i = 0; i < sizeof(places) / sizeof(*places); i++)
+		if (places[i] && !stat(places[i], &place) && place.st_dev == st->st_dev)
+			return open(places[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	return -1;
+}
+
+/* A user may be allowed to enter a mount point, but not to read it. Return 1 if it needs sync(2). */
+static int sync_disk(const char *mount_point)
+{
+	int fd = open(mount_point, O_RDONLY | O_DIRECTORY | O_CLOEXEC), result;
+	struct stat st;
+
+	if (fd < 0 && (errno != EACCES || access(mount_point, X_OK) || stat(mount_point, &st)))
+		return errno == EIO ? -EIO : 0;
+	fd = fd < 0 ? open_within(&st) : fd;
+	result = fd < 0 ? 1 : syncfs(fd) ? -errno : 0;
+	close(fd);
+	return result;
+}
+
+/* sync(2) is the last resort: it also waits for network file systems and for users' FUSE servers. */
+int reboot_sync_disks(void)
+{
+	FILE *mounts = setmntent("/proc/self/mounts", "re");
+	const struct mntent *m;
+	bool needs_all = false;
+	int error = 0, result;
+	pid_t pid;
+
+	if (!mounts)
+		return -errno;
+	while ((m = getmntent(mounts))) {
+		result = is_written_disk(m) ? sync_disk(m->mnt_dir) : 0;
+		needs_all |= result > 0;
+		error = result < 0 ? result : error;
+	}
+	endmntent(mounts);
+	if (error || !needs_all)
+		return error;
+	pid = start_sync(NULL);
+	return pid < 0 ? pid : await_sync(&pid, monotonic_ms() + ALL_MS);
 }
 
 int reboot_sync_clusters(void)
