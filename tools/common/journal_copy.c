@@ -22,6 +22,7 @@
 #include "io.h"
 #include "journal_copy.h"
 #include "path_set.h"
+#include "reboot.h"
 
 #define IDLE_MS		(CTM_APPENDS_IDLE_MS + 50)	/* the module counts in ticks */
 #define RECENT_BYTES	16384	/* at the end of a journal that was rewritten: these may be new */
@@ -93,16 +94,20 @@ static bool is_ours(int fd, bool is_new)
 	return st.st_uid == geteuid() || st.st_uid == mapped;
 }
 
-/* The file ends behind @bytes. The restore relies on its time, so fdatasync() would not do. */
+/*
+ * The file ends behind @bytes. The restore relies on its time, so fdatasync() would not do. A needless
+ * ftruncate() would let ext4 commit the size before the bytes.
+ */
 static int write_at(const char *path, int flags, size_t at, const void *bytes, size_t length)
 {
 	int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | flags, 0600), error;
+	const off_t end = (off_t)(at + length);
 
 	if (fd < 0)
 		return -errno;
 	error = !is_ours(fd, flags & O_EXCL) ? -EPERM :
 		lseek(fd, (off_t)at, SEEK_SET) < 0 ? -errno : write_full(fd, bytes, length);
-	if (!error && (ftruncate(fd, (off_t)(at + length)) || fsync(fd)))
+	if (!error && ((lseek(fd, 0, SEEK_END) > end && ftruncate(fd, end)) || fsync(fd)))
 		error = -errno;
 	close(fd);
 	return error;
@@ -211,8 +216,13 @@ static void commit_names(struct journal_copy *c, const char *path, const struct 
 
 	for (size_t at = 0; at < e->length; at += ctm_append_size(a)) {
 		a = (const void *)(e->bytes + at);
-		if ((grows ? e->start + at < c->length : at + RECENT_BYTES < e->length) || a->mark ||
-		    !a->dev || a->flags & CTM_APPEND_FUSE || (!changes_name(a) && a->kind != CTM_CHANGE_SIZE))
+		c->uses_disk |= a->dev && !a->mark;
+		if (grows ? e->start + at < c->length : at + RECENT_BYTES < e->length)
+			continue;
+		/* A restore takes it that the disk has all changes of a process that has ended. */
+		if (a->kind == CTM_CHANGE_END && a->time_ns && c->uses_disk)
+			reboot_sync_disks();
+		if (!a->dev || a->flags & CTM_APPEND_FUSE || (!changes_name(a) && a->kind != CTM_CHANGE_SIZE))
 			continue;
 		first = strnlen(a->path, a->path_len);
 		add_parent(&c->unsynced, a->path, first);
@@ -332,7 +342,8 @@ static const struct ctm_append *load_piece(const struct journal_copy *c, struct 
 
 	for (arg->mark = 0; length - arg->mark >= sizeof(*a); arg->mark += ctm_append_size(a)) {
 		a = (const void *)(piece + arg->mark);
-		if (length - arg->mark < ctm_append_size(a))
+		if (length - arg->mark < ctm_append_size(a) ||
+		    (a->kind == CTM_CHANGE_APPEND && !a->mark && !a->path_len))	/* zeros of a crash */
 			break;
 		last = a;
 	}

@@ -37,6 +37,7 @@
  * @idle: the copy says that the process is idle
  * @lacking: the journal lacks a change since the last checkpoint, so its restore may be refused
  * @stuck: an outdated copy can be neither written nor emptied, so the process has to wait
+ * @uses_disk: the journal has had a change on a disk of this node
  * @unsynced: the set of directories whose names the last entries change
  * @mirror: a second copy for which the process waits too, or NULL
  * @mirror_path: its file
@@ -50,6 +51,7 @@ struct journal_copy {
 	int64_t changed_ms;
 	bool idle, lacking;
 	_Atomic bool stuck;
+	bool uses_disk;
 	void *unsynced;
 	struct journal_copy *mirror;
 	const char *mirror_path;
