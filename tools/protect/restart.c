@@ -19,6 +19,7 @@
 #include "common/reboot.h"
 #include "common/temporary_store.h"
 #include "continuumctl/cmd/restore.h"
+#include "continuumctl/cmd/saved_journal.h"
 #include "continuumctl/cmd/saved_progress.h"
 #include "continuumctl/util/output.h"
 #include "continuumd/log.h"
@@ -178,11 +179,13 @@ static int restore(void)
 {
 	int said = memfd_create("notes", MFD_CLOEXEC), status = 0;
 	pid_t pid = said < 0 ? -1 : fork();
-	char cause[sizeof(job.why)];
+	char cause[sizeof(job.why)], mirror[CLAIM_PATH_MAX];
 
 	if (!pid) {
 		dup2(said, STDERR_FILENO);
 		saved_files_set_guard(job_is_claimed);
+		if (store.dir >= 0)
+			saved_journal_set_mirror(claim_journal(store.dir, mirror));
 		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, &revived, streams,
 					     state.damage[0], state.end.suspended));
 	}

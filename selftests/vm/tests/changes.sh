@@ -524,6 +524,21 @@ test_changes_workers() {
 		allow_step 4 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 same'
 }
 
+# The first restore takes the changes back, and then refuses a file that has shrunk. The node crashes.
+test_changes_undone_once() {
+	local steps='mkdir todo work; echo A >todo/x; exec 3>open; echo B >&3; echo 1
+		until [ -e "$0.2" ]; do sleep 0.2; done
+		cat todo/x; ls work; [ -e "$0.4" ] && exit 7; mv todo/x work; rm work/x; : >"$0.3"; sleep 600'
+
+	needs_disks && step_dirs || return
+	steps="cd $DIR; $steps"
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
+		allow_step 2 && reached_step 3 && signal_batch KILL && batch_exits 137 && left_running &&
+		as n1 truncate -s 0 "$DIR/open" && begin_batch && batch_exits 125 && has_lines "$DIR/todo/x" A &&
+		as n1 sh -c 'echo B >>"$0"' "$DIR/open" && on n1 sync && lab crash n1 && boots n1 &&
+		allow_step 4 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 A'
+}
+
 # The home reboots in order, and the host loses power before the next checkpoint.
 test_changes_after_reboot() {
 	needs_disks && changes_dirs disk && protected --to n2 -- "$changes" work "$DIR" "$STEP" PORTABLE &&
@@ -641,6 +656,7 @@ changes_tests() {
 		test_changes_dead_daemon n2
 	add slow,debug "changes: they wait for continuumd" test_changes_daemon_returns
 	add debug      "changes: workers rename the same files" test_changes_workers
+	add slow       "changes: a crash follows a restore that has failed" test_changes_undone_once
 	add slow       "changes: a crash loses a rename" test_changes_lost_names \
 		'echo A >a; echo B >b' 'mv a b; rm b'
 	add slow       "changes: a crash loses none of the moves of equal files" test_changes_lost_names \

@@ -817,6 +817,8 @@ static void load_journal(struct restoring *r)
 	if (r->has_rival || r->output != OUTPUT_CUT)
 		return;
 	saved_journal_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
+	if (r->is_outdated && r->changes.undone)	/* maybe only back to a later checkpoint */
+		r->changes.undone = UNDONE_HALF;
 	r->saved.made_ns = r->source.reader.head.made_ns;
 	if (r->changes.count < 0 || r->changes.lags)
 		saved_changes_find(&r->saved, r->path, r->journal);

@@ -525,10 +525,8 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 	/* The next crash must not bring the changes back. */
 	if (j->has_store)
 		temporary_protect(gpid, unused);
-	if (copy && !access(copy, F_OK)) {
-		reboot_sync_disks();
-		unlink(copy);
-	}
+	if (copy && !access(copy, F_OK))
+		saved_journal_remove_copy(copy);
 	saved_journal_rewind(s, head, gpid, copied);
 	saved_progress_end(true);
 	return 0;

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <search.h>
@@ -18,6 +19,7 @@
 #include "common/io.h"
 #include "common/journal_copy.h"
 #include "common/reboot.h"
+#include "common/temporary_store.h"
 #include "continuumctl/util/ctl.h"
 #include "lib/cluster.h"
 #include "view/mounts.h"
@@ -150,7 +152,7 @@ static void load_copy(struct saved_journal *j, const char *path)
 	j->length = at;
 	if (a) {
 		j->copy = path;
-		j->half_undone = st.st_mode & SAVED_UNFINISHED;
+		j->undone = st.st_mode & (UNDONE_HALF | UNDONE_WHOLE);
 		j->copied_ns = st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
 		j->busy_ns = journal_copy_busy_ns(a, &st);
 	}
@@ -292,19 +294,52 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	j->lags |= j->length == copied && !j->ended_ns;
 }
 
-/* The mark is in the mode, so it needs no room, keeps the copy's time and goes with the copy. */
-void saved_journal_set_half_undone(struct saved_journal *j, bool half)
-{
-	int fd = j->copy ? open(j->copy, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+static const char *mirror;
 
-	j->half_undone = half;
-	if (fd < 0)
-		return;
-	if (!half)
-		reboot_sync_disks();
-	if (!fchmod(fd, S_IRUSR | S_IWUSR | (half ? SAVED_UNFINISHED : 0)))
+void saved_journal_set_mirror(const char *path)
+{
+	mirror = path;
+}
+
+/* The mark is in the mode, so it needs no room, keeps the copy's time and goes with the copy. */
+static void mark_copy(const char *path, enum saved_undone undone)
+{
+	int fd = path ? open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+
+	if (!fchmod(fd, S_IRUSR | S_IWUSR | undone))
 		fsync(fd);
 	close(fd);
+}
+
+void saved_journal_set_undone(struct saved_journal *j, enum saved_undone undone)
+{
+	char unused[PATH_MAX];
+
+	/* A crash would bring back the temporary files as they were before the undo. */
+	if (j->copy && undone == UNDONE_WHOLE && j->has_store && temporary_protect(j->gpid, unused))
+		return;
+	j->undone = undone;
+	if (!j->copy)
+		return;
+	if (undone != UNDONE_HALF)
+		reboot_sync_disks();
+	mark_copy(j->copy, undone);
+	mark_copy(mirror, undone);
+}
+
+static void remove_durably(const char *path)
+{
+	char directory[PATH_MAX];
+
+	if (path && snprintf(directory, sizeof(directory), "%s", path) > 0 && !unlink(path))
+		sync_directory(dirname(directory));
+}
+
+void saved_journal_remove_copy(const char *copy)
+{
+	reboot_sync_disks();
+	remove_durably(mirror);
+	remove_durably(copy);
 }
 
 static bool names(const struct ctm_append *a, const char *path)

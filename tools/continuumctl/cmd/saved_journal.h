@@ -15,6 +15,9 @@ struct saved_output {
 	char path[];
 };
 
+/* Changes of names cannot be undone twice. The values are bits in the mode of the copy. */
+enum saved_undone { UNDONE_NONE = 0, UNDONE_HALF = SAVED_UNFINISHED, UNDONE_WHOLE = S_IXUSR };
+
 /**
  * struct saved_journal - what a process has done since a checkpoint
  * @bytes: the entries as they were read, and room for more
@@ -27,7 +30,8 @@ struct saved_output {
  * @gaps: CTM_GAP_* of the mark
  * @lags: it comes from a copy, so the disk may lack changes that it has
  * @copy: the path of the copy that was read, or NULL
- * @half_undone: see saved_journal_set_half_undone()
+ * @has_elsewhere: it has had entries for the disks of another node
+ * @undone: see saved_journal_set_undone()
  * @copied_ns: when that copy was written, or 0
  * @busy_ns: the same, but 0 if the process was idle then
  * @head: of the checkpoint
@@ -48,7 +52,8 @@ struct saved_journal {
 	uint32_t gaps;
 	bool lags;
 	const char *copy;
-	bool half_undone;
+	bool has_elsewhere;
+	enum saved_undone undone;
 	int64_t copied_ns, busy_ns;
 	const struct image_head *head;
 	uint64_t gpid;
@@ -78,8 +83,14 @@ struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_
 				      const char *path, size_t length);
 void saved_journal_free(struct saved_journal *j);
 
-/* Note on the copy, if there is one, that a restore is changing names. That outlasts a crash. */
-void saved_journal_set_half_undone(struct saved_journal *j, bool half);
+/* Note on the copy, if there is one, how far the changes are undone. That outlasts a crash. */
+void saved_journal_set_undone(struct saved_journal *j, enum saved_undone undone);
+
+/* Name a second copy, which gets the same notes and goes with the first. */
+void saved_journal_set_mirror(const char *path);
+
+/* Remove the file @copy durably, once the disks have what the restore has done. */
+void saved_journal_remove_copy(const char *copy);
 
 /* Give the entries the inode numbers that their files have since they were made again. */
 void saved_journal_renumber(struct saved_journal *j, const struct revived *revived);

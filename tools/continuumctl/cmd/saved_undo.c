@@ -1236,13 +1236,13 @@ static void take_state(struct file *f, const struct state *state)
 	text_clean(f->copy);
 }
 
-static void set_half_undone(struct undo *u, bool half)
+static void set_undone(struct undo *u, enum saved_undone undone)
 {
-	if (u->journal->half_undone == half)
+	if (u->journal->undone == undone)
 		return;
 	saved_files_return_rights();
 	u->acting = false;
-	saved_journal_set_half_undone(u->journal, half);
+	saved_journal_set_undone(u->journal, undone);
 }
 
 static int replay_or_do_step(struct undo *u, size_t index)
@@ -1262,7 +1262,7 @@ static int replay_or_do_step(struct undo *u, size_t index)
 		return 0;
 	}
 	if (f && (f->removed || f->renamed_at))	/* other changes can be taken back twice */
-		set_half_undone(u, true);
+		set_undone(u, UNDONE_HALF);
 	u->remarks = 0;
 	error = do_step(u, index);
 	if (error)
@@ -1503,6 +1503,7 @@ static bool drop_others(const struct saved_files *s, struct saved_journal *j, bo
 	for (ssize_t i = 0; i < j->count; i++) {
 		struct ctm_append *a = j->entry[i];
 
+		j->has_elsewhere |= a->kind && a->dev && !at_home;
 		if (a->kind == CTM_CHANGE_END || (a->kind && a->dev && !at_home))
 			continue;
 		/* Output that was open is cut only after the module has accepted the image. */
@@ -1573,10 +1574,10 @@ static int check_finished(struct undo *u, const struct file *f)
 
 static int undo_all(struct undo *u)
 {
-	bool untouched = !u->journal->half_undone && !saved_progress_resumes();
+	bool untouched = !u->journal->undone && !saved_progress_resumes();
 	int error;
 
-	if (u->journal->half_undone && !saved_progress_resumes() && !u->saved->force) {
+	if (u->journal->undone && !saved_progress_resumes() && !u->saved->force) {
 		fail(-ESTALE,
 		     "an earlier restore has put its files back only in part, and this node has no record of how far; --force starts over, and may leave wrong files");
 		return -ESTALE;
@@ -1592,8 +1593,10 @@ static int undo_all(struct undo *u)
 	untouched &= !u->changed;
 	if (untouched)		/* the next attempt may find files that this one has not */
 		saved_progress_end(true);
-	if (untouched || !error)
-		set_half_undone(u, false);
+	if (untouched)
+		set_undone(u, UNDONE_NONE);
+	else if (!error && u->journal->undone && !u->journal->has_elsewhere)
+		set_undone(u, UNDONE_WHOLE);
 	for (const struct file *f = u->files; f && !error && saved_progress_resumes(); f = f->next)
 		if (f->sized && f->read && !f->left && !f->created)
 			error = check_finished(u, f);
@@ -1624,6 +1627,11 @@ int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_hom
 
 	if (error || !drop_others(s, j, at_home))
 		return error;
+	if (j->undone == UNDONE_WHOLE && !saved_progress_resumes()) {
+		j->count = 0;
+		j->lags = true;		/* it no longer tells who has written to a file */
+		return 1;
+	}
 	u.file = must(calloc((size_t)j->count, sizeof(*u.file)));
 	u.moves = must(calloc((size_t)j->count, sizeof(*u.moves)));
 	for (size_t i = 0; i < (size_t)j->count; i++)
