@@ -140,10 +140,13 @@ bool nodes_trim(void)
 	return files.count;
 }
 
-void nodes_close_files(void)
+void nodes_close_file(const struct stat *st)
 {
-	while (files.oldest)
-		close_node(files.oldest);
+	for (struct node *node = files.oldest, *next; node; node = next) {
+		next = node->newer;
+		if (node->by_ino.key == st->st_ino && node->device == st->st_dev)
+			close_node(node);
+	}
 }
 
 /* ---- identity ---- */

@@ -210,15 +210,16 @@ static void do_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t parent, const char
 
 /*
  * Another task may have looked the file up, and be about to open it. So it stays until the host
- * forgets it, unless its room is worth having at once.
+ * forgets it, unless its room is worth having at once. A name that is @replaced never ceases to
+ * exist, so that open must not fail.
  */
-static void prepare_removal(int directory, const char *name)
+static void prepare_removal(int directory, const char *name, bool replaced)
 {
 	struct stat st;
 
-	if (!is_local(directory) ||
-	    (!fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW) && st.st_blocks > SMALL_BLOCKS))
-		nodes_close_files();
+	if (!fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW) &&
+	    (!is_local(directory) || (!replaced && st.st_blocks > SMALL_BLOCKS)))
+		nodes_close_file(&st);
 }
 
 static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int flags)
@@ -227,7 +228,7 @@ static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int
 
 	if (fd < 0)
 		return;
-	prepare_removal(fd, name);
+	prepare_removal(fd, name, false);
 	held = sync_begin_removal(fd, name);
 	reply_result(req, adopt_unlink(name) ? 0 : checked(unlinkat(fd, name, flags)));
 	sync_end_removal(held);
@@ -252,7 +253,7 @@ static void do_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_
 
 	if (to < 0)
 		return;
-	prepare_removal(to, new_name);
+	prepare_removal(to, new_name, true);
 	held = sync_begin_removal(to, new_name);
 	result = checked(renameat2(from, name, to, new_name, flags));
 	sync_end_removal(held);
