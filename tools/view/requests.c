@@ -1013,6 +1013,14 @@ static bool is_doomed(uint32_t tid)
 	       (task_is_exiting(tid) && (!relay.has_run || relay_abandoned()));
 }
 
+/* The task may not have run since the signal. Home would then go on waiting, and take the lock. */
+static void fail_doomed(struct request *request)
+{
+	request->interrupted = header_of(request)->opcode == FUSE_SETLKW && !request->held;
+	send_interrupt(request);
+	fail_request(request, EINTR);
+}
+
 static void watch_request(struct request *request, uint64_t now, bool hurry)
 {
 	const struct fuse_in_header *in = header_of(request);
@@ -1024,7 +1032,7 @@ static void watch_request(struct request *request, uint64_t now, bool hurry)
 	else if (is_background(in) || request->answered || !in->pid || silent < KILLED_MS)
 		return;
 	else if ((silent > SILENT_MS || !relay.ready) && is_doomed(in->pid))
-		fail_request(request, EINTR);
+		fail_doomed(request);
 	else if (silent > OUTSIDER_MS && !task_member(in->pid))
 		fail_request(request, EIO);
 }
