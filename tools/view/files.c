@@ -144,6 +144,7 @@ void files_update_guard(struct node *node)
 	node->guard = wanted;
 	node->unguarded = false;
 	node->alone = false;
+	node->stale |= !had && node->hides_writers;	/* take_staleness() no longer asks */
 	if (!wanted) {
 		send_with_fd(server.calls, &message, sizeof(message), -1);
 		return;
@@ -890,6 +891,8 @@ bool files_reopen(uint64_t last_boot)
 			file_set_dirty(file, true);
 		file->record.table = server.table_id;
 		report_file(file);
+		if (cached_file(file->node))
+			file->node->hides_writers = writers_may_hide(file->node);
 		files_update_guard(file->node);
 		if (unwatched_ns && !lost)
 			note_early_writers(file->node, unwatched_ns);

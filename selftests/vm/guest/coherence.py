@@ -1509,4 +1509,58 @@ def test_signal_in_freeze(job):
         assert job.result() == "-1"
 
 
+def test_large_replaced(job):
+    """A large file that threads replace atomically always exists."""
+    os.makedirs("a/b")
+    job("import threading, time; errors = set()")
+    job("def put(name):\n with open(name, 'wb') as f: f.write(bytes(300000))\n"
+        " os.rename(name, 'a/b/f')")
+    job("def get(name): errors.add(error_of(lambda: open('a/b/f').close()))")
+    job("def repeat(call, name):\n while time.time() < end: call(name)")
+    job("put('first')")
+    job.move(AWAY)
+    job("end = time.time() + 20; threads = [threading.Thread(target=repeat, args=(call, name))"
+        " for call in (put, get) for name in 'wxyz']")
+    job("for t in threads: t.start()")
+    job("for t in threads: t.join()")
+    job("errors", {None})
+
+
+def count_in_memory():
+    """On a tmpfs, this changes no time of the file."""
+    with open("file", "r+b") as file, mmap.mmap(file.fileno(), 0) as memory:
+        memory[0] += 1
+
+
+def test_late_mapping(job):
+    """A job maps a file that it has read, just after another program has changed that."""
+    job("import mmap")
+    job.move(AWAY)
+    for _ in range(5):
+        with open("file", "wb") as file:
+            file.write(b"1")
+        time.sleep(1)
+        job("fd = os.open('file', 0); os.pread(fd, 1, 0); both = None")
+        job("os.pread(fd, 1, 0)", b"1")
+        count_in_memory()
+        job("m = mmap.mmap(both := os.open('file', os.O_RDWR), 0); m[0] += 1; m.flush()")
+        job("m[:]", b"3")
+        job("m.close(); os.close(both); os.close(fd)")
+        os.unlink("file")
+
+
+def test_timeless_again(job):
+    """A new file server still notices such a change to a file that was open before."""
+    with open("file", "wb") as file:
+        file.write(b"1")
+    job.move(AWAY)
+    job("fd = os.open('file', 0)")
+    subprocess.run(["pkill", "-x", "continuum-files"], check=True)
+    time.sleep(3)
+    job("os.pread(fd, 1, 0)", b"1")
+    count_in_memory()
+    time.sleep(2)
+    job("os.pread(fd, 1, 0)", b"2")
+
+
 run_test(globals()["test_" + sys.argv[1]])

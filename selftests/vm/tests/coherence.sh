@@ -229,6 +229,9 @@ coherence_tests() {
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
 	add slow       "coherence: home crashes after a rename" test_coherence_crash
 	add slow       "coherence: home crashes after a move" test_coherence_earlier_node
+	add slow       "coherence: a large file is replaced while it is opened" test_coherence large_replaced
+	add -          "coherence: a mapping follows a change on a tmpfs" test_coherence late_mapping
+	add -          "coherence: a new file server watches a tmpfs" test_coherence timeless_again
 	add -          "coherence: a split mapping merges again" test_coherence split_mapping
 	add debug      "coherence: a signal to a process group comes at one moment" test_coherence group_once
 	add -          "coherence: kill does not fail with EINTR" test_coherence kill_under_timer
