@@ -19,6 +19,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/signals.h"
 #include "continuumctl/util/targets.h"
+#include "lib/text.h"
 
 #define EXPLAIN_ROOM	65537
 #define END_MS		1000	/* a killed process has usually ended by then */
@@ -281,6 +282,19 @@ static int wait_patiently(int device, uint64_t gpid, const char *name, struct ct
 	}
 }
 
+/* A protected job that was given up has the reason as its problem. */
+static void report_end(const struct ctm_wait *record, const char *name)
+{
+	struct ctm_info info = { 0 };
+	int device = record->end == CTM_END_HOST_LOST ? continuum_open() : -1;
+
+	if (device >= 0 && continuum_info(device, record->gpid, &info))
+		info.problem[0] = '\0';
+	close(device);
+	text_clean(info.problem);
+	fail(0, "%s: %s%s%s", name, end_cause(record->end), info.problem[0] ? "; " : "", info.problem);
+}
+
 int command_wait(int argc, char **argv)
 {
 	struct ctm_wait record;
@@ -302,7 +316,7 @@ int command_wait(int argc, char **argv)
 	if (json)
 		print_record(&record, argv[optind]);
 	if (end_cause(record.end))
-		fail(0, "%s: %s", argv[optind], end_cause(record.end));
+		report_end(&record, argv[optind]);
 	if (record.end == CTM_END_HOST_LOST)
 		return RUN_FAILED;
 	return deputy_status(record.status);
