@@ -757,16 +757,6 @@ static int save(struct saving *s)
 	return err;
 }
 
-int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, bool bulk)
-{
-	struct saving s = {
-		.w = w, .path = file_user_path(f), .f = f, .from = pos, .to = range_end(pos, len),
-		.bulk = bulk, .read = f->f_mode & FMODE_READ,
-	};
-
-	return ctm_changes_saved(w, s.path->dentry, pos, len) ? 0 : save(&s);
-}
-
 /* The next file with this inode number is another one. */
 static void forget_inode(const struct ctm_writer *w, const struct inode *inode)
 {
@@ -799,6 +789,36 @@ static void close_now(struct file *f)
 	destroy_work_on_stack(&c.work);
 }
 
+/* A file server reads only through a file that is open for that. The inode must not be locked. */
+static int save_through_own_file(struct saving *s)
+{
+	struct inode *inode = d_inode(s->path->dentry);
+	struct file *own = NULL;
+	int err;
+
+	if (must_open(inode) && !ctm_fs_users(inode->i_sb) &&
+	    !inode_permission(ctm_mnt_idmap(s->path->mnt), inode, MAY_READ))
+		own = dentry_open(s->path, CTM_CHANGES_OPEN, current_cred());
+	if (IS_ERR_OR_NULL(own))
+		return save(s);
+	s->f = own;
+	err = save(s);
+	close_now(own);
+	return err;
+}
+
+int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, bool bulk)
+{
+	struct saving s = {
+		.w = w, .path = file_user_path(f), .f = f, .from = pos, .to = range_end(pos, len),
+		.bulk = bulk, .read = f->f_mode & FMODE_READ,
+	};
+
+	if (ctm_changes_saved(w, s.path->dentry, pos, len))
+		return 0;
+	return bulk && !s.read ? save_through_own_file(&s) : save(&s);
+}
+
 int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos, bool removes)
 {
 	struct inode *inode = d_inode(path->dentry);
@@ -806,17 +826,8 @@ int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos
 		.w = w, .path = path, .from = pos, .to = U64_MAX, .bulk = true,
 		.empties = !pos && !removes, .stays = removes && inode->i_nlink > 1,
 	};
-	int err = 0;
+	int err = ctm_changes_saved(w, path->dentry, pos, U64_MAX) ? 0 : save_through_own_file(&s);
 
-	if (!ctm_changes_saved(w, path->dentry, pos, U64_MAX)) {
-		if (must_open(inode) && !ctm_fs_users(inode->i_sb) &&
-		    !inode_permission(ctm_mnt_idmap(path->mnt), inode, MAY_READ))
-			s.f = dentry_open(path, CTM_CHANGES_OPEN, current_cred());
-		s.f = IS_ERR(s.f) ? NULL : s.f;
-		err = save(&s);
-	}
-	if (s.f)
-		close_now(s.f);
 	if (!err && removes && inode->i_nlink <= 1)
 		forget_inode(w, inode);
 	return err;

@@ -80,7 +80,7 @@ bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u6
  *
  * If the bytes do not fit, the journal says so.
  *
- * Context: May sleep. The inode may be locked.
+ * Context: May sleep. Without @bulk, the inode may be locked.
  * Return: 0, or the -errno with which the change must fail.
  */
 int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, bool bulk);

@@ -53,6 +53,18 @@ def rewritten():
         yield
 
 
+def sorted_in_place():
+    """As "sort -o" does, it empties the file through a descriptor that cannot read."""
+    write("sorted_in_place", b"1")
+    while True:
+        fd = os.open("sorted_in_place", os.O_WRONLY)
+        number = int(read("sorted_in_place"))
+        os.ftruncate(fd, 0)
+        os.write(fd, b"%d" % (number * 7))
+        os.close(fd)
+        yield
+
+
 def extended():
     write("extended", b"")
     while True:
@@ -651,7 +663,7 @@ def ring():
 
 
 PORTABLE = [replaced, rewritten, extended, spool, published, rotated, linked, cut, large_in_place,
-            shell, link_lock, other_names, stamp]
+            shell, link_lock, other_names, stamp, sorted_in_place]
 ALL = PORTABLE + [tree, modes, database, database_wal, mapped, mapped_later, exchanged, locked,
                   bound]
 
