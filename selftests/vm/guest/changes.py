@@ -65,6 +65,23 @@ def sorted_in_place():
         yield
 
 
+def shed_names():
+    """A file grows and loses two of its three names. The directory with the third is renamed."""
+    for i in range(5):
+        os.mkdir(f"shed_names.{i}")
+        write(f"shed_names.{i}/c", b"1")
+        for name in "ab":
+            os.link(f"shed_names.{i}/c", f"shed_names.{i}{name}")
+    for i in range(5):
+        write(f"shed_names.{i}a", b"2", "ab")
+        os.unlink(f"shed_names.{i}a")
+        write(f"shed_names.{i}b", b"3", "ab")
+        os.rename(f"shed_names.{i}", f"shed_names.{i}e")
+        os.unlink(f"shed_names.{i}b")
+        write(f"shed_names.{i}e/c", b"4", "ab")
+        yield
+
+
 def extended():
     write("extended", b"")
     while True:
@@ -663,7 +680,7 @@ def ring():
 
 
 PORTABLE = [replaced, rewritten, extended, spool, published, rotated, linked, cut, large_in_place,
-            shell, link_lock, other_names, stamp, sorted_in_place]
+            shell, link_lock, other_names, stamp, sorted_in_place, shed_names]
 ALL = PORTABLE + [tree, modes, database, database_wal, mapped, mapped_later, exchanged, locked,
                   bound]
 

@@ -855,8 +855,11 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 		return f->created || f->lost ? 0 : p.exists ? -EEXIST : -ENOENT;
 	if (!is_safe_directory(u, &p, a))
 		return -EXDEV;
-	if (has_more_names(a) && relink(u, &p, a->path, f))
+	if (has_more_names(a) && relink(u, &p, a->path, f)) {
+		if (!f->seen)		/* without birth times, a search may not recognise it */
+			note_name(f, a->path);
 		return note_result(u, f, 0);
+	}
 	if (f->intact)		/* the journal lacks its contents */
 		return -ENODATA;
 	if (a->nlink > 1 && S_ISREG(a->mode) && !f->created && !f->link &&
