@@ -416,11 +416,17 @@ static int leave_room_for_base(uint64_t rss)
 	return job_fail(-EAGAIN, "there is no room for its increments");
 }
 
+/* A new home may not have heard of the last piece, which the next trim would then remove. */
+static bool is_off_record(void)
+{
+	return series.chain.last && series.chain.last != job.known.entry.protection.serial;
+}
+
 static int begin_piece(uint64_t rss)
 {
 	int error = 0;
 
-	if (may_lack_blocks() || (series.device >= 0 && should_fold(rss))) {
+	if (may_lack_blocks() || (series.device >= 0 && (should_fold(rss) || is_off_record()))) {
 		end_series();
 		series.untracked = false;
 	}

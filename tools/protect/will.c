@@ -26,6 +26,7 @@
 #include "job.h"
 #include "will.h"
 
+#define QUOTA_RETRY_NS	(300 * 1000000000ull)	/* each attempt may copy the whole log */
 #define NAME_ROOM	48
 #define LOG_MAX		(1ull << 30)
 #define LOG_OVERLAP	4096u
@@ -172,12 +173,13 @@ static int add_to_log(struct storage *s, int fd)
 /* The copy is made after the image, so it has at least what the checkpoint counts on. */
 static int copy_log(struct storage *s)
 {
+	static uint64_t retry_ns;
 	static int too_large;
 	char name[NAME_ROOM];
 	struct stat st;
 	int fd, error;
 
-	if (too_large)
+	if (too_large == -EFBIG || (too_large && clock_ns(CLOCK_MONOTONIC) < retry_ns))
 		return too_large;
 	snprintf(name, sizeof(name), LEFT_LOG, job.epoch);
 	fd = openat(s->dir, name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -189,6 +191,8 @@ static int copy_log(struct storage *s)
 	close(fd);
 	if (error == -EFBIG || error == -EDQUOT) {
 		too_large = error;
+		retry_ns = clock_ns(CLOCK_MONOTONIC) + QUOTA_RETRY_NS;
+		copied = 0;
 		unlinkat(s->dir, name, 0);
 	}
 	will.flags |= error ? 0 : WILL_LOG;
@@ -196,6 +200,17 @@ static int copy_log(struct storage *s)
 }
 
 /* ---- one checkpoint ---- */
+
+/* When the job moves, the next helper may start before the last one has ended. */
+static void lock_copy(short type)
+{
+	struct flock range = { .l_type = type, .l_start = CTM_GPID_SEQ(job.gpid), .l_len = 1 };
+	static int locks = -1;
+
+	if (locks < 0)
+		locks = open(JOURNAL_LOCKS, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	fcntl(locks, F_SETLKW, &range);
+}
 
 void will_start_watching(bool at_home)
 {
@@ -211,8 +226,11 @@ void will_start_watching(bool at_home)
 		watched.directory = claim_open(&job.config, &job.known.entry);
 	if (watched.directory >= 0)
 		watched.journal.serial = 0;	/* the copy has been in another file so far */
-	if (at_home && watched.directory >= 0)
+	if (at_home && watched.directory >= 0) {
+		lock_copy(F_WRLCK);
 		unlink(temporary_journal(job.gpid, path));
+		lock_copy(F_UNLCK);
+	}
 	pthread_mutex_unlock(&lock);
 }
 
@@ -292,24 +310,18 @@ static char *journal_path(char path[CLAIM_PATH_MAX])
 					temporary_journal(job.gpid, path);
 }
 
-/* When the job moves, the next helper may start before this one has ended. */
 static void copy_journal(void)
 {
-	struct flock range = { .l_type = F_WRLCK, .l_start = CTM_GPID_SEQ(job.gpid), .l_len = 1 };
-	static int locks = -1;
 	char path[CLAIM_PATH_MAX];
 
 	if (!watched.at_home)
 		return;
-	if (locks < 0)
-		locks = open(JOURNAL_LOCKS, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	fcntl(locks, F_SETLKW, &range);
+	lock_copy(F_WRLCK);
 	if (watched.abandons)
 		journal_copy_abandon(&watched.journal, journal_path(path));
 	else if (!stopping)
 		journal_copy_update(&watched.journal, journal_path(path));
-	range.l_type = F_UNLCK;
-	fcntl(locks, F_SETLK, &range);
+	lock_copy(F_UNLCK);
 	job_set_outdated(watched.journal.lacking);
 }
 
@@ -365,11 +377,9 @@ void will_leave(struct storage *s)
 		snprintf(tie, sizeof(tie), "its log and its /etc cannot be copied to protect_dir: %s",
 			 strerror(-error));
 	pthread_mutex_lock(&lock);
-	if (tie[0])
-		will_revoke(s->dir);
-	else
+	watched.revoked = tie[0] && will_revoke(s->dir);
+	if (!tie[0])
 		copy_journal();
-	watched.revoked = tie[0];
 	pthread_mutex_unlock(&lock);
 	if (tie[0] && !told)
 		job_tell(CTM_PROTECT_NOTE, "it would wait for its home if that failed: %s", tie);

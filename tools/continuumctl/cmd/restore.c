@@ -773,7 +773,7 @@ static int commit_with_data(struct restoring *r)
 	int status = pthread_create(&thread, NULL, send_data, r);
 
 	if (status)
-		return failed(-status, "%s", strerror(status));
+		return failed(r->error = -status, "%s", strerror(status));
 	status = commit_restore(r);
 	pthread_join(thread, NULL);
 	return status && r->source.reader.why[0] ? bad_file(r, -EIO) : status;
@@ -806,7 +806,7 @@ static int scan_files_again(struct restoring *r)
 	saved_files_free(&r->saved);
 	image_rewind(&r->source.reader);
 	while ((more = image_next(&r->source.reader, r->buffer)) > 0)
-		if (saved_files_scan(&r->saved, r->buffer))
+		if ((r->error = saved_files_scan(&r->saved, r->buffer)))
 			return RUN_FAILED;
 	return more ? bad_file(r, more) : DONE;
 }
@@ -1213,7 +1213,7 @@ static int prepare_restore(struct restoring *r)
 	r->first_fd = malloc((CTM_FILES_MAX + 1) * sizeof(*r->first_fd));
 	r->sends_contents = calloc(IMAGE_RECORDS_MAX, sizeof(*r->sends_contents));
 	if (!r->buffer || !r->first_fd || !r->sends_contents)
-		return failed(-ENOMEM, "%s", strerror(ENOMEM));
+		return failed(r->error = -ENOMEM, "%s", strerror(ENOMEM));
 	if (config_in_force(CONFIG_FILE, &config, error, sizeof(error)))
 		return failed(-EINVAL, "%s", error);
 	snprintf(r->log_dir, sizeof(r->log_dir), "%s", config.log_dir);
