@@ -51,12 +51,15 @@ static inline bool ctm_reopen_has_lost(const struct ctm_rw_state *was, u64 found
 
 /*
  * Returns the position at which the file goes on. A writer at the end stays at the end: whoever
- * shared the position may have written more, which must not be overwritten.
+ * shared the position may have written more, which must not be overwritten. If nobody did, and
+ * the state is exact, the process may be waiting to read what others add.
  */
 static inline u64 ctm_reopen_pos(const struct ctm_rw_state *was, u64 found)
 {
 	u64 pos = le64_to_cpu(was->pos);
 
+	if (ctm_rw_has(was, CTM_RW_CLEAN) && !ctm_rw_has(was, CTM_RW_SHARED))
+		return pos;
 	return ctm_rw_has(was, CTM_RW_WRITABLE) && was->pos == was->size && found > pos ?
 	       found : pos;
 }

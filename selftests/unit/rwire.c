@@ -206,6 +206,8 @@ static void reopened_files(void)
 	CHECK(!ctm_reopen_has_lost(STATE(50, 50, 0), 0));
 	CHECK(ctm_reopen_pos(STATE(50, 50, w), 60) == 60 && ctm_reopen_pos(STATE(50, 50, w), 40) == 50);
 	CHECK(ctm_reopen_pos(STATE(50, 50, 0), 60) == 50 && ctm_reopen_pos(STATE(5, 50, w), 60) == 5);
+	CHECK(ctm_reopen_pos(STATE(50, 50, w | CTM_RW_CLEAN), 60) == 50);
+	CHECK(ctm_reopen_pos(STATE(50, 50, w | CTM_RW_CLEAN | CTM_RW_SHARED), 60) == 60);
 	CHECK(repeats(CTM_RW_WRITE, STATE(50, 50, w), true, 50));
 	CHECK(!repeats(CTM_RW_WRITE, STATE(50, 50, w), true, 51));
 	CHECK(!repeats(CTM_RW_WRITE, STATE(50, 50, w), false, 50));
