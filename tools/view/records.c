@@ -124,6 +124,14 @@ const struct file_record *records_file(uint64_t id)
 	return record ? (const void *)record->data : NULL;
 }
 
+bool records_have_dirty(void)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&files, entry)); )
+		if (records_file(entry->key)->dirty_boot)
+			return true;
+	return false;
+}
+
 bool records_locked(uint64_t node)
 {
 	const struct record *record = find_record(&nodes, node);

@@ -43,6 +43,7 @@ struct keeper {
 	pid_t pid;
 	enum keeper_state state;
 	uint64_t ping;		/* the number that home must echo before the job has succeeded */
+	bool succeeds;		/* the job has ended with status 0 */
 };
 
 struct aside {
@@ -211,7 +212,8 @@ static void read_keeper(size_t i)
 		relay.mounting = false;
 	if (result > 0) {
 		keepers[i].state = message.type == VIEW_SETTLE ? KEEPER_SETTLES : KEEPER_RUNS;
-		if (message.type == VIEW_SETTLE && !message.error && relay.unsynced) {
+		keepers[i].succeeds = message.type == VIEW_SETTLE && !message.error;
+		if (keepers[i].succeeds && relay.unsynced) {
 			keepers[i].ping = ++pinged;
 			link_send(&relay.link, FRAME_PING, pinged, NULL, 0);
 		}
@@ -254,7 +256,8 @@ static void answer_keepers(void)
 			   has_settled(keeper)) {
 			const struct view_msg reply = {
 				.type = VIEW_SETTLE,
-				.error = relay.lost || is_in_doubt(keeper->ping) ? EIO : 0,
+				.error = relay.lost || is_in_doubt(keeper->ping) ||
+					 (keeper->succeeds && relay.expired && relay.was_dirty) ? EIO : 0,
 			};
 
 			keeper->state = KEEPER_RUNS;
@@ -378,6 +381,7 @@ static void expire(void)
 		"process %s: its calls on files fail with EIO: its home has been away for longer than home_timeout",
 		relay.job);
 	relay.expired = true;
+	relay.was_dirty = !relay.said_bye && records_have_dirty();
 	connection.session = 0;
 	link_detach(&relay.link);
 	link_reset(&relay.link);

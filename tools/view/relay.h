@@ -41,6 +41,7 @@
  * @has_run: the restore has been committed
  * @said_bye: the last server has ended in order
  * @expired: home has been away for longer than home_timeout
+ * @was_dirty: at that time, an open file had data that was not on its disk
  * @lost: changes to files were lost
  * @file_lost: an open file has lost data or a lock
  * @heard: when the last reply arrived, or a frame of a server that is not @ready
@@ -57,7 +58,7 @@ struct relay {
 	char job[80];
 	uint32_t uid;
 	bool privileged;
-	bool shared, mounting, ready, has_run, said_bye, expired, lost, file_lost;
+	bool shared, mounting, ready, has_run, said_bye, expired, was_dirty, lost, file_lost;
 	uint64_t heard, unsynced, saving, boot;
 	void *numbers;
 	size_t numbers_size;
@@ -133,6 +134,8 @@ void records_store(const struct frame_head *head, const void *data);
 void records_replay(void);
 /* Return the record of an open file, or NULL. */
 const struct file_record *records_file(uint64_t id);
+/* Has an open file data that home has not written to its disk? */
+bool records_have_dirty(void);
 /* May the job hold locks on the node? */
 bool records_locked(uint64_t node);
 /* Return the born_ns of the node's record, or 0. */
