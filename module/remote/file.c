@@ -501,8 +501,11 @@ void ctm_rfiles_ended(struct ctm_process *p)
 		return;
 	host = get_rhost(rf, false);
 	if (host) {
-		/* The log may have to be delivered or repaired until home has the exit status. */
-		if (READ_ONCE(p->committed) || !READ_ONCE(host->log.head))
+		if (READ_ONCE(p->exit.status))		/* a loss changes only the status 0 */
+			WRITE_ONCE(host->has_writable, false);
+		/* Files may have to be repaired or checked until home has the exit status. */
+		if (READ_ONCE(p->committed) || !READ_ONCE(host->live) ||
+		    !ctm_rhost_has_written(host))
 			ctm_rhost_stop(host);
 		else
 			ctm_rhost_show_waiting(host);

@@ -662,7 +662,7 @@ struct ctm_rlog {
  * @away: home is needed, and does not serve the files
  * @away_since: when that began, in seconds
  * @expired: that has lasted longer than home_timeout
- * @unknown: home has said that it has no record of the process; link thread only
+ * @unknown: home has said that it has no record of the process; set by the link thread
  * @callers: tasks in a call that needs home
  * @log: the buffer of the log
  * @next_id: highest operation ID assigned so far
@@ -679,6 +679,8 @@ struct ctm_rlog {
  * @thread: the link thread is running
  * @start: held while that thread is started, so that no task relies on a start that fails
  * @has_closed: a file was closed since the last poll, which may have made another one ready
+ * @has_writable: home has described a writable file other than the log, and the process has not
+ *   failed
  * @late_close: ID of the last CLOSE that a task has waited for in vain, or 0
  * @watching: a task has polled a file, so the connection must stay up
  * @epoll_held: jiffies when an outage last kept an epoll_wait(2) from timing out, or 0; no lock
@@ -724,6 +726,7 @@ struct ctm_rhost {
 	bool thread;
 	struct mutex start;
 	bool has_closed;
+	bool has_writable;
 	u64 late_close;
 	bool watching;
 	unsigned long epoll_held;
@@ -753,6 +756,7 @@ struct ctm_rhost {
  * @cancel_sent: CANCEL was sent, protected by host->lock
  * @nowait: the caller does not wait for the result
  * @log: it writes from host->log
+ * @closes: it is an FSYNC, and its result sends a CLOSE
  * @restartable: the system call has done nothing yet, so the freezer may cancel and restart it
  * @is_output: it writes to a file, a pipe or a connection
  * @withdrawn: it was cancelled before it was sent
@@ -779,6 +783,7 @@ struct ctm_rop {
 	bool cancel, cancel_sent;
 	bool nowait;
 	bool log;
+	bool closes;
 	bool restartable;
 	bool is_output;
 	bool withdrawn;
@@ -984,6 +989,10 @@ bool ctm_rhost_paused(struct ctm_rhost *host);
 bool ctm_rhost_settled(struct ctm_rhost *host);
 /* May this host have the only copy of some output? The caller holds host->lock. */
 bool ctm_rhost_keeps_output(struct ctm_rhost *host);
+/* Could a crash of home take data that the process has written? Then the link outlasts its exit. */
+bool ctm_rhost_has_written(struct ctm_rhost *host);
+/* Is @handle a regular file other than the log, whose last bytes may not be on home's disk? */
+bool ctm_rkept_is_unsynced(struct ctm_rhost *host, u64 handle);
 /* These bracket a call that waits for home, so that ps can show it. They may sleep. */
 void ctm_rhost_enter(struct ctm_rhost *host);
 void ctm_rhost_leave(struct ctm_rhost *host);

@@ -25,6 +25,7 @@
  * @link: entry in host->kept
  * @table: ID of the table at home that has the file
  * @told_at: highest operation ID when the state arrived; it may include the effects of those
+ * @written_at: time in seconds of the last write since a sync, or 0. The arrival counts as one.
  * @home: the node that has that table
  * @len: bytes of the description
  * @file: the description, with the latest state
@@ -32,7 +33,7 @@
  */
 struct ctm_rkept {
 	struct list_head link;
-	u64 table, told_at;
+	u64 table, told_at, written_at;
 	u32 home, len;
 	struct ctm_rw_file file;
 	char path[];
@@ -67,13 +68,18 @@ void ctm_outage_unopened(u64 gpid, const char *path, int err)
 
 /* ---- waiting ---- */
 
+bool ctm_rhost_has_written(struct ctm_rhost *host)
+{
+	return READ_ONCE(host->log.head) || READ_ONCE(host->has_writable);
+}
+
 bool ctm_rhost_needs_home(struct ctm_rhost *host)
 {
 	if (READ_ONCE(host->watching) || READ_ONCE(host->nops) || READ_ONCE(host->expected))
 		return true;
 	/* Stay connected, to hear of an orderly stop and to open the files again early. */
 	return READ_ONCE(host->table) && READ_ONCE(host->live) &&
-	       (!list_empty(&host->nodes) || READ_ONCE(host->log.head));
+	       (!list_empty(&host->nodes) || ctm_rhost_has_written(host));
 }
 
 bool ctm_rhost_cut_off(struct ctm_rhost *host)
@@ -189,15 +195,19 @@ void ctm_outage_tick(struct ctm_rhost *host)
 bool ctm_rhost_settled(struct ctm_rhost *host)
 {
 	struct ctm_peer_info home;
+	bool is_member = !ctm_peer_by_id(ctm_home_of(host->gpid), &home), expired;
 
 	if (ctm_rhost_lost(host))
 		return true;
 	if (ctm_rlog_owes(host))
 		return false;
-	if (!READ_ONCE(host->table) || READ_ONCE(host->expired) || !ctm_rhost_needs_home(host))
+	spin_lock(&host->lock);
+	expired = host->expired &&
+		  !(is_member && !READ_ONCE(host->unknown) && ctm_rhost_keeps_output(host));
+	spin_unlock(&host->lock);
+	if (!READ_ONCE(host->table) || expired || !ctm_rhost_needs_home(host))
 		return true;
-	return !ctm_peer_by_id(ctm_home_of(host->gpid), &home) &&
-	       home.boot == READ_ONCE(host->boot);
+	return is_member && home.boot == READ_ONCE(host->boot);
 }
 
 /* ---- descriptions ---- */
@@ -213,14 +223,36 @@ static struct ctm_rkept *find_kept(struct ctm_rhost *host, __le64 handle)
 }
 
 /* If home has crashed, it has lost the output that was still in its page cache. */
+static bool may_be_cached(const struct ctm_rhost *host, const struct ctm_rkept *k)
+{
+	bool is_log = le64_to_cpu(k->file.handle) == READ_ONCE(host->log.handle);
+	u64 written = is_log ? READ_ONCE(host->log.acked_at) : k->written_at;
+	u64 heard = host->away ? host->away_since : ktime_get_seconds();
+
+	return written && (is_log || READ_ONCE(host->has_writable)) &&
+	       heard < written + WRITEBACK_S && !ctm_rw_has(&k->file.state, CTM_RW_CLEAN);
+}
+
 bool ctm_rhost_keeps_output(struct ctm_rhost *host)
 {
-	const struct ctm_rkept *k = find_kept(host, cpu_to_le64(READ_ONCE(host->log.handle)));
-	u64 heard = host->away ? host->away_since : ktime_get_seconds();
-	u64 written = READ_ONCE(host->log.acked_at);
+	const struct ctm_rkept *k;
 
-	return ctm_rlog_owes(host) || (written && heard < written + WRITEBACK_S && k &&
-				       !ctm_rw_has(&k->file.state, CTM_RW_CLEAN));
+	list_for_each_entry(k, &host->kept, link)
+		if (may_be_cached(host, k))
+			return true;
+	return ctm_rlog_owes(host);
+}
+
+bool ctm_rkept_is_unsynced(struct ctm_rhost *host, u64 handle)
+{
+	const struct ctm_rkept *k;
+	bool ret;
+
+	spin_lock(&host->lock);
+	k = find_kept(host, cpu_to_le64(handle));
+	ret = k && may_be_cached(host, k);
+	spin_unlock(&host->lock);
+	return ret;
 }
 
 bool ctm_rfile_describe(struct file *f, struct ctm_rw_state *state, char *path)
@@ -280,6 +312,11 @@ int ctm_rkept_receive(struct ctm_rhost *host, struct ctm_conn *conn, u32 len)
 	k->table = host->table;
 	spin_lock(&host->lock);
 	k->told_at = host->next_id;
+	if (ctm_rw_has(&k->file.state, CTM_RW_WRITABLE) &&
+	    !ctm_rw_has(&k->file.state, CTM_RW_LOG)) {
+		k->written_at = old ? old->written_at : ktime_get_seconds();
+		WRITE_ONCE(host->has_writable, true);
+	}
 	list_add_tail(&k->link, &host->kept);
 	host->nkept++;
 	spin_unlock(&host->lock);
@@ -300,6 +337,10 @@ void ctm_rkept_update(struct ctm_rhost *host, const struct ctm_rop *op)
 	} else if (ctm_rw_has(&op->state, CTM_RW_REGULAR)) {
 		k->file.state = op->state;
 		k->told_at = READ_ONCE(host->next_id);
+		if (op->w.op == cpu_to_le32(CTM_RW_WRITE))
+			k->written_at = ktime_get_seconds();
+		else if (op->w.op == cpu_to_le32(CTM_RW_FSYNC) && !op->ret)
+			k->written_at = 0;
 	}
 }
 
@@ -371,13 +412,20 @@ void ctm_outage_loss(struct ctm_rhost *host)
 	note_loss(host, READ_ONCE(host->expired));
 }
 
+/* What others have appended since the boot can make up for the bytes that a crash has taken. */
+static bool may_hide_loss(const struct ctm_rhost *host, const struct ctm_rkept *k, u64 found)
+{
+	return may_be_cached(host, k) && !ctm_rw_has(&k->file.state, CTM_RW_SHARED) &&
+	       found > le64_to_cpu(k->file.state.size);
+}
+
 static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struct ctm_rop *op)
 {
 	struct verdict v = { .kept = k, .found = op->ret };
 
 	if (le64_to_cpu(k->file.handle) == host->log.handle ?
 	    !ctm_rlog_resume(host, &k->file.state, v.found, le64_to_cpu(op->state.size)) :
-	    ctm_reopen_has_lost(&k->file.state, v.found)) {
+	    ctm_reopen_has_lost(&k->file.state, v.found) || may_hide_loss(host, k, v.found)) {
 		ctm_outage_report(host->gpid, k->path, CTM_OUTAGE_LOST);
 		note_loss(host, false);
 	}

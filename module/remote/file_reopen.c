@@ -230,26 +230,40 @@ static struct file *open_same(const struct ctm_rw_file *was, u64 gpid)
 	return f;
 }
 
+/* Returns @size without the zeros before it, or a negative errno. @tail has room for a page. */
+static loff_t skip_zeros(struct file *in, loff_t size, u8 *tail)
+{
+	const loff_t limit = max_t(loff_t, size - CTM_RLOG_HELD - PAGE_SIZE, 0);
+	ssize_t n = 0;
+	loff_t pos;
+
+	while (!n && size > limit) {
+		n = min_t(loff_t, size, PAGE_SIZE);
+		size -= n;
+		pos = size;
+		n = kernel_read(in, tail, n, &pos);
+		while (n > 0 && !tail[n - 1])
+			n--;
+	}
+	return n < 0 ? n : size + n;
+}
+
 /*
- * ext4 can record the size of an append before its data, so after a crash the last block of a file
- * may end in zeros. Returns the size without them, or a negative errno.
+ * ext4 can record the size of appends before their data, so after a crash a file may end in zeros.
+ * Returns the size without them, or a negative errno.
  */
 static loff_t size_of_data(struct file *f, const char *path)
 {
-	loff_t size = i_size_read(file_inode(f)), from = size - min_t(loff_t, size, PAGE_SIZE);
 	struct file *in = filp_open(path, O_RDONLY | O_LARGEFILE | O_NONBLOCK | O_NOCTTY, 0);
 	u8 *tail = kmalloc(PAGE_SIZE, GFP_KERNEL);
-	loff_t pos = from;
-	ssize_t n = tail ? PTR_ERR_OR_ZERO(in) ?: -ESTALE : -ENOMEM;
+	loff_t ret = tail ? PTR_ERR_OR_ZERO(in) ?: -ESTALE : -ENOMEM;
 
 	if (!IS_ERR(in) && tail && file_inode(in) == file_inode(f))
-		n = kernel_read(in, tail, size - from, &pos);
-	while (n > 0 && !tail[n - 1])
-		n--;
+		ret = skip_zeros(in, i_size_read(file_inode(f)), tail);
 	if (!IS_ERR(in))
 		fput(in);
 	kfree(tail);
-	return n < 0 ? n : from + n;
+	return ret;
 }
 
 /* Returns the size from which the file goes on, or -ENOMEM. Sets *@damaged if its end is unsure. */

@@ -78,6 +78,54 @@ test_home_unwritten_output() {
 		boots n1 && booted n2 && home_status 135
 }
 
+# home_appender CODE NUMBER: the job runs CODE at step 1, on n2. Its standard output appends to n1.
+home_appender() {
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >>"$1"; : >"$0.ready"; until [ -e "$0.1" ]; do sleep 0.2; done
+		'"$1"'; until [ -e "$0.2" ]; do sleep 0.2; done' "$STEP" "$DIR/out.$2") &&
+		poll 60 rm "$(here "$STEP.ready")" 2>/dev/null && move n2 && jobs+=("$GPID")
+}
+
+# has_result_or_fails FILE: the crash need not have lost the line.
+has_result_or_fails() { home_status 135 || { home_status 0 && on n1 grep -x result "$1"; }; }
+
+# The jobs write a line just before home crashes. They close the file, or exit, or are outdone by
+# another writer.
+test_home_appended_output() {
+	local jobs=() i status=0
+
+	needs_disks && step_dirs || return
+	home_appender 'echo result; exec >/dev/null; : >"$0.a"' 0 && home_appender 'echo result; : >"$0.b"' 1 &&
+		home_appender 'echo result; : >"$0.c"; until [ -e "$0.3" ]; do sleep 0.2; done' 2 &&
+		poll 60 servers_rest && on n1 sync && allow_step 1 && reached_step a && reached_step b &&
+		reached_step c && lab crash n1 && allow_step 2 && sleep 3 && lab net n2 cut && lab boot n1 &&
+		on n1 sh -c 'echo a longer line >>"$0"' "$DIR/out.2" && lab net n2 heal && booted n1 &&
+		allow_step 3 || return
+	for i in 0 1 2; do GPID=${jobs[i]} has_result_or_fails "$DIR/out.$i" || status=1; done
+	return $status
+}
+
+# The job has written to an open file, and ends after its home has been away for too long.
+test_home_expired_dirty() {
+	local status=0
+
+	needs_disks && step_dirs && ctl n2 set home_timeout 5 || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- bash -c 'exec 3>"$1"; : >"$0.0"; until [ -e "$0.1" ]; do :; done
+		echo result >&3; : >"$0.a"; until [ -e "$0.2" ]; do :; done' "$STEP" "$DIR/out") &&
+		reached_step 0 && sleep 40 && allow_step 1 && reached_step a && lab crash n1 && allow_step 2 &&
+		sleep 25 && boots n1 && has_result_or_fails "$DIR/out" || status=1
+	ctl n2 set home_timeout 3600 && return $status
+}
+
+# A crash can leave many blocks of zeros at the end of the log. The host still has their bytes.
+test_home_zeros_in_log() {
+	needs_disks && step_dirs || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'seq 15000; until [ -e "$0.1" ]; do sleep 0.2; done' "$STEP") &&
+		poll 60 eval 'as n1 "$ctl" logs "$GPID" | grep -qx 15000' && on n1 sync && lab crash n1 &&
+		lab net n2 cut && lab boot n1 && on n1 sh -c 'size=$(stat -c %s "$0"); truncate -s -16K "$0"
+			truncate -s $size "$0"' "/var/log/continuum/$GPID" && lab net n2 heal && booted n1 &&
+		allow_step 1 && home_status 0 && as n1 "$ctl" logs "$GPID" | cmp - <(seq 15000)
+}
+
 # After the crash, home still knows whose children they are, and ends them with their parent.
 test_home_family() {
 	needs_disks || return
@@ -816,6 +864,9 @@ home_tests() {
 	add -                "home: continuumd is killed while it saves a job" home_parks home_is_killed_in checkpoint
 	add -                "home: continuumd is killed while it restores a job" home_parks home_is_killed_in restore
 	add slow             "home: output that a crash may have lost changes the status 0" test_home_unwritten_output
+	add slow             "home: appended output that a crash has lost changes the status 0" test_home_appended_output
+	add slow             "home: so does an open file after home_timeout" test_home_expired_dirty
+	add slow             "home: zeros at the end of a log are repaired" test_home_zeros_in_log
 	add -                "home: a saved job whose restore was interrupted" test_home_stranded
 	add -                "home: run does not return the status of a later restore" test_home_earlier_run
 	add slow             "home: a crash does not harm a job that has only visited" test_home_visit
