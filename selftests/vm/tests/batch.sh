@@ -875,7 +875,7 @@ test_batch_short_of_memory() {
 
 # The user runs the command by hand between two runs, with the same output file.
 test_batch_overwritten() {
-	local steps="exec >/local/steps.$count/own; $steps"
+	local steps="exec $1/local/steps.$count/own; $steps"
 
 	step_dirs && begin_batch && has_lines "$DIR/own" 1 && stop_batch_on n1 &&
 		as n1 sh -c 'seq 5 9 >$0' "$DIR/own" && allow_step 2 && allow_step 3 || return
@@ -1165,7 +1165,8 @@ batch_tests() {
 	add -     "batch: a changed file in /var/tmp is set aside" on_var_tmp test_batch_returns_to_shared /var/tmp 'a other'
 	add -     "batch: the state of another task of an array" test_batch_other_task
 	add -     "batch: a job that fails for lack of memory keeps its checkpoint" test_batch_short_of_memory
-	add - "batch: the output is overwritten between two runs" test_batch_overwritten
+	add - "batch: the output is overwritten between two runs" test_batch_overwritten '>'
+	add - "batch: so is output that the job appends" test_batch_overwritten '>>'
 	add -     "batch: a log that a shell has put aside" test_log_aside
 	add debug "batch: a shell in a redirection" test_batch_redirected
 	add -     "batch: its temporary output comes back" test_batch_temporary_output

@@ -1203,6 +1203,9 @@ static bool is_overwritten(const struct saved_file *f, enum later_output how)
 	/* Otherwise the process itself may have changed it. */
 	if (!saved || !(f->verified || how == OUTPUT_OF_OTHERS))
 		return false;
+	/* A log may have been rotated. If it had stayed short, check_size() would go on with it too. */
+	if (appends(f) && (how == OUTPUT_KEEP || f->is_log))
+		return false;
 	now = sum_of_end(f, &st);
 	return now && now != saved;
 }
@@ -1470,8 +1473,8 @@ static int note_output(struct saved_files *s, struct image_reader *reader, struc
 	struct ctm_rec_file *file = (void *)(rec + 1);
 	struct saved_file *f = s->file[file->id - 1];
 
-	if (!f || !was_written(file) || (file->oflags & O_ACCMODE) != O_WRONLY || appends(f) ||
-	    !is_output(f) || !file->size || s->summed++ >= SUMMED_MAX || as_process(sum_output, f, OUTPUT_KEEP))
+	if (!f || !was_written(file) || (file->oflags & O_ACCMODE) != O_WRONLY || !is_output(f) ||
+	    !file->size || s->summed++ >= SUMMED_MAX || as_process(sum_output, f, OUTPUT_KEEP))
 		return 0;
 	file->u[0] = f->rec->u[0];
 	return image_update(reader, rec);
