@@ -402,6 +402,14 @@ test_batch_unwilling() {
 		allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
 }
 
+# The job has no checkpoint, cannot be saved at the stop, and catches the signal.
+test_batch_never_saved() {
+	step_dirs || return
+	local steps="trap 'exit 0' TERM; mkdir $DIR/a; exec 3>$DIR/a/file; $steps"
+
+	begin_batch && has_lines "$DIR/out" 1 && as n1 chmod 0 "$DIR/a" && signal_batch TERM && batch_exits 143
+}
+
 test_batch_elsewhere() {
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
 		allow_step 2 && allow_step 3 || return
@@ -954,6 +962,14 @@ test_batch_same_pipe() {
 		has_lines "$DIR/out" '2000 3000 8002000'
 }
 
+test_batch_same_pipe_unsaved() {
+	step_dirs && batch_in_shell 'seq 4000 | for i in 1 2 3; do batch; done >>out' "$sums" &&
+		has_lines "$DIR/out" 2000 && signal_batch KILL && batch_exits 125 &&
+		on n1 grep 'in its last run is gone' "$DIR/said" && allow_step 2000 && allow_step 3000 &&
+		batch_in_shell 'seq 4000 | batch >out' "$sums" && batch_exits 7 &&
+		has_lines "$DIR/out" '2000 3000 8002000'
+}
+
 # The named pipe stays open, so what is in it is not the start of the input.
 test_batch_named_pipe() {
 	step_dirs && batch_in_shell 'mkfifo in; seq 4000 >in & exec <in; batch >>out; batch >>out
@@ -1128,6 +1144,7 @@ batch_tests() {
 	add -     "batch: its whole unit gets SIGTERM" test_batch_unit_stopped
 	add wide  "batch: input from a pipe is read once" test_batch_piped_input
 	add -     "batch: resumed with the same pipe" test_batch_same_pipe
+	add -     "batch: started again with the same pipe" test_batch_same_pipe_unsaved
 	add slow  "batch: resumed with the same named pipe" test_batch_named_pipe
 	add -     "batch: input that the job has not read, or all read" test_batch_rest_of_input
 	add -     "batch: its caller reads the same pipe" test_batch_shared_input
@@ -1145,6 +1162,7 @@ batch_tests() {
 	add slow  "batch: 17,000 temporary files through two changes of node" test_batch_many_files
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling
+	add -     "batch: so does the first checkpoint" test_batch_never_saved
 	add -     "batch: the same command in another directory" test_batch_elsewhere
 	add -     "batch: resumed with other files as its streams" test_batch_other_files
 	add -     "batch: another user has made its state directory" test_batch_foreign_state

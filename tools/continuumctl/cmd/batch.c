@@ -514,6 +514,8 @@ static void report_checkpoint(struct batch *b, int errors, bool saved)
 
 	if (pread(errors, said, sizeof(said) - 1, 0) < 0)
 		return;
+	if (!saved && !said[0])
+		strcpy(said, "continuumctl: the checkpoint was killed, maybe for its memory or file size\n");
 	b->filled = !saved && (strstr(said, strerror(ENOSPC)) || strstr(said, strerror(EDQUOT)));
 	if ((!saved && has_ended(b, &record)) || !strcmp(said, b->said))
 		return;
@@ -564,6 +566,8 @@ static bool save_job(struct batch *b, bool ends)
 	if (b->skip_temporary)
 		*option++ = "--skip-temporary";
 	saved = run_program(b, "/proc/self/exe", argv, errors);
+	if (!saved)
+		remove_matches(b, UNFINISHED);
 	report_checkpoint(b, errors, saved);
 	close(errors);
 	return saved;
@@ -817,6 +821,9 @@ static int finish(struct batch *b)
 		probe_disk(b, b->state);
 		probe_disk(b, getenv("TMPDIR") ?: "/tmp");
 	}
+	/* The job has got the signal because it could not be saved, and may have caught it. */
+	if (!b->saved && b->forwarded && !may_have_checkpoint(b))
+		return status ?: 128 + SIGTERM;
 	if (!b->saved && (is_finished(b) || !may_have_checkpoint(b)))
 		return remove_state(b) && !status ? RUN_FAILED : status;
 	if (b->saved || (b->stopping && status != RUN_FAILED)) {
@@ -900,6 +907,8 @@ static int run_batch(struct batch *b)
 	status = resumes ? check_checkpoint(b) :
 			   baseline_choose(b->cpu, &b->cpu_level) ?: write_command(b);
 	if (!status && begin_input(b, resumes)) {
+		if (!resumes)		/* the state must stay, or the next attempt would succeed */
+			return RUN_FAILED;
 		b->deputy_status = W_EXITCODE(RUN_FAILED, 0);	/* like a restore that is refused */
 		return finish(b);
 	}

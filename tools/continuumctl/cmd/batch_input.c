@@ -401,6 +401,21 @@ int batch_input_save(void)
 
 /* ---- the start ---- */
 
+/* A run that was never saved may have read from the same pipe. */
+static int forget_last_run(bool force)
+{
+	int fd = openat(input.directory, BATCH_INPUT, O_RDONLY | O_NOFOLLOW | O_CLOEXEC), error = 0;
+	struct record last;
+
+	if (read(fd, &last, sizeof(last)) == sizeof(last) && last.pipe && last.pipe_count &&
+	    last.pipe == input.record.pipe && !is_named_pipe())
+		error = refuse(force, "what the job has read from this pipe in its last run is gone");
+	close(fd);
+	if (!error)
+		unlinkat(input.directory, BATCH_INPUT, 0);
+	return error;
+}
+
 int batch_input_begin(int directory, const char *checkpoint, bool resumes, bool force)
 {
 	struct stat st;
@@ -413,9 +428,8 @@ int batch_input_begin(int directory, const char *checkpoint, bool resumes, bool 
 	/* A job that can write to its input must keep the real pipe. */
 	input.relays = type == S_IFIFO && (fcntl(STDIN_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY;
 	input.record.pipe = identify_pipe();
-	if (!resumes)
-		unlinkat(directory, BATCH_INPUT, 0);
-	error = read_record() ?: input.file < 0 ? 0 : find_position(type, force);
+	error = resumes ? 0 : forget_last_run(force);
+	error = error ?: read_record() ?: input.file < 0 ? 0 : find_position(type, force);
 	if (error)
 		return error;
 	if (resumes && !input.relays && (type == S_IFSOCK || type == S_IFIFO) && !input.now.count)
