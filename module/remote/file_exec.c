@@ -691,10 +691,11 @@ enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scrat
 	sigset_t block, old;
 
 	op->by_clock = false;
-	/* These operations concern the inode, so they carry no file flags. */
-	if (op->hf && op->op != CTM_RW_GETATTR && op->op != CTM_RW_SETATTR &&
+	/* Those on the inode carry no file flags. In a retry, the flags may be outdated. */
+	if (op->hf && !op->begun && op->op != CTM_RW_GETATTR && op->op != CTM_RW_SETATTR &&
 	    op->op != CTM_RW_REOPEN && op->op != CTM_RW_OPEN)
 		ctm_hfile_flags(op->hf, op->oflags);
+	op->begun = true;
 	if (reports_loss(op)) {
 		op->ret = -EIO;
 		return CTM_HEXEC_DONE;

@@ -290,6 +290,7 @@ enum ctm_hop_state { CTM_HOP_QUEUED, CTM_HOP_RUNNING, CTM_HOP_PARKED, CTM_HOP_DO
  * @room: most bytes of reply data
  * @data: kvmalloc'ed buffer for the request data and then the reply data
  * @done: bytes written, or received from a socket, so far
+ * @begun: it has run before, and had to wait
  * @by_clock: retry on a timer, because no wakeup will come (too little buffer space)
  * @tries: number of timer retries, or of attempts to write to a pipe
  * @ret: return value
@@ -318,6 +319,7 @@ struct ctm_hop {
 	u32 len, room;
 	u8 *data;
 	u32 done;
+	bool begun;
 	bool by_clock;
 	unsigned int tries;
 	/* the result */
