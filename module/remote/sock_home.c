@@ -587,7 +587,7 @@ static bool option_allowed(u64 level, u64 name)
 				return true;
 		return name == SO_RCVTIMEO_NEW || name == SO_SNDTIMEO_NEW ||
 		       name == SO_BINDTODEVICE || name == SO_DETACH_FILTER ||
-		       name == SO_LOCK_FILTER ||
+		       name == SO_LOCK_FILTER || name == SO_SNDBUFFORCE || name == SO_RCVBUFFORCE ||
 		       name == SO_TIMESTAMP_OLD || name == SO_TIMESTAMP_NEW ||
 		       name == SO_TIMESTAMPNS_OLD || name == SO_TIMESTAMPNS_NEW;
 	case SOL_TCP:

@@ -345,7 +345,7 @@ static int take_own_error(struct socket *sock)
 }
 
 /* A partial transfer has left its error here. Without it, a reset would pass for the end. */
-static bool return_own_error(struct socket *sock)
+static bool return_own_error(struct socket *sock, bool wait)
 {
 	struct rsock *r = container_of(sock->sk, struct rsock, sk);
 	int err = READ_ONCE(r->sk.sk_err);
@@ -356,7 +356,8 @@ static bool return_own_error(struct socket *sock)
 	op = new_op_with_arg(CTM_RW_SOCK_ERROR, sock, 0);
 	if (op)
 		op->w.b = cpu_to_le64(err);
-	call_or_post(sock, op, false);
+	if (call_or_post(sock, op, wait) < 0 && wait)
+		WRITE_ONCE(r->error, 0);
 	return true;
 }
 
@@ -364,7 +365,7 @@ bool ctm_rsock_leaves(struct file *f)
 {
 	struct socket *sock = sock_from_file(f);
 
-	return ctm_rsock_node(f) && (send_changes(sock, false) + return_own_error(sock));
+	return ctm_rsock_node(f) && (send_changes(sock, false) + return_own_error(sock, false));
 }
 
 int ctm_rsock_save(struct file *f, enum ctm_sock_part part, u32 at, void *buf, u32 room)
@@ -901,8 +902,12 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 	u32 room = CTM_RW_DATA_MAX - sizeof(struct ctm_rw_recv) - CTM_RW_NAME_MAX - CONTROL_ROOM;
 	bool all = flags & MSG_WAITALL && sock->type == SOCK_STREAM && !(flags & MSG_PEEK);
 	size_t done = 0, control = msg->msg_controllen;
-	int ret = flags & MSG_ERRQUEUE ? 0 : take_own_error(sock);
+	int ret;
 
+	/* The peer may have answered before it reset the connection. */
+	if (sock->type == SOCK_STREAM)
+		return_own_error(sock, true);
+	ret = flags & MSG_ERRQUEUE ? 0 : take_own_error(sock);
 	if (ret)
 		return ret;
 	/* Any message may need the home, and after the first the call cannot be restarted. */
@@ -1079,7 +1084,8 @@ static int set_mirrored_option(struct socket *sock, int name, sockptr_t value, u
 {
 	int ret, number;
 
-	if ((name == SO_SNDBUF || name == SO_RCVBUF || name == SO_PRIORITY) && len >= sizeof(int))
+	if ((name == SO_SNDBUF || name == SO_RCVBUF || name == SO_SNDBUFFORCE ||
+	     name == SO_RCVBUFFORCE || name == SO_PRIORITY) && len >= sizeof(int))
 		return copy_from_sockptr(&number, value, sizeof(number)) ? -EFAULT :
 		       set_home_option(sock, SOL_SOCKET, name, &number, sizeof(number), true);
 	ret = sock_setsockopt(sock, SOL_SOCKET, name, value, len);

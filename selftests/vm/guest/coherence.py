@@ -1563,4 +1563,32 @@ def test_timeless_again(job):
     job("os.pread(fd, 1, 0)", b"2")
 
 
+def test_refused_upload(job):
+    """A server answers and closes while the job is sending. The answer comes before the reset."""
+    def serve():
+        while True:
+            with server.accept()[0] as client:
+                client.recv(1)
+                client.send(b"413")
+
+    server = socket.create_server(("127.0.0.1", 0))
+    threading.Thread(target=serve, daemon=True).start()
+    job("import socket, time")
+    job.move(AWAY)
+    for _ in range(10):
+        job(f"s = socket.create_connection({server.getsockname()}); s.setblocking(False)")
+        job("s.send(bytes(1000000)); time.sleep(.3)")
+        job("s.recv(9), error_of(s.recv, 9)", (b"413", "ECONNRESET"))
+    job.is_on(AWAY)
+
+
+def test_forced_buffer(job):
+    """Root gets a larger buffer than net.core.rmem_max. 33 is SO_RCVBUFFORCE."""
+    job("import socket")
+    job.move(AWAY)
+    job("s = socket.socket(type=socket.SOCK_DGRAM); s.setsockopt(socket.SOL_SOCKET, 33, 32 << 20)")
+    job("s.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF)", 64 << 20)
+    job.is_on(AWAY)
+
+
 run_test(globals()["test_" + sys.argv[1]])

@@ -232,6 +232,8 @@ coherence_tests() {
 	add slow       "coherence: a large file is replaced while it is opened" test_coherence large_replaced
 	add -          "coherence: a mapping follows a change on a tmpfs" test_coherence late_mapping
 	add -          "coherence: a new file server watches a tmpfs" test_coherence timeless_again
+	add debug      "coherence: an answer comes before the reset" with_delay test_coherence refused_upload
+	add -          "coherence: root forces a large buffer" test_coherence_as_root forced_buffer
 	add -          "coherence: a split mapping merges again" test_coherence split_mapping
 	add debug      "coherence: a signal to a process group comes at one moment" test_coherence group_once
 	add -          "coherence: kill does not fail with EINTR" test_coherence kill_under_timer
