@@ -277,6 +277,7 @@ struct ctm_rw_state {
 #define CTM_RW_INHERITED	(1u << 8)	/* the process could not open it by its path */
 #define CTM_RW_STILL		(1u << 9)	/* an ordinary file that has no writer */
 #define CTM_RW_NONBLOCKING	(1u << 10)	/* a stream that has O_NONBLOCK */
+#define CTM_RW_DAMAGED		(1u << 11)	/* a crash may have lost some of its data */
 
 /**
  * struct ctm_rw_result - RESULT payload

@@ -205,6 +205,10 @@ static int send_exit_report(struct ctm_process *p)
 		.epoch = p->epoch,
 		.result_len = p->exit.result_len,
 	};
+	u32 id = ctm_home_of(p->gpid);
+	struct ctm_peer_info home;
+	/* A later boot of the home may have lost the output that counts as delivered now. */
+	u64 boot = ctm_peer_by_id(id, &home) ? 0 : home.boot;
 	size_t none = 0;
 
 	if (!ctm_rfiles_delivered(p, false, 0))
@@ -212,7 +216,7 @@ static int send_exit_report(struct ctm_process *p)
 	apply_loss(p, &r);		/* its output can be lost after the exit */
 	memcpy(r.result, p->exit.result, sizeof(r.result));
 	ctm_record_whose(p, &r.whose);
-	return ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
+	return ctm_rpc_to_boot(id, boot, CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
 }
 
 /* Keep the exit until the home node has saved it. report_end() has put it on record here. */

@@ -252,7 +252,7 @@ static int call_self(unsigned int type, const void *req, size_t req_len,
 	return ret;
 }
 
-static int call_peer(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
+static int call_peer(u32 node, u64 boot, enum ctm_rpc_type type, const void *req, size_t req_len,
 		     void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(timeout_ms);
@@ -262,6 +262,10 @@ static int call_peer(u32 node, enum ctm_rpc_type type, const void *req, size_t r
 	c = ctm_conn_borrow(node, CTM_CHANNEL_CALL, timeout_ms);
 	if (IS_ERR(c))
 		return PTR_ERR(c);
+	if (boot && ctm_conn_peer_boot(c) != boot) {
+		ctm_conn_keep(c);
+		return -ECONNRESET;
+	}
 	timeout_ms = time_before(jiffies, deadline) ? jiffies_to_msecs(deadline - jiffies) : 1;
 	err = exchange(c, type, req, req_len, resp, resp_len, max(timeout_ms, 1u), &status);
 	if (err) {
@@ -272,8 +276,8 @@ static int call_peer(u32 node, enum ctm_rpc_type type, const void *req, size_t r
 	return status;
 }
 
-int ctm_rpc(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
-	    void *resp, size_t *resp_len, unsigned int timeout_ms)
+int ctm_rpc_to_boot(u32 node, u64 boot, enum ctm_rpc_type type, const void *req, size_t req_len,
+		    void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	u32 uid = from_kuid(&init_user_ns, current_uid());
 	struct ctm_slot slot = {};
@@ -289,9 +293,15 @@ int ctm_rpc(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
 		return call_self(type, req, req_len, resp, resp_len);
 	if (uid && !ctm_slot_take(&user_calls, &slot, node, uid))
 		return -EBUSY;
-	err = call_peer(node, type, req, req_len, resp, resp_len, timeout_ms);
+	err = call_peer(node, boot, type, req, req_len, resp, resp_len, timeout_ms);
 	ctm_slot_put(&slot);
 	return err;
+}
+
+int ctm_rpc(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
+	    void *resp, size_t *resp_len, unsigned int timeout_ms)
+{
+	return ctm_rpc_to_boot(node, 0, type, req, req_len, resp, resp_len, timeout_ms);
 }
 
 /* ---- server ---- */

@@ -266,6 +266,25 @@ int ctm_rpc(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
 	    void *resp, size_t *resp_len, unsigned int timeout_ms);
 
 /**
+ * ctm_rpc_to_boot() - make an RPC that must not reach a peer after its reboot
+ * @node: as for ctm_rpc()
+ * @boot: boot id that the peer must have, or 0 for any
+ * @type: RPC number
+ * @req: request
+ * @req_len: size of @req, at most CTM_RPC_MAX
+ * @resp: receives the reply
+ * @resp_len: size of @resp on entry, size of the reply on return
+ * @timeout_ms: time limit
+ *
+ * The peer table can learn of a reboot as late as from the connection of this RPC.
+ *
+ * Context: Process context. The wait is killable.
+ * Return: As ctm_rpc(). Another boot gives -ECONNRESET, and does not get the request.
+ */
+int ctm_rpc_to_boot(u32 node, u64 boot, enum ctm_rpc_type type, const void *req, size_t req_len,
+		    void *resp, size_t *resp_len, unsigned int timeout_ms);
+
+/**
  * typedef ctm_rpc_fn - RPC handler
  * @from: the caller's node id
  * @req: request

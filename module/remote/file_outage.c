@@ -412,11 +412,14 @@ void ctm_outage_loss(struct ctm_rhost *host)
 	note_loss(host, READ_ONCE(host->expired));
 }
 
-/* What others have appended since the boot can make up for the bytes that a crash has taken. */
-static bool may_hide_loss(const struct ctm_rhost *host, const struct ctm_rkept *k, u64 found)
+/* The bytes that a crash has taken can have become zeros, or others can have appended more. */
+static bool may_hide_loss(const struct ctm_rhost *host, const struct ctm_rkept *k,
+			  const struct ctm_rop *op)
 {
-	return may_be_cached(host, k) && !ctm_rw_has(&k->file.state, CTM_RW_SHARED) &&
-	       found > le64_to_cpu(k->file.state.size);
+	return may_be_cached(host, k) &&
+	       (ctm_rw_has(&op->state, CTM_RW_DAMAGED) ||
+		(!ctm_rw_has(&k->file.state, CTM_RW_SHARED) &&
+		 op->ret > le64_to_cpu(k->file.state.size)));
 }
 
 static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struct ctm_rop *op)
@@ -425,7 +428,7 @@ static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struc
 
 	if (le64_to_cpu(k->file.handle) == host->log.handle ?
 	    !ctm_rlog_resume(host, &k->file.state, v.found, le64_to_cpu(op->state.size)) :
-	    ctm_reopen_has_lost(&k->file.state, v.found) || may_hide_loss(host, k, v.found)) {
+	    ctm_reopen_has_lost(&k->file.state, v.found) || may_hide_loss(host, k, op)) {
 		ctm_outage_report(host->gpid, k->path, CTM_OUTAGE_LOST);
 		note_loss(host, false);
 	}

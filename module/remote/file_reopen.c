@@ -149,6 +149,7 @@ void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 				 (ctm_fs_holds_files(file_inode(f)->i_sb) &&
 				  !inode_is_open_for_write(file_inode(f)) ? CTM_RW_STILL : 0) |
 				 (file_count(f) > 1 ? CTM_RW_SHARED : 0) |
+				 (READ_ONCE(hf->lost) ? CTM_RW_DAMAGED : 0) |
 				 (is_locked(f) ? CTM_RW_HAS_LOCKS : 0));
 }
 

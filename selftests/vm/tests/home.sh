@@ -80,27 +80,29 @@ test_home_unwritten_output() {
 
 # home_appender CODE NUMBER: the job runs CODE at step 1, on n2. Its standard output appends to n1.
 home_appender() {
-	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >>"$1"; : >"$0.ready"; until [ -e "$0.1" ]; do sleep 0.2; done
-		'"$1"'; until [ -e "$0.2" ]; do sleep 0.2; done' "$STEP" "$DIR/out.$2") &&
-		poll 60 rm "$(here "$STEP.ready")" 2>/dev/null && move n2 && jobs+=("$GPID")
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >>"$1"; : >"$0.ready$2"; until [ -e "$0.1" ]; do sleep 0.2; done
+		'"$1"'; until [ -e "$0.2" ]; do sleep 0.2; done' "$STEP" "$DIR/out.$2" "$2") &&
+		reached_step "ready$2" && move n2 && jobs+=("$GPID")
 }
 
 # has_result_or_fails FILE: the crash need not have lost the line.
 has_result_or_fails() { home_status 135 || { home_status 0 && on n1 grep -x result "$1"; }; }
 
 # The jobs write a line just before home crashes. They close the file, or exit, or are outdone by
-# another writer.
+# another writer, or their line becomes zeros.
 test_home_appended_output() {
 	local jobs=() i status=0
 
 	needs_disks && step_dirs || return
 	home_appender 'echo result; exec >/dev/null; : >"$0.a"' 0 && home_appender 'echo result; : >"$0.b"' 1 &&
 		home_appender 'echo result; : >"$0.c"; until [ -e "$0.3" ]; do sleep 0.2; done' 2 &&
+		home_appender 'echo result; : >"$0.d"' 3 &&
 		poll 60 servers_rest && on n1 sync && allow_step 1 && reached_step a && reached_step b &&
-		reached_step c && lab crash n1 && allow_step 2 && sleep 3 && lab net n2 cut && lab boot n1 &&
-		on n1 sh -c 'echo a longer line >>"$0"' "$DIR/out.2" && lab net n2 heal && booted n1 &&
-		allow_step 3 || return
-	for i in 0 1 2; do GPID=${jobs[i]} has_result_or_fails "$DIR/out.$i" || status=1; done
+		reached_step c && reached_step d && lab crash n1 && allow_step 2 && sleep 3 &&
+		lab net n2 cut && lab boot n1 &&
+		on n1 sh -c 'echo a longer line >>"$0.2"; head -c 7 /dev/zero >"$0.3"' "$DIR/out" &&
+		lab net n2 heal && booted n1 && allow_step 3 || return
+	for i in 0 1 2 3; do GPID=${jobs[i]} has_result_or_fails "$DIR/out.$i" || status=1; done
 	return $status
 }
 
