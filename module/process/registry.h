@@ -544,6 +544,15 @@ static inline void ctm_process_add_flags(struct ctm_process *p, u32 flags)
 	spin_unlock(&p->lock);
 }
 
+/* At home: @p has changed a file without its file server. The next server syncs. Takes p->lock. */
+static inline void ctm_process_mark_unsynced(struct ctm_process *p)
+{
+	spin_lock(&p->lock);
+	WRITE_ONCE(p->synced, false);
+	p->unsynced_by = 0;
+	spin_unlock(&p->lock);
+}
+
 static inline bool ctm_process_is_protected(const struct ctm_process *p)
 {
 	return READ_ONCE(p->protection.interval_ms);

@@ -503,6 +503,7 @@ void ctm_rfiles_ended(struct ctm_process *p)
 	if (host) {
 		if (READ_ONCE(p->exit.status))		/* a loss changes only the status 0 */
 			WRITE_ONCE(host->has_writable, false);
+		WRITE_ONCE(host->ended, true);
 		/* Files may have to be repaired or checked until home has the exit status. */
 		if (READ_ONCE(p->committed) || !READ_ONCE(host->live) ||
 		    !ctm_rhost_has_written(host))

@@ -928,28 +928,6 @@ static void await_close(struct ctm_rhost *host, struct ctm_rop *op)
 		WRITE_ONCE(host->late_close, op->id);
 }
 
-/*
- * After the close, nothing could tell whether a crash of home has lost the file's last bytes. So it
- * follows a sync. Returns false if that could not be queued.
- */
-static bool sync_and_close(struct ctm_rnode *n, unsigned int oflags)
-{
-	struct ctm_rop *op = ctm_rop_new(CTM_RW_FSYNC, n->handle, oflags, 0, 0);
-	bool queued;
-
-	if (!op)
-		return false;
-	op->w.pos = cpu_to_le64(LLONG_MAX);
-	op->w.b = cpu_to_le64(1);
-	op->closes = true;
-	kref_get(&op->ref);
-	ctm_rop_post(n->host, op);
-	await_close(n->host, op);
-	queued = op->id;
-	ctm_rop_put(op);
-	return queued;
-}
-
 /* Home keeps the file open if the process has only migrated away. */
 void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 {
@@ -966,10 +944,8 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 		watched |= waitqueue_active(&other->wait);	/* an earlier epoll_ctl(2) counts */
 	}
 	spin_unlock(&n->host->lock);
-	if (!last || capsule_exiting(n->host) ||
-	    (ctm_rkept_is_unsynced(n->host, n->handle) && sync_and_close(n, oflags)))
-		return;
-	op = ctm_rop_new(CTM_RW_CLOSE, n->handle, oflags, 0, 0);
+	op = last && !capsule_exiting(n->host) ?
+		ctm_rop_new(CTM_RW_CLOSE, n->handle, oflags, 0, 0) : NULL;
 	if (!op)
 		return;
 	kref_get(&op->ref);

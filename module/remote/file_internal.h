@@ -683,6 +683,8 @@ struct ctm_rlog {
  * @has_closed: a file was closed since the last poll, which may have made another one ready
  * @has_writable: home has described a writable file other than the log, and the process has not
  *   failed
+ * @closed_at: time in seconds of the last unsynced write to a file that is closed by now, or 0
+ * @ended: the process has exited
  * @late_close: ID of the last CLOSE that a task has waited for in vain, or 0
  * @watching: a task has polled a file, so the connection must stay up
  * @epoll_held: jiffies when an outage last kept an epoll_wait(2) from timing out, or 0; no lock
@@ -729,6 +731,8 @@ struct ctm_rhost {
 	struct mutex start;
 	bool has_closed;
 	bool has_writable;
+	u64 closed_at;
+	bool ended;
 	u64 late_close;
 	bool watching;
 	unsigned long epoll_held;
@@ -758,7 +762,6 @@ struct ctm_rhost {
  * @cancel_sent: CANCEL was sent, protected by host->lock
  * @nowait: the caller does not wait for the result
  * @log: it writes from host->log
- * @closes: it is an FSYNC, and its result sends a CLOSE
  * @restartable: the system call has done nothing yet, so the freezer may cancel and restart it
  * @is_output: it writes to a file, a pipe or a connection
  * @withdrawn: it was cancelled before it was sent
@@ -785,7 +788,6 @@ struct ctm_rop {
 	bool cancel, cancel_sent;
 	bool nowait;
 	bool log;
-	bool closes;
 	bool restartable;
 	bool is_output;
 	bool withdrawn;
@@ -993,8 +995,6 @@ bool ctm_rhost_settled(struct ctm_rhost *host);
 bool ctm_rhost_keeps_output(struct ctm_rhost *host);
 /* Could a crash of home take data that the process has written? Then the link outlasts its exit. */
 bool ctm_rhost_has_written(struct ctm_rhost *host);
-/* Is @handle a regular file other than the log, whose last bytes may not be on home's disk? */
-bool ctm_rkept_is_unsynced(struct ctm_rhost *host, u64 handle);
 /* These bracket a call that waits for home, so that ps can show it. They may sleep. */
 void ctm_rhost_enter(struct ctm_rhost *host);
 void ctm_rhost_leave(struct ctm_rhost *host);

@@ -732,15 +732,6 @@ void ctm_rop_post(struct ctm_rhost *host, struct ctm_rop *op)
 
 /* ---- the link thread ---- */
 
-/* No task gets the result of @sync. */
-static void close_synced(struct ctm_rhost *host, const struct ctm_rop *sync)
-{
-	if (sync->ret == -EIO || sync->ret == -ENOSPC || sync->ret == -EDQUOT)
-		ctm_outage_loss(host);
-	ctm_rop_post(host, ctm_rop_new(CTM_RW_CLOSE, le64_to_cpu(sync->w.handle),
-				       le32_to_cpu(sync->w.oflags), 0, 0));
-}
-
 static struct ctm_rop *find_op(struct ctm_rhost *host, u64 id)
 {
 	struct ctm_rop *op, *found = NULL;
@@ -811,8 +802,6 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 	op->sig = le32_to_cpu(r.sig);
 	op->state = r.state;
 	ctm_rkept_update(host, op);
-	if (op->closes)
-		close_synced(host, op);
 	finish_op(host, op);
 	left = op->left || op->w.op == cpu_to_le32(CTM_RW_CLOSE);
 out:
@@ -1171,7 +1160,7 @@ bool ctm_rhost_closed_all(struct ctm_rhost *host)
 
 	spin_lock(&host->lock);
 	list_for_each_entry(op, &host->ops, link)
-		any |= op->closes || op->w.op == cpu_to_le32(CTM_RW_CLOSE);
+		any |= op->w.op == cpu_to_le32(CTM_RW_CLOSE);
 	spin_unlock(&host->lock);
 	return !any || ctm_rhost_lost(host);
 }

@@ -223,14 +223,31 @@ static struct ctm_rkept *find_kept(struct ctm_rhost *host, __le64 handle)
 }
 
 /* If home has crashed, it has lost the output that was still in its page cache. */
-static bool may_be_cached(const struct ctm_rhost *host, const struct ctm_rkept *k)
+static bool is_recent(const struct ctm_rhost *host, u64 written)
 {
-	bool is_log = le64_to_cpu(k->file.handle) == READ_ONCE(host->log.handle);
-	u64 written = is_log ? READ_ONCE(host->log.acked_at) : k->written_at;
 	u64 heard = host->away ? host->away_since : ktime_get_seconds();
 
-	return written && (is_log || READ_ONCE(host->has_writable)) &&
-	       heard < written + WRITEBACK_S && !ctm_rw_has(&k->file.state, CTM_RW_CLEAN);
+	return written && heard < written + WRITEBACK_S;
+}
+
+static bool may_be_cached(const struct ctm_rhost *host, const struct ctm_rkept *k)
+{
+	if (ctm_rw_has(&k->file.state, CTM_RW_CLEAN))
+		return false;
+	if (le64_to_cpu(k->file.handle) == READ_ONCE(host->log.handle))
+		return is_recent(host, READ_ONCE(host->log.acked_at));
+	return READ_ONCE(host->has_writable) && is_recent(host, k->written_at);
+}
+
+/* Home tells of an orderly stop only through the open files. That stop writes all disks. */
+static bool closed_may_be_cached(const struct ctm_rhost *host)
+{
+	const struct ctm_rkept *k;
+
+	list_for_each_entry(k, &host->kept, link)
+		if (ctm_rw_has(&k->file.state, CTM_RW_CLEAN))
+			return false;
+	return READ_ONCE(host->has_writable) && is_recent(host, host->closed_at);
 }
 
 bool ctm_rhost_keeps_output(struct ctm_rhost *host)
@@ -240,19 +257,7 @@ bool ctm_rhost_keeps_output(struct ctm_rhost *host)
 	list_for_each_entry(k, &host->kept, link)
 		if (may_be_cached(host, k))
 			return true;
-	return ctm_rlog_owes(host);
-}
-
-bool ctm_rkept_is_unsynced(struct ctm_rhost *host, u64 handle)
-{
-	const struct ctm_rkept *k;
-	bool ret;
-
-	spin_lock(&host->lock);
-	k = find_kept(host, cpu_to_le64(handle));
-	ret = k && may_be_cached(host, k);
-	spin_unlock(&host->lock);
-	return ret;
+	return closed_may_be_cached(host) || ctm_rlog_owes(host);
 }
 
 bool ctm_rfile_describe(struct file *f, struct ctm_rw_state *state, char *path)
@@ -333,6 +338,9 @@ void ctm_rkept_update(struct ctm_rhost *host, const struct ctm_rop *op)
 	if (!k || k->table != host->table)
 		return;
 	if (op->w.op == cpu_to_le32(CTM_RW_CLOSE)) {
+		spin_lock(&host->lock);
+		host->closed_at = max(host->closed_at, k->written_at);
+		spin_unlock(&host->lock);
 		drop_kept(host, k);
 	} else if (ctm_rw_has(&op->state, CTM_RW_REGULAR)) {
 		k->file.state = op->state;
@@ -357,12 +365,28 @@ bool ctm_rnode_lost(struct ctm_rnode *n)
 
 /* ---- home has rebooted ---- */
 
+/* The process may never use the file again, and must not then end as if all were well. */
+static void note_loss(struct ctm_rhost *host, bool expired)
+{
+	struct ctm_process *p = ctm_process_find(host->gpid);
+
+	if (!p)
+		return;
+	if (expired)
+		ctm_process_missed_home(p);
+	else
+		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
+	ctm_process_put(p);
+}
+
 void ctm_outage_new_table(struct ctm_rhost *host, u64 table)
 {
 	struct ctm_rnode *n;
-	bool streams = false;
+	bool streams = false, closed;
 
 	spin_lock(&host->lock);
+	closed = closed_may_be_cached(host) && !ctm_is_rehomed(host->gpid);
+	host->closed_at = 0;
 	if (host->table) {
 		list_for_each_entry(n, &host->nodes, link)
 			streams |= n->handle > host->stale &&
@@ -374,6 +398,11 @@ void ctm_outage_new_table(struct ctm_rhost *host, u64 table)
 	if (streams)
 		ctm_outage_report(host->gpid, NULL,
 				  "its home has rebooted; calls on its pipes, sockets and devices there fail with EIO");
+	if (!closed)
+		return;
+	ctm_outage_report(host->gpid, NULL,
+			  "the crash of its home may have lost the end of a file that it has closed");
+	note_loss(host, false);
 }
 
 struct verdict {
@@ -391,20 +420,6 @@ static bool is_in_doubt(const struct ctm_rop *op, void *arg)
 	return op->gen && !op->log && op->w.handle == k->file.handle &&
 	       !ctm_reopen_may_repeat(&op->w, append, &k->file.state, op->id > k->told_at,
 				      v->found);
-}
-
-/* The process may never use the file again, and must not then end as if all were well. */
-static void note_loss(struct ctm_rhost *host, bool expired)
-{
-	struct ctm_process *p = ctm_process_find(host->gpid);
-
-	if (!p)
-		return;
-	if (expired)
-		ctm_process_missed_home(p);
-	else
-		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
-	ctm_process_put(p);
 }
 
 void ctm_outage_loss(struct ctm_rhost *host)
@@ -445,6 +460,12 @@ static int reopen_file(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm
 	struct ctm_rop *op;
 	int err;
 
+	/* Nothing was lost, so a file that cannot be opened any more does no harm. */
+	if (READ_ONCE(host->ended) && ctm_rw_has(&k->file.state, CTM_RW_CLEAN) &&
+	    le64_to_cpu(k->file.handle) != host->log.handle) {
+		drop_kept(host, k);
+		return 0;
+	}
 	/* A new home has the log, up to what this host can write again, and no other file. */
 	if (adopted && le64_to_cpu(k->file.handle) != host->log.handle) {
 		ctm_outage_report(host->gpid, k->path,
