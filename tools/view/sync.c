@@ -202,14 +202,6 @@ void sync_follow(void)
 	sync_inherit(false);
 }
 
-void sync_stop(void)
-{
-	bool any = (unsynced.reported || unsynced.found.count) && temporary_has_own(server.table);
-
-	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0)->head.ino = any ? server.boot : 0;
-	unsynced.stopped = true;
-}
-
 /* ---- temporary files ---- */
 
 void sync_note_written(struct node *node)
@@ -385,6 +377,19 @@ int sync_take_error(void)
 		used.id[used.count] = unsynced.used[used.count];
 	sync_each(&used);
 	return atomic_exchange(&unsynced.error, 0);
+}
+
+void sync_stop(void)
+{
+	bool any = (unsynced.reported || unsynced.found.count) && temporary_has_own(server.table);
+	struct mounts changed = unsynced.next;
+
+	/* The relay takes this report as final, and the power can still fail during the shutdown. */
+	changed.all = true;
+	if (unsynced.reported)
+		sync_each(&changed);
+	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0)->head.ino = any ? server.boot : 0;
+	unsynced.stopped = true;
 }
 
 /* The last resort is for a mount that is hidden, or whose root the user cannot read. */
