@@ -17,6 +17,7 @@
  *   spawn     like time, with fork and exec of this program
  *   threads   fork while other threads constantly change memory
  *   print     children print to the standard output that they inherited
+ *   store     children append a line to the file "result"
  *   errors    calls that must fail completely or in part
  *   refuse X  hold X, which a child cannot inherit; "nothing": X is held from the start
  *   waste     fork to a node that refuses, until the home refuses too
@@ -531,7 +532,7 @@ static void from_threads(uint32_t count)
 
 /* ---- print ---- */
 
-static void print(uint32_t count)
+static void print(uint32_t count, const char *file)
 {
 	struct ctm_wait w;
 	uint32_t i;
@@ -540,10 +541,9 @@ static void print(uint32_t count)
 	printf("parent prints\n");
 	n = dist_fork(count);
 	if (!n) {
-		char line[64];
-		int len = snprintf(line, sizeof(line), "child %u prints\n", call.index);
+		int fd = file ? open(file, O_WRONLY | O_CREAT | O_APPEND, 0644) : STDOUT_FILENO;
 
-		_exit(write(1, line, len) == len ? 0 : errno);
+		_exit(dprintf(fd, "child %u prints\n", call.index) > 0 ? 0 : errno);
 	}
 	if (n != (int)count)
 		fail("made %d: %s", n, call.reason);
@@ -754,7 +754,9 @@ int main(int argc, char **argv)
 	else if (!strcmp(mode, "threads"))
 		from_threads(count);
 	else if (!strcmp(mode, "print"))
-		print(count);
+		print(count, NULL);
+	else if (!strcmp(mode, "store"))
+		print(count, "result");
 	else if (!strcmp(mode, "errors"))
 		errors();
 	else if (!strcmp(mode, "refuse"))

@@ -44,7 +44,9 @@ static const char schema[] =
 enum query { READ, PUT, DELETE, PUT_OWNER, FIND_OWNER, DELETE_OWNER, RUNS_AS, QUERIES };
 
 static const char *const queries[QUERIES] = {
-	[READ] = "SELECT gpid, " COLUMNS " FROM process ORDER BY gpid",
+	[READ] = "SELECT gpid, " COLUMNS ", "
+		 "gpid IN (SELECT family FROM process WHERE parent AND \"end\" = ?) "
+		 "FROM process ORDER BY gpid",
 	[PUT] = "REPLACE INTO process VALUES (?, ?" NUMBERS(PLACE) BLOBS(PLACE) ")",
 	[DELETE] = "DELETE FROM process WHERE gpid = ?",
 	[PUT_OWNER] = "REPLACE INTO start VALUES (?, ?, ?, ?, ?, ?)",
@@ -231,8 +233,11 @@ int database_read(void (*each)(struct ctm_entry *entry, void *data), void *data)
 	struct ctm_entry entry;
 	int code;
 
+	sqlite3_bind_int(s, 1, CTM_END_INCOMPLETE);
 	while ((code = sqlite3_step(s)) == SQLITE_ROW) {
 		get_entry(s, &entry);
+		if (sqlite3_column_int(s, sqlite3_column_count(s) - 1))
+			entry.flags |= CTM_ADOPT_FILE_LOSS;
 		each(&entry, data);
 	}
 	code = check(code);

@@ -49,7 +49,7 @@ int results_put_entry(const struct ctm_entry *entry, int error)
 	struct ctm_entry doubtful = *entry;
 	uint64_t needs = results.begun + 1;
 	/* The database has a job's owner until it gets the exit.  "run" gets a foreground job's status. */
-	bool waits = is_success(entry) && database_find_owner(entry->gpid, &owner) && owner.detached;
+	bool waits = is_success(entry) && database_find_owner(entry->family, &owner) && owner.detached;
 
 	for (size_t i = 0; i < results.held.count; i++) {
 		if (held[i].entry.gpid != entry->gpid)

@@ -7,6 +7,9 @@
  * as CTM_END_INCOMPLETE, and the true one after a child has synced the disks. The module has the
  * true one all along, so "wait" is not delayed. If a disk reports an error, the database keeps
  * CTM_END_INCOMPLETE.
+ *
+ * The same holds for the children of a distributed fork. Their parent may have had the status
+ * already, so database_read() reports the loss in the entry of the family's first process.
  */
 #ifndef CONTINUUMD_RESULTS_H
 #define CONTINUUMD_RESULTS_H

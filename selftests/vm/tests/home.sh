@@ -135,6 +135,17 @@ test_home_family() {
 		becomes 30 3 family_of "$GPID" && as n1 "$ctl" kill -s KILL "$GPID" && nothing_left
 }
 
+# The parent has the child's status 0, and goes on after the crash that has taken the child's file.
+test_home_child_output() {
+	needs_disks && step_dirs || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'cd "$1" || exit; until [ -e "$0.1" ]; do sleep 0.2; done
+		"$2" "$0.1" store 1 n3 >/dev/null || exit; : >"$0.a"
+		until [ -e "$0.2" ]; do sleep 0.2; done' "$STEP" "$DIR" "$bin/dfork") &&
+		poll 60 servers_rest && on n1 sync && allow_step 1 && reached_step a && lab crash n1 &&
+		boots n1 && allow_step 2 || return
+	home_status 135 || { home_status 0 && on n1 grep prints "$DIR/result"; }
+}
+
 test_home_given_up() {
 	needs_disks || return
 	home_job n2 && lab net n2 cut && home_finds "n2 limbo" && as n1 "$ctl" recover "$GPID" &&
@@ -851,6 +862,7 @@ home_tests() {
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
 	add slow             "home: a family outlives a crash" test_home_family
+	add slow             "home: a crash that has lost a child's output changes the parent's status 0" test_home_child_output
 	add slow             "home: a copy that was given up stays given up" test_home_given_up
 	add slow             "home: a crash after a move without continuumd" test_home_unrecorded_move
 	add slow             "home: a reboot waits for a slow migration" test_home_slow_drain n2 20ms
