@@ -144,7 +144,8 @@ void nodes_close_file(const struct stat *st)
 {
 	for (struct node *node = files.oldest, *next; node; node = next) {
 		next = node->newer;
-		if (node->by_ino.key == st->st_ino && node->device == st->st_dev)
+		if (S_ISDIR(st->st_mode) ||
+		    (node->by_ino.key == st->st_ino && node->device == st->st_dev))
 			close_node(node);
 	}
 }

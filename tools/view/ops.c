@@ -218,7 +218,8 @@ static void prepare_removal(int directory, const char *name, bool replaced)
 	struct stat st;
 
 	if (!fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW) &&
-	    (!is_local(directory) || (!replaced && st.st_blocks > SMALL_BLOCKS)))
+	    (!is_local(directory) ||
+	     (!replaced && S_ISREG(st.st_mode) && st.st_blocks > SMALL_BLOCKS)))
 		nodes_close_file(&st);
 }
 

@@ -221,7 +221,10 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 void node_enter_vanished(mode_t type, struct fuse_entry_param *entry);
 /* If the host knows the file @name in @parent, note that it has this name now. */
 void node_renamed(struct node *parent, const char *name);
-/* Close this file if it was only looked up. NFS would rename it instead of removing it. */
+/*
+ * Close this file if it was only looked up, or for a directory all such files. NFS renames an open
+ * file instead of removing it, which also keeps its directory from being empty.
+ */
 void nodes_close_file(const struct stat *st);
 /* Enter each step of the path that @fd has now. Return its node, with a reference, or NULL. */
 struct node *node_enter_path(int fd);
