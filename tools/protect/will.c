@@ -42,6 +42,7 @@ static struct {
 	int directory;			/* -1: the job leaves no will */
 	bool at_home;
 	bool revoked;
+	bool waits;			/* for the directory, and so do the job's changes */
 	bool abandons;			/* the copy of the journal */
 	struct journal_copy journal;	/* valid after will_start_watching() */
 } watched = { .directory = -1 };
@@ -212,6 +213,23 @@ static void lock_copy(short type)
 	fcntl(locks, F_SETLKW, &range);
 }
 
+/*
+ * The job's directory could not be opened, with @error. A new home would take the outdated copy of
+ * the journal there for the whole, so the job's changes must wait.
+ */
+static bool must_wait_for_directory(int error)
+{
+	static bool told;
+
+	if (error == -ENOENT || ctm_forward_ties(job.known.entry.flags))
+		return false;
+	if (!told)
+		job_tell(CTM_PROTECT_NOTE, "its changes to files wait until %s can open protect_dir: %s",
+			 job.config.name, error == -ENXIO ? "it is not mounted" : strerror(-error));
+	told = true;
+	return true;
+}
+
 void will_start_watching(bool at_home)
 {
 	char path[80];
@@ -222,8 +240,13 @@ void will_start_watching(bool at_home)
 	if (!watched.journal.gpid)
 		journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
 	watched.at_home = at_home;
-	if (claim_is_needed(&job.known.entry))
+	watched.waits = false;
+	if (claim_is_needed(&job.known.entry)) {
 		watched.directory = claim_open(&job.config, &job.known.entry);
+		watched.waits = watched.directory < 0 && at_home && !watched.abandons &&
+				job.known.entry.protection.saved_ns &&
+				must_wait_for_directory(watched.directory);
+	}
 	if (watched.directory >= 0)
 		watched.journal.serial = 0;	/* the copy has been in another file so far */
 	if (at_home && watched.directory >= 0) {
@@ -319,7 +342,7 @@ static void copy_journal(void)
 	lock_copy(F_WRLCK);
 	if (watched.abandons)
 		journal_copy_abandon(&watched.journal, journal_path(path));
-	else if (!stopping)
+	else if (!stopping && !watched.waits)
 		journal_copy_update(&watched.journal, journal_path(path));
 	lock_copy(F_UNLCK);
 	job_set_outdated(watched.journal.lacking);
@@ -334,7 +357,7 @@ static bool keep_up(void)
 	if (watched.directory >= 0 && !watched.revoked)
 		watched.revoked = has_lasting_tie() && will_revoke(watched.directory);
 	copy_journal();
-	at_home = watched.at_home && !stopping;
+	at_home = watched.at_home && !stopping && !watched.waits;
 	pthread_mutex_unlock(&lock);
 	return at_home;
 }
@@ -422,8 +445,8 @@ void will_abandon(void)
 
 	if (continuum_info(job.device, job.gpid, &info))
 		return;
-	will_start_watching(info.home == info.host);
 	watched.abandons = true;
+	will_start_watching(info.home == info.host);
 	copy_journal();
 	if (watched.directory >= 0)
 		will_revoke(watched.directory);
@@ -458,24 +481,15 @@ static int start_mirror(void)
 	return 0;
 }
 
-/* A new home would take an outdated mirror for the whole journal, so the job's changes wait. */
 static bool must_wait_for_mirror(void)
 {
-	static bool told;
 	int error = start_mirror();
 
 	if (error == -ESTALE) {
 		log_info("process %s: it has got another home", job.name);
 		stopping = true;
 	}
-	if (!error || error == -ENOENT || stopping || job_call(CTM_PROTECT_ENTRY) ||
-	    ctm_forward_ties(job.known.entry.flags))
-		return false;
-	if (!told)
-		job_tell(CTM_PROTECT_NOTE, "its changes to files wait until %s can open protect_dir: %s",
-			 job.config.name, error == -ENXIO ? "it is not mounted" : strerror(-error));
-	told = true;
-	return true;
+	return error && !stopping && !job_call(CTM_PROTECT_ENTRY) && must_wait_for_directory(error);
 }
 
 int will_keep_journal(void)
