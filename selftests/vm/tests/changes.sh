@@ -70,7 +70,7 @@ test_changes_batch() {
 	changes_dirs disk && as n1 mkdir "$DIR/job" &&
 		begin_changing && reached_step 1 && signal_batch USR1 && batch_exits 85 &&
 		begin_changing && allow_step 2 && reached_step 3 &&
-		poll 60 as n1 grep -aqs "$STEP.3" "$DIR/state/continuum.appends" && signal_batch KILL &&
+		journal_has_step 3 && signal_batch KILL &&
 		batch_exits 137 && left_running && ctl n1 down && goes_up n1 && all_alive && allow_step 4 &&
 		begin_changing && batch_exits 7 && on n1 cat "$DIR/said" >"$work/restore" &&
 		DIR=$DIR/job has_plain_result
@@ -524,16 +524,32 @@ test_changes_workers() {
 		allow_step 4 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 same'
 }
 
-# The first restore takes the changes back, and then refuses a file that has shrunk. The node crashes.
-test_changes_undone_once() {
-	local steps='mkdir todo work; echo A >todo/x; exec 3>open; echo B >&3; echo 1
+# batch_has_consumed [COMMAND...]: the job uses up its input, and is killed after the command.
+batch_has_consumed() {
+	steps='mkdir todo work; echo A >todo/x; exec 3>open; echo B >&3; echo 1
 		until [ -e "$0.2" ]; do sleep 0.2; done
 		cat todo/x; ls work; [ -e "$0.4" ] && exit 7; mv todo/x work; rm work/x; : >"$0.3"; sleep 600'
 
-	needs_disks && step_dirs || return
+	step_dirs || return
 	steps="cd $DIR; $steps"
 	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
-		allow_step 2 && reached_step 3 && signal_batch KILL && batch_exits 137 && left_running &&
+		allow_step 2 && reached_step 3 && "$@" && signal_batch KILL && batch_exits 137 && left_running
+}
+
+journal_has_step() { poll 60 as n1 grep -aqs "$STEP.$1" "$DIR/state/continuum.appends"; }
+
+test_changes_after_chmod() {
+	local steps
+
+	batch_has_consumed journal_has_step 3 && as n1 chmod -R u+x "$DIR/state" && allow_step 4 &&
+		begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 A' && has_lines "$DIR/todo/x" A
+}
+
+# The first restore takes the changes back, and then refuses a file that has shrunk. The node crashes.
+test_changes_undone_once() {
+	local steps
+
+	needs_disks && batch_has_consumed &&
 		as n1 truncate -s 0 "$DIR/open" && begin_batch && batch_exits 125 && has_lines "$DIR/todo/x" A &&
 		as n1 sh -c 'echo B >>"$0"' "$DIR/open" && on n1 sync && lab crash n1 && boots n1 &&
 		allow_step 4 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 A'
@@ -657,6 +673,7 @@ changes_tests() {
 	add slow,debug "changes: they wait for continuumd" test_changes_daemon_returns
 	add debug      "changes: workers rename the same files" test_changes_workers
 	add slow       "changes: a crash follows a restore that has failed" test_changes_undone_once
+	add slow       "changes: chmod -R on the state directory skips no undo" test_changes_after_chmod
 	add slow       "changes: a crash loses a rename" test_changes_lost_names \
 		'echo A >a; echo B >b' 'mv a b; rm b'
 	add slow       "changes: a crash loses none of the moves of equal files" test_changes_lost_names \

@@ -152,7 +152,8 @@ static void load_copy(struct saved_journal *j, const char *path)
 	j->length = at;
 	if (a) {
 		j->copy = path;
-		j->undone = st.st_mode & (UNDONE_HALF | UNDONE_WHOLE);
+		j->undone = (st.st_mode & (UNDONE_WHOLE | S_IXGRP)) == UNDONE_WHOLE ? UNDONE_WHOLE :
+			    st.st_mode & UNDONE_HALF;
 		j->copied_ns = st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
 		j->busy_ns = journal_copy_busy_ns(a, &st);
 	}

@@ -15,8 +15,15 @@ struct saved_output {
 	char path[];
 };
 
-/* Changes of names cannot be undone twice. The values are bits in the mode of the copy. */
-enum saved_undone { UNDONE_NONE = 0, UNDONE_HALF = SAVED_UNFINISHED, UNDONE_WHOLE = S_IXUSR };
+/*
+ * Changes of names cannot be undone twice. The values are bits in the mode of the copy. Those of
+ * UNDONE_WHOLE are a pattern that neither "chmod -R" nor a mount option is likely to make.
+ */
+enum saved_undone {
+	UNDONE_NONE = 0,
+	UNDONE_HALF = SAVED_UNFINISHED,
+	UNDONE_WHOLE = SAVED_UNFINISHED | S_IXUSR | S_IXOTH,
+};
 
 /**
  * struct saved_journal - what a process has done since a checkpoint
