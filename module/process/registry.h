@@ -293,6 +293,7 @@ struct ctm_process {
 	bool host_stops;		/* on the host: CTM_LOSS_HOST */
 	atomic_t settings;		/* on the host: counts changes of pin, ttl and lease */
 	bool synced;			/* at home: there are none; no lock */
+	bool unsynced_unseen;		/* at home: no file server knows of some of them */
 	u64 unsynced_by;		/* at home: the table descriptor that has reported them */
 	struct ctm_temporaries temporaries;	/* at home */
 	struct ctm_changes changes;
@@ -549,7 +550,7 @@ static inline void ctm_process_mark_unsynced(struct ctm_process *p)
 {
 	spin_lock(&p->lock);
 	WRITE_ONCE(p->synced, false);
-	p->unsynced_by = 0;
+	p->unsynced_unseen = true;
 	spin_unlock(&p->lock);
 }
 

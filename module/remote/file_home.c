@@ -702,7 +702,7 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 	if (op->hf && op->op == CTM_RW_CLOSE) {
 		bool is_pipe = S_ISFIFO(file_inode(op->hf->file)->i_mode);
 
-		/* This host knows of a crash that takes the data. The next one relies on the view. */
+		/* This host notices a crash that takes the data; the next relies on the view. */
 		if (op->hf->regular && op->hf->file->f_mode & FMODE_WRITE)
 			ctm_process_mark_unsynced(rf->p);
 		ctm_hfile_close(rf, op->hf->handle);

@@ -709,7 +709,6 @@ int file_check_listing(struct file *file, off_t offset)
 
 void files_sync(bool node_stops)
 {
-	sync_stop();
 	nodes_follow_renames();
 	each_open_node(note_unlocked);
 	each_open_node(node_stops ? send_any : send_small);
@@ -718,6 +717,8 @@ void files_sync(bool node_stops)
 		each_open_node(send_removed);
 		each_open_node(send_spare);
 	}
+	link_flush(&server.link);
+	sync_stop();
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
 		int fd = file->record.dirty_boot ? file_fd(file) : -1;

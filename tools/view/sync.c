@@ -87,9 +87,9 @@ static struct unsynced {
 	bool at_risk, stopped;
 } unsynced;
 
-static void tell_table(bool dirty)
+static void tell_table(uint32_t type)
 {
-	struct ctm_homefs mark = { .type = dirty };
+	struct ctm_homefs mark = { .type = type };
 
 	homefs_call(server.table, CTM_HOMEFS_UNSYNCED, &mark);
 }
@@ -186,7 +186,7 @@ void sync_inherit(bool certainly)
 	     (!homefs_call(server.table, CTM_HOMEFS_UNSYNCED, &mark) && mark.type)))
 		unsynced.inherited = ++unsynced.last;
 	if (unsynced.inherited && server.runs) {
-		tell_table(true);
+		tell_table(CTM_UNSYNCED_INHERITED);
 		unsynced.next.all = true;
 		unsynced.must_search = true;
 		unsynced.due = now_ms();
@@ -382,12 +382,16 @@ int sync_take_error(void)
 void sync_stop(void)
 {
 	bool any = (unsynced.reported || unsynced.found.count) && temporary_has_own(server.table);
-	struct mounts changed = unsynced.next;
 
-	/* The relay takes this report as final, and the power can still fail during the shutdown. */
-	changed.all = true;
+	/*
+	 * The relay takes this report as final, and the power can still fail during the shutdown.
+	 * Only disks matter for that, and the server of another file system may be down.
+	 */
+	unsynced.error = 0;
 	if (unsynced.reported)
-		sync_each(&changed);
+		sync_each(&(struct mounts){ .all = true });
+	if (unsynced.error)
+		link_send(&server.link, FRAME_LOSS, 0, NULL, 0);
 	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0)->head.ino = any ? server.boot : 0;
 	unsynced.stopped = true;
 }
