@@ -97,11 +97,11 @@ static int sync_disk(const char *mount_point)
 /* sync(2) is the last resort: it also waits for network file systems and for users' FUSE servers. */
 int reboot_sync_disks(void)
 {
+	static pid_t child;		/* a stuck one gets no successor */
 	FILE *mounts = setmntent("/proc/self/mounts", "re");
 	const struct mntent *m;
 	bool needs_all = false;
 	int error = 0, result;
-	pid_t pid;
 
 	if (!mounts)
 		return -errno;
@@ -113,8 +113,10 @@ int reboot_sync_disks(void)
 	endmntent(mounts);
 	if (error || !needs_all)
 		return error;
-	pid = start_sync(NULL);
-	return pid < 0 ? pid : await_sync(&pid, monotonic_ms() + ALL_MS);
+	if (child > 0 && !waitpid(child, NULL, WNOHANG))
+		return -ETIMEDOUT;
+	child = start_sync(NULL);
+	return child < 0 ? child : await_sync(&child, monotonic_ms() + ALL_MS);
 }
 
 int reboot_sync_clusters(void)
