@@ -29,12 +29,12 @@
 #define FILE_MAX	(2u << 20)
 #define COPIES_MAX	(32u << 20)
 #define ENTRIES_MAX	20000	/* that are read from one directory of a user */
-#define HOME_NAMES_MAX	2048	/* in and below one home directory */
+#define HOME_NAMES_MAX	2048	/* in and below one home directory, or one of a search path */
 #define NAMES_MAX	65536
 #define LINKS_MAX	8
 #define SEARCHED_DIR	STATE_DIR "/searched"	/* a file for each uid, with a line for each path */
 #define SEARCHED_MAX	4096	/* bytes of such a file */
-#define SEARCHED_NAMES_MAX 512	/* in and below one directory of such a path */
+#define SEARCHED_NAMES_MAX 8192	/* in the directories of one such file */
 
 struct item {
 	uint32_t mode, uid, gid, path_length;
@@ -50,7 +50,8 @@ struct packing {
 	unsigned int names_end;		/* its limit for the present directory */
 	unsigned int all_names_end;	/* its limit for further directories */
 	void *listed;			/* the set of paths that put_listing() has had */
-	void *served;			/* that of the mount points that are not on a disk */
+	void *listed_fully;		/* those of them with all their names */
+	void *served;			/* the set of the mount points that are not on a disk */
 	char path[PATH_MAX];
 };
 
@@ -332,11 +333,11 @@ static bool put_listing(struct packing *p, const char *real, unsigned int depth,
 	};
 	int fd;
 
-	if (path_set_has(p->listed, p->path))
+	if (path_set_has(depth ? p->listed_fully : p->listed, p->path))
 		return true;
 	if (p->names >= p->all_names_end)
 		return false;
-	p->names_end = p->names + (searched ? SEARCHED_NAMES_MAX : HOME_NAMES_MAX);
+	p->names_end = p->names + HOME_NAMES_MAX;
 	fd = (int)syscall(SYS_openat2, AT_FDCWD, real, &how, sizeof(how));
 	if (fd < 0 && errno == ENOENT) {
 		p->names++;
@@ -344,7 +345,7 @@ static bool put_listing(struct packing *p, const char *real, unsigned int depth,
 	} else if (!put_names(p, fd, depth)) {
 		return false;
 	}
-	return path_set_add(&p->listed, p->path);
+	return path_set_add(&p->listed, p->path) && (!depth || path_set_add(&p->listed_fully, p->path));
 }
 
 /*
@@ -399,7 +400,7 @@ static void put_searched_by(struct packing *p, const char *uid)
 	if (!flock(fd, LOCK_SH))
 		read_full(fd, text, SEARCHED_MAX);
 	close(fd);
-	p->all_names_end = MIN(p->names + HOME_NAMES_MAX, 2 * NAMES_MAX);
+	p->all_names_end = MIN(p->names + SEARCHED_NAMES_MAX, 2 * NAMES_MAX);
 	while ((path = strsep(&rest, "\n")))
 		put_path(p, path, true);
 }
@@ -438,6 +439,7 @@ static void put_all_names(struct packing *p)
 	if (users)
 		fclose(users);
 	tdestroy(p->listed, free);
+	tdestroy(p->listed_fully, free);
 	tdestroy(p->served, free);
 }
 
@@ -601,7 +603,9 @@ static int make_file(int directory, const char *name, const struct item *item, i
 		return item->size >= sizeof(target) ||
 		       read_full(from, target, item->size) != (ssize_t)item->size ? -EBADMSG :
 		       make_link(target, directory, name);
-	if (S_ISDIR(item->mode) && mkdirat(directory, name, 0700))
+	/* A full listing can follow one of the hidden names. */
+	if (S_ISDIR(item->mode) && mkdirat(directory, name, 0700) &&
+	    (errno != EEXIST || !(item->mode & CTM_VIEW_FORMER_ALL)))
 		return -errno;
 	fd = openat(directory, name, O_NOFOLLOW | O_CLOEXEC |
 		    (S_ISDIR(item->mode) ? O_DIRECTORY : O_WRONLY | O_CREAT | O_EXCL), 0600);

@@ -340,6 +340,17 @@ retire_lost_programs() {
 	GPID=${jobs[2]} retire_logs n2 | grep -x 1
 }
 
+# An earlier job has started with the directories that this one adds to its PATH. They were missing then.
+retire_known_path() {
+	local STEP=$SHARED/known.$count tree=/opt/tree.$count
+
+	as n1 env PATH="$tree/bin:$tree:/usr/bin" "$ctl" run -d /bin/true &&
+		on n1 sh -c 'mkdir -p "$0/bin" && cd "$0/bin" && touch $(seq 1500) ../README' "$tree" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'echo ready; until [ -e "$0.1" ]; do sleep 1; done
+			PATH=$1/bin:$1:$PATH; seq 1' "$STEP" "$tree") && poll 60 has_logged ready && move n2 &&
+		ctl n1 drain --retire && on n1 rm -r "$tree" && allow_step 1 && home_status 0 n2
+}
+
 # A search on a new home would find the other "seq".
 retire_own_programs() {
 	local bin=/local/bin.$count
@@ -355,6 +366,7 @@ retire_tests() {
 	add -     "retire: a job needs the programs in its PATH" retired retire_own_programs
 	add -     "retire: a search of PATH goes past the former home" retired retire_searches_path
 	add -     "retire: a job that misses a program or library says so" retired retire_lost_programs
+	add slow  "retire: a search of a large directory is no loss" retired retire_known_path
 	add slow  "retire: holes in a log take no room" retired retire_sparse_logs
 	add slow  "retire: a log with stripes, and one that keeps growing" retired retire_hostile_logs
 	add slow  "retire: the node holds an exit for a home that is down" retired retire_held_exit
