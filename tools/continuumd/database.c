@@ -45,7 +45,7 @@ enum query { READ, PUT, DELETE, PUT_OWNER, FIND_OWNER, DELETE_OWNER, RUNS_AS, QU
 
 static const char *const queries[QUERIES] = {
 	[READ] = "SELECT gpid, " COLUMNS ", "
-		 "gpid IN (SELECT family FROM process WHERE parent AND \"end\" = ?) "
+		 "gpid IN (SELECT family FROM process WHERE parent AND state & ?) "
 		 "FROM process ORDER BY gpid",
 	[PUT] = "REPLACE INTO process VALUES (?, ?" NUMBERS(PLACE) BLOBS(PLACE) ")",
 	[DELETE] = "DELETE FROM process WHERE gpid = ?",
@@ -233,9 +233,10 @@ int database_read(void (*each)(struct ctm_entry *entry, void *data), void *data)
 	struct ctm_entry entry;
 	int code;
 
-	sqlite3_bind_int(s, 1, CTM_END_INCOMPLETE);
+	sqlite3_bind_int64(s, 1, DATABASE_UNSYNCED);
 	while ((code = sqlite3_step(s)) == SQLITE_ROW) {
 		get_entry(s, &entry);
+		entry.state &= ~DATABASE_UNSYNCED;
 		if (sqlite3_column_int(s, sqlite3_column_count(s) - 1))
 			entry.flags |= CTM_ADOPT_FILE_LOSS;
 		each(&entry, data);

@@ -16,6 +16,9 @@
 
 #define DATABASE_FILE	STATE_DIR "/state.db"
 
+/* A bit of an entry's state, only in the file: the status was 0, but the disks were not synced. */
+#define DATABASE_UNSYNCED	(1u << 31)
+
 /* Who started a process, and so with which ids and restrictions its deputy runs. */
 struct owner {
 	__u64 gpid;

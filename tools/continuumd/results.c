@@ -64,6 +64,7 @@ int results_put_entry(const struct ctm_entry *entry, int error)
 		*held = (struct held_exit){ *entry, needs };
 		doubtful.end = CTM_END_INCOMPLETE;
 		doubtful.status = SIGBUS;
+		doubtful.state |= DATABASE_UNSYNCED;
 	}
 	return error ?: database_put_entry(&doubtful);
 }
