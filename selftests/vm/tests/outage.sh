@@ -226,7 +226,10 @@ outage_slow_deputy() {
 
 # The module of n1 is unloaded and loaded again while n1 holds the log of a job.
 test_outage_down() {
-	lines_to_log 50 1 && ctl n1 down || return
+	local force=
+
+	needs_disks || force=--force	# a log in memory would not outlast a reboot, and "down" says so
+	lines_to_log 50 1 && ctl n1 down $force || return
 	lines_advance
 	local status=$?
 	goes_up n1 && all_alive && [ $status = 0 ] && lines_advance && move n1 && lines_end && log_whole
