@@ -385,7 +385,7 @@ static int note_removal(struct ctm_writer *w, const struct path *path)
 	note_parent(w, path);
 	err = d_is_reg(path->dentry) ? ctm_changes_save_path(w, path, 0, true) : 0;
 	err = err ?: note_all_xattrs(w, path);
-	if (err)
+	if (err || d_unlinked(path->dentry))	/* another program was faster */
 		return err;
 	a = ctm_changes_describe(w, path, CTM_CHANGE_REMOVE);
 	if (!IS_ERR_OR_NULL(a) && has_acl(d_inode(path->dentry)))
@@ -415,7 +415,8 @@ static struct ctm_append *note_target(struct ctm_writer *w, const struct request
 			note_parent(w, &path);
 		else
 			err = note_removal(w, &path);
-		to = err ? ERR_PTR(err) : ctm_changes_describe(w, &path, CTM_CHANGE_RENAME);
+		to = err ? ERR_PTR(err) : d_unlinked(path.dentry) ? describe_missing(w, &r->other) :
+			   ctm_changes_describe(w, &path, CTM_CHANGE_RENAME);
 	}
 	path_put(&path);
 	return to;
@@ -565,15 +566,18 @@ static int note_request(struct ctm_writer *w, const struct request *r, const str
 	if (fatal_signal_pending(current))	/* it may not have its claim */
 		return -EINTR;
 	err = find_name(&r->name, follows_link(r), &path);
-	if (err == -ENOENT && (r->op == MAKE || (r->op == OPEN && r->flags & O_CREAT)))
-		return note_new(w, r);
-	if (err)
-		return err == -ENOMEM ? err : 0;
-	if (r->op == OPEN && !(d_is_reg(path.dentry) && r->flags & O_TRUNC))
-		ctm_names_release(claim);	/* it may be a named pipe */
-	if (path.mnt == mnt)
-		err = note_existing(w, r, &path);
-	path_put(&path);
+	if (!err) {
+		if (r->op == OPEN && !(d_is_reg(path.dentry) && r->flags & O_TRUNC))
+			ctm_names_release(claim);	/* it may be a named pipe */
+		if (path.mnt == mnt)
+			err = note_existing(w, r, &path);
+		path_put(&path);
+	} else if (err == -ENOENT && (r->op == MAKE || (r->op == OPEN && r->flags & O_CREAT))) {
+		err = note_new(w, r);
+	} else if (err != -ENOMEM) {
+		err = 0;
+	}
+	ctm_names_watch(claim, w);
 	return err;
 }
 

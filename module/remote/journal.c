@@ -529,6 +529,10 @@ static void add_for(struct ctm_writer *w, struct ctm_append *a)
 	urgent = !w->in_memory && needs_copy(j, a);
 	a->epoch = w->epoch;
 	a->fsuid = w->fsuid;
+	if (ctm_append_changes_name(a)) {
+		w->call = w->call ?: get_random_u64();
+		a->call = w->call;
+	}
 	memset(a->path + a->path_len, 0, ctm_append_size(a) - sizeof(*a) - a->path_len);
 	add_entry(j, a);
 	if (urgent)

@@ -40,6 +40,7 @@ struct ctm_appender {
  * @more_rights: the task has rights that the owner lacks, so its changes get no entries
  * @in_memory: the file does not outlast a crash
  * @failed: an entry has found no memory
+ * @call: the number of the system call, once it has an entry for a name
  * @ticket: the last entry, if ctm_journal_wait() has to wait for it
  * @restores: the number of restores that had read the journal by then
  */
@@ -47,7 +48,7 @@ struct ctm_writer {
 	u64 gpid;
 	u32 uid, fsuid, epoch;
 	bool outgoing, restartable, more_rights, in_memory, failed;
-	u64 ticket;
+	u64 call, ticket;
 	unsigned int restores;
 };
 

@@ -11,10 +11,12 @@
 #include <linux/hashtable.h>
 #include <linux/module.h>
 #include <linux/sched/signal.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/stringhash.h>
 #include <linux/uaccess.h>
 
+#include "remote/journal.h"
 #include "remote/name_claims.h"
 
 #define WAIT_TIME	(30 * HZ)
@@ -29,6 +31,7 @@ struct claimed_name {
 struct ctm_name_claim {
 	struct claimed_name name[2];
 	wait_queue_head_t *released;
+	struct ctm_writer writer;
 };
 
 static DEFINE_HASHTABLE(claimed, 8);
@@ -88,10 +91,30 @@ void ctm_names_release(struct ctm_name_claim *claim)
 	wake_up_all(claim->released);
 }
 
+void ctm_names_watch(struct ctm_name_claim *claim, const struct ctm_writer *w)
+{
+	if (claim)
+		claim->writer = *w;
+}
+
+/* The lookup for the entries had found the name, or found it free. */
+static bool has_lost_race(long result)
+{
+	return result == -ENOENT || result == -ESTALE || result == -EEXIST || result == -EADDRINUSE;
+}
+
 static int end_claim(struct inode *inode, struct file *f)
 {
-	ctm_names_release(f->private_data);
-	kfree(f->private_data);
+	struct ctm_name_claim *claim = f->private_data;
+	struct ctm_append failure = { .kind = CTM_CHANGE_FAILED, .call = claim->writer.call };
+
+	ctm_names_release(claim);
+	if (failure.call && claim->name[0].task == current &&
+	    has_lost_race(task_pt_regs(current)->ax)) {
+		ctm_journal_add(&claim->writer, &failure);
+		ctm_journal_wait(&claim->writer);
+	}
+	kfree(claim);
 	return 0;
 }
 

@@ -196,13 +196,6 @@ static void add_parent(void **set, const char *path, size_t length)
 		path_set_add(set, dirname(copy));
 }
 
-static bool changes_name(const struct ctm_append *a)
-{
-	return a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_LINK ||
-	       a->kind == CTM_CHANGE_REMOVE || a->kind == CTM_CHANGE_RENAME ||
-	       a->kind == CTM_CHANGE_EXCHANGE;
-}
-
 /*
  * Commit the changes of names that precede the new entries of @e. Another member may have made its
  * change only after the last call, so the directories of the new entries count too.
@@ -222,11 +215,12 @@ static void commit_names(struct journal_copy *c, const char *path, const struct 
 		/* A restore takes it that the disk has all changes of a process that has ended. */
 		if (a->kind == CTM_CHANGE_END && a->time_ns && c->uses_disk)
 			reboot_sync_disks();
-		if (!a->dev || a->flags & CTM_APPEND_FUSE || (!changes_name(a) && a->kind != CTM_CHANGE_SIZE))
+		if (!a->dev || a->flags & CTM_APPEND_FUSE ||
+		    (!ctm_append_changes_name(a) && a->kind != CTM_CHANGE_SIZE))
 			continue;
 		first = strnlen(a->path, a->path_len);
 		add_parent(&c->unsynced, a->path, first);
-		if (changes_name(a))
+		if (ctm_append_changes_name(a))
 			add_parent(&next, a->path, first);
 		if (a->kind == CTM_CHANGE_RENAME && first < a->path_len)
 			add_parent(&next, a->path + first + 1, a->path_len - first - 1);

@@ -1053,6 +1053,8 @@ struct ctm_increment {
  *	the program that keeps a copy of the journal.
  * @CTM_CHANGE_TIMES: The directory is about to get or lose a name, or the file to get an append,
  *	for the first time since the mark. The entry only keeps its times, and may be missing.
+ * @CTM_CHANGE_FAILED: The entries with the same call number are void, because another program has
+ *	changed the name first. It has only that number.
  *
  * An entry precedes its change, so the change may have failed. If an entry has no range, its
  * position is the size of the file.
@@ -1071,6 +1073,7 @@ enum ctm_change {
 	CTM_CHANGE_FOREIGN,
 	CTM_CHANGE_END,
 	CTM_CHANGE_TIMES,
+	CTM_CHANGE_FAILED,
 };
 
 /**
@@ -1082,6 +1085,7 @@ enum ctm_change {
  *	For CTM_CHANGE_TIMES: the time of the entry.
  * @time_ns: the file's mtime before the change
  * @last_len: how many of them the last write had. That write may have failed.
+ * @call: instead of that, for a change of a name: a number for its system call, or 0
  * @epoch: of the process. An entry with a lower one than a mark belongs before that mark.
  * @path_len: length of @path, at most CTM_APPEND_PATH_MAX
  * @head_len: length of @head
@@ -1114,7 +1118,10 @@ struct ctm_append {
 	__u64 pos;
 	__u64 len;
 	__s64 time_ns;
-	__u64 last_len;
+	union {
+		__u64 last_len;
+		__u64 call;
+	};
 	__u32 epoch;
 	__u16 path_len;
 	__u8 head_len;
@@ -1148,6 +1155,11 @@ struct ctm_append {
 #define ctm_append_size(a)	(sizeof(*(a)) + (((a)->path_len + 7u) & ~7u))
 /* For CTM_APPENDS_OPEN. Other entries than appends can be large. */
 #define ctm_append_weight(a)	((a)->kind == CTM_CHANGE_APPEND ? 1u : 16u)
+
+static inline int ctm_append_changes_name(const struct ctm_append *a)
+{
+	return a->kind >= CTM_CHANGE_CREATE && a->kind <= CTM_CHANGE_EXCHANGE;
+}
 
 static inline int ctm_append_has_xattr(const struct ctm_append *a)
 {

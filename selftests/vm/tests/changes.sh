@@ -552,7 +552,24 @@ test_changes_undone_once() {
 	needs_disks && batch_has_consumed &&
 		as n1 truncate -s 0 "$DIR/open" && begin_batch && batch_exits 125 && has_lines "$DIR/todo/x" A &&
 		as n1 sh -c 'echo B >>"$0"' "$DIR/open" && on n1 sync && lab crash n1 && boots n1 &&
-		allow_step 4 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 A'
+		allow_step 4 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 A' &&
+		has_lines "$DIR/todo/x" A
+}
+
+waits_in_call() { on n1 sh -c 'grep -qs await_ /proc/$(pgrep -x "$0")/stack' "$1"; }
+
+# test_changes_lost_race COMMAND LISTING: another worker runs the same command while the job's waits
+# for its journal entry. The restore must leave that worker's change alone.
+test_changes_lost_race() {
+	local steps='mkdir todo done; echo A >todo/x; echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		[ -e "$0.4" ] && exit 7; '$1' || : >"$0.3"; sleep 600'
+
+	step_dirs && steps="cd $DIR; $steps" &&
+		begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
+		poll 60 as n1 test -s "$DIR/state/continuum.appends" && signal_batch STOP && allow_step 2 &&
+		poll 60 waits_in_call "${1%% *}" && as n1 sh -c "cd $DIR; $1" && signal_batch CONT &&
+		reached_step 3 && signal_batch KILL && batch_exits 137 && left_running && allow_step 4 &&
+		begin_batch && batch_exits 7 && becomes 1 "$2" as n1 sh -c 'cd $0; echo $(find todo done)' "$DIR"
 }
 
 # The home reboots in order, and the host loses power before the next checkpoint.
@@ -706,6 +723,11 @@ changes_tests() {
 	add debug "changes: access control lists" test_changes disk n1 access_lists
 	add -     "changes: access control lists of a guest" test_changes disk n2 access_lists
 	add -     "changes: renames of directories that fail" test_changes disk n1 failed_renames
+	add debug "changes: another worker renames a file first" test_changes_lost_race \
+		'mv todo/x done' 'todo done done/x'
+	add -     "changes: another worker removes a file first" test_changes_lost_race 'rm todo/x' 'todo done'
+	add -     "changes: another worker makes a directory first" test_changes_lost_race \
+		'mkdir done/lock' 'todo todo/x done done/lock'
 	add -     "changes: a rename of a file that fails" test_changes_failed_rename
 	add -     "changes: removals of a directory that fail" test_changes_failed_removals
 	add debug "changes: a mapping of a removed file grows" test_changes disk n1 \

@@ -107,7 +107,7 @@ static bool has_entry(const struct saved_journal *j, size_t at)
 	size_t name;
 
 	if (j->length - at < sizeof(*a) || j->length - at < ctm_append_size(a) ||
-	    (a->pos | a->len) >> 63 || a->kind > CTM_CHANGE_TIMES)
+	    (a->pos | a->len) >> 63 || a->kind > CTM_CHANGE_FAILED)
 		return false;
 	name = strnlen(a->path, a->path_len);
 	if (name >= PATH_MAX)
@@ -124,6 +124,7 @@ static bool has_entry(const struct saved_journal *j, size_t at)
 	case CTM_CHANGE_LOST:
 	case CTM_CHANGE_FOREIGN:
 	case CTM_CHANGE_END:
+	case CTM_CHANGE_FAILED:
 		return !a->path_len || name < a->path_len;
 	default:
 		return a->path_len && !a->path[a->path_len - 1] &&
@@ -209,6 +210,34 @@ static void select_entries(struct saved_journal *j, uint64_t mark)
 		memmove(j->entry, j->entry + best, (size_t)j->count * sizeof(*j->entry));
 }
 
+static int compare_calls(const void *one, const void *other)
+{
+	const struct ctm_append *a = one, *b = other;
+
+	return (a->call > b->call) - (a->call < b->call);
+}
+
+static void drop_failed_calls(struct saved_journal *j)
+{
+	void *failed = NULL;
+	ssize_t kept = 0;
+
+	for (ssize_t i = 0; i < j->count; i++)
+		if (j->entry[i]->kind == CTM_CHANGE_FAILED && !tsearch(j->entry[i], &failed, compare_calls))
+			j->error = -ENOMEM;
+	for (ssize_t i = 0; i < j->count; i++) {
+		struct ctm_append *a = j->entry[i];
+
+		if (a->kind != CTM_CHANGE_FAILED &&
+		    !(ctm_append_changes_name(a) && tfind(a, &failed, compare_calls)))
+			j->entry[kept++] = a;
+	}
+	if (j->count > 0)
+		j->count = kept;
+	while (failed)
+		tdelete(*(void **)failed, &failed, compare_calls);
+}
+
 /* Return the node that has written the copy since the checkpoint of @s, or 0. */
 static uint32_t node_of_copy(const struct saved_journal *j, const struct saved_files *s)
 {
@@ -291,6 +320,7 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	if (own && latest != own && latest != old_home)
 		fetch_attempt(j, call, latest, true);
 	select_entries(j, call.mark);
+	drop_failed_calls(j);
 	j->node = j->node ?: s->mark.home;
 	j->lags |= j->length == copied && !j->ended_ns;
 }
