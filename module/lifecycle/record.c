@@ -157,6 +157,8 @@ void ctm_record_describe(struct ctm_process *p, struct ctm_entry *e)
 		.confinement = p->confinement, .protection = p->protection,
 	};
 	memcpy(e->comm, p->comm, sizeof(e->comm));
+	if (ktime_get_seconds() < READ_ONCE(p->cached_until))
+		e->state |= CTM_ENTRY_UNSYNCED;
 	if (p->state == CTM_STATE_ENDED) {
 		e->status = p->exit.status;
 		e->end = p->exit.end;
@@ -174,7 +176,7 @@ static void fill_process(struct ctm_process *p, const struct ctm_entry *e)
 	p->parent = e->parent;
 	p->take_nr = e->take_nr;
 	p->offered = e->offered;
-	p->entry = e->state & ~(CTM_ENTRY_TAKEN | CTM_ENTRY_FORGOTTEN);
+	p->entry = e->state & ~(CTM_ENTRY_TAKEN | CTM_ENTRY_FORGOTTEN | CTM_ENTRY_UNSYNCED);
 	p->taken = e->state & CTM_ENTRY_TAKEN;
 	p->flags = e->flags & CTM_ADOPT_FLAGS;
 	p->host = e->host;

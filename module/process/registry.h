@@ -293,7 +293,7 @@ struct ctm_process {
 	bool host_stops;		/* on the host: CTM_LOSS_HOST */
 	atomic_t settings;		/* on the host: counts changes of pin, ttl and lease */
 	bool synced;			/* at home: there are none; no lock */
-	bool unsynced_unseen;		/* at home: no file server knows of some of them */
+	time64_t cached_until;		/* at home: see CTM_ENTRY_UNSYNCED; no lock */
 	u64 unsynced_by;		/* at home: the table descriptor that has reported them */
 	struct ctm_temporaries temporaries;	/* at home */
 	struct ctm_changes changes;
@@ -542,15 +542,6 @@ static inline void ctm_process_add_flags(struct ctm_process *p, u32 flags)
 {
 	spin_lock(&p->lock);
 	p->flags |= flags;
-	spin_unlock(&p->lock);
-}
-
-/* At home: @p has changed a file without its file server. The next server syncs. Takes p->lock. */
-static inline void ctm_process_mark_unsynced(struct ctm_process *p)
-{
-	spin_lock(&p->lock);
-	WRITE_ONCE(p->synced, false);
-	p->unsynced_unseen = true;
 	spin_unlock(&p->lock);
 }
 

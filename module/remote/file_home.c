@@ -702,9 +702,9 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 	if (op->hf && op->op == CTM_RW_CLOSE) {
 		bool is_pipe = S_ISFIFO(file_inode(op->hf->file)->i_mode);
 
-		/* This host notices a crash that takes the data; the next relies on the view. */
-		if (op->hf->regular && op->hf->file->f_mode & FMODE_WRITE)
-			ctm_process_mark_unsynced(rf->p);
+		/* Only this host would notice a crash that takes the data. */
+		if (op->hf->regular && !op->hf->log && op->hf->file->f_mode & FMODE_WRITE)
+			WRITE_ONCE(rf->p->cached_until, ktime_get_seconds() + CTM_WRITEBACK_S);
 		ctm_hfile_close(rf, op->hf->handle);
 		ctm_hfile_put(op->hf);		/* this wakes its peer before the result */
 		op->hf = NULL;

@@ -217,6 +217,7 @@ struct ctm_hwait {
  * @oflags: flags last received from the host, protected by file->f_lock
  * @parked: operations that wait for the file to become ready, protected by rf->lock
  * @retry: retries operations that have ctm_hop.by_clock set
+ * @receiving: keeps other members from taking a message between a peek and its receive
  * @watch_lock: protects the fields below
  * @gone: removed from the table and never armed again; also read under rf->lock
  * @armed: the entries in @wait are on the file's wait queues
@@ -252,6 +253,7 @@ struct ctm_hfile {
 	unsigned int oflags;
 	struct list_head parked;
 	struct delayed_work retry;
+	struct mutex receiving;
 
 	struct mutex watch_lock;
 	bool gone;
@@ -604,6 +606,7 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
 
 /* ---- host ---- */
 
+#define CTM_WRITEBACK_S	45	/* the default age of dirty pages, and the time to notice a crash */
 #define CTM_RHOST_ACKS	1024u
 
 /**

@@ -18,8 +18,6 @@
 #include "process/format.h"
 #include "remote/file_internal.h"
 
-#define WRITEBACK_S	45	/* the default age of dirty pages, and the time to notice a crash */
-
 /**
  * struct ctm_rkept - what the host needs to have a regular file opened again
  * @link: entry in host->kept
@@ -227,7 +225,7 @@ static bool is_recent(const struct ctm_rhost *host, u64 written)
 {
 	u64 heard = host->away ? host->away_since : ktime_get_seconds();
 
-	return written && heard < written + WRITEBACK_S;
+	return written && heard < written + CTM_WRITEBACK_S;
 }
 
 static bool may_be_cached(const struct ctm_rhost *host, const struct ctm_rkept *k)
@@ -239,7 +237,7 @@ static bool may_be_cached(const struct ctm_rhost *host, const struct ctm_rkept *
 	return READ_ONCE(host->has_writable) && is_recent(host, k->written_at);
 }
 
-/* Home tells of an orderly stop only through the open files. That stop writes all disks. */
+/* Home tells of an orderly stop only through the open files. See CTM_ENTRY_UNSYNCED for it. */
 static bool closed_may_be_cached(const struct ctm_rhost *host)
 {
 	const struct ctm_rkept *k;

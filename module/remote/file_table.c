@@ -404,6 +404,7 @@ struct ctm_hfile *ctm_hfile_new(struct ctm_rfiles *rf, struct file *f)
 	hf->pollable = file_can_poll(f) && !S_ISREG(mode) && !S_ISBLK(mode);
 	hf->since_ns = ktime_get_boottime_ns();
 	INIT_LIST_HEAD(&hf->parked);
+	mutex_init(&hf->receiving);
 	mutex_init(&hf->watch_lock);
 	INIT_WORK(&hf->work, hfile_work);
 	INIT_DELAYED_WORK(&hf->retry, retry_work);

@@ -305,9 +305,7 @@ static int mark_unsynced(struct table *t, struct ctm_homefs *arg)
 	if (arg->flags & CTM_HOMEFS_TEST) {
 		arg->type = !READ_ONCE(p->synced) && !ctm_is_rehomed(p->gpid);
 	} else if (arg->type || p->unsynced_by == t->user) {
-		if (arg->type == CTM_UNSYNCED_INHERITED)
-			p->unsynced_unseen = false;
-		WRITE_ONCE(p->synced, !arg->type && !p->unsynced_unseen);
+		WRITE_ONCE(p->synced, !arg->type);
 		p->unsynced_by = t->user;
 		if (arg->type && !ctm_is_rehomed(p->gpid))
 			p->flags |= CTM_ADOPT_USED_DISK;

@@ -229,6 +229,16 @@ static bool machine_stops(void)
 	return daemon_state.shutdown_is_certain || !state[0] || !strcmp(state, "unknown");
 }
 
+static void prepare_down(void)
+{
+	disk_release_reserve();
+	rejoin_save();
+	view_stop();
+	temporary_list(&daemon_state.config);
+	protect_finish();
+	record_save_all();	/* for CTM_ENTRY_UNSYNCED, which does not count as a change */
+}
+
 /* If processes remain, node_down() lists them, and the node stays up for the next daemon. */
 static void finish_terminating(void)
 {
@@ -243,11 +253,7 @@ static void finish_terminating(void)
 		away = node_count_dependent(node);
 	}
 	parked_offsets_report(node);
-	disk_release_reserve();
-	rejoin_save();
-	view_stop();
-	temporary_list(&daemon_state.config);
-	protect_finish();
+	prepare_down();
 	notify(DRAIN_EXTEND);	/* the module writes the log of each job to disk */
 	if (away)
 		snprintf(error, sizeof(error), "%u of its processes on remote hosts %s on it (continuumctl drain --check)",
@@ -457,11 +463,7 @@ static void request_stop(struct client *client)
 	char error[256];
 	int result;
 
-	disk_release_reserve();
-	rejoin_save();
-	view_stop();
-	temporary_list(&daemon_state.config);
-	protect_finish();
+	prepare_down();
 	result = node_down(error, sizeof(error));
 	if (result) {
 		temporary_restore(&daemon_state.config);	/* the lists would get out of date */

@@ -16,7 +16,7 @@
 
 #define DATABASE_FILE	STATE_DIR "/state.db"
 
-/* A bit of an entry's state, only in the file: the status was 0, but the disks were not synced. */
+/* A bit of an entry's state, only in the file: the disks were not synced; see results.h. */
 #define DATABASE_UNSYNCED	(1u << 31)
 
 /* Who started a process, and so with which ids and restrictions its deputy runs. */

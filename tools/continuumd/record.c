@@ -266,6 +266,12 @@ int record_save(void)
 	return result;
 }
 
+void record_save_all(void)
+{
+	record.complete = false;
+	record_save();
+}
+
 void record_reaped(pid_t pid, int status)
 {
 	if (results_reaped(pid, status) && record.source.fd >= 0)

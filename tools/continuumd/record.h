@@ -35,6 +35,9 @@ void record_stop(void);
 /* Save all changes now.  Returns 0 or -errno; a failure is logged, and tried again later. */
 int record_save(void);
 
+/* Save all entries, also those that have not changed. */
+void record_save_all(void);
+
 /* Call this for each child of the daemon that has exited. */
 void record_reaped(pid_t pid, int status);
 

@@ -42,6 +42,23 @@ static bool is_success(const struct ctm_entry *e)
 	return e->end == CTM_END_EXIT && !e->status && !(e->state & CTM_ENTRY_FORGOTTEN);
 }
 
+static bool is_live(const struct ctm_entry *e)
+{
+	return !e->end && !(e->state & CTM_ENTRY_FORGOTTEN);
+}
+
+static struct ctm_entry as_after_crash(struct ctm_entry e)
+{
+	if (is_live(&e)) {
+		e.flags |= CTM_ADOPT_FILE_LOSS;
+	} else {
+		e.end = CTM_END_INCOMPLETE;
+		e.status = SIGBUS;
+	}
+	e.state |= DATABASE_UNSYNCED;
+	return e;
+}
+
 int results_put_entry(const struct ctm_entry *entry, int error)
 {
 	static struct owner owner;
@@ -49,12 +66,13 @@ int results_put_entry(const struct ctm_entry *entry, int error)
 	struct ctm_entry doubtful = *entry;
 	uint64_t needs = results.begun + 1;
 	/* The database has a job's owner until it gets the exit.  "run" gets a foreground job's status. */
-	bool waits = is_success(entry) && database_find_owner(entry->family, &owner) && owner.detached;
+	bool waits = (is_success(entry) || (is_live(entry) && entry->state & CTM_ENTRY_UNSYNCED)) &&
+		     database_find_owner(entry->family, &owner) && owner.detached;
 
 	for (size_t i = 0; i < results.held.count; i++) {
 		if (held[i].entry.gpid != entry->gpid)
 			continue;
-		waits = is_success(entry);
+		waits = is_success(entry) || is_live(entry);
 		needs = held[i].needs == NEVER ? NEVER : needs;
 		drop(&held[i]);
 	}
@@ -62,9 +80,7 @@ int results_put_entry(const struct ctm_entry *entry, int error)
 	held = waits ? list_grow(&results.held, sizeof(*held)) : NULL;
 	if (held) {
 		*held = (struct held_exit){ *entry, needs };
-		doubtful.end = CTM_END_INCOMPLETE;
-		doubtful.status = SIGBUS;
-		doubtful.state |= DATABASE_UNSYNCED;
+		doubtful = as_after_crash(*entry);
 	}
 	return error ?: database_put_entry(&doubtful);
 }
@@ -131,8 +147,9 @@ static void end_sync(int error)
 		if (held[i].needs == NEVER)
 			continue;
 		held[i].needs = NEVER;
-		log_error("process %s has ended with status 0, but a disk has lost data: %s.  Check its results",
-			  continuum_gpid_print(held[i].entry.gpid, name), strerror(-error));
+		log_error("process %s has %s, but a disk has lost data: %s.  Check its results",
+			  continuum_gpid_print(held[i].entry.gpid, name),
+			  held[i].entry.end ? "ended with status 0" : "closed a file", strerror(-error));
 	}
 	results.done = results.begun;
 }

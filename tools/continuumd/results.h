@@ -10,6 +10,9 @@
  *
  * The same holds for the children of a distributed fork. Their parent may have had the status
  * already, so database_read() reports the loss in the entry of the family's first process.
+ *
+ * A running job with CTM_ENTRY_UNSYNCED gets CTM_ADOPT_FILE_LOSS in the same way. Its host would
+ * notice a crash, but not after the job has left it, or after this node has begun to stop.
  */
 #ifndef CONTINUUMD_RESULTS_H
 #define CONTINUUMD_RESULTS_H

@@ -87,9 +87,9 @@ static struct unsynced {
 	bool at_risk, stopped;
 } unsynced;
 
-static void tell_table(uint32_t type)
+static void tell_table(bool dirty)
 {
-	struct ctm_homefs mark = { .type = type };
+	struct ctm_homefs mark = { .type = dirty };
 
 	homefs_call(server.table, CTM_HOMEFS_UNSYNCED, &mark);
 }
@@ -186,7 +186,7 @@ void sync_inherit(bool certainly)
 	     (!homefs_call(server.table, CTM_HOMEFS_UNSYNCED, &mark) && mark.type)))
 		unsynced.inherited = ++unsynced.last;
 	if (unsynced.inherited && server.runs) {
-		tell_table(CTM_UNSYNCED_INHERITED);
+		tell_table(true);
 		unsynced.next.all = true;
 		unsynced.must_search = true;
 		unsynced.due = now_ms();

@@ -2231,6 +2231,7 @@ struct ctm_entry {
 #define CTM_ENTRY_PAUSED	(1u << 7)	/* it needs a deputy, after CTM_EV_PAUSE */
 #define CTM_ENTRY_SUPERSEDES	(1u << 8)	/* a lost host may still have an earlier copy */
 #define CTM_ENTRY_SERVES	(1u << 9)	/* see CTM_HOME_SERVES */
+#define CTM_ENTRY_UNSYNCED	(1u << 10)	/* it has just closed an inherited output file */
 
 /*
  * If continuumd cannot save a consent in time, the module creates this file, with the process's
@@ -2666,9 +2667,7 @@ struct ctm_serve {
  *	is a member of a Continuum process.
  * @CTM_HOMEFS_UNSYNCED: On a table. Records whether the process has made changes that are not on
  *	disk yet (type 1) or not (0). Only the descriptor that has last set the mark can clear it.
- *	Running at home sets it too. With CTM_HOMEFS_TEST, the mark is returned in type. The type
- *	CTM_UNSYNCED_INHERITED sets the mark and announces a sync of all disks. After the close of
- *	an inherited file, the mark cannot be cleared without that.
+ *	Running at home sets it too. With CTM_HOMEFS_TEST, the mark is returned in type.
  * @CTM_HOMEFS_RETURN: On a table. Declares that the System V object with the id handle has its
  *	present contents again. type is CTM_HOMEFS_SEGMENT or CTM_HOMEFS_SEMAPHORES. ENOENT unless
  *	the object is lent to the process. CTM_HOMEFS_TEST only checks that.
@@ -2750,8 +2749,6 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_PRIVATE	= 29,
 	CTM_HOMEFS_MISSED	= 30,
 };
-
-#define CTM_UNSYNCED_INHERITED	2
 
 #define CTM_MISSED_CREATED	1	/* by a call that would have kept old contents */
 #define CTM_MISSED_REPLACED	2

@@ -290,6 +290,23 @@ outage_crash_after_move() {
 		move n2 && lab crash n1 && boots n1 && lines_advance && lines_end && log_whole
 }
 
+# outage_closed_output OPTION...: the job closes the file that it has inherited, and leaves the host
+# that knows of this. The home then crashes. The job may succeed only if its result has survived.
+outage_closed_output() {
+	local result=/local/closed.$count
+
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d "$@" -- sh -c 'cd /; exec 3>"$1"; echo ready
+		wait_for() { until [ -e "$0.$1" ]; do :; done; }
+		wait_for 1; seq 1000 >&3; exec 3>&-; : >"$0.2"; wait_for 3' "$STEP" "$result") &&
+		poll 60 has_logged ready && on n1 sync && move n2 && allow_step 1 && reached_step 2 &&
+		move n3 && lab crash n1 && boots n1 && allow_step 3 || return
+	if on n1 sh -c 'seq 1000 | cmp -s - $0' "$result"; then
+		as n1 "$ctl" wait "$GPID" || [ $? = 135 ]
+	else
+		home_status 135
+	fi
+}
+
 # outage_strikes crash|cut: strike n1 once, at a random moment, which may be during a migration.
 outage_strikes() {
 	local mover
@@ -458,6 +475,7 @@ outage_tests() {
 	add debug            "outage: a file was replaced meanwhile" healed outage_replaced
 	add slow             "outage: a crash of home is repaired or reported" healed outage_crash
 	add slow             "outage: home crashes just after a move" healed outage_crash_after_move
+	add slow             "outage: home crashes after a close and a move" healed outage_closed_output --fs host
 	add slow,outages     "outage: home crashes at random moments" healed outage_at_random crash "${OUTAGES:-2}"
 	add slow,outages     "outage: home is cut off at random moments" healed outage_at_random cut "${OUTAGES:-2}"
 	add slow,debug       "outage: the timeout of epoll_wait waits for home" healed outage_epoll
