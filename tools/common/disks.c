@@ -36,14 +36,19 @@ static bool needs_sync(const struct mntent *m)
 		!strcmp(m->mnt_type, "gpfs")) && !hasmntopt(m, MNTOPT_RO);
 }
 
-/* A child does it, because a server may be down. A @path of NULL means all. Return its pid or -errno. */
-static pid_t start_sync(const char *path)
+/*
+ * A child does it, because a server may be down. A @path of NULL means all. *@child may be an
+ * earlier one that is stuck, and that gets no successor. Return 0 or -errno.
+ */
+static int start_sync(pid_t *child, const char *path)
 {
-	pid_t pid = fork();
 	int fd;
 
-	if (pid)
-		return pid < 0 ? -errno : pid;
+	if (*child > 0 && !waitpid(*child, NULL, WNOHANG))
+		return -ETIMEDOUT;
+	*child = fork();
+	if (*child)
+		return *child < 0 ? -errno : 0;
 	close_range(0, ~0u, 0);
 	if (!path)
 		sync();
@@ -97,7 +102,7 @@ static int sync_disk(const char *mount_point)
 /* sync(2) is the last resort: it also waits for network file systems and for users' FUSE servers. */
 int reboot_sync_disks(void)
 {
-	static pid_t child;		/* a stuck one gets no successor */
+	static pid_t child;
 	FILE *mounts = setmntent("/proc/self/mounts", "re");
 	const struct mntent *m;
 	bool needs_all = false;
@@ -113,22 +118,18 @@ int reboot_sync_disks(void)
 	endmntent(mounts);
 	if (error || !needs_all)
 		return error;
-	if (child > 0 && !waitpid(child, NULL, WNOHANG))
-		return -ETIMEDOUT;
-	child = start_sync(NULL);
-	return child < 0 ? child : await_sync(&child, monotonic_ms() + ALL_MS);
+	return start_sync(&child, NULL) ?: await_sync(&child, monotonic_ms() + ALL_MS);
 }
 
 int reboot_sync_clusters(void)
 {
-	static pid_t child[CLUSTERS_MAX];	/* for each mount; a stuck one gets no successor */
+	static pid_t child[CLUSTERS_MAX];	/* for each mount */
 	FILE *mounts = setmntent("/proc/self/mounts", "re");
 	int64_t end_ms = monotonic_ms() + CLUSTER_MS;
 	bool started[CLUSTERS_MAX] = { false };
 	const struct mntent *m;
 	unsigned int n = 0;
-	int error = 0;
-	pid_t pid;
+	int error = 0, result;
 
 	if (!mounts)
 		return -errno;
@@ -139,12 +140,9 @@ int reboot_sync_clusters(void)
 			error = -E2BIG;
 			break;
 		}
-		pid = child[n] && !waitpid(child[n], NULL, WNOHANG) ? -ETIMEDOUT : start_sync(m->mnt_dir);
-		if (pid < 0)
-			error = pid;
-		else
-			child[n] = pid;
-		started[n++] = pid > 0;
+		result = start_sync(&child[n], m->mnt_dir);
+		error = result ?: error;
+		started[n++] = !result;
 	}
 	endmntent(mounts);
 	while (n--)

@@ -716,8 +716,8 @@ void files_sync(bool node_stops)
 	if (node_stops) {
 		each_open_node(send_removed);
 		each_open_node(send_spare);
+		link_flush(&server.link);
 	}
-	link_flush(&server.link);
 	sync_stop();
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
