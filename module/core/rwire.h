@@ -168,7 +168,8 @@ struct ctm_rw_welcome {
  *               again. It blocks, and returns a new handle.
  * @CTM_RW_OP_END: one more than the highest value
  *
- * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a.
+ * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a. With
+ * CTM_RW_BY_MODE there, home sets that flag if and only if its file has O_NONBLOCK.
  */
 enum ctm_rw_op_code {
 	CTM_RW_READ	 = 1,
@@ -201,6 +202,8 @@ enum ctm_rw_op_code {
 	CTM_RW_OPEN,
 	CTM_RW_OP_END
 };
+
+#define CTM_RW_BY_MODE	(1ull << 32)
 
 #define CTM_RW_IFACE_MAX	16000u	/* bytes of the list of SIOCGIFCONF */
 #define CTM_RW_POS_CURRENT	(~0ull)	/* use the file position on the home node */

@@ -257,11 +257,12 @@ static int recv_once(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 roo
 	struct sockaddr_storage from = {};
 	struct msghdr msg = { .msg_name = name ? &from : NULL };
 	struct kvec kv = { .iov_base = bytes, .iov_len = room };
+	bool peeks = control && !is_inet(sock) && !(op->a & MSG_OOB);
 	int n = check_length(op, sock, room);
 
 	if (n)
 		return n;
-	if (control && !is_inet(sock) && !(op->a & MSG_OOB)) {
+	if (peeks) {
 		n = peek_plain(op, sock, bytes, room);
 		if (n < 0)
 			return n;
@@ -277,6 +278,9 @@ static int recv_once(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 roo
 	n = kernel_recvmsg(sock, &msg, &kv, 1, room, (op->a & RECV_FLAGS) | MSG_DONTWAIT);
 	if (n < 0)
 		return n;
+	/* A program at home has taken the message of the peek, and the next one had descriptors. */
+	if (peeks && msg.msg_flags & MSG_CTRUNC && !is_nscd(sock))
+		ctm_process_add_flags(op->rf->p, CTM_ADOPT_FILE_LOSS);
 	fill_recv_header(op, &msg, name, control);
 	memcpy(at, &from, min_t(u32, name, sizeof(from)));
 	return n;
@@ -298,7 +302,9 @@ static enum ctm_hexec do_recv(struct ctm_hop *op, struct socket *sock)
 		 * returns 0. Look first: data and the shutdown may arrive after the attempt.
 		 */
 		shut = READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN;
+		mutex_lock(&op->hf->receiving);
 		n = recv_once(op, sock, bytes + op->done, room - op->done);
+		mutex_unlock(&op->hf->receiving);
 		if (n == -EAGAIN && may_wait && shut)
 			n = 0;
 		if (n == -EAGAIN && may_wait)
@@ -717,6 +723,12 @@ static bool skips_security_hook(const struct ctm_hop *op)
 	}
 }
 
+static bool has_mode(const struct ctm_hop *op)
+{
+	return op->op == CTM_RW_SOCK_SEND || op->op == CTM_RW_SOCK_RECV ||
+	       op->op == CTM_RW_SOCK_ACCEPT;
+}
+
 int ctm_hsock_error(const struct ctm_hop *op)
 {
 	struct sock *sk = ctm_sock_of(op->hf->file);
@@ -740,6 +752,9 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 		return set_result(op, ctm_iface_answer(op, sc));
 	if (!sock || !sock->sk)
 		return set_result(op, -ENOTSOCK);
+	if (has_mode(op) && op->a & CTM_RW_BY_MODE)		/* at the first attempt */
+		op->a = (op->a & ~(CTM_RW_BY_MODE | MSG_DONTWAIT)) |
+			(READ_ONCE(op->hf->file->f_flags) & O_NONBLOCK ? MSG_DONTWAIT : 0);
 	if (READ_ONCE(socket_policy) && skips_security_hook(op))
 		return set_result(op, recall(op, "makes socket calls that a policy checks"));
 	switch (op->op) {

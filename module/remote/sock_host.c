@@ -94,6 +94,26 @@ static unsigned int sock_oflags(const struct socket *sock)
 	return sock->file ? sock->file->f_flags : 0;
 }
 
+/* A program at home may change O_NONBLOCK of a socket that it shares. */
+static u64 by_mode(const struct socket *sock)
+{
+	const struct pt_regs *a = task_pt_regs(current);
+
+	if (!sock_node(sock->sk)->inherited || current->flags & (PF_KTHREAD | PF_IO_WORKER) ||
+	    in_compat_syscall())
+		return 0;
+	switch (a->orig_ax) {
+	case __NR_read: case __NR_readv: case __NR_write: case __NR_writev:
+	case __NR_accept: case __NR_accept4: case __NR_sendfile:
+		return CTM_RW_BY_MODE;
+	case __NR_sendto: case __NR_recvfrom: case __NR_sendmmsg:
+		return a->r10 & MSG_DONTWAIT ? 0 : CTM_RW_BY_MODE;
+	case __NR_sendmsg: case __NR_recvmsg:
+		return a->dx & MSG_DONTWAIT ? 0 : CTM_RW_BY_MODE;
+	}
+	return 0;
+}
+
 static struct ctm_rop *new_op(enum ctm_rw_op_code code, struct socket *sock, u32 len, u32 room)
 {
 	return ctm_rop_new(code, sock_node(sock->sk)->handle, sock_oflags(sock), len, room);
@@ -676,7 +696,7 @@ static int accept_at_home(struct socket *sock, struct socket *new, int flags)
 	op = new_op(CTM_RW_SOCK_ACCEPT, sock, 0, sizeof(struct ctm_rw_sock));
 	if (!op)
 		return -ENOMEM;
-	op->w.a = cpu_to_le64(flags & O_NONBLOCK ? MSG_DONTWAIT : 0);
+	op->w.a = cpu_to_le64((flags & O_NONBLOCK ? MSG_DONTWAIT : 0) | by_mode(sock));
 	ret = attach_new_socket(new, n->host, op,
 				ctm_rop_call_for(n->host, op, sock_rcvtimeo(sock->sk, false)));
 	ctm_rop_put(op);
@@ -792,7 +812,10 @@ static int send_once(struct socket *sock, struct msghdr *msg, u32 len, size_t do
 
 	if (IS_ERR(op))
 		return PTR_ERR(op);
-	op->w.a = cpu_to_le64(flags);
+	/* If the file ends early, sendfile(2) does not tell this socket to push the data. */
+	if (flags & MSG_SPLICE_PAGES && sock->type == SOCK_STREAM)
+		flags &= ~MSG_MORE;
+	op->w.a = cpu_to_le64(flags | by_mode(sock));
 	op->is_output = sock->type != SOCK_DGRAM;
 	ret = ctm_rop_call_for(sock_node(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
 	ctm_rop_put(op);
@@ -818,6 +841,8 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 	    front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX ||
 	    ((sock->type != SOCK_STREAM || msg->msg_flags & MSG_OOB) && len > room))
 		return ctm_recall_caller("sends a very long message");
+	if (sock->type == SOCK_DGRAM && !(~msg->msg_flags & (MSG_SPLICE_PAGES | MSG_MORE)))
+		return ctm_recall_caller("builds a datagram with sendfile or splice");
 	if (msg->msg_flags & MSG_FASTOPEN)
 		return ctm_recall_caller("connects with MSG_FASTOPEN");
 	if (msg->msg_flags & MSG_ZEROCOPY && sock_flag(sock->sk, SOCK_ZEROCOPY))
@@ -875,7 +900,7 @@ static int deliver_message(struct socket *sock, struct msghdr *msg, struct ctm_r
 	return copy_to_iter(op->data + v->front, n, &msg->msg_iter) == n ? ret : -EFAULT;
 }
 
-static int recv_once(struct socket *sock, struct msghdr *msg, u32 len, int flags)
+static int recv_once(struct socket *sock, struct msghdr *msg, u32 len, u64 flags)
 {
 	struct recv_layout v = {
 		.name = msg->msg_name ? CTM_RW_NAME_MAX : 0,
@@ -902,6 +927,7 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 	u32 room = CTM_RW_DATA_MAX - sizeof(struct ctm_rw_recv) - CTM_RW_NAME_MAX - CONTROL_ROOM;
 	bool all = flags & MSG_WAITALL && sock->type == SOCK_STREAM && !(flags & MSG_PEEK);
 	size_t done = 0, control = msg->msg_controllen;
+	u64 mode = by_mode(sock);
 	int ret;
 
 	/* The peer may have answered before it reset the connection. */
@@ -927,7 +953,7 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 			return done ? done : -EFAULT;
 		if (sock->type == SOCK_STREAM)
 			piece -= bad;
-		ret = recv_once(sock, msg, piece, flags);
+		ret = recv_once(sock, msg, piece, (u32)flags | mode);
 		if (ret <= 0)
 			break;
 		done += ret;
@@ -936,8 +962,10 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 		/* A short count tells the program that nothing is left. */
 		if (done < len && sock->type == SOCK_STREAM && flags & MSG_PEEK)
 			return ctm_recall_caller("peeks at very much data");
-		if (!all)
+		if (!all) {
 			flags |= MSG_DONTWAIT;
+			mode = 0;
+		}
 	} while (done < len && sock->type == SOCK_STREAM &&
 		 (all || msg->msg_controllen == control));
 	/* The deputy gets no wakeup that it could tell from the data which is there already. */

@@ -978,6 +978,35 @@ def test_shared_mode(job):
     job.is_on(AWAY)
 
 
+def test_shared_socket_mode(job):
+    """The same for a socket, which the job uses without asking for its mode."""
+    ours, shared = socket.socketpair()
+    shared.setblocking(False)
+    share(job, shared.fileno())
+    job("error_of(os.read, fds[0], 1)", "EAGAIN")
+    shared.setblocking(True)
+    job.begin("os.read(fds[0], 1)")
+    time.sleep(2)
+    ours.send(b"x")
+    assert job.result() == "b'x'"
+    job.move(HOME, AWAY)
+    shared.setblocking(False)
+    job("error_of(os.read, fds[0], 1)", "EAGAIN")
+    job.is_on(AWAY)
+
+
+def test_sendfile_pushes(job):
+    """The data of a sendfile(2) that meets the end of its file is sent at once."""
+    door = socket.create_server(("127.0.0.1", 0))
+    job(f"s = socket.create_connection({door.getsockname()})")
+    connection = door.accept()[0]
+    job("fd = os.open('in', os.O_RDWR | os.O_CREAT); os.write(fd, b'data')")
+    job.move(AWAY)
+    job("os.sendfile(s.fileno(), fd, 0, 1 << 20)", 4)
+    assert connection.recv(9, socket.MSG_DONTWAIT) == b"data"
+    job.is_on(AWAY)
+
+
 def test_socket_details(job):
     """A control buffer has no padding, and the directory of a relative name is renamed."""
     os.mkdir("run")

@@ -196,6 +196,8 @@ coherence_tests() {
 	add debug      "coherence: large reads at a shared position" test_coherence large_reads
 	add wide       "coherence: flags of a write to an inherited file" test_coherence call_flags
 	add debug      "coherence: O_NONBLOCK changes at home" test_coherence shared_mode
+	add debug      "coherence: O_NONBLOCK of a socket changes at home" test_coherence shared_socket_mode
+	add -          "coherence: sendfile leaves no data corked" test_coherence sendfile_pushes
 	add -          "coherence: a tight control buffer, a renamed socket" test_coherence socket_details
 	add -          "coherence: a copy after O_APPEND is cleared" test_coherence append_cleared
 	add debug      "coherence: a lock after many closes" test_coherence closed
