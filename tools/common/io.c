@@ -104,6 +104,13 @@ bool is_open_as(int fd, const struct stat *st)
 	return !fstat(fd, &own) && own.st_dev == st->st_dev && own.st_ino == st->st_ino;
 }
 
+bool is_pipe_or_socket(int fd)
+{
+	struct stat st;
+
+	return !fstat(fd, &st) && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode));
+}
+
 int reopen_as_owner(int path_fd, int flags)
 {
 	struct stat st;

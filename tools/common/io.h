@@ -67,6 +67,8 @@ bool is_fault(int error);
 /* Check whether @fd is open for the file that @st describes. */
 bool is_open_as(int fd, const struct stat *st);
 
+bool is_pipe_or_socket(int fd);
+
 /**
  * reopen_as_owner() - open a regular file, even if its owner has to change the mode briefly for that
  * @path_fd: a descriptor for the file, which may have O_PATH

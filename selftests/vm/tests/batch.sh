@@ -881,6 +881,34 @@ test_batch_short_of_memory() {
 	[ $? = 1 ] && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
 }
 
+# The job cleans up for several intervals after a hangup, and then fails.
+test_batch_slow_failure() {
+	local steps='trap "echo cleaning >\$0.3; until [ -e \$0.4 ]; do sleep 0.2; done; exit 1" HUP
+		echo 1; until [ -e "$0.2" ]; do sleep 0.2; done; echo 2; exit 7'
+
+	step_dirs && begin_batch --every 2s && poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" &&
+		signal_batch HUP && reached_step 3 && sleep $((8 * SLOW)) && allow_step 4 && batch_exits 1 &&
+		allow_step 2 && begin_batch && batch_exits 7
+}
+
+# The job ignores SIGPIPE, as Python does.
+test_batch_lost_reader() {
+	local steps='trap "" PIPE; echo 1 >$0.1; until [ -e "$0.2" ]; do sleep 0.2; done; echo 2 || exit 1; exit 7'
+
+	step_dirs && as n1 sh -c '{ "$0" batch --state "$1/state" --every 2s -- sh -c "$2" "$3"; } |
+		{ until [ -e "$1/state/continuum.checkpoint" ]; do sleep 0.2; done; exec <&-; : >"$3.2"; }' \
+		"$ctl" "$DIR" "$steps" "$STEP" && on n1 test -e "$DIR/state/continuum.checkpoint"
+}
+
+# The user keeps a copy of the stopped state, and goes back to it after the job has failed.
+test_batch_copied_state() {
+	local steps='echo 1; until [ -e "$0.2" ]; do sleep 0.2; done; echo 2; [ -e "$0.3" ] && exit 7'
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 2 &&
+		as n1 cp -a "$DIR/state" "$DIR/copy" && begin_batch && batch_exits 1 && allow_step 3 &&
+		as n1 mv -T "$DIR/copy" "$DIR/state" && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
+}
+
 # The user runs the command by hand between two runs, with the same output file.
 test_batch_overwritten() {
 	local steps="exec $1/local/steps.$count/own; $steps"
@@ -1183,6 +1211,9 @@ batch_tests() {
 	add -     "batch: a changed file in /var/tmp is set aside" on_var_tmp test_batch_returns_to_shared /var/tmp 'a other'
 	add -     "batch: the state of another task of an array" test_batch_other_task
 	add -     "batch: a job that fails for lack of memory keeps its checkpoint" test_batch_short_of_memory
+	add -     "batch: a job that fails slowly keeps its good checkpoint" test_batch_slow_failure
+	add -     "batch: a job that loses its reader keeps its checkpoint" test_batch_lost_reader
+	add -     "batch: a copy of a stopped state repeats no output" test_batch_copied_state
 	add - "batch: the output is overwritten between two runs" test_batch_overwritten '>'
 	add - "batch: so is output that the job appends" test_batch_overwritten '>>'
 	add -     "batch: a log that a shell has put aside" test_log_aside

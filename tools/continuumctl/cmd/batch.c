@@ -53,6 +53,7 @@
 #define RETRY_MS	10000
 #define STOP_RETRY_MS	500		/* after a stop signal, whose checkpoint has failed */
 #define TERM_PATIENCE_MS 3000		/* then SIGTERM goes on to the job */
+#define FAILING_MINUTES	15
 #define REST_FACTOR	20		/* early checkpoints take at most a 20th of the time */
 
 /*
@@ -94,6 +95,9 @@ struct batch {
 	bool filled;			/* it, or the job, has met a full disk */
 	bool faulty;			/* a file system gives errors after the job has failed */
 	unsigned long oom_kills;	/* in our cgroup, before the job */
+	unsigned long harms;		/* kills since, and an interrupt, at the last look */
+	int64_t failing_until;		/* in ms; see may_be_failing() */
+	bool told_output;		/* tell_emptied_output() has run */
 };
 
 /* ---- the state directory ---- */
@@ -439,9 +443,7 @@ static void on_started(struct deputy *deputy)
 /* A clean stop repeats nothing, and a restore takes back what has gone into a file. */
 static void tell_repeated_output(void)
 {
-	struct stat st;
-
-	if (!fstat(STDOUT_FILENO, &st) && S_ISFIFO(st.st_mode))
+	if (is_pipe_or_socket(STDOUT_FILENO))
 		fputs("continuumctl: the job repeats what it has written to its pipe since its checkpoint; redirect its output to a file to avoid this\n",
 		      stderr);
 }
@@ -459,6 +461,37 @@ static int begin_input(struct batch *b, bool resumes)
 	return error;
 }
 
+/* A copy of the state may be older than the job's last run. Its checkpoint has another ctime. */
+static int64_t stamp_of_checkpoint(const struct batch *b)
+{
+	struct statx st;
+
+	return statx(b->directory, CHECKPOINT, AT_STATX_FORCE_SYNC, STATX_CTIME, &st) ? 0 :
+	       statx_ns(st.stx_ctime);
+}
+
+static void mark_stopped(const struct batch *b)
+{
+	char stamp[24];
+
+	snprintf(stamp, sizeof(stamp), "%lld", (long long)stamp_of_checkpoint(b));
+	write_words(b, STOPPED, (char *[]){ stamp, NULL });
+}
+
+/* Set @b->was_stopped, and remove the mark. The journal in a copy is as outdated as the mark. */
+static int take_stop_mark(struct batch *b)
+{
+	char stamp[PATH_MAX];
+	bool is_copy = read_word(b, STOPPED, stamp) && atoll(stamp) != stamp_of_checkpoint(b);
+
+	if (is_copy && unlinkat(b->directory, APPENDS, 0) && errno != ENOENT)
+		return state_error(b, APPENDS);
+	if (unlinkat(b->directory, STOPPED, 0))
+		return errno == ENOENT ? DONE : state_error(b, STOPPED);
+	b->was_stopped = !is_copy;
+	return DONE;
+}
+
 /* The job stays on this node: its checkpoints are made here, and a scheduler has placed it. */
 static int start_job(struct batch *b, bool resumes)
 {
@@ -466,13 +499,11 @@ static int start_job(struct batch *b, bool resumes)
 	enum later_output output = b->keep_output ? OUTPUT_KEEP : OUTPUT_CUT;
 	int ends[2];
 
-	b->was_stopped = !unlinkat(b->directory, STOPPED, 0);
-	if (b->was_stopped)
-		output = b->keep_output ? output : OUTPUT_OF_OTHERS;
-	else if (errno == ENOENT)
-		b->repeats = resumes;
-	else
-		return state_error(b, STOPPED);
+	if (take_stop_mark(b))
+		return RUN_FAILED;
+	if (b->was_stopped && !b->keep_output)
+		output = OUTPUT_OF_OTHERS;
+	b->repeats = resumes && !b->was_stopped;
 	if ((fsync(b->directory) && errno != EINVAL) || pipe2(ends, O_CLOEXEC))
 		return state_error(b, "");
 	b->deputy = fork_child(b);
@@ -546,6 +577,18 @@ static bool has_lost_state(struct batch *b)
 	return true;
 }
 
+/* The restore would refuse an emptied file. Do not mix this into a file of the job's. */
+static void tell_emptied_output(struct batch *b)
+{
+	char path[PATH_MAX];
+
+	if (!b->told_output && !stream_path(STDERR_FILENO, path)[0] &&
+	    stream_path(STDOUT_FILENO, path)[0] && !(fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND))
+		fprintf(stderr, "continuumctl: resume the job with >>, because > would empty %s\n",
+			printable_path(path));
+	b->told_output = true;
+}
+
 static bool save_job(struct batch *b, bool ends)
 {
 	char gpid[CONTINUUM_GPID_MAX];
@@ -568,17 +611,14 @@ static bool save_job(struct batch *b, bool ends)
 	saved = run_program(b, "/proc/self/exe", argv, errors);
 	if (!saved)
 		remove_matches(b, UNFINISHED);
+	else
+		tell_emptied_output(b);
 	report_checkpoint(b, errors, saved);
 	close(errors);
 	return saved;
 }
 
 /* ---- while the job runs ---- */
-
-static void mark_stopped(const struct batch *b)
-{
-	close(openat(b->directory, STOPPED, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-}
 
 /* An obstacle often passes, so a failure makes the next attempt due. */
 static void save_and_end(struct batch *b)
@@ -656,6 +696,42 @@ static void *keep_journal(void *batch)
 	return NULL;
 }
 
+/* The job runs below the cgroup of this command. */
+static unsigned long count_oom_kills(void)
+{
+	char line[PATH_MAX], path[PATH_MAX + 32] = "";
+	FILE *file = fopen("/proc/self/cgroup", "re");
+	unsigned long kills = 0;
+
+	while (file && fgets(line, sizeof(line), file))
+		if (!strncmp(line, "0::", 3))
+			snprintf(path, sizeof(path), "/sys/fs/cgroup%s/memory.events",
+				 strtok(line + 3, "\n"));
+	if (file)
+		fclose(file);
+	file = fopen(path, "re");
+	while (file && fgets(line, sizeof(line), file) && sscanf(line, "oom_kill %lu", &kills) != 1)
+		;
+	if (file)
+		fclose(file);
+	return kills;
+}
+
+/* The job may take long to fail from its harm. A checkpoint of that would replace the good one. */
+static bool may_be_failing(struct batch *b)
+{
+	unsigned long harms = count_oom_kills() - b->oom_kills + b->interrupted;
+
+	if (harms != b->harms && has_file(b, CHECKPOINT)) {
+		b->failing_until = monotonic_ms() + FAILING_MINUTES * 60000;
+		fprintf(stderr, "continuumctl: the job %s; its last checkpoint stays for %d minutes\n",
+			count_oom_kills() > b->oom_kills ? "has run out of memory" : "was interrupted",
+			FAILING_MINUTES);
+	}
+	b->harms = harms;
+	return monotonic_ms() < b->failing_until;
+}
+
 /* The interval counts from the end of a checkpoint, so that a slow one leaves time for work. */
 static void save_when_due(struct batch *b)
 {
@@ -664,6 +740,11 @@ static void save_when_due(struct batch *b)
 
 	if (runs && b->stopping) {
 		save_and_end(b);
+		return;
+	}
+	if (runs && may_be_failing(b)) {
+		b->due = b->failing_until;
+		b->rested = b->due;
 		return;
 	}
 	failed = runs && !save_job(b, false);
@@ -737,27 +818,6 @@ static int hold(const struct batch *b, int status)
 	return status;
 }
 
-/* The job runs below the cgroup of this command. */
-static unsigned long count_oom_kills(void)
-{
-	char line[PATH_MAX], path[PATH_MAX + 32] = "";
-	FILE *file = fopen("/proc/self/cgroup", "re");
-	unsigned long kills = 0;
-
-	while (file && fgets(line, sizeof(line), file))
-		if (!strncmp(line, "0::", 3))
-			snprintf(path, sizeof(path), "/sys/fs/cgroup%s/memory.events",
-				 strtok(line + 3, "\n"));
-	if (file)
-		fclose(file);
-	file = fopen(path, "re");
-	while (file && fgets(line, sizeof(line), file) && sscanf(line, "oom_kill %lu", &kills) != 1)
-		;
-	if (file)
-		fclose(file);
-	return kills;
-}
-
 /* Only a write shows a quota. */
 static void probe_disk(struct batch *b, const char *directory)
 {
@@ -776,12 +836,21 @@ static void probe_disk(struct batch *b, const char *directory)
 	b->faulty |= is_fault(-error);
 }
 
+/* Python, for one, ignores SIGPIPE and exits with an error. */
+static bool has_lost_reader(void)
+{
+	struct pollfd streams[] = { { .fd = STDOUT_FILENO }, { .fd = STDERR_FILENO } };
+
+	return poll(streams, 2, 0) > 0 && (streams[0].revents | streams[1].revents) & (POLLERR | POLLHUP);
+}
+
 /* Return what the job has lacked, if that may be why it has failed. */
 static const char *find_shortage(const struct batch *b)
 {
 	return count_oom_kills() > b->oom_kills ? "has run out of memory" :
 	       b->filled ? "has failed after the disk was full" :
-	       b->faulty ? "has failed while a file system gives I/O errors" : NULL;
+	       b->faulty ? "has failed while a file system gives I/O errors" :
+	       has_lost_reader() ? "has failed after the reader of its output was gone" : NULL;
 }
 
 /*

@@ -455,9 +455,7 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 /* A restart cuts a file back, but it cannot take anything out of a pipe. */
 static void tell_piped_output(void)
 {
-	struct stat st;
-
-	if (!fstat(STDOUT_FILENO, &st) && S_ISFIFO(st.st_mode))
+	if (is_pipe_or_socket(STDOUT_FILENO))
 		fputs("continuumctl: the job writes to a pipe, so a restart repeats its output since the last checkpoint; redirect it to a file to avoid this\n",
 		      stderr);
 }

@@ -1253,7 +1253,8 @@ static int check_size(struct saved_file *f, enum later_output how)
 	fail(-ESTALE,
 	     "%s has shrunk from %llu to %lld bytes since the checkpoint: put the file back%s",
 	     f->name, f->rec->size, (long long)st.st_size,
-	     appends(f) ? ", or go on without that output (--keep-output)" : "");
+	     appends(f) ? ", or go on without that output (--keep-output)" :
+	     is_output(f) ? ", or give it that size with truncate -s and go on with --keep-output" : "");
 	return -ESTALE;
 }
 

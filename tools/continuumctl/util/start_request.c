@@ -75,11 +75,7 @@ static int add_inherited(struct start_request *req, struct keeper_start *start, 
  */
 static bool goes_to_log(int fd)
 {
-	struct stat st;
-
-	if (fstat(fd, &st))
-		return false;
-	return S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) || isatty(fd);
+	return is_pipe_or_socket(fd) || isatty(fd);
 }
 
 /* In a loop of the shell that reads a file, some of it has been read. */
