@@ -6,6 +6,14 @@
 #include <linux/magic.h>
 
 #define CTM_LUSTRE_MAGIC	0x0bd00bd0
+#define CTM_ZFS_MAGIC		0x2fc12fc1
+
+/* Is it on a local disk, where a file keeps its inode number and birth time across a boot? */
+static inline int ctm_magic_is_lasting(unsigned long magic)
+{
+	return magic == EXT4_SUPER_MAGIC || magic == XFS_SUPER_MAGIC ||
+	       magic == BTRFS_SUPER_MAGIC || magic == F2FS_SUPER_MAGIC || magic == CTM_ZFS_MAGIC;
+}
 
 static inline int ctm_magic_is_smb(unsigned long magic)
 {

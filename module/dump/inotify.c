@@ -19,6 +19,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/format.h"
 #include "process/origin.h"
 
 #define MOUNTINFO_MAX	(1u << 20)	/* mounts beyond this many bytes are ignored */
@@ -247,14 +248,22 @@ static int put_watches(struct ctm_dump *c, const struct ctm_open *o)
 	return err;
 }
 
-/* Queued events cannot be restored. Fail with -EAGAIN: the program may read them before a retry. */
+/*
+ * Queued events cannot be restored. Fail with -EAGAIN: the program may read them before a retry.
+ * After the last attempt of a shutdown, the whole job would be lost instead.
+ */
 int ctm_inotify_watches(struct ctm_dump *c, const struct ctm_open *o)
 {
 	int err = has_watches(o) ? put_watches(c, o) : 0;
 
-	if (!err && has_events(o))
-		err = ctm_fail(c, -EAGAIN,
-			       "fd %d: inotify has events that the program has not read yet",
-			       o->fd);
-	return err;
+	if (err || !has_events(o))
+		return err;
+	if (READ_ONCE(c->p->saving) != CTM_SAVING_FINAL)
+		return ctm_fail(c, -EAGAIN,
+				"fd %d: inotify has events that the program has not read yet",
+				o->fd);
+	ctm_process_add_flags(c->p, CTM_ADOPT_FILE_LOSS);
+	pr_warn("continuum: process %s: its checkpoint lacks events of inotify, so its exit status cannot be 0\n",
+		ctm_gpid_string(c->p->gpid));
+	return 0;
 }

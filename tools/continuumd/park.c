@@ -595,12 +595,14 @@ static int save_patiently(int device, const struct ctm_info *p, enum ctm_saving 
 
 	continuum_gpid_print(p->gpid, name);
 	for (unsigned int tries = 1; ; tries++) {
-		set_saving(device, p->gpid, saving);
+		bool is_last = tries == PASSING_TRIES || loop_now_ms() >= until;
+
+		set_saving(device, p->gpid, is_last ? CTM_SAVING_FINAL : saving);
 		error = save_image(device, p, name, suspended, reason);
 		if (error)
 			set_saving(device, p->gpid, CTM_SAVING_BEGUN);
-		if (error != -EIO || !shuts_down || *suspended || tries == PASSING_TRIES ||
-		    loop_now_ms() >= until || loop_now_ms() >= waits_end || is_orphan() ||
+		if (error != -EIO || !shuts_down || *suspended || is_last ||
+		    loop_now_ms() >= waits_end || is_orphan() ||
 		    resume_unsaved(device, p->gpid, NULL) || !reboot_can_save(device, p))
 			return error;
 		usleep(tries * LOOK_MS * 1000 / 4);

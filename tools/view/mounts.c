@@ -15,9 +15,9 @@
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
+#include "core/fs_magic.h"
 #include "mounts.h"
 
-#define ZFS_SUPER_MAGIC	0x2fc12fc1
 #define NS		1000000000LL
 
 char local_paths[VIEW_TEXT_MAX];
@@ -231,14 +231,8 @@ bool mounts_is_own(const char *path)
 {
 	struct statfs fs;
 
-	if (statfs(path, &fs))
-		return false;
-	switch (fs.f_type) {
-	case EXT4_SUPER_MAGIC: case XFS_SUPER_MAGIC: case BTRFS_SUPER_MAGIC:
-	case F2FS_SUPER_MAGIC: case ZFS_SUPER_MAGIC: case TMPFS_MAGIC: case RAMFS_MAGIC:
-		return true;
-	}
-	return false;
+	return !statfs(path, &fs) && (ctm_magic_is_lasting((uint32_t)fs.f_type) ||
+				      fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC);
 }
 
 bool mounts_sample(const char *path, struct tree_sample *sample)

@@ -21,6 +21,7 @@
 
 #include "common/trusted_path.h"
 #include "common/io.h"
+#include "core/fs_magic.h"
 #include "server.h"
 
 #define FILES_KEPT	256
@@ -29,7 +30,6 @@
 #define ENTERED_KEPT	4096	/* apart from those: any of these may be a working directory */
 #define DEPTH_MAX	(PATH_MAX / 2)
 #define STABLE_SECONDS	1.0
-#define ZFS_MAGIC	0x2fc12fc1
 #define PROC_ROOT_INODE	1
 #define FILEID_FUSE	0x81
 #define NO_SYMFOLLOW	0x2000	/* ST_NOSYMFOLLOW */
@@ -437,9 +437,7 @@ static bool is_lasting(const struct node *node, int fd, const struct statx *st)
 		return false;
 	if (fs.f_type == NFS_SUPER_MAGIC)	/* a newer kernel may report another birth time */
 		return node->by_ino.key != st->stx_ino;
-	return fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
-	       (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC || (uint32_t)fs.f_type == F2FS_SUPER_MAGIC ||
-	       fs.f_type == ZFS_MAGIC;
+	return ctm_magic_is_lasting((uint32_t)fs.f_type);
 }
 
 /* After a boot, any user can take a name in a public directory. */

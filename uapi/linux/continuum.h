@@ -2403,7 +2403,8 @@ struct ctm_vanished {
  * enum ctm_saving - which requests wait while continuumd saves a process to disk
  * @CTM_SAVING_NONE: none
  * @CTM_SAVING_BEGUN: SUSPEND, except root's with CTM_TARGET_SAVING or CTM_TARGET_IF_SAVED
- * @CTM_SAVING_FINAL: also RESUME and all signals but SIGKILL, because no other checkpoint follows
+ * @CTM_SAVING_FINAL: also RESUME and all signals but SIGKILL, because no other checkpoint follows.
+ *	The checkpoint leaves out unread events of inotify, and sets CTM_ADOPT_FILE_LOSS for that.
  *
  * A request that still waits when its time is up fails with ETIMEDOUT.
  */

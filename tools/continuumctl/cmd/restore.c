@@ -38,6 +38,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 #include "restore.h"
+#include "saved_absence.h"
 #include "saved_appends.h"
 #include "saved_changes.h"
 #include "saved_fault.h"
@@ -161,7 +162,8 @@ static int scan_image(struct restoring *r)
 
 		scan_record(r, r->buffer);
 		saved_mounts_scan(r->buffer);
-		more = saved_files_scan(&r->saved, r->buffer) ?: saved_ipc_scan(r->buffer);
+		more = saved_files_scan(&r->saved, r->buffer) ?: saved_ipc_scan(r->buffer) ?:
+		       saved_absence_scan(r->buffer);
 		if (!more && !r->force && !is_unattended(r))
 			more = saved_limits_check(r->buffer);
 		r->reported = more;
@@ -532,8 +534,24 @@ static bool has_missed_file(uint64_t gpid)
 	return !home_describe(-1, gpid, &entry) && entry.protection.flags & CTM_PROTECTION_MISSED;
 }
 
+/* Between two runs of a batch job, its own state and output change. So that is only a warning. */
+static void tell_missed_event(const struct restoring *r, struct ctm_rec_head *head)
+{
+	const char *path = r->parked || r->output == OUTPUT_OF_OTHERS ?
+			   saved_absence_missed_event(&r->saved) : NULL;
+
+	if (!path)
+		return;
+	fprintf(stderr, "continuumctl: %s has changed while the process was saved\n", path);
+	if (r->parked)
+		forbid_success(head, "it watches that with inotify");
+	else
+		fputs("continuumctl: it watches that with inotify, and gets no event\n", stderr);
+}
+
 static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
+	tell_missed_event(r, head);
 	if (r->started)
 		head->flags |= CTM_ADOPT_PIN;
 	if (r->was_cut[STDIN_FILENO] && !r->parked && !r->started && !r->streams)
@@ -942,7 +960,9 @@ static int put_files_back(struct restoring *r)
 	if (r->output == OUTPUT_KEEP && is_at_home(r) &&
 	    saved_files_accept_changes(&r->saved, r->source.reader.head.made_ns))
 		return RUN_FAILED;
-	r->error = saved_files_decide(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output);
+	if (r->parked || !(r->force || r->has_rival || r->output == OUTPUT_KEEP))
+		r->error = saved_absence_check(&r->saved);
+	r->error = r->error ?: saved_files_decide(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output);
 	return r->error ? RUN_FAILED : DONE;
 }
 

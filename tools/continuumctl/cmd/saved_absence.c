@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Changes by other programs while a process was saved; see saved_absence.h.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/statfs.h>
+#include <unistd.h>
+
+#include "common/io.h"
+#include "common/kept_file.h"
+#include "common/trusted_path.h"
+#include "continuumctl/util/output.h"
+#include "core/fs_magic.h"
+#include "saved_absence.h"
+#include "saved_undo.h"
+
+#define NAME_EVENTS	(IN_CREATE | IN_DELETE | IN_MOVE)
+#define DATA_EVENTS	(IN_MODIFY | IN_CLOSE_WRITE)
+
+enum use { DIRECTORY, INPUT, WATCH };
+
+static struct used_path {
+	struct used_path *next;
+	enum use use;
+	uint32_t events;	/* of a WATCH */
+	char path[];
+} *used;
+
+static int add_path(enum use use, uint32_t events, const char *path, size_t length)
+{
+	struct used_path *u = calloc(1, sizeof(*u) + length + 1);
+
+	if (!u) {
+		fail(-ENOMEM, "%s", strerror(ENOMEM));
+		return -ENOMEM;
+	}
+	*u = (struct used_path){ used, use, events };
+	memcpy(u->path, path, length);
+	used = u;
+	return 0;
+}
+
+/* Did it have a writer, and no copy in the checkpoint? A log that the process only appends to may go. */
+static bool is_changing_input(const struct ctm_rec_file *f)
+{
+	return S_ISREG(f->mode) && !f->u[1] && !f->u[3] && !(f->oflags & O_PATH) &&
+	       ((f->oflags & O_ACCMODE) == O_RDONLY ||
+		((f->oflags & O_ACCMODE) == O_RDWR && f->oflags & O_APPEND));
+}
+
+int saved_absence_scan(const struct ctm_rec *rec)
+{
+	const struct ctm_rec_watch *watch = (const void *)(rec + 1);
+	const struct ctm_rec_task *task = (const void *)(rec + 1);
+	const struct ctm_rec_file *f = (const void *)(rec + 1);
+
+	if (rec->type == CTM_REC_WATCH)
+		return add_path(WATCH, watch->mask, watch->path, watch->path_len);
+	if (rec->type == CTM_REC_TASK && !task->cwd_removed && task->cwd_len > 1)
+		return add_path(DIRECTORY, 0, task->paths, task->cwd_len);
+	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || f->path_len <= 1)
+		return 0;
+	return S_ISDIR(f->mode) ? add_path(DIRECTORY, 0, f->path, f->path_len) :
+	       is_changing_input(f) ? add_path(INPUT, 0, f->path, f->path_len) : 0;
+}
+
+/* A time that has yet to come is from before the clock was set back. */
+static bool is_since(const struct saved_files *s, struct statx_timestamp t)
+{
+	return statx_ns(t) > s->made_ns && statx_ns(t) <= realtime_ns();
+}
+
+/* Return an O_PATH descriptor, or -1. The restorer reports a path that is gone. */
+static int look_up(const struct saved_files *s, const struct used_path *u, struct statx *st)
+{
+	int fd = (int)trusted_open(u->path, s->creds[0]->fsuid, O_PATH | O_CLOEXEC, 0);
+
+	if (fd >= 0 && !statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, st))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+/* A boot makes temporary files again. A copy that has kept its times passes for the original. */
+static bool is_replaced(const struct saved_files *s, const struct used_path *u)
+{
+	struct statfs fs;
+	struct statx st;
+	int fd = look_up(s, u, &st);
+	bool ret = fd >= 0 && st.stx_mask & STATX_BTIME && is_since(s, st.stx_btime) &&
+		   statx_ns(st.stx_btime) <= statx_ns(st.stx_mtime) && !fstatfs(fd, &fs) &&
+		   ctm_magic_is_lasting((uint32_t)fs.f_type) &&
+		   !kept_file_path(fd, (char[PATH_MAX]){ 0 }) && !saved_undo_has_put_back(u->path);
+
+	close(fd);
+	return ret;
+}
+
+static bool has_written_entry(const struct saved_files *s, int place)
+{
+	DIR *list = fdopendir(openat(place, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+	const struct dirent *entry;
+	bool found = false;
+	struct statx st;
+
+	while (list && !found && (entry = readdir(list)))
+		found = !statx(dirfd(list), entry->d_name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT,
+			       STATX_TYPE | STATX_MTIME, &st) &&
+			S_ISREG(st.stx_mode) && is_since(s, st.stx_mtime);
+	if (list)
+		closedir(list);
+	return found;
+}
+
+static bool has_missed_event(const struct saved_files *s, const struct used_path *u)
+{
+	struct statx st;
+	int fd = u->use == WATCH ? look_up(s, u, &st) : -1;
+	bool ret = fd >= 0 && ((u->events & (NAME_EVENTS | DATA_EVENTS) && is_since(s, st.stx_mtime)) ||
+			       (u->events & DATA_EVENTS && S_ISDIR(st.stx_mode) &&
+				has_written_entry(s, fd)));
+
+	close(fd);
+	return ret;
+}
+
+static bool has_other_file(const struct saved_files *s, const struct used_path *u)
+{
+	return (u->use == INPUT || (u->use == DIRECTORY && s->verified)) && is_replaced(s, u);
+}
+
+static const char *find_path(const struct saved_files *s,
+			     bool (*matches)(const struct saved_files *s, const struct used_path *u))
+{
+	const struct used_path *u = s->sets && !saved_files_take_rights(s->creds[0]) ? used : NULL;
+
+	while (u && !matches(s, u))
+		u = u->next;
+	saved_files_return_rights();
+	return u ? printable_path(u->path) : NULL;
+}
+
+int saved_absence_check(const struct saved_files *s)
+{
+	const char *path = find_path(s, has_other_file);
+
+	if (!path)
+		return 0;
+	fail(-ESTALE, "%s has been replaced since the checkpoint: put the old one back%s", path,
+	     s->verified ? "" : ", or go on with this one (--force)");
+	return -ESTALE;
+}
+
+const char *saved_absence_missed_event(const struct saved_files *s)
+{
+	return find_path(s, has_missed_event);
+}
