@@ -30,10 +30,10 @@ image := imagefile imageblocks imagezstd
 # Linked into both continuumd and continuumctl.
 common := call claim config deputy deputy_group deputy_signals deputy_threads deputy_waker \
 	  descriptors estate disks fdinfo homefs io journal_copy kept_attributes kept_file \
-	  kept_writer key message reboot rehome stalled_fuse temporary temporary_annex \
+	  kept_writer key machine message reboot rehome stalled_fuse temporary temporary_annex \
 	  temporary_store tty vanished
 
-continuumd := daemon loop log machine node capsule keeper standby client start_request start \
+continuumd := daemon loop log node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view database record \
 	      results park parked_offsets calls lsm trial helper disk protect arbiter \
 	      rehome adopt orphans temporary lock_guard rejoin locked_directories subordinate
@@ -170,7 +170,7 @@ keeper:
 	$(Q)$(MAKE) -C $(here)keeper O=$(O)
 
 # Pure parts, in user space, without a module: argument and text forms.
-$(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/continuumd/machine.o \
+$(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/common/machine.o \
 	   $(O)/obj/continuumd/start_request.o $(O)/obj/continuumd/announcement.o \
 	   $(O)/obj/continuumctl/util/signals.o $(O)/obj/common/tty.o \
 	   $(O)/obj/continuumctl/util/suggest.o $(O)/obj/continuumctl/util/event.o \

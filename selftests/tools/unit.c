@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "common/config.h"
+#include "common/machine.h"
 #include "common/tty.h"
 #include "continuumctl/cmd/image_info.h"
 #include "continuumctl/cmd/metrics.h"
@@ -27,7 +28,6 @@
 #include "continuumctl/util/signals.h"
 #include "continuumctl/util/suggest.h"
 #include "continuumd/discover.h"
-#include "continuumd/machine.h"
 #include "continuumd/start_request.h"
 #include "lib/base64.h"
 #include "lib/cluster.h"

@@ -17,11 +17,11 @@
 #include <unistd.h>
 
 #include "common/key.h"
+#include "common/machine.h"
 #include "lib/cluster.h"
 #include "discover.h"
 #include "log.h"
 #include "loop.h"
-#include "machine.h"
 #include "node.h"
 
 #define EARLY		5		/* announcements sent at the short interval */

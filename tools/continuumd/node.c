@@ -11,12 +11,12 @@
 #include <unistd.h>
 
 #include "common/key.h"
+#include "common/machine.h"
 #include "common/reboot.h"
 #include "lib/continuum.h"
 #include "discover.h"
 #include "log.h"
 #include "loop.h"
-#include "machine.h"
 #include "node.h"
 
 #define SEED_RETRY_MS	5000
@@ -128,9 +128,7 @@ static int put_identity(struct nlmsghdr *request, const struct config *config, c
 
 uint32_t node_id(const struct config *config)
 {
-	unsigned char machine[CTM_MACHINE_ID_LEN];
-
-	return config->id ?: machine_read(machine) ? 0 : machine_node_id(machine);
+	return machine_choose_id(config->id);
 }
 
 static int put_address(struct nlmsghdr *request, const struct config *config, char *error,

@@ -1371,6 +1371,16 @@ test_reboot_stranded_guest() {
 	ctl n1 set accept on && ctl n2 reload && [ $status = 0 ] && poll 60 eval '[ "$(state)" = running ]' && stop
 }
 
+# The next boot would derive another id for the node.
+test_check_machine_id() {
+	local old status=0
+
+	old=$(on n1 cat /etc/machine-id) && GPID=$(as n1 "$ctl" run -d -- sleep 1000) &&
+		on n1 sh -c 'printf "%032d\n" 7 >/etc/machine-id' || return
+	says_and_fails 'another id from /etc/machine-id' ctl n1 drain --check || status=1
+	on n1 sh -c 'echo $0 >/etc/machine-id' "$old" && ctl n1 drain --check && put_down && return $status
+}
+
 # Each of the two jobs would fit beside the one on n2, but not both.
 test_check_adds_memory() {
 	local node jobs=() status=0
@@ -1812,6 +1822,7 @@ reboot_tests() {
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add slow "reboot: a job that reads a lost input does not succeed" test_reboot_lost_input
 	add slow "reboot: a removed working directory stays removed" test_reboot_removed_directory
+	add -    "reboot: drain --check notices another machine id" test_check_machine_id
 	add slow "reboot: a file server is stopped" test_reboot_stopped_server
 	add slow "reboot: locks are kept after a forced drain" test_reboot_after_forced_drain
 	add slow "reboot: drain --check adds up the memory of the jobs" test_check_adds_memory

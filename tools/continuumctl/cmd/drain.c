@@ -23,6 +23,7 @@
 #include "common/call.h"
 #include "common/homefs.h"
 #include "common/io.h"
+#include "common/machine.h"
 #include "common/path_set.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
@@ -457,8 +458,9 @@ static int check_node(struct netlink *nl, const struct list *list, uint32_t node
 
 	if (!retires && config_read(CONFIG_FILE, &config, text, sizeof(text)))
 		return fail(-EINVAL, "continuumd would not start again: %s", text);
-	if (!retires && count_users(list, node) && config.id && config.id != node)
-		return fail(-EINVAL, "this node would lose its jobs, because %s has another id", CONFIG_FILE);
+	if (!retires && count_users(list, node) && machine_choose_id(config.id) != node)
+		return fail(-EINVAL, "this node would lose its jobs, because it would get another id from %s",
+			    config.id ? CONFIG_FILE : "/etc/machine-id");
 	if (!retires && count_users(list, node) && drain_check_next_kernel())
 		return FAILED;
 	return drain_check_lingering() ?: check_blocks(nl);

@@ -2,8 +2,8 @@
 /*
  * This machine's identity: a hash of machine-id(5), and the node id derived from it.
  */
-#ifndef CONTINUUMD_MACHINE_H
-#define CONTINUUMD_MACHINE_H
+#ifndef COMMON_MACHINE_H
+#define COMMON_MACHINE_H
 
 #include <stdint.h>
 
@@ -18,4 +18,7 @@ int machine_parse(const char *text, unsigned char id[CTM_MACHINE_ID_LEN]);
 /* Derive a nonzero node id that is stable across boots. */
 uint32_t machine_node_id(const unsigned char id[CTM_MACHINE_ID_LEN]);
 
-#endif /* CONTINUUMD_MACHINE_H */
+/* Return @configured, or else the id that is derived for this machine, or 0 if it has none. */
+uint32_t machine_choose_id(uint32_t configured);
+
+#endif /* COMMON_MACHINE_H */

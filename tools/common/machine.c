@@ -65,3 +65,10 @@ uint32_t machine_node_id(const unsigned char id[CTM_MACHINE_ID_LEN])
 		node |= (uint32_t)id[i] << (8 * i);
 	return node ? node : 1;
 }
+
+uint32_t machine_choose_id(uint32_t configured)
+{
+	unsigned char machine[CTM_MACHINE_ID_LEN];
+
+	return configured ?: machine_read(machine) ? 0 : machine_node_id(machine);
+}
