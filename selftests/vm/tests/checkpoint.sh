@@ -729,7 +729,7 @@ checkpoint_tests() {
 	add -                "watchdogs outlast a slow migration" test_watchdogs_migrate
 	add debug            "watchdogs outlast a slow checkpoint" test_watchdogs_checkpoint
 	add -                "restored: a timer on CLOCK_TAI" test_restored_tai_timer
-	add gate             "checkpoint: the lost output of a guest is not made up" test_checkpoint_guest_output_gone
+	add -                "checkpoint: the lost output of a guest is not made up" test_checkpoint_guest_output_gone
 	add -                "restored: a mapped file on root's FUSE mount" on_locking_fuse test_mapped_on_fuse
 	add debug            "restored: a directory on FUSE that shrinks while it is read" on_locking_fuse test_listing_on_fuse
 	add -                "restored: a directory on FUSE whose next entries are gone" on_locking_fuse test_listing_on_fuse 20

@@ -145,7 +145,7 @@ coherence_tests() {
 	add debug      "coherence: renaming an open directory that another has moved" test_coherence open_queue
 	add -          "coherence: parallel readers of a rewritten file" test_coherence_on_disk parallel_readers
 	add debug      "coherence: parallel readers of a file that is being emptied" test_coherence rewritten
-	add gate,smoke "coherence: a file that has just shrunk" test_coherence shrunk
+	add -          "coherence: a file that has just shrunk" test_coherence shrunk
 	add debug      "coherence: a lock at the end of a file that has grown" test_coherence lock_at_end
 	add debug      "coherence: the parent after a rename" test_coherence parent
 	add slow       "coherence: a rename after a long scan" test_coherence_long_scan

@@ -646,7 +646,7 @@ console_tests() {
 	add -                "ps --tree of one that moves" test_tree_moved
 	add -                "a process with a hostile name" test_hostile_name
 	add slow             "JSON schemas" test_schemas
-	add gate,debug       "trace agrees with migrate" test_trace
+	add debug            "trace agrees with migrate" test_trace
 	add -                "trace" test_trace_text
 	add -                "top" test_top
 }

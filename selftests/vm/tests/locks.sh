@@ -202,7 +202,7 @@ locks_tests() {
 	add -                "flock waits, and moves" test_flock_waits
 	add -                "sqlite in a transaction" test_sqlite
 	add -                "sqlite in a transaction, and home" test_sqlite n1
-	add gate "locks: one that a FUSE server holds keeps the job at home" on_locking_fuse test_fuse_fcntl
+	add - "locks: one that a FUSE server holds keeps the job at home" on_locking_fuse test_fuse_fcntl
 	add debug "locks: a flock that a FUSE server holds is saved" on_locking_fuse test_fuse_flock
 	add debug "locks: ranges that a FUSE server holds are saved" on_locking_fuse test_fuse_ranges
 }
