@@ -595,15 +595,15 @@ static int save_patiently(int device, const struct ctm_info *p, enum ctm_saving 
 
 	continuum_gpid_print(p->gpid, name);
 	for (unsigned int tries = 1; ; tries++) {
-		bool is_last = tries == PASSING_TRIES || loop_now_ms() >= until;
+		bool is_last = tries == PASSING_TRIES ||
+			       (tries > 1 && (*suspended || loop_now_ms() >= until));
 
 		set_saving(device, p->gpid, is_last ? CTM_SAVING_FINAL : saving);
 		error = save_image(device, p, name, suspended, reason);
 		if (error)
 			set_saving(device, p->gpid, CTM_SAVING_BEGUN);
-		if (error != -EIO || !shuts_down || *suspended || is_last ||
-		    loop_now_ms() >= waits_end || is_orphan() ||
-		    resume_unsaved(device, p->gpid, NULL) || !reboot_can_save(device, p))
+		if (error != -EIO || !shuts_down || is_last || loop_now_ms() >= waits_end || is_orphan() ||
+		    (!*suspended && resume_unsaved(device, p->gpid, NULL)) || !reboot_can_save(device, p))
 			return error;
 		usleep(tries * LOOK_MS * 1000 / 4);
 	}

@@ -353,13 +353,13 @@ test_home_parks_replaced() {
 			! grep -v job $0' "$out" && put_down
 }
 
-# test_home_parks_moved_aside NAME: the job works in dir, and reads a log that has a writer.
+# test_home_parks_moved_aside NAME [PLACE]: the job works in dir, and reads a log that has a writer.
 test_home_parks_moved_aside() {
-	needs_disks && step_dirs && as n1 sh -c 'cd $0; mkdir dir; seq 3 >log; setsid sleep 300 >>log 2>&1 &' "$DIR" &&
+	needs_disks && changes_dirs "${2:-disk}" && as n1 sh -c 'cd $0; mkdir dir; seq 3 >log; setsid sleep 300 >>log 2>&1 &' "$DIR" &&
 		GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'cd $1/dir; exec <../log; read a; echo $a >part; echo ready
 			until [ -e "$0.1" ]; do sleep 0.2; done; [ "$(cat part - | xargs)" = "1 2 3" ] && exit 7' \
 			"$STEP" "$DIR") && poll 60 has_logged ready && home_stops &&
-		as n1 sh -c 'cd $0; mv $1 old; [ -d old ] && mkdir $1 || echo new >$1' "$DIR" "$1" &&
+		as n1 sh -c 'cd $0; mv $1 old; [ -d old ] && mkdir $1 || printf x >$1' "$DIR" "$1" &&
 		ctl n1 up && all_alive && stays_saved "$DIR/$1 has been replaced" &&
 		as n1 sh -c 'cd $0; rm -r $1; mv old $1' "$DIR" "$1" && home_finds "n1 running" && allow_step 1 &&
 		home_status 7
@@ -909,6 +909,7 @@ home_tests() {
 	add -    "home: a job starts although a crash has left names of logs" test_home_stale_log_names
 	add slow "home: the output of a saved job is replaced" test_home_parks_replaced
 	add slow "home: the input of a saved job is rotated" test_home_parks_moved_aside log
+	add slow "home: such an input on a shared file system" test_home_parks_moved_aside log shared
 	add slow "home: the directory of a saved job is replaced" test_home_parks_moved_aside dir
 	add slow "home: a job stays saved through a drain and another reboot" test_home_parks_two_reboots
 	add slow "home: the output of a saved job is overwritten" test_home_parks_overwritten

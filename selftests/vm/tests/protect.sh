@@ -613,6 +613,21 @@ test_protect_inotify() {
 		put_down
 }
 
+# A file arrives after the last checkpoint, and the home crashes. The restarted job gets no event.
+test_protect_missed_event() {
+	local begin what
+
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --protect 1h -- perl -e '$| = 1;
+		$watch = syscall 253; syscall 254, $watch, $ARGV[1], 8; print "ready\n";
+		sleep 1 until -e "$ARGV[0].1"' "$STEP" "$DIR") && poll 60 has_logged ready || return
+	for what in suspend resume; do
+		begin=${EPOCHREALTIME/./}
+		ctl n1 "$what" "$GPID" && poll 90 saved_since "$begin" || return
+	done
+	as n1 sh -c 'sleep 1; echo work >$0/new; sync' "$DIR" && lab crash n1 && allow_step 1 && boots n1 &&
+		home_status 135
+}
+
 warns_root() { ctl n1 run -d --protect 1h -- true 2>&1 | grep 'a job of root stays on n1'; }
 
 # The home crashes. The holder of a lock is large, so the job that waits for it is ready first.
@@ -851,6 +866,7 @@ protect_tests() {
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed
 	add slow "protect: a kill outlasts a crash of the home" test_protect_kill_is_saved
 	add -    "protect: a job with inotify watches stays where it can be saved" test_protect_inotify
+	add slow "protect: a restarted job has missed an event of inotify" test_protect_missed_event
 	add slow "protect: the holder of a lock restarts before a waiter" test_protect_lock_order
 	add slow "protect: a kill that was lost does not end the protection" test_protect_lost_kill
 	add slow "protect: its host shuts down without a drain" test_protect_host_shuts_down

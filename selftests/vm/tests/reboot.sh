@@ -461,14 +461,16 @@ sys.exit(7)' "$DIR" "$STEP.1" "$@") && poll 90 has_logged ready &&
 	reboots n1 && [ $status = 0 ] && home_finds "n1 running" && allow_step 1 && home_status 7
 }
 
-# A program that is not a job keeps writing in a directory that a job watches.
+# test_reboot_missed_events [suspend]: another program keeps writing in a directory that a job watches.
 test_reboot_missed_events() {
 	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- python3 -c 'import ctypes, os, sys
 libc = ctypes.CDLL(None); watch = libc.inotify_init(); libc.inotify_add_watch(watch, sys.argv[1].encode(), 8)
 print("ready", flush=True)
 while b"last" not in os.read(watch, 4096): pass' "$DIR") && poll 90 has_logged ready &&
 		as n1 sh -c 'setsid sh -c "trap \"\" TERM; while sleep 0.1; do : >$0/file; done" >/dev/null 2>&1 &' "$DIR" &&
-		reboots n1 && home_finds "n1 running" && as n1 touch "$DIR/last" && home_status 135
+		{ [ $# = 0 ] || as n1 "$ctl" suspend "$GPID"; } && reboots n1 &&
+		{ [ $# = 0 ] || { poll 90 home_logged "$GPID is restored" && as n1 "$ctl" resume "$GPID"; }; } &&
+		home_finds "n1 running" && as n1 touch "$DIR/last" && home_status 135
 }
 
 # The job has a named pipe, a removed file that is open twice, a watch and a file with two names.
@@ -1787,6 +1789,7 @@ reboot_tests() {
 	add slow "reboot: temporary directories keep their times" test_reboot_directory_times
 	add slow "reboot: a temporary tree of 40 levels" test_reboot_deep_tree
 	add slow "reboot: a job with a busy watch is saved, and cannot succeed" test_reboot_missed_events
+	add slow "reboot: a suspended job with a busy watch is saved" test_reboot_missed_events suspend
 	add slow "reboot: a drained job keeps its watch" test_reboot_drained \
 		'import ctypes; c = ctypes.CDLL(None); w = c.inotify_init(); c.inotify_add_watch(w, b".", 256)' \
 		'open("new", "w"); assert b"new" in os.read(w, 999)'

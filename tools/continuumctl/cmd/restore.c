@@ -534,16 +534,15 @@ static bool has_missed_file(uint64_t gpid)
 	return !home_describe(-1, gpid, &entry) && entry.protection.flags & CTM_PROTECTION_MISSED;
 }
 
-/* Between two runs of a batch job, its own state and output change. So that is only a warning. */
+/* The caller's own files, such as a batch job's state, change too. But that caller sees a warning. */
 static void tell_missed_event(const struct restoring *r, struct ctm_rec_head *head)
 {
-	const char *path = r->parked || r->output == OUTPUT_OF_OTHERS ?
-			   saved_absence_missed_event(&r->saved) : NULL;
+	const char *path = saved_absence_missed_event(&r->saved);
 
 	if (!path)
 		return;
-	fprintf(stderr, "continuumctl: %s has changed while the process was saved\n", path);
-	if (r->parked)
+	fprintf(stderr, "continuumctl: %s has changed since the checkpoint\n", path);
+	if (r->parked || r->streams)
 		forbid_success(head, "it watches that with inotify");
 	else
 		fputs("continuumctl: it watches that with inotify, and gets no event\n", stderr);

@@ -27,11 +27,11 @@ enum use { DIRECTORY, INPUT, WATCH };
 static struct used_path {
 	struct used_path *next;
 	enum use use;
-	uint32_t events;	/* of a WATCH */
+	uint64_t detail;	/* the events of a WATCH, or the position in an INPUT */
 	char path[];
 } *used;
 
-static int add_path(enum use use, uint32_t events, const char *path, size_t length)
+static int add_path(enum use use, uint64_t detail, const char *path, size_t length)
 {
 	struct used_path *u = calloc(1, sizeof(*u) + length + 1);
 
@@ -39,18 +39,18 @@ static int add_path(enum use use, uint32_t events, const char *path, size_t leng
 		fail(-ENOMEM, "%s", strerror(ENOMEM));
 		return -ENOMEM;
 	}
-	*u = (struct used_path){ used, use, events };
+	*u = (struct used_path){ used, use, detail };
 	memcpy(u->path, path, length);
 	used = u;
 	return 0;
 }
 
-/* Did it have a writer, and no copy in the checkpoint? A log that the process only appends to may go. */
+/* Did it have a writer, and no copy in the checkpoint? Loggers often open with O_RDWR | O_APPEND. */
 static bool is_changing_input(const struct ctm_rec_file *f)
 {
-	return S_ISREG(f->mode) && !f->u[1] && !f->u[3] && !(f->oflags & O_PATH) &&
+	return S_ISREG(f->mode) && f->isize & CTM_FILE_OWNED_BY && !f->u[3] && !(f->oflags & O_PATH) &&
 	       ((f->oflags & O_ACCMODE) == O_RDONLY ||
-		((f->oflags & O_ACCMODE) == O_RDWR && f->oflags & O_APPEND));
+		((f->oflags & O_ACCMODE) == O_RDWR && f->oflags & O_APPEND && f->pos && f->pos < f->size));
 }
 
 int saved_absence_scan(const struct ctm_rec *rec)
@@ -66,7 +66,7 @@ int saved_absence_scan(const struct ctm_rec *rec)
 	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || f->path_len <= 1)
 		return 0;
 	return S_ISDIR(f->mode) ? add_path(DIRECTORY, 0, f->path, f->path_len) :
-	       is_changing_input(f) ? add_path(INPUT, 0, f->path, f->path_len) : 0;
+	       is_changing_input(f) ? add_path(INPUT, f->pos, f->path, f->path_len) : 0;
 }
 
 /* A time that has yet to come is from before the clock was set back. */
@@ -86,32 +86,47 @@ static int look_up(const struct saved_files *s, const struct used_path *u, struc
 	return -1;
 }
 
-/* A boot makes temporary files again. A copy that has kept its times passes for the original. */
+/* A copy that has kept its times passes for the original. */
+static bool is_newborn(const struct saved_files *s, const struct statx *st)
+{
+	return is_since(s, st->stx_btime) && statx_ns(st->stx_btime) <= statx_ns(st->stx_mtime);
+}
+
+/* A boot makes temporary files again. A file server has a clock of its own, and often no birth times. */
 static bool is_replaced(const struct saved_files *s, const struct used_path *u)
 {
 	struct statfs fs;
 	struct statx st;
 	int fd = look_up(s, u, &st);
-	bool ret = fd >= 0 && st.stx_mask & STATX_BTIME && is_since(s, st.stx_btime) &&
-		   statx_ns(st.stx_btime) <= statx_ns(st.stx_mtime) && !fstatfs(fd, &fs) &&
-		   ctm_magic_is_lasting((uint32_t)fs.f_type) &&
-		   !kept_file_path(fd, (char[PATH_MAX]){ 0 }) && !saved_undo_has_put_back(u->path);
+	bool ret = fd >= 0 && !fstatfs(fd, &fs) && !kept_file_path(fd, (char[PATH_MAX]){ 0 }) &&
+		   !saved_undo_has_put_back(u->path) &&
+		   (ctm_magic_is_lasting((uint32_t)fs.f_type) && st.stx_mask & STATX_BTIME ?
+		    is_newborn(s, &st) : st.stx_size < u->detail);
 
 	close(fd);
 	return ret;
 }
 
-static bool has_written_entry(const struct saved_files *s, int place)
+/* The restore takes the process's own output back only later. */
+static bool has_changed(const struct saved_files *s, const char *path, const struct statx *st)
+{
+	return is_since(s, st->stx_mtime) && saved_files_size(s, path) == SAVED_NOT_OPEN;
+}
+
+static bool has_written_entry(const struct saved_files *s, const char *directory, int place)
 {
 	DIR *list = fdopendir(openat(place, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+	char path[PATH_MAX + NAME_MAX + 1];
 	const struct dirent *entry;
 	bool found = false;
 	struct statx st;
 
-	while (list && !found && (entry = readdir(list)))
+	while (list && !found && (entry = readdir(list))) {
+		snprintf(path, sizeof(path), "%s/%s", directory, entry->d_name);
 		found = !statx(dirfd(list), entry->d_name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT,
 			       STATX_TYPE | STATX_MTIME, &st) &&
-			S_ISREG(st.stx_mode) && is_since(s, st.stx_mtime);
+			S_ISREG(st.stx_mode) && has_changed(s, path, &st);
+	}
 	if (list)
 		closedir(list);
 	return found;
@@ -121,9 +136,9 @@ static bool has_missed_event(const struct saved_files *s, const struct used_path
 {
 	struct statx st;
 	int fd = u->use == WATCH ? look_up(s, u, &st) : -1;
-	bool ret = fd >= 0 && ((u->events & (NAME_EVENTS | DATA_EVENTS) && is_since(s, st.stx_mtime)) ||
-			       (u->events & DATA_EVENTS && S_ISDIR(st.stx_mode) &&
-				has_written_entry(s, fd)));
+	bool ret = fd >= 0 && ((u->detail & (NAME_EVENTS | DATA_EVENTS) && has_changed(s, u->path, &st)) ||
+			       (u->detail & DATA_EVENTS && S_ISDIR(st.stx_mode) &&
+				has_written_entry(s, u->path, fd)));
 
 	close(fd);
 	return ret;
