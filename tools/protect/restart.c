@@ -473,7 +473,8 @@ int restart(void)
 		uint64_t now = clock_ns(CLOCK_MONOTONIC);
 
 		end = error == -EAGAIN ? end ?: now + PATIENCE_NS : 0;
-		if (end && now >= end)
+		/* Until the checkpoint is assembled, giving up would destroy it. */
+		if (end && now >= end + (path[0] ? 0 : job.config.home_timeout * NS_PER_S))
 			break;
 		job_tell(CTM_PROTECT_PROBLEM, "its restart waits: %s", job.why);
 		if (now > start + PRECEDENCE_NS)
