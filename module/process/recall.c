@@ -115,13 +115,24 @@ static bool gives_up_home(struct ctm_process *p)
 	return true;
 }
 
+/* Is the process itself the cause, so that waiting for the home will not help? */
+static bool is_refusal(struct ctm_process *p, int err)
+{
+	switch (err) {
+	case -EOPNOTSUPP: case -EAGAIN:
+	case -ENOENT: case -ENOTDIR: case -ESTALE: case -ENAMETOOLONG:	/* one of its paths */
+		return true;
+	}
+	return err == -EXDEV && !home_can_fit(p);
+}
+
 static void recall_work(struct work_struct *work)
 {
 	struct ctm_process *p = container_of(work, struct ctm_process, recall.work);
 	struct ctm_recall *r = &p->recall;
 	int err = ctm_process_is_home(p) || READ_ONCE(p->here) ? request_migration(p) : 0;
-	bool refused = err == -EOPNOTSUPP || err == -EAGAIN || (err == -EXDEV && !home_can_fit(p));
 	bool away = err && home_is_away(p);
+	bool refused = !away && is_refusal(p, err);
 
 	spin_lock(&p->lock);
 	WRITE_ONCE(r->away_since, away ? r->away_since ?: ktime_get_seconds() : 0);
