@@ -407,6 +407,8 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 	struct file *f = o->file;
 	/* Only execve(2) sets the flag. A restore or a file server has opened the others. */
 	bool runs = f->f_flags & __FMODE_EXEC || ctm_is_program(&ctm_state(c)->files, f);
+	/* A lock that the job sets later must be the other program's too. */
+	bool shared = S_ISDIR(file_inode(f)->i_mode) && ctm_open_has_others(o);
 	int err;
 
 	/* The file server must see the file of the overlay, as its lookups do. */
@@ -420,6 +422,8 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 	      ctm_homefs_export(c->p, f, runs, f != o->file && !o->apart, &o->handle);
 	if (f != o->file && !IS_ERR(f))
 		fput(f);
+	if (!err && shared)
+		ctm_homefs_mark_shared(c->p, o->handle);
 	return err ? ctm_fail(c, err, "%pD cannot be kept open at home: %s", o->file,
 			      ctm_error_string(err)) : 0;
 }

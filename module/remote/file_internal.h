@@ -198,6 +198,7 @@ struct ctm_hwait {
  * @view_user: the latest table descriptor that has used it, protected by rf->lock
  * @denies_write: it is a running program, for which deny_write_access() was called
  * @twin: see ctm_homefs_export()
+ * @shared: see ctm_homefs_mark_shared(); no lock
  * @successor: what the last restore at home has opened in place of @file, or NULL; rf->lock
  * @successor_pid: the leader of that restore
  * @member: for a unix socket: the PID in the capsule that SO_PEERCRED reports to its peers, or 0
@@ -238,7 +239,7 @@ struct ctm_hfile {
 	struct file *file;
 	const struct inode *view_inode;
 	u64 view_user;
-	bool denies_write, twin;
+	bool denies_write, twin, shared;
 	struct file *successor;
 	pid_t successor_pid;
 	u32 member;

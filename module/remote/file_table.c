@@ -598,7 +598,7 @@ struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflag
 	if (!hf)
 		return NULL;
 	ctm_hfile_flags(hf, oflags & CTM_RFILE_FLAGS);
-	f = hf->view_inode && ctm_home_needs_remount(hf->file) ?
+	f = hf->view_inode && !READ_ONCE(hf->shared) && ctm_home_needs_remount(hf->file) ?
 		ctm_home_remount(hf->file, hf->file->f_flags) : get_file(hf->file);
 	set_successor(hf, f);
 	ctm_hfile_put(hf);

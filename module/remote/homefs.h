@@ -58,6 +58,9 @@ int ctm_homefs_call(struct ctm_homefs *arg);
  */
 int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twin, u64 *handle);
 
+/* Another program has the open file @handle too, so the process gets that very one back. */
+void ctm_homefs_mark_shared(struct ctm_process *p, u64 handle);
+
 /**
  * ctm_homefs_open_directory() - get a directory from the table of a process that comes home
  * @p: the process

@@ -111,6 +111,16 @@ int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twi
 	return rf ? add_file(rf, f, 0, exec, twin, handle) : -ENOMEM;
 }
 
+void ctm_homefs_mark_shared(struct ctm_process *p, u64 handle)
+{
+	struct ctm_hfile *hf = ctm_hfile_find(p->rfiles, handle);
+
+	if (!hf)
+		return;
+	WRITE_ONCE(hf->shared, true);
+	ctm_hfile_put(hf);
+}
+
 int ctm_homefs_open_directory(struct ctm_process *p, u64 ino)
 {
 	struct ctm_rfiles *rf = ctm_process_is_home(p) ? ctm_rfiles_of(p) : NULL;

@@ -32,6 +32,23 @@ test_locks() {
 	stop && rival_content
 }
 
+# The job locks a directory through its caller's descriptor, and the caller keeps the lock.
+test_flock_for_caller() {
+	as n1 sh -c 'mkdir $1 && exec 9<$1 && "$0" run --to n2 -- flock 9 && ! flock -n $1 true' \
+		"$ctl" "/tmp/locked.$count"
+}
+
+# The home lacks the job's working directory by now, so a call that needs the home fails in the end.
+test_recall_without_directory() {
+	local dir=$SHARED/gone.$count
+
+	step_dirs && as n1 mkdir "$dir" && as n1 mkfifo "$DIR/fifo" &&
+		GPID=$(as n1 env -C "$dir" "$ctl" run -d --to n2 -- bash -c 'echo ready
+			until [ -e $0.1 ]; do :; done; exec 3<>$1; exit 0' "$STEP" "$DIR/fifo") &&
+		poll 60 has_logged ready && as n1 rmdir "$dir" && allow_step 1 &&
+		poll 240 eval '[ "$(state)" = ended ]' && { home_status 0 || home_status 135; }
+}
+
 test_locks_home() { test_locks n1; }
 
 # A checkpoint includes the locks. It cannot be restored while another process holds one of them.
@@ -198,6 +215,8 @@ locks_tests() {
 	add -                "locks of one that is killed abroad" test_locks_killed
 	add -                "locks and a move that is aborted" test_locks_aborted
 	add slow             "locks and a host that is lost" test_locks_host_lost
+	add -                "flock of a directory for the caller" test_flock_for_caller
+	add slow             "a recall ends if the working directory is gone" test_recall_without_directory
 	add -                "flock moves" test_flock
 	add -                "flock waits, and moves" test_flock_waits
 	add -                "sqlite in a transaction" test_sqlite
