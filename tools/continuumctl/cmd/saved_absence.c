@@ -45,6 +45,12 @@ static int add_path(enum use use, uint64_t detail, const char *path, size_t leng
 	return 0;
 }
 
+static void forget_paths(void)
+{
+	for (struct used_path *u; (u = used); free(u))
+		used = u->next;
+}
+
 /* Did it have a writer, and no copy in the checkpoint? Loggers often open with O_RDWR | O_APPEND. */
 static bool is_changing_input(const struct ctm_rec_file *f)
 {
@@ -59,6 +65,8 @@ int saved_absence_scan(const struct ctm_rec *rec)
 	const struct ctm_rec_task *task = (const void *)(rec + 1);
 	const struct ctm_rec_file *f = (const void *)(rec + 1);
 
+	if (rec->type == CTM_REC_HEAD)		/* a restart makes many attempts */
+		forget_paths();
 	if (rec->type == CTM_REC_WATCH)
 		return add_path(WATCH, watch->mask, watch->path, watch->path_len);
 	if (rec->type == CTM_REC_TASK && !task->cwd_removed && task->cwd_len > 1)
