@@ -556,7 +556,12 @@ test_changes_undone_once() {
 		has_lines "$DIR/todo/x" A
 }
 
-waits_in_call() { on n1 sh -c 'grep -qs await_ /proc/$(pgrep -x "$0")/stack' "$1"; }
+# overtake_job COMMAND: the stopped batch command holds the job's call up, for at most ten seconds.
+overtake_job() {
+	as n1 sh -c 'cd $0; kill -STOP $(cat pid); : >$1.2
+		until grep -qs "await_\|journal_wait" /proc/$(pgrep -x "${2%% *}")/wchan; do sleep 0.1; done
+		$2 && kill -CONT $(cat pid)' "$DIR" "$STEP" "$1"
+}
 
 # test_changes_lost_race COMMAND LISTING: another worker runs the same command while the job's waits
 # for its journal entry. The restore must leave that worker's change alone.
@@ -566,8 +571,7 @@ test_changes_lost_race() {
 
 	step_dirs && steps="cd $DIR; $steps" &&
 		begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
-		poll 60 as n1 test -s "$DIR/state/continuum.appends" && signal_batch STOP && allow_step 2 &&
-		poll 60 waits_in_call "${1%% *}" && as n1 sh -c "cd $DIR; $1" && signal_batch CONT &&
+		poll 60 as n1 test -s "$DIR/state/continuum.appends" && overtake_job "$1" &&
 		reached_step 3 && signal_batch KILL && batch_exits 137 && left_running && allow_step 4 &&
 		begin_batch && batch_exits 7 && becomes 1 "$2" as n1 sh -c 'cd $0; echo $(find todo done)' "$DIR"
 }
@@ -723,7 +727,7 @@ changes_tests() {
 	add debug "changes: access control lists" test_changes disk n1 access_lists
 	add -     "changes: access control lists of a guest" test_changes disk n2 access_lists
 	add -     "changes: renames of directories that fail" test_changes disk n1 failed_renames
-	add debug "changes: another worker renames a file first" test_changes_lost_race \
+	add -     "changes: another worker renames a file first" test_changes_lost_race \
 		'mv todo/x done' 'todo done done/x'
 	add -     "changes: another worker removes a file first" test_changes_lost_race 'rm todo/x' 'todo done'
 	add -     "changes: another worker makes a directory first" test_changes_lost_race \
