@@ -15,6 +15,12 @@ static inline int ctm_magic_is_lasting(unsigned long magic)
 	       magic == BTRFS_SUPER_MAGIC || magic == F2FS_SUPER_MAGIC || magic == CTM_ZFS_MAGIC;
 }
 
+/* Does a file handle name the same file after a boot, and never another one? */
+static inline int ctm_magic_has_handles(unsigned long magic)
+{
+	return ctm_magic_is_lasting(magic) || magic == NFS_SUPER_MAGIC || magic == CEPH_SUPER_MAGIC;
+}
+
 static inline int ctm_magic_is_smb(unsigned long magic)
 {
 	return magic == 0xff534d42 || magic == 0xfe534d42;	/* cifs, smb2 */

@@ -147,6 +147,7 @@ enum ctm_rec_type {
 	CTM_REC_COPIES		= 72,	/* optional; read by the module; struct ctm_copy[] */
 	CTM_REC_MOUNT		= 73,	/* optional; read by "continuumctl restore" */
 	CTM_REC_LOCALS		= 74,	/* optional; read by the module; struct ctm_rec_local[] */
+	CTM_REC_HANDLE		= 75,	/* optional; read by "continuumctl restore" */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -417,6 +418,21 @@ struct ctm_rec_mark {
  */
 struct ctm_rec_mount {
 	__u64 shared_root;
+	char path[];
+};
+
+#define CTM_HANDLE_BYTES	128	/* MAX_HANDLE_SZ */
+/**
+ * struct ctm_rec_handle - HANDLE: the identity of a file or directory that a checkpoint names
+ * @type: as name_to_handle_at(2) returns it
+ * @bytes: how much of @handle is used
+ * @handle: likewise as from name_to_handle_at(2)
+ * @path: where the file was. It fills the record and has no NUL.
+ */
+struct ctm_rec_handle {
+	__s32 type;
+	__u32 bytes;
+	__u8 handle[CTM_HANDLE_BYTES];
 	char path[];
 };
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Detects changed mounts (see mounts.h), and records the mount points that a checkpoint needs.
+ * Detects changed mounts (see mounts.h), and records where a checkpoint's files are.
  *
  * p->mounts has a hash of the capsule's mountinfo in its lower half. The upper half identifies the
  * keeper, because each migration or restart makes a new capsule. A process whose mount has failed,
  * or has been unmounted again, can therefore move.
  */
+#include <linux/exportfs.h>
 #include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
@@ -15,6 +16,7 @@
 #include <linux/sched/task.h>
 
 #include "compat/compat.h"
+#include "core/fs_magic.h"
 #include "dump/internal.h"
 #include "dump/mounts.h"
 #include "process/origin.h"
@@ -76,7 +78,7 @@ bool ctm_mounts_changed(const struct ctm_process *p, struct task_struct *keeper)
 	return upper_32_bits(noted) == id_of(keeper) && hash_mounts(keeper) != lower_32_bits(noted);
 }
 
-/* ---- MOUNT records ---- */
+/* ---- MOUNT and HANDLE records ---- */
 
 /* The roots of the mounts that have a record. They are only compared. */
 struct recorded {
@@ -136,14 +138,38 @@ static int put_mount(struct ctm_dump *c, struct recorded *seen, const struct pat
 	return ctm_put_record(c, CTM_REC_MOUNT, 0, sizeof(*r) + len);
 }
 
-static int put_cwd_mount(struct ctm_dump *c, struct recorded *seen, struct task_struct *t)
+/* The root of a mount cannot be renamed, and has the same handle on many disks. */
+static int put_handle(struct ctm_dump *c, const struct path *path)
+{
+	struct ctm_rec_handle *r = c->buf + sizeof(struct ctm_rec);
+	int words = CTM_HANDLE_BYTES / sizeof(u32);
+	struct dentry *d = path->dentry;
+	const char *name;
+	size_t len;
+
+	if (!IS_ENABLED(CONFIG_FHANDLE) || c->increment || !ctm_process_is_home(c->p) ||
+	    !ctm_magic_has_handles(d->d_sb->s_magic) || !d->d_sb->s_export_op ||
+	    !(d_is_reg(d) || d_is_dir(d)) || d == path->mnt->mnt_root || d_unlinked(d))
+		return 0;
+	memset(r, 0, sizeof(*r));
+	r->type = exportfs_encode_fh(d, (struct fid *)r->handle, &words, 0);
+	r->bytes = words * sizeof(u32);
+	name = d_path(path, r->path, CTM_PATH_MAX);
+	if (r->type <= 0 || r->type == FILEID_INVALID || IS_ERR(name))
+		return 0;
+	len = strlen(name);
+	memmove(r->path, name, len);
+	return ctm_put_record(c, CTM_REC_HANDLE, 0, sizeof(*r) + len);
+}
+
+static int put_cwd(struct ctm_dump *c, struct recorded *seen, struct task_struct *t)
 {
 	struct path pwd;
 	int err;
 
 	if (!ctm_cwd_of(t, &pwd))
 		return 0;
-	err = put_mount(c, seen, &pwd);
+	err = put_mount(c, seen, &pwd) ?: put_handle(c, &pwd);
 	path_put(&pwd);
 	return err;
 }
@@ -168,9 +194,12 @@ int ctm_dump_mounts(struct ctm_dump *c)
 	if (!c->checkpoint)
 		return 0;
 	ctm_each_tgroup(m, &s->tree)
-		err = err ?: put_cwd_mount(c, &seen, m->leader);
-	for (o = s->files.o; !err && o < s->files.o + s->files.n; o++)
+		err = err ?: put_cwd(c, &seen, m->leader);
+	for (o = s->files.o; !err && o < s->files.o + s->files.n; o++) {
 		if (o->file && takes_results(o))
 			err = put_mount(c, &seen, &o->file->f_path);
+		if (!err && o->file && (o->kind == CTM_FILE_PATH || o->changes_memory))
+			err = put_handle(c, &o->file->f_path);
+	}
 	return err;
 }
