@@ -296,6 +296,9 @@ ps_has() { as n1 "$ctl" ps | grep -E "$1"; }
 # stays_saved CAUSE: the restore of $GPID has failed, and its user can see why.
 stays_saved() { poll 120 ps_has "^! $GPID stays saved.*$1" || { as n1 "$ctl" ps -a; return 1; }; }
 
+# takes_away PATH: only a copy is left, as PATH.away. A saved job would follow a rename.
+takes_away() { on n1 sh -c 'cp -a "$0" "$0.away" && rm -r "$0"' "$1"; }
+
 # The directory of a parked job's file is there only after the first attempt, like a late mount.
 test_home_parks_late_file() {
 	local dir=/local/late.$count
@@ -303,7 +306,7 @@ test_home_parks_late_file() {
 	needs_disks || return
 	GPID=$(as n1 "$ctl" run -d --pin -- bash -c 'mkdir "$0"; exec 3>"$0/out"; trap "exit 7" USR1
 		echo ready >&3; sleep 1000 & wait' "$dir") && says "$dir/out" ^ready && home_stops &&
-		on n1 mv "$dir" "$dir.away" || return
+		takes_away "$dir" || return
 	on n1 sh -c 'until grep -q "$1 .*\(stays saved\|not restored\)" "$2"; do sleep 0.2; done
 		mv "$0.away" "$0"' "$dir" "$GPID" /var/log/continuum/continuumd.log &
 	ctl n1 up && wait $! && all_alive && home_finds "n1 running" && home_ends
@@ -346,23 +349,54 @@ test_home_parks_replaced() {
 	local out=/local/replaced.$count
 
 	needs_disks && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec >"$0"; while echo job; do sleep 0.5; done' "$out") &&
-		says "$out" job && home_stops && as n1 sh -c 'mv $0 $0.old; seq 10000 >$0' "$out" &&
+		says "$out" job && home_stops && takes_away "$out" && as n1 sh -c 'seq 10000 >$0' "$out" &&
 		ctl n1 up && all_alive && stays_saved "$out has been replaced" &&
-		as n1 sh -c 'seq 10000 | cmp - $0 && mv $0.old $0' "$out" && home_finds "n1 running" &&
+		as n1 sh -c 'seq 10000 | cmp - $0 && mv $0.away $0' "$out" && home_finds "n1 running" &&
 		! ps_has '^!' && as n1 sh -c 'size=$(wc -c <$0); until [ $(wc -c <$0) -gt $size ]; do sleep 0.2; done
 			! grep -v job $0' "$out" && put_down
 }
 
-# test_home_parks_moved_aside NAME [PLACE]: the job works in dir, and reads a log that has a writer.
+# test_home_parks_moved_aside NAME [PLACE [NEW_TEXT]]: the job works in dir, and reads a log that has a writer.
 test_home_parks_moved_aside() {
-	needs_disks && changes_dirs "${2:-disk}" && as n1 sh -c 'cd $0; mkdir dir; seq 3 >log; setsid sleep 300 >>log 2>&1 &' "$DIR" &&
+	needs_disks && changes_dirs "${2:-disk}" && as n1 sh -c 'cd $0; mkdir dir; seq 3 >log; setsid sleep 300 >>log 2>&1 &
+			echo $! >writer' "$DIR" &&
 		GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'cd $1/dir; exec <../log; read a; echo $a >part; echo ready
 			until [ -e "$0.1" ]; do sleep 0.2; done; [ "$(cat part - | xargs)" = "1 2 3" ] && exit 7' \
 			"$STEP" "$DIR") && poll 60 has_logged ready && home_stops &&
-		as n1 sh -c 'cd $0; mv $1 old; [ -d old ] && mkdir $1 || printf x >$1' "$DIR" "$1" &&
+		as n1 sh -c 'cd $0; read pid <writer; kill $pid; while [ -e /proc/$pid/fd/1 ]; do sleep 0.1; done
+			cp -a $1 old; rm -r $1; [ -d old ] && mkdir $1 || printf "$2" >$1' "$DIR" "$1" "${3:-x}" &&
 		ctl n1 up && all_alive && stays_saved "$DIR/$1 has been replaced" &&
 		as n1 sh -c 'cd $0; rm -r $1; mv old $1' "$DIR" "$1" && home_finds "n1 running" && allow_step 1 &&
 		home_status 7
+}
+
+# A job that reads a line of "in", and copies it to two outputs, before and after a step.
+home_renamed_job='cd $1/run; exec 3<in 4>>log 5>out; take() { read a <&3; echo $a >&4; echo $a >&5; }
+	take; echo ready; until [ -e "$0.1" ]; do sleep 0.2; done; take; touch done'
+
+starts_renamed_job() {
+	needs_disks && changes_dirs "$1" && as n1 sh -c 'cd $0; mkdir run archive; seq 2 >run/in' "$DIR" &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c "$home_renamed_job" "$STEP" "$DIR") &&
+		poll 60 has_logged ready && home_stops
+}
+
+# test_home_parks_renamed PLACE [COMMAND...]: all of a saved job's paths get new files.
+test_home_parks_renamed() {
+	starts_renamed_job "$1" && shift &&
+		as n1 sh -c 'cd $0/run; for f in in log out; do mv $f $f.1; seq 5 9 >$f; done; cd ..
+			mv run run.1; mkdir run' "$DIR" && "${@:-home_starts_cold}" && home_finds "n1 running" &&
+		allow_step 1 && home_status 0 && as n1 sh -xc 'cd $0/run.1; cmp in.1 log.1 && cmp in.1 out.1 &&
+			seq 5 9 | cmp - log && cmp log out && ls done' "$DIR"
+}
+
+home_starts_cold() { on n1 sh -c 'sync; echo 2 >/proc/sys/vm/drop_caches' && ctl n1 up && all_alive; }
+
+# After a boot, the kernel cannot name a regular file by its handle.
+test_home_parks_archived() {
+	starts_renamed_job disk && as n1 sh -c 'cd $0; mv run/log archive; seq 5 9 >run/log' "$DIR" &&
+		reboots n1 && stays_saved "$DIR/run/log has been moved" &&
+		as n1 sh -c 'cd $0; mv archive/log run/log.1' "$DIR" && home_finds "n1 running" && allow_step 1 &&
+		home_status 0 && as n1 sh -c 'cd $0/run; cmp in log.1 && seq 5 9 | cmp - log' "$DIR"
 }
 
 # The repair comes only after another reboot. The job needs a file in /tmp that it has closed.
@@ -371,7 +405,7 @@ test_home_parks_two_reboots() {
 
 	needs_disks && GPID=$(as n1 "$ctl" run -d --pin -- bash -c 'echo kept >/tmp/$1; exec >"$0"
 		trap "cat /tmp/$1; exit 7" USR1; echo ready; sleep 1000 & wait' "$out" "twice.$count") &&
-		says "$out" ready && home_stops && on n1 mv "$out" "$out.away" && reboots n1 && stays_saved "$out" &&
+		says "$out" ready && home_stops && takes_away "$out" && reboots n1 && stays_saved "$out" &&
 		check_says "^$GPID .* stays saved on .*$out" && fails ctl n1 drain --retire --check &&
 		ctl n1 drain | grep "^$GPID .* stays saved" && reboots n1 && stays_saved "$out" &&
 		on n1 mv "$out.away" "$out" && poll 150 home_shows "n1 running" && home_ends && says "$out" kept
@@ -908,9 +942,11 @@ home_tests() {
 	add slow "home: the record of a lost job does not expire" with_parameter exit_record_s 1 test_home_keeps_loss
 	add -    "home: a job starts although a crash has left names of logs" test_home_stale_log_names
 	add slow "home: the output of a saved job is replaced" test_home_parks_replaced
-	add slow "home: the input of a saved job is rotated" test_home_parks_moved_aside log
+	add slow "home: the input of a saved job is replaced" test_home_parks_moved_aside log
 	add slow "home: such an input on a shared file system" test_home_parks_moved_aside log shared
 	add slow "home: the directory of a saved job is replaced" test_home_parks_moved_aside dir
+	add slow "home: a saved job keeps its renamed files" test_home_parks_renamed disk reboots n1
+	add slow "home: the output of a saved job is moved to an archive" test_home_parks_archived
 	add slow "home: a job stays saved through a drain and another reboot" test_home_parks_two_reboots
 	add slow "home: the output of a saved job is overwritten" test_home_parks_overwritten
 	add - "home: logs -f follows a truncated log" test_home_log_truncated n1

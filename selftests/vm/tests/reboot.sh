@@ -976,7 +976,7 @@ socket.socket()' "$STEP.${node#n}")") || return
 if os.fork(): os.wait()
 own = socket.create_server(("", 0)); print("ready", file=(out := open(sys.argv[1], "w")), flush=True)
 signal.pause()' "$out") && says "$out" ready && on n1 touch /run/nologin && home_stops &&
-		on n1 mv "$out" "$out.away" && reboots n1 && GPID=$server stays_saved "$out" &&
+		takes_away "$out" && reboots n1 && GPID=$server stays_saved "$out" &&
 		GPID=${jobs[1]} move n1 && allow_step 2 && allow_step 3 || return
 	GPID=${jobs[0]} home_finds 'n2 waiting' && GPID=${jobs[1]} home_finds 'n1 waiting' &&
 		ps_has "^! ${jobs[0]} gets no new socket" && on n1 mv "$out.away" "$out" || return

@@ -42,6 +42,7 @@
 #include "saved_appends.h"
 #include "saved_changes.h"
 #include "saved_fault.h"
+#include "saved_handles.h"
 #include "saved_ipc.h"
 #include "saved_limits.h"
 #include "saved_mounts.h"
@@ -163,7 +164,7 @@ static int scan_image(struct restoring *r)
 		scan_record(r, r->buffer);
 		saved_mounts_scan(r->buffer);
 		more = saved_files_scan(&r->saved, r->buffer) ?: saved_ipc_scan(r->buffer) ?:
-		       saved_absence_scan(r->buffer);
+		       saved_absence_scan(r->buffer) ?: saved_handles_scan(r->buffer);
 		if (!more && !r->force && !is_unattended(r))
 			more = saved_limits_check(r->buffer);
 		r->reported = more;
@@ -175,6 +176,16 @@ static int scan_image(struct restoring *r)
 	}
 	return more ?: image_check_annex(&r->source.reader, r->buffer) ?:
 	       saved_temporary_list(&r->source.reader);
+}
+
+/* After the first pass, records have the paths that their files have now. */
+static int next_record(struct restoring *r)
+{
+	int more = image_next(&r->source.reader, r->buffer);
+
+	if (more > 0)
+		saved_handles_edit(r->buffer);
+	return more;
 }
 
 /* ---- second pass: sending to the kernel ---- */
@@ -634,7 +645,7 @@ static int send_records(struct restoring *r)
 	int more, error;
 
 	image_rewind(&r->source.reader);
-	while ((more = image_next(&r->source.reader, rec)) > 0) {
+	while ((more = next_record(r)) > 0) {
 		int sends = check_position(r, rec) ?: saved_temporary_edit(rec) ?:
 			    saved_files_edit(&r->saved, rec);
 
@@ -822,8 +833,8 @@ static int scan_files_again(struct restoring *r)
 
 	saved_files_free(&r->saved);
 	image_rewind(&r->source.reader);
-	while ((more = image_next(&r->source.reader, r->buffer)) > 0)
-		if ((r->error = saved_files_scan(&r->saved, r->buffer)))
+	while ((more = next_record(r)) > 0)
+		if ((r->error = saved_files_scan(&r->saved, r->buffer) ?: saved_absence_scan(r->buffer)))
 			return RUN_FAILED;
 	return more ? bad_file(r, more) : DONE;
 }
@@ -932,6 +943,15 @@ static int check_mappings(const struct restoring *r)
 
 	return r->has_rival || r->output != OUTPUT_CUT ? 0 :
 	       saved_files_check_mappings(&r->saved, has_run);
+}
+
+/* Any other process may have renamed the files itself, or its user may have staged new ones. */
+static int follow_renames(struct restoring *r)
+{
+	if (!is_at_home(r))
+		saved_handles_forget();
+	r->saved.log_dir = r->log_dir;
+	return r->parked && saved_handles_follow(&r->saved) ? scan_files_again(r) : DONE;
 }
 
 static int put_files_back(struct restoring *r)
@@ -1196,7 +1216,7 @@ static int restore(struct restoring *r)
 	r->device = open_device();
 	if (r->device < 0)
 		return RUN_FAILED;
-	status = check_guard(r) ?: begin_restore(r) ?: check_mounts(r);
+	status = check_guard(r) ?: begin_restore(r) ?: check_mounts(r) ?: follow_renames(r);
 	if (status)
 		return status;
 	sigprocmask(SIG_BLOCK, NULL, &r->mask);

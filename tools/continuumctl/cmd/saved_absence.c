@@ -17,12 +17,13 @@
 #include "continuumctl/util/output.h"
 #include "core/fs_magic.h"
 #include "saved_absence.h"
+#include "saved_handles.h"
 #include "saved_undo.h"
 
 #define NAME_EVENTS	(IN_CREATE | IN_DELETE | IN_MOVE)
 #define DATA_EVENTS	(IN_MODIFY | IN_CLOSE_WRITE)
 
-enum use { DIRECTORY, INPUT, WATCH };
+enum use { DIRECTORY, INPUT, LOG, WATCH };
 
 static struct used_path {
 	struct used_path *next;
@@ -73,8 +74,11 @@ int saved_absence_scan(const struct ctm_rec *rec)
 		return add_path(DIRECTORY, 0, task->paths, task->cwd_len);
 	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || f->path_len <= 1)
 		return 0;
-	return S_ISDIR(f->mode) ? add_path(DIRECTORY, 0, f->path, f->path_len) :
-	       is_changing_input(f) ? add_path(INPUT, f->pos, f->path, f->path_len) : 0;
+	if (S_ISDIR(f->mode))
+		return add_path(DIRECTORY, 0, f->path, f->path_len);
+	if (is_changing_input(f))
+		return add_path(INPUT, f->pos, f->path, f->path_len);
+	return f->oflags & O_APPEND ? add_path(LOG, 0, f->path, f->path_len) : 0;
 }
 
 /* A time that has yet to come is from before the clock was set back. */
@@ -94,22 +98,25 @@ static int look_up(const struct saved_files *s, const struct used_path *u, struc
 	return -1;
 }
 
-/* A copy that has kept its times passes for the original. */
-static bool is_newborn(const struct saved_files *s, const struct statx *st)
-{
-	return is_since(s, st->stx_btime) && statx_ns(st->stx_btime) <= statx_ns(st->stx_mtime);
-}
-
-/* A boot makes temporary files again. A file server has a clock of its own, and often no birth times. */
-static bool is_replaced(const struct saved_files *s, const struct used_path *u)
+/* A file server has a clock of its own, and often no birth times. */
+static bool is_other_file(const struct saved_files *s, const struct used_path *u, int fd,
+			  struct statx *st)
 {
 	struct statfs fs;
+
+	if (!fstatfs(fd, &fs) && ctm_magic_is_lasting((uint32_t)fs.f_type) && st->stx_mask & STATX_BTIME)
+		return is_since(s, st->stx_btime) && saved_handles_is_successor(fd, u->path, st, s->made_ns);
+	st->stx_mask &= ~STATX_BTIME;
+	return st->stx_size < u->detail || saved_handles_is_successor(fd, u->path, st, s->made_ns);
+}
+
+/* A boot makes temporary files again. */
+static bool is_replaced(const struct saved_files *s, const struct used_path *u)
+{
 	struct statx st;
 	int fd = look_up(s, u, &st);
-	bool ret = fd >= 0 && !fstatfs(fd, &fs) && !kept_file_path(fd, (char[PATH_MAX]){ 0 }) &&
-		   !saved_undo_has_put_back(u->path) &&
-		   (ctm_magic_is_lasting((uint32_t)fs.f_type) && st.stx_mask & STATX_BTIME ?
-		    is_newborn(s, &st) : st.stx_size < u->detail);
+	bool ret = fd >= 0 && !kept_file_path(fd, (char[PATH_MAX]){ 0 }) &&
+		   !saved_undo_has_put_back(u->path) && is_other_file(s, u, fd, &st);
 
 	close(fd);
 	return ret;
@@ -152,8 +159,11 @@ static bool has_missed_event(const struct saved_files *s, const struct used_path
 	return ret;
 }
 
+/* If a rotation has removed a log, nothing is lost by appending to the new one. */
 static bool has_other_file(const struct saved_files *s, const struct used_path *u)
 {
+	if (u->use == LOG)
+		return saved_handles_is_elsewhere(u->path);
 	return (u->use == INPUT || (u->use == DIRECTORY && s->verified)) && is_replaced(s, u);
 }
 
@@ -174,7 +184,8 @@ int saved_absence_check(const struct saved_files *s)
 
 	if (!path)
 		return 0;
-	fail(-ESTALE, "%s has been replaced since the checkpoint: put the old one back%s", path,
+	fail(-ESTALE, "%s has been %s since the checkpoint: put the old one back%s", path,
+	     saved_handles_is_elsewhere(path) ? "moved to another directory" : "replaced",
 	     s->verified ? "" : ", or go on with this one (--force)");
 	return -ESTALE;
 }

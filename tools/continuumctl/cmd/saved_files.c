@@ -36,6 +36,7 @@
 #include "lib/text.h"
 #include "saved_fault.h"
 #include "saved_files.h"
+#include "saved_handles.h"
 #include "saved_ipc.h"
 #include "saved_progress.h"
 #include "saved_temporary.h"
@@ -1167,20 +1168,18 @@ void saved_files_spare(struct saved_files *s, const char *path, bool spare)
 			s->file[i]->spared = spare;
 }
 
-/* A copy that has kept its times is born after its last change, and passes for the original. */
 static bool is_successor(const struct saved_file *f, int fd)
 {
+	const int64_t written_ns = (int64_t)f->rec->u[2];
 	struct statx st;
-	int64_t born;
 
-	if (appends(f) || has_contents(f) || !f->rec->u[2] ||
+	if (appends(f) || has_contents(f) || !written_ns ||
 	    saved_fault_check(statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME | STATX_SIZE, &st),
 			      f->name) ||
-	    !(st.stx_mask & STATX_BTIME) || (!f->rec->size && !(f->verified && st.stx_size)))
+	    (!f->rec->size && !(f->verified && st.stx_size)))
 		return false;
-	born = statx_ns(st.stx_btime);
-	return born > f->made_ns && born > (int64_t)f->rec->u[2] &&
-	       born <= statx_ns(st.stx_mtime);
+	return saved_handles_is_successor(fd, f->rec->path, &st,
+					  written_ns > f->made_ns ? written_ns : f->made_ns);
 }
 
 /* Return a checksum of the bytes before the saved size, or 0 if they cannot be read. */

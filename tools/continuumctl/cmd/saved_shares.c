@@ -15,6 +15,7 @@
 #include "common/message.h"
 #include "common/reboot.h"
 #include "lib/cluster.h"
+#include "saved_handles.h"
 #include "saved_shares.h"
 
 #define FILES_MAX	4096	/* that count in each image */
@@ -37,11 +38,13 @@ static bool has_tag(const struct ctm_rec_file *rec)
 }
 
 /* Once a saved job is gone, a file of another job can get the tag of its file. */
-static uint64_t key_of(const struct image_head *head, const struct ctm_rec_file *rec)
+static uint64_t key_of(const struct image_head *head, const struct ctm_rec_file *rec, bool edited)
 {
+	const char *name = strndupa(rec->path, rec->path_len);
+	const char *path = edited ? saved_handles_former(name) : name;
 	const uint64_t parts[] = {
 		CTM_OPEN_FILE_TAG(rec->peer), head->uid, rec->oflags & ACCESS_FLAGS,
-		image_sum(rec->path, rec->path_len),
+		image_sum(path, strlen(path)),
 	};
 
 	return image_sum(parts, sizeof(parts));
@@ -67,7 +70,7 @@ static void scan_image(const char *path, struct ctm_rec *rec)
 	while (goes_on && image_next(&source.reader, rec) > 0 && rec->type != CTM_REC_FD) {
 		if (rec->type == CTM_REC_FILE && has_tag(file) && (new = list_grow(&shares, sizeof(*new))))
 			*new = (struct share){
-				key_of(&source.reader.head, file), source.reader.head.made_ns,
+				key_of(&source.reader.head, file, false), source.reader.head.made_ns,
 				file->pos, file->size, CTM_OPEN_FILE_IS_SHARED(file->peer),
 			};
 		goes_on = shares.count < limit && image_pages(&source.reader, rec) >= 0;
@@ -194,7 +197,7 @@ int saved_shares_join(const struct image_source *source, const struct saved_file
 	if (!is_loaded)
 		load_list(memfd, source->name);
 	is_loaded = true;
-	wanted.key = key_of(&source->reader.head, rec);
+	wanted.key = key_of(&source->reader.head, rec, true);
 	if (shares.count)
 		share = bsearch(&wanted, shares.items, shares.count, sizeof(wanted), compare_keys);
 	/* Each job must have the right to open the file itself. */

@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The file handles of a checkpoint; see saved_handles.h.
+ *
+ * open_by_handle_at(2) finds the path of any directory, but that of a regular file only while the
+ * kernel has its name cached. Other regular files are looked for in the directory that had them.
+ * A path counts only if the process's user reaches the same handle through it.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/io.h"
+#include "common/kept_file.h"
+#include "common/trusted_path.h"
+#include "continuumctl/util/output.h"
+#include "lib/cluster.h"
+#include "saved_handles.h"
+
+union handle {
+	struct file_handle head;
+	char room[sizeof(struct file_handle) + CTM_HANDLE_BYTES];
+};
+
+struct known_file {
+	union handle handle;
+	char *path;		/* in the checkpoint */
+	char *new_path;		/* or NULL */
+	bool is_elsewhere;
+};
+
+static struct list known;	/* sorted by path after the first pass */
+static bool has_new_paths;
+
+#define each_known(k) \
+	for (struct known_file *k = known.items; k < (struct known_file *)known.items + known.count; k++)
+
+static int compare_known(const void *a, const void *b)
+{
+	return strcmp(((const struct known_file *)a)->path, ((const struct known_file *)b)->path);
+}
+
+static struct known_file *find_known(const char *path)
+{
+	const struct known_file key = { .path = (char *)path };
+
+	return known.count ? bsearch(&key, known.items, known.count, sizeof(key), compare_known) : NULL;
+}
+
+void saved_handles_forget(void)
+{
+	each_known(k) {
+		free(k->path);
+		free(k->new_path);
+	}
+	known.count = 0;
+	has_new_paths = false;
+}
+
+static int add_known(const struct ctm_rec_handle *rec, size_t path_len)
+{
+	char *path = strndup(rec->path, path_len);
+	struct known_file *k = path ? list_grow(&known, sizeof(*k)) : NULL;
+
+	if (!k) {
+		free(path);
+		fail(-ENOMEM, "%s", strerror(ENOMEM));
+		return -ENOMEM;
+	}
+	*k = (struct known_file){ .handle.head = { rec->bytes, rec->type }, .path = path };
+	memcpy(k->handle.head.f_handle, rec->handle, rec->bytes);
+	return 0;
+}
+
+/* A file that is open several times has as many records. */
+static void sort_known(void)
+{
+	struct known_file *all = known.items;
+	size_t kept = 0;
+
+	if (known.count)
+		qsort(all, known.count, sizeof(*all), compare_known);
+	each_known(k) {
+		if (kept && !compare_known(k, &all[kept - 1]))
+			free(k->path);
+		else
+			all[kept++] = *k;
+	}
+	known.count = kept;
+}
+
+int saved_handles_scan(const struct ctm_rec *rec)
+{
+	const struct ctm_rec_handle *h = (const void *)(rec + 1);
+
+	if (rec->type == CTM_REC_HEAD)		/* a restart makes many attempts */
+		saved_handles_forget();
+	if (rec->type == CTM_REC_END)
+		sort_known();
+	/* The validator does not know this record. */
+	if (rec->type != CTM_REC_HANDLE || rec->len <= sizeof(*h) || h->path[0] != '/' ||
+	    rec->len - sizeof(*h) >= CTM_PATH_MAX || h->bytes > CTM_HANDLE_BYTES ||
+	    known.count >= 2 * CTM_FILES_MAX)
+		return 0;
+	return add_known(h, rec->len - sizeof(*h));
+}
+
+/* Return: 1 if @name in @directory is the file of @k, 0 if it is another one, or -errno */
+static int compare_handle(const struct known_file *k, int directory, const char *name)
+{
+	union handle now = { .head.handle_bytes = CTM_HANDLE_BYTES };
+	int mount;
+
+	if (name_to_handle_at(directory, name, &now.head, &mount, AT_EMPTY_PATH))
+		return -errno;
+	return !memcmp(&now, &k->handle, sizeof(now.head) + now.head.handle_bytes);
+}
+
+static int open_as_user(const struct saved_files *s, const char *path, unsigned int flags)
+{
+	return (int)trusted_open(path, s->creds[0]->fsuid, flags | O_CLOEXEC, 0);
+}
+
+static bool leads_to(const struct saved_files *s, const char *path, const struct known_file *k)
+{
+	int fd = open_as_user(s, path, O_PATH | O_NOFOLLOW);
+	bool same = fd >= 0 && compare_handle(k, fd, "") > 0;
+
+	close(fd);
+	return same;
+}
+
+/* Return an O_PATH descriptor, or -1. What is left of the path selects the file system. */
+static int open_known(const struct saved_files *s, const struct known_file *k)
+{
+	char path[CTM_PATH_MAX], *slash;
+	int mount = -1, fd;
+
+	saved_files_use_capabilities(1ull << CAP_DAC_READ_SEARCH);
+	snprintf(path, sizeof(path), "%s", k->path);
+	while (mount < 0 && (slash = strrchr(path, '/'))) {
+		*slash = '\0';
+		mount = open_as_user(s, path[0] ? path : "/", O_RDONLY | O_DIRECTORY);
+	}
+	fd = open_by_handle_at(mount, (struct file_handle *)&k->handle.head, O_PATH | O_CLOEXEC);
+	saved_files_use_capabilities(s->creds[0]->cap_effective);
+	close(mount);
+	return fd;
+}
+
+/* Set @path to where the directory of @k is now. Its nearest known ancestor may have been renamed. */
+static void locate_directory(const struct known_file *k, char path[PATH_MAX])
+{
+	const int length = (int)(strrchr(k->path, '/') - k->path);
+	const struct known_file *above = NULL;
+	int end = length;
+
+	for (; end > 0 && !above; end--) {
+		snprintf(path, PATH_MAX, "%.*s", end, k->path);
+		above = k->path[end] == '/' ? find_known(path) : NULL;
+	}
+	end = above && above->new_path ? (int)strlen(above->path) : 0;
+	snprintf(path, PATH_MAX, "%s%.*s/", end ? above->new_path : "", length - end, k->path + end);
+}
+
+static bool search_directory(const struct saved_files *s, const struct known_file *k, ino_t ino,
+			     char path[PATH_MAX])
+{
+	const struct dirent *entry;
+	bool found = false;
+	size_t length;
+	DIR *list;
+
+	locate_directory(k, path);
+	length = strlen(path);
+	list = fdopendir(open_as_user(s, path, O_RDONLY | O_DIRECTORY));
+	while (list && !found && (entry = readdir(list))) {
+		snprintf(path + length, PATH_MAX - length, "%s", entry->d_name);
+		found = entry->d_ino == ino && leads_to(s, path, k);
+	}
+	if (list)
+		closedir(list);
+	return found;
+}
+
+static void follow(const struct saved_files *s, struct known_file *k)
+{
+	int fd = leads_to(s, k->path, k) ? -1 : open_known(s, k);
+	char path[PATH_MAX] = { 0 };
+	struct stat st;
+
+	if (fd >= 0 && !fstat(fd, &st) && st.st_nlink) {
+		kept_file_path(fd, path);
+		if (leads_to(s, path, k) || search_directory(s, k, st.st_ino, path))
+			k->new_path = strdup(path);
+		k->is_elsewhere = !k->new_path;
+	}
+	close(fd);
+	if (!k->new_path)
+		return;
+	has_new_paths = true;
+	fprintf(stderr, "continuumctl: %s has been renamed: ", printable_path(k->path));
+	fprintf(stderr, "the process goes on with %s\n", printable_path(k->new_path));
+}
+
+/* In this order, a directory comes before its files. */
+bool saved_handles_follow(const struct saved_files *s)
+{
+	const size_t length = strlen(s->log_dir);
+
+	if (s->sets && !saved_files_take_rights(s->creds[0]))
+		each_known(k)
+			if (strncmp(k->path, s->log_dir, length) || k->path[length] != '/')
+				follow(s, k);
+	saved_files_return_rights();
+	return has_new_paths;
+}
+
+/* @at is a path of *@length bytes within @rec. */
+static void edit_path(struct ctm_rec *rec, char *at, __u32 *length)
+{
+	const char *end = (char *)(rec + 1) + rec->len;
+	const struct known_file *k;
+	char path[CTM_PATH_MAX];
+	__u32 new_length;
+
+	snprintf(path, sizeof(path), "%.*s", (int)*length, at);
+	k = find_known(path);
+	if (!k || !k->new_path)
+		return;
+	new_length = (__u32)strlen(k->new_path);
+	memmove(at + new_length, at + *length, (size_t)(end - at) - *length);
+	memcpy(at, k->new_path, new_length);
+	rec->len += new_length - *length;
+	*length = new_length;
+}
+
+void saved_handles_edit(struct ctm_rec *rec)
+{
+	struct ctm_rec_task *task = (void *)(rec + 1);
+	struct ctm_rec_file *f = (void *)(rec + 1);
+
+	if (!has_new_paths)
+		return;
+	if (rec->type == CTM_REC_FILE && (f->kind == CTM_FILE_PATH || f->kind == CTM_FILE_MAPPED))
+		edit_path(rec, f->path, &f->path_len);
+	if (rec->type != CTM_REC_TASK)
+		return;
+	if (!task->cwd_removed)
+		edit_path(rec, task->paths, &task->cwd_len);
+	edit_path(rec, task->paths + task->cwd_len, &task->exe_len);
+}
+
+const char *saved_handles_former(const char *path)
+{
+	if (has_new_paths)
+		each_known(k)
+			if (k->new_path && !strcmp(k->new_path, path))
+				return k->path;
+	return path;
+}
+
+bool saved_handles_is_elsewhere(const char *path)
+{
+	const struct known_file *k = find_known(saved_handles_former(path));
+
+	return k && k->is_elsewhere;
+}
+
+/* A copy that has kept its times is born after its last change. */
+bool saved_handles_is_successor(int fd, const char *path, const struct statx *st, int64_t saved_ns)
+{
+	const struct known_file *k = find_known(saved_handles_former(path));
+	const int64_t born = statx_ns(st->stx_btime), changed = statx_ns(st->stx_mtime);
+
+	if (st->stx_mask & STATX_BTIME)
+		return born > saved_ns && born <= changed;
+	return k && changed > saved_ns && !compare_handle(k, fd, "");
+}
