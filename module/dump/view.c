@@ -405,12 +405,15 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 {
 	const struct path *path = file_user_path(o->file);
 	struct file *f = o->file;
-	/* Only execve(2) sets the flag. A restore or a file server has opened the others. */
-	bool runs = f->f_flags & __FMODE_EXEC || ctm_is_program(&ctm_state(c)->files, f);
-	/* A lock that the job sets later must be the other program's too. */
-	bool shared = S_ISDIR(file_inode(f)->i_mode) && ctm_open_has_others(o);
+	unsigned int flags = 0;
 	int err;
 
+	/* Only execve(2) sets the flag. A restore or a file server has opened the others. */
+	if (f->f_flags & __FMODE_EXEC || ctm_is_program(&ctm_state(c)->files, f))
+		flags |= CTM_EXPORT_EXEC;
+	/* A lock that the job sets later must be the other program's too. */
+	if (S_ISDIR(file_inode(f)->i_mode) && ctm_open_has_others(o))
+		flags |= CTM_EXPORT_SHARED;
 	/* The file server must see the file of the overlay, as its lookups do. */
 	if (o->apart || d_inode(path->dentry) != file_inode(f))
 		f = !ctm_may_wait_for(path->dentry->d_sb) ? ERR_PTR(-EOPNOTSUPP) :
@@ -418,12 +421,11 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 				f->f_cred);
 	if (f != o->file && !IS_ERR(f))
 		f->f_flags &= ~O_NONBLOCK;	/* that was only against a lease */
-	err = IS_ERR(f) ? PTR_ERR(f) :
-	      ctm_homefs_export(c->p, f, runs, f != o->file && !o->apart, &o->handle);
+	if (f != o->file && !o->apart)
+		flags |= CTM_EXPORT_TWIN;
+	err = PTR_ERR_OR_ZERO(f) ?: ctm_homefs_export(c->p, f, flags, &o->handle);
 	if (f != o->file && !IS_ERR(f))
 		fput(f);
-	if (!err && shared)
-		ctm_homefs_mark_shared(c->p, o->handle);
 	return err ? ctm_fail(c, err, "%pD cannot be kept open at home: %s", o->file,
 			      ctm_error_string(err)) : 0;
 }

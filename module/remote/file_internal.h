@@ -197,8 +197,8 @@ struct ctm_hwait {
  * @view_inode: if it is served through the view, its ctm_homefs_inode(); else NULL
  * @view_user: the latest table descriptor that has used it, protected by rf->lock
  * @denies_write: it is a running program, for which deny_write_access() was called
- * @twin: see ctm_homefs_export()
- * @shared: see ctm_homefs_mark_shared(); no lock
+ * @twin: see CTM_EXPORT_TWIN
+ * @shared: see CTM_EXPORT_SHARED; no lock
  * @successor: what the last restore at home has opened in place of @file, or NULL; rf->lock
  * @successor_pid: the leader of that restore
  * @member: for a unix socket: the PID in the capsule that SO_PEERCRED reports to its peers, or 0

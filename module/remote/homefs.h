@@ -46,20 +46,28 @@ static inline bool ctm_fs_view(const struct super_block *sb)
 int ctm_homefs_call(struct ctm_homefs *arg);
 
 /**
+ * enum ctm_export_flags - how a process uses a file that it leaves at home
+ * @CTM_EXPORT_EXEC: it is a running program, which nobody may open for writing
+ * @CTM_EXPORT_TWIN: it stands for another open file of the process, which ends with the source copy
+ * @CTM_EXPORT_SHARED: another program has the open file too, so the process gets that very one back
+ */
+enum ctm_export_flags {
+	CTM_EXPORT_EXEC		= BIT(0),
+	CTM_EXPORT_TWIN		= BIT(1),
+	CTM_EXPORT_SHARED	= BIT(2),
+};
+
+/**
  * ctm_homefs_export() - keep an open file at home, for the view on the next host
  * @p: process that leaves its home
  * @f: regular file or directory
- * @exec: it is a running program, which nobody may open for writing
- * @twin: @f stands for another open file of the process, which ends with the source copy
+ * @flags: enum ctm_export_flags
  * @handle: receives the handle; the same file always gets the same handle
  *
  * Context: Home node. May sleep.
  * Return: 0, -EMFILE, -ESRCH or -ENOMEM.
  */
-int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twin, u64 *handle);
-
-/* Another program has the open file @handle too, so the process gets that very one back. */
-void ctm_homefs_mark_shared(struct ctm_process *p, u64 handle);
+int ctm_homefs_export(struct ctm_process *p, struct file *f, unsigned int flags, u64 *handle);
 
 /**
  * ctm_homefs_open_directory() - get a directory from the table of a process that comes home

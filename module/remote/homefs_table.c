@@ -66,10 +66,11 @@ static u64 unused_handle(struct ctm_rfiles *rf)
 	return handle;
 }
 
-static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, bool twin,
+static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, unsigned int flags,
 		    u64 *handle)
 {
 	umode_t mode = file_inode(f)->i_mode;
+	bool exec = flags & CTM_EXPORT_EXEC;
 	struct ctm_hfile *hf, *new;
 	int err = 0;
 
@@ -80,7 +81,8 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, 
 		return -ENOMEM;
 	new->view_inode = ctm_homefs_inode(f);
 	new->view_user = user;
-	new->twin = twin;
+	new->twin = flags & CTM_EXPORT_TWIN;
+	new->shared = flags & CTM_EXPORT_SHARED;
 	new->denies_write = exec && !deny_write_access(f);
 	if (exec && user && !new->denies_write) {
 		ctm_hfile_put(new);
@@ -90,6 +92,7 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, 
 	hf = ctm_hfile_of_file(rf, file_inode(f), f, true);
 	if (hf) {
 		*handle = hf->handle;
+		WRITE_ONCE(hf->shared, hf->shared || new->shared);
 	} else if (rf->closed || rf->nviews == CTM_FILES_MAX) {
 		err = rf->closed ? -ESRCH : -EMFILE;
 	} else {
@@ -104,21 +107,11 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, 
 	return err;
 }
 
-int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twin, u64 *handle)
+int ctm_homefs_export(struct ctm_process *p, struct file *f, unsigned int flags, u64 *handle)
 {
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 
-	return rf ? add_file(rf, f, 0, exec, twin, handle) : -ENOMEM;
-}
-
-void ctm_homefs_mark_shared(struct ctm_process *p, u64 handle)
-{
-	struct ctm_hfile *hf = ctm_hfile_find(p->rfiles, handle);
-
-	if (!hf)
-		return;
-	WRITE_ONCE(hf->shared, true);
-	ctm_hfile_put(hf);
+	return rf ? add_file(rf, f, 0, flags, handle) : -ENOMEM;
 }
 
 int ctm_homefs_open_directory(struct ctm_process *p, u64 ino)
@@ -177,7 +170,8 @@ static int put_file(struct table *t, struct ctm_homefs *arg)
 
 	if (!f)
 		return -EBADF;
-	err = add_file(t->rf, f, t->user, arg->flags & CTM_HOMEFS_EXEC, false, &arg->handle);
+	err = add_file(t->rf, f, t->user, arg->flags & CTM_HOMEFS_EXEC ? CTM_EXPORT_EXEC : 0,
+		       &arg->handle);
 	arg->state = mount_state(f);
 	/* The host notes this too, but the home decides which temporary files a reboot keeps. */
 	if (t->p && !uid_eq(file_inode(f)->i_uid, GLOBAL_ROOT_UID) && !ctm_is_rehomed(t->p->gpid) &&
@@ -280,7 +274,7 @@ static int call_on_handle(struct table *t, struct ctm_rfiles *rf, struct ctm_hom
 	if (!hf)
 		return err;
 	if (hf->view_inode)
-		err = assign ? add_file(rf, hf->file, 0, false, false, &arg->handle) :
+		err = assign ? add_file(rf, hf->file, 0, 0, &arg->handle) :
 			       call_on_file(t, hf, arg);
 	ctm_hfile_put(hf);
 	return err;
