@@ -8,7 +8,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +21,7 @@
 
 #include "common/call.h"
 #include "common/io.h"
+#include "core/fs_magic.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
@@ -154,20 +154,12 @@ static int copy_left_log(const struct config *config, const struct will *will, i
 	return error;
 }
 
-#define ZFS_MAGIC	0x2fc12fc1
-
 static bool may_be_shared(const char *directory)
 {
 	struct statfs fs;
 
-	if (statfs(directory, &fs))
-		return true;
-	switch ((uint32_t)fs.f_type) {
-	case EXT4_SUPER_MAGIC: case XFS_SUPER_MAGIC: case BTRFS_SUPER_MAGIC: case TMPFS_MAGIC:
-	case OVERLAYFS_SUPER_MAGIC: case ZFS_MAGIC:
-		return false;
-	}
-	return true;
+	return statfs(directory, &fs) || !(ctm_magic_is_lasting((uint32_t)fs.f_type) ||
+					   fs.f_type == TMPFS_MAGIC || fs.f_type == OVERLAYFS_SUPER_MAGIC);
 }
 
 /* The former home has the log, and the will is delivered again. */

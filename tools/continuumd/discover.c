@@ -176,16 +176,13 @@ void discover_stop(void)
 
 void discover_start(const struct config *config)
 {
-	unsigned char machine[CTM_MACHINE_ID_LEN];
 	int result;
 
 	discover_stop();
 	if (!config->discover)
 		return;
-	result = config->id ? 0 : machine_read(machine);
-	discover.id = config->id ? config->id : machine_node_id(machine);
-	if (!result)
-		result = discover.source.fd = open_socket(config);
+	discover.id = machine_choose_id(config->id);
+	result = discover.source.fd = discover.id ? open_socket(config) : -ENODATA;
 	if (result >= 0)
 		result = loop_add(&discover.source, EPOLLIN);
 	if (result < 0) {
