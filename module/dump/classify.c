@@ -11,6 +11,7 @@
 #include <linux/magic.h>
 #include <linux/major.h>
 #include <linux/mm.h>
+#include <linux/mount.h>
 #include <linux/namei.h>
 #include <linux/pid.h>
 #include <linux/pipe_fs_i.h>
@@ -47,6 +48,7 @@ static bool read_only(const struct file *f)
 }
 
 #define NOT_AGAIN	"a file that its user may not open again"
+#define UNMOUNTED	"on a file system that has been unmounted"
 
 static bool is_user_fs(const struct file *f)
 {
@@ -110,6 +112,46 @@ bool ctm_may_reach(struct task_struct *task, const struct path *path)
 	return ret;
 }
 
+/* The end of a namespace unmounts its copy of the root too, whose paths stay right. */
+bool ctm_is_unmounted(struct task_struct *task, const struct path *path)
+{
+	struct path root;
+	bool ret;
+
+	if (!(READ_ONCE(path->mnt->mnt_flags) & MNT_UMOUNT) ||
+	    !ctm_fs_holds_files(path->dentry->d_sb) || !ctm_root_of(task, &root))
+		return false;
+	ret = path->mnt->mnt_root != root.dentry;
+	path_put(&root);
+	return ret;
+}
+
+bool ctm_is_covered(struct task_struct *task, const struct path *path)
+{
+	struct path at = *path, root = { }, below;
+	unsigned int depth = 0;
+	bool ret = false;
+
+	ctm_root_of(task, &root);
+	path_get(&at);
+	while (!ret && depth++ < PATH_MAX / 2 && !path_equal(&at, &root)) {
+		struct dentry *parent;
+
+		below = at;
+		path_get(&below);
+		ret = d_mountpoint(at.dentry) && follow_down_one(&below);
+		path_put(&below);
+		if (!has_parent(&at, &root))
+			break;
+		parent = dget_parent(at.dentry);
+		dput(at.dentry);
+		at.dentry = parent;
+	}
+	path_put(&at);
+	path_put(&root);
+	return ret;
+}
+
 bool ctm_may_reopen(const struct ctm_files *t, const struct ctm_open *o)
 {
 	const struct file *f = o->file;
@@ -139,6 +181,10 @@ static bool writes_to_host(const struct ctm_files *t, const struct file *f)
 /* A checkpoint reopens whatever is at the path later; but see CTM_OPEN_FILE(). */
 static void classify_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
 {
+	if (ctm_is_unmounted(t->tree->m->leader, file_user_path(o->file))) {
+		ctm_open_as_stream(t, o, "a file " UNMOUNTED);
+		return;
+	}
 	if (!ctm_may_reopen(t, o)) {
 		ctm_open_as_stream(t, o, NOT_AGAIN);
 		return;
@@ -312,6 +358,8 @@ static void classify_place(struct ctm_files *t, struct ctm_open *o, const char *
 	o->home_path = t->homefs && !proc && !o->ident && !hosts;
 	if (d_unlinked(o->file->f_path.dentry))
 		snprintf(o->refused, sizeof(o->refused), "%s that was removed", what);
+	else if (ctm_is_unmounted(t->tree->m->leader, &o->file->f_path))
+		snprintf(o->refused, sizeof(o->refused), "%s " UNMOUNTED, what);
 	else if (t->c && !proc && !o->ident && !o->home_path && !hosts)
 		snprintf(o->refused, sizeof(o->refused), "%s that the destination does not have",
 			 what);

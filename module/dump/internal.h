@@ -682,6 +682,10 @@ int ctm_sock_collect(struct ctm_files *t, struct ctm_open *o);
 bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o);
 /* May @task search all directories above @path? Those that a user serves are not asked. */
 bool ctm_may_reach(struct task_struct *task, const struct path *path);
+/* Has "umount -l" taken @path away from @task? d_path() then gives the path of another file. */
+bool ctm_is_unmounted(struct task_struct *task, const struct path *path);
+/* Has a file system been mounted on @path, or on a directory above it? */
+bool ctm_is_covered(struct task_struct *task, const struct path *path);
 /* Could its holder open @o by its path? It may be inherited, or its mode may have changed. */
 bool ctm_may_reopen(const struct ctm_files *t, const struct ctm_open *o);
 bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o);

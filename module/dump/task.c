@@ -150,6 +150,10 @@ static void check_cwd(struct ctm_explain_ctx *x)
 		ctm_explain_device(x, pwd.dentry->d_sb);
 	if (!ctm_follow_rename(&pwd, x->leader, false, &x->follow_until))
 		why = "was moved elsewhere by another node";
+	else if (ctm_is_unmounted(x->leader, &pwd))
+		why = "is on a file system that has been unmounted";
+	else if (x->at_home && !x->checkpoint && ctm_is_covered(x->leader, &pwd))
+		why = "has been covered by a mount";
 	else if (d_unlinked(pwd.dentry))
 		why = ctm_dir_removed_refused(&pwd, x->leader);
 	if (why)

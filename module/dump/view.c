@@ -225,6 +225,8 @@ static bool classify_at_home(struct ctm_files *t, struct ctm_open *o)
 		refuse(o, "holds a file lock (fcntl) that a server knows of");
 	else if (o->fds && shared && o->in_memory && !o->changes_memory)
 		refuse(o, "a mapped file whose position it shares with another process");
+	else if (!regular && ctm_is_unmounted(t->tree->m->leader, &o->file->f_path))
+		refuse(o, "a directory on a file system that has been unmounted");
 	else if (!regular && is_out_of_reach(t, o))
 		refuse(o, "a directory below one that its user may not search");
 	o->locked = held;

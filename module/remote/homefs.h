@@ -129,7 +129,7 @@ char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed, u64 *ino);
  *
  * Context: Sleeps.
  * Return: the path, which lies in @buf, or ERR_PTR(). The error is CTM_RW_RECALL if one of several
- * links was renamed, because the server cannot tell which is meant.
+ * links was renamed, because the server cannot tell which is meant, or if no path leads there.
  */
 char *ctm_homefs_present_path(const struct path *path, char *buf, bool *removed);
 

@@ -74,6 +74,8 @@ char *ctm_homefs_present_path(const struct path *path, char *buf, bool *removed)
 	now = ctm_homefs_path(path->dentry, buf, &levels, NULL);
 	if (IS_ERR(now))
 		return known;
+	if (!strcmp(now, CTM_VIEW_NO_PATH))
+		return ERR_PTR(CTM_RW_RECALL);
 	if (levels)
 		strcat(now, CTM_DELETED);
 	*removed = levels || (*removed && ctm_says_deleted(now));
@@ -111,7 +113,7 @@ long ctm_homefs_getcwd(char __user *to, size_t room)
 	get_fs_pwd(current->fs, &pwd);
 	ret = copy_path(&pwd, to, room, true);
 	path_put(&pwd);
-	return ret;
+	return ret == CTM_RW_RECALL ? ctm_recall_caller("asks for the name of a file") : ret;
 }
 
 /* Only an anonymous pipe has a name that its attributes tell. */

@@ -191,7 +191,11 @@ struct file *ctm_home_remount(struct file *f, unsigned int flags)
 	struct file *new = NULL;
 	int err = find_own_mount(&f->f_path, &own);
 
-	if (err == -EACCES)	/* a directory above it has been closed */
+	if (!err && !is_twin(own.mnt, top.mnt)) {
+		path_put(&own);
+		err = -EXDEV;
+	}
+	if (err)		/* a directory may have been closed, or covered by a mount */
 		err = find_own_mount(&top, &own);
 	if (err)
 		return get_file(f);

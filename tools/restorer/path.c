@@ -32,10 +32,15 @@ long path_open_directory(struct restore *r, const char *path, __u64 ino)
 {
 	struct ctm_land_file q = { .size = sizeof(q), .flags = CTM_LAND_FILE_DIRECTORY, .handle = ino };
 	long fd = path_open(r, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	bool is_hidden = text_equal(path, CTM_VIEW_NO_PATH);
 	char found[PATH_MAX];
 
-	if (fd != -EACCES || is_privileged(r) || SYS(ioctl, r->dev, CTM_IOC_LAND_FILE, &q))
+	/* The file server has the rights of the job's user, and has chosen that directory. */
+	if ((fd != -EACCES && !is_hidden) || (is_privileged(r) && r->land.confinement.uid) ||
+	    SYS(ioctl, r->dev, CTM_IOC_LAND_FILE, &q))
 		return fd;
+	if (is_hidden)
+		return q.fd;
 	/* It may be on another file system with the same number, or in another mount namespace. */
 	if (!SYS(fchdir, q.fd) && SYS(getcwd, found, sizeof(found)) > 0 && text_equal(found, path))
 		return q.fd;

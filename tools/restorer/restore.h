@@ -247,7 +247,7 @@ void creds_drop(struct restore *r, unsigned int set);	/* for good; each thread c
 
 /* path.c */
 long path_open(struct restore *r, const char *path, unsigned int flags);	/* or -errno */
-/* For the working directory.  At home, it is also found if a directory above it is closed. */
+/* For the working directory.  At home, it is also found if no path leads there. */
 long path_open_directory(struct restore *r, const char *path, __u64 ino);
 /* Like path_open(), but even an ordinary member follows no link of another user. */
 long path_open_trusted(struct restore *r, const char *path, unsigned int flags);

@@ -186,7 +186,11 @@ void task_settle(struct restore *r)
 		long fd = r->task->cwd_owner ? path_open_saved(r, path, flags, r->task->cwd_owner - 1) :
 					       path_open_directory(r, path, r->task->cwd_ino);
 
-		restore_must(r, fd < 0 ? fd : SYS(fchdir, fd), "working directory %s", path);
+		if (fd < 0 && text_equal(path, CTM_VIEW_NO_PATH))
+			restore_fail(r, ESTALE, "working directory: it was unmounted or covered at its home");
+		/* A directory that the member may not search gives it nothing. */
+		restore_must(r, fd < 0 ? fd : retry_with_cap(r, CAP_DAC_OVERRIDE, SYS(fchdir, fd)),
+			     "working directory %s", path);
 		SYS(close, fd);
 	}
 	if (path && path[1] && r->task->cwd_ino)	/* "/" has no cached inode number */

@@ -937,21 +937,43 @@ int file_path(int fd, char reply[CTM_VIEW_PATH_AT + PATH_MAX])
 	return (int)(CTM_VIEW_PATH_AT + length - (*removed ? suffix : 0));
 }
 
-static bool is_closed(const char *path)
+/* Return 0 if @path leads to the directory @fd or says that it was removed, -EACCES, or -ENOENT. */
+static int check_path(int fd, const char *path)
 {
-	return faccessat(AT_FDCWD, path, F_OK, AT_EACCESS) && errno == EACCES;
+	struct stat own, found;
+
+	if (strstr(path, DELETED))
+		return 0;
+	if (fstatat(AT_FDCWD, path, &found, AT_SYMLINK_NOFOLLOW))
+		return errno == EACCES ? -EACCES : errno == ENOENT || errno == ENOTDIR ? -ENOENT : 0;
+	return fstat(fd, &own) || (own.st_ino == found.st_ino && own.st_dev == found.st_dev) ? 0 : -ENOENT;
 }
 
-void files_keep_directory(struct node *node, const char *path)
+/* A directory may be renamed or removed at any time. */
+static bool has_same_path(int fd, const char *reply, int length)
 {
-	struct ctm_homefs put = { 0 };
+	char again[CTM_VIEW_PATH_AT + PATH_MAX];
 
-	if (node->handle || !is_closed(path))
-		return;
-	put.fd = open(fd_path(node->fd), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	return file_path(fd, again) == length && !memcmp(again, reply, (size_t)length);
+}
+
+int files_keep_directory(struct node *node, char reply[CTM_VIEW_PATH_AT + PATH_MAX], int length)
+{
+	char *path = reply + CTM_VIEW_PATH_AT;
+	struct ctm_homefs put = { 0 };
+	int error;
+
+	reply[length] = '\0';
+	error = path[-1] ? 0 : check_path(node->fd, path);
+	if (!error || !has_same_path(node->fd, reply, length))
+		return length;
+	if (error == -ENOENT && node_has_namesake(node))
+		return -ESTALE;
+	put.fd = node->handle ? -1 : open(fd_path(node->fd), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (put.fd >= 0 && !homefs_call(server.table, CTM_HOMEFS_PUT, &put))
 		node->handle = put.handle;
 	close(put.fd);
+	return error == -ENOENT ? (int)(stpcpy(path, CTM_VIEW_NO_PATH) - reply) : length;
 }
 
 /* ---- files of an earlier host ---- */
@@ -1024,10 +1046,11 @@ int adopt_begin(const char *request, char reply[PATH_MAX + 1])
 	fstat(get.fd, &st);
 	/* The host's kernel lets a file without a name be linked only if it was opened that way. */
 	unnamed = !st.st_nlink && (fcntl(get.fd, F_GETFL) & O_TMPFILE) == O_TMPFILE;
-	close(get.fd);
 	/* An alias would be removed, and so have no entries. */
-	if (S_ISDIR(st.st_mode) && st.st_nlink && is_closed(path))
-		return -EACCES;
+	result = S_ISDIR(st.st_mode) && st.st_nlink ? check_path(get.fd, path) : 0;
+	close(get.fd);
+	if (result)
+		return result;
 	adopting.handle = get.handle;
 	adopting.state = get.state;
 	adopting.device = st.st_dev;

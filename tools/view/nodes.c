@@ -342,6 +342,17 @@ static struct node *find_node(int fd, const struct statx *st, const struct node 
 	return likely;
 }
 
+bool node_has_namesake(const struct node *node)
+{
+	for (struct map_entry *entry = NULL; (entry = map_find(&by_ino, node->by_ino.key, entry)); ) {
+		const struct node *other = container_of(entry, struct node, by_ino);
+
+		if (S_ISDIR(other->mode) && other->device != node->device && (other->handle || other->files))
+			return true;
+	}
+	return false;
+}
+
 static struct node *new_node(uint64_t id, uint64_t ino, mode_t mode)
 {
 	struct node *node = must_alloc(sizeof(*node));

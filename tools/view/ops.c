@@ -437,11 +437,7 @@ static int find_path(struct node *node, int path_fd)
 	int result = file_path(fd < 0 ? path_fd : fd, value);
 
 	close(fd);
-	if (result > 0 && S_ISDIR(node->mode)) {
-		value[result] = '\0';
-		files_keep_directory(node, value + CTM_VIEW_PATH_AT);
-	}
-	return result;
+	return result > 0 && S_ISDIR(node->mode) ? files_keep_directory(node, value, result) : result;
 }
 
 static int find_link(const struct node *node, uint64_t hash)

@@ -239,6 +239,8 @@ void node_put(struct node *node, uint64_t count);
 /* Call after a change to node->files. */
 void node_files_changed(struct node *node);
 /* Send the node's record to the relay. */
+/* Could the table of open files have another directory with the inode number of @node? */
+bool node_has_namesake(const struct node *node);
 void node_report(const struct node *node);
 void node_set_locked(struct node *node, bool locked);
 void node_set_mapped(struct node *node, bool mapped);
@@ -288,8 +290,11 @@ bool is_local(int fd);
 void files_update_guard(struct node *node);
 /* Does any file have a guard? */
 bool files_guarded(void);
-/* If the user cannot reach the directory @node at @path, put it into the table for the restorer. */
-void files_keep_directory(struct node *node, const char *path);
+/*
+ * If the user cannot reach the directory @node by the path in @reply, put it into the table for the
+ * restorer. @reply has @length bytes from file_path(). Return its new length, or -errno.
+ */
+int files_keep_directory(struct node *node, char reply[CTM_VIEW_PATH_AT + PATH_MAX], int length);
 
 /* Handle CTM_VIEW_XATTR_MAP. Return 0 or -EBUSY. */
 int files_map(struct node *node);

@@ -2963,10 +2963,12 @@ struct ctm_homefs {
  * The module reads this extended attribute to learn the present path of a file at home. The value
  * is the inode number (8 bytes), the number of components at the end of the path that were removed
  * (1 byte), and the path. The server puts a directory into the table if the user can no longer
- * reach it by that path; see CTM_LAND_FILE_DIRECTORY.
+ * reach it by that path; see CTM_LAND_FILE_DIRECTORY. If no path leads there, because of a mount
+ * or an unmount, the path is CTM_VIEW_NO_PATH, which never exists.
  */
 #define CTM_VIEW_XATTR_PATH	"user.continuum.path"
 #define CTM_VIEW_PATH_AT	9
+#define CTM_VIEW_NO_PATH	"/proc/0/unmounted or covered"
 
 /*
  * The same for a file that is open under several names. The hexadecimal ctm_view_path_hash() of the
