@@ -1165,6 +1165,7 @@ static struct home_call calls[] = {
 	ASK("__x64_sys_fstatfs", runs_in_view,	statfs_by_fd),
 	ASK("mounts_open",	lists_mounts,	open_mounts),
 	ASK("mountinfo_open",	lists_mounts,	open_mounts),
+	ASK("mountstats_open",	lists_mounts,	open_mounts),
 	ASK("proc_pid_readlink", reads_link,	read_link),
 	ASK("fcntl_setlease",	leases_guarded,	await_unguarded),
 	ASK("__x64_sys_epoll_ctl", polls_view,	refuse_poll),

@@ -27,8 +27,7 @@
 #include "remote/sock.h"
 
 #define OPEN_FLAGS	(O_ACCMODE | O_NONBLOCK | O_APPEND)
-#define MOUNTS		"/proc/self/mounts"
-#define MOUNTINFO	"/proc/self/mountinfo"
+#define OWN_PROC	"/proc/self/"
 
 static bool describes_network(const char *path)
 {
@@ -37,9 +36,23 @@ static bool describes_network(const char *path)
 	       !strstr(path, "/subsystem") && !strstr(path, "/device");
 }
 
+/* Return the path of the table of mounts that has this @name in /proc/PID, or NULL. */
+static const char *mount_table(const char *name)
+{
+	static const char *const paths[] = {
+		OWN_PROC "mounts", OWN_PROC "mountinfo", OWN_PROC "mountstats",
+	};
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(paths); i++)
+		if (!strcmp(name, paths[i] + strlen(OWN_PROC)))
+			return paths[i];
+	return NULL;
+}
+
 static bool describes_mounts(const char *path)
 {
-	return !strcmp(path, MOUNTS) || !strcmp(path, MOUNTINFO);
+	return str_has_prefix(path, OWN_PROC) && mount_table(path + strlen(OWN_PROC));
 }
 
 /* ---- home ---- */
@@ -130,7 +143,7 @@ static const char *find_name(int dir, const char __user *given, char *buf, u64 *
 		name = d_path(&path, buf, CTM_RW_PATH_MAX);
 	else if (path.dentry->d_sb->s_magic == PROC_SUPER_MAGIC &&
 		 str_has_prefix(path.dentry->d_name.name, "mount"))
-		name = strcmp(path.dentry->d_name.name, "mounts") ? MOUNTINFO : MOUNTS;
+		name = mount_table(path.dentry->d_name.name);
 	else if (ctm_proc_is_home_setting(ctm_proc_name(path.dentry, buf)))
 		name = ctm_proc_name(path.dentry, buf);
 	path_put(&path);
