@@ -974,20 +974,27 @@ static long withhold_file(struct ctm_process *p, const struct pt_regs *a)
 
 /* ---- home's disk: most of these calls are only noted ---- */
 
+static bool has_two_mounts(const struct inode *inode)
+{
+	return ctm_fs_view(inode->i_sb) && S_ISREG(inode->i_mode) &&
+	       READ_ONCE(inode->i_blocks) & CTM_VIEW_TWO_MOUNTS;
+}
+
 static bool opens_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	struct file *f = (struct file *)regs->di;
 
 	ctm_home_disk_open(p, f);
 	ctm_pipe_note_open(p, f);
-	return f->f_flags & O_CREAT && !(f->f_mode & FMODE_CREATED) &&
-	       is_protected(file_inode(f)) && !uid_eq(file_inode(f)->i_uid, current_fsuid());
+	return has_two_mounts(file_inode(f)) ||
+	       (f->f_flags & O_CREAT && !(f->f_mode & FMODE_CREATED) &&
+		is_protected(file_inode(f)) && !uid_eq(file_inode(f)->i_uid, current_fsuid()));
 }
 
 /* The deputy cannot stand in for a vfork child here: it would not apply home's rules. */
 static long use_protected(struct ctm_process *p, const struct pt_regs *a)
 {
-	return ctm_recall(p, "uses a link or file that its home may forbid (fs.protected_*)");
+	return ctm_recall(p, "uses a file that a mount option or fs.protected_* may forbid");
 }
 
 static bool changes_mount(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)

@@ -64,11 +64,9 @@ static void decode_blocks(struct kstat *st)
 {
 	u32 dev = st->blocks >> CTM_VIEW_DEVICE_SHIFT;
 
-	st->blocks &= CTM_VIEW_GENERATED - 1;
-	if (S_ISDIR(st->mode) && st->blocks & CTM_VIEW_MOUNTED) {
-		st->blocks &= ~CTM_VIEW_MOUNTED;
+	if (S_ISDIR(st->mode) && st->blocks & CTM_VIEW_MOUNTED)
 		st->attributes |= STATX_ATTR_MOUNT_ROOT;
-	}
+	st->blocks &= CTM_VIEW_MOUNTED - 1;
 	if (!dev)
 		return;
 	st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));

@@ -123,6 +123,8 @@ static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 
 	if (node && adopt_open(node, info))
 		result = 0;
+	else if (node && node->two_mounts && info->flags & (O_ACCMODE | O_TRUNC | OPEN_FOR_EXEC))
+		result = -ESTALE;	/* the host looks it up again, and then sees the mark */
 	else if (files_guarded() && node && S_ISREG(node->mode) && !(info->flags & OPEN_FOR_EXEC) &&
 		 open_aside(req, node, info))
 		return;

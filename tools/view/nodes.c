@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -725,6 +726,7 @@ static void convert_stat(struct node *node, const struct statx *from, struct sta
 		.st_blksize = from->stx_blksize,
 		.st_blocks = (blkcnt_t)(from->stx_blocks | device << CTM_VIEW_DEVICE_SHIFT |
 					(S_ISDIR(node->mode) && node->mounted ? CTM_VIEW_MOUNTED : 0) |
+					(node->two_mounts ? CTM_VIEW_TWO_MOUNTS : 0) |
 					(node->generated ? CTM_VIEW_GENERATED : 0) |
 					(node->protected ? CTM_VIEW_PROTECTED : 0)),
 		.st_atim = to_timespec(from->stx_atime), .st_mtim = to_timespec(from->stx_mtime),
@@ -765,6 +767,13 @@ static bool is_stable(const struct node *node, const struct node *parent, const 
 	return false;
 }
 
+static bool have_other_rights(int fd, int other)
+{
+	struct statfs a, b;
+
+	return !fstatfs(fd, &a) && !fstatfs(other, &b) && (a.f_flags ^ b.f_flags) & (ST_RDONLY | ST_NOEXEC);
+}
+
 int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry)
 {
 	static bool told;
@@ -792,6 +801,8 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	node->users++;
 	node->removed = false;
 	other_mount = node->mount != st.stx_mnt_id;
+	if (other_mount && S_ISREG(st.stx_mode) && node->fd >= 0 && have_other_rights(fd, node->fd))
+		node->two_mounts = true;
 	update_node(node, &st);
 	/* An open that follows must get this one of the file's names. */
 	if (!S_ISDIR(st.stx_mode) && (st.stx_nlink > 1 || !node->files || other_mount ||

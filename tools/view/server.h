@@ -65,6 +65,7 @@
  * @mounted: it is the root of a mount
  * @unmounted: it was one for an earlier server, and this one has found the bare mount point
  * @protected: the host was last told CTM_VIEW_PROTECTED
+ * @two_mounts: see CTM_VIEW_TWO_MOUNTS
  * @generated: a read has shown that it has contents although its size is 0
  * @guard: which processes the service should hold up when they open it
  * @unguarded: it needs a guard that the service could not give
@@ -109,7 +110,7 @@ struct node {
 	uint64_t checking_since;
 	unsigned int waiting;
 	struct kept_file *kept;
-	bool copied, named, removed, mounted, unmounted;
+	bool copied, named, removed, mounted, unmounted, two_mounts;
 	struct timespec copied_ctime;
 	uint32_t stamp;
 };

@@ -3054,6 +3054,12 @@ static inline __u64 ctm_view_path_hash(const char *path)
 /* This bit of st_blocks marks a directory that is the root of a mount at home. */
 #define CTM_VIEW_MOUNTED	(1ull << 37)
 
+/*
+ * On a regular file, the same bit says that the job has reached it through mounts with different
+ * rights. FUSE does not tell the server which of them an open(2) means, so that call runs at home.
+ */
+#define CTM_VIEW_TWO_MOUNTS	CTM_VIEW_MOUNTED
+
 #define CTM_IOC(nr)		_IO(CTM_IOC_MAGIC, nr)
 
 #define CTM_IOC_INFO		CTM_IOC(0x10)
