@@ -925,6 +925,10 @@ def test_fuse_twins(job):
         subprocess.check_call("umount -l mnt real/a real/b", shell=True)
 
 
+TWO_MOUNTS_RACE = """: >rw/log; until [ -e rw/end ]; do read line <ro/log; done &
+    for i in $(seq 40); do echo >>rw/log; done; : >rw/end; wait"""
+
+
 def test_two_mounts(job):
     """A file is open through one mount, and is opened through another with other rights."""
     subprocess.check_call("mkdir rw ro && touch rw/f rw/g && mount -o bind,ro rw ro", shell=True)
@@ -932,9 +936,79 @@ def test_two_mounts(job):
         job.move(AWAY)
         job("held = open('ro/f'), open('rw/g')")
         job("error_of(open, 'rw/f', 'a'), error_of(open, 'ro/g', 'w')", (None, "EROFS"))
-        job.is_on(AWAY)
+        job.move(AWAY)
+        job("own = os.open('rw/h', os.O_WRONLY | os.O_CREAT)")
+        job("open('ro/h').close(); os.fchmod(own, 0o600)")
+        job.move(AWAY)
+        job("import subprocess")
+        job(f"subprocess.call({TWO_MOUNTS_RACE!r}, shell=True)", 0)
     finally:
         subprocess.check_call("umount -l ro", shell=True)
+    assert os.path.getsize("rw/log") == 40
+
+
+def lose_directory(job, command):
+    """The job is away, and works in dir, when home runs the command."""
+    job.move(AWAY)
+    subprocess.check_call(command, shell=True)
+    assert "nothing stands" not in job.ctl("explain", job.gpid, OTHER)
+    assert "unmounted or covered" in job.ctl("migrate", job.gpid, OTHER)
+    job("os.listdir()", ["mine"])
+    job.move(HOME)
+    job("os.listdir()", ["mine"])
+
+
+def test_unmounted_directory(job):
+    """After "umount -l", the root of the file system has the path "/"."""
+    subprocess.check_call("mkdir dir && mount -t tmpfs dir dir && touch dir/mine", shell=True)
+    job("os.chdir('dir')")
+    lose_directory(job, "umount -l dir")
+    job("error_of(os.getcwd)", "ENOENT")
+    job.explains("has been unmounted")
+    assert "has been unmounted" in job.ctl("migrate", job.gpid, AWAY)
+
+
+def test_unmounted_at_home(job):
+    """A checkpoint would open the file of that path in the root."""
+    subprocess.check_call("mkdir dir && mount -t tmpfs dir dir && mkdir dir/etc", shell=True)
+    job("f = open('dir/etc/hostname', 'a'); os.chdir('dir')")
+    subprocess.check_call("umount -l dir", shell=True)
+    assert "has been unmounted" in job.ctl("migrate", job.gpid, AWAY)
+    job("fd = os.open('.', os.O_RDONLY); os.chdir('/')")
+    assert "has been unmounted" in job.ctl("migrate", job.gpid, AWAY)
+    job("os.close(fd)")
+    assert "has been unmounted" in job.ctl("checkpoint", job.gpid, "image")
+    job.move(AWAY, HOME)
+
+
+def test_covered_directory(job):
+    subprocess.check_call("mkdir dir && touch dir/mine", shell=True)
+    job("os.chdir('dir')")
+    try:
+        lose_directory(job, "mount -t tmpfs dir dir")
+        job("os.getcwd()", os.path.abspath("dir"))
+        assert "covered by a mount" in job.ctl("migrate", job.gpid, AWAY)
+    finally:
+        subprocess.check_call("umount -l dir", shell=True)
+    job.move(AWAY)
+
+
+def test_unsearchable_directory(job):
+    job("os.mkdir('dir'); os.chdir('dir')")
+    job.move(AWAY)
+    os.chmod("dir", 0o644)
+    job.move(HOME)
+    job("error_of(open, 'file', 'w')", "EACCES")
+    os.chmod("dir", 0o755)
+    job("open('file', 'w').close()")
+    assert os.path.exists("dir/file")
+
+
+def test_mount_statistics(job):
+    job.move(AWAY)
+    job("[line.split()[-1] for line in open('/proc/self/mountstats') if ' on / ' in line][-1]",
+        [line.split()[-1] for line in open("/proc/self/mountstats") if " on / " in line][-1])
+    job.is_on(AWAY)
 
 
 def test_large_reads(job):

@@ -193,6 +193,11 @@ coherence_tests() {
 	add -          "coherence: a link on FUSE is replaced" test_coherence_on_fuse fuse_link
 	add -          "coherence: two files on FUSE have one inode number" test_coherence_on_fuse fuse_twins
 	add -          "coherence: a file with two mounts" test_coherence_as_root two_mounts
+	add debug      "coherence: the working directory is unmounted" test_coherence_as_root unmounted_directory
+	add -          "coherence: that happens while the job is at home" test_coherence_as_root unmounted_at_home
+	add debug      "coherence: a mount covers the working directory" test_coherence_as_root covered_directory
+	add -          "coherence: the working directory loses its search bit" test_coherence unsearchable_directory
+	add -          "coherence: the statistics of mounts" test_coherence mount_statistics
 	add debug      "coherence: large reads at a shared position" test_coherence large_reads
 	add wide       "coherence: flags of a write to an inherited file" test_coherence call_flags
 	add debug      "coherence: O_NONBLOCK changes at home" test_coherence shared_mode
