@@ -96,7 +96,12 @@ static int become_user(uid_t uid)
 	return 0;
 }
 
-/* The members of a privileged job may have any ids, and may have dropped capabilities. */
+/*
+ * The members of a privileged job may have any ids, and may have dropped capabilities.
+ *
+ * The C library's wrappers would change the thread that syncs the disks too. They would wait for it,
+ * and then abort, because capabilities belong to one thread.
+ */
 static void take_credentials(const struct creds_frame *creds, size_t size)
 {
 	size_t count = (size - sizeof(*creds)) / sizeof(creds->groups[0]);
@@ -107,11 +112,10 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 	has_groups = true;
 	if (server.uid) {
 		failed = set_capabilities(1u << CAP_SETGID, 1u << CAP_SETGID) ||
-			 setgroups(count, creds->groups) ||
-			 setresgid(creds->gid, creds->gid, creds->gid) ||
+			 syscall(SYS_setgroups, count, creds->groups) ||
+			 syscall(SYS_setresgid, creds->gid, creds->gid, creds->gid) ||
 			 prctl(PR_SET_DUMPABLE, 0) || set_capabilities(0, 0);
 	} else {
-		/* The C library would wait for the other threads. */
 		failed = raise_capabilities(UINT64_MAX) ||
 			 syscall(SYS_setgroups, count, creds->groups);
 		setfsgid(creds->gid);
