@@ -79,7 +79,7 @@ lab_begin() {
 	trap 'exit 130' INT
 	# The load balancer is off unless a test turns it on.
 	LAB_CONF="valve = no; local_paths = ${LOCAL_PATHS-/usr}; $lab_settings" lab up -n "$2" -k "$KERNEL" \
-		"${lab_options[@]}" \
+		--append print-fatal-signals=1 "${lab_options[@]}" \
 		-m "${LAB_MIB:-$mib}" --cpus "${LAB_CPUS:-1}" \
 		--build "$BUILD" --cached >"$work/up" 2>&1 || return 1
 	# Workloads poll their stop files here. In a subdirectory each lookup takes four times as long.
@@ -126,6 +126,7 @@ lab_end() {
 complaints='WARNING:|BUG:|Oops|general protection|[Ll]ockup|detected stall|self-detected|hung_task'
 complaints+='|blocked for more than|refcount_t|Call Trace|sleeping function|scheduling while atomic'
 complaints+='|bad frame from node'
+complaints+='|Comm: (continuumd|continuum-|keeper)'	# a crash; a restart would hide it
 complaints+='|list_(add|del) corruption|suspected memory leak|still has locks|unexpected.*continuum|KASAN|UBSAN'
 
 # Inspect all nodes in parallel. $work/look.NODE gets the complaints on the node's console, and a
