@@ -317,9 +317,19 @@ static bool has_name(const struct node *node, const struct node *parent, const c
 	return parent && node->parent == parent && !strcmp(node->name, name);
 }
 
+static bool descends_from(const struct node *node, const struct node *ancestor)
+{
+	while (node && node != ancestor)
+		node = node->parent;
+	return node;
+}
+
 /*
  * Find the node of @fd, whose attributes are @st. A FUSE server that joins several file systems can
  * give two files one inode number. Their handles differ, and last while the files are open.
+ *
+ * After renames at home, a directory can lie below one that the host still has below it. The host
+ * would refuse that loop with ELOOP, so the directory gets a second node.
  */
 static struct node *find_node(int fd, const struct statx *st, const struct node *parent,
 			      const char *name)
@@ -331,7 +341,8 @@ static struct node *find_node(int fd, const struct statx *st, const struct node 
 		struct node *node = container_of(entry, struct node, by_ino);
 		bool named = has_name(node, parent, name);
 
-		if (!is_same(node, st) || (!node->device && !named))
+		if (!is_same(node, st) || (!node->device && !named) ||
+		    (S_ISDIR(node->mode) && descends_from(parent, node)))
 			continue;
 		if (node->born_ns || !node->device || !get_handle(fd, "", &wanted))
 			return node;
@@ -391,19 +402,12 @@ void node_put(struct node *node, uint64_t count)
 	}
 }
 
-static bool descends_from(const struct node *node, const struct node *ancestor)
-{
-	while (node && node != ancestor)
-		node = node->parent;
-	return node;
-}
-
-/* Return true if the name is new. Renames by others can make a directory seem to contain itself. */
+/* Return true if the name is new. */
 static bool set_name(struct node *node, struct node *parent, const char *name)
 {
 	struct node *old = node->parent;
 
-	if (!parent || has_name(node, parent, name) || descends_from(parent, node))
+	if (!parent || has_name(node, parent, name))
 		return false;
 	free(node->name);
 	node->name = strcpy(must_alloc(strlen(name) + 1), name);

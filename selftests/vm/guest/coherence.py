@@ -245,6 +245,20 @@ def test_parent(job):
     job.is_on(AWAY)
 
 
+def test_inverted(job):
+    """Home moves the parent of the working directory into that directory."""
+    job("os.makedirs('x/y'); os.chdir('x/y')")
+    job.move(AWAY)
+    os.rename("x/y", "y")
+    os.rename("x", "y/x")
+    job("open('x/made', 'w').close(); os.chdir('x')")
+    job("os.listdir('..'), os.getcwd()", (["x"], os.path.abspath("y/x")))
+    job("os.listdir(os.getcwd()), os.listdir('../x'), os.listdir()", (["made"],) * 3)
+    job.is_on(AWAY)
+    job.move(OTHER, HOME)
+    job("os.listdir()", ["made"])
+
+
 def test_replaced_directory(job):
     """A directory that the restore has just looked up is replaced."""
     os.mkdir("out")

@@ -197,6 +197,7 @@ coherence_tests() {
 	add -          "coherence: that happens while the job is at home" test_coherence_as_root unmounted_at_home
 	add debug      "coherence: a mount covers the working directory" test_coherence_as_root covered_directory
 	add -          "coherence: the working directory loses its search bit" test_coherence unsearchable_directory
+	add -          "coherence: a parent is moved into its child" test_coherence inverted
 	add -          "coherence: the statistics of mounts" test_coherence mount_statistics
 	add debug      "coherence: large reads at a shared position" test_coherence large_reads
 	add wide       "coherence: flags of a write to an inherited file" test_coherence call_flags
