@@ -427,12 +427,14 @@ struct ctm_rec_mount {
  * @type: as name_to_handle_at(2) returns it
  * @bytes: how much of @handle is used
  * @handle: likewise as from name_to_handle_at(2)
+ * @modified: the file's modification time, in seconds. A copy of the file is not older.
  * @path: where the file was. It fills the record and has no NUL.
  */
 struct ctm_rec_handle {
 	__s32 type;
 	__u32 bytes;
 	__u8 handle[CTM_HANDLE_BYTES];
+	__s64 modified;
 	char path[];
 };
 

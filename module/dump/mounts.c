@@ -149,17 +149,34 @@ static int put_handle(struct ctm_dump *c, const struct path *path)
 
 	if (!IS_ENABLED(CONFIG_FHANDLE) || c->increment || !ctm_process_is_home(c->p) ||
 	    !ctm_magic_has_handles(d->d_sb->s_magic) || !d->d_sb->s_export_op ||
-	    !(d_is_reg(d) || d_is_dir(d)) || d == path->mnt->mnt_root || d_unlinked(d))
+	    d == path->mnt->mnt_root || d_unlinked(d))
 		return 0;
 	memset(r, 0, sizeof(*r));
 	r->type = exportfs_encode_fh(d, (struct fid *)r->handle, &words, 0);
 	r->bytes = words * sizeof(u32);
+	r->modified = ctm_inode_mtime(d_inode(d)).tv_sec;
 	name = d_path(path, r->path, CTM_PATH_MAX);
 	if (r->type <= 0 || r->type == FILEID_INVALID || IS_ERR(name))
 		return 0;
 	len = strlen(name);
 	memmove(r->path, name, len);
 	return ctm_put_record(c, CTM_REC_HANDLE, 0, sizeof(*r) + len);
+}
+
+/* After a boot, only the handle of a directory leads to a path. *@last is only compared. */
+static int put_handles(struct ctm_dump *c, const struct path *path, const struct dentry **last)
+{
+	struct path parent = { .mnt = path->mnt };
+	int err = put_handle(c, path);
+
+	if (err || path->dentry == path->mnt->mnt_root)
+		return err;
+	parent.dentry = dget_parent(path->dentry);
+	if (parent.dentry != *last)
+		err = put_handle(c, &parent);
+	*last = parent.dentry;
+	dput(parent.dentry);
+	return err;
 }
 
 static int put_cwd(struct ctm_dump *c, struct recorded *seen, struct task_struct *t)
@@ -186,6 +203,7 @@ static bool takes_results(const struct ctm_open *o)
 int ctm_dump_mounts(struct ctm_dump *c)
 {
 	struct ctm_dump_state *s = ctm_state(c);
+	const struct dentry *parent = NULL;
 	struct recorded seen = { };
 	const struct ctm_open *o;
 	struct ctm_tgroup *m;
@@ -198,8 +216,9 @@ int ctm_dump_mounts(struct ctm_dump *c)
 	for (o = s->files.o; !err && o < s->files.o + s->files.n; o++) {
 		if (o->file && takes_results(o))
 			err = put_mount(c, &seen, &o->file->f_path);
-		if (!err && o->file && (o->kind == CTM_FILE_PATH || o->changes_memory))
-			err = put_handle(c, &o->file->f_path);
+		if (!err && o->file &&
+		    (o->kind == CTM_FILE_PATH || o->kind == CTM_FILE_MAPPED || o->named))
+			err = put_handles(c, &o->file->f_path, &parent);
 	}
 	return err;
 }
