@@ -391,6 +391,55 @@ test_home_parks_renamed() {
 
 home_starts_cold() { on n1 sh -c 'sync; echo 2 >/proc/sys/vm/drop_caches' && ctl n1 up && all_alive; }
 
+# while_saved SETUP JOB CHANGE: run the scripts in $DIR, CHANGE in a boot. The job waits in "away".
+while_saved() {
+	needs_disks && changes_dirs disk && as n1 sh -c "cd $DIR; $1" &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'away() { echo ready >&2
+			until [ -e "$0.1" ]; do sleep 0.2; done; }; cd $1; '"$2" "$STEP" "$DIR") &&
+		poll 60 has_logged ready &&
+		before_daemon "runuser -u $USER -- sh -c 'cd $DIR; $3'; sync; echo 2 >/proc/sys/vm/drop_caches" reboots n1
+}
+
+# test_home_parks_goes_on SETUP JOB CHANGE CHECK: CHECK runs beside the job, and must succeed.
+test_home_parks_goes_on() {
+	while_saved "${@:1:3}" && poll 90 home_logged "$GPID is restored" && allow_step 1 &&
+		as n1 timeout 60 sh -c "cd $DIR; $4" && home_status 0
+}
+
+# test_home_parks_refuses SETUP JOB CHANGE MESSAGE
+test_home_parks_refuses() { while_saved "${@:1:3}" && stays_saved "$DIR/$4" && put_down; }
+
+home_mapper='python3 -c "import ctypes, mmap, os, sys, time
+libc = ctypes.CDLL(None); libc.mmap.restype = ctypes.c_void_p; fd = os.open(\"data\", os.O_RDONLY)
+at = libc.mmap(None, 3, mmap.PROT_READ, mmap.MAP_SHARED, fd, 0); os.close(fd); print(\"ready\", flush=True)
+while not os.path.exists(sys.argv[1]): time.sleep(0.2)
+sys.exit(ctypes.string_at(at, 3) != b\"old\")" "$0.1"'
+home_writer='echo old >data; setsid sleep 300 >>data 2>&1 &'
+
+home_renames_tests() {
+	add slow "home: an older file replaces the output of a saved job" test_home_parks_refuses \
+		'seq 5 >prev; sleep 0.1' 'exec >out; away; echo result' 'mv prev out' 'out has been replaced'
+	add slow "home: an older directory replaces that of a saved job" test_home_parks_refuses \
+		'mkdir cur next' 'cd cur; away' 'rmdir cur; mv next cur' 'cur has been replaced'
+	add slow "home: a file that a saved job maps is replaced" test_home_parks_refuses \
+		"$home_writer" "$home_mapper" 'rm data; echo new >data' 'data has been replaced'
+	add slow "home: a saved job would miss the rotation of a log" test_home_parks_refuses \
+		"$home_writer" 'tail -F data & sleep 3; away' 'mv data data.1; echo new >data' 'data has been moved'
+	add slow "home: a file that a saved job maps is renamed" test_home_parks_goes_on \
+		"$home_writer" "$home_mapper" 'mv data data.1; echo new >data' true
+	add slow "home: a saved job's log is compressed" test_home_parks_goes_on \
+		: 'exec >>log; echo a; away; echo b' 'gzip log' 'until grep -s b log; do sleep 0.2; done'
+	add slow "home: a saved job's directory of logs is renamed" test_home_parks_goes_on \
+		'mkdir logs' 'exec >>logs/l; away; echo b' 'mv logs old; mkdir logs' \
+		'until grep b old/l; do sleep 0.2; done'
+	add slow "home: a saved job keeps its pipe, socket and watch in a renamed directory" test_home_parks_goes_on \
+		'mkdir p; mkfifo p/f; : >p/l' 'cd p; exec 3<>f; tail -f l | head -n 1 >seen &
+			perl -MIO::Socket::UNIX -e "IO::Socket::UNIX->new(Local => q(s), Listen => 1)->accept" &
+			until [ -S s ]; do sleep 0.2; done; away; read x <&3; wait $!; [ $x = right ]' \
+		'mv p q; mkdir p; mkfifo p/f' 'echo line >>q/l; until grep line q/seen; do sleep 0.2; done
+			perl -MIO::Socket::UNIX -e "IO::Socket::UNIX->new(q(q/s)) or die" && echo right >q/f'
+}
+
 # After a boot, the kernel cannot name a regular file by its handle.
 test_home_parks_archived() {
 	starts_renamed_job disk && as n1 sh -c 'cd $0; mv run/log archive; seq 5 9 >run/log' "$DIR" &&
@@ -947,6 +996,7 @@ home_tests() {
 	add slow "home: the directory of a saved job is replaced" test_home_parks_moved_aside dir
 	add slow "home: a saved job keeps its renamed files" test_home_parks_renamed disk reboots n1
 	add slow "home: the output of a saved job is moved to an archive" test_home_parks_archived
+	home_renames_tests
 	add slow "home: a job stays saved through a drain and another reboot" test_home_parks_two_reboots
 	add slow "home: the output of a saved job is overwritten" test_home_parks_overwritten
 	add - "home: logs -f follows a truncated log" test_home_log_truncated n1

@@ -23,12 +23,12 @@
 #define NAME_EVENTS	(IN_CREATE | IN_DELETE | IN_MOVE)
 #define DATA_EVENTS	(IN_MODIFY | IN_CLOSE_WRITE)
 
-enum use { DIRECTORY, INPUT, LOG, WATCH };
+enum use { DIRECTORY, INPUT, LOG, MAPPING, WATCH };
 
 static struct used_path {
 	struct used_path *next;
 	enum use use;
-	uint64_t detail;	/* the events of a WATCH, or the position in an INPUT */
+	uint64_t detail;	/* the events of a WATCH, the position in an INPUT, or a MAPPING's owner */
 	char path[];
 } *used;
 
@@ -72,6 +72,8 @@ int saved_absence_scan(const struct ctm_rec *rec)
 		return add_path(WATCH, watch->mask, watch->path, watch->path_len);
 	if (rec->type == CTM_REC_TASK && !task->cwd_removed && task->cwd_len > 1)
 		return add_path(DIRECTORY, 0, task->paths, task->cwd_len);
+	if (rec->type == CTM_REC_FILE && f->kind == CTM_FILE_MAPPED && f->isize & CTM_FILE_OWNED_BY)
+		return add_path(MAPPING, (uid_t)f->isize, f->path, f->path_len);
 	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || f->path_len <= 1)
 		return 0;
 	if (S_ISDIR(f->mode))
@@ -105,9 +107,11 @@ static bool is_other_file(const struct saved_files *s, const struct used_path *u
 	struct statfs fs;
 
 	if (!fstatfs(fd, &fs) && ctm_magic_is_lasting((uint32_t)fs.f_type) && st->stx_mask & STATX_BTIME)
-		return is_since(s, st->stx_btime) && saved_handles_is_successor(fd, u->path, st, s->made_ns);
+		return statx_ns(st->stx_btime) <= realtime_ns() &&
+		       saved_handles_is_successor(fd, u->path, st, s->made_ns);
 	st->stx_mask &= ~STATX_BTIME;
-	return st->stx_size < u->detail || saved_handles_is_successor(fd, u->path, st, s->made_ns);
+	return (u->use == INPUT && st->stx_size < u->detail) ||
+	       saved_handles_is_successor(fd, u->path, st, s->made_ns);
 }
 
 /* A boot makes temporary files again. */
@@ -159,12 +163,18 @@ static bool has_missed_event(const struct saved_files *s, const struct used_path
 	return ret;
 }
 
-/* If a rotation has removed a log, nothing is lost by appending to the new one. */
+/*
+ * If a rotation has removed a log, nothing is lost by appending to the new one. A service such as
+ * sssd makes the files that its clients map anew at each start.
+ */
 static bool has_other_file(const struct saved_files *s, const struct used_path *u)
 {
-	if (u->use == LOG)
-		return saved_handles_is_elsewhere(u->path);
-	return (u->use == INPUT || (u->use == DIRECTORY && s->verified)) && is_replaced(s, u);
+	if (u->use != WATCH && saved_handles_is_elsewhere(u->path))
+		return true;
+	if (u->use == MAPPING && (!u->detail || u->detail != s->creds[0]->fsuid))
+		return false;
+	return (u->use == INPUT || ((u->use == DIRECTORY || u->use == MAPPING) && s->verified)) &&
+	       is_replaced(s, u);
 }
 
 static const char *find_path(const struct saved_files *s,
@@ -185,7 +195,7 @@ int saved_absence_check(const struct saved_files *s)
 	if (!path)
 		return 0;
 	fail(-ESTALE, "%s has been %s since the checkpoint: put the old one back%s", path,
-	     saved_handles_is_elsewhere(path) ? "moved to another directory" : "replaced",
+	     saved_handles_is_elsewhere(path) ? "moved" : "replaced",
 	     s->verified ? "" : ", or go on with this one (--force)");
 	return -ESTALE;
 }

@@ -767,6 +767,22 @@ int saved_files_accept_changes(struct saved_files *s, int64_t made_ns)
 	return error;
 }
 
+/* A rotation need not make a new log. check_size() reports that the file has shrunk. */
+static int make_log(struct saved_file *f, enum later_output how)
+{
+	(void)how;
+	close(open_path(f, O_WRONLY | O_CREAT | O_EXCL, f->rec->mode & DEFFILEMODE));
+	return 0;
+}
+
+static bool is_log_of_saved_job(const struct saved_files *s, const struct saved_file *f)
+{
+	return s->verified && f && was_written(f->rec) && !has_contents(f) &&
+	       (f->rec->oflags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND) &&
+	       !saved_files_log_number(s->log_dir, f->rec) && !saved_temporary_covers(f->rec->path) &&
+	       !saved_files_reads(s, f->rec->path);
+}
+
 int saved_files_decide(struct saved_files *s, enum later_output how)
 {
 	int error = 0;
@@ -774,6 +790,8 @@ int saved_files_decide(struct saved_files *s, enum later_output how)
 	for (uint32_t i = 0; !error && i < s->count; i++) {
 		struct saved_file *f = s->file[i];
 
+		if (is_log_of_saved_job(s, f))
+			error = as_process(make_log, f, OUTPUT_KEEP);
 		if (!has_contents(f) || !f->differs || f->memfd || f->rewritten)
 			continue;
 		if (f->rec->kind == CTM_FILE_PATH && !f->gone && !f->unfinished && !was_constant(f))

@@ -28,12 +28,14 @@ union handle {
 
 struct known_file {
 	union handle handle;
+	int64_t modified;	/* as in struct ctm_rec_handle */
 	char *path;		/* in the checkpoint */
 	char *new_path;		/* or NULL */
 	bool is_elsewhere;
 };
 
 static struct list known;	/* sorted by path after the first pass */
+static struct list watched;	/* of paths */
 static bool has_new_paths;
 
 #define each_known(k) \
@@ -57,8 +59,17 @@ void saved_handles_forget(void)
 		free(k->path);
 		free(k->new_path);
 	}
+	while (watched.count)
+		free(((char **)watched.items)[--watched.count]);
 	known.count = 0;
 	has_new_paths = false;
+}
+
+static int no_memory(char *path)
+{
+	free(path);
+	fail(-ENOMEM, "%s", strerror(ENOMEM));
+	return -ENOMEM;
 }
 
 static int add_known(const struct ctm_rec_handle *rec, size_t path_len)
@@ -66,13 +77,21 @@ static int add_known(const struct ctm_rec_handle *rec, size_t path_len)
 	char *path = strndup(rec->path, path_len);
 	struct known_file *k = path ? list_grow(&known, sizeof(*k)) : NULL;
 
-	if (!k) {
-		free(path);
-		fail(-ENOMEM, "%s", strerror(ENOMEM));
-		return -ENOMEM;
-	}
-	*k = (struct known_file){ .handle.head = { rec->bytes, rec->type }, .path = path };
+	if (!k)
+		return no_memory(path);
+	*k = (struct known_file){ .handle.head = { rec->bytes, rec->type }, rec->modified, path };
 	memcpy(k->handle.head.f_handle, rec->handle, rec->bytes);
+	return 0;
+}
+
+static int add_watched(const struct ctm_rec_watch *rec)
+{
+	char *path = strndup(rec->path, rec->path_len);
+	char **slot = path ? list_grow(&watched, sizeof(*slot)) : NULL;
+
+	if (!slot)
+		return no_memory(path);
+	*slot = path;
 	return 0;
 }
 
@@ -101,6 +120,8 @@ int saved_handles_scan(const struct ctm_rec *rec)
 		saved_handles_forget();
 	if (rec->type == CTM_REC_END)
 		sort_known();
+	if (rec->type == CTM_REC_WATCH)
+		return add_watched((const void *)(rec + 1));
 	/* The validator does not know this record. */
 	if (rec->type != CTM_REC_HANDLE || rec->len <= sizeof(*h) || h->path[0] != '/' ||
 	    rec->len - sizeof(*h) >= CTM_PATH_MAX || h->bytes > CTM_HANDLE_BYTES ||
@@ -152,19 +173,29 @@ static int open_known(const struct saved_files *s, const struct known_file *k)
 	return fd;
 }
 
-/* Set @path to where the directory of @k is now. Its nearest known ancestor may have been renamed. */
+/* Return the entry for the first @length bytes of @path, or for the nearest directory above that. */
+static const struct known_file *find_nearest(const char *path, size_t length)
+{
+	const struct known_file *k = NULL;
+	char part[CTM_PATH_MAX];
+
+	for (size_t end = length; end > 0 && !k; end--) {
+		if (end < length && path[end] != '/')
+			continue;
+		snprintf(part, sizeof(part), "%.*s", (int)end, path);
+		k = find_known(part);
+	}
+	return k;
+}
+
+/* Set @path to where the directory of @k is now. */
 static void locate_directory(const struct known_file *k, char path[PATH_MAX])
 {
 	const int length = (int)(strrchr(k->path, '/') - k->path);
-	const struct known_file *above = NULL;
-	int end = length;
+	const struct known_file *above = find_nearest(k->path, (size_t)length);
+	const int moved = above && above->new_path ? (int)strlen(above->path) : 0;
 
-	for (; end > 0 && !above; end--) {
-		snprintf(path, PATH_MAX, "%.*s", end, k->path);
-		above = k->path[end] == '/' ? find_known(path) : NULL;
-	}
-	end = above && above->new_path ? (int)strlen(above->path) : 0;
-	snprintf(path, PATH_MAX, "%s%.*s/", end ? above->new_path : "", length - end, k->path + end);
+	snprintf(path, PATH_MAX, "%s%.*s/", moved ? above->new_path : "", length - moved, k->path + moved);
 }
 
 static bool search_directory(const struct saved_files *s, const struct known_file *k, ino_t ino,
@@ -187,6 +218,23 @@ static bool search_directory(const struct saved_files *s, const struct known_fil
 	return found;
 }
 
+/* Would an inotify watch have reported the move of @k to @now? "tail -F" waits for that event. */
+static bool is_move_watched(const struct known_file *k, const char *now)
+{
+	const size_t length = (size_t)(strrchr(k->path, '/') - k->path);
+	char *const *watch = watched.items;
+	char directory[PATH_MAX];
+
+	locate_directory(k, directory);
+	if (!strncmp(now, directory, strlen(directory)) &&
+	    !strcmp(now + strlen(directory), k->path + length + 1))
+		return false;		/* only a directory above it has moved */
+	for (size_t i = 0; i < watched.count; i++)
+		if (!strcmp(watch[i], k->path) || (!strncmp(watch[i], k->path, length) && !watch[i][length]))
+			return true;
+	return false;
+}
+
 static void follow(const struct saved_files *s, struct known_file *k)
 {
 	int fd = leads_to(s, k->path, k) ? -1 : open_known(s, k);
@@ -195,7 +243,8 @@ static void follow(const struct saved_files *s, struct known_file *k)
 
 	if (fd >= 0 && !fstat(fd, &st) && st.st_nlink) {
 		kept_file_path(fd, path);
-		if (leads_to(s, path, k) || search_directory(s, k, st.st_ino, path))
+		if ((leads_to(s, path, k) || search_directory(s, k, st.st_ino, path)) &&
+		    !is_move_watched(k, path))
 			k->new_path = strdup(path);
 		k->is_elsewhere = !k->new_path;
 	}
@@ -220,39 +269,52 @@ bool saved_handles_follow(const struct saved_files *s)
 	return has_new_paths;
 }
 
-/* @at is a path of *@length bytes within @rec. */
-static void edit_path(struct ctm_rec *rec, char *at, __u32 *length)
+/* @at is a path of *@length bytes within @rec. Its last @tail bytes must stay as they are. */
+static void edit_path(struct ctm_rec *rec, char *at, __u32 *length, __u64 tail)
 {
+	const struct known_file *k = tail < *length ? find_nearest(at, *length - tail) : NULL;
 	const char *end = (char *)(rec + 1) + rec->len;
-	const struct known_file *k;
-	char path[CTM_PATH_MAX];
-	__u32 new_length;
+	__u32 old_length, new_length;
 
-	snprintf(path, sizeof(path), "%.*s", (int)*length, at);
-	k = find_known(path);
 	if (!k || !k->new_path)
 		return;
+	old_length = (__u32)strlen(k->path);
 	new_length = (__u32)strlen(k->new_path);
-	memmove(at + new_length, at + *length, (size_t)(end - at) - *length);
+	if (*length - old_length + new_length >= CTM_PATH_MAX)
+		return;
+	memmove(at + new_length, at + old_length, (size_t)(end - at) - old_length);
 	memcpy(at, k->new_path, new_length);
-	rec->len += new_length - *length;
-	*length = new_length;
+	rec->len += new_length - old_length;
+	*length += new_length - old_length;
+}
+
+static void edit_file(struct ctm_rec *rec, struct ctm_rec_file *f)
+{
+	switch (f->kind) {
+	case CTM_FILE_PATH: case CTM_FILE_MAPPED: case CTM_FILE_PIPE_R: case CTM_FILE_PIPE_W:
+		edit_path(rec, f->path, &f->path_len, 0);
+		break;
+	case CTM_FILE_SOCKET:		/* its relative name, and that of its peer */
+		edit_path(rec, f->path, &f->path_len, (__u64)f->mtime_ns + f->handle);
+		break;
+	}
 }
 
 void saved_handles_edit(struct ctm_rec *rec)
 {
+	struct ctm_rec_watch *watch = (void *)(rec + 1);
 	struct ctm_rec_task *task = (void *)(rec + 1);
-	struct ctm_rec_file *f = (void *)(rec + 1);
 
 	if (!has_new_paths)
 		return;
-	if (rec->type == CTM_REC_FILE && (f->kind == CTM_FILE_PATH || f->kind == CTM_FILE_MAPPED))
-		edit_path(rec, f->path, &f->path_len);
-	if (rec->type != CTM_REC_TASK)
-		return;
-	if (!task->cwd_removed)
-		edit_path(rec, task->paths, &task->cwd_len);
-	edit_path(rec, task->paths + task->cwd_len, &task->exe_len);
+	if (rec->type == CTM_REC_FILE)
+		edit_file(rec, (void *)(rec + 1));
+	if (rec->type == CTM_REC_WATCH)
+		edit_path(rec, watch->path, &watch->path_len, 0);
+	if (rec->type == CTM_REC_TASK) {
+		edit_path(rec, task->paths, &task->cwd_len, 0);
+		edit_path(rec, task->paths + task->cwd_len, &task->exe_len, 0);
+	}
 }
 
 const char *saved_handles_former(const char *path)
@@ -276,8 +338,9 @@ bool saved_handles_is_successor(int fd, const char *path, const struct statx *st
 {
 	const struct known_file *k = find_known(saved_handles_former(path));
 	const int64_t born = statx_ns(st->stx_btime), changed = statx_ns(st->stx_mtime);
+	const bool has_birth = st->stx_mask & STATX_BTIME;
 
-	if (st->stx_mask & STATX_BTIME)
-		return born > saved_ns && born <= changed;
-	return k && changed > saved_ns && !compare_handle(k, fd, "");
+	if (!k || compare_handle(k, fd, ""))
+		return has_birth && born > saved_ns && born <= changed;
+	return st->stx_mtime.tv_sec < k->modified || (has_birth ? born <= changed : changed > saved_ns);
 }

@@ -20,25 +20,27 @@ void saved_handles_forget(void);
  * saved_handles_follow() - find the files that have been renamed, and say so
  * @s: the process, which has not run since the checkpoint. Its log is not followed.
  *
+ * A file is not followed if the process watches it or its directory, and so would miss the event.
+ *
  * Context: the caller is root. Paths are looked up with the rights of the process.
  * Return: true if saved_handles_edit() now changes records.
  */
 bool saved_handles_follow(const struct saved_files *s);
 
-/* Give a valid FILE or TASK record the new paths. It must have room for 2 * CTM_PATH_MAX more. */
+/* Give a valid record the new paths. It must have room for 2 * CTM_PATH_MAX more. */
 void saved_handles_edit(struct ctm_rec *rec);
 
 /* Return the path that the checkpoint has for the file that is at @path now. */
 const char *saved_handles_former(const char *path);
 
-/* Has saved_handles_follow() seen that the file from @path still exists, but not found its name? */
+/* Has saved_handles_follow() seen that the file from @path still exists, but not followed it? */
 bool saved_handles_is_elsewhere(const char *path);
 
 /**
  * saved_handles_is_successor() - tell whether a new file has taken the place of the saved one
  * @fd: the file that is at @path now
  * @path: as in an edited record
- * @st: of @fd, with its modification time. Without a birth time, the handle decides.
+ * @st: of @fd, with its modification time.
  * @saved_ns: when the file was saved
  *
  * Return: false also for a copy that has kept its times, and if there is no evidence.
