@@ -644,7 +644,14 @@ static inline void ctm_sock_take_options(struct socket *sock)
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 5, 0)
 #define CTM_NO_SENDPAGE
 #else
-#define CTM_NO_SENDPAGE		.sendpage = sock_no_sendpage,
+/* sendmsg() must be able to tell these calls from others. */
+static inline ssize_t ctm_no_sendpage(struct socket *sock, struct page *page, int offset,
+				      size_t size, int flags)
+{
+	return sock_no_sendpage(sock, page, offset, size, flags | MSG_SPLICE_PAGES);
+}
+
+#define CTM_NO_SENDPAGE		.sendpage = ctm_no_sendpage,
 #endif
 
 /* Older kernels export this function but may not declare it for modules. */

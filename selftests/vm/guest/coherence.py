@@ -1093,6 +1093,11 @@ def test_sendfile_pushes(job):
     job("os.sendfile(s.fileno(), fd, 0, 1 << 20)", 4)
     assert connection.recv(9, socket.MSG_DONTWAIT) == b"data"
     job.is_on(AWAY)
+    datagrams = socket.socket(type=socket.SOCK_DGRAM)
+    datagrams.bind(("127.0.0.1", 0))
+    job(f"s = socket.socket(type=socket.SOCK_DGRAM); s.connect({datagrams.getsockname()})")
+    job("os.sendfile(s.fileno(), fd, 0, 1 << 20)", 4)
+    assert datagrams.recv(9, socket.MSG_DONTWAIT) == b"data"
 
 
 def test_socket_details(job):
