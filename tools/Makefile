@@ -29,9 +29,9 @@ image := imagefile imageblocks imagezstd
 
 # Linked into both continuumd and continuumctl.
 common := call claim config deputy deputy_group deputy_signals deputy_threads deputy_waker \
-	  descriptors estate disks fdinfo homefs io journal_copy kept_attributes kept_file \
-	  kept_writer key machine message reboot rehome stalled_fuse temporary temporary_annex \
-	  temporary_store tty vanished
+	  descriptors estate disks fdinfo file_handle homefs io journal_copy kept_attributes \
+	  kept_file kept_writer key machine message reboot rehome stalled_fuse temporary \
+	  temporary_annex temporary_store tty vanished
 
 continuumd := daemon loop log node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view database record \
@@ -73,7 +73,8 @@ view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/c
 		$(O)/obj/common/estate.o $(O)/obj/common/io.o $(O)/obj/common/homefs.o \
 		$(O)/obj/common/devices.o $(O)/obj/core/devices.o $(O)/obj/common/kept_writer.o \
 		$(O)/obj/common/disks.o $(O)/obj/common/temporary.o $(O)/obj/common/fdinfo.o \
-		$(O)/obj/common/kept_attributes.o $(O)/obj/continuumd/placement.o
+		$(O)/obj/common/kept_attributes.o $(O)/obj/common/file_handle.o \
+		$(O)/obj/continuumd/placement.o
 
 arbiter-objects := $(addprefix $(O)/obj/,arbiter/main.o arbiter/etcd.o arbiter/txn.o core/fence.o \
 		   continuumd/log.o)

@@ -20,8 +20,9 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "common/trusted_path.h"
+#include "common/file_handle.h"
 #include "common/io.h"
+#include "common/trusted_path.h"
 #include "core/fs_magic.h"
 #include "server.h"
 
@@ -168,19 +169,6 @@ static void set_birth(struct statx *st, const void *bytes, size_t size)
 	st->stx_mask |= STATX_BTIME;
 }
 
-struct handle {
-	struct file_handle head;
-	unsigned char bytes[MAX_HANDLE_SZ];
-};
-
-static bool get_handle(int fd, const char *name, struct handle *handle)
-{
-	int mount;
-
-	*handle = (struct handle){ .head.handle_bytes = MAX_HANDLE_SZ };
-	return !name_to_handle_at(fd, name, &handle->head, &mount, AT_EMPTY_PATH);
-}
-
 /*
  * NFS has no creation time that would tell a new file from a removed one with the same inode number.
  * A hash of the file handle stands in. The handles of FUSE do not last. There a link is known by
@@ -188,12 +176,12 @@ static bool get_handle(int fd, const char *name, struct handle *handle)
  */
 static void invent_birth(int fd, const char *name, struct statx *st)
 {
-	struct handle handle;
+	union handle handle;
 	char target[PATH_MAX];
 	ssize_t length;
 
-	if (get_handle(fd, name, &handle) && handle.head.handle_type != FILEID_FUSE)
-		set_birth(st, handle.bytes, handle.head.handle_bytes);
+	if (!handle_get(fd, name, &handle) && handle.head.handle_type != FILEID_FUSE)
+		set_birth(st, handle.head.f_handle, handle.head.handle_bytes);
 	else if (S_ISLNK(st->stx_mode) && (length = readlinkat(fd, name, target, sizeof(target))) > 0)
 		set_birth(st, target, (size_t)length);
 }
@@ -278,12 +266,12 @@ static bool update_node(struct node *node, const struct statx *st)
 /* A FUSE server that has no inode numbers reports its node ids, which begin anew at each mount. */
 static bool has_passing_number(int fd, const struct statx *st)
 {
-	struct handle handle;
+	union handle handle;
 	uint32_t id[2];
 
-	if (!get_handle(fd, "", &handle) || handle.head.handle_type != FILEID_FUSE)
+	if (handle_get(fd, "", &handle) || handle.head.handle_type != FILEID_FUSE)
 		return false;
-	memcpy(id, handle.bytes, sizeof(id));
+	memcpy(id, handle.head.f_handle, sizeof(id));
 	return st->stx_ino == ((uint64_t)id[0] << 32 | id[1]);
 }
 
@@ -335,7 +323,7 @@ static struct node *find_node(int fd, const struct statx *st, const struct node 
 			      const char *name)
 {
 	struct node *likely = NULL;
-	struct handle wanted, other;
+	union handle wanted, other;
 
 	for (struct map_entry *entry = NULL; (entry = map_find(&by_ino, st->stx_ino, entry)); ) {
 		struct node *node = container_of(entry, struct node, by_ino);
@@ -344,11 +332,11 @@ static struct node *find_node(int fd, const struct statx *st, const struct node 
 		if (!is_same(node, st) || (!node->device && !named) ||
 		    (S_ISDIR(node->mode) && descends_from(parent, node)))
 			continue;
-		if (node->born_ns || !node->device || !get_handle(fd, "", &wanted))
+		if (node->born_ns || !node->device || handle_get(fd, "", &wanted))
 			return node;
-		if ((named && node->fd < 0) || !get_handle(node_fd(node), "", &other))
+		if ((named && node->fd < 0) || handle_get(node_fd(node), "", &other))
 			likely = named || !likely ? node : likely;
-		else if (!memcmp(&wanted, &other, sizeof(wanted)))
+		else if (handle_equal(&wanted, &other))
 			return node;
 	}
 	return likely;

@@ -239,9 +239,9 @@ int node_open(struct node *node, int flags);
 void node_put(struct node *node, uint64_t count);
 /* Call after a change to node->files. */
 void node_files_changed(struct node *node);
-/* Send the node's record to the relay. */
 /* Could the table of open files have another directory with the inode number of @node? */
 bool node_has_namesake(const struct node *node);
+/* Send the node's record to the relay. */
 void node_report(const struct node *node);
 void node_set_locked(struct node *node, bool locked);
 void node_set_mapped(struct node *node, bool mapped);
