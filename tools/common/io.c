@@ -111,20 +111,28 @@ bool is_pipe_or_socket(int fd)
 	return !fstat(fd, &st) && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode));
 }
 
-int reopen_as_owner(int path_fd, int flags)
+int reopen_path(int path_fd, int flags)
 {
-	struct stat st;
 	char link[32];
 	int fd;
 
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", path_fd);
 	fd = open(link, flags | O_CLOEXEC);
-	if (fd >= 0 || errno != EACCES)
-		return fd < 0 ? -errno : fd;
+	return fd < 0 ? -errno : fd;
+}
+
+int reopen_as_owner(int path_fd, int flags)
+{
+	int fd = reopen_path(path_fd, flags);
+	struct stat st;
+	char link[32];
+
+	if (fd != -EACCES)
+		return fd;
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", path_fd);
 	if (fstat(path_fd, &st) || !S_ISREG(st.st_mode) || chmod(link, st.st_mode | S_IRUSR | S_IWUSR))
 		return -EACCES;
-	fd = open(link, flags | O_CLOEXEC);
-	fd = fd < 0 ? -errno : fd;
+	fd = reopen_path(path_fd, flags);
 	chmod(link, st.st_mode);
 	return fd;
 }

@@ -69,6 +69,9 @@ bool is_open_as(int fd, const struct stat *st);
 
 bool is_pipe_or_socket(int fd);
 
+/* Open the file of a descriptor anew. Return a descriptor or -errno. */
+int reopen_path(int path_fd, int flags);
+
 /**
  * reopen_as_owner() - open a regular file, even if its owner has to change the mode briefly for that
  * @path_fd: a descriptor for the file, which may have O_PATH

@@ -29,6 +29,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <sys/un.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -36,6 +37,7 @@
 #include "common/config.h"
 #include "common/descriptors.h"
 #include "common/fdinfo.h"
+#include "common/file_handle.h"
 #include "common/io.h"
 #include "common/trusted_path.h"
 #include "core/fs_magic.h"
@@ -70,7 +72,10 @@ struct saved_lock {
 	char path[PATH_MAX];
 };
 
-/* The list is this, followed by @count struct saved_lock.  @broken is "" or a lasting failure. */
+/*
+ * The list is this, followed by @count struct saved_lock, and optionally by the handles of their
+ * files.  @broken is "" or a lasting failure.
+ */
 struct list_header {
 	struct owner owner;
 	uint32_t count;
@@ -111,6 +116,7 @@ struct stand_in {
 
 static struct list_header head;
 static struct saved_lock locks[LOCKS_MAX];
+static union handle handles[LOCKS_MAX];
 static struct hold holds[LOCKS_MAX];
 static struct stand_in stand_ins[LOCKS_MAX];
 static sem_t acquired;
@@ -120,18 +126,29 @@ static bool has_temporary;	/* the saved temporary files are back */
 #define explain(why, ...) \
 	((why)[0] ? (void)0 : (void)(snprintf(why, LOCK_GUARD_WHY_MAX, __VA_ARGS__) < 0))
 
+static ssize_t transfer_entries(ssize_t (*transfer)(int, const struct iovec *, int, off_t))
+{
+	const struct iovec parts[] = {
+		{ locks, head.count * sizeof(*locks) }, { handles, head.count * sizeof(*handles) },
+	};
+
+	return transfer(list_fd, parts, 2, sizeof(head));
+}
+
 static void save_list(void)
 {
-	if (pwrite(list_fd, locks, head.count * sizeof(*locks), sizeof(head)) >= 0 &&
-	    !fdatasync(list_fd) && pwrite(list_fd, &head, sizeof(head), 0) >= 0)
+	if (transfer_entries(pwritev) >= 0 && !fdatasync(list_fd) &&
+	    pwrite(list_fd, &head, sizeof(head), 0) >= 0)
 		fdatasync(list_fd);
 }
 
 static bool load_list(const char *list)
 {
 	list_fd = open(list, O_RDWR | O_CLOEXEC);
-	return read_full(list_fd, &head, sizeof(head)) == sizeof(head) && head.count <= LOCKS_MAX &&
-	       read_full(list_fd, locks, sizeof(locks)) >= (ssize_t)(head.count * sizeof(*locks));
+	if (read_full(list_fd, &head, sizeof(head)) != sizeof(head) || head.count > LOCKS_MAX)
+		return false;
+	memset(handles, 0, head.count * sizeof(*handles));
+	return transfer_entries(preadv) >= (ssize_t)(head.count * sizeof(*locks));
 }
 
 /* seteuid(3) would interrupt all threads. */
@@ -141,14 +158,11 @@ static void act_as(uid_t uid)
 		_exit(1);
 }
 
-/* Another user may have replaced a directory of the path by a symbolic link. */
+/* Return a descriptor or -errno.  Another user may have put a symbolic link into the path. */
 static int open_saved(const struct saved_lock *s, int flags)
 {
-	int fd = (int)trusted_open(s->path, head.owner.uid, (unsigned int)flags | O_NOFOLLOW,
-				   flags & O_CREAT ? 0600 : 0);
-
-	errno = fd < 0 ? -fd : 0;
-	return fd;
+	return (int)trusted_open(s->path, head.owner.uid, (unsigned int)flags | O_NOFOLLOW,
+				 flags & O_CREAT ? 0600 : 0);
 }
 
 /* A rival would make the file, and could lock and unlock it unnoticed. */
@@ -164,25 +178,43 @@ static void remake_file(const struct saved_lock *s)
 	close(fd);
 }
 
+/* If the file exists, but its path leads elsewhere, return an O_PATH descriptor.  Otherwise -1. */
+static int find_renamed(const struct saved_lock *s)
+{
+	const union handle *saved = &handles[s - locks];
+	union handle now;
+	bool is_in_place;
+	int fd;
+
+	if (!saved->head.handle_bytes)
+		return -1;
+	act_as(head.owner.uid);
+	fd = open_saved(s, O_PATH);
+	act_as(0);
+	is_in_place = !handle_get(fd, "", &now) && handle_equal(&now, saved);
+	close(fd);
+	return is_in_place ? -1 : handle_open(saved, s->path, head.owner.uid);
+}
+
 /* Return a descriptor in a mode that allows the lock, or -1. */
 static int open_locked(const struct saved_lock *s)
 {
 	const int flags = O_NONBLOCK | O_NOCTTY;
 	bool any_mode = s->lock.kind == CTM_LOCK_FLOCK;
-	int path_fd, fd, error;
+	int mode = s->lock.write && !any_mode ? O_WRONLY : O_RDONLY;
+	int path_fd = find_renamed(s), fd;
 
 	act_as(head.owner.uid);
-	if (s->remake && has_temporary)
+	if (path_fd < 0 && s->remake && has_temporary)
 		remake_file(s);
-	fd = open_saved(s, flags | (s->lock.write && !any_mode ? O_WRONLY : O_RDONLY));
-	error = errno;
-	if (fd < 0 && error == EACCES) {
-		path_fd = open_saved(s, O_PATH);
-		fd = any_mode || s->lock.write ? reopen_as_owner(path_fd, flags | O_WRONLY) : -1;
-		close(path_fd);
+	fd = path_fd < 0 ? open_saved(s, flags | mode) : reopen_path(path_fd, flags | mode);
+	if (fd == -EACCES && (any_mode || s->lock.write)) {
+		path_fd = path_fd < 0 ? open_saved(s, O_PATH) : path_fd;
+		fd = path_fd < 0 ? fd : reopen_as_owner(path_fd, flags | O_WRONLY);
 	}
 	act_as(0);
-	errno = error;
+	close(path_fd);
+	errno = fd < 0 ? -fd : 0;
 	return fd < 0 ? -1 : fd;
 }
 
@@ -355,13 +387,16 @@ static void take_over_all(pid_t pid, int fd)
 	FILE *info = fdinfo_open(proc, pid, fd);
 	struct saved_lock s = { .member = pid };
 	struct statx st = { 0 };
-	struct statfs fs;
+	struct statfs fs = { 0 };
+	union handle handle = { 0 };
 
 	if (!read_path(pid, fd, s.path, sizeof(s.path) - 1) ||
 	    statx(from, "", AT_EMPTY_PATH, STATX_BASIC_STATS, &st))
 		explain(head.broken, "its locks could not be listed: %s", strerror(errno));
+	if (!fstatfs(from, &fs) && ctm_magic_is_lasting((uint32_t)fs.f_type))
+		handle_get(from, "", &handle);
 	s.remake = S_ISREG(st.stx_mode) && !st.stx_size && st.stx_uid == head.owner.uid &&
-		   (path_is_within(s.path, "/tmp") || (!fstatfs(from, &fs) && fs.f_type == TMPFS_MAGIC));
+		   (path_is_within(s.path, "/tmp") || fs.f_type == TMPFS_MAGIC);
 	s.mode = st.stx_mode;
 	s.size = st.stx_size;
 	s.mtime_ns = statx_ns(st.stx_mtime);
@@ -374,6 +409,7 @@ static void take_over_all(pid_t pid, int fd)
 			continue;
 		}
 		locks[head.count] = s;
+		handles[head.count] = handle;
 		take_over(&locks[head.count], &holds[head.count], from);
 		head.count++;
 	}

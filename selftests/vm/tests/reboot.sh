@@ -667,6 +667,20 @@ test_saved_lock_taken_in_boot() {
 		on n1 rm "/var/lib/continuum/${JOBS[1]}.checkpoint" && on n1 test ! -e "$DIR/b" && poll 30 no_guards
 }
 
+# test_saved_lock_renamed HOW: in the boot, another program locks a new file with the old name.
+test_saved_lock_renamed() {
+	local JOBS=()
+
+	needs_disks || return
+	step_dirs && increments "$1" a 2 --pin && stops_as_for_shutdown && on n1 pkill continuum-lock &&
+		poll 30 no_guards && as n1 sh -c 'mv $0 $0.old; : >$0' "$DIR/a.lock" &&
+		on n1 sh -c 'sync; echo 2 >/proc/sys/vm/drop_caches' &&
+		on n1 flock "$DIR/a.lock" "${ctl%/*}/continuumd" --hold-locks &&
+		on n1 sh -c 'grep ":$(stat -c %i $0.old) " /proc/locks && ! grep ":$(stat -c %i $0) " /proc/locks' "$DIR/a.lock"
+	local status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 2 && home_status 0 && poll 30 no_guards
+}
+
 # without_seeds NODE COMMAND...: run the command while the node's configuration has no seeds.
 without_seeds() {
 	local status=0
@@ -1811,6 +1825,8 @@ reboot_tests() {
 	add slow "reboot: temporary files outlast a boot without continuumd" test_boot_without_daemon
 	add slow "reboot: the guard of 600 locks has two threads" test_many_saved_locks
 	add slow "reboot: a guard follows no link of another user" test_saved_lock_behind_link
+	add slow "reboot: a guard follows a renamed file" test_saved_lock_renamed flock
+	add slow "reboot: the same with a lock of fcntl" test_saved_lock_renamed posix
 	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot
 	add slow "reboot: an SQLite transaction and a lock in /tmp go on" test_reboot_in_transaction
 	add slow "reboot: a lock file in /tmp brings its job home" test_lock_file_in_tmp
