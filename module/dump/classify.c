@@ -91,6 +91,19 @@ static bool has_parent(struct path *at, const struct path *root)
 	return !path_equal(at, root) && !IS_ROOT(at->dentry);
 }
 
+/* Move @at, which has a reference, to its parent directory. Return false at the top. */
+static bool climb(struct path *at, const struct path *root)
+{
+	struct dentry *child;
+
+	if (!has_parent(at, root))
+		return false;
+	child = at->dentry;
+	at->dentry = dget_parent(child);
+	dput(child);
+	return true;
+}
+
 bool ctm_may_reach(struct task_struct *task, const struct path *path)
 {
 	struct path at = *path, root = { };
@@ -100,13 +113,8 @@ bool ctm_may_reach(struct task_struct *task, const struct path *path)
 	ctm_root_of(task, &root);
 	path_get(&at);
 	/* A deeper file is refused for the length of its path. */
-	while (ret && depth++ < PATH_MAX / 2 && has_parent(&at, &root)) {
-		struct dentry *parent = dget_parent(at.dentry);
-
-		dput(at.dentry);
-		at.dentry = parent;
-		ret = ctm_fs_users(parent->d_sb) || ctm_task_may(task, &at, MAY_EXEC);
-	}
+	while (ret && depth++ < PATH_MAX / 2 && climb(&at, &root))
+		ret = ctm_fs_users(at.dentry->d_sb) || ctm_task_may(task, &at, MAY_EXEC);
 	path_put(&at);
 	path_put(&root);
 	return ret;
@@ -135,17 +143,12 @@ bool ctm_is_covered(struct task_struct *task, const struct path *path)
 	ctm_root_of(task, &root);
 	path_get(&at);
 	while (!ret && depth++ < PATH_MAX / 2 && !path_equal(&at, &root)) {
-		struct dentry *parent;
-
 		below = at;
 		path_get(&below);
 		ret = d_mountpoint(at.dentry) && follow_down_one(&below);
 		path_put(&below);
-		if (!has_parent(&at, &root))
+		if (!climb(&at, &root))
 			break;
-		parent = dget_parent(at.dentry);
-		dput(at.dentry);
-		at.dentry = parent;
 	}
 	path_put(&at);
 	path_put(&root);
