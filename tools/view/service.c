@@ -480,6 +480,7 @@ static void note_start(const struct ctm_homefs *stream)
 	static unsigned int next;
 	struct start *start = starts;
 	uint64_t now = now_ms(), kills;
+	char job[CONTINUUM_GPID_MAX];
 
 	while (start < starts + STARTS_KEPT && start->session != stream->session)
 		start++;
@@ -487,6 +488,9 @@ static void note_start(const struct ctm_homefs *stream)
 		starts[next++ % STARTS_KEPT] = (struct start){ .session = stream->session };
 		return;
 	}
+	if (!start->when)	/* only once, because its user can kill it again and again */
+		log_warning("process %s: its file server has ended, and is started again",
+			    continuum_gpid_print(stream->gpid, job));
 	kills = count_oom_kills();
 	start->in_a_row = start->when && kills != start->kills && now - start->when < SHORT_LIFE_MS ?
 			  start->in_a_row + 1 : 0;

@@ -108,6 +108,7 @@ test_borrowed_cgroup() {
 		for i in $(seq 50); do rmdir "$0" && exit; sleep 0.2; done; exit 1' "$CGROUP" &&
 		on n1 pkill -KILL -x continuum-files &&
 		poll 60 on n1 sh -c 'grep -q . "$0"/continuum-files-*/cgroup.procs' "$parent" &&
+		on n1 grep "$GPID: its file server has ended" /var/log/continuum/continuumd.log &&
 		on n1 touch "/tmp/end.$count" && home_status 0 &&
 		poll 30 on n1 rmdir "$parent/other" && CGROUP=$parent leaves_no_cgroup
 }
