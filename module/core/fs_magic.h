@@ -26,6 +26,12 @@ static inline int ctm_magic_is_smb(unsigned long magic)
 	return magic == 0xff534d42 || magic == 0xfe534d42;	/* cifs, smb2 */
 }
 
+/* Does it lack file handles, but can have the inode numbers of its server? */
+static inline int ctm_magic_has_numbers(unsigned long magic)
+{
+	return magic == V9FS_MAGIC || ctm_magic_is_smb(magic);
+}
+
 /* Can several machines mount it? */
 static inline int ctm_magic_is_shared(unsigned long magic)
 {

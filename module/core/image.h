@@ -422,9 +422,10 @@ struct ctm_rec_mount {
 };
 
 #define CTM_HANDLE_BYTES	128	/* MAX_HANDLE_SZ */
+#define CTM_HANDLE_NUMBER	0	/* a __u64 with the inode number, which a later file may get */
 /**
  * struct ctm_rec_handle - HANDLE: the identity of a file or directory that a checkpoint names
- * @type: as name_to_handle_at(2) returns it
+ * @type: as name_to_handle_at(2) returns it, or CTM_HANDLE_NUMBER
  * @bytes: how much of @handle is used
  * @handle: likewise as from name_to_handle_at(2)
  * @modified: the file's modification time, in seconds. A copy of the file is not older.

@@ -115,6 +115,15 @@ static bool is_new(struct recorded *seen, const struct dentry *root)
 	return true;
 }
 
+/* The record in c->buf has @size bytes, and ends with @path. @name points into that. */
+static int put_with_path(struct ctm_dump *c, u32 type, size_t size, char *path, const char *name)
+{
+	size_t len = strlen(name);
+
+	memmove(path, name, len);
+	return ctm_put_record(c, type, 0, size + len);
+}
+
 static int put_mount(struct ctm_dump *c, struct recorded *seen, const struct path *path)
 {
 	struct ctm_rec_mount *r = c->buf + sizeof(struct ctm_rec);
@@ -122,7 +131,6 @@ static int put_mount(struct ctm_dump *c, struct recorded *seen, const struct pat
 	bool at_home = ctm_process_is_home(c->p) && !ctm_is_rehomed(c->p->gpid);
 	struct path root = { .mnt = path->mnt };
 	const char *name = NULL;
-	size_t len;
 
 	if (!ctm_fs_holds_files(sb) || !(at_home || ctm_fs_shared(sb) || ctm_fs_view(sb)))
 		return 0;
@@ -133,34 +141,41 @@ static int put_mount(struct ctm_dump *c, struct recorded *seen, const struct pat
 	dput(root.dentry);
 	if (IS_ERR_OR_NULL(name) || !name[1])
 		return 0;
-	len = strlen(name);
-	memmove(r->path, name, len);
-	return ctm_put_record(c, CTM_REC_MOUNT, 0, sizeof(*r) + len);
+	return put_with_path(c, CTM_REC_MOUNT, sizeof(*r), r->path, name);
+}
+
+static bool encode_handle(struct ctm_rec_handle *r, struct dentry *d)
+{
+	int words = CTM_HANDLE_BYTES / sizeof(u32);
+	const u64 number = d_inode(d)->i_ino;
+
+	memset(r, 0, sizeof(*r));
+	r->modified = ctm_inode_mtime(d_inode(d)).tv_sec;
+	if (ctm_magic_has_numbers(d->d_sb->s_magic)) {
+		r->type = CTM_HANDLE_NUMBER;
+		r->bytes = sizeof(number);
+		memcpy(r->handle, &number, sizeof(number));
+		return true;
+	}
+	if (!ctm_magic_has_handles(d->d_sb->s_magic) || !d->d_sb->s_export_op)
+		return false;
+	r->type = exportfs_encode_fh(d, (struct fid *)r->handle, &words, 0);
+	r->bytes = words * sizeof(u32);
+	return r->type > 0 && r->type != FILEID_INVALID;
 }
 
 /* The root of a mount cannot be renamed, and has the same handle on many disks. */
 static int put_handle(struct ctm_dump *c, const struct path *path)
 {
 	struct ctm_rec_handle *r = c->buf + sizeof(struct ctm_rec);
-	int words = CTM_HANDLE_BYTES / sizeof(u32);
 	struct dentry *d = path->dentry;
 	const char *name;
-	size_t len;
 
 	if (!IS_ENABLED(CONFIG_FHANDLE) || c->increment || !ctm_process_is_home(c->p) ||
-	    !ctm_magic_has_handles(d->d_sb->s_magic) || !d->d_sb->s_export_op ||
-	    d == path->mnt->mnt_root || d_unlinked(d))
+	    d == path->mnt->mnt_root || d_unlinked(d) || !encode_handle(r, d))
 		return 0;
-	memset(r, 0, sizeof(*r));
-	r->type = exportfs_encode_fh(d, (struct fid *)r->handle, &words, 0);
-	r->bytes = words * sizeof(u32);
-	r->modified = ctm_inode_mtime(d_inode(d)).tv_sec;
 	name = d_path(path, r->path, CTM_PATH_MAX);
-	if (r->type <= 0 || r->type == FILEID_INVALID || IS_ERR(name))
-		return 0;
-	len = strlen(name);
-	memmove(r->path, name, len);
-	return ctm_put_record(c, CTM_REC_HANDLE, 0, sizeof(*r) + len);
+	return IS_ERR(name) ? 0 : put_with_path(c, CTM_REC_HANDLE, sizeof(*r), r->path, name);
 }
 
 /* After a boot, only the handle of a directory leads to a path. *@last is only compared. */

@@ -41,28 +41,52 @@ static bool is_network_type(const char *type)
 	return false;
 }
 
-bool mounts_is_network(int fd)
+struct mount_kind {
+	bool is_network, has_server_numbers;
+};
+
+static struct mount_kind parse_kind(const char *line)
 {
-	static struct { unsigned long long id; bool is_network; } last = { .id = ~0ull };
-	char *line = NULL, *rest, type[16];
+	const char *rest = strstr(line, " - ");
+	char type[16];
+
+	if (!rest || sscanf(rest, " - %15s", type) != 1 || !is_network_type(type))
+		return (struct mount_kind){ 0 };
+	return (struct mount_kind){ true, !strcmp(type, "9p") || strstr(rest, ",serverino") };
+}
+
+static struct mount_kind kind_of(int fd)
+{
+	static struct { unsigned long long id; struct mount_kind kind; } last = { .id = ~0ull };
+	char *line = NULL;
 	struct statx st;
 	size_t room;
 	FILE *table;
 
 	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_MNT_ID, &st))
-		return false;
+		return (struct mount_kind){ 0 };
 	if (st.stx_mnt_id == last.id)
-		return last.is_network;
+		return last.kind;
 	last.id = st.stx_mnt_id;
-	last.is_network = false;
+	last.kind = (struct mount_kind){ 0 };
 	table = fopen("/proc/self/mountinfo", "re");
 	while (table && getline(&line, &room, table) > 0)
-		if (strtoull(line, NULL, 10) == last.id && (rest = strstr(line, " - ")))
-			last.is_network = sscanf(rest, " - %15s", type) == 1 && is_network_type(type);
+		if (strtoull(line, NULL, 10) == last.id)
+			last.kind = parse_kind(line);
 	free(line);
 	if (table)
 		fclose(table);
-	return last.is_network;
+	return last.kind;
+}
+
+bool mounts_is_network(int fd)
+{
+	return kind_of(fd).is_network;
+}
+
+bool mounts_has_server_numbers(int fd)
+{
+	return kind_of(fd).has_server_numbers;
 }
 
 static bool is_within(const char *path, const char *directory, size_t length)

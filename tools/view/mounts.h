@@ -45,6 +45,9 @@ bool mounts_is_own(const char *path);
 /* Is the open file on a network file system? statfs(2) cannot tell: 9p reports its server's type. */
 bool mounts_is_network(int fd);
 
+/* Is it on 9p or SMB, with inode numbers that outlast the mount? */
+bool mounts_has_server_numbers(int fd);
+
 #define SAMPLE_SIZE	32
 
 /* Some inodes of a tree. Those that are equal on two nodes are from a common disk image. */

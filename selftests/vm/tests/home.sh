@@ -389,6 +389,16 @@ test_home_parks_renamed() {
 			seq 5 9 | cmp - log && cmp log out && ls done' "$DIR"
 }
 
+# test_home_parks_numbered PLACE: without file handles, the files are known by their inode numbers.
+test_home_parks_numbered() {
+	starts_renamed_job "$1" &&
+		as n1 sh -c 'cd $0/run; for f in in log out; do mv $f $f.1; seq 5 9 >$f; done; cd ..
+			mv run run.1; mkdir run; touch -d "1 min ago" run.1' "$DIR" && home_starts_cold &&
+		stays_saved "$DIR/run" && as n1 sh -c 'cd $0; rmdir run; mv run.1 run' "$DIR" &&
+		home_finds "n1 running" && allow_step 1 && home_status 0 &&
+		as n1 sh -xc 'cd $0/run; cmp in.1 log.1 && cmp in.1 out.1 && seq 5 9 | cmp - log && cmp log out' "$DIR"
+}
+
 home_starts_cold() { on n1 sh -c 'sync; echo 2 >/proc/sys/vm/drop_caches' && ctl n1 up && all_alive; }
 
 # while_saved SETUP JOB CHANGE: run the scripts in $DIR, CHANGE in a boot. The job waits in "away".
@@ -993,6 +1003,8 @@ home_tests() {
 	add slow "home: the output of a saved job is replaced" test_home_parks_replaced
 	add slow "home: the input of a saved job is replaced" test_home_parks_moved_aside log
 	add slow "home: such an input on a shared file system" test_home_parks_moved_aside log shared
+	add slow "home: a longer one there" test_home_parks_moved_aside log shared 'a longer text'
+	add slow "home: a saved job keeps its renamed files there" test_home_parks_numbered shared
 	add slow "home: the directory of a saved job is replaced" test_home_parks_moved_aside dir
 	add slow "home: a saved job keeps its renamed files" test_home_parks_renamed disk reboots n1
 	add slow "home: the output of a saved job is moved to an archive" test_home_parks_archived

@@ -893,10 +893,8 @@ static int undo_changes(struct restoring *r)
 	if (r->changes.has_store && !r->revived->came_back)
 		saved_journal_renumber(&r->changes, r->revived);
 	else if (r->changes.has_store &&
-		 saved_journal_follow_reboots(&r->changes, temporary_copies_map(r->source.reader.head.uid))) {
-		fail(-ENOMEM, "%s", strerror(ENOMEM));
-		return -ENOMEM;
-	}
+		 saved_journal_follow_reboots(&r->changes, temporary_copies_map(r->source.reader.head.uid)))
+		return no_memory();
 	return saved_undo(&r->saved, &r->changes, has_local_journal(r));
 }
 

@@ -36,10 +36,8 @@ static int add_path(enum use use, uint64_t detail, const char *path, size_t leng
 {
 	struct used_path *u = calloc(1, sizeof(*u) + length + 1);
 
-	if (!u) {
-		fail(-ENOMEM, "%s", strerror(ENOMEM));
-		return -ENOMEM;
-	}
+	if (!u)
+		return no_memory();
 	*u = (struct used_path){ used, use, detail };
 	memcpy(u->path, path, length);
 	used = u;

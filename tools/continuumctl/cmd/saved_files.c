@@ -380,12 +380,6 @@ static void close_last(struct saved_files *s)
 		f->fd = -1;
 }
 
-static int no_memory(void)
-{
-	fail(-ENOMEM, "%s", strerror(ENOMEM));
-	return -ENOMEM;
-}
-
 static int add_directory(struct saved_files *s, const struct ctm_rec_file *rec)
 {
 	struct saved_directory *d = malloc(sizeof(*d) + rec->path_len + 1);

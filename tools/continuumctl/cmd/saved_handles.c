@@ -5,6 +5,9 @@
  * open_by_handle_at(2) finds the path of any directory, but that of a regular file only while the
  * kernel has its name cached. Other regular files are looked for in the directory that had them.
  * A path counts only if the process's user reaches the same handle through it.
+ *
+ * 9p and SMB have no handles, so the inode number stands in. A later file can get that number. A
+ * file with another name therefore counts only if it also has the old modification time.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -14,17 +17,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/file_handle.h"
 #include "common/io.h"
 #include "common/kept_file.h"
 #include "common/trusted_path.h"
 #include "continuumctl/util/output.h"
 #include "lib/cluster.h"
 #include "saved_handles.h"
+#include "view/mounts.h"
 
-union handle {
-	struct file_handle head;
-	char room[sizeof(struct file_handle) + CTM_HANDLE_BYTES];
-};
+#define CLOCK_SLACK_S	2	/* the time that a client has cached is not exactly the server's */
 
 struct known_file {
 	union handle handle;
@@ -65,20 +67,15 @@ void saved_handles_forget(void)
 	has_new_paths = false;
 }
 
-static int no_memory(char *path)
-{
-	free(path);
-	fail(-ENOMEM, "%s", strerror(ENOMEM));
-	return -ENOMEM;
-}
-
 static int add_known(const struct ctm_rec_handle *rec, size_t path_len)
 {
 	char *path = strndup(rec->path, path_len);
 	struct known_file *k = path ? list_grow(&known, sizeof(*k)) : NULL;
 
-	if (!k)
-		return no_memory(path);
+	if (!k) {
+		free(path);
+		return no_memory();
+	}
 	*k = (struct known_file){ .handle.head = { rec->bytes, rec->type }, rec->modified, path };
 	memcpy(k->handle.head.f_handle, rec->handle, rec->bytes);
 	return 0;
@@ -89,8 +86,10 @@ static int add_watched(const struct ctm_rec_watch *rec)
 	char *path = strndup(rec->path, rec->path_len);
 	char **slot = path ? list_grow(&watched, sizeof(*slot)) : NULL;
 
-	if (!slot)
-		return no_memory(path);
+	if (!slot) {
+		free(path);
+		return no_memory();
+	}
 	*slot = path;
 	return 0;
 }
@@ -130,15 +129,30 @@ int saved_handles_scan(const struct ctm_rec *rec)
 	return add_known(h, rec->len - sizeof(*h));
 }
 
-/* Return: 1 if @name in @directory is the file of @k, 0 if it is another one, or -errno */
-static int compare_handle(const struct known_file *k, int directory, const char *name)
+static bool has_only_number(const struct known_file *k)
 {
-	union handle now = { .head.handle_bytes = CTM_HANDLE_BYTES };
-	int mount;
+	return k->handle.head.handle_type == CTM_HANDLE_NUMBER;
+}
 
-	if (name_to_handle_at(directory, name, &now.head, &mount, AT_EMPTY_PATH))
-		return -errno;
-	return !memcmp(&now, &k->handle, sizeof(now.head) + now.head.handle_bytes);
+static uint64_t number_of(const struct known_file *k)
+{
+	uint64_t number;
+
+	memcpy(&number, k->handle.head.f_handle, sizeof(number));
+	return number;
+}
+
+/* Return: 1 if @fd is the file of @k, 0 if it is another one, or -errno if that is unknown */
+static int compare_handle(const struct known_file *k, int fd)
+{
+	union handle now;
+	struct stat st;
+
+	if (!has_only_number(k))
+		return handle_get(fd, "", &now) ?: handle_equal(&now, &k->handle);
+	if (!mounts_has_server_numbers(fd))
+		return -EOPNOTSUPP;
+	return fstat(fd, &st) ? -errno : st.st_ino == number_of(k);
 }
 
 static int open_as_user(const struct saved_files *s, const char *path, unsigned int flags)
@@ -149,27 +163,19 @@ static int open_as_user(const struct saved_files *s, const char *path, unsigned 
 static bool leads_to(const struct saved_files *s, const char *path, const struct known_file *k)
 {
 	int fd = open_as_user(s, path, O_PATH | O_NOFOLLOW);
-	bool same = fd >= 0 && compare_handle(k, fd, "") > 0;
+	bool same = fd >= 0 && compare_handle(k, fd) > 0;
 
 	close(fd);
 	return same;
 }
 
-/* Return an O_PATH descriptor, or -1. What is left of the path selects the file system. */
 static int open_known(const struct saved_files *s, const struct known_file *k)
 {
-	char path[CTM_PATH_MAX], *slash;
-	int mount = -1, fd;
+	int fd;
 
 	saved_files_use_capabilities(1ull << CAP_DAC_READ_SEARCH);
-	snprintf(path, sizeof(path), "%s", k->path);
-	while (mount < 0 && (slash = strrchr(path, '/'))) {
-		*slash = '\0';
-		mount = open_as_user(s, path[0] ? path : "/", O_RDONLY | O_DIRECTORY);
-	}
-	fd = open_by_handle_at(mount, (struct file_handle *)&k->handle.head, O_PATH | O_CLOEXEC);
+	fd = handle_open(&k->handle, k->path, s->creds[0]->fsuid);
 	saved_files_use_capabilities(s->creds[0]->cap_effective);
-	close(mount);
 	return fd;
 }
 
@@ -198,6 +204,15 @@ static void locate_directory(const struct known_file *k, char path[PATH_MAX])
 	snprintf(path, PATH_MAX, "%s%.*s/", moved ? above->new_path : "", length - moved, k->path + moved);
 }
 
+static bool may_be_renamed(const struct known_file *k, int directory, const char *name)
+{
+	struct stat st;
+
+	return !has_only_number(k) || !strcmp(name, strrchr(k->path, '/') + 1) ||
+	       (!fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW) &&
+		st.st_mtime >= k->modified - CLOCK_SLACK_S && st.st_mtime <= k->modified + CLOCK_SLACK_S);
+}
+
 static bool search_directory(const struct saved_files *s, const struct known_file *k, ino_t ino,
 			     char path[PATH_MAX])
 {
@@ -211,7 +226,8 @@ static bool search_directory(const struct saved_files *s, const struct known_fil
 	list = fdopendir(open_as_user(s, path, O_RDONLY | O_DIRECTORY));
 	while (list && !found && (entry = readdir(list))) {
 		snprintf(path + length, PATH_MAX - length, "%s", entry->d_name);
-		found = entry->d_ino == ino && leads_to(s, path, k);
+		found = entry->d_ino == ino && may_be_renamed(k, dirfd(list), entry->d_name) &&
+			leads_to(s, path, k);
 	}
 	if (list)
 		closedir(list);
@@ -235,20 +251,32 @@ static bool is_move_watched(const struct known_file *k, const char *now)
 	return false;
 }
 
+/* Return false if the file is gone, as far as one can tell. Otherwise @path is its path, or "". */
+static bool locate(const struct saved_files *s, const struct known_file *k, char path[PATH_MAX])
+{
+	struct stat st;
+	bool exists;
+	int fd;
+
+	if (has_only_number(k))
+		return search_directory(s, k, number_of(k), path);
+	fd = open_known(s, k);
+	exists = !fstat(fd, &st);
+	kept_file_path(fd, path);
+	close(fd);
+	if (exists && !leads_to(s, path, k) && !search_directory(s, k, st.st_ino, path))
+		path[0] = '\0';
+	return exists;
+}
+
 static void follow(const struct saved_files *s, struct known_file *k)
 {
-	int fd = leads_to(s, k->path, k) ? -1 : open_known(s, k);
 	char path[PATH_MAX] = { 0 };
-	struct stat st;
 
-	if (fd >= 0 && !fstat(fd, &st) && st.st_nlink) {
-		kept_file_path(fd, path);
-		if ((leads_to(s, path, k) || search_directory(s, k, st.st_ino, path)) &&
-		    !is_move_watched(k, path))
-			k->new_path = strdup(path);
-		k->is_elsewhere = !k->new_path;
-	}
-	close(fd);
+	if (leads_to(s, k->path, k) || !locate(s, k, path))
+		return;
+	k->new_path = path[0] && !is_move_watched(k, path) ? strdup(path) : NULL;
+	k->is_elsewhere = !k->new_path;
 	if (!k->new_path)
 		return;
 	has_new_paths = true;
@@ -340,7 +368,7 @@ bool saved_handles_is_successor(int fd, const char *path, const struct statx *st
 	const int64_t born = statx_ns(st->stx_btime), changed = statx_ns(st->stx_mtime);
 	const bool has_birth = st->stx_mask & STATX_BTIME;
 
-	if (!k || compare_handle(k, fd, ""))
+	if (!k || compare_handle(k, fd))
 		return has_birth && born > saved_ns && born <= changed;
 	return st->stx_mtime.tv_sec < k->modified || (has_birth ? born <= changed : changed > saved_ns);
 }

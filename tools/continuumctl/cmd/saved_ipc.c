@@ -67,10 +67,8 @@ int saved_ipc_scan(const struct ctm_rec *rec)
 	/* Only segments record their creator. Other objects with a key may be another job's. */
 	o.is_own = o.kind == SEGMENT ? f->peer : o.key == IPC_PRIVATE && ctm_ipc_is_made_by_job((uint32_t)o.id);
 	all = reallocarray(saved, saved_count + 1, sizeof(*all));
-	if (!all) {
-		fail(-ENOMEM, "%s", strerror(ENOMEM));
-		return -ENOMEM;
-	}
+	if (!all)
+		return no_memory();
 	saved = all;
 	saved[saved_count++] = o;
 	return 0;

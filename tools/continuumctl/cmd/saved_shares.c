@@ -37,11 +37,18 @@ static bool has_tag(const struct ctm_rec_file *rec)
 	return rec->kind == CTM_FILE_PATH && CTM_OPEN_FILE_TAG(rec->peer);
 }
 
-/* Once a saved job is gone, a file of another job can get the tag of its file. */
-static uint64_t key_of(const struct image_head *head, const struct ctm_rec_file *rec, bool edited)
+/* The result lasts until the next call. */
+static const char *path_of(const struct ctm_rec_file *rec)
 {
-	const char *name = strndupa(rec->path, rec->path_len);
-	const char *path = edited ? saved_handles_former(name) : name;
+	static char path[CTM_PATH_MAX];
+
+	snprintf(path, sizeof(path), "%.*s", (int)rec->path_len, rec->path);
+	return path;
+}
+
+/* Once a saved job is gone, a file of another job can get the tag of its file. */
+static uint64_t key_of(const struct image_head *head, const struct ctm_rec_file *rec, const char *path)
+{
 	const uint64_t parts[] = {
 		CTM_OPEN_FILE_TAG(rec->peer), head->uid, rec->oflags & ACCESS_FLAGS,
 		image_sum(path, strlen(path)),
@@ -70,8 +77,9 @@ static void scan_image(const char *path, struct ctm_rec *rec)
 	while (goes_on && image_next(&source.reader, rec) > 0 && rec->type != CTM_REC_FD) {
 		if (rec->type == CTM_REC_FILE && has_tag(file) && (new = list_grow(&shares, sizeof(*new))))
 			*new = (struct share){
-				key_of(&source.reader.head, file, false), source.reader.head.made_ns,
-				file->pos, file->size, CTM_OPEN_FILE_IS_SHARED(file->peer),
+				key_of(&source.reader.head, file, path_of(file)),
+				source.reader.head.made_ns, file->pos, file->size,
+				CTM_OPEN_FILE_IS_SHARED(file->peer),
 			};
 		goes_on = shares.count < limit && image_pages(&source.reader, rec) >= 0;
 	}
@@ -197,7 +205,7 @@ int saved_shares_join(const struct image_source *source, const struct saved_file
 	if (!is_loaded)
 		load_list(memfd, source->name);
 	is_loaded = true;
-	wanted.key = key_of(&source->reader.head, rec, true);
+	wanted.key = key_of(&source->reader.head, rec, saved_handles_former(path_of(rec)));
 	if (shares.count)
 		share = bsearch(&wanted, shares.items, shares.count, sizeof(wanted), compare_keys);
 	/* Each job must have the right to open the file itself. */

@@ -5,11 +5,13 @@
 #ifndef CONTINUUMCTL_CTL_H
 #define CONTINUUMCTL_CTL_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 
+#include <string.h>
 #include <getopt.h>
 #include <unistd.h>
 
@@ -73,6 +75,13 @@ int usage_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
  * Return: the exit status for @error.
  */
 int fail(int error, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Report a lack of memory, and return -ENOMEM. */
+static inline int no_memory(void)
+{
+	fail(-ENOMEM, "%s", strerror(ENOMEM));
+	return -ENOMEM;
+}
 
 /**
  * exit_status_of() - map an error to an exit status
