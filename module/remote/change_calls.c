@@ -849,6 +849,17 @@ static int on_mprotect(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_mprotect);
 
+static long refuse_open(void)
+{
+	return ctm_redirect_end(-EACCES);
+}
+
+/* A restore has made it for a file whose contents are lost. Root would read zeros. */
+static bool is_stand_in(const struct inode *inode)
+{
+	return (inode->i_mode & S_IALLUGO) == CTM_STAND_IN_MODE;
+}
+
 /* A file that the process cannot change does not matter. */
 static int on_open(struct kprobe *kp, struct pt_regs *regs)
 {
@@ -856,11 +867,14 @@ static int on_open(struct kprobe *kp, struct pt_regs *regs)
 	const struct dentry *file = file_user_path(f)->dentry;
 	struct ctm_writer w;
 
-	if ((f->f_mode & (FMODE_READ | FMODE_CREATED)) == FMODE_READ && !(f->f_flags & O_TRUNC) &&
-	    (f->f_flags & CTM_CHANGES_OPEN) != CTM_CHANGES_OPEN && d_is_reg(file) &&
-	    ctm_writer_find(file, &w) && ctm_changes_concern(&w, file->d_sb) &&
-	    (!w.uid || !uid_eq(d_inode(file)->i_uid, GLOBAL_ROOT_UID) ||
-	     d_inode(file)->i_mode & 0022))
+	if ((f->f_mode & (FMODE_READ | FMODE_CREATED)) != FMODE_READ || f->f_flags & O_TRUNC ||
+	    (f->f_flags & CTM_CHANGES_OPEN) == CTM_CHANGES_OPEN || !d_is_reg(file) ||
+	    !ctm_writer_find(file, &w) || !ctm_changes_concern(&w, file->d_sb))
+		return 0;
+	if (is_stand_in(d_inode(file)))
+		return ctm_redirect(regs, refuse_open);
+	if (!w.uid || !uid_eq(d_inode(file)->i_uid, GLOBAL_ROOT_UID) ||
+	    d_inode(file)->i_mode & 0022)
 		(f->f_mode & FMODE_WRITE ? ctm_changes_note_updater :
 					   ctm_changes_note_reader)(&w, d_inode(file));
 	return 0;

@@ -10,12 +10,14 @@
  * counts as saved only after home has the entry, so that one has the old bytes.
  */
 #include <linux/file.h>
+#include <linux/fsnotify_backend.h>
 #include <linux/hash.h>
 #include <linux/highmem.h>
 #include <linux/magic.h>
 #include <linux/nsproxy.h>
 #include <linux/pagemap.h>
 #include <linux/pid_namespace.h>
+#include <linux/random.h>
 #include <linux/sched/signal.h>
 #include <linux/shmem_fs.h>
 #include <linux/slab.h>
@@ -466,6 +468,8 @@ static struct ctm_append *describe(struct ctm_writer *w, const struct path *path
 	a->pos = st.size;
 	if (kind == CTM_CHANGE_REMOVE && st.result_mask & STATX_BTIME)
 		a->len = max(timespec64_to_ns(&st.btime), 0ll);
+	if (kind == CTM_CHANGE_SIZE)
+		a->len = max(timespec64_to_ns(&st.ctime), 0ll);
 	if (kind == CTM_CHANGE_TIMES)
 		a->len = ktime_get_real_ns() - 2 * TICK_NSEC;	/* file times lag */
 	ctm_inodes_describe(w->gpid, &st, a);
@@ -591,9 +595,21 @@ static bool save_page(struct saving *s, u64 pos)
 	return at;
 }
 
+/*
+ * Another name may keep the contents. The open of a file that a file server is writing would wait
+ * for that server (tools/view/service.c).
+ */
+static bool may_offer(const struct saving *s)
+{
+	const struct inode *inode = d_inode(s->path->dentry);
+
+	return may_copy(s) && !s->stays &&
+	       !(inode_is_open_for_write(inode) && READ_ONCE(inode->i_fsnotify_mask) & FS_OPEN_PERM);
+}
+
 static void save_range(struct saving *s)
 {
-	u64 pos = s->from & PAGE_MASK, len = s->to - s->from;
+	u64 pos = s->from & PAGE_MASK, len = s->to - s->from, changed_ns = s->a->len;
 	bool fits = may_copy(s) && (s->f || !must_open(d_inode(s->path->dentry))) &&
 		    (!s->bulk || ((s->read || len <= LARGE_FILE) && spend(s, len, 0)));
 
@@ -609,7 +625,8 @@ static void save_range(struct saving *s)
 		return;
 	s->a->kind = CTM_CHANGE_LOST;
 	s->a->pos = pos;
-	s->a->len = 0;
+	s->a->len = changed_ns;
+	s->a->call = may_offer(s) ? get_random_u64() : 0;
 	s->a->flags |= s->whole ? CTM_APPEND_WHOLE : 0;
 	ctm_journal_add(s->w, s->a);
 }

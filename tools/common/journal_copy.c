@@ -26,6 +26,7 @@
 
 #define IDLE_MS		(CTM_APPENDS_IDLE_MS + 50)	/* the module counts in ticks */
 #define RECENT_BYTES	16384	/* at the end of a journal that was rewritten: these may be new */
+#define TRIM_MS		1000	/* between two looks whether a checkpoint has succeeded */
 
 /* The entries of the journal from @start on. */
 struct excerpt {
@@ -160,6 +161,55 @@ static void note_lacks(struct journal_copy *c, const struct excerpt *e)
 	}
 }
 
+/* ---- large files ---- */
+
+/* May the copy lack the entry at @at? */
+static bool is_new(const struct journal_copy *c, const struct excerpt *e, size_t at)
+{
+	return c->serial && !was_rewritten(e->serial, c->serial) ? e->start + at >= c->length :
+								   at + RECENT_BYTES >= e->length;
+}
+
+static void keep_old_files(struct journal_copy *c, const struct excerpt *e)
+{
+	const int64_t end_ms = monotonic_ms() + JOURNAL_OLD_MS;
+	const struct ctm_append *a;
+
+	for (size_t at = 0; at < e->length; at += ctm_append_size(a)) {
+		a = (const void *)(e->bytes + at);
+		if (!is_new(c, e, at))
+			continue;
+		if (a->mark)
+			c->trim_ms = 0;
+		journal_old_keep(&c->old, a, c->uid, end_ms);
+	}
+}
+
+/* The module notes the success of a checkpoint in its mark, and does not change the serial. */
+static void trim_old_files(struct journal_copy *c)
+{
+	struct excerpt e = { 0 };
+	const struct ctm_append *a;
+	size_t good = 0, last = 0;
+	bool has_files;
+
+	if (monotonic_ms() < c->trim_ms)
+		return;
+	has_files = journal_old_size(c->old.prefix);
+	c->trim_ms = has_files ? monotonic_ms() + TRIM_MS : INT64_MAX;
+	if (has_files && !fetch(c, &e)) {
+		for (size_t at = 0; at < e.length; at += ctm_append_size(a)) {
+			a = (const void *)(e.bytes + at);
+			last = a->mark ? at : last;
+			good = a->mark && a->flags & CTM_APPEND_SAVED ? at : good;
+		}
+		journal_old_trim(c->old.prefix, e.bytes + good, e.length - good);
+		if (good == last)
+			c->trim_ms = INT64_MAX;
+	}
+	free(e.bytes);
+}
+
 /* ---- the order of the job's changes on its own disks ---- */
 
 /* These have one log, so the fsync(2) of the copy at @path commits all earlier changes too. */
@@ -202,7 +252,6 @@ static void add_parent(void **set, const char *path, size_t length)
  */
 static void commit_names(struct journal_copy *c, const char *path, const struct excerpt *e)
 {
-	bool grows = c->serial && !was_rewritten(e->serial, c->serial);
 	const struct ctm_append *a;
 	void *next = NULL;
 	size_t first;
@@ -210,7 +259,7 @@ static void commit_names(struct journal_copy *c, const char *path, const struct 
 	for (size_t at = 0; at < e->length; at += ctm_append_size(a)) {
 		a = (const void *)(e->bytes + at);
 		c->uses_disk |= a->dev && !a->mark;
-		if (grows ? e->start + at < c->length : at + RECENT_BYTES < e->length)
+		if (!is_new(c, e, at))
 			continue;
 		/* A restore takes it that the disk has all changes of a process that has ended. */
 		if (a->kind == CTM_CHANGE_END && a->time_ns && c->uses_disk)
@@ -286,8 +335,10 @@ static bool write_copy(struct journal_copy *c, const char *path, bool is_mirror)
 	while ((error = fetch(c, &e)) == -ESTALE)
 		e.start = 0;
 	if (!error && e.serial != c->serial) {
-		if (!is_mirror)
+		if (!is_mirror) {
 			commit_names(c, path, &e);
+			keep_old_files(c, &e);
+		}
 		behind = write_changes(c, path, &e);
 	} else if (!error && idle) {
 		write_idle(c, path);
@@ -308,6 +359,7 @@ void journal_copy_update(struct journal_copy *c, const char *path)
 	}
 	if (!c->stuck)
 		confirm(c, exists ? c->serial : 0);
+	trim_old_files(c);
 }
 
 void journal_copy_await(const struct journal_copy *c)

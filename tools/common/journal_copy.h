@@ -21,7 +21,7 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
-#include "lib/continuum.h"
+#include "journal_old.h"
 
 #define JOURNAL_COPY_MAX	(CTM_APPENDS_MAX + sizeof(struct ctm_append))
 
@@ -41,6 +41,8 @@
  * @unsynced: the set of directories whose names the last entries change
  * @mirror: a second copy for which the process waits too, or NULL
  * @mirror_path: its file
+ * @old: the old contents that do not fit into the journal. The caller may set its prefix.
+ * @trim_ms: when to look for such contents that no restore needs any more
  */
 struct journal_copy {
 	int device;
@@ -55,6 +57,8 @@ struct journal_copy {
 	void *unsynced;
 	struct journal_copy *mirror;
 	const char *mirror_path;
+	struct journal_old old;
+	int64_t trim_ms;
 };
 
 void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid);

@@ -26,6 +26,7 @@
 #include "descriptors.h"
 #include "homefs.h"
 #include "io.h"
+#include "journal_old.h"
 #include "kept_writer.h"
 #include "path_set.h"
 #include "temporary_store.h"
@@ -774,5 +775,6 @@ void temporary_forget(__u64 gpid)
 	unlink(store_path(gpid, ".new", path));
 	unlink(store_path(gpid, SHARES, path));
 	unlink(temporary_journal(gpid, path));
+	journal_old_trim(path, NULL, 0);
 	unlink(store_path(gpid, ".journal.new", path));
 }

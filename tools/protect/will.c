@@ -230,6 +230,13 @@ static bool must_wait_for_directory(int error)
 	return true;
 }
 
+/* In protect_dir, the old files could take the room of the checkpoint that makes them needless. */
+static void begin_copy(void)
+{
+	journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
+	temporary_journal(job.gpid, watched.journal.old.prefix);
+}
+
 void will_start_watching(bool at_home)
 {
 	char path[80];
@@ -238,7 +245,7 @@ void will_start_watching(bool at_home)
 		return;
 	pthread_mutex_lock(&lock);
 	if (!watched.journal.gpid)
-		journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
+		begin_copy();
 	watched.at_home = at_home;
 	watched.waits = false;
 	if (claim_is_needed(&job.known.entry)) {
@@ -432,6 +439,7 @@ void will_stop_watching(void)
 	pthread_mutex_lock(&lock);
 	if (watched.at_home && (job_call(CTM_PROTECT_ENTRY) == -ESRCH || job.known.entry.end)) {
 		unlink(temporary_journal(job.gpid, path));
+		journal_old_trim(path, NULL, 0);
 		journal_copy_end(&watched.journal);
 		reboot_sync_disks();	/* no restart would write its results again */
 	}
@@ -496,7 +504,7 @@ int will_keep_journal(void)
 {
 	bool mirrors = claim_is_needed(&job.known.entry);
 
-	journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
+	begin_copy();
 	watched.at_home = true;
 	while (!stopping)
 		if (mirrors && !watched.journal.mirror && must_wait_for_mirror())

@@ -1027,6 +1027,7 @@ struct ctm_increment {
 #define CTM_APPENDS_AWAIT_MS	200
 #define CTM_APPENDS_SHIFT	32		/* see &ctm_appends.serial */
 #define CTM_APPEND_PATH_MAX	8192
+#define CTM_STAND_IN_MODE	0201	/* a process with a journal cannot read such a file */
 #define CTM_XATTR_ABSENT	1
 #define CTM_XATTR_PRESENT	2
 #define CTM_NEW_OWNER		(1ull << 32)
@@ -1082,10 +1083,13 @@ enum ctm_change {
  * @ino: the file's inode number. For a mark: the node whose disks the entries after it concern.
  * @pos: the offset of the bytes
  * @len: their number. For a removal: the time at which the file was created, or 0 if unknown.
- *	For CTM_CHANGE_TIMES: the time of the entry.
+ *	For CTM_CHANGE_TIMES: the time of the entry. For CTM_CHANGE_SIZE and CTM_CHANGE_LOST:
+ *	the file's ctime.
  * @time_ns: the file's mtime before the change
  * @last_len: how many of them the last write had. That write may have failed.
- * @call: instead of that, for a change of a name: a number for its system call, or 0
+ * @call: instead of that, for a change of a name: a number for its system call, or 0. For
+ *	CTM_CHANGE_LOST: a random number if the change waits for CTM_APPENDS_KEEP, and the keeper
+ *	may copy the file meanwhile; otherwise 0.
  * @epoch: of the process. An entry with a lower one than a mark belongs before that mark.
  * @path_len: length of @path, at most CTM_APPEND_PATH_MAX
  * @head_len: length of @head

@@ -89,6 +89,54 @@ test_changes_batch_large() {
 		has_lines "$DIR/out" '1 4194304'
 }
 
+# test_changes_batch_kept PLACE END: the job reads and destroys far more than the journal holds. An open
+# namespace prevents the early checkpoint.
+test_changes_batch_kept() {
+	local setup='seq 1200000 >zip; cp zip gone; cp zip cut; truncate -s 9M holes; echo x >>holes
+		for i in 1 2 3 4 5 6 7 8; do seq $i 170000 >part$i; done
+		sqlite3 db "create table t as select value as n, zeroblob(900) from generate_series(1, 9000)"'
+	local changes='gzip -1n zip; cksum gone holes; rm gone holes; tail -n 1 cut; : >cut; cat part? >all
+		rm part?; sqlite3 db "update t set n = n + 1; select sum(n) from t"; cksum zip.gz all cut'
+	local steps expected
+
+	needs_disks && changes_dirs "$1" && as n1 sh -c "mkdir $DIR/job; cd $DIR/job; $setup" &&
+		expected=$(as n1 sh -c "cd /local/plain.$count; $setup; echo 1; $changes; ls; rm *" | xargs) || return
+	steps="cd $DIR/job; echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; exec 9</proc/self/ns/uts; $changes
+		touch \$0.3; until [ -e \$0.4 ]; do sleep 0.2; done; ls; exit 7"
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
+		allow_step 2 && reached_step 3 && "$2" && allow_step 4 && begin_batch && batch_exits 7 &&
+		has_lines "$DIR/out" "$expected" && on n1 test ! -e "$DIR/state" && on n1 rm -r "$DIR/job"
+}
+
+kills_batch() { signal_batch KILL && batch_exits 137 && left_running; }
+crashes_batch() { lab crash n1 && { wait "$RUNNER" || boots n1; }; }
+
+# The copies go when a later checkpoint has succeeded.
+test_changes_kept_trimmed() {
+	step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
+	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; exec 9</proc/self/ns/uts; wc -l <$DIR/input
+		rm $DIR/input; touch \$0.3; until [ -e \$0.4 ]; do sleep 0.2; done; exec 9<&-
+		until [ -e \$0.5 ]; do sleep 0.2; done; exit 7"
+	local copies=(on n1 sh -c 'ls $0/state/*.old.*' "$DIR")
+
+	begin_batch --every 2s && poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" && allow_step 2 &&
+		reached_step 3 && "${copies[@]}" && allow_step 4 && poll 90 fails "${copies[@]}" && allow_step 5 &&
+		batch_exits 7
+}
+
+# The job has written a large file anew, read that, and removed it.
+test_changes_rewritten_removed() {
+	changed_between 'yes | head -c 7M >big; chmod 640 big' \
+		'[ "$(stat -c %s.%a big)" = 7340032.640 ] && echo x >big && grep x big && rm big || exit 1'
+}
+
+# Root's job removes two large files. When it repeats that, it tries to read one.
+test_changes_root_stand_in() {
+	USER=root killed_after 'yes | head -c 7M | tee a >b' \
+		'[ ! -e $0.4 ] || ! head -c 1 b || exit 1; [ -s a ] && rm a b || exit 2' &&
+		USER=root bring_back n1 && USER=root changes_end
+}
+
 test_changes_large_unread() {
 	changed_on disk n1 large_unread && put_down && allow_step 4 && bring_back n1 && changes_end &&
 		restore_said 'large_unread is not put back.*had not read it' && has_plain_result large_unread
@@ -759,6 +807,13 @@ changes_tests() {
 	add debug "changes: failed checkpoints leave the journal whole" test_changes_failed_checkpoints
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
+	add -     "changes: batch keeps large files for its restore" test_changes_batch_kept disk kills_batch
+	add slow  "changes: the same on a shared file system" test_changes_batch_kept shared kills_batch
+	add slow  "changes: the same after a power loss" test_changes_batch_kept disk crashes_batch
+	add slow  "changes: batch removes its copies of large files" test_changes_kept_trimmed
+	add slow  "changes: a guest has replaced large files, and its host crashes" test_changes_crash disk large_read
+	add -     "changes: a large file is written anew and removed" test_changes_rewritten_removed
+	add debug "changes: root's job cannot read a stand-in" test_changes_root_stand_in
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
 	for n in n1 n2; do
 		add - "changes: a large file that is opened for reading too, on $n" test_changes_large_updated $n

@@ -239,6 +239,7 @@ static int remove_state(const struct batch *b)
 	if (unlinkat(b->directory, CHECKPOINT, 0) && errno != ENOENT)
 		return state_error(b, CHECKPOINT);
 	remove_matches(b, UNFINISHED);
+	journal_old_trim(b->journal, NULL, 0);
 	remove_matches(b, APPENDS SAVED_TEMPORARY_LEFT "*");
 	for (const char *const *name = state_files; *name; name++)
 		if (unlinkat(b->directory, *name, 0) && errno != ENOENT)
@@ -685,6 +686,7 @@ static void *keep_journal(void *batch)
 	struct journal_copy copy;
 
 	journal_copy_init(&copy, b->gpid, getuid());
+	strcpy(copy.old.prefix, b->journal);
 	while (!b->ended) {
 		journal_copy_update(&copy, b->journal);
 		if (copy.lacking)

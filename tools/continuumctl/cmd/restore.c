@@ -841,10 +841,15 @@ static int scan_files_again(struct restoring *r)
 
 static void load_journal(struct restoring *r)
 {
+	char prefix[80];
+
 	r->changes.count = -1;
 	if (r->has_rival || r->output != OUTPUT_CUT)
 		return;
 	saved_journal_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
+	if (r->journal)
+		saved_journal_take_old(&r->changes,
+				       r->revived ? temporary_journal(r->call.gpid, prefix) : r->journal);
 	if (r->is_outdated && r->changes.undone)	/* maybe only back to a later checkpoint */
 		r->changes.undone = UNDONE_HALF;
 	r->saved.made_ns = r->source.reader.head.made_ns;

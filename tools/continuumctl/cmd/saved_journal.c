@@ -119,7 +119,7 @@ static bool has_entry(const struct saved_journal *j, size_t at)
 		       a->tail_len <= a->len && a->prior_len <= sizeof(a->prior) &&
 		       a->prior_len <= a->len - a->last_len;
 	case CTM_CHANGE_DATA:
-		return name < a->path_len && a->len <= CTM_PAGE &&
+		return name < a->path_len && a->len <= CTM_PAGE && !a->call &&
 		       (a->path_len == name + 1 || a->path_len == name + 1 + a->len);
 	case CTM_CHANGE_LOST:
 	case CTM_CHANGE_FOREIGN:
@@ -323,6 +323,31 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	drop_failed_calls(j);
 	j->node = j->node ?: s->mark.home;
 	j->lags |= j->length == copied && !j->ended_ns;
+}
+
+int saved_journal_open_old(const struct saved_journal *j, const struct ctm_append *a)
+{
+	return journal_old_open(j->old_prefix, a->call);
+}
+
+void saved_journal_take_old(struct saved_journal *j, const char *prefix)
+{
+	struct stat st;
+
+	snprintf(j->old_prefix, sizeof(j->old_prefix), "%s", prefix);
+	for (ssize_t i = 0; i < j->count; i++) {
+		struct ctm_append *a = j->entry[i];
+		int fd = journal_old_is_offered(a) ? saved_journal_open_old(j, a) : -1;
+
+		if (fd < 0)
+			continue;
+		if (!fstat(fd, &st)) {
+			a->kind = CTM_CHANGE_DATA;
+			a->pos = 0;
+			a->len = (uint64_t)st.st_size;
+		}
+		close(fd);
+	}
 }
 
 static const char *mirror;

@@ -46,6 +46,7 @@ enum saved_undone {
  * @has_store: the process is protected, and this node has a store of its temporary files
  * @copies: after saved_undo(), what the process must see of the files; see module/core/inodes.h
  * @copy_count: their number
+ * @old_prefix: of the files with old contents; see saved_journal_take_old()
  * @outputs: after saved_undo(), the files to cut back that the process has written since
  */
 struct saved_journal {
@@ -67,6 +68,7 @@ struct saved_journal {
 	bool has_store;
 	struct ctm_copy *copies;
 	size_t copy_count;
+	char old_prefix[PATH_MAX];
 	struct saved_output *outputs;
 };
 
@@ -85,6 +87,14 @@ static inline struct timespec saved_journal_time(const struct ctm_append *a)
  */
 void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 			const struct image_head *head, uint64_t gpid, const char *copy);
+/*
+ * Make a DATA entry of each LOST one for which journal_old_keep() has made a file. Such an entry has
+ * a call number, and its bytes are in the file that saved_journal_open_old() opens.
+ */
+void saved_journal_take_old(struct saved_journal *j, const char *prefix);
+/* Return a descriptor, or -1. The caller has its own rights. */
+int saved_journal_open_old(const struct saved_journal *j, const struct ctm_append *a);
+
 /* Return a copy of @a with another path and a NUL behind that, or NULL. It lasts as long as @j. */
 struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
 				      const char *path, size_t length);

@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -36,6 +37,8 @@
 
 #define NAMED_MAX	5
 #define GUARD_STEP	256		/* entries between two questions to the guard */
+#define GUARD_BYTES	(16 << 20)	/* the same within a large file */
+#define OLD_PIECE	(64 << 10)
 #define SEARCH_MS	2000		/* for all searches for other names of files */
 #define SCAN_MS		2000		/* for all searches for other programs' files */
 #define STEP_NS		2000000000	/* an interrupted step may have taken that long */
@@ -119,11 +122,12 @@ struct step {
 	uint8_t remarks;		/* a bit for each enum remark */
 };
 
-enum remark { NOT_EMPTY, STAND_IN, COPY, NO_ACL, REMARKS };
+enum remark { NOT_EMPTY, STAND_IN, EMPTIED, COPY, NO_ACL, REMARKS };
 
 static const char *const remarks[] = {
 	[NOT_EMPTY] = "is new since the checkpoint, but stays: it has other files",
 	[STAND_IN] = "has lost its contents, and has an unreadable stand-in, which the process will remove again",
+	[EMPTIED] = "has lost its contents, and comes back empty; the process will write it again",
 	[COPY] = "comes back as a copy: its other hard links were not found",
 	[NO_ACL] = "has lost its access control list, so only its owner has access",
 };
@@ -798,26 +802,29 @@ static bool is_still_there(struct undo *u, const struct place *p, const struct c
 }
 
 /*
- * The process has removed a file without reading or changing it, and would fail to do that again.
- * It gets one of that size which nobody but root can read. So does a process that was writing the
- * file at the checkpoint, and has removed it unread.
+ * The process has removed a file without reading it, and would fail to do that again. It gets one of
+ * that size which it cannot read. If it has written the file anew before, it may read its own bytes.
+ * Then it gets an empty one, whose old size only stat(2) reports.
  */
 static int make_stand_in(struct undo *u, struct place *p, const struct ctm_append *a, struct file *f)
 {
-	const struct ctm_append unreadable = { .mode = S_IWUSR };
-	bool unchanged = a->pos == f->size && a->time_ns == f->sized->time_ns;
+	bool is_rewritten = (a->pos != f->size || a->time_ns != f->sized->time_ns) &&
+			    !saved_files_has(u->saved, f->origin);
 	int fd, result;
 
-	if (!a->fsuid || f->read || f->link || !(unchanged || saved_files_has(u->saved, f->origin)))
+	if (f->read || f->link)
 		return 0;
-	fd = make_file(p, a) || place_set_mode(p, &unreadable, true) ? -1 : place_open(p, O_WRONLY);
-	result = note_result(u, NULL, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size));
+	fd = make_file(p, a) ? -1 : place_open(p, O_WRONLY);
+	result = fd < 0 ? -1 :
+		 is_rewritten ? place_set_mode(p, f->sized, a->flags & CTM_APPEND_ACL) :
+				fchmod(fd, CTM_STAND_IN_MODE) ?: ftruncate(fd, (off_t)f->size);
+	result = note_result(u, NULL, result);
 	close(fd);
 	place_set_time(p, a);
 	adopt_file(f, p);
-	f->stand_in = true;
+	f->stand_in = !is_rewritten;
 	f->left = true;
-	u->remarks |= 1 << STAND_IN;
+	u->remarks |= 1 << (is_rewritten ? EMPTIED : STAND_IN);
 	return result;
 }
 
@@ -961,13 +968,63 @@ static void set_aside(struct file *f, int fd, const struct stat *st)
 		strcpy(f->copy, path);
 }
 
+static int put_bytes(struct undo *u, struct file *f, const struct place *p, int fd, const char *old,
+		     size_t length, uint64_t pos)
+{
+	static char now[OLD_PIECE];
+	int wrote, error;
+
+	if (pread(fd, now, length, (off_t)pos) == (ssize_t)length && !memcmp(now, old, length))
+		return 0;
+	set_aside(f, fd, &p->st);
+	wrote = (int)pwrite(fd, old, length, (off_t)pos);
+	error = note_result(u, f, wrote) ?: (size_t)wrote < length ? -ENOSPC : 0;
+	/* After an interruption, this must not look like another program's write. */
+	futimens(fd, (struct timespec[]){ p->st.st_atim, p->st.st_mtim });
+	return error;
+}
+
+/* Only the restore's own rights reach the file. */
+static int open_old_file(struct undo *u, const struct ctm_append *a)
+{
+	int fd;
+
+	saved_files_return_rights();
+	u->acting = false;
+	fd = saved_journal_open_old(u->journal, a);
+	if (act_as(u, a->fsuid))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+/* Zeros behind the end become a hole when undo_size() sets the size. */
+static int put_old_file(struct undo *u, const struct ctm_append *a, struct file *f,
+			const struct place *p, int fd, uint64_t size)
+{
+	int from = open_old_file(u, a), error = from < 0 ? -ENODATA : 0;
+	static char old[OLD_PIECE];
+
+	for (uint64_t pos = 0; !error && pos < size; pos += sizeof(old)) {
+		size_t length = MIN(size - pos, sizeof(old));
+
+		if (!(pos % GUARD_BYTES) && !saved_files_may_cut())
+			error = -EAGAIN;
+		else if (read_full(from, old, length) != (ssize_t)length)
+			error = -EIO;
+		else if (pos < (uint64_t)p->st.st_size || old[0] || memcmp(old, old + 1, length - 1))
+			error = put_bytes(u, f, p, fd, old, length, pos);
+	}
+	close(from);
+	return error;
+}
+
 static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f, const char *path)
 {
 	static const char zeros[CTM_PAGE];
 	const char *old = second_part(a) < a->path + a->path_len ? second_part(a) : zeros;
-	size_t length = a->pos + a->len > f->size ? f->size - a->pos : a->len;
-	char now[CTM_PAGE];
-	int fd, wrote, error = 0;
+	uint64_t length = MIN(a->len, f->size - a->pos);
+	int fd, error;
 	PLACE(p, path);
 
 	if (!has_file(&p, f))
@@ -975,13 +1032,8 @@ static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f,
 	fd = place_open_to_write(&p, a);
 	if (fd < 0)
 		return -errno;
-	if (pread(fd, now, length, (off_t)a->pos) != (ssize_t)length || memcmp(now, old, length)) {
-		set_aside(f, fd, &p.st);
-		wrote = (int)pwrite(fd, old, length, (off_t)a->pos);
-		error = note_result(u, f, wrote) ?: (size_t)wrote < length ? -ENOSPC : 0;
-		/* After an interruption, this must not look like another program's write. */
-		futimens(fd, (struct timespec[]){ p.st.st_atim, p.st.st_mtim });
-	}
+	error = a->call ? put_old_file(u, a, f, &p, fd, length) :
+			  put_bytes(u, f, &p, fd, old, length, a->pos);
 	close(fd);
 	return error;
 }
@@ -1128,7 +1180,7 @@ static void remove_unnoted(const struct undo *u, const struct ctm_append *a)
 	if (p.exists && !((p.st.st_mode ^ a->mode) & S_IFMT) &&
 	    (p.st.st_uid == a->uid || p.st.st_uid == u->fsuid) &&
 	    (!S_ISSOCK(a->mode) || !(p.st.st_mode & ALLPERMS) || place_looks_like(&p, a)) &&
-	    (!S_ISREG(a->mode) || !p.st.st_size || (p.st.st_mode & ALLPERMS) == S_IWUSR))
+	    (!S_ISREG(a->mode) || !p.st.st_size || (p.st.st_mode & ALLPERMS) == CTM_STAND_IN_MODE))
 		unlinkat(p.directory, p.base, S_ISDIR(a->mode) ? AT_REMOVEDIR : 0);
 }
 
