@@ -28,17 +28,22 @@ enum use { DIRECTORY, INPUT, LOG, MAPPING, WATCH };
 static struct used_path {
 	struct used_path *next;
 	enum use use;
-	uint64_t detail;	/* the events of a WATCH, the position in an INPUT, or a MAPPING's owner */
+	uint32_t events;	/* of a WATCH */
+	uid_t owner;		/* of a MAPPING */
+	uint64_t pos;		/* in an INPUT */
 	char path[];
 } *used;
 
-static int add_path(enum use use, uint64_t detail, const char *path, size_t length)
+#define AS(...)	(&(struct used_path){ .use = __VA_ARGS__ })
+
+static int add_path(const struct used_path *how, const char *path, size_t length)
 {
 	struct used_path *u = calloc(1, sizeof(*u) + length + 1);
 
 	if (!u)
 		return no_memory();
-	*u = (struct used_path){ used, use, detail };
+	*u = *how;
+	u->next = used;
 	memcpy(u->path, path, length);
 	used = u;
 	return 0;
@@ -67,18 +72,18 @@ int saved_absence_scan(const struct ctm_rec *rec)
 	if (rec->type == CTM_REC_HEAD)		/* a restart makes many attempts */
 		forget_paths();
 	if (rec->type == CTM_REC_WATCH)
-		return add_path(WATCH, watch->mask, watch->path, watch->path_len);
+		return add_path(AS(WATCH, .events = watch->mask), watch->path, watch->path_len);
 	if (rec->type == CTM_REC_TASK && !task->cwd_removed && task->cwd_len > 1)
-		return add_path(DIRECTORY, 0, task->paths, task->cwd_len);
+		return add_path(AS(DIRECTORY), task->paths, task->cwd_len);
 	if (rec->type == CTM_REC_FILE && f->kind == CTM_FILE_MAPPED && f->isize & CTM_FILE_OWNED_BY)
-		return add_path(MAPPING, (uid_t)f->isize, f->path, f->path_len);
+		return add_path(AS(MAPPING, .owner = (uid_t)f->isize), f->path, f->path_len);
 	if (rec->type != CTM_REC_FILE || f->kind != CTM_FILE_PATH || f->path_len <= 1)
 		return 0;
 	if (S_ISDIR(f->mode))
-		return add_path(DIRECTORY, 0, f->path, f->path_len);
+		return add_path(AS(DIRECTORY), f->path, f->path_len);
 	if (is_changing_input(f))
-		return add_path(INPUT, f->pos, f->path, f->path_len);
-	return f->oflags & O_APPEND ? add_path(LOG, 0, f->path, f->path_len) : 0;
+		return add_path(AS(INPUT, .pos = f->pos), f->path, f->path_len);
+	return f->oflags & O_APPEND ? add_path(AS(LOG), f->path, f->path_len) : 0;
 }
 
 /* A time that has yet to come is from before the clock was set back. */
@@ -108,7 +113,7 @@ static bool is_other_file(const struct saved_files *s, const struct used_path *u
 		return statx_ns(st->stx_btime) <= realtime_ns() &&
 		       saved_handles_is_successor(fd, u->path, st, s->made_ns);
 	st->stx_mask &= ~STATX_BTIME;
-	return (u->use == INPUT && st->stx_size < u->detail) ||
+	return (u->use == INPUT && st->stx_size < u->pos) ||
 	       saved_handles_is_successor(fd, u->path, st, s->made_ns);
 }
 
@@ -153,8 +158,8 @@ static bool has_missed_event(const struct saved_files *s, const struct used_path
 {
 	struct statx st;
 	int fd = u->use == WATCH ? look_up(s, u, &st) : -1;
-	bool ret = fd >= 0 && ((u->detail & (NAME_EVENTS | DATA_EVENTS) && has_changed(s, u->path, &st)) ||
-			       (u->detail & DATA_EVENTS && S_ISDIR(st.stx_mode) &&
+	bool ret = fd >= 0 && ((u->events & (NAME_EVENTS | DATA_EVENTS) && has_changed(s, u->path, &st)) ||
+			       (u->events & DATA_EVENTS && S_ISDIR(st.stx_mode) &&
 				has_written_entry(s, u->path, fd)));
 
 	close(fd);
@@ -169,7 +174,7 @@ static bool has_other_file(const struct saved_files *s, const struct used_path *
 {
 	if (u->use != WATCH && saved_handles_is_elsewhere(u->path))
 		return true;
-	if (u->use == MAPPING && (!u->detail || u->detail != s->creds[0]->fsuid))
+	if (u->use == MAPPING && (!u->owner || u->owner != s->creds[0]->fsuid))
 		return false;
 	return (u->use == INPUT || ((u->use == DIRECTORY || u->use == MAPPING) && s->verified)) &&
 	       is_replaced(s, u);
