@@ -533,8 +533,8 @@ static void add_for(struct ctm_writer *w, struct ctm_append *a)
 		w->call = w->call ?: get_random_u64();
 		a->call = w->call;
 	}
-	if (a->kind == CTM_CHANGE_LOST && !urgent)
-		a->call = 0;
+	if (a->kind == CTM_CHANGE_LOST && !urgent && !(w->outgoing && w->restartable))
+		a->call = 0;		/* the change does not wait */
 	memset(a->path + a->path_len, 0, ctm_append_size(a) - sizeof(*a) - a->path_len);
 	add_entry(j, a);
 	if (urgent)

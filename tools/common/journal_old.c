@@ -120,14 +120,16 @@ int journal_old_open(const char *prefix, uint64_t number)
 
 /* ---- making one ---- */
 
-static bool is_as_described(int fd, const struct ctm_append *a, struct stat *st)
+/* On a shared file system, another node may have made the entry. */
+static bool is_as_described(int fd, const struct ctm_append *a, struct statx *st)
 {
-	return !fstat(fd, st) && S_ISREG(st->st_mode) && st->st_ino == a->ino && st->st_uid == a->uid &&
-	       timespec_ns(st->st_ctim) == (int64_t)a->len;
+	return !statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, st) &&
+	       S_ISREG(st->stx_mode) && st->stx_ino == a->ino && st->stx_uid == a->uid &&
+	       statx_ns(st->stx_ctime) == (int64_t)a->len;
 }
 
 /* The user may have changed the path since the entry. Opening a device could have effects. */
-static int open_described(const struct ctm_append *a, uid_t uid, struct stat *st)
+static int open_described(const struct ctm_append *a, uid_t uid, struct statx *st)
 {
 	int place = (int)trusted_open(a->path, uid, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0);
 	int fd = place < 0 ? place : trusted_may_be_forged(place) || !is_as_described(place, a, st) ?
@@ -138,7 +140,7 @@ static int open_described(const struct ctm_append *a, uid_t uid, struct stat *st
 }
 
 /* A file server may not trust root. */
-static int open_source(const struct ctm_append *a, uid_t uid, struct stat *st)
+static int open_source(const struct ctm_append *a, uid_t uid, struct statx *st)
 {
 	int fd = open_described(a, uid, st);
 
@@ -181,7 +183,7 @@ static void write_file(const char *prefix, const struct ctm_append *a, int from,
 		       int64_t end_ms)
 {
 	char fresh[PATH_ROOM], path[PATH_ROOM];
-	struct stat st;
+	struct statx st;
 	bool whole;
 	int to;
 
@@ -208,7 +210,7 @@ void journal_old_keep(struct journal_old *old, const struct ctm_append *a, uint3
 {
 	const int64_t start = monotonic_ms();
 	char path[PATH_ROOM];
-	struct stat st = { 0 };
+	struct statx st = { 0 };
 	int from;
 
 	if (!old->prefix[0] || !journal_old_is_offered(a) ||
@@ -216,8 +218,8 @@ void journal_old_keep(struct journal_old *old, const struct ctm_append *a, uint3
 		return;
 	end_ms = MIN(end_ms, start + time_left(old, a, start));
 	from = end_ms > start ? open_source(a, uid, &st) : -1;
-	if (from >= 0 && st.st_size / BYTES_PER_MS < end_ms - start)
-		write_file(old->prefix, a, from, (uint64_t)st.st_size, end_ms);
+	if (from >= 0 && (int64_t)(st.stx_size / BYTES_PER_MS) < end_ms - start)
+		write_file(old->prefix, a, from, st.stx_size, end_ms);
 	close(from);
 	/* A later call must see from the ctime that the change has happened. */
 	if (llabs(realtime_ns() - (int64_t)a->len) < TICK_US * 1000)

@@ -812,6 +812,7 @@ changes_tests() {
 	add slow  "changes: the same after a power loss" test_changes_batch_kept disk crashes_batch
 	add slow  "changes: batch removes its copies of large files" test_changes_kept_trimmed
 	add slow  "changes: a guest has replaced large files, and its host crashes" test_changes_crash disk large_read
+	add slow  "changes: the same with large files that are shared" test_changes_crash shared large_read
 	add -     "changes: a large file is written anew and removed" test_changes_rewritten_removed
 	add debug "changes: root's job cannot read a stand-in" test_changes_root_stand_in
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
