@@ -7,7 +7,7 @@
  * A path counts only if the process's user reaches the same handle through it.
  *
  * 9p and SMB have no handles, so the inode number stands in. A later file can get that number. A
- * file with another name therefore counts only if it also has the old modification time.
+ * file with another name therefore counts only if it is old enough, or has the old mtime.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -206,11 +206,16 @@ static void locate_directory(const struct known_file *k, char path[PATH_MAX])
 
 static bool may_be_renamed(const struct known_file *k, int directory, const char *name)
 {
-	struct stat st;
+	struct statx st;
 
-	return !has_only_number(k) || !strcmp(name, strrchr(k->path, '/') + 1) ||
-	       (!fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW) &&
-		st.st_mtime >= k->modified - CLOCK_SLACK_S && st.st_mtime <= k->modified + CLOCK_SLACK_S);
+	if (!has_only_number(k) || !strcmp(name, strrchr(k->path, '/') + 1))
+		return true;
+	if (statx(directory, name, AT_SYMLINK_NOFOLLOW, STATX_MTIME | STATX_BTIME, &st))
+		return false;
+	if (st.stx_mask & STATX_BTIME)
+		return st.stx_btime.tv_sec - CLOCK_SLACK_S <= k->modified;
+	return st.stx_mtime.tv_sec - CLOCK_SLACK_S <= k->modified &&
+	       st.stx_mtime.tv_sec + CLOCK_SLACK_S >= k->modified;
 }
 
 static bool search_directory(const struct saved_files *s, const struct known_file *k, ino_t ino,
