@@ -225,7 +225,7 @@ static void match_flags(int fd, int flags)
 static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 		    struct fuse_file_info *info)
 {
-	const struct file *file = file_of(info->fh);
+	struct file *file = file_of(info->fh);
 	long got;
 	int fd;
 
@@ -243,6 +243,7 @@ static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 		got = checked(
 			pread(fd, buffer, size < sizeof(buffer) ? size : sizeof(buffer), offset));
 	}
+	file_note_size(file, fd);
 	close(fd);
 	files_hint(node_of(id), PAGES_FILL);
 	if (got >= 0 && sizes_are_unsettled(node_of(id), offset, size, (size_t)got))

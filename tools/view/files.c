@@ -26,6 +26,7 @@
 #include "server.h"
 #include "service.h"
 
+#define WRITEBACK_S	120	/* then the kernel has written a file, unless its disk is overloaded */
 #define RACY_NS		20000000 /* two changes within this time can get the same time stamp */
 #define COARSE_NS	2000000000ll /* more on file systems that count in seconds; FAT counts in twos */
 #define SEMAPHORES	"/dev/shm/sem."
@@ -448,6 +449,22 @@ static struct file *add_file(uint64_t id, struct node *node, const struct file_r
 	return file;
 }
 
+void file_note_size(struct file *file, int fd)
+{
+	struct statx st;
+	uint64_t size = 0;
+
+	if (file->record.child || file->record.flags & O_ACCMODE)
+		return;
+	if (!statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE | STATX_CTIME, &st) &&
+	    st.stx_ctime.tv_sec + WRITEBACK_S > time(NULL))
+		size = st.stx_size;
+	if (size == file->record.fresh_size)
+		return;
+	file->record.fresh_size = size;
+	report_file(file);
+}
+
 static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 			 struct fuse_file_info *info, bool adopted)
 {
@@ -473,6 +490,7 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 		return;
 	if (adopted && (info->flags & O_ACCMODE) != O_RDONLY)
 		file_set_dirty(file, true);
+	file_note_size(file, node_fd(node));
 	files_update_guard(node);
 	info->direct_io = file_bypasses_cache(file);
 	if (first)
@@ -725,6 +743,7 @@ void files_sync(bool node_stops)
 
 		if (node_stops)
 			note_listing(file);
+		file_note_size(file, -1);	/* no crash is to blame for a later change */
 		if (fd < 0)
 			continue;
 		link_flush(&server.link);	/* a slow disk must not hold back what is known */
@@ -797,15 +816,18 @@ static int find_assigned(struct file *file)
 	if (!fstat(get.fd, &st) && st.st_ino == file->node->by_ino.key)
 		return get.fd;
 	close(get.fd);
+	if (file->record.child)
+		file->record.fresh_size = 0;
 	file->record.child = 0;
 	return -1;
 }
 
 /* Return NULL, or why the job cannot go on with the file. */
-static const char *reopen_file(struct file *file)
+static const char *reopen_file(struct file *file, bool booted)
 {
 	int flags = (int)file->record.flags & (O_ACCMODE | O_APPEND | O_SYNC | O_DSYNC | O_NOATIME);
 	int fd = find_assigned(file);
+	struct stat st;
 
 	if (fd >= 0)
 		return put_again(file, fd) ?: keep_file(file);
@@ -822,6 +844,8 @@ static const char *reopen_file(struct file *file)
 		return "its locks ended when its home went down";
 	if (file->record.dirty_boot && file->record.dirty_boot != server.boot)
 		return "data that was written to it may have been lost when its home crashed";
+	if (booted && !fstat(fd, &st) && (uint64_t)st.st_size < file->record.fresh_size)
+		return "it has lost its end when its home crashed";
 	fd = node_open(file->node, flags);
 	if (S_ISDIR(file->node->mode) && counts_entries(fd)) {
 		file->lost_place = !(file->record.kind & FILE_PLACE_HOLDS);
@@ -875,7 +899,8 @@ bool files_reopen(uint64_t last_boot)
 
 		if (!file->record.handle)
 			continue;
-		lost = file->record.table == server.table_id ? keep_file(file) : reopen_file(file);
+		lost = file->record.table == server.table_id ? keep_file(file) :
+							       reopen_file(file, booted);
 		if (file->record.table == server.table_id)	/* there was no reboot after all */
 			file->record.listing = 0;
 		file->record.kind &= (uint8_t)~FILE_PLACE_HOLDS;

@@ -395,6 +395,7 @@ static void note_running(void)
 	server.runs = true;
 	homefs_call(server.table, CTM_HOMEFS_SWEEP, &sweep);
 	sync_inherit(false);
+	sync_inputs();
 }
 
 static void handle_frame(const struct frame_head *head, void *data)

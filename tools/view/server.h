@@ -306,6 +306,8 @@ int files_map(struct node *node);
 bool file_report_lost(const struct file *file);
 /* Note that the file has, or no longer has, data that is only in this machine's memory. */
 void file_set_dirty(struct file *file, bool dirty);
+/* Update &file_record.fresh_size from a descriptor of the file. With -1, clear it. */
+void file_note_size(struct file *file, int fd);
 /* The writes up to the number @last are on disk. */
 void files_synced(uint64_t last);
 /* Write all such data to disk, and give the relay copies of the temporary files. */
@@ -435,6 +437,8 @@ void sync_note_copies(void);
 void sync_stop(void);
 /* Take over the changes that the job has made on earlier nodes, if it has made any. */
 void sync_inherit(bool certainly);
+/* A detached job outlives a crash, which must not take the files that were just prepared for it. */
+void sync_inputs(void);
 /* Until the job runs here, its present host makes changes and syncs them. Look at that again. */
 void sync_follow(void);
 /* Start and finish the writing. Return true if this has to be called again after a while. */

@@ -194,6 +194,15 @@ void sync_inherit(bool certainly)
 	report();
 }
 
+void sync_inputs(void)
+{
+	if (server.entry.flags & CTM_ADOPT_FOREGROUND || unsynced.inherited)
+		return;
+	unsynced.next.all = true;
+	unsynced.last++;
+	unsynced.due = now_ms();
+}
+
 void sync_follow(void)
 {
 	if (!server.begun || server.runs || server.has_run || server.undone)

@@ -159,6 +159,8 @@ struct node_record {
  * @table: identifies that table
  * @child: in a shared view, the GPID of the child whose own table has it too, or 0
  * @childs_handle: its handle in that table
+ * @fresh_size: without @child: the size of a new file that the job only reads, or 0. A crash may
+ *	take the end of that.
  * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
  * @flags: of open(2)
  * @noexec: 1 if it was opened on a noexec mount
@@ -170,7 +172,11 @@ struct file_record {
 	uint64_t node;
 	uint64_t handle;
 	uint64_t table;
-	uint64_t child, childs_handle;
+	uint64_t child;
+	union {
+		uint64_t childs_handle;
+		uint64_t fresh_size;
+	};
 	uint64_t dirty_boot;
 	uint32_t flags;
 	uint8_t noexec;

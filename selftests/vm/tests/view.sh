@@ -546,6 +546,23 @@ test_view_crash() {
 		touch "$(here "$OUT.go.on")" && view_ends 135
 }
 
+# test_view_crash_input WHEN: a program at home writes the job's input before or after it has left.
+# Only in the first case can that be on the disk at the crash.
+test_view_crash_input() {
+	local dir=/local/view.$count writes=(as n1 sh -c 'seq 300000 >>"$0/in"' "/local/view.$count")
+
+	needs_disks && as n1 sh -c 'mkdir "$0" && : >"$0/in"' "$dir" && on n1 sync &&
+		{ [ "$1" = after ] || "${writes[@]}"; } &&
+		view_waits "$dir" 'exec <in; read -r first; echo reads; until [ -e "$0.on" ]; do sleep 0.1; done; wc -l; true' &&
+		poll 15 on n1 grep -Eq '^Dirty: +[0-9]{1,3} kB' /proc/meminfo && { [ "$1" = before ] || "${writes[@]}"; } &&
+		view_goes && says "$OUT" ^reads && lab crash n1 && boots n1 && touch "$(here "$OUT.go.on")" || return
+	if [ "$1" = before ] || [ "$(on n1 tail -n 1 "$dir/in")" = 300000 ]; then
+		view_ends && says "$OUT" ^299999
+	else
+		view_ends 135
+	fi
+}
+
 # The stop of the service has told the job that its files are safe.
 test_view_crash_after_stop() {
 	local dir=/local/view.$count
@@ -739,6 +756,8 @@ view_tests() {
 	add debug            "view: exec closes a locked file" test_view_exec_closes
 	add debug            "view: a set-user-ID program" test_view_set_id
 	add slow             "view: home crashes with unwritten data" test_view_crash
+	add slow             "view: home crashes with an input that it has just got" test_view_crash_input before
+	add slow             "view: a crash takes the end of an open input" test_view_crash_input after
 	add slow             "view: home crashes after its service has stopped" test_view_crash_after_stop
 	add slow             "view: a process is killed while it asks for a lock" healed test_view_killed_locker
 	add slow             "view: a locked file is closed after home_timeout" healed test_view_late_close
