@@ -468,8 +468,6 @@ static struct ctm_append *describe(struct ctm_writer *w, const struct path *path
 	a->pos = st.size;
 	if (kind == CTM_CHANGE_REMOVE && st.result_mask & STATX_BTIME)
 		a->len = max(timespec64_to_ns(&st.btime), 0ll);
-	if (kind == CTM_CHANGE_SIZE)
-		a->len = max(timespec64_to_ns(&st.ctime), 0ll);
 	if (kind == CTM_CHANGE_TIMES)
 		a->len = ktime_get_real_ns() - 2 * TICK_NSEC;	/* file times lag */
 	ctm_inodes_describe(w->gpid, &st, a);
@@ -596,20 +594,20 @@ static bool save_page(struct saving *s, u64 pos)
 }
 
 /*
- * Another name may keep the contents. The open of a file that a file server is writing would wait
- * for that server (tools/view/service.c).
+ * May the keeper of the journal's copy save the file? If a file server is writing it, the open
+ * would wait for that server (tools/view/service.c).
  */
 static bool may_offer(const struct saving *s)
 {
 	const struct inode *inode = d_inode(s->path->dentry);
 
-	return may_copy(s) && !s->stays &&
+	return may_copy(s) && (!s->w->outgoing || s->w->restartable) &&
 	       !(inode_is_open_for_write(inode) && READ_ONCE(inode->i_fsnotify_mask) & FS_OPEN_PERM);
 }
 
 static void save_range(struct saving *s)
 {
-	u64 pos = s->from & PAGE_MASK, len = s->to - s->from, changed_ns = s->a->len;
+	u64 pos = s->from & PAGE_MASK, len = s->to - s->from;
 	bool fits = may_copy(s) && (s->f || !must_open(d_inode(s->path->dentry))) &&
 		    (!s->bulk || ((s->read || len <= LARGE_FILE) && spend(s, len, 0)));
 
@@ -625,7 +623,7 @@ static void save_range(struct saving *s)
 		return;
 	s->a->kind = CTM_CHANGE_LOST;
 	s->a->pos = pos;
-	s->a->len = changed_ns;
+	s->a->len = 0;
 	s->a->call = may_offer(s) ? get_random_u64() : 0;
 	s->a->flags |= s->whole ? CTM_APPEND_WHOLE : 0;
 	ctm_journal_add(s->w, s->a);
@@ -768,19 +766,27 @@ static int save(struct saving *s)
 		save_range(s);
 	}
 	err = ctm_journal_wait(s->w);
+	if (err == -EINTR && s->a->call)	/* the keeper may take seconds, and nothing is lost */
+		ctm_journal_add(s->w, &(struct ctm_append){ .kind = CTM_CHANGE_FAILED,
+							    .call = s->a->call });
 	if (!err && begun)	/* otherwise the range has no bound, and nothing of it is saved */
 		end_saving(s);
 	kvfree(s->a);
 	return err;
 }
 
-/* The next file with this inode number is another one. */
-static void forget_inode(const struct ctm_writer *w, const struct inode *inode)
+/*
+ * The next file with this inode number is another one. If the file @stays under another name, its
+ * next change needs entries with that name: a restore might not find it otherwise.
+ */
+static void forget_name(const struct ctm_writer *w, const struct inode *inode, bool stays)
 {
 	struct ctm_process *p = lock_process(w);
 	struct known *k = p ? find_known(p, inode) : NULL;
 
-	if (k)
+	if (k && stays)
+		forget_entries(k);
+	else if (k)
 		drop_known(k);
 	unlock_process();
 }
@@ -845,7 +851,7 @@ int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos
 	};
 	int err = ctm_changes_saved(w, path->dentry, pos, U64_MAX) ? 0 : save_through_own_file(&s);
 
-	if (!err && removes && inode->i_nlink <= 1)
-		forget_inode(w, inode);
+	if (!err && removes)
+		forget_name(w, inode, inode->i_nlink > 1);
 	return err;
 }

@@ -54,6 +54,7 @@
 
 struct entry {
 	struct list_head link;
+	u64 awaited;			/* its change waits until the copy has this serial; or 0 */
 	struct ctm_append a;
 };
 
@@ -320,7 +321,7 @@ static void drop_old_marks(struct journal *j)
 	drop_before(j, &e->link);
 }
 
-static void add_entry(struct journal *j, const struct ctm_append *a)
+static void add_entry(struct journal *j, const struct ctm_append *a, bool waits)
 {
 	size_t size = ctm_append_size(a);
 	struct entry *e;
@@ -335,6 +336,7 @@ static void add_entry(struct journal *j, const struct ctm_append *a)
 		note_gaps(j, CTM_GAP_FULL);
 		return;
 	}
+	e->awaited = waits ? j->serial : 0;
 	unsafe_memcpy(&e->a, a, size, "the path follows");
 	list_add_tail(&e->link, &j->entries);
 	j->bytes += size;
@@ -533,10 +535,8 @@ static void add_for(struct ctm_writer *w, struct ctm_append *a)
 		w->call = w->call ?: get_random_u64();
 		a->call = w->call;
 	}
-	if (a->kind == CTM_CHANGE_LOST && !urgent && !(w->outgoing && w->restartable))
-		a->call = 0;		/* the change does not wait */
 	memset(a->path + a->path_len, 0, ctm_append_size(a) - sizeof(*a) - a->path_len);
-	add_entry(j, a);
+	add_entry(j, a, urgent);
 	if (urgent)
 		j->urgent = j->serial;	/* ctm_journal_wait() asks for the copy */
 	await_copy(w, j);
@@ -1032,7 +1032,7 @@ int ctm_journal_mark(struct ctm_process *p, u64 *result)
 	j = find_journal(p->gpid, uid, outgoing, true);
 	if (j) {
 		j->epoch = mark.epoch;
-		add_entry(j, &mark);
+		add_entry(j, &mark, false);
 	}
 	spin_unlock(&lock);
 	err = outgoing ? send_queue(p->gpid, uid) : 0;
@@ -1049,7 +1049,7 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 {
 	const struct ctm_append *a = (const void *)(call + 1);
 	struct journal *j = find_journal(call->gpid, call->uid, false, false);
-	bool urgent = false;
+	bool urgent = false, waits;
 
 	if (j && call->mark && call->mark == j->batch)
 		return 0;
@@ -1062,13 +1062,14 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 		j = j ?: find_journal(call->gpid, call->uid, false, a->mark);
 		if (!j)
 			continue;
-		urgent |= !a->mark && needs_copy(j, a);
-		add_entry(j, a);
+		waits = !a->mark && needs_copy(j, a) && j->trusted;
+		urgent |= waits;
+		add_entry(j, a, waits);
 	}
 	if (!j)
 		return 0;
 	j->batch = call->mark;
-	j->batch_needs = urgent && j->trusted ? j->serial : 0;
+	j->batch_needs = urgent ? j->serial : 0;
 	if (j->batch_needs)
 		ask_for_copy(j);
 	return 0;
@@ -1166,7 +1167,7 @@ static int rewind_journals(const struct ctm_appends_call *call)
 	if (!j)
 		return -ENOMEM;
 	if (!find_mark(j, call->mark))
-		add_entry(j, &mark);
+		add_entry(j, &mark, false);
 	j->kept = call->offset;
 	j->trusted = false;
 	ask_for_copy(j);
@@ -1186,6 +1187,19 @@ static int confirm_mark(const struct ctm_appends_call *call)
 			return 0;
 		}
 	return -ENOENT;
+}
+
+static int check_waiting(const struct ctm_appends_call *call)
+{
+	const struct journal *j = find_journal(call->gpid, call->uid, false, false);
+	const struct entry *e;
+
+	if (!j || !j->kept)
+		return -ESTALE;
+	list_for_each_entry_reverse(e, &j->entries, link)
+		if (e->a.kind == CTM_CHANGE_LOST && e->a.call == call->mark)
+			return e->awaited > j->on_disk ? 0 : -ESTALE;
+	return -ESTALE;
 }
 
 static int note_copy(const struct ctm_appends_call *call)
@@ -1240,6 +1254,8 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 		err = confirm_mark(call);
 	else if (!call->mark)
 		err = -EINVAL;
+	else if (call->op == CTM_APPENDS_WAITS)
+		err = check_waiting(call);
 	else if (call->op == CTM_APPENDS_COPY)
 		err = note_copy(call);
 	else if (call->op == CTM_APPENDS_SHARED)
@@ -1306,7 +1322,7 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 	int err;
 
 	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
-	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_CONFIRM)
+	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_WAITS)
 		return -EINVAL;
 	if (arg->uid != from_kuid(&init_user_ns, current_uid()) && !capable(CAP_SYS_ADMIN))
 		return -EPERM;

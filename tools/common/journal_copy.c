@@ -177,36 +177,31 @@ static void keep_old_files(struct journal_copy *c, const struct excerpt *e)
 
 	for (size_t at = 0; at < e->length; at += ctm_append_size(a)) {
 		a = (const void *)(e->bytes + at);
-		if (!is_new(c, e, at))
-			continue;
-		if (a->mark)
-			c->trim_ms = 0;
-		journal_old_keep(&c->old, a, c->uid, end_ms);
+		if (is_new(c, e, at))
+			journal_old_keep(&c->old, a, end_ms);
 	}
 }
 
-/* The module notes the success of a checkpoint in its mark, and does not change the serial. */
+/* The module may learn of the success a moment after the caller. */
 static void trim_old_files(struct journal_copy *c)
 {
 	struct excerpt e = { 0 };
 	const struct ctm_append *a;
 	size_t good = 0, last = 0;
-	bool has_files;
 
-	if (monotonic_ms() < c->trim_ms)
+	if (c->trimmed_for == c->checkpoint || monotonic_ms() < c->trim_ms)
 		return;
-	has_files = journal_old_size(c->old.prefix);
-	c->trim_ms = has_files ? monotonic_ms() + TRIM_MS : INT64_MAX;
-	if (has_files && !fetch(c, &e)) {
+	c->trim_ms = monotonic_ms() + TRIM_MS;
+	if (journal_old_size(c->old.prefix) && !fetch(c, &e)) {
 		for (size_t at = 0; at < e.length; at += ctm_append_size(a)) {
 			a = (const void *)(e.bytes + at);
 			last = a->mark ? at : last;
 			good = a->mark && a->flags & CTM_APPEND_SAVED ? at : good;
 		}
 		journal_old_trim(c->old.prefix, e.bytes + good, e.length - good);
-		if (good == last)
-			c->trim_ms = INT64_MAX;
 	}
+	if (good == last)
+		c->trimmed_for = c->checkpoint;
 	free(e.bytes);
 }
 
@@ -323,6 +318,7 @@ static void write_idle(struct journal_copy *c, const char *path)
 void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
 {
 	*c = (struct journal_copy){ .device = continuum_open(), .gpid = gpid, .uid = uid };
+	c->old = (struct journal_old){ c->device, gpid, uid };
 }
 
 /* Return false if there is no journal to copy. */

@@ -42,7 +42,10 @@
  * @mirror: a second copy for which the process waits too, or NULL
  * @mirror_path: its file
  * @old: the old contents that do not fit into the journal. The caller may set its prefix.
- * @trim_ms: when to look for such contents that no restore needs any more
+ * @checkpoint: The caller changes it when a checkpoint of its own has succeeded. Those of others
+ *	do not make old contents needless.
+ * @trimmed_for: its value when the old contents were last trimmed
+ * @trim_ms: when to try that again
  */
 struct journal_copy {
 	int device;
@@ -58,6 +61,7 @@ struct journal_copy {
 	struct journal_copy *mirror;
 	const char *mirror_path;
 	struct journal_old old;
+	uint64_t checkpoint, trimmed_for;
 	int64_t trim_ms;
 };
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -23,7 +24,6 @@
 #define INFIX		".old."
 #define PATH_ROOM	(PATH_MAX + 32)
 #define UNFINISHED	0		/* the number of the file that is being written */
-#define TICK_US		20000		/* of the times of files, at most */
 #define TIME_FACTOR	20
 #define ROOM_FACTOR	16
 #define FREE_BYTES	(16ull << 30)	/* stay free on the disk, or a quarter of it */
@@ -120,12 +120,22 @@ int journal_old_open(const char *prefix, uint64_t number)
 
 /* ---- making one ---- */
 
+/* The change goes on if it has waited too long, or if an earlier keeper has confirmed its entry. */
+static bool still_waits(const struct journal_old *old, const struct ctm_append *a)
+{
+	struct ctm_appends arg = {
+		.size = sizeof(arg), .op = CTM_APPENDS_WAITS, .gpid = old->gpid, .uid = old->uid,
+		.mark = a->call,
+	};
+
+	return !ioctl(old->device, CTM_IOC_APPENDS, &arg);
+}
+
 /* On a shared file system, another node may have made the entry. */
 static bool is_as_described(int fd, const struct ctm_append *a, struct statx *st)
 {
 	return !statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, st) &&
-	       S_ISREG(st->stx_mode) && st->stx_ino == a->ino && st->stx_uid == a->uid &&
-	       statx_ns(st->stx_ctime) == (int64_t)a->len;
+	       S_ISREG(st->stx_mode) && st->stx_ino == a->ino && st->stx_uid == a->uid;
 }
 
 /* The user may have changed the path since the entry. Opening a device could have effects. */
@@ -179,21 +189,19 @@ static bool copy_mapped(int to, int from, uint64_t size, int64_t end_ms)
 	return true;
 }
 
-static void write_file(const char *prefix, const struct ctm_append *a, int from, uint64_t size,
-		       int64_t end_ms)
+static void write_file(const struct journal_old *old, const struct ctm_append *a, int from,
+		       uint64_t size, int64_t end_ms)
 {
 	char fresh[PATH_ROOM], path[PATH_ROOM];
-	struct statx st;
 	bool whole;
 	int to;
 
-	unlink(path_of(prefix, UNFINISHED, fresh));
+	unlink(path_of(old->prefix, UNFINISHED, fresh));
 	to = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	/* The process goes on if it has waited too long, and other programs do not wait at all. */
-	whole = to >= 0 && has_room(prefix, to, size) && copy_mapped(to, from, size, end_ms) &&
-		is_as_described(from, a, &st);
+	whole = to >= 0 && has_room(old->prefix, to, size) && copy_mapped(to, from, size, end_ms) &&
+		still_waits(old, a);
 	close(to);
-	if (whole && !rename(fresh, path_of(prefix, a->call, path)))
+	if (whole && !rename(fresh, path_of(old->prefix, a->call, path)))
 		sync_directory(dirname(path));
 	else
 		unlink(fresh);
@@ -206,7 +214,7 @@ static int64_t time_left(const struct journal_old *old, const struct ctm_append 
 	       MAX(old->paid_ms - now, 0) / TIME_FACTOR;
 }
 
-void journal_old_keep(struct journal_old *old, const struct ctm_append *a, uint32_t uid, int64_t end_ms)
+void journal_old_keep(struct journal_old *old, const struct ctm_append *a, int64_t end_ms)
 {
 	const int64_t start = monotonic_ms();
 	char path[PATH_ROOM];
@@ -217,12 +225,9 @@ void journal_old_keep(struct journal_old *old, const struct ctm_append *a, uint3
 	    !access(path_of(old->prefix, a->call, path), F_OK))
 		return;
 	end_ms = MIN(end_ms, start + time_left(old, a, start));
-	from = end_ms > start ? open_source(a, uid, &st) : -1;
+	from = end_ms > start && still_waits(old, a) ? open_source(a, old->uid, &st) : -1;
 	if (from >= 0 && (int64_t)(st.stx_size / BYTES_PER_MS) < end_ms - start)
-		write_file(old->prefix, a, from, st.stx_size, end_ms);
+		write_file(old, a, from, st.stx_size, end_ms);
 	close(from);
-	/* A later call must see from the ctime that the change has happened. */
-	if (llabs(realtime_ns() - (int64_t)a->len) < TICK_US * 1000)
-		usleep(TICK_US);
 	old->paid_ms = MAX(old->paid_ms, start) + (monotonic_ms() - start) * TIME_FACTOR;
 }

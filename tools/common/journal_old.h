@@ -19,11 +19,17 @@
 #include "lib/continuum.h"
 
 /**
- * struct journal_old - the old files of one journal; zero it before use
+ * struct journal_old - the old files of one journal
+ * @device: /dev/continuum
+ * @gpid: the process
+ * @uid: its owner
  * @prefix: the start of their paths, or "" if none are kept
  * @paid_ms: when the time that the copies have taken is paid off, on CLOCK_MONOTONIC
  */
 struct journal_old {
+	int device;
+	uint64_t gpid;
+	uint32_t uid;
 	char prefix[PATH_MAX];
 	int64_t paid_ms;
 };
@@ -37,12 +43,11 @@ static inline bool journal_old_is_offered(const struct ctm_append *a)
  * journal_old_keep() - copy the file of an entry, if that needs it and there is time and room
  * @old: where to
  * @a: a new entry
- * @uid: the owner of the process
  * @end_ms: the deadline, on CLOCK_MONOTONIC
  *
  * The copies take at most a 20th of the time, and a 16th of the free space.
  */
-void journal_old_keep(struct journal_old *old, const struct ctm_append *a, uint32_t uid, int64_t end_ms);
+void journal_old_keep(struct journal_old *old, const struct ctm_append *a, int64_t end_ms);
 
 /* The process waits for at most this long for all files of one update. */
 #define JOURNAL_OLD_MS	6000

@@ -36,6 +36,9 @@ int job_call(enum ctm_protect_op op);
 void job_set_outdated(bool outdated);
 bool job_is_outdated(void);
 
+/* Return the serial of the last checkpoint that this node knows of. Any thread may ask. */
+uint64_t job_last_checkpoint(void);
+
 /* Issue an operation whose only input is a text.  Any thread may call this. */
 int job_tell(enum ctm_protect_op op, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

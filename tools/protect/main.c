@@ -58,6 +58,14 @@ bool job_is_outdated(void)
 	return !call(&arg, CTM_PROTECT_GET) && arg.count;
 }
 
+uint64_t job_last_checkpoint(void)
+{
+	struct ctm_protect arg = { 0 };
+
+	call(&arg, CTM_PROTECT_ENTRY);
+	return arg.entry.protection.serial;
+}
+
 int job_tell(enum ctm_protect_op op, const char *format, ...)
 {
 	struct ctm_protect arg = { 0 };

@@ -235,6 +235,7 @@ static void begin_copy(void)
 {
 	journal_copy_init(&watched.journal, job.gpid, job.known.entry.uid);
 	temporary_journal(job.gpid, watched.journal.old.prefix);
+	watched.journal.trimmed_for = job_last_checkpoint();
 }
 
 void will_start_watching(bool at_home)
@@ -346,6 +347,7 @@ static void copy_journal(void)
 
 	if (!watched.at_home)
 		return;
+	watched.journal.checkpoint = job_last_checkpoint();
 	lock_copy(F_WRLCK);
 	if (watched.abandons)
 		journal_copy_abandon(&watched.journal, journal_path(path));

@@ -1055,7 +1055,7 @@ struct ctm_increment {
  * @CTM_CHANGE_TIMES: The directory is about to get or lose a name, or the file to get an append,
  *	for the first time since the mark. The entry only keeps its times, and may be missing.
  * @CTM_CHANGE_FAILED: The entries with the same call number are void, because another program has
- *	changed the name first. It has only that number.
+ *	changed the name first, or the process was killed. It has only that number.
  *
  * An entry precedes its change, so the change may have failed. If an entry has no range, its
  * position is the size of the file.
@@ -1083,13 +1083,11 @@ enum ctm_change {
  * @ino: the file's inode number. For a mark: the node whose disks the entries after it concern.
  * @pos: the offset of the bytes
  * @len: their number. For a removal: the time at which the file was created, or 0 if unknown.
- *	For CTM_CHANGE_TIMES: the time of the entry. For CTM_CHANGE_SIZE and CTM_CHANGE_LOST:
- *	the file's ctime.
+ *	For CTM_CHANGE_TIMES: the time of the entry.
  * @time_ns: the file's mtime before the change
  * @last_len: how many of them the last write had. That write may have failed.
  * @call: instead of that, for a change of a name: a number for its system call, or 0. For
- *	CTM_CHANGE_LOST: a random number if the change waits for CTM_APPENDS_KEEP, and the keeper
- *	may copy the file meanwhile; otherwise 0.
+ *	CTM_CHANGE_LOST: a random number if the file may be copied; see CTM_APPENDS_WAITS.
  * @epoch: of the process. An entry with a lower one than a mark belongs before that mark.
  * @path_len: length of @path, at most CTM_APPEND_PATH_MAX
  * @head_len: length of @head
@@ -1194,6 +1192,8 @@ static inline int ctm_append_has_xattr(const struct ctm_append *a)
  *	if there is such a journal. It needs CAP_SYS_ADMIN, and the node may be down.
  * @CTM_APPENDS_CONFIRM: The checkpoint that has added the GPID's newest mark has succeeded. Only
  *	such marks make the entries behind earlier ones dispensable.
+ * @CTM_APPENDS_WAITS: Fail with ESTALE unless the change whose CTM_CHANGE_LOST entry has the call
+ *	number in the mark still waits for CTM_APPENDS_KEEP. Until then, the file has its old contents.
  *
  * The first two skip the journals of processes that have not ended, except for that of the GPID.
  */
@@ -1206,6 +1206,7 @@ enum ctm_appends_op {
 	CTM_APPENDS_AWAIT	= 6,
 	CTM_APPENDS_LOAD	= 7,
 	CTM_APPENDS_CONFIRM	= 8,
+	CTM_APPENDS_WAITS	= 9,
 };
 
 /**

@@ -92,11 +92,13 @@ test_changes_batch_large() {
 # test_changes_batch_kept PLACE END: the job reads and destroys far more than the journal holds. An open
 # namespace prevents the early checkpoint.
 test_changes_batch_kept() {
-	local setup='seq 1200000 >zip; cp zip gone; cp zip cut; truncate -s 9M holes; echo x >>holes
-		for i in 1 2 3 4 5 6 7 8; do seq $i 170000 >part$i; done
-		sqlite3 db "create table t as select value as n, zeroblob(900) from generate_series(1, 9000)"'
-	local changes='gzip -1n zip; cksum gone holes; rm gone holes; tail -n 1 cut; : >cut; cat part? >all
-		rm part?; sqlite3 db "update t set n = n + 1; select sum(n) from t"; cksum zip.gz all cut'
+	local setup='seq 1000000 >zip; seq 200000 | tee gone >cut; truncate -s 1M holes; echo x >>holes
+		cp cut linked; ln linked link
+		for i in 1 2 3 4 5 6 7; do seq $i 150000 >part$i; done
+		sqlite3 db "create table t as select value as n, zeroblob(900) from generate_series(1, 1000)"'
+	local changes='gzip -1n zip; cat part? | cksum; rm part?; cksum gone holes; rm gone holes; tail -n 1 cut
+		: >cut; sqlite3 db "update t set n = n + 1; select sum(n) from t"; cksum zip.gz cut
+		rm link; cksum linked; echo new >linked'
 	local steps expected
 
 	needs_disks && changes_dirs "$1" && as n1 sh -c "mkdir $DIR/job; cd $DIR/job; $setup" &&
@@ -105,7 +107,7 @@ test_changes_batch_kept() {
 		touch \$0.3; until [ -e \$0.4 ]; do sleep 0.2; done; ls; exit 7"
 	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
 		allow_step 2 && reached_step 3 && "$2" && allow_step 4 && begin_batch && batch_exits 7 &&
-		has_lines "$DIR/out" "$expected" && on n1 test ! -e "$DIR/state" && on n1 rm -r "$DIR/job"
+		has_lines "$DIR/out" "$expected" && on n1 test ! -e "$DIR/state" && as n1 rm -r "$DIR/job"
 }
 
 kills_batch() { signal_batch KILL && batch_exits 137 && left_running; }
@@ -122,6 +124,32 @@ test_changes_kept_trimmed() {
 	begin_batch --every 2s && poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" && allow_step 2 &&
 		reached_step 3 && "${copies[@]}" && allow_step 4 && poll 90 fails "${copies[@]}" && allow_step 5 &&
 		batch_exits 7
+}
+
+# A checkpoint that batch has not made does not replace its own.
+test_changes_kept_other_checkpoint() {
+	step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
+	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; exec 9</proc/self/ns/uts; wc -l <$DIR/input
+		rm $DIR/input; until [ -e \$0.3 ]; do sleep 0.2; done; exec 9<&-; echo 2
+		until [ -e \$0.4 ]; do sleep 0.2; done; exit 7"
+
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
+		allow_step 2 && poll 60 on n1 grep -q 'is not saved' "$DIR/said" && allow_step 3 &&
+		has_lines "$DIR/out" '1 4194304 2' && GPID=$(ctl n1 ps | awk '/running/ { print $1 }') && keep &&
+		sleep 2 && kills_batch && allow_step 4 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 4194304 2'
+}
+
+# batch is killed while the job waits for the copy of a file, and so before the change.
+test_changes_killed_while_kept() {
+	step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
+	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; wc -l <$DIR/input
+		until [ -e \$0.3 ]; do sleep 0.2; done; rm $DIR/input; exit 7"
+
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch &&
+		allow_step 2 && has_lines "$DIR/out" '1 4194304' && signal_batch STOP && allow_step 3 &&
+		as n1 timeout 60 sh -c 'until pgrep -r D -x rm; do sleep 0.1; done; kill -KILL $(cat $0/pid)' "$DIR" &&
+		batch_exits 137 && left_running && on n1 test -e "$DIR/input" && begin_batch && batch_exits 7 &&
+		has_lines "$DIR/out" '1 4194304'
 }
 
 # The job has written a large file anew, read that, and removed it.
@@ -811,6 +839,8 @@ changes_tests() {
 	add slow  "changes: the same on a shared file system" test_changes_batch_kept shared kills_batch
 	add slow  "changes: the same after a power loss" test_changes_batch_kept disk crashes_batch
 	add slow  "changes: batch removes its copies of large files" test_changes_kept_trimmed
+	add slow  "changes: another checkpoint leaves those copies alone" test_changes_kept_other_checkpoint
+	add slow  "changes: batch is killed before it has such a copy" test_changes_killed_while_kept
 	add slow  "changes: a guest has replaced large files, and its host crashes" test_changes_crash disk large_read
 	add slow  "changes: the same with large files that are shared" test_changes_crash shared large_read
 	add -     "changes: a large file is written anew and removed" test_changes_rewritten_removed

@@ -75,6 +75,7 @@ struct batch {
 	char checkpoint[PATH_MAX], journal[PATH_MAX];
 	int lacks;			/* an eventfd: the last checkpoint may no longer be restored */
 	int64_t due, rested;		/* the next checkpoint, and its earliest time; in ms */
+	atomic_uint checkpoints;	/* that have succeeded */
 	atomic_bool ended;		/* tells keep_journal() to return */
 	int directory, lock, signals;
 	sigset_t first_mask;
@@ -610,6 +611,7 @@ static bool save_job(struct batch *b, bool ends)
 	if (b->skip_temporary)
 		*option++ = "--skip-temporary";
 	saved = run_program(b, "/proc/self/exe", argv, errors);
+	b->checkpoints += saved;
 	if (!saved)
 		remove_matches(b, UNFINISHED);
 	else
@@ -688,6 +690,7 @@ static void *keep_journal(void *batch)
 	journal_copy_init(&copy, b->gpid, getuid());
 	strcpy(copy.old.prefix, b->journal);
 	while (!b->ended) {
+		copy.checkpoint = b->checkpoints;
 		journal_copy_update(&copy, b->journal);
 		if (copy.lacking)
 			eventfd_write(b->lacks, 1);

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 
 #include "common/io.h"
+#include "common/journal_old.h"
 #include "common/reboot.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -527,6 +528,7 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 		temporary_protect(gpid, unused);
 	if (copy && !access(copy, F_OK))
 		saved_journal_remove_copy(copy);
+	journal_old_trim(j->old_prefix, NULL, 0);
 	saved_journal_rewind(s, head, gpid, copied);
 	saved_progress_end(true);
 	return 0;

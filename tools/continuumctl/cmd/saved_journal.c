@@ -229,13 +229,56 @@ static void drop_failed_calls(struct saved_journal *j)
 		struct ctm_append *a = j->entry[i];
 
 		if (a->kind != CTM_CHANGE_FAILED &&
-		    !(ctm_append_changes_name(a) && tfind(a, &failed, compare_calls)))
+		    !((ctm_append_changes_name(a) || journal_old_is_offered(a)) &&
+		      tfind(a, &failed, compare_calls)))
 			j->entry[kept++] = a;
 	}
 	if (j->count > 0)
 		j->count = kept;
 	while (failed)
 		tdelete(*(void **)failed, &failed, compare_calls);
+}
+
+/* Return the number of old bytes that follow the path of @a. */
+static size_t bytes_in(const struct ctm_append *a)
+{
+	return a->kind == CTM_CHANGE_DATA ? a->path_len - strlen(a->path) - 1 : 0;
+}
+
+static bool continues(const struct ctm_append *a, const struct ctm_append *next)
+{
+	return bytes_in(a) && bytes_in(next) && a->pos + a->len == next->pos && a->ino == next->ino &&
+	       a->dev == next->dev && a->fsuid == next->fsuid && a->flags == next->flags &&
+	       a->time_ns == next->time_ns && !strcmp(a->path, next->path);
+}
+
+/* On NFS, each step of a restore waits for the server's disk several times. */
+static void join_data(struct saved_journal *j)
+{
+	static char joined[UINT16_MAX];
+	ssize_t kept = 0, end;
+
+	for (ssize_t i = 0; i < j->count; i = end) {
+		struct ctm_append *a = j->entry[i], *all;
+		size_t length = a->path_len;
+
+		memcpy(joined, a->path, length);
+		for (end = i + 1; end < j->count && continues(j->entry[end - 1], j->entry[end]) &&
+				  length + j->entry[end]->len <= sizeof(joined); end++) {
+			const struct ctm_append *next = j->entry[end];
+
+			memcpy(joined + length, next->path + next->path_len - next->len, next->len);
+			length += next->len;
+		}
+		all = end > i + 1 ? saved_journal_copy(j, a, joined, length) : NULL;
+		if (all)
+			all->len += length - a->path_len;
+		else
+			end = i + 1;
+		j->entry[kept++] = all ?: a;
+	}
+	if (j->count > 0)
+		j->count = kept;
 }
 
 /* Return the node that has written the copy since the checkpoint of @s, or 0. */
@@ -323,6 +366,7 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	drop_failed_calls(j);
 	j->node = j->node ?: s->mark.home;
 	j->lags |= j->length == copied && !j->ended_ns;
+	join_data(j);
 }
 
 int saved_journal_open_old(const struct saved_journal *j, const struct ctm_append *a)

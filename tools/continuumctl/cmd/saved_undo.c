@@ -977,6 +977,7 @@ static int put_bytes(struct undo *u, struct file *f, const struct place *p, int 
 	if (pread(fd, now, length, (off_t)pos) == (ssize_t)length && !memcmp(now, old, length))
 		return 0;
 	set_aside(f, fd, &p->st);
+	note_start();		/* a large file takes longer than STEP_NS */
 	wrote = (int)pwrite(fd, old, length, (off_t)pos);
 	error = note_result(u, f, wrote) ?: (size_t)wrote < length ? -ENOSPC : 0;
 	/* After an interruption, this must not look like another program's write. */
