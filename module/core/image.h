@@ -422,7 +422,7 @@ struct ctm_rec_mount {
 };
 
 #define CTM_HANDLE_BYTES	128	/* MAX_HANDLE_SZ */
-#define CTM_HANDLE_NUMBER	0	/* a __u64 with the inode number, which a later file may get */
+#define CTM_HANDLE_NUMBER	0	/* only the inode number, as a __u64 */
 /**
  * struct ctm_rec_handle - HANDLE: the identity of a file or directory that a checkpoint names
  * @type: as name_to_handle_at(2) returns it, or CTM_HANDLE_NUMBER

@@ -601,8 +601,9 @@ static bool may_offer(const struct saving *s)
 {
 	const struct inode *inode = d_inode(s->path->dentry);
 
-	return may_copy(s) && (!s->w->outgoing || s->w->restartable) &&
-	       !(inode_is_open_for_write(inode) && READ_ONCE(inode->i_fsnotify_mask) & FS_OPEN_PERM);
+	if (inode_is_open_for_write(inode) && READ_ONCE(inode->i_fsnotify_mask) & FS_OPEN_PERM)
+		return false;
+	return may_copy(s) && (!s->w->outgoing || s->w->restartable);
 }
 
 static void save_range(struct saving *s)
@@ -736,6 +737,15 @@ static int fetch_size(const struct saving *s)
 	return vfs_getattr(s->path, &st, STATX_SIZE, AT_STATX_SYNC_AS_STAT);
 }
 
+/* The process was killed while the keeper copied the file, so the file has not changed. */
+static void withdraw_loss(const struct saving *s)
+{
+	struct ctm_append failure = { .kind = CTM_CHANGE_FAILED, .call = s->a->call };
+
+	if (failure.call)
+		ctm_journal_add(s->w, &failure);
+}
+
 static int save(struct saving *s)
 {
 	bool begun;
@@ -766,9 +776,8 @@ static int save(struct saving *s)
 		save_range(s);
 	}
 	err = ctm_journal_wait(s->w);
-	if (err == -EINTR && s->a->call)	/* the keeper may take seconds, and nothing is lost */
-		ctm_journal_add(s->w, &(struct ctm_append){ .kind = CTM_CHANGE_FAILED,
-							    .call = s->a->call });
+	if (err == -EINTR)
+		withdraw_loss(s);
 	if (!err && begun)	/* otherwise the range has no bound, and nothing of it is saved */
 		end_saving(s);
 	kvfree(s->a);

@@ -18,6 +18,9 @@
 
 #include "lib/continuum.h"
 
+/* The process waits for at most this long for all files of one update. */
+#define JOURNAL_OLD_MS	6000
+
 /**
  * struct journal_old - the old files of one journal
  * @device: /dev/continuum
@@ -48,9 +51,6 @@ static inline bool journal_old_is_offered(const struct ctm_append *a)
  * The copies take at most a 20th of the time, and a 16th of the free space.
  */
 void journal_old_keep(struct journal_old *old, const struct ctm_append *a, int64_t end_ms);
-
-/* The process waits for at most this long for all files of one update. */
-#define JOURNAL_OLD_MS	6000
 
 /* Return the bytes of all files with @prefix. */
 uint64_t journal_old_size(const char *prefix);

@@ -1193,7 +1193,7 @@ static inline int ctm_append_has_xattr(const struct ctm_append *a)
  * @CTM_APPENDS_CONFIRM: The checkpoint that has added the GPID's newest mark has succeeded. Only
  *	such marks make the entries behind earlier ones dispensable.
  * @CTM_APPENDS_WAITS: Fail with ESTALE unless the change whose CTM_CHANGE_LOST entry has the call
- *	number in the mark still waits for CTM_APPENDS_KEEP. Until then, the file has its old contents.
+ *	number in the mark still waits for CTM_APPENDS_KEEP. So long, the file is unchanged.
  *
  * The first two skip the journals of processes that have not ended, except for that of the GPID.
  */
