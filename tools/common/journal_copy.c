@@ -318,7 +318,7 @@ static void write_idle(struct journal_copy *c, const char *path)
 void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
 {
 	*c = (struct journal_copy){ .device = continuum_open(), .gpid = gpid, .uid = uid };
-	c->old = (struct journal_old){ c->device, gpid, uid };
+	c->old = (struct journal_old){ .device = c->device, .gpid = gpid, .uid = uid };
 }
 
 /* Return false if there is no journal to copy. */
