@@ -101,7 +101,8 @@ test_changes_batch_kept() {
 		rm link; cksum linked; echo new >linked'
 	local steps expected
 
-	needs_disks && changes_dirs "$1" && as n1 sh -c "mkdir $DIR/job; cd $DIR/job; $setup" &&
+	[ "$1" != disk ] || needs_disks || return
+	changes_dirs "$1" && as n1 sh -c "mkdir $DIR/job; cd $DIR/job; $setup" &&
 		expected=$(as n1 sh -c "cd /local/plain.$count; $setup; echo 1; $changes; ls; rm *" | xargs) || return
 	steps="cd $DIR/job; echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; exec 9</proc/self/ns/uts; $changes
 		touch \$0.3; until [ -e \$0.4 ]; do sleep 0.2; done; ls; exit 7"
@@ -115,7 +116,7 @@ crashes_batch() { lab crash n1 && { wait "$RUNNER" || boots n1; }; }
 
 # The copies go when a later checkpoint has succeeded.
 test_changes_kept_trimmed() {
-	step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
+	needs_disks && step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
 	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; exec 9</proc/self/ns/uts; wc -l <$DIR/input
 		rm $DIR/input; touch \$0.3; until [ -e \$0.4 ]; do sleep 0.2; done; exec 9<&-
 		until [ -e \$0.5 ]; do sleep 0.2; done; exit 7"
@@ -128,7 +129,7 @@ test_changes_kept_trimmed() {
 
 # A checkpoint that batch has not made does not replace its own.
 test_changes_kept_other_checkpoint() {
-	step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
+	needs_disks && step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
 	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; exec 9</proc/self/ns/uts; wc -l <$DIR/input
 		rm $DIR/input; until [ -e \$0.3 ]; do sleep 0.2; done; exec 9<&-; echo 2
 		until [ -e \$0.4 ]; do sleep 0.2; done; exit 7"
@@ -141,7 +142,7 @@ test_changes_kept_other_checkpoint() {
 
 # batch is killed while the job waits for the copy of a file, and so before the change.
 test_changes_killed_while_kept() {
-	step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
+	needs_disks && step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
 	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; wc -l <$DIR/input
 		until [ -e \$0.3 ]; do sleep 0.2; done; rm $DIR/input; exit 7"
 
