@@ -159,9 +159,10 @@ test_changes_rewritten_removed() {
 		'[ "$(stat -c %s.%a big)" = 7340032.640 ] && echo x >big && grep x big && rm big || exit 1'
 }
 
-# Root's job removes two large files. When it repeats that, it tries to read one.
+# test_changes_root_stand_in PLACE: root's job removes two large files. When it repeats that, it
+# tries to read one.
 test_changes_root_stand_in() {
-	USER=root killed_after 'yes | head -c 7M | tee a >b' \
+	USER=root PLACE=$1 killed_after 'yes | head -c 7M | tee a >b' \
 		'[ ! -e $0.4 ] || ! head -c 1 b || exit 1; [ -s a ] && rm a b || exit 2' &&
 		USER=root bring_back n1 && USER=root changes_end
 }
@@ -193,7 +194,7 @@ test_changes_large_cached() {
 
 # killed_after BEFORE AFTER: a shell is saved between the two, and killed after them.
 killed_after() {
-	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "cd \$1
+	changes_dirs "${PLACE:-disk}" && GPID=$(as n1 "$ctl" run -d -- sh -c "cd \$1
 		pause() { touch \$0.\$1; until [ -e \$0.\$2 ]; do sleep 0.2; done; }
 		$1; pause 1 2; $2; pause 3 4; exit 7" "$STEP" "$DIR") && reached_step 1 && keep &&
 		allow_step 2 && reached_step 3 && put_down && allow_step 4
@@ -845,7 +846,8 @@ changes_tests() {
 	add slow  "changes: a guest has replaced large files, and its host crashes" test_changes_crash disk large_read
 	add slow  "changes: the same with large files that are shared" test_changes_crash shared large_read
 	add -     "changes: a large file is written anew and removed" test_changes_rewritten_removed
-	add debug "changes: root's job cannot read a stand-in" test_changes_root_stand_in
+	add -     "changes: root's job cannot read a stand-in" test_changes_root_stand_in disk
+	add debug "changes: nor one on a shared file system" test_changes_root_stand_in shared
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
 	for n in n1 n2; do
 		add - "changes: a large file that is opened for reading too, on $n" test_changes_large_updated $n
