@@ -21,6 +21,7 @@
 #include "fork/parent.h"
 #include "lifecycle/init.h"
 #include "lifecycle/kill.h"
+#include "lifecycle/task_dirs.h"
 #include "lifecycle/ttl.h"
 #include "migrate/balance.h"
 #include "migrate/dest.h"
@@ -150,6 +151,7 @@ static const struct part parts[] = {
 	{ "vanished",	no_init,		ctm_vanished_exit },
 	{ "calls",	ctm_home_calls_init,	ctm_home_calls_exit },
 	{ "kill",	ctm_kill_init,		ctm_kill_exit },
+	{ "tasks",	ctm_task_dirs_init,	ctm_task_dirs_exit },
 	{ "exec",	ctm_home_exec_init,	ctm_home_exec_exit },
 	{ "rpc",	register_rpcs,		unregister_rpcs },
 	{ "net",	ctm_net_init,		ctm_net_exit },

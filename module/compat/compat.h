@@ -754,6 +754,26 @@ static inline void hrtimer_setup(struct hrtimer *t, enum hrtimer_restart (*fn)(s
 /* 7863dcc72d0f "pid: allow pid_max to be set per pid namespace"; a new one has the highest limit */
 #define CTM_PID_MAX_PER_NS	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 14, 0))
 
+/* ---- lifecycle/task_dirs.c ---- */
+
+/* 5be1fa8abd7b "Pass parent directory inode and expected name to ->d_revalidate()" (6.14) */
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 14, 0)
+#define CTM_REVALIDATE_PARAMS \
+	struct inode *dir, const struct qstr *name, struct dentry *dentry, unsigned int flags
+#else
+#define CTM_REVALIDATE_PARAMS	struct dentry *dentry, unsigned int flags
+#endif
+
+/* "fs: new accessor methods for atime and mtime" (6.7) */
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 7, 0)
+static inline void simple_inode_init_ts(struct inode *inode)
+{
+	inode->i_ctime = current_time(inode);
+	inode->i_mtime = inode->i_ctime;
+	inode->i_atime = inode->i_ctime;
+}
+#endif
+
 /* ---- remote/homefs_mount.c ---- */
 
 /* The hash value of an inode has the type of its number, which newer kernels have widened. */

@@ -613,10 +613,13 @@ enum ctm_file_kind {
 	CTM_FILE_KINDS
 };
 
-/* The path of a PATH may begin with one of these. Neither exists, so the restorer replaces it. */
+/* The path of a PATH may begin with one of these. None exists, so the restorer replaces it. */
+#define CTM_PATH_OUTSIDE_TASK	"/proc/outside/"	/* "/proc/", for a task outside the job */
 #define CTM_PATH_FORMER_TASK	"/proc/0"	/* a task that has been reaped */
 #define CTM_PATH_OWN_CGROUP	CTM_CGROUP_MOUNT "/continuum/self/"	/* the job's new cgroup */
 #define CTM_CGROUP_MOUNT	"/sys/fs/cgroup"
+/* The sixth argument of the openat(2) with which the restorer opens a file of an outside task. */
+#define CTM_OUTSIDE_RESTORER	0x43544d2d50524f43ull
 
 #define CTM_SOCKET_NAME_MAX	108u	/* UNIX_PATH_MAX */
 #define CTM_SOCKET_SHUTDOWN	3u	/* in u[4] of a SOCKPAIR or SOCKET */

@@ -62,6 +62,8 @@ enum ctm_rpc_type {
 	CTM_RPC_FORK_TAKE	= 59,	/* host -> home: take a child's exit record */
 	CTM_RPC_BLOCK_LIST	= 60,	/* store/list.c */
 	CTM_RPC_FORK_FILES	= 61,	/* children's host -> home: describe their files */
+	CTM_RPC_TASKS		= 62,	/* host -> home: lifecycle/tasks.c */
+	CTM_RPC_JOB_TASKS	= 63,	/* home -> host: the same, about one job's members */
 	CTM_RPC_TYPES		= 64
 };
 
@@ -290,6 +292,90 @@ struct ctm_pid_answer {
 	__u32 suid;
 };
 static_assert(sizeof(struct ctm_pid_answer) == 16, "wire");
+
+/* What a job asks about the other tasks of its home, and the data of the answer. */
+enum ctm_tasks_what {
+	CTM_TASKS_EXISTS,		/* none */
+	CTM_TASKS_INFO,			/* none, but hidepid=noaccess forbids it */
+	CTM_TASKS_COMMAND,		/* the text of /proc/PID/cmdline */
+	CTM_TASKS_PROGRAM,		/* a path */
+	CTM_TASKS_DIRECTORY,		/* a path */
+	CTM_TASKS_FILE,			/* the path of the descriptor @number */
+	CTM_TASKS_FILES,		/* descriptors, as __u32, from @number on */
+	CTM_TASKS_THREADS,		/* tids, likewise */
+	CTM_TASKS_LIST,			/* pids of processes, from the position @number on */
+};
+
+#define CTM_TASKS_THREAD	(1u << 0)	/* the times are to be those of one thread */
+#define CTM_TASKS_TRACER	(1u << 1)	/* the caller has CAP_SYS_PTRACE */
+#define CTM_TASKS_CONFINED	(1u << 2)	/* the caller may look into no other process */
+#define CTM_TASKS_HIDDEN	(1u << 3)	/* set by the home: hidepid=invisible applies */
+#define CTM_TASKS_CLOSED	(1u << 4)	/* likewise: hidepid=noaccess */
+
+/**
+ * struct ctm_tasks_call - CTM_RPC_TASKS and CTM_RPC_JOB_TASKS
+ * @route: names the job that asks; for JOB_TASKS, the job that is asked
+ * @what: enum ctm_tasks_what
+ * @pid: the task, by the number that the jobs of its home know
+ * @number: see @what
+ * @flags: CTM_TASKS_THREAD and the following
+ * @uid: the caller's fsuid
+ * @gid: its fsgid
+ * @groups: its first groups, filled up with @gid
+ *
+ * The call fails with ENOENT if there is no such task or file, with EACCES if the caller may not
+ * look, and with EAGAIN if the answer is not available yet.
+ */
+struct ctm_tasks_call {
+	struct ctm_route route;
+	__u32 what;
+	__u32 pid;
+	__u32 number;
+	__u32 flags;
+	__u32 uid;
+	__u32 gid;
+	__u32 groups[64];
+};
+static_assert(sizeof(struct ctm_tasks_call) == 304, "wire");
+
+/* The facts of /proc/PID/stat and /proc/PID/status. */
+struct ctm_task_info {
+	__u64 start_ns;			/* by the home's CLOCK_BOOTTIME */
+	__u64 user_ns, system_ns;
+	__u64 size, resident, shared;	/* in pages */
+	__u32 tgid, parent, group, session;
+	__u32 uid[4], gid[4];		/* real, effective, saved, file system */
+	__u32 threads;
+	__u32 flags;			/* PF_* */
+	__s32 nice;
+	__u32 state;			/* as from task_state_index() */
+	char comm[CTM_COMM_MAX];
+};
+static_assert(sizeof(struct ctm_task_info) == 128, "wire");
+
+#define CTM_TASKS_LEADS		(1u << 0)	/* the path leads a job to the same file */
+#define CTM_TASKS_READS		(1u << 1)	/* the descriptor is open for reading */
+#define CTM_TASKS_WRITES	(1u << 2)
+
+/**
+ * struct ctm_tasks_answer - the reply to a struct ctm_tasks_call
+ * @task: the task, except for CTM_TASKS_LIST
+ * @flags: CTM_TASKS_LEADS and the following
+ * @next: the @number with which a list goes on, or 0 at its end
+ * @len: the size of @data
+ * @pad: 0
+ * @data: see enum ctm_tasks_what
+ */
+struct ctm_tasks_answer {
+	struct ctm_task_info task;
+	__u32 flags;
+	__u32 next;
+	__u32 len;
+	__u32 pad;
+	__u8 data[];
+};
+static_assert(sizeof(struct ctm_tasks_answer) == 144, "wire");
+#define CTM_TASKS_DATA_MAX	(CTM_RPC_MAX - sizeof(struct ctm_tasks_answer))
 
 /* The reply to CTM_RPC_TREE, whose request is a struct ctm_route. */
 struct ctm_tree_answer {

@@ -24,8 +24,10 @@
 #include "core/reopen.h"
 #include "core/rwire.h"
 #include "dump/internal.h"
+#include "lifecycle/task_dirs.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/proc.h"
 #include "remote/sock.h"
 
 static void fill_owner(const struct file *f, struct pid_namespace *ns, struct ctm_rec_file *r)
@@ -240,10 +242,23 @@ static const char *name_in_own_cgroup(const char *name, char *buf)
 	return buf;
 }
 
+/* @name is below /proc, and may be in @buf, which has CTM_PATH_MAX bytes. */
+static const char *name_of_outside_task(const char *name, char *buf)
+{
+	char rest[CTM_PROC_NAME_MAX];
+
+	strscpy(rest, name + strlen("/proc/"), sizeof(rest));
+	snprintf(buf, CTM_PATH_MAX, CTM_PATH_OUTSIDE_TASK "%s", rest);
+	return buf;
+}
+
 /* Some files describe what exists only here. Return a path that a restorer can resolve. */
 static const char *portable_name(struct ctm_dump *c, const struct file *f, const char *name,
 				 char *scratch)
 {
+	if (ctm_is_of_outside_task(f->f_path.dentry) && str_has_prefix(name, "/proc/") &&
+	    !d_unlinked(f->f_path.dentry))
+		return name_of_outside_task(name, scratch);
 	if (file_inode(f)->i_sb->s_magic == PROC_SUPER_MAGIC && is_of_former_task(c, f, name))
 		return d_is_dir(f->f_path.dentry) ? CTM_PATH_FORMER_TASK :
 						    CTM_PATH_FORMER_TASK "/stat";

@@ -25,6 +25,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "lifecycle/task_dirs.h"
 #include "process/freeze.h"
 #include "process/usage.h"
 #include "remote/homefs.h"
@@ -154,6 +155,8 @@ static void check_cwd(struct ctm_explain_ctx *x)
 		why = "is on a file system that has been unmounted";
 	else if (x->at_home && !x->checkpoint && ctm_is_covered(x->leader, &pwd))
 		why = "has been covered by a mount";
+	else if (ctm_is_of_outside_task(pwd.dentry))
+		why = "is that of another program in /proc";
 	else if (d_unlinked(pwd.dentry))
 		why = ctm_dir_removed_refused(&pwd, x->leader);
 	if (why)

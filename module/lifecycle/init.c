@@ -11,6 +11,7 @@
 #include "lifecycle/keeper.h"
 #include "lifecycle/kill.h"
 #include "lifecycle/record.h"
+#include "lifecycle/tasks.h"
 #include "lifecycle/ttl.h"
 #include "net/peers.h"
 #include "process/mock.h"
@@ -82,6 +83,8 @@ const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
 	{ CTM_RPC_PROTECT,	sizeof(struct ctm_protect_call),	ctm_serve_protect },
 	{ CTM_RPC_TREE,		sizeof(struct ctm_route),		ctm_serve_tree },
 	{ CTM_RPC_PID,		sizeof(__u32),				ctm_serve_pid },
+	{ CTM_RPC_TASKS,	sizeof(struct ctm_tasks_call),		ctm_serve_tasks },
+	{ CTM_RPC_JOB_TASKS,	sizeof(struct ctm_tasks_call),		ctm_serve_job_tasks },
 	{ }
 };
 

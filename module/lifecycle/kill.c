@@ -26,8 +26,7 @@
 
 static bool may_have(struct ctm_process *p, void *nr)
 {
-	return ctm_process_is_home(p) && !ctm_is_rehomed(p->gpid) && !READ_ONCE(p->ended) &&
-	       ctm_owns_pid(p, *(pid_t *)nr);
+	return ctm_pids_are_held(p) && ctm_owns_pid(p, *(pid_t *)nr);
 }
 
 static enum pid_type type_of(pid_t nr)
@@ -202,23 +201,12 @@ static long probe_from_host(struct ctm_process *p, u32 nr)
 	return own ? 0 : probe_foreign(answer.gpid, answer.uid, nr);
 }
 
-/* A copy that was restored beside its original must not take the original's tasks for its own. */
-static bool has_foreign_pids(struct ctm_process *p)
-{
-	bool foreign;
-
-	spin_lock(&p->lock);
-	foreign = !ctm_owns_pid(p, pid_vnr(p->leader));
-	spin_unlock(&p->lock);
-	return foreign;
-}
-
 static long kill_outside(pid_t nr, int sig)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	long ret;
 
-	if (p && has_foreign_pids(p)) {
+	if (p && ctm_has_foreign_pids(p)) {
 		ret = -ESRCH;
 	} else if (p && !ctm_process_is_home(p)) {
 		ret = sig || nr < 0 ? ctm_recall(p, SENDS) : probe_from_host(p, nr);

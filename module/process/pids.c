@@ -47,11 +47,16 @@ u32 ctm_pid_max(void)
 
 /* ---- ranges, at home ---- */
 
-static bool has_range(struct ctm_process *p, void *arg)
+bool ctm_pids_are_held(const struct ctm_process *p)
 {
 	/* An adopted process keeps its range. It shares no files of this node with the others. */
 	return ctm_process_is_home(p) && !ctm_is_rehomed(p->gpid) && !READ_ONCE(p->ended) &&
 	       READ_ONCE(p->pids.count);
+}
+
+static bool has_range(struct ctm_process *p, void *arg)
+{
+	return ctm_pids_are_held(p);
 }
 
 static int compare_ranges(const void *a, const void *b)
@@ -161,6 +166,7 @@ void ctm_pids_confine(struct ctm_process *p, u32 next)
 	spin_lock(&p->lock);
 	ns = ns_of_pid(p->leader);
 	WRITE_ONCE(p->pid_ns, ns);
+	WRITE_ONCE(p->leader_pid, ns ? pid_nr_ns(p->leader, ns) : 0);
 	if (ns && ns->level && next < PID_MAX_LIMIT) {
 		idr_set_cursor(&ns->idr, next);
 		steer_cursor(p, ns);
@@ -188,6 +194,21 @@ bool ctm_shares_home_pids(const struct ctm_process *p)
 {
 	return task_active_pid_ns(current) == READ_ONCE(p->pid_ns) &&
 	       READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !ctm_is_rehomed(p->gpid);
+}
+
+bool ctm_has_foreign_pids(struct ctm_process *p)
+{
+	return !ctm_owns_pid(p, READ_ONCE(p->leader_pid));
+}
+
+struct task_struct *ctm_first_task(struct pid_namespace *ns)
+{
+	struct task_struct *t;
+
+	rcu_read_lock();
+	t = get_pid_task(find_pid_ns(1, ns), PIDTYPE_PID);
+	rcu_read_unlock();
+	return t;
 }
 
 u32 ctm_pids_cursor(struct task_struct *task)

@@ -8,6 +8,7 @@
 #include "core/pids.h"
 
 struct ctm_process;
+struct pid_namespace;
 
 /**
  * struct ctm_pids_hold - pid ranges that are reserved for jobs that are not registered yet
@@ -68,6 +69,15 @@ u32 ctm_pids_cursor(struct task_struct *task);
  * Return: one more than the highest pid.
  */
 u32 ctm_pid_max(void);
+
+/* Is @p a live job of this home, whose range no other job can have? */
+bool ctm_pids_are_held(const struct ctm_process *p);
+
+/* Was @p restored beside its original? It must not take the original's tasks for its own. */
+bool ctm_has_foreign_pids(struct ctm_process *p);
+
+/* Return PID 1 of @ns with a reference, or NULL. In a capsule, that is the keeper. */
+struct task_struct *ctm_first_task(struct pid_namespace *ns);
 
 /* Is @nr, or the process group -@nr, in the range of @p? */
 bool ctm_owns_pid(const struct ctm_process *p, pid_t nr);

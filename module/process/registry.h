@@ -143,6 +143,7 @@ struct ctm_process {
 	struct ctm_confinement confinement; /* of the task that started it; .uid, .gid: @lock */
 	struct ctm_std_stream streams[CTM_STREAMS];
 	struct ctm_pid_range pids;	/* set before it first runs here */
+	u32 leader_pid;			/* in its own namespace; 0 if it has not run here */
 	enum ctm_state state;
 	u32 uid;
 	char comm[CTM_COMM_MAX];
@@ -260,6 +261,9 @@ struct ctm_process {
 	unsigned long awaited_at;	/* the same, or 0 */
 	pid_t lock_guard;		/* see CTM_HOME_GUARD; no lock */
 	struct ctm_recall recall;
+	struct {			/* tasks.c: jiffies of questions without an answer */
+		unsigned long since, tried;
+	} unlisted;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */
 	bool made_queue;		/* at home: it has called mq_open(O_CREAT); no lock */
 	u64 fed_pipes[16];		/* at home: see ctm_pipe_note_open(); no lock */

@@ -1157,6 +1157,16 @@ static void former_take(struct restore *r, struct file_obj *f, struct ctm_rec_fi
 	rec->pos = rec->u[0] = 0;
 }
 
+/* The module makes such a file on request, whether or not its task still exists. */
+static long open_outside(struct restore *r, const struct ctm_rec_file *rec)
+{
+	char path[64];
+
+	text_format(path, sizeof(path), "/proc/%s", text_after(rec->path, CTM_PATH_OUTSIDE_TASK));
+	return restore_must(r, SYS(openat, AT_FDCWD, path, open_flags(rec), 0, 0, CTM_OUTSIDE_RESTORER),
+			    "file %s", path);
+}
+
 /* Remember a descriptor for files_proc().  Return true if the file cannot be opened yet. */
 bool proc_note(struct restore *r, struct file_obj *f, const struct ctm_rec_fd *rec)
 {
@@ -1218,6 +1228,8 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 		proc_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_PATH && text_after(rec->path, CTM_PATH_FORMER_TASK))
 		former_take(r, f, (struct ctm_rec_file *)rec);
+	else if (rec->kind == CTM_FILE_PATH && text_after(rec->path, CTM_PATH_OUTSIDE_TASK))
+		f->fd = temp_move(r, open_outside(r, rec));
 	else
 		f->fd = temp_move(r, obj_make(r, rec));
 	f->kind = rec->kind;

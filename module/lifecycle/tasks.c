@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Routes a job's questions about the other tasks of its home.
+ *
+ * The job asks its home, wherever it runs, so the answers do not depend on its host. The home
+ * answers for its ordinary tasks, and passes a question about a member of another job on to that
+ * job's host. Its ranges of pids (process/pids.c) tell it which job that is.
+ */
+#include <linux/cred.h>
+#include <linux/magic.h>
+#include <linux/pid_namespace.h>
+#include <linux/proc_fs.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "lifecycle/task_info.h"
+#include "lifecycle/tasks.h"
+#include "net/peers.h"
+#include "process/origin.h"
+#include "process/pids.h"
+#include "process/route.h"
+
+#define PATIENCE	(30 * HZ)	/* with another job's host that does not answer */
+#define PAUSE		(HZ / 5)
+#define JOBS_FIRST	PID_MAX_LIMIT	/* the position of a member in the list, less its pid */
+
+static size_t size_of(const struct ctm_tasks_answer *a)
+{
+	return sizeof(*a) + a->len;
+}
+
+/* ---- the host of the other job ---- */
+
+/* The copy here dies once the job has left. The caller holds @p->lock. */
+static bool runs_here(const struct ctm_process *p)
+{
+	return p->here && !p->committed;
+}
+
+static int answer_for_job(struct ctm_process *p, const struct ctm_tasks_call *c,
+			  struct ctm_tasks_answer *a)
+{
+	struct pid *leader;
+	int err;
+
+	spin_lock(&p->lock);
+	leader = runs_here(p) ? get_pid(p->leader) : NULL;	/* pins the namespace */
+	spin_unlock(&p->lock);
+	if (!leader)
+		return -EAGAIN;
+	memset(a, 0, sizeof(*a));
+	err = ctm_task_info_answer(ns_of_pid(leader), c, a);
+	put_pid(leader);
+	if (!(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS))
+		a->flags &= ~CTM_TASKS_LEADS;
+	spin_lock(&p->lock);
+	/* A new copy is not dumpable in its first moment. */
+	if (!runs_here(p) || (err == -EACCES && p->arriving))
+		err = -EAGAIN;
+	spin_unlock(&p->lock);
+	return err;
+}
+
+int ctm_serve_job_tasks(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	struct ctm_process *p;
+	int err = ctm_route_pass(CTM_RPC_JOB_TASKS, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
+
+	if (err != 1)
+		return err;
+	err = answer_for_job(p, req, resp);
+	*resp_len = err ? 0 : size_of(resp);
+	ctm_process_put(p);
+	return err;
+}
+
+/* ---- the home ---- */
+
+/* Of a job that cannot be asked, the home knows only the leader. It appears as waiting. */
+static int answer_from_record(struct ctm_process *p, const struct ctm_tasks_call *c,
+			      struct ctm_tasks_answer *a)
+{
+	u32 leader = READ_ONCE(p->leader_pid), uid = READ_ONCE(p->uid), gid = READ_ONCE(p->gid);
+	bool known = leader && (uid == c->uid || c->flags & CTM_TASKS_TRACER ||
+				!(c->flags & (CTM_TASKS_HIDDEN | CTM_TASKS_CLOSED)));
+
+	memset(a, 0, sizeof(*a));
+	if (c->what == CTM_TASKS_LIST || c->what == CTM_TASKS_THREADS) {
+		a->len = known && leader >= c->number ? sizeof(leader) : 0;
+		memcpy(a->data, &leader, sizeof(leader));
+		return 0;
+	}
+	/* As for kill(2), all pids of the range are alive for the owner. */
+	if (uid != c->uid && !(known && c->pid == leader))
+		return -ENOENT;
+	a->task = (struct ctm_task_info){
+		.tgid = c->pid, .parent = 1, .group = c->pid, .session = c->pid, .threads = 1,
+		.uid = { uid, uid, uid, uid }, .gid = { gid, gid, gid, gid },
+		.state = fls(TASK_UNINTERRUPTIBLE),
+	};
+	spin_lock(&p->lock);
+	memcpy(a->task.comm, p->comm, sizeof(a->task.comm));
+	spin_unlock(&p->lock);
+	return c->what <= CTM_TASKS_COMMAND ? 0 : -EACCES;
+}
+
+/* Note that the host of @p has not answered. Return true once that has gone on for too long. */
+static bool gives_up(struct ctm_process *p)
+{
+	bool ret;
+
+	spin_lock(&p->lock);
+	if (!p->unlisted.since || jiffies - p->unlisted.tried > 2 * PATIENCE)
+		p->unlisted.since = jiffies ?: 1;
+	p->unlisted.tried = jiffies;
+	ret = jiffies - p->unlisted.since >= PATIENCE;
+	spin_unlock(&p->lock);
+	return ret;
+}
+
+static bool is_given_up(struct ctm_process *p)
+{
+	bool ret;
+
+	spin_lock(&p->lock);
+	ret = p->unlisted.since && p->unlisted.tried - p->unlisted.since >= PATIENCE &&
+	      jiffies - p->unlisted.tried < PATIENCE;
+	spin_unlock(&p->lock);
+	return ret || ctm_process_is_stalled(p) ||
+	       (!READ_ONCE(p->restarting) && ctm_process_host_gone(p, false));
+}
+
+/* Is the answer of a peer well-formed? */
+static bool is_valid(struct ctm_tasks_answer *a, size_t len)
+{
+	a->task.comm[sizeof(a->task.comm) - 1] = 0;
+	return len >= sizeof(*a) && len == size_of(a);
+}
+
+static int ask_job(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+{
+	size_t len = CTM_RPC_MAX;
+	int err;
+
+	/* After a reboot, continuumd restores one job after the other. */
+	if (ctm_process_is_parked(p) && !ctm_process_is_stalled(p) && READ_ONCE(p->uid) == c->uid)
+		return -EAGAIN;
+	if (ctm_process_is_parked(p) || is_given_up(p))
+		return answer_from_record(p, c, a);
+	c->route.gpid = p->gpid;
+	err = READ_ONCE(p->here) ? answer_for_job(p, c, a) : -EAGAIN;
+	if (err == -EAGAIN)
+		err = ctm_route(CTM_RPC_JOB_TASKS, c, sizeof(*c), a, &len, CTM_ROUTE_MS) ?:
+		      is_valid(a, len) ? 0 : -EPROTO;
+	if (!err || err == -ENOENT || err == -EACCES || err == -ENAMETOOLONG) {
+		WRITE_ONCE(p->unlisted.since, 0);
+		return err;
+	}
+	return err == -EOPNOTSUPP || gives_up(p) ? answer_from_record(p, c, a) : -EAGAIN;
+}
+
+/**
+ * struct job_search - a search for the first job whose range ends above a pid
+ * @asker: the job to leave out
+ * @pid: the pid
+ * @gpid: the best job so far, or 0
+ * @first: the start of its range
+ */
+struct job_search {
+	u64 asker;
+	u32 pid;
+	u64 gpid;
+	u32 first;
+};
+
+static bool consider_job(struct ctm_process *p, void *arg)
+{
+	struct job_search *s = arg;
+	struct ctm_pid_range r = p->pids;
+
+	if (ctm_pids_are_held(p) && !READ_ONCE(p->forking) && p->gpid != s->asker &&
+	    r.first + r.count > s->pid && (!s->gpid || r.first < s->first)) {
+		s->gpid = p->gpid;
+		s->first = r.first;
+	}
+	return true;
+}
+
+/* Return that job with a reference, NULL if there is none, or -EAGAIN if it has just gone. */
+static struct ctm_process *get_next_job(u64 asker, u32 pid)
+{
+	struct job_search s = { .asker = asker, .pid = pid };
+
+	ctm_process_each(consider_job, &s);
+	return s.gpid ? ctm_process_find(s.gpid) ?: ERR_PTR(-EAGAIN) : NULL;
+}
+
+/* Keep the pids that lead to @p, as in describe_one(). */
+static void keep_own_pids(struct ctm_process *p, struct ctm_tasks_answer *a)
+{
+	u32 *pids = (u32 *)a->data, i, n = 0;
+
+	rcu_read_lock();
+	for (i = 0; i < a->len / sizeof(*pids); i++)
+		if (ctm_owns_pid(p, pids[i]) &&
+		    !pid_task(find_pid_ns(pids[i], &init_pid_ns), PIDTYPE_TGID))
+			pids[n++] = pids[i];
+	rcu_read_unlock();
+	a->len = n * sizeof(*pids);
+}
+
+/* The list has the ordinary processes first, and then the members of one job after the other. */
+static int list_some(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+{
+	struct ctm_process *p;
+	u32 end;
+	int err;
+
+	if (c->number < JOBS_FIRST) {
+		err = ctm_task_info_answer(&init_pid_ns, c, a);
+		a->next = a->next ?: JOBS_FIRST;
+		return err;
+	}
+	p = get_next_job(c->route.gpid, c->number - JOBS_FIRST);
+	if (IS_ERR_OR_NULL(p))
+		return PTR_ERR_OR_ZERO(p);
+	c->number = max(c->number - JOBS_FIRST, p->pids.first);
+	end = p->pids.first + p->pids.count;
+	err = ask_job(p, c, a);
+	if (!err) {
+		keep_own_pids(p, a);
+		a->next = JOBS_FIRST + (a->next > c->number ? min(a->next, end) : end);
+	}
+	ctm_process_put(p);
+	return err;
+}
+
+static int describe_one(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+{
+	int err = ctm_task_info_answer(&init_pid_ns, c, a);
+	struct ctm_process *p;
+
+	if (err != -ENOENT || a->task.tgid)
+		return err;
+	p = get_next_job(c->route.gpid, c->pid);
+	if (IS_ERR(p))
+		return PTR_ERR(p);
+	if (p && ctm_owns_pid(p, c->pid))
+		err = ask_job(p, c, a);
+	ctm_process_put(p);
+	return err;
+}
+
+static bool is_in_group(const struct ctm_tasks_call *c, kgid_t group)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(c->groups); i++)
+		if (c->groups[i] == __kgid_val(group))
+			return true;
+	return c->gid == __kgid_val(group);
+}
+
+/* Return the flag for the option hidepid of this node's /proc, or 0; see proc(5). */
+static u32 hiding_flag(const struct ctm_tasks_call *c)
+{
+	struct task_struct *init = ctm_first_task(&init_pid_ns);
+	const struct proc_fs_info *fs;
+	u32 flag = CTM_TASKS_HIDDEN;
+	struct path root, proc;
+	int err = -ENOENT;
+
+	if (init && ctm_root_of(init, &root)) {
+		err = vfs_path_lookup(root.dentry, root.mnt, "proc", 0, &proc);
+		path_put(&root);
+	}
+	if (init)
+		put_task_struct(init);
+	if (err)
+		return flag;
+	fs = proc.dentry->d_sb->s_magic == PROC_SUPER_MAGIC ? proc_sb_info(proc.dentry->d_sb) :
+							      NULL;
+	if (fs && (fs->hide_pid == HIDEPID_OFF ||
+		   (fs->hide_pid != HIDEPID_NOT_PTRACEABLE && is_in_group(c, fs->pid_gid))))
+		flag = 0;
+	else if (fs && fs->hide_pid == HIDEPID_NO_ACCESS)
+		flag = CTM_TASKS_CLOSED;
+	path_put(&proc);
+	return flag;
+}
+
+int ctm_serve_tasks(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	struct ctm_tasks_answer *a = memset(resp, 0, sizeof(*a));
+	struct ctm_tasks_call c = *(const struct ctm_tasks_call *)req;
+	int err;
+
+	c.flags |= hiding_flag(&c);
+	err = c.what == CTM_TASKS_LIST ? list_some(&c, a) : describe_one(&c, a);
+	*resp_len = err ? 0 : size_of(a);
+	return err;
+}
+
+/* ---- the job that asks ---- */
+
+/* Would a security module keep the current task from looking into another process? */
+static bool is_confined(struct ctm_process *p)
+{
+	struct task_struct *keeper = ctm_first_task(task_active_pid_ns(current));
+	bool ret = !keeper || !ctm_same_label(current, keeper) || task_no_new_privs(current) ||
+		   READ_ONCE(p->landlock_used_by_admin) || current_user_ns() != &init_user_ns;
+
+	if (keeper)
+		put_task_struct(keeper);
+	return ret;
+}
+
+static void describe_caller(struct ctm_process *p, struct ctm_tasks_call *c)
+{
+	const struct group_info *groups = current_cred()->group_info;
+	int i;
+
+	c->route.gpid = p->gpid;
+	c->uid = __kuid_val(current_fsuid());
+	c->gid = __kgid_val(current_fsgid());
+	for (i = 0; i < ARRAY_SIZE(c->groups); i++)
+		c->groups[i] = i < groups->ngroups ? __kgid_val(groups->gid[i]) : c->gid;
+	if (is_confined(p))
+		c->flags |= CTM_TASKS_CONFINED;
+	else if (cap_raised(current_cap(), CAP_SYS_PTRACE))
+		c->flags |= CTM_TASKS_TRACER;
+}
+
+static int ask_home(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+{
+	u32 home = ctm_home_of(p->gpid);
+	struct ctm_peer_info peer;
+	size_t len = CTM_RPC_MAX;
+	int err = -EHOSTUNREACH;
+
+	if (home == ctm_node_id())
+		return ctm_serve_tasks(home, c, sizeof(*c), a, &len);
+	/* Neither a signal nor a freeze can interrupt an RPC, so make none that must time out. */
+	if (!ctm_peer_by_id(home, &peer) && peer.state == CTM_PEER_ALIVE)
+		err = ctm_rpc(home, CTM_RPC_TASKS, c, sizeof(*c), a, &len, 3 * CTM_ROUTE_MS);
+	if (ctm_await_home(p, &err) || err == -ERESTARTSYS) {
+		clear_bit(CTM_AWAITS_REPLY, &p->awaits);
+		return restart_syscall();
+	}
+	if (err == -EHOSTUNREACH) {
+		ctm_process_missed_home(p);
+		return -EIO;
+	}
+	if (err == -EOPNOTSUPP)		/* the home has an earlier version */
+		return -ENOENT;
+	return err ?: is_valid(a, len) ? 0 : -EIO;
+}
+
+struct ctm_tasks_answer *ctm_tasks_ask(enum ctm_tasks_what what, u32 pid, u32 number, u32 flags)
+{
+	struct ctm_tasks_call c = { .what = what, .pid = pid, .number = number, .flags = flags };
+	struct ctm_process *p = ctm_process_of_task(current);
+	struct ctm_tasks_answer *a = NULL;
+	int err = -ENOENT;
+
+	if (p && ctm_shares_home_pids(p) && !ctm_has_foreign_pids(p)) {
+		describe_caller(p, &c);
+		a = kvmalloc(CTM_RPC_MAX, GFP_KERNEL_ACCOUNT);
+		err = a ? ask_home(p, &c, a) : -ENOMEM;
+	}
+	ctm_process_put(p);
+	if (!err)
+		return a;
+	kvfree(a);
+	/* Programs take any error for the end of the other process. */
+	if (err != -ENOENT && err != -EACCES && err != -ENAMETOOLONG && err != -ENOMEM &&
+	    err != -EIO && err != -ERESTARTNOINTR) {
+		schedule_timeout_interruptible(PAUSE);
+		err = restart_syscall();
+	}
+	return ERR_PTR(err);
+}

@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# A job finds the other processes of its home in /proc: ordinary ones, and those of other jobs.
+
+# put_script NAME TEXT: make the program $DIR/NAME.
+put_script() { as n1 sh -c 'printf "#!/bin/sh\n%s\n" "$1" >"$0" && chmod +x "$0"' "$DIR/$1" "$2"; }
+
+# start_producer NAME [NODE]: start a program that holds NAME.data open until NAME.end exists. With
+# NODE, it is a job there. Sets GPID for a job.
+start_producer() {
+	put_script "make-$1" 'cd "${0%/*}" && exec 5>$1.data && echo $$ >$1.pid &&
+		until [ -e $1.end ]; do sleep 1; done' || return
+	if [ -n "${2:-}" ]; then
+		GPID=$(as n1 "$ctl" run -d --to "$2" -- "$DIR/make-$1" "$1")
+	else
+		as n1 sh -c 'setsid "$@" >/dev/null 2>&1 &' - "$DIR/make-$1" "$1"
+	fi && poll 60 on n1 test -s "$DIR/$1.pid"
+}
+
+# Looks at each producer in the usual ways, tells it to end, and waits until it is gone.
+observer='cd "${0%/*}"
+	for name; do
+		read -r pid <$name.pid
+		[ "$(ps -o comm= -p $pid)" = make-$name ] || echo $name:ps
+		pgrep -f "make-$name $name" | grep -qx $pid || echo $name:pgrep
+		[ -O /proc/$pid ] || echo $name:owner
+		[ "$(readlink /proc/$pid/cwd)" = "$PWD" ] || echo $name:cwd
+		[ /proc/$pid/fd/5 -ef $name.data ] || echo $name:fd
+		[ "$(ls /proc/$pid/task)" = $pid ] || echo $name:task
+		: >$name.end
+		while [ -d /proc/$pid ]; do sleep 0.2; done
+		echo $name
+	done
+	pgrep -fc "$0"'
+
+# test_sees_processes NODE PRODUCER...: the observer runs on NODE, and stays there. A PRODUCER is
+# "program" or the name of a node.
+test_sees_processes() {
+	local node=$1 name
+	shift
+
+	step_dirs && put_script observer "$observer" || return
+	for name; do start_producer "$name" "${name#program}" || return; done
+	GPID=$(as n1 "$ctl" run -d --to "$node" -- sh -c '"$@" >$0.out; exit 7' "$DIR/observer" \
+		"$DIR/observer" "$@") && ends_with_7 && has_lines "$DIR/observer.out" "$* 2" &&
+		[ "$(host)" = "$node" ]
+}
+
+# The job looks without a pause, while both it and the other job migrate. It never misses either.
+test_processes_while_moving() {
+	local other node
+
+	step_dirs && start_producer program && start_producer job n1 && other=$GPID &&
+		GPID=$(as n1 "$ctl" run -d -- python3 -c 'import os, sys
+os.chdir(sys.argv[1])
+pids = {name: open(name + ".pid").read().strip() for name in ("program", "job")}
+held = {name: open(f"/proc/{pid}/stat", "rb", 0) for name, pid in pids.items()}
+half = open("/proc/" + pids["program"] + "/cmdline", "rb", 0)
+start = half.read(4)
+print("ready", flush=True)
+while not os.path.exists("stop"):
+    for name, pid in pids.items():
+        assert pid in os.listdir("/proc") and os.getsid(int(pid)) > 0, name
+        assert "5" in os.listdir(f"/proc/{pid}/fd"), name
+        assert f"make-{name}" in open(f"/proc/{pid}/cmdline").read(), name
+        assert os.pread(held[name].fileno(), 99, 0).startswith(f"{pid} (make-".encode()), name
+assert (start + half.read()).split(b"\0")[::2] == [b"/bin/sh", b"program"]
+sys.exit(7)' "$DIR") && poll 120 has_logged ready || return
+	for node in n2 n3 n1 n2; do
+		move "$node" && GPID=$other move "$node" || { as n1 "$ctl" logs "$GPID"; return 1; }
+	done
+	as n1 touch "$DIR/stop" && ends_with_7 || { as n1 "$ctl" logs "$GPID"; return 1; }
+	as n1 touch "$DIR/program.end" "$DIR/job.end"
+}
+
+# The job has a file of another process open in its checkpoint. That process ends before the restore.
+test_processes_in_checkpoint() {
+	step_dirs && start_producer program &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'exec <"/proc/$(cat $1/program.pid)/comm"; echo ready
+			until [ -e $0.1 ]; do sleep 0.2; done
+			cat 2>&1 | grep -q "No such process" && exit 7' "$STEP" "$DIR") &&
+		poll 60 has_logged ready && keep && put_down && as n1 touch "$DIR/program.end" &&
+		poll 30 on n1 sh -c '! [ -d "/proc/$(cat $0)" ]' "$DIR/program.pid" && bring_back n1 &&
+		allow_step 1 && ends_with_7
+}
+
+# Prints what the caller learns about the process $0.
+snooper='ls /proc | grep -qx $0 && echo listed
+	for name in cmdline environ maps; do head -c 1 /proc/$0/$name >/dev/null && echo $name; done
+	for name in cwd exe fd/5; do readlink /proc/$0/$name >/dev/null && echo $name; done
+	ls /proc/$0/fd >/dev/null && echo fd; true'
+
+# snoops_as_at_home EXPECTED: another user learns as much in a job as in an ordinary program.
+snoops_as_at_home() {
+	local pid how said
+
+	pid=$(on n1 cat "$DIR/program.pid") || return
+	for how in "" "$ctl run --" "$ctl run --to n2 --"; do
+		# shellcheck disable=SC2086
+		said=$(USER=daemon as n1 env -C / $how sh -c "$snooper" "$pid" 2>/dev/null | xargs)
+		[ "$said" = "$1" ] || { echo "${how:-no job}: \"$said\", not \"$1\""; return 1; }
+	done
+}
+
+set_hidepid() { on n1 mount -o "remount,hidepid=$1" /proc; }
+
+test_processes_of_others() {
+	local status=0
+
+	step_dirs && start_producer program && snoops_as_at_home 'listed cmdline' &&
+		set_hidepid noaccess && snoops_as_at_home listed &&
+		set_hidepid invisible && snoops_as_at_home '' || status=1
+	set_hidepid off && as n1 touch "$DIR/program.end" && return $status
+}
+
+# test_processes_in_outage NODE: NODE is cut off. The job on n2 does not take the job on n3 for ended.
+test_processes_in_outage() {
+	step_dirs && start_producer job n3 &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- bash -c 'read -r pid <$0/job.pid; echo ready
+			while [ -d /proc/$pid ]; do read -rt 0.2 <> <(:); done
+			[ -e $0/job.end ] && exit 7' "$DIR") && poll 60 has_logged ready &&
+		lab net "$1" cut && sleep 45 && heal_network && sleep 5 && [ "$(state)" = running ] &&
+		as n1 touch "$DIR/job.end" && ends_with_7
+}
+
+processes_tests() {
+	add gate,debug "processes: a job sees a program of its home, and another job" \
+		test_sees_processes n2 program n3
+	add wide       "processes: the same at home" test_sees_processes n1 program n1 n2
+	add debug      "processes: they stay visible while both migrate" test_processes_while_moving
+	add debug      "processes: a checkpoint has a file of one open" test_processes_in_checkpoint
+	add -          "processes: those of other users, and hidepid" test_processes_of_others
+	add slow       "processes: the home is cut off" test_processes_in_outage n1
+	add slow       "processes: the other job is cut off" test_processes_in_outage n3
+}
