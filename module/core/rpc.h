@@ -297,7 +297,7 @@ static_assert(sizeof(struct ctm_pid_answer) == 16, "wire");
 enum ctm_tasks_what {
 	CTM_TASKS_EXISTS,		/* none */
 	CTM_TASKS_INFO,			/* none, but hidepid=noaccess forbids it */
-	CTM_TASKS_COMMAND,		/* the text of /proc/PID/cmdline */
+	CTM_TASKS_COMMAND,		/* /proc/PID/cmdline, from the offset @number on */
 	CTM_TASKS_PROGRAM,		/* a path */
 	CTM_TASKS_DIRECTORY,		/* a path */
 	CTM_TASKS_FILE,			/* the path of the descriptor @number */
@@ -353,6 +353,14 @@ struct ctm_task_info {
 };
 static_assert(sizeof(struct ctm_task_info) == 128, "wire");
 
+/* What stat(2) gives for the target of a link. */
+struct ctm_task_file {
+	__u64 ino, size;
+	__u32 dev, rdev;		/* as from new_encode_dev() */
+	__u32 mode, nlink, uid, gid;
+};
+static_assert(sizeof(struct ctm_task_file) == 40, "wire");
+
 #define CTM_TASKS_LEADS		(1u << 0)	/* the path leads a job to the same file */
 #define CTM_TASKS_READS		(1u << 1)	/* the descriptor is open for reading */
 #define CTM_TASKS_WRITES	(1u << 2)
@@ -360,21 +368,23 @@ static_assert(sizeof(struct ctm_task_info) == 128, "wire");
 /**
  * struct ctm_tasks_answer - the reply to a struct ctm_tasks_call
  * @task: the task, except for CTM_TASKS_LIST
+ * @file: the file, if @data is a path
  * @flags: CTM_TASKS_LEADS and the following
- * @next: the @number with which a list goes on, or 0 at its end
+ * @next: the @number with which @data goes on, or 0 at its end
  * @len: the size of @data
  * @pad: 0
  * @data: see enum ctm_tasks_what
  */
 struct ctm_tasks_answer {
 	struct ctm_task_info task;
+	struct ctm_task_file file;
 	__u32 flags;
 	__u32 next;
 	__u32 len;
 	__u32 pad;
 	__u8 data[];
 };
-static_assert(sizeof(struct ctm_tasks_answer) == 144, "wire");
+static_assert(sizeof(struct ctm_tasks_answer) == 184, "wire");
 #define CTM_TASKS_DATA_MAX	(CTM_RPC_MAX - sizeof(struct ctm_tasks_answer))
 
 /* The reply to CTM_RPC_TREE, whose request is a struct ctm_route. */

@@ -10,6 +10,7 @@
  * Nothing is cached: each use asks the home. Each dentry holds a reference to the module.
  */
 #include <linux/ctype.h>
+#include <linux/file.h>
 #include <linux/module.h>
 #include <linux/pid_namespace.h>
 #include <linux/proc_fs.h>
@@ -26,6 +27,7 @@
 /* Positions in /proc. The kernel's own entries end at the first; see proc_pid_readdir(). */
 #define OWN_END		(PID_MAX_LIMIT + 258)
 #define OUTSIDE_FIRST	(2 * PID_MAX_LIMIT)
+#define LIST_END	INT_MAX			/* lseek(2) accepts no more */
 #define NO_PID		PID_MAX_LIMIT
 
 enum kind {
@@ -38,6 +40,7 @@ union entry_key {
 	struct {
 		u64 kind : 4;
 		u64 thread : 1;		/* it is in /proc/PID/task */
+		u64 target : 1;		/* it stands for the target of such a link */
 		u64 pid : 23;
 		u64 number : 32;	/* of a descriptor; for a THREAD, the pid of its process */
 	};
@@ -125,18 +128,19 @@ static u32 unambiguous(u32 nr)
 	return !nr || is_outside(nr) ? nr : NO_PID;
 }
 
+/* In a job, 1 is the keeper. "pkill -P $PPID" must not reach all daemons. */
 static u32 parent_of(const struct ctm_task_info *t)
 {
-	return t->parent == 1 ? 1 : unambiguous(t->parent);
+	return t->parent == 1 ? 0 : unambiguous(t->parent);
 }
 
 /* Return the number that @name spells in the way of /proc, or -1. */
-static long number_of(const struct qstr *name)
+static long number_of(const char *name)
 {
 	unsigned int n;
 
-	if (!isdigit(name->name[0]) || !isdigit(name->name[name->len - 1]) ||
-	    (name->name[0] == '0' && name->len > 1) || kstrtouint(name->name, 10, &n))
+	if (!isdigit(name[0]) || !isdigit(name[strlen(name) - 1]) || (name[0] == '0' && name[1]) ||
+	    kstrtouint(name, 10, &n))
 		return -1;
 	return n <= INT_MAX ? (long)n : -1;
 }
@@ -184,6 +188,21 @@ static void show_status(struct seq_file *m, u32 pid, const struct ctm_task_info 
 	seq_printf(m, "Threads:\t%u\n", t->threads);
 }
 
+static int show_command(struct seq_file *m, union entry_key k)
+{
+	struct ctm_tasks_answer *a;
+
+	do {
+		a = ask_contents(k);
+		if (IS_ERR(a))
+			return PTR_ERR(a) == -ENOENT ? -ESRCH : PTR_ERR(a);
+		seq_write(m, a->data, a->len);
+		k.number = a->next > k.number ? a->next : 0;
+		kvfree(a);
+	} while (k.number && !seq_has_overflowed(m));
+	return 0;
+}
+
 static int show_file(struct seq_file *m, void *unused)
 {
 	union entry_key k = { .private = m->private };
@@ -194,6 +213,8 @@ static int show_file(struct seq_file *m, void *unused)
 		seq_putc(m, '\n');
 		return 0;
 	}
+	if (k.kind == CMDLINE)
+		return show_command(m, k);
 	a = ask_contents(k);
 	if (IS_ERR(a))
 		return PTR_ERR(a) == -ENOENT ? -ESRCH : PTR_ERR(a);
@@ -204,17 +225,17 @@ static int show_file(struct seq_file *m, void *unused)
 	else if (k.kind == STATM)
 		seq_printf(m, "%llu %llu %llu 0 0 0 0\n", a->task.size, a->task.resident,
 			   a->task.shared);
-	else if (k.kind == COMM)
-		seq_printf(m, "%s\n", a->task.comm);
 	else
-		seq_write(m, a->data, a->len);
+		seq_printf(m, "%s\n", a->task.comm);
 	kvfree(a);
 	return 0;
 }
 
 static int open_file(struct inode *inode, struct file *f)
 {
-	return f->f_mode & FMODE_WRITE ? -EACCES : single_open(f, show_file, inode->i_private);
+	if (f->f_mode & FMODE_WRITE || key_of(inode).target)
+		return -EACCES;
+	return single_open(f, show_file, inode->i_private);
 }
 
 static const struct file_operations file_operations = {
@@ -248,26 +269,60 @@ static int read_link(struct dentry *dentry, char __user *to, int size)
 	return len;
 }
 
-/* The job follows the text of the link, so it reaches only what it could reach by that path. */
+/*
+ * The job follows the text of the link, so it reaches only what it could reach by that path. If the
+ * target has no such path, the link NAME leads to .NAME, which answers stat(2) and nothing else.
+ */
 static const char *follow_link(struct dentry *dentry, struct inode *inode,
 			       struct delayed_call *done)
 {
 	struct ctm_tasks_answer *a = dentry ? ask_contents(key_of(inode)) : ERR_PTR(-ECHILD);
-	char *text = ERR_PTR(-EACCES);
+	char *text;
 
 	if (IS_ERR(a))
 		return ERR_CAST(a);
 	if (a->flags & CTM_TASKS_LEADS)
-		text = kstrndup((char *)a->data, a->len, GFP_KERNEL_ACCOUNT) ?: ERR_PTR(-ENOMEM);
-	if (!IS_ERR(text))
+		text = kstrndup((char *)a->data, a->len, GFP_KERNEL_ACCOUNT);
+	else
+		text = kasprintf(GFP_KERNEL_ACCOUNT, ".%pd", dentry);
+	if (text)
 		set_delayed_call(done, kfree_link, text);
 	kvfree(a);
-	return text;
+	return text ?: ERR_PTR(-ENOMEM);
 }
 
 static const struct inode_operations link_operations = {
 	.readlink = read_link,
 	.get_link = follow_link,
+	.setattr = refuse_change,
+};
+
+static int describe_target(struct ctm_idmap *idmap, const struct path *path, struct kstat *st,
+			   u32 mask, unsigned int flags)
+{
+	struct ctm_tasks_answer *a;
+
+	st->mode = S_IFREG;
+	if (is_restorer(path->dentry->d_sb))
+		return 0;
+	a = ask_contents(key_of(d_inode(path->dentry)));
+	if (IS_ERR(a))
+		return PTR_ERR(a);
+	st->ino = a->file.ino;
+	st->size = a->file.size;
+	st->dev = new_decode_dev(a->file.dev);
+	st->rdev = new_decode_dev(a->file.rdev);
+	st->mode = a->file.mode;
+	st->nlink = a->file.nlink;
+	st->uid = KUIDT_INIT(a->file.uid);
+	st->gid = KGIDT_INIT(a->file.gid);
+	st->blksize = PAGE_SIZE;
+	kvfree(a);
+	return 0;
+}
+
+static const struct inode_operations target_operations = {
+	.getattr = describe_target,
 	.setattr = refuse_change,
 };
 
@@ -286,7 +341,7 @@ static bool emit_number(struct dir_context *ctx, enum ctm_tasks_what what, u32 n
 /* Emit the rest of a list. The entry at position P of the list is at @first + P in @ctx. */
 static int emit_list(struct dir_context *ctx, loff_t first, enum ctm_tasks_what what, u32 pid)
 {
-	while (ctx->pos - first <= INT_MAX) {
+	while (ctx->pos < LIST_END) {
 		u32 from = ctx->pos - first, i;
 		struct ctm_tasks_answer *a = ctm_tasks_ask(what, pid, from, 0);
 		/* The list of processes has two parts, each in the order of the pids. */
@@ -300,7 +355,7 @@ static int emit_list(struct dir_context *ctx, loff_t first, enum ctm_tasks_what 
 			full = !emit_number(ctx, what, ((u32 *)a->data)[i]);
 		}
 		if (!full)
-			ctx->pos = first + (a->next > from ? a->next : (u32)INT_MAX + 1);
+			ctx->pos = a->next > from ? first + a->next : LIST_END;
 		kvfree(a);
 		if (full)
 			break;
@@ -345,7 +400,7 @@ static int refresh_inode(struct inode *inode, unsigned int flags)
 	int err = 0;
 
 	/* The lookup of the next name will show whether the task exists. */
-	if (reopens(inode->i_sb) || (flags & LOOKUP_PARENT && k.kind == PROCESS))
+	if (k.target || reopens(inode->i_sb) || (flags & LOOKUP_PARENT && k.kind == PROCESS))
 		return 0;
 	a = ctm_tasks_ask(k.kind == DESCRIPTOR ? CTM_TASKS_FILE : CTM_TASKS_EXISTS, k.pid, k.number,
 			  0);
@@ -409,7 +464,7 @@ static struct inode *make_inode(struct super_block *sb, union entry_key k)
 		return NULL;
 	inode->i_private = k.private;
 	inode->i_ino = get_next_ino();
-	inode->i_mode = kinds[k.kind].mode;
+	inode->i_mode = k.target ? S_IFREG : kinds[k.kind].mode;
 	inode->i_uid = current_fsuid();
 	inode->i_gid = current_fsgid();
 	simple_inode_init_ts(inode);
@@ -417,7 +472,7 @@ static struct inode *make_inode(struct super_block *sb, union entry_key k)
 		inode->i_op = &directory_inode_operations;
 		inode->i_fop = &directory_operations;
 	} else if (S_ISREG(inode->i_mode)) {
-		inode->i_op = &file_inode_operations;
+		inode->i_op = k.target ? &target_operations : &file_inode_operations;
 		inode->i_fop = &file_operations;
 	} else {
 		inode->i_op = &link_operations;
@@ -448,8 +503,10 @@ static int add_named_entry(struct dentry *dentry, union entry_key k, unsigned in
 {
 	struct ctm_tasks_answer *a;
 
+	k.number = 0;
 	for (k.kind = 0; k.kind < (k.thread ? TASK : TASK + 1); k.kind++)
-		if (!strcmp(dentry->d_name.name, kinds[k.kind].name))
+		if (!strcmp(dentry->d_name.name + k.target, kinds[k.kind].name) &&
+		    (!k.target || S_ISLNK(kinds[k.kind].mode)))
 			return add_entry(dentry, k, flags);
 	a = ctm_tasks_ask(CTM_TASKS_EXISTS, k.pid, 0, 0);
 	if (IS_ERR(a))
@@ -460,15 +517,18 @@ static int add_named_entry(struct dentry *dentry, union entry_key k, unsigned in
 
 static struct dentry *look_up(struct inode *dir, struct dentry *dentry, unsigned int flags)
 {
-	long number = number_of(&dentry->d_name);
 	union entry_key k = key_of(dir);
+	long number;
 
+	k.target = k.kind != TASK && dentry->d_name.name[0] == '.';
+	number = number_of(dentry->d_name.name + k.target);
 	if (k.kind != FD && k.kind != TASK)
 		return ERR_PTR(add_named_entry(dentry, k, flags));
 	if (number < 0 || (k.kind == TASK && number >= PID_MAX_LIMIT))
 		return ERR_PTR(-ENOENT);
 	if (k.kind == FD)
-		k = (union entry_key){ .kind = DESCRIPTOR, .pid = k.pid, .number = number };
+		k = (union entry_key){ .kind = DESCRIPTOR, .target = k.target, .pid = k.pid,
+				       .number = number };
 	else
 		k = (union entry_key){ .kind = THREAD, .thread = 1, .pid = number,
 				       .number = k.pid };
@@ -485,7 +545,7 @@ static const struct inode_operations directory_inode_operations = {
 /* Runs in place of proc_root_lookup(). */
 static long look_up_instead(struct inode *dir, struct dentry *dentry, unsigned int flags)
 {
-	union entry_key k = { .kind = PROCESS, .pid = number_of(&dentry->d_name) };
+	union entry_key k = { .kind = PROCESS, .pid = number_of(dentry->d_name.name) };
 
 	return ctm_redirect_end(add_entry(dentry, k, flags));
 }
@@ -493,7 +553,7 @@ static long look_up_instead(struct inode *dir, struct dentry *dentry, unsigned i
 static int on_lookup(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct dentry *dentry = (const struct dentry *)regs->si;
-	long nr = is_own_proc(dentry->d_sb) ? number_of(&dentry->d_name) : -1;
+	long nr = is_own_proc(dentry->d_sb) ? number_of(dentry->d_name.name) : -1;
 
 	return nr > 1 && nr < PID_MAX_LIMIT && (is_outside(nr) || reopens(dentry->d_sb)) &&
 	       ctm_redirect(regs, look_up_instead);
@@ -536,8 +596,26 @@ static int on_get_id(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_get_id);
 
+/* killall(1) takes /proc/PID for a pidfd. After ENOSYS it uses kill(2). */
+static long signal_instead(const struct pt_regs *args)
+{
+	return ctm_redirect_end(-ENOSYS);
+}
+
+static int on_signal(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct file *f = is_member() ? fget(((const struct pt_regs *)regs->di)->di) : NULL;
+	bool outside = f && ctm_is_of_outside_task(f->f_path.dentry);
+
+	if (f)
+		fput(f);
+	return outside && ctm_redirect(regs, signal_instead);
+}
+NOKPROBE_SYMBOL(on_signal);
+
 CTM_DEFINE_REDIRECTS(redirects, CTM_PROBE("proc_root_lookup", on_lookup),
 		     CTM_PROBE("proc_root_readdir", on_listing),
+		     CTM_PROBE("__x64_sys_pidfd_send_signal", on_signal),
 		     CTM_PROBE("__x64_sys_getpgid", on_get_id),
 		     CTM_PROBE("__x64_sys_getsid", on_get_id));
 

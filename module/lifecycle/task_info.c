@@ -9,6 +9,8 @@
 #include <linux/fdtable.h>
 #include <linux/file.h>
 #include <linux/highmem.h>
+#include <linux/magic.h>
+#include <linux/major.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/cputime.h>
 #include <linux/sched/mm.h>
@@ -21,6 +23,7 @@
 #include "process/registry.h"
 
 #define SCAN_MAX	(CTM_TASKS_DATA_MAX / sizeof(u32))	/* numbers for one answer */
+#define COMMAND_MAX	SZ_8M		/* more than execve(2) accepts */
 #define LOCK_TRIES	20
 #define LOCK_PAUSE_MS	5
 
@@ -55,7 +58,8 @@ static bool is_in_capsule(struct pid *pid)
 {
 	struct task_struct *first = pid->level ? READ_ONCE(pid->numbers[1].ns->child_reaper) : NULL;
 
-	return first && str_has_prefix(first->comm, "keeper");
+	return first && pid->numbers[1].ns->user_ns == &init_user_ns &&
+	       str_has_prefix(first->comm, "keeper");
 }
 
 /* Return the task of @pid if the caller may know of it, or NULL. The caller holds RCU. */
@@ -96,26 +100,61 @@ static void list_tasks(struct pid_namespace *ns, struct task_struct *of,
 	a->next = pid ? nr : 0;
 }
 
-static void list_files(struct files_struct *files, u32 fd, struct ctm_tasks_answer *a)
+/*
+ * A deputy or a file server has the files and the working directory of its job. "fuser -k" in that
+ * job would take it for another user of them. Only the sockets show, because the job has proxies.
+ */
+static bool serves_a_job(struct task_struct *t, const struct ctm_tasks_call *c)
 {
-	u32 count = files_fdtable(files)->max_fds, end = min_t(u64, count, (u64)fd + SCAN_MAX);
+	return str_has_prefix(t->comm, "continuum") && uid_eq(task_uid(t), KUIDT_INIT(c->uid));
+}
 
-	for (; fd < end; fd++)
-		if (files_lookup_fd_locked(files, fd))
+/* The caller holds the lock of the table. */
+static const struct file *visible_file(struct task_struct *t, const struct ctm_tasks_call *c,
+				       u32 fd)
+{
+	const struct file *f = files_lookup_fd_locked(t->files, fd);
+
+	return f && (S_ISSOCK(file_inode(f)->i_mode) || !serves_a_job(t, c)) ? f : NULL;
+}
+
+static void list_files(struct task_struct *t, const struct ctm_tasks_call *c,
+		       struct ctm_tasks_answer *a)
+{
+	u32 count = files_fdtable(t->files)->max_fds, fd;
+	u32 end = min_t(u64, count, (u64)c->number + SCAN_MAX);
+
+	for (fd = c->number; fd < end; fd++)
+		if (visible_file(t, c, fd))
 			add_number(a, fd);
 	a->next = end < count ? end : 0;
 }
 
 /* ---- links ---- */
 
+/* Does the path of @inode mean the same to a job? It has its own terminals and its own /proc. */
+static bool is_common(const struct inode *inode)
+{
+	return inode->i_sb->s_magic != PROC_SUPER_MAGIC &&
+	       inode->i_sb->s_magic != DEVPTS_SUPER_MAGIC &&
+	       !(S_ISCHR(inode->i_mode) && imajor(inode) == TTYAUX_MAJOR);
+}
+
 static int put_path(const struct path *path, struct ctm_tasks_answer *a)
 {
+	const struct inode *inode = d_inode(path->dentry);
 	const char *text = d_path(path, (char *)a->data, PATH_MAX);
 
 	if (IS_ERR(text))
 		return PTR_ERR(text);
-	if (text[0] == '/' && !d_unlinked(path->dentry))
+	if (text[0] == '/' && !d_unlinked(path->dentry) && is_common(inode))
 		a->flags |= CTM_TASKS_LEADS;
+	a->file = (struct ctm_task_file){
+		.ino = inode->i_ino, .size = i_size_read(inode),
+		.dev = new_encode_dev(inode->i_sb->s_dev), .rdev = new_encode_dev(inode->i_rdev),
+		.mode = inode->i_mode, .nlink = inode->i_nlink,
+		.uid = __kuid_val(inode->i_uid), .gid = __kgid_val(inode->i_gid),
+	};
 	a->len = strlen(text) + 1;
 	memmove(a->data, text, a->len);
 	return 0;
@@ -140,9 +179,9 @@ static int describe_files(struct task_struct *t, const struct ctm_tasks_call *c,
 	if (t->files) {
 		spin_lock(&t->files->file_lock);
 		if (c->what == CTM_TASKS_FILE)
-			err = describe_file(files_lookup_fd_locked(t->files, c->number), a);
+			err = describe_file(visible_file(t, c, c->number), a);
 		else
-			list_files(t->files, c->number, a);
+			list_files(t, c, a);
 		spin_unlock(&t->files->file_lock);
 	}
 	task_unlock(t);
@@ -208,7 +247,7 @@ static void append_memory(struct mm_struct *mm, unsigned long from, unsigned lon
 }
 
 /* After setproctitle(3), the line is one string that may go on in the environment. */
-static void read_arguments(struct mm_struct *mm, struct ctm_tasks_answer *a)
+static void read_arguments(struct mm_struct *mm, u32 offset, struct ctm_tasks_answer *a)
 {
 	unsigned long start, end, env_end;
 
@@ -217,29 +256,16 @@ static void read_arguments(struct mm_struct *mm, struct ctm_tasks_answer *a)
 	end = mm->arg_end;
 	env_end = mm->env_start == end ? mm->env_end : end;
 	spin_unlock(&mm->arg_lock);
-	append_memory(mm, start, end, a);
-	if (a->len && a->len == end - start && a->data[a->len - 1]) {
+	append_memory(mm, start + offset, end, a);
+	if (a->len == CTM_TASKS_DATA_MAX && offset < COMMAND_MAX) {
+		a->next = offset + a->len;
+	} else if (a->len && a->len == end - start && a->data[a->len - 1]) {
 		append_memory(mm, end, env_end, a);
 		a->len = min_t(size_t, a->len, strnlen((char *)a->data, a->len) + 1);
 	}
 }
 
-/*
- * The arguments of a deputy contain those of its job, and "pgrep -f" would count that job twice. A
- * script that looks for another copy of itself would always find one.
- */
-static void cut_own_arguments(struct ctm_tasks_answer *a)
-{
-	const char *program = (const char *)a->data;
-	size_t len = strnlen(program, a->len);
-
-	if (len < a->len && (!strcmp(kbasename(program), "continuumctl") ||
-			     !strcmp(kbasename(program), "continuum-sh")))
-		a->len = min_t(size_t, a->len,
-			       len + strnlen(program + len + 1, a->len - len - 1) + 2);
-}
-
-static void describe_command(struct task_struct *t, struct ctm_tasks_answer *a)
+static void describe_command(struct task_struct *t, u32 offset, struct ctm_tasks_answer *a)
 {
 	struct mm_struct *mm = get_task_mm(t);
 	int tries;
@@ -249,11 +275,10 @@ static void describe_command(struct task_struct *t, struct ctm_tasks_answer *a)
 	for (tries = LOCK_TRIES; tries && !mmap_read_trylock(mm); tries--)
 		msleep(LOCK_PAUSE_MS);
 	if (tries) {
-		read_arguments(mm, a);
+		read_arguments(mm, offset, a);
 		mmap_read_unlock(mm);
 	}
 	mmput_async(mm);
-	cut_own_arguments(a);
 }
 
 /* ---- numbers ---- */
@@ -339,7 +364,7 @@ static int answer_private(struct pid_namespace *ns, struct task_struct *t,
 	if (c->what == CTM_TASKS_PROGRAM)
 		err = describe_program(t, a);
 	else if (c->what == CTM_TASKS_DIRECTORY)
-		err = describe_directory(t, a);
+		err = serves_a_job(t, c) ? -ENOENT : describe_directory(t, a);
 	else
 		err = describe_files(t, c, a);
 	if (!has_usual_root(ns, t))
@@ -360,7 +385,7 @@ static int answer_about(struct pid_namespace *ns, struct task_struct *t,
 	case CTM_TASKS_INFO:
 		return 0;
 	case CTM_TASKS_COMMAND:
-		describe_command(t, a);
+		describe_command(t, c->number, a);
 		return 0;
 	case CTM_TASKS_THREADS:
 		list_tasks(ns, t, c, a);

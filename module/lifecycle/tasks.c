@@ -23,6 +23,7 @@
 #define PATIENCE	(30 * HZ)	/* with another job's host that does not answer */
 #define PAUSE		(HZ / 5)
 #define JOBS_FIRST	PID_MAX_LIMIT	/* the position of a member in the list, less its pid */
+#define HOST_INODE	BIT_ULL(62)	/* no socket or pipe of the home has such a number */
 
 static size_t size_of(const struct ctm_tasks_answer *a)
 {
@@ -35,6 +36,24 @@ static size_t size_of(const struct ctm_tasks_answer *a)
 static bool runs_here(const struct ctm_process *p)
 {
 	return p->here && !p->committed;
+}
+
+/* All keepers have the pid 1. Each job must have its own session and group. */
+static void replace_keeper(const struct ctm_process *p, struct ctm_task_info *t)
+{
+	if (t->session <= 1)
+		t->session = READ_ONCE(p->leader_pid);
+	if (t->group <= 1)
+		t->group = READ_ONCE(p->leader_pid);
+}
+
+/* lsof(8) would take a socket of this host for the one with that number at home. */
+static void mark_host_file(struct ctm_tasks_answer *a)
+{
+	a->file.ino |= HOST_INODE;
+	if (a->data[0] != '/' && (S_ISSOCK(a->file.mode) || S_ISFIFO(a->file.mode)))
+		a->len = sprintf((char *)a->data, "%s:[%llu]",
+				 S_ISSOCK(a->file.mode) ? "socket" : "pipe", a->file.ino) + 1;
 }
 
 static int answer_for_job(struct ctm_process *p, const struct ctm_tasks_call *c,
@@ -53,6 +72,9 @@ static int answer_for_job(struct ctm_process *p, const struct ctm_tasks_call *c,
 	put_pid(leader);
 	if (!(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS))
 		a->flags &= ~CTM_TASKS_LEADS;
+	replace_keeper(p, &a->task);
+	if (a->file.ino && !ctm_process_is_home(p))
+		mark_host_file(a);
 	spin_lock(&p->lock);
 	/* A new copy is not dumpable in its first moment. */
 	if (!runs_here(p) || (err == -EACCES && p->arriving))
@@ -289,14 +311,63 @@ static u32 hiding_flag(const struct ctm_tasks_call *c)
 	return flag;
 }
 
+static bool has_launched(u64 gpid, u32 pid)
+{
+	struct ctm_process *p = ctm_process_find(gpid);
+	bool ret = false;
+	unsigned int i;
+
+	for (i = 0; p && i < CTM_LAUNCHERS; i++)
+		ret |= p->launchers[i] == pid;
+	ctm_process_put(p);
+	return ret;
+}
+
+/* Return the length of the command line in @a up to the end of @word, or 0 if it lacks that. */
+static size_t length_through(const struct ctm_tasks_answer *a, const char *word)
+{
+	size_t len = strlen(word), end;
+
+	for (end = len; end <= a->len; end++)
+		if (!memcmp(a->data + end - len, word, len))
+			return end;
+	return 0;
+}
+
+/*
+ * The arguments of a deputy contain those of its job, so "pgrep -f" would count that job twice. So
+ * do those of a wrapper such as "sh -c", which the job cannot know as its parent. A script that
+ * looks for another copy of itself would always find one.
+ */
+static void cut_job_arguments(const struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+{
+	const char *text = (const char *)a->data;
+	size_t len = 0;
+
+	if (str_has_prefix(a->task.comm, "continuum")) {
+		len = strnlen(text, a->len) + 1;
+		len += len < a->len ? strnlen(text + len, a->len - len) : 0;	/* the command */
+	} else if (has_launched(c->route.gpid, c->pid)) {
+		len = length_through(a, "continuumctl");
+	}
+	if (len && len < a->len) {
+		a->data[len] = 0;
+		a->len = len + 1;
+		a->next = 0;
+	}
+}
+
 int ctm_serve_tasks(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	struct ctm_tasks_answer *a = memset(resp, 0, sizeof(*a));
-	struct ctm_tasks_call c = *(const struct ctm_tasks_call *)req;
+	const struct ctm_tasks_call *asked = req;
+	struct ctm_tasks_call c = *asked;
 	int err;
 
 	c.flags |= hiding_flag(&c);
 	err = c.what == CTM_TASKS_LIST ? list_some(&c, a) : describe_one(&c, a);
+	if (!err && c.what == CTM_TASKS_COMMAND && !c.number)
+		cut_job_arguments(asked, a);
 	*resp_len = err ? 0 : size_of(a);
 	return err;
 }

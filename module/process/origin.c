@@ -31,6 +31,7 @@ struct ctm_ticket {
 	struct hlist_node node;		/* tickets_lock */
 	struct ctm_origin origin;	/* constant */
 	u64 gpid;			/* of the process that the task belongs to, or 0 */
+	u32 launchers[CTM_LAUNCHERS];
 };
 
 /* Each ticket belongs to an open file, which bounds their number. */
@@ -225,6 +226,19 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 	return err;
 }
 
+static void note_launchers(struct ctm_ticket *ticket)
+{
+	struct task_struct *t = current;
+	unsigned int i;
+
+	rcu_read_lock();
+	for (i = 0; i < CTM_LAUNCHERS; i++) {
+		t = rcu_dereference(t->real_parent);
+		ticket->launchers[i] = task_tgid_vnr(t);
+	}
+	rcu_read_unlock();
+}
+
 struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg)
 {
 	const struct cred *cred = current_cred();
@@ -249,6 +263,7 @@ struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg)
 	for (i = 0; i < RLIM_NLIMITS; i++)
 		arg->rlimit_max[i] = rlimit_max(i);
 	ticket->origin = *arg;
+	note_launchers(ticket);
 	outer = ctm_process_of_task(current);
 	ticket->gpid = outer ? outer->gpid : 0;
 	ctm_process_put(outer);
@@ -293,6 +308,17 @@ struct ctm_process *ctm_ticket_process(u64 number)
 	gpid = ticket ? ticket->gpid : 0;
 	mutex_unlock(&tickets_lock);
 	return gpid ? ctm_process_find(gpid) : NULL;
+}
+
+void ctm_ticket_launchers(u64 number, struct ctm_process *p)
+{
+	const struct ctm_ticket *ticket;
+
+	mutex_lock(&tickets_lock);
+	ticket = find_ticket(number);
+	if (ticket)
+		memcpy(p->launchers, ticket->launchers, sizeof(p->launchers));
+	mutex_unlock(&tickets_lock);
 }
 
 void ctm_ticket_free(struct ctm_ticket *ticket)

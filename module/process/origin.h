@@ -60,6 +60,9 @@ int ctm_ticket_read(struct ctm_origin *arg);
  */
 struct ctm_process *ctm_ticket_process(u64 number);
 
+/* Note in @p the pids of the nearest ancestors of the task that has taken a ticket. Sleeps. */
+void ctm_ticket_launchers(u64 number, struct ctm_process *p);
+
 /**
  * ctm_ticket_free() - invalidate a ticket when its file is closed
  * @ticket: from ctm_ticket_issue()

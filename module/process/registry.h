@@ -68,6 +68,7 @@ static inline void ctm_job_inodes_put(struct ctm_job_inodes *job)
 }
 
 #define CTM_PROCESSES_MAX	65536u	/* entries in the registry */
+#define CTM_LAUNCHERS		6
 
 /* The state of process/recall.c. */
 struct ctm_recall {
@@ -143,6 +144,7 @@ struct ctm_process {
 	struct ctm_confinement confinement; /* of the task that started it; .uid, .gid: @lock */
 	struct ctm_std_stream streams[CTM_STREAMS];
 	struct ctm_pid_range pids;	/* set before it first runs here */
+	u32 launchers[CTM_LAUNCHERS];	/* at home: see ctm_ticket_launchers(); constant */
 	u32 leader_pid;			/* in its own namespace; 0 if it has not run here */
 	enum ctm_state state;
 	u32 uid;

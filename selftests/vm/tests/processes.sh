@@ -84,6 +84,48 @@ test_processes_in_checkpoint() {
 		allow_step 1 && ends_with_7
 }
 
+# in_job NODE SCRIPT [ARGUMENT...]: run a script in $DIR, as a job on NODE.
+in_job() { as n1 env -C "$DIR" "$ctl" run --to "$1" -- sh -c "$2" "${@:3}"; }
+is_alive() { as n1 sh -c 'kill -0 "$(cat $0)"' "$DIR/$1.pid"; }
+
+# test_signals_processes NODE: each command reaches the one process that it means.
+test_signals_processes() {
+	step_dirs && start_producer program && start_producer a n1 && start_producer b n3 &&
+		in_job "$1" '! pkill -P $PPID make-' && in_job "$1" 'pkill -s $(ps -o sid= -p $(cat a.pid))' &&
+		poll 30 fails is_alive a && is_alive b && is_alive program &&
+		in_job "$1" 'killall make-b' && poll 30 fails is_alive b &&
+		in_job "$1" 'fuser -sk program.data' && poll 30 fails is_alive program
+}
+
+# test_processes_of_launcher NODE: the job does not take what has started it for another copy.
+test_processes_of_launcher() {
+	step_dirs && put_script single 'pgrep -f "$0" >"$0.pids"; ! grep -vx -e $$ -e $PPID "$0.pids"' &&
+		as n1 timeout 200 sh -c "$ctl run --to $1 -- $DIR/single; exit" &&
+		in_job "$1" 'cd / && ! fuser "$0"' "$DIR"
+}
+
+# A program has a long command line, and descriptors that no path leads to.
+test_processes_without_paths() {
+	step_dirs && as n1 env -C "$DIR" setsid -f python3 -c 'import os, socket, time
+port, gone, terminal = socket.create_server(("127.0.0.1", 0)), open("gone", "w"), os.openpty()[1]
+os.unlink("gone")
+print(os.getpid(), port.getsockname()[1], gone.fileno(), os.fstat(gone.fileno()).st_ino, terminal,
+      file=open("facts", "w"), flush=True)
+os.close(1), os.close(2), time.sleep(300)' "$(seq 20000)" last && poll 60 on n1 test -s "$DIR/facts" &&
+		in_job n2 'set -ex; read -r pid port gone inode terminal <facts
+			[ "$(tr "\0" "\n" </proc/$pid/cmdline | tail -n 2 | xargs)" = "20000 last" ]
+			[ "$(stat -Lc %i /proc/$pid/fd/$gone)" = $inode ]
+			[ -c /proc/$pid/fd/$terminal ]
+			[ "$(fuser $port/tcp)" -eq $pid ]
+			kill $pid'
+}
+
+# The job has listed /proc to its end, and keeps it open.
+test_processes_listed() {
+	GPID=$(as n1 "$ctl" run -d -- find /proc -maxdepth 1 -name 1 -exec sh -c 'echo ready; sleep 300' \;) &&
+		poll 60 has_logged ready && move n2 && move n1 && keep && put_down && bring_back n1 && put_down
+}
+
 # Prints what the caller learns about the process $0.
 snooper='ls /proc | grep -qx $0 && echo listed
 	for name in cmdline environ maps; do head -c 1 /proc/$0/$name >/dev/null && echo $name; done
@@ -130,6 +172,11 @@ processes_tests() {
 	add debug      "processes: they stay visible while both migrate" test_processes_while_moving
 	add debug      "processes: a checkpoint has a file of one open" test_processes_in_checkpoint
 	add -          "processes: those of other users, and hidepid" test_processes_of_others
+	add -          "processes: pkill, killall and fuser" test_signals_processes n2
+	add -          "processes: those that have started the job" test_processes_of_launcher n1
+	add -          "processes: the same on a host" test_processes_of_launcher n2
+	add debug      "processes: sockets, removed files and long commands" test_processes_without_paths
+	add -          "processes: a finished listing migrates" test_processes_listed
 	add slow       "processes: the home is cut off" test_processes_in_outage n1
 	add slow       "processes: the other job is cut off" test_processes_in_outage n3
 }
