@@ -724,6 +724,10 @@ static int drain(struct netlink *nl, bool force, bool retires)
 			status = FAILED;
 		if (!error && check_node(nl, &after, node.id, retires))
 			status = FAILED;
+		/* The user may cut the power next, and the jobs still need their input. */
+		error = reboot_sync_disks();
+		if (error)
+			status = fail(error, "cannot write this node's disks: %s", strerror(-error));
 	}
 out:
 	free(before.items);
