@@ -311,10 +311,12 @@ enum ctm_tasks_what {
 #define CTM_TASKS_CONFINED	(1u << 2)	/* the caller may look into no other process */
 #define CTM_TASKS_HIDDEN	(1u << 3)	/* set by the home: hidepid=invisible applies */
 #define CTM_TASKS_CLOSED	(1u << 4)	/* likewise: hidepid=noaccess */
+#define CTM_TASKS_PROGRAM_ASKS	(1u << 5)	/* the caller is in no job */
 
 /**
  * struct ctm_tasks_call - CTM_RPC_TASKS and CTM_RPC_JOB_TASKS
- * @route: names the job that asks; for JOB_TASKS, the job that is asked
+ * @route: names the job that asks, or is 0 for an ordinary program. For JOB_TASKS, it names the
+ *         job that is asked.
  * @what: enum ctm_tasks_what
  * @pid: the task, by the number that the jobs of its home know
  * @number: see @what

@@ -7,6 +7,9 @@
  * pid that kill(2) would reach outside the job (lifecycle/kill.c), with the files that such
  * programs read. Any other name in it gives EACCES, as for a task of another user.
  *
+ * Ordinary programs of the home find the pids of jobs in the same way. Their listings stay as they
+ * are, because those have a local job's tasks already, under other numbers.
+ *
  * Nothing is cached: each use asks the home. Each dentry holds a reference to the module.
  */
 #include <linux/ctype.h>
@@ -81,7 +84,7 @@ static struct ctm_tasks_answer *ask_contents(union entry_key k)
 /* Does the current task look at the /proc of its own namespace? */
 static bool is_own_proc(struct super_block *sb)
 {
-	return proc_pid_ns(sb)->level && proc_pid_ns(sb) == task_active_pid_ns(current) &&
+	return proc_pid_ns(sb) == task_active_pid_ns(current) &&
 	       proc_sb_info(sb)->hide_pid == HIDEPID_OFF;
 }
 
@@ -100,7 +103,8 @@ static bool is_member(void)
 /* Its job is not registered yet, so it can ask nobody. It gets whatever the job had open. */
 static bool is_restorer(struct super_block *sb)
 {
-	return is_own_proc(sb) && !is_member() && current_user_ns() == &init_user_ns &&
+	return is_own_proc(sb) && proc_pid_ns(sb)->level && !is_member() &&
+	       current_user_ns() == &init_user_ns &&
 	       cap_raised(current_cred()->cap_permitted, CAP_CHECKPOINT_RESTORE);
 }
 
@@ -122,10 +126,21 @@ static bool is_outside(u32 nr)
 	return ret;
 }
 
+/* The same for an ordinary program. */
+static bool is_outside_for_program(u32 nr)
+{
+	bool ret;
+
+	rcu_read_lock();
+	ret = ctm_tasks_caller_is_program() && !find_vpid(nr);
+	rcu_read_unlock();
+	return ret;
+}
+
 /* An outside task must not pass for a child of a member, or for a part of its group or session. */
 static u32 unambiguous(u32 nr)
 {
-	return !nr || is_outside(nr) ? nr : NO_PID;
+	return !nr || is_outside(nr) || is_outside_for_program(nr) ? nr : NO_PID;
 }
 
 /* In a job, 1 is the keeper. "pkill -P $PPID" must not reach all daemons. */
@@ -555,7 +570,8 @@ static int on_lookup(struct kprobe *kp, struct pt_regs *regs)
 	const struct dentry *dentry = (const struct dentry *)regs->si;
 	long nr = is_own_proc(dentry->d_sb) ? number_of(dentry->d_name.name) : -1;
 
-	return nr > 1 && nr < PID_MAX_LIMIT && (is_outside(nr) || reopens(dentry->d_sb)) &&
+	return nr > 1 && nr < PID_MAX_LIMIT &&
+	       (is_outside(nr) || is_outside_for_program(nr) || reopens(dentry->d_sb)) &&
 	       ctm_redirect(regs, look_up_instead);
 }
 NOKPROBE_SYMBOL(on_lookup);
@@ -592,7 +608,8 @@ static int on_get_id(struct kprobe *kp, struct pt_regs *regs)
 {
 	pid_t nr = ((const struct pt_regs *)regs->di)->di;
 
-	return nr > 1 && is_outside(nr) && ctm_redirect(regs, get_id_instead);
+	return nr > 1 && (is_outside(nr) || is_outside_for_program(nr)) &&
+	       ctm_redirect(regs, get_id_instead);
 }
 NOKPROBE_SYMBOL(on_get_id);
 
@@ -604,7 +621,7 @@ static long signal_instead(const struct pt_regs *args)
 
 static int on_signal(struct kprobe *kp, struct pt_regs *regs)
 {
-	struct file *f = is_member() ? fget(((const struct pt_regs *)regs->di)->di) : NULL;
+	struct file *f = fget(((const struct pt_regs *)regs->di)->di);
 	bool outside = f && ctm_is_of_outside_task(f->f_path.dentry);
 
 	if (f)

@@ -98,6 +98,12 @@ int ctm_serve_job_tasks(u32 from, const void *req, size_t len, void *resp, size_
 
 /* ---- the home ---- */
 
+/* Daemons that run as root look for many processes that have ended. They must not wait. */
+static bool is_owner(struct ctm_process *p, const struct ctm_tasks_call *c)
+{
+	return READ_ONCE(p->uid) == c->uid && (c->uid || !(c->flags & CTM_TASKS_PROGRAM_ASKS));
+}
+
 /* Of a job that cannot be asked, the home knows only the leader. It appears as waiting. */
 static int answer_from_record(struct ctm_process *p, const struct ctm_tasks_call *c,
 			      struct ctm_tasks_answer *a)
@@ -113,7 +119,7 @@ static int answer_from_record(struct ctm_process *p, const struct ctm_tasks_call
 		return 0;
 	}
 	/* As for kill(2), all pids of the range are alive for the owner. */
-	if (uid != c->uid && !(known && c->pid == leader))
+	if (!is_owner(p, c) && !(known && c->pid == leader))
 		return -ENOENT;
 	a->task = (struct ctm_task_info){
 		.tgid = c->pid, .parent = 1, .group = c->pid, .session = c->pid, .threads = 1,
@@ -165,7 +171,8 @@ static int ask_job(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_t
 	int err;
 
 	/* After a reboot, continuumd restores one job after the other. */
-	if (ctm_process_is_parked(p) && !ctm_process_is_stalled(p) && READ_ONCE(p->uid) == c->uid)
+	if (ctm_process_is_parked(p) && !ctm_process_is_stalled(p) && is_owner(p, c) &&
+	    !(c->flags & CTM_TASKS_PROGRAM_ASKS))
 		return -EAGAIN;
 	if (ctm_process_is_parked(p) || is_given_up(p))
 		return answer_from_record(p, c, a);
@@ -178,7 +185,10 @@ static int ask_job(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_t
 		WRITE_ONCE(p->unlisted.since, 0);
 		return err;
 	}
-	return err == -EOPNOTSUPP || gives_up(p) ? answer_from_record(p, c, a) : -EAGAIN;
+	if (err == -EOPNOTSUPP || gives_up(p) ||
+	    (c->flags & CTM_TASKS_PROGRAM_ASKS && !is_owner(p, c) && c->pid != p->leader_pid))
+		return answer_from_record(p, c, a);
+	return -EAGAIN;
 }
 
 /**
@@ -259,7 +269,8 @@ static int list_some(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
 
 static int describe_one(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
 {
-	int err = ctm_task_info_answer(&init_pid_ns, c, a);
+	int err = c->flags & CTM_TASKS_PROGRAM_ASKS ? -ENOENT :
+		  ctm_task_info_answer(&init_pid_ns, c, a);
 	struct ctm_process *p;
 
 	if (err != -ENOENT || a->task.tgid)
@@ -364,7 +375,9 @@ int ctm_serve_tasks(u32 from, const void *req, size_t len, void *resp, size_t *r
 	struct ctm_tasks_call c = *asked;
 	int err;
 
-	c.flags |= hiding_flag(&c);
+	/* An ordinary program gets here only through a /proc that hides nothing. */
+	if (!(c.flags & CTM_TASKS_PROGRAM_ASKS))
+		c.flags |= hiding_flag(&c);
 	err = c.what == CTM_TASKS_LIST ? list_some(&c, a) : describe_one(&c, a);
 	if (!err && c.what == CTM_TASKS_COMMAND && !c.number)
 		cut_job_arguments(asked, a);
@@ -372,17 +385,23 @@ int ctm_serve_tasks(u32 from, const void *req, size_t len, void *resp, size_t *r
 	return err;
 }
 
-/* ---- the job that asks ---- */
+/* ---- the task that asks ---- */
 
-/* Would a security module keep the current task from looking into another process? */
+bool ctm_tasks_caller_is_program(void)
+{
+	return task_active_pid_ns(current) == &init_pid_ns && !(current->flags & PF_KTHREAD);
+}
+
+/* Would a sandbox keep the current task, of the job @p or of none, out of another process? */
 static bool is_confined(struct ctm_process *p)
 {
-	struct task_struct *keeper = ctm_first_task(task_active_pid_ns(current));
-	bool ret = !keeper || !ctm_same_label(current, keeper) || task_no_new_privs(current) ||
-		   READ_ONCE(p->landlock_used_by_admin) || current_user_ns() != &init_user_ns;
+	struct task_struct *first = ctm_first_task(task_active_pid_ns(current));
+	bool ret = !first || !ctm_same_label(current, first) || task_no_new_privs(current) ||
+		   current_user_ns() != &init_user_ns ||
+		   (p ? READ_ONCE(p->landlock_used_by_admin) : !ctm_same_root(current, first));
 
-	if (keeper)
-		put_task_struct(keeper);
+	if (first)
+		put_task_struct(first);
 	return ret;
 }
 
@@ -391,7 +410,8 @@ static void describe_caller(struct ctm_process *p, struct ctm_tasks_call *c)
 	const struct group_info *groups = current_cred()->group_info;
 	int i;
 
-	c->route.gpid = p->gpid;
+	c->route.gpid = p ? p->gpid : 0;
+	c->flags |= p ? 0 : CTM_TASKS_PROGRAM_ASKS;
 	c->uid = __kuid_val(current_fsuid());
 	c->gid = __kgid_val(current_fsgid());
 	for (i = 0; i < ARRAY_SIZE(c->groups); i++)
@@ -404,7 +424,7 @@ static void describe_caller(struct ctm_process *p, struct ctm_tasks_call *c)
 
 static int ask_home(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
 {
-	u32 home = ctm_home_of(p->gpid);
+	u32 home = p ? ctm_home_of(p->gpid) : ctm_node_id();
 	struct ctm_peer_info peer;
 	size_t len = CTM_RPC_MAX;
 	int err = -EHOSTUNREACH;
@@ -427,6 +447,15 @@ static int ask_home(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_
 	return err ?: is_valid(a, len) ? 0 : -EIO;
 }
 
+/* Most pids that a program misses are in no job's range. */
+static bool is_held(u32 pid)
+{
+	struct job_search s = { .pid = pid };
+
+	ctm_process_each(consider_job, &s);
+	return s.gpid && s.first <= pid;
+}
+
 struct ctm_tasks_answer *ctm_tasks_ask(enum ctm_tasks_what what, u32 pid, u32 number, u32 flags)
 {
 	struct ctm_tasks_call c = { .what = what, .pid = pid, .number = number, .flags = flags };
@@ -434,7 +463,8 @@ struct ctm_tasks_answer *ctm_tasks_ask(enum ctm_tasks_what what, u32 pid, u32 nu
 	struct ctm_tasks_answer *a = NULL;
 	int err = -ENOENT;
 
-	if (p && ctm_shares_home_pids(p) && !ctm_has_foreign_pids(p)) {
+	if (p ? ctm_shares_home_pids(p) && !ctm_has_foreign_pids(p) :
+		ctm_tasks_caller_is_program() && is_held(pid)) {
 		describe_caller(p, &c);
 		a = kvmalloc(CTM_RPC_MAX, GFP_KERNEL_ACCOUNT);
 		err = a ? ask_home(p, &c, a) : -ENOMEM;

@@ -7,8 +7,11 @@
 
 #include "process/registry.h"
 
+/* Is the current task an ordinary program, which may ask about the jobs of its node? */
+bool ctm_tasks_caller_is_program(void);
+
 /**
- * ctm_tasks_ask() - ask the home of the current task's job about its other tasks
+ * ctm_tasks_ask() - ask the home of the current task's job, or its node, about other tasks
  * @what: the question
  * @pid: the task in question, or 0 for CTM_TASKS_LIST
  * @number: the argument of @what

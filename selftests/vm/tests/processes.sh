@@ -126,6 +126,19 @@ test_processes_listed() {
 		poll 60 has_logged ready && move n2 && move n1 && keep && put_down && bring_back n1 && put_down
 }
 
+# An ordinary program finds a job by its pid file, wherever that runs.
+test_program_sees_job() {
+	local look='cd $0 && read -r pid <a.pid && [ "$(ps -o comm= -q $pid)" = make-a ] &&
+		grep -q make-a /proc/$pid/cmdline && [ /proc/$pid/fd/5 -ef a.data ]'
+	local exists='[ -d /proc/$(cat $0/a.pid) ]'
+
+	step_dirs && start_producer a n1 && as n1 sh -c "$look" "$DIR" && move n2 &&
+		as n1 sh -c "$look" "$DIR" && USER=daemon as n1 sh -c "$exists" "$DIR" &&
+		USER=daemon fails as n1 sh -c 'readlink /proc/$(cat $0/a.pid)/cwd' "$DIR" &&
+		fails as n1 unshare -rpf --mount-proc sh -c "$exists" "$DIR" &&
+		as n1 touch "$DIR/a.end" && poll 30 fails as n1 sh -c "$exists" "$DIR"
+}
+
 # Prints what the caller learns about the process $0.
 snooper='ls /proc | grep -qx $0 && echo listed
 	for name in cmdline environ maps; do head -c 1 /proc/$0/$name >/dev/null && echo $name; done
@@ -177,6 +190,7 @@ processes_tests() {
 	add -          "processes: the same on a host" test_processes_of_launcher n2
 	add debug      "processes: sockets, removed files and long commands" test_processes_without_paths
 	add -          "processes: a finished listing migrates" test_processes_listed
+	add debug      "processes: an ordinary program finds a job" test_program_sees_job
 	add slow       "processes: the home is cut off" test_processes_in_outage n1
 	add slow       "processes: the other job is cut off" test_processes_in_outage n3
 }
