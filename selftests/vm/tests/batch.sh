@@ -410,6 +410,16 @@ test_batch_never_saved() {
 	begin_batch && has_lines "$DIR/out" 1 && as n1 chmod 0 "$DIR/a" && signal_batch TERM && batch_exits 143
 }
 
+# What prevents the checkpoint ends some seconds after the signal.
+test_batch_saved_late() {
+	step_dirs || return
+	local steps="mkdir $DIR/a; exec 3>$DIR/a/file; $steps"
+
+	begin_batch && has_lines "$DIR/out" 1 && as n1 chmod 0 "$DIR/a" && signal_batch TERM && sleep 7 &&
+		as n1 chmod 700 "$DIR/a" && batch_exits 85 && allow_step 2 && allow_step 3 && begin_batch &&
+		batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
 test_batch_elsewhere() {
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
 		allow_step 2 && allow_step 3 || return
@@ -1191,6 +1201,7 @@ batch_tests() {
 	add -     "batch: killed during a checkpoint" test_batch_crash
 	add -     "batch: the checkpoint at a stop fails" test_batch_unwilling
 	add -     "batch: so does the first checkpoint" test_batch_never_saved
+	add -     "batch: a job that can be saved only after some seconds" test_batch_saved_late
 	add -     "batch: the same command in another directory" test_batch_elsewhere
 	add -     "batch: resumed with other files as its streams" test_batch_other_files
 	add -     "batch: another user has made its state directory" test_batch_foreign_state

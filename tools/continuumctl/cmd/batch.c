@@ -52,7 +52,8 @@
 #define PROBE_BYTES	(1 << 20)	/* a disk with less room counts as full */
 #define RETRY_MS	10000
 #define STOP_RETRY_MS	500		/* after a stop signal, whose checkpoint has failed */
-#define TERM_PATIENCE_MS 3000		/* then SIGTERM goes on to the job */
+#define TERM_PATIENCE_MS 15000		/* then SIGTERM goes on to the job; Slurm allows 30 s */
+#define TERM_REFUSED_MS	3000		/* the same if the last checkpoint has failed too */
 #define FAILING_MINUTES	15
 #define REST_FACTOR	20		/* early checkpoints take at most a 20th of the time */
 
@@ -637,7 +638,7 @@ static void save_and_end(struct batch *b)
 
 static void stop_job(struct batch *b, int sig)
 {
-	int64_t until = monotonic_ms() + TERM_PATIENCE_MS;
+	int64_t until = monotonic_ms() + (b->refused ? TERM_REFUSED_MS : TERM_PATIENCE_MS);
 	char reason[CTM_REASON_MAX];
 	struct ctm_wait record;
 	int device;
