@@ -103,6 +103,17 @@ static bool has_all_users(const struct ctm_explain_ctx *x, const struct ctm_file
 	return !users;
 }
 
+/* The file server also finds a new name in the same directory, such as sem_open(3) gives. */
+static bool has_name_in_place(struct dentry *opened)
+{
+	struct dentry *other = d_unlinked(opened) ? ctm_other_name(opened) : NULL;
+	bool ret = !d_unlinked(opened) ||
+		   (other && READ_ONCE(other->d_parent) == READ_ONCE(opened->d_parent));
+
+	dput(other);
+	return ret;
+}
+
 /* Whether the disk has room for a large file is for "drain" to say. */
 static bool is_kept(const struct ctm_explain_ctx *x, const struct ctm_files *t, struct file *f,
 		    const char *path)
@@ -121,7 +132,7 @@ static bool is_kept(const struct ctm_explain_ctx *x, const struct ctm_files *t, 
 		return false;
 	return is_temporary(f, path) && is_plain_text(path) && has_room(x, f, 0) &&
 	       inode->i_nlink == 1 && uid_eq(inode->i_uid, uid) &&
-	       !d_unlinked(file_user_path(f)->dentry) && !ctm_is_removed(file_user_path(f)) &&
+	       has_name_in_place(file_user_path(f)->dentry) && !ctm_is_removed(file_user_path(f)) &&
 	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
 }
 

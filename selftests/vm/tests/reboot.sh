@@ -1079,6 +1079,17 @@ shared[-1]' "$STEP.1") && poll 90 has_logged ready && on n1 sync && poll 60 serv
 		lab crash n1 && boots n1 && allow_step 1 && home_status 135
 }
 
+# sem_open(3) has removed the name under which the first process has mapped each semaphore.
+test_reboot_semaphores() {
+	needs_disks && step_dirs && put_script pool 'exec python3 -c "import multiprocessing, os, sys, time
+with multiprocessing.get_context(\"spawn\").Pool(1) as pool:
+    print(pool.apply(str, [\"ready\"]), flush=True)
+    while not os.path.exists(sys.argv[1]): time.sleep(0.5)
+    status = pool.apply(abs, [-7])
+sys.exit(status)" "$1"' && GPID=$(as n1 "$ctl" run -d -- "$DIR/pool" "$STEP.1") &&
+		poll 120 has_logged ready && ctl n1 drain && reboots n1 && allow_step 1 && home_status 7
+}
+
 # One file is open, and one is older than the list that its directory passes on to new files.
 test_reboot_attributes() {
 	local job='import os, sys, time
@@ -1851,6 +1862,7 @@ reboot_tests() {
 	add slow "reboot: clients wait for their saved server" test_reboot_clients
 	add slow "reboot: ps shows a job that waits for a saved server" test_reboot_client_is_shown
 	add slow "reboot: a worker that has lost a mapping ends its job" test_reboot_lost_mapping
+	add slow "reboot: a pool of workers with semaphores" test_reboot_semaphores
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
 	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests
