@@ -674,7 +674,7 @@ static int peer_start(struct netlink_callback *cb)
 static int put_peer_numbers(struct sk_buff *skb, const struct ctm_peer_row *r)
 {
 	if (nla_put_u32(skb, CTM_PEER_A_STATE, r->info.state) ||
-	    nla_put_u32(skb, CTM_PEER_A_AGE_MS, r->age_ms) ||
+	    nla_put_u32(skb, CTM_PEER_A_AGE_MS, r->info.age_ms) ||
 	    nla_put_u32(skb, CTM_PEER_A_LOAD, r->load) ||
 	    nla_put_u32(skb, CTM_PEER_A_PRESSURE, r->pressure) ||
 	    nla_put_u32(skb, CTM_PEER_A_CPU, r->cpu) ||

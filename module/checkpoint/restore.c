@@ -885,7 +885,7 @@ static void unregister_process(struct restore_ctx *r)
 /* Existing tasks keep their pids. If possible, new tasks get those that would have come next. */
 static int assign_pids(struct restore_ctx *r, const struct ctm_image_file *s, char *why)
 {
-	struct ctm_pids_hold hold = {};
+	struct ctm_pids_hold hold = { .heir = r->p };
 	int err = 0;
 
 	/* A process that was saved, or waits for a restart, has kept its range. */

@@ -312,6 +312,7 @@ enum ctm_tasks_what {
 #define CTM_TASKS_HIDDEN	(1u << 3)	/* set by the home: hidepid=invisible applies */
 #define CTM_TASKS_CLOSED	(1u << 4)	/* likewise: hidepid=noaccess */
 #define CTM_TASKS_PROGRAM_ASKS	(1u << 5)	/* the caller is in no job */
+#define CTM_TASKS_SIGNALS	(1u << 6)	/* the caller has a signal for the task */
 
 /**
  * struct ctm_tasks_call - CTM_RPC_TASKS and CTM_RPC_JOB_TASKS
@@ -366,6 +367,7 @@ static_assert(sizeof(struct ctm_task_file) == 40, "wire");
 #define CTM_TASKS_LEADS		(1u << 0)	/* the path leads a job to the same file */
 #define CTM_TASKS_READS		(1u << 1)	/* the descriptor is open for reading */
 #define CTM_TASKS_WRITES	(1u << 2)
+#define CTM_TASKS_ABSENT	(1u << 3)	/* its job could not be asked */
 
 /**
  * struct ctm_tasks_answer - the reply to a struct ctm_tasks_call

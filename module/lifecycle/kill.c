@@ -11,11 +11,13 @@
 #include <linux/cred.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/signal.h>
+#include <linux/slab.h>
 
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "lifecycle/kill.h"
 #include "lifecycle/members.h"
+#include "lifecycle/tasks.h"
 #include "process/pids.h"
 #include "process/recall.h"
 #include "process/route.h"
@@ -23,6 +25,7 @@
 #include "signal/deliver.h"
 
 #define SENDS	"signals a process outside the job"
+#define DEPUTY_START	(30 * HZ)	/* after a boot or a restore */
 
 static bool may_have(struct ctm_process *p, void *nr)
 {
@@ -71,7 +74,8 @@ static long probe_foreign(u64 gpid, u32 owner, pid_t nr)
 static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 {
 	bool own = caller_has_uid(READ_ONCE(p->uid));
-	int exists = ctm_member_exists(p->gpid, nr);
+	int exists = ctm_process_is_parked(p) || READ_ONCE(p->forking) ? -EAGAIN :
+		     ctm_member_exists(p->gpid, nr);
 
 	if (!exists || (exists < 0 && !own) || READ_ONCE(p->ended))
 		return -ESRCH;
@@ -80,7 +84,7 @@ static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 	if (exists < 0)
 		return -EHOSTUNREACH;
 	if (!ctm_deputy_may_signal(p))
-		return -EPERM;
+		return own && jiffies - p->made_at < DEPUTY_START ? ctm_tasks_pause() : -EPERM;
 	return ctm_signal_member(p->gpid, nr, sig);
 }
 
@@ -102,6 +106,10 @@ static long signal_job(struct ctm_process *p, pid_t nr, int sig)
 {
 	struct pid *pid;
 
+	/* The checkpoint would lack the signal. Only a job can wait: it outlives the reboot too. */
+	if (sig && sig != SIGKILL && ctm_process_is_being_saved(p) &&
+	    !ctm_tasks_caller_is_program() && caller_has_uid(READ_ONCE(p->uid)))
+		return ctm_tasks_pause();
 	return get_member_here(p, nr, &pid) ? signal_here(pid, nr, sig) : signal_remote(p, nr, sig);
 }
 
@@ -201,20 +209,42 @@ static long probe_from_host(struct ctm_process *p, u32 nr)
 	return own ? 0 : probe_foreign(answer.gpid, answer.uid, nr);
 }
 
+static long kill_from_job(struct ctm_process *p, pid_t nr, int sig)
+{
+	if (!ctm_process_is_home(p))
+		return sig || nr < 0 ? ctm_recall(p, SENDS) : probe_from_host(p, nr);
+	if (sig || nr < 0)
+		ctm_recall_note(p, SENDS);
+	return signal_from_home(nr, sig);
+}
+
+/*
+ * A signal has failed with @err. If it was for a job that is saved to disk or whose host is silent,
+ * wait for that. A script would not repeat it.
+ */
+static long kill_again(struct ctm_process *p, pid_t nr, int sig, long err)
+{
+	struct ctm_tasks_answer *a = ctm_tasks_ask(sig ? CTM_TASKS_INFO : CTM_TASKS_EXISTS, abs(nr),
+						   0, sig ? CTM_TASKS_SIGNALS : 0);
+	bool absent;
+
+	if (IS_ERR(a))
+		return PTR_ERR(a) == -ERESTARTNOINTR ? PTR_ERR(a) : err;
+	absent = a->flags & CTM_TASKS_ABSENT && caller_has_uid(a->task.uid[0]);
+	kvfree(a);
+	return !absent ? kill_from_job(p, nr, sig) : sig ? -EHOSTUNREACH : 0;
+}
+
 static long kill_outside(pid_t nr, int sig)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	long ret;
 
-	if (p && ctm_has_foreign_pids(p)) {
-		ret = -ESRCH;
-	} else if (p && !ctm_process_is_home(p)) {
-		ret = sig || nr < 0 ? ctm_recall(p, SENDS) : probe_from_host(p, nr);
-	} else {
-		if (p && (sig || nr < 0))
-			ctm_recall_note(p, SENDS);
-		ret = signal_from_home(nr, sig);
-	}
+	if (!p)
+		return signal_from_home(nr, sig);
+	ret = ctm_has_foreign_pids(p) ? -ESRCH : kill_from_job(p, nr, sig);
+	if (ret == -ESRCH || ret == -EHOSTUNREACH)
+		ret = kill_again(p, nr, sig, ret);
 	ctm_process_put(p);
 	return ret;
 }

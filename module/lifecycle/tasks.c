@@ -20,7 +20,7 @@
 #include "process/pids.h"
 #include "process/route.h"
 
-#define PATIENCE	(30 * HZ)	/* with another job's host that does not answer */
+#define PATIENCE	(30 * HZ)	/* with a job that cannot be asked */
 #define PAUSE		(HZ / 5)
 #define JOBS_FIRST	PID_MAX_LIMIT	/* the position of a member in the list, less its pid */
 #define HOST_INODE	BIT_ULL(62)	/* no socket or pipe of the home has such a number */
@@ -113,6 +113,7 @@ static int answer_from_record(struct ctm_process *p, const struct ctm_tasks_call
 				!(c->flags & (CTM_TASKS_HIDDEN | CTM_TASKS_CLOSED)));
 
 	memset(a, 0, sizeof(*a));
+	a->flags = CTM_TASKS_ABSENT;
 	if (c->what == CTM_TASKS_LIST || c->what == CTM_TASKS_THREADS) {
 		a->len = known && leader >= c->number ? sizeof(leader) : 0;
 		memcpy(a->data, &leader, sizeof(leader));
@@ -132,7 +133,7 @@ static int answer_from_record(struct ctm_process *p, const struct ctm_tasks_call
 	return c->what <= CTM_TASKS_COMMAND ? 0 : -EACCES;
 }
 
-/* Note that the host of @p has not answered. Return true once that has gone on for too long. */
+/* Note that @p cannot be asked. Return true once that has gone on for too long. */
 static bool gives_up(struct ctm_process *p)
 {
 	bool ret;
@@ -146,16 +147,57 @@ static bool gives_up(struct ctm_process *p)
 	return ret;
 }
 
-static bool is_given_up(struct ctm_process *p)
+/* Has the host of @p been silent for less than home_timeout? After a boot, count from that. */
+static bool may_answer_again(struct ctm_process *p)
 {
-	bool ret;
+	struct ctm_peer_info host;
 
-	spin_lock(&p->lock);
-	ret = p->unlisted.since && p->unlisted.tried - p->unlisted.since >= PATIENCE &&
-	      jiffies - p->unlisted.tried < PATIENCE;
-	spin_unlock(&p->lock);
-	return ret || ctm_process_is_stalled(p) ||
-	       (!READ_ONCE(p->restarting) && ctm_process_host_gone(p, false));
+	if (ctm_peer_by_id(READ_ONCE(p->host), &host))
+		return ktime_get_seconds() < ctm_home_timeout();
+	if (host.state == CTM_PEER_ALIVE)	/* it has rebooted, and will say so */
+		return !gives_up(p);
+	return host.age_ms / MSEC_PER_SEC < ctm_home_timeout();
+}
+
+static void tell_of_wait(struct ctm_process *p)
+{
+	static DEFINE_RATELIMIT_STATE(limit, 10 * PATIENCE, 1);
+	char home[CTM_NAME_MAX];
+
+	ratelimit_set_flags(&limit, RATELIMIT_MSG_ON_RELEASE);
+	if (!__ratelimit(&limit))
+		return;
+	ctm_peer_name(ctm_node_id(), home);
+	pr_notice("continuum: process %s.%u: others wait for its host, to list or signal it; if that is lost, use \"continuumctl recover\"\n",
+		  home, CTM_GPID_SEQ(p->gpid));
+}
+
+/*
+ * Should the caller wait for @p, which runs nowhere or on a silent host? The home's record lacks
+ * most facts, and a script of the owner would take the job for ended.
+ */
+static bool awaits(struct ctm_process *p, const struct ctm_tasks_call *c, bool asker_is_new)
+{
+	if (READ_ONCE(p->forking) && !is_owner(p, c))
+		return !gives_up(p);
+	if (!is_owner(p, c) || c->what == CTM_TASKS_EXISTS || ctm_process_is_stalled(p))
+		return false;
+	/* It may go on elsewhere, so this must not hold up each ps(1) of its user. */
+	if (ctm_process_is_stopped(p))
+		return c->flags & CTM_TASKS_SIGNALS || asker_is_new;
+	if (READ_ONCE(p->forking) || ctm_process_is_parked(p) || READ_ONCE(p->restarting))
+		return true;
+	if (!may_answer_again(p))
+		return false;
+	if (gives_up(p))
+		tell_of_wait(p);
+	return true;
+}
+
+static bool is_absent(struct ctm_process *p)
+{
+	return READ_ONCE(p->forking) || ctm_process_is_parked(p) || ctm_process_is_stopped(p) ||
+	       READ_ONCE(p->restarting) || ctm_process_host_gone(p, false);
 }
 
 /* Is the answer of a peer well-formed? */
@@ -165,17 +207,15 @@ static bool is_valid(struct ctm_tasks_answer *a, size_t len)
 	return len >= sizeof(*a) && len == size_of(a);
 }
 
-static int ask_job(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+static int ask_job(struct ctm_process *p, struct ctm_process *asker, struct ctm_tasks_call *c,
+		   struct ctm_tasks_answer *a)
 {
 	size_t len = CTM_RPC_MAX;
 	int err;
 
-	/* After a reboot, continuumd restores one job after the other. */
-	if (ctm_process_is_parked(p) && !ctm_process_is_stalled(p) && is_owner(p, c) &&
-	    !(c->flags & CTM_TASKS_PROGRAM_ASKS))
-		return -EAGAIN;
-	if (ctm_process_is_parked(p) || is_given_up(p))
-		return answer_from_record(p, c, a);
+	if (is_absent(p))
+		return awaits(p, c, asker && jiffies - asker->made_at < PATIENCE) ? -EAGAIN :
+		       answer_from_record(p, c, a);
 	c->route.gpid = p->gpid;
 	err = READ_ONCE(p->here) ? answer_for_job(p, c, a) : -EAGAIN;
 	if (err == -EAGAIN)
@@ -193,25 +233,37 @@ static int ask_job(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_t
 
 /**
  * struct job_search - a search for the first job whose range ends above a pid
- * @asker: the job to leave out
+ * @asker: the job that asks, or NULL
  * @pid: the pid
  * @gpid: the best job so far, or 0
  * @first: the start of its range
  */
 struct job_search {
-	u64 asker;
+	struct ctm_process *asker;
 	u32 pid;
 	u64 gpid;
 	u32 first;
 };
+
+/* A job that has started since @p was stopped finds a stale pid file, and must know that. */
+static bool is_visible(struct ctm_process *p, struct ctm_process *asker)
+{
+	if (p == asker || (READ_ONCE(p->forking) && p->parent))
+		return false;
+	if (!READ_ONCE(p->ended) || !ctm_process_is_stopped(p))
+		return ctm_pids_are_held(p);
+	return asker && READ_ONCE(asker->uid) == READ_ONCE(p->uid) &&
+	       (READ_ONCE(asker->entry) & CTM_ENTRY_RESTORED ||
+		time_before(asker->made_at, p->ended_at));
+}
 
 static bool consider_job(struct ctm_process *p, void *arg)
 {
 	struct job_search *s = arg;
 	struct ctm_pid_range r = p->pids;
 
-	if (ctm_pids_are_held(p) && !READ_ONCE(p->forking) && p->gpid != s->asker &&
-	    r.first + r.count > s->pid && (!s->gpid || r.first < s->first)) {
+	if (is_visible(p, s->asker) && r.first + r.count > s->pid &&
+	    (!s->gpid || r.first < s->first)) {
 		s->gpid = p->gpid;
 		s->first = r.first;
 	}
@@ -219,7 +271,7 @@ static bool consider_job(struct ctm_process *p, void *arg)
 }
 
 /* Return that job with a reference, NULL if there is none, or -EAGAIN if it has just gone. */
-static struct ctm_process *get_next_job(u64 asker, u32 pid)
+static struct ctm_process *get_next_job(struct ctm_process *asker, u32 pid)
 {
 	struct job_search s = { .asker = asker, .pid = pid };
 
@@ -242,7 +294,8 @@ static void keep_own_pids(struct ctm_process *p, struct ctm_tasks_answer *a)
 }
 
 /* The list has the ordinary processes first, and then the members of one job after the other. */
-static int list_some(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+static int list_some(struct ctm_process *asker, struct ctm_tasks_call *c,
+		     struct ctm_tasks_answer *a)
 {
 	struct ctm_process *p;
 	u32 end;
@@ -253,12 +306,12 @@ static int list_some(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
 		a->next = a->next ?: JOBS_FIRST;
 		return err;
 	}
-	p = get_next_job(c->route.gpid, c->number - JOBS_FIRST);
+	p = get_next_job(asker, c->number - JOBS_FIRST);
 	if (IS_ERR_OR_NULL(p))
 		return PTR_ERR_OR_ZERO(p);
 	c->number = max(c->number - JOBS_FIRST, p->pids.first);
 	end = p->pids.first + p->pids.count;
-	err = ask_job(p, c, a);
+	err = ask_job(p, asker, c, a);
 	if (!err) {
 		keep_own_pids(p, a);
 		a->next = JOBS_FIRST + (a->next > c->number ? min(a->next, end) : end);
@@ -267,7 +320,8 @@ static int list_some(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
 	return err;
 }
 
-static int describe_one(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+static int describe_one(struct ctm_process *asker, struct ctm_tasks_call *c,
+			struct ctm_tasks_answer *a)
 {
 	int err = c->flags & CTM_TASKS_PROGRAM_ASKS ? -ENOENT :
 		  ctm_task_info_answer(&init_pid_ns, c, a);
@@ -275,11 +329,11 @@ static int describe_one(struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
 
 	if (err != -ENOENT || a->task.tgid)
 		return err;
-	p = get_next_job(c->route.gpid, c->pid);
+	p = get_next_job(asker, c->pid);
 	if (IS_ERR(p))
 		return PTR_ERR(p);
 	if (p && ctm_owns_pid(p, c->pid))
-		err = ask_job(p, c, a);
+		err = ask_job(p, asker, c, a);
 	ctm_process_put(p);
 	return err;
 }
@@ -322,16 +376,14 @@ static u32 hiding_flag(const struct ctm_tasks_call *c)
 	return flag;
 }
 
-static bool has_launched(u64 gpid, u32 pid)
+static bool has_launched(const struct ctm_process *p, u32 pid)
 {
-	struct ctm_process *p = ctm_process_find(gpid);
-	bool ret = false;
 	unsigned int i;
 
 	for (i = 0; p && i < CTM_LAUNCHERS; i++)
-		ret |= p->launchers[i] == pid;
-	ctm_process_put(p);
-	return ret;
+		if (p->launchers[i] == pid)
+			return true;
+	return false;
 }
 
 /* Return the length of the command line in @a up to the end of @word, or 0 if it lacks that. */
@@ -350,7 +402,7 @@ static size_t length_through(const struct ctm_tasks_answer *a, const char *word)
  * do those of a wrapper such as "sh -c", which the job cannot know as its parent. A script that
  * looks for another copy of itself would always find one.
  */
-static void cut_job_arguments(const struct ctm_tasks_call *c, struct ctm_tasks_answer *a)
+static void cut_job_arguments(const struct ctm_process *asker, u32 pid, struct ctm_tasks_answer *a)
 {
 	const char *text = (const char *)a->data;
 	size_t len = 0;
@@ -358,7 +410,7 @@ static void cut_job_arguments(const struct ctm_tasks_call *c, struct ctm_tasks_a
 	if (str_has_prefix(a->task.comm, "continuum")) {
 		len = strnlen(text, a->len) + 1;
 		len += len < a->len ? strnlen(text + len, a->len - len) : 0;	/* the command */
-	} else if (has_launched(c->route.gpid, c->pid)) {
+	} else if (has_launched(asker, pid)) {
 		len = length_through(a, "continuumctl");
 	}
 	if (len && len < a->len) {
@@ -371,16 +423,17 @@ static void cut_job_arguments(const struct ctm_tasks_call *c, struct ctm_tasks_a
 int ctm_serve_tasks(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	struct ctm_tasks_answer *a = memset(resp, 0, sizeof(*a));
-	const struct ctm_tasks_call *asked = req;
-	struct ctm_tasks_call c = *asked;
+	struct ctm_tasks_call c = *(const struct ctm_tasks_call *)req;
+	struct ctm_process *asker = ctm_process_find(c.route.gpid);
 	int err;
 
 	/* An ordinary program gets here only through a /proc that hides nothing. */
 	if (!(c.flags & CTM_TASKS_PROGRAM_ASKS))
 		c.flags |= hiding_flag(&c);
-	err = c.what == CTM_TASKS_LIST ? list_some(&c, a) : describe_one(&c, a);
+	err = c.what == CTM_TASKS_LIST ? list_some(asker, &c, a) : describe_one(asker, &c, a);
 	if (!err && c.what == CTM_TASKS_COMMAND && !c.number)
-		cut_job_arguments(asked, a);
+		cut_job_arguments(asker, c.pid, a);
+	ctm_process_put(asker);
 	*resp_len = err ? 0 : size_of(a);
 	return err;
 }
@@ -447,6 +500,12 @@ static int ask_home(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_
 	return err ?: is_valid(a, len) ? 0 : -EIO;
 }
 
+long ctm_tasks_pause(void)
+{
+	schedule_timeout_interruptible(PAUSE);
+	return restart_syscall();
+}
+
 /* Most pids that a program misses are in no job's range. */
 static bool is_held(u32 pid)
 {
@@ -475,9 +534,7 @@ struct ctm_tasks_answer *ctm_tasks_ask(enum ctm_tasks_what what, u32 pid, u32 nu
 	kvfree(a);
 	/* Programs take any error for the end of the other process. */
 	if (err != -ENOENT && err != -EACCES && err != -ENAMETOOLONG && err != -ENOMEM &&
-	    err != -EIO && err != -ERESTARTNOINTR) {
-		schedule_timeout_interruptible(PAUSE);
-		err = restart_syscall();
-	}
+	    err != -EIO && err != -ERESTARTNOINTR)
+		err = ctm_tasks_pause();
 	return ERR_PTR(err);
 }

@@ -15,7 +15,7 @@ bool ctm_tasks_caller_is_program(void);
  * @what: the question
  * @pid: the task in question, or 0 for CTM_TASKS_LIST
  * @number: the argument of @what
- * @flags: 0 or CTM_TASKS_THREAD
+ * @flags: 0, CTM_TASKS_THREAD or CTM_TASKS_SIGNALS
  *
  * If the answer is not available yet, this pauses for up to a second and restarts the system call.
  * The caller's locks are therefore never held for a whole outage.
@@ -25,6 +25,9 @@ bool ctm_tasks_caller_is_program(void);
  * -EACCES, -ENOMEM, -ERESTARTNOINTR, or -EIO after home_timeout.
  */
 struct ctm_tasks_answer *ctm_tasks_ask(enum ctm_tasks_what what, u32 pid, u32 number, u32 flags);
+
+/* Sleep for a moment. Return the error with which the current system call is repeated. */
+long ctm_tasks_pause(void);
 
 /* Handle CTM_RPC_TASKS and CTM_RPC_JOB_TASKS. */
 int ctm_serve_tasks(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);

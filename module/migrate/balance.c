@@ -169,7 +169,7 @@ static int view_peers(struct policy_view *v)
 	for (i = 0; i < n; i++)
 		v->peers[v->npeers++] = (struct ctm_po_peer){
 			.id = rows[i].info.id,
-			.age_ms = rows[i].age_ms,
+			.age_ms = rows[i].info.age_ms,
 			.usable = rows[i].info.state == CTM_PEER_ALIVE && rows[i].info.accepting,
 			.abi = &rows[i].info.abi,
 			.load = {

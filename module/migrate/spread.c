@@ -88,7 +88,7 @@ static int list_nodes(struct placement *c, u32 needs)
 		else if (!would_strand(c, &rows[i].info.abi, needs))
 			add_node(c, (struct ctm_spread_node){
 				.id = rows[i].info.id, .cpus = rows[i].info.cpus,
-				.runnable = rows[i].runnable, .age_ms = rows[i].age_ms,
+				.runnable = rows[i].runnable, .age_ms = rows[i].info.age_ms,
 			});
 	}
 	kvfree(rows);

@@ -150,6 +150,7 @@ static void fill_info(const struct peer *p, struct ctm_peer_info *out)
 	out->id = p->id;
 	out->state = p->state;
 	out->boot = p->boot;
+	out->age_ms = jiffies_to_msecs(jiffies - READ_ONCE(p->heard));
 	memcpy(out->name, p->report.name, sizeof(out->name));
 	out->accepting = le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_ACCEPTING;
 	out->mode = (le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_MODE) >>
@@ -372,7 +373,6 @@ static void fill_row(const struct peer *p, struct ctm_peer_row *r)
 {
 	fill_info(p, &r->info);
 	r->addr = p->addr;
-	r->age_ms = jiffies_to_msecs(jiffies - READ_ONCE(p->heard));
 	r->load = le32_to_cpu(p->report.load);
 	r->pressure = le32_to_cpu(p->report.pressure);
 	r->cpu = le32_to_cpu(p->report.cpu);

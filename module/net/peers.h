@@ -45,6 +45,7 @@ struct ctm_peer_info {
 	u32 processes;
 	u32 free_mib;
 	u32 cpus;
+	u32 age_ms;			/* since it was last heard */
 	struct ctm_abi abi;
 };
 
@@ -52,7 +53,6 @@ struct ctm_peer_info {
 struct ctm_peer_row {
 	struct ctm_peer_info info;
 	struct ctm_addr addr;
-	u32 age_ms;
 	u32 load, pressure, cpu, mem, runnable;
 };
 

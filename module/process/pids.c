@@ -54,9 +54,36 @@ bool ctm_pids_are_held(const struct ctm_process *p)
 	       READ_ONCE(p->pids.count);
 }
 
-static bool has_range(struct ctm_process *p, void *arg)
+static bool has_range(struct ctm_process *p, void *heir)
 {
-	return ctm_pids_are_held(p);
+	return p != heir && ctm_pids_are_held(p);
+}
+
+static void set_stopped(struct ctm_process *p, bool stopped)
+{
+	spin_lock(&p->lock);
+	p->entry = (p->entry & ~CTM_ENTRY_STOPPED) | (stopped ? CTM_ENTRY_STOPPED : 0);
+	spin_unlock(&p->lock);
+}
+
+void ctm_pids_mark_stopped(u64 gpid, bool stopped)
+{
+	struct ctm_process *p = ctm_process_find(gpid);
+
+	if (p && ctm_pids_are_held(p) &&
+	    (READ_ONCE(p->uid) == __kuid_val(current_euid()) || capable(CAP_SYS_ADMIN)))
+		set_stopped(p, stopped);
+	ctm_process_put(p);
+}
+
+static bool take_from_stopped(struct ctm_process *p, void *arg)
+{
+	const struct ctm_pids_hold *hold = arg;
+
+	if (ctm_process_is_stopped(p) && p->pids.first + p->pids.count > hold->range.first &&
+	    p->pids.first < hold->range.first + hold->jobs * hold->range.count)
+		set_stopped(p, false);
+	return true;
 }
 
 static int compare_ranges(const void *a, const void *b)
@@ -67,12 +94,12 @@ static int compare_ranges(const void *a, const void *b)
 }
 
 /* Return the number of ranges in use, which are stored in *@out in order, or -ENOMEM. */
-static int list_ranges(struct ctm_pid_range **out)
+static int list_ranges(const struct ctm_process *heir, struct ctm_pid_range **out)
 {
 	struct ctm_pids_hold *hold;
 	struct ctm_pid_range *used;
 	struct ctm_process **v;
-	unsigned int jobs = ctm_process_collect(has_range, NULL, &v), n = jobs;
+	unsigned int jobs = ctm_process_collect(has_range, (void *)heir, &v), n = jobs;
 
 	list_for_each_entry(hold, &holds, list)
 		n++;
@@ -100,12 +127,13 @@ int ctm_pids_hold(struct ctm_pids_hold *hold, u32 jobs, u32 near)
 	mutex_lock(&ranges_lock);
 	if (!search_from)
 		search_from = get_random_u32() % max;
-	n = list_ranges(&used);
+	n = list_ranges(hold->heir, &used);
 	if (n >= 0 && !ctm_pids_choose(used, n, max, near ?: search_from, jobs, &hold->range))
 		n = -EUSERS;
 	if (n >= 0) {
 		hold->jobs = jobs;
 		list_add(&hold->list, &holds);
+		ctm_process_each(take_from_stopped, hold);
 		if (!near)
 			search_from = hold->range.first + jobs * hold->range.count;
 	}

@@ -15,11 +15,13 @@ struct pid_namespace;
  * @list: links the holds
  * @range: the first job's range
  * @jobs: the number of adjacent ranges; 0 if nothing is reserved
+ * @heir: a job whose present range counts as free, or NULL
  */
 struct ctm_pids_hold {
 	struct list_head list;
 	struct ctm_pid_range range;
 	u32 jobs;
+	const struct ctm_process *heir;
 };
 
 /**
@@ -72,6 +74,16 @@ u32 ctm_pid_max(void);
 
 /* Is @p a live job of this home, whose range no other job can have? */
 bool ctm_pids_are_held(const struct ctm_process *p);
+
+/**
+ * ctm_pids_mark_stopped() - note that a job is being ended after a checkpoint, or no longer
+ * @gpid: the job; nothing happens unless this is its home and the caller may end it
+ * @stopped: the new state
+ *
+ * Its pids then stay alive for the jobs that may be waiting for it. That lasts until it is
+ * restored, its exit record expires, or another job gets them.
+ */
+void ctm_pids_mark_stopped(u64 gpid, bool stopped);
 
 /* Was @p restored beside its original? It must not take the original's tasks for its own. */
 bool ctm_has_foreign_pids(struct ctm_process *p);

@@ -175,6 +175,7 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family, gfp_t gfp)
 	kref_init(&p->ref);
 	p->gpid = gpid;
 	p->family = family ?: gpid;
+	p->made_at = jiffies;
 	p->host = ctm_node_id();
 	ctm_life_start(&p->life, 0, 0);
 	p->state = CTM_STATE_RUNNING;
@@ -360,6 +361,8 @@ struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 	      (READ_ONCE(old->ended) || ctm_process_is_parked(old));
 	if (was) {
 		p->replaced = old;
+		if (!READ_ONCE(old->ended) || ctm_process_is_stopped(old))
+			p->pids = old->pids;	/* other jobs must not miss it for a moment */
 		p->recorded = READ_ONCE(old->recorded);
 		swap_entry(old, p);
 	} else {

@@ -133,6 +133,7 @@ struct ctm_process {
 	u64 family;			/* constant: GPID of the root of its family */
 	u64 parent;			/* constant, at home: GPID of its parent, or 0 */
 	struct list_head all;		/* registry lock */
+	unsigned long made_at;		/* constant: jiffies */
 
 	spinlock_t lock;
 	u32 host;			/* node id; at home: the last known host */
@@ -564,6 +565,11 @@ static inline bool ctm_process_is_parked(const struct ctm_process *p)
 
 /* Does a worker of continuumd that has announced a checkpoint (CTM_HOME_SAVING) still live? */
 bool ctm_process_is_being_saved(const struct ctm_process *p);
+
+static inline bool ctm_process_is_stopped(const struct ctm_process *p)
+{
+	return READ_ONCE(p->entry) & CTM_ENTRY_STOPPED;
+}
 
 /* Is it parked, and has a restore failed? */
 static inline bool ctm_process_is_stalled(const struct ctm_process *p)

@@ -37,6 +37,7 @@
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/gpid.h"
+#include "process/pids.h"
 #include "process/usage.h"
 #include "signal/deliver.h"
 #include "signal/probe.h"
@@ -1260,11 +1261,18 @@ int ctm_target(unsigned int nr, struct ctm_target *arg)
 		.what = nr == CTM_IOC_SUSPEND ? CTM_SIG_SUSPEND :
 			nr == CTM_IOC_RESUME ? CTM_SIG_RESUME : CTM_SIG_DESTROY,
 	};
+	bool stops = nr == CTM_IOC_DESTROY && arg->flags & CTM_TARGET_IF_SAVED;
+	int err;
 
 	if (!arg->gpid)
 		return -EINVAL;
 	set_sender(&s);
-	return send_request(&s, NULL, DEFAULT_MS, arg->reason);
+	if (stops)
+		ctm_pids_mark_stopped(arg->gpid, true);
+	err = send_request(&s, NULL, DEFAULT_MS, arg->reason);
+	if (stops && err)
+		ctm_pids_mark_stopped(arg->gpid, false);
+	return err;
 }
 
 int ctm_signals_send(struct ctm_process *p, int sig)

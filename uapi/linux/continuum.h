@@ -2237,6 +2237,7 @@ struct ctm_entry {
 #define CTM_ENTRY_SUPERSEDES	(1u << 8)	/* a lost host may still have an earlier copy */
 #define CTM_ENTRY_SERVES	(1u << 9)	/* see CTM_HOME_SERVES */
 #define CTM_ENTRY_UNSYNCED	(1u << 10)	/* it has just closed an inherited output file */
+#define CTM_ENTRY_STOPPED	(1u << 11)	/* it was ended after a checkpoint */
 
 /*
  * If continuumd cannot save a consent in time, the module creates this file, with the process's

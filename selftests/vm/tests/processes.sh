@@ -168,14 +168,54 @@ test_processes_of_others() {
 	set_hidepid off && as n1 touch "$DIR/program.end" && return $status
 }
 
-# test_processes_in_outage NODE: NODE is cut off. The job on n2 does not take the job on n3 for ended.
+# Each of these waits for the producer "job" in another way. It exits with 7 if that has ended.
+waiters=('while [ -d /proc/$pid ]; do sleep 0.1; done'
+	'while kill -0 $pid; do sleep 0.1; done'
+	'while pgrep -f "make-[j]ob job"; do sleep 0.2; done >/dev/null'
+	'while kill -CONT $pid; do sleep 0.2; done')
+
+# start_waiters NODE COUNT OTHER: start that many on NODE, and then the producer on OTHER. Sets
+# WAITERS, and GPID to the producer.
+start_waiters() {
+	local waiter
+
+	WAITERS=()
+	for waiter in "${waiters[@]:0:$2}"; do
+		WAITERS+=("$(as n1 "$ctl" run -d --to "$1" -- sh -c 'until [ -s $0/job.pid ]; do sleep 1; done
+			read -r pid <$0/job.pid; echo ready; '"$waiter"'; [ -e $0/job.end ] && exit 7' "$DIR")")
+	done
+	start_producer job "$3" || return
+	for waiter in "${WAITERS[@]}"; do GPID=$waiter poll 60 has_logged ready || return; done
+}
+
+waiters_have_waited() {
+	as n1 touch "$DIR/job.end" || return
+	for GPID in "${WAITERS[@]}"; do ends_with_7 || { as n1 "$ctl" logs "$GPID"; return 1; }; done
+}
+
+# test_processes_in_outage NODE: NODE is cut off. No job takes the job on n3 for ended.
 test_processes_in_outage() {
-	step_dirs && start_producer job n3 &&
-		GPID=$(as n1 "$ctl" run -d --to n2 -- bash -c 'read -r pid <$0/job.pid; echo ready
-			while [ -d /proc/$pid ]; do read -rt 0.2 <> <(:); done
-			[ -e $0/job.end ] && exit 7' "$DIR") && poll 60 has_logged ready &&
-		lab net "$1" cut && sleep 45 && heal_network && sleep 5 && [ "$(state)" = running ] &&
-		as n1 touch "$DIR/job.end" && ends_with_7
+	step_dirs && start_waiters n2 4 n3 &&
+		lab net "$1" cut && sleep 45 && heal_network && sleep 5 && waiters_have_waited
+}
+
+# The home saves all of them to disk, and restores the producer last.
+test_processes_in_reboot() {
+	local status=0
+
+	needs_disks && step_dirs || return
+	start_waiters n1 4 n1 && ctl n2 set accept off && ctl n3 set accept off &&
+		reboots n1 && poll 120 has_no_saved_jobs && sleep 5 && waiters_have_waited || status=1
+	ctl n2 set accept on && ctl n3 set accept on && return $status
+}
+
+has_no_saved_jobs() { ! ctl n1 ps | grep -q 'saved\|suspended\|waiting'; }
+
+# The producer is stopped, as by batch. A job that starts afterwards finds its pid file stale.
+test_processes_stopped() {
+	step_dirs && start_waiters n2 2 n1 &&
+		IMAGE=$SHARED/image.$count && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		in_job n1 '! kill -0 "$(cat job.pid)"' && sleep 5 && bring_back n1 && waiters_have_waited
 }
 
 processes_tests() {
@@ -193,4 +233,6 @@ processes_tests() {
 	add debug      "processes: an ordinary program finds a job" test_program_sees_job
 	add slow       "processes: the home is cut off" test_processes_in_outage n1
 	add slow       "processes: the other job is cut off" test_processes_in_outage n3
+	add slow       "processes: jobs wait for each other across a reboot" test_processes_in_reboot
+	add debug      "processes: the other job is stopped for a while" test_processes_stopped
 }
