@@ -67,20 +67,30 @@ static long probe_foreign(u64 gpid, u32 owner, pid_t nr)
 	return gpid && !owner && !ctm_signal_member(gpid, nr, 0) ? 0 : -EPERM;
 }
 
+/* The list of members has no threads, and may be cut. But earlier versions know only that. */
+static int has_member(u64 gpid, pid_t nr)
+{
+	int exists = nr > 0 ? ctm_tasks_has_member(gpid, nr) : -EOPNOTSUPP;
+
+	return exists == -EOPNOTSUPP || exists == -EAGAIN ? ctm_member_exists(gpid, nr) : exists;
+}
+
 /*
  * For its owner, a job that is saved to disk or whose host is silent is alive with all of its pids.
- * The deputy stands in for the job in the checks of security modules; the host checks the ids.
+ * For others, its leader is. The deputy stands in for the job in the checks of security modules;
+ * the host checks the ids.
  */
 static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 {
 	bool own = caller_has_uid(READ_ONCE(p->uid));
 	int exists = ctm_process_is_parked(p) || READ_ONCE(p->forking) ? -EAGAIN :
-		     ctm_member_exists(p->gpid, nr);
+		     has_member(p->gpid, nr);
 
-	if (!exists || (exists < 0 && !own) || READ_ONCE(p->ended))
+	if (!exists || READ_ONCE(p->ended) ||
+	    (exists < 0 && !own && nr != READ_ONCE(p->leader_pid)))
 		return -ESRCH;
 	if (!sig)
-		return own ? 0 : probe_foreign(p->gpid, READ_ONCE(p->uid), nr);
+		return own ? 0 : probe_foreign(exists > 0 ? p->gpid : 0, READ_ONCE(p->uid), nr);
 	if (exists < 0)
 		return -EHOSTUNREACH;
 	if (!ctm_deputy_may_signal(p))
@@ -203,7 +213,7 @@ static long probe_from_host(struct ctm_process *p, u32 nr)
 	if (err || len != sizeof(answer))
 		return ctm_recall(p, SENDS);
 	own = caller_has_uid(answer.uid) || caller_has_uid(answer.suid);
-	exists = answer.gpid ? ctm_member_exists(answer.gpid, nr) : 1;
+	exists = answer.gpid ? has_member(answer.gpid, nr) : 1;
 	if (!exists || (exists < 0 && !own))
 		return -ESRCH;
 	return own ? 0 : probe_foreign(answer.gpid, answer.uid, nr);

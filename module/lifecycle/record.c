@@ -191,6 +191,7 @@ static void fill_process(struct ctm_process *p, const struct ctm_entry *e)
 	p->protection = e->protection;
 	p->protection.problem[CTM_PROBLEM_MAX - 1] = 0;
 	p->recorded = true;
+	p->loaded = true;
 	memcpy(p->comm, e->comm, sizeof(p->comm) - 1);
 	if (e->end) {
 		p->state = CTM_STATE_ENDED;

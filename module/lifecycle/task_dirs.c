@@ -407,15 +407,14 @@ static const struct file_operations directory_operations = {
 /* ---- lookups ---- */
 
 /* Check that the entry of @inode exists, and give it its owner and mode. */
-static int refresh_inode(struct inode *inode, unsigned int flags)
+static int refresh_inode(struct inode *inode)
 {
 	union entry_key k = key_of(inode);
 	umode_t mode = kinds[k.kind].mode;
 	struct ctm_tasks_answer *a;
 	int err = 0;
 
-	/* The lookup of the next name will show whether the task exists. */
-	if (k.target || reopens(inode->i_sb) || (flags & LOOKUP_PARENT && k.kind == PROCESS))
+	if (k.target || reopens(inode->i_sb))
 		return 0;
 	a = ctm_tasks_ask(k.kind == DESCRIPTOR ? CTM_TASKS_FILE : CTM_TASKS_EXISTS, k.pid, k.number,
 			  0);
@@ -445,7 +444,7 @@ static int revalidate(CTM_REVALIDATE_PARAMS)
 	rcu_read_lock();
 	own = k.kind == PROCESS && find_pid_ns(k.pid, proc_pid_ns(dentry->d_sb));
 	rcu_read_unlock();
-	return own ? 0 : refresh_inode(d_inode(dentry), flags) ?: 1;
+	return own ? 0 : refresh_inode(d_inode(dentry)) ?: 1;
 }
 
 static int never_cache(const struct dentry *dentry)
@@ -496,10 +495,10 @@ static struct inode *make_inode(struct super_block *sb, union entry_key k)
 }
 
 /* The caller keeps the module loaded. */
-static int add_entry(struct dentry *dentry, union entry_key k, unsigned int flags)
+static int add_entry(struct dentry *dentry, union entry_key k)
 {
 	struct inode *inode = make_inode(dentry->d_sb, k);
-	int err = inode ? refresh_inode(inode, flags) : -ENOMEM;
+	int err = inode ? refresh_inode(inode) : -ENOMEM;
 
 	if (err) {
 		iput(inode);
@@ -514,7 +513,7 @@ static int add_entry(struct dentry *dentry, union entry_key k, unsigned int flag
 	return 0;
 }
 
-static int add_named_entry(struct dentry *dentry, union entry_key k, unsigned int flags)
+static int add_named_entry(struct dentry *dentry, union entry_key k)
 {
 	struct ctm_tasks_answer *a;
 
@@ -522,7 +521,7 @@ static int add_named_entry(struct dentry *dentry, union entry_key k, unsigned in
 	for (k.kind = 0; k.kind < (k.thread ? TASK : TASK + 1); k.kind++)
 		if (!strcmp(dentry->d_name.name + k.target, kinds[k.kind].name) &&
 		    (!k.target || S_ISLNK(kinds[k.kind].mode)))
-			return add_entry(dentry, k, flags);
+			return add_entry(dentry, k);
 	a = ctm_tasks_ask(CTM_TASKS_EXISTS, k.pid, 0, 0);
 	if (IS_ERR(a))
 		return PTR_ERR(a);
@@ -538,7 +537,7 @@ static struct dentry *look_up(struct inode *dir, struct dentry *dentry, unsigned
 	k.target = k.kind != TASK && dentry->d_name.name[0] == '.';
 	number = number_of(dentry->d_name.name + k.target);
 	if (k.kind != FD && k.kind != TASK)
-		return ERR_PTR(add_named_entry(dentry, k, flags));
+		return ERR_PTR(add_named_entry(dentry, k));
 	if (number < 0 || (k.kind == TASK && number >= PID_MAX_LIMIT))
 		return ERR_PTR(-ENOENT);
 	if (k.kind == FD)
@@ -547,7 +546,7 @@ static struct dentry *look_up(struct inode *dir, struct dentry *dentry, unsigned
 	else
 		k = (union entry_key){ .kind = THREAD, .thread = 1, .pid = number,
 				       .number = k.pid };
-	return ERR_PTR(add_entry(dentry, k, flags));
+	return ERR_PTR(add_entry(dentry, k));
 }
 
 static const struct inode_operations directory_inode_operations = {
@@ -562,7 +561,7 @@ static long look_up_instead(struct inode *dir, struct dentry *dentry, unsigned i
 {
 	union entry_key k = { .kind = PROCESS, .pid = number_of(dentry->d_name.name) };
 
-	return ctm_redirect_end(add_entry(dentry, k, flags));
+	return ctm_redirect_end(add_entry(dentry, k));
 }
 
 static int on_lookup(struct kprobe *kp, struct pt_regs *regs)

@@ -104,6 +104,16 @@ static bool is_owner(struct ctm_process *p, const struct ctm_tasks_call *c)
 	return READ_ONCE(p->uid) == c->uid && (c->uid || !(c->flags & CTM_TASKS_PROGRAM_ASKS));
 }
 
+/*
+ * Must an ordinary program get its answer at once? A lookup holds the lock of the node's /proc, and
+ * top(1) may be asking about an ordinary process that has just ended.
+ */
+static bool is_casual(struct ctm_process *p, const struct ctm_tasks_call *c)
+{
+	return c->flags & CTM_TASKS_PROGRAM_ASKS &&
+	       (c->what == CTM_TASKS_EXISTS || c->pid != READ_ONCE(p->leader_pid));
+}
+
 /* Of a job that cannot be asked, the home knows only the leader. It appears as waiting. */
 static int answer_from_record(struct ctm_process *p, const struct ctm_tasks_call *c,
 			      struct ctm_tasks_answer *a)
@@ -178,9 +188,8 @@ static void tell_of_wait(struct ctm_process *p)
  */
 static bool awaits(struct ctm_process *p, const struct ctm_tasks_call *c, bool asker_is_new)
 {
-	if (READ_ONCE(p->forking) && !is_owner(p, c))
-		return !gives_up(p);
-	if (!is_owner(p, c) || c->what == CTM_TASKS_EXISTS || ctm_process_is_stalled(p))
+	if (!is_owner(p, c) || c->what == CTM_TASKS_EXISTS || ctm_process_is_stalled(p) ||
+	    is_casual(p, c))
 		return false;
 	/* It may go on elsewhere, so this must not hold up each ps(1) of its user. */
 	if (ctm_process_is_stopped(p))
@@ -225,10 +234,20 @@ static int ask_job(struct ctm_process *p, struct ctm_process *asker, struct ctm_
 		WRITE_ONCE(p->unlisted.since, 0);
 		return err;
 	}
-	if (err == -EOPNOTSUPP || gives_up(p) ||
-	    (c->flags & CTM_TASKS_PROGRAM_ASKS && !is_owner(p, c) && c->pid != p->leader_pid))
-		return answer_from_record(p, c, a);
-	return -EAGAIN;
+	return err == -EOPNOTSUPP || gives_up(p) || is_casual(p, c) ? answer_from_record(p, c, a) :
+								       -EAGAIN;
+}
+
+int ctm_tasks_has_member(u64 gpid, u32 pid)
+{
+	struct ctm_tasks_call c = { .route.gpid = gpid, .what = CTM_TASKS_EXISTS, .pid = pid };
+	size_t len = CTM_RPC_MAX;
+	void *answer = kvmalloc(len, GFP_KERNEL_ACCOUNT);
+	int err = answer ? ctm_route(CTM_RPC_JOB_TASKS, &c, sizeof(c), answer, &len, CTM_ROUTE_MS) :
+			   -ENOMEM;
+
+	kvfree(answer);
+	return err == -ENOENT ? 0 : err ?: 1;
 }
 
 /**
@@ -253,7 +272,7 @@ static bool is_visible(struct ctm_process *p, struct ctm_process *asker)
 	if (!READ_ONCE(p->ended) || !ctm_process_is_stopped(p))
 		return ctm_pids_are_held(p);
 	return asker && READ_ONCE(asker->uid) == READ_ONCE(p->uid) &&
-	       (READ_ONCE(asker->entry) & CTM_ENTRY_RESTORED ||
+	       (READ_ONCE(asker->entry) & CTM_ENTRY_RESTORED || asker->loaded ||
 		time_before(asker->made_at, p->ended_at));
 }
 

@@ -26,6 +26,9 @@ bool ctm_tasks_caller_is_program(void);
  */
 struct ctm_tasks_answer *ctm_tasks_ask(enum ctm_tasks_what what, u32 pid, u32 number, u32 flags);
 
+/* Ask the host of the job @gpid whether it has the task @pid. Return 1, 0 or -errno. Sleeps. */
+int ctm_tasks_has_member(u64 gpid, u32 pid);
+
 /* Sleep for a moment. Return the error with which the current system call is repeated. */
 long ctm_tasks_pause(void);
 

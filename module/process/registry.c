@@ -347,6 +347,14 @@ static void swap_entry(struct ctm_process *old, struct ctm_process *new)
 	ctm_temporary_move(new, old);
 }
 
+/* Other jobs must not miss @p while it is being restored. */
+static void take_over_pids(struct ctm_process *p, const struct ctm_process *old)
+{
+	p->pids = old->pids;
+	p->leader_pid = READ_ONCE(old->leader_pid);
+	p->uid = READ_ONCE(old->uid);
+}
+
 struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 {
 	struct ctm_process *p = alloc_process(gpid, 0, GFP_KERNEL_ACCOUNT);
@@ -362,7 +370,7 @@ struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 	if (was) {
 		p->replaced = old;
 		if (!READ_ONCE(old->ended) || ctm_process_is_stopped(old))
-			p->pids = old->pids;	/* other jobs must not miss it for a moment */
+			take_over_pids(p, old);
 		p->recorded = READ_ONCE(old->recorded);
 		swap_entry(old, p);
 	} else {

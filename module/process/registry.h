@@ -278,6 +278,7 @@ struct ctm_process {
 	u32 entry;			/* CTM_ENTRY_*, except TAKEN */
 	u32 gid;			/* cached like @uid */
 	u32 told_epoch;			/* the last epoch that the deputy was told of */
+	bool loaded;			/* from disk, so it is older than @made_at */
 	bool unconfirmed;		/* loaded from disk, and no host has reported it since */
 	bool recorded;			/* it belongs on disk; record_lock, as for the next two */
 	struct list_head unsaved;	/* holds a reference */

@@ -136,7 +136,21 @@ test_program_sees_job() {
 		as n1 sh -c "$look" "$DIR" && USER=daemon as n1 sh -c "$exists" "$DIR" &&
 		USER=daemon fails as n1 sh -c 'readlink /proc/$(cat $0/a.pid)/cwd' "$DIR" &&
 		fails as n1 unshare -rpf --mount-proc sh -c "$exists" "$DIR" &&
+		fails as n1 sh -c '[ -d /proc/$(($(cat $0/a.pid) - 1))/. ]' "$DIR" &&
 		as n1 touch "$DIR/a.end" && poll 30 fails as n1 sh -c "$exists" "$DIR"
+}
+
+# kill(2) finds a thread of a remote job. Root finds the leader also while the host is silent.
+test_signals_thread_and_leader() {
+	local ids
+
+	GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -c 'import os, threading, time
+(thread := threading.Thread(target=time.sleep, args=[600])).start()
+print(os.getpid(), thread.native_id, flush=True)') && poll 90 has_logged . &&
+		read -ra ids <<<"$(logged_lines)" && as n1 sh -c "kill -0 ${ids[1]}" && lab net n2 cut &&
+		on n1 sh -c "kill -0 ${ids[0]} && [ -d /proc/${ids[0]} ]" && sleep 15 &&
+		LIMIT=20 as n1 cat "/proc/${ids[1]}/stat" && heal_network && as n1 sh -c "kill ${ids[1]}" &&
+		exits_with 143 as n1 "$ctl" wait "$GPID"
 }
 
 # Prints what the caller learns about the process $0.
@@ -211,12 +225,15 @@ test_processes_in_reboot() {
 
 has_no_saved_jobs() { ! ctl n1 ps | grep -q 'saved\|suspended\|waiting'; }
 
-# The producer is stopped, as by batch. A job that starts afterwards finds its pid file stale.
+# test_processes_stopped COMMAND...: the producer is stopped, as by batch, while the command runs. A
+# job that starts meanwhile finds its pid file stale.
 test_processes_stopped() {
 	step_dirs && start_waiters n2 2 n1 &&
 		IMAGE=$SHARED/image.$count && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
-		in_job n1 '! kill -0 "$(cat job.pid)"' && sleep 5 && bring_back n1 && waiters_have_waited
+		in_job n1 '! kill -0 "$(cat job.pid)"' && "$@" && sleep 5 && bring_back n1 && waiters_have_waited
 }
+
+test_processes_stopped_in_reboot() { needs_disks && test_processes_stopped reboots n1; }
 
 processes_tests() {
 	add gate,debug "processes: a job sees a program of its home, and another job" \
@@ -231,8 +248,10 @@ processes_tests() {
 	add debug      "processes: sockets, removed files and long commands" test_processes_without_paths
 	add -          "processes: a finished listing migrates" test_processes_listed
 	add debug      "processes: an ordinary program finds a job" test_program_sees_job
+	add -          "processes: a thread, and the leader on a silent host" test_signals_thread_and_leader
 	add slow       "processes: the home is cut off" test_processes_in_outage n1
 	add slow       "processes: the other job is cut off" test_processes_in_outage n3
 	add slow       "processes: jobs wait for each other across a reboot" test_processes_in_reboot
-	add debug      "processes: the other job is stopped for a while" test_processes_stopped
+	add debug      "processes: the other job is stopped for a while" test_processes_stopped true
+	add slow       "processes: the same across a reboot" test_processes_stopped_in_reboot
 }
