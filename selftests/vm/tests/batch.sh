@@ -1145,6 +1145,25 @@ test_batch_coarse_time() {
 		has_lines "$DIR/out" '1 a 2'
 }
 
+# wrapped_batch NODE VARIABLE [FILE]: a wrapper makes a scratch directory for this run, with FILE.
+wrapped_batch() {
+	as "$1" sh -c 'scratch=$(mktemp -d); export "$1=$scratch"; [ -z "$2" ] || echo input >"$scratch/$2"; shift 2
+		sh -c "echo \$\$ >$0/pid; exec \"\$@\"" sh "$@" >>"$0/out" 2>"$0/said"
+		status=$?; rm -r "$scratch"; exit $status' "$DIR" "$2" "${3:-}" \
+		"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" &
+	RUNNER=$!
+}
+
+# test_batch_scratch VARIABLE NODE: the job first uses the directory when it has resumed on NODE.
+test_batch_scratch() {
+	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; seq 9000 | sort -T \$$1 -S 1k | wc -l"
+
+	step_dirs && DIR=$STEP.dir && as n1 mkdir "$DIR" && wrapped_batch n1 "$1" && has_lines "$DIR/out" 1 &&
+		stop_batch_on n1 && allow_step 2 && wrapped_batch "$2" "$1" staged && batch_exits 125 &&
+		on n1 grep "as \$$1, and that is gone" "$DIR/said" && wrapped_batch "$2" "$1" && batch_exits 0 &&
+		has_lines "$DIR/out" '1 9000'
+}
+
 # A scheduler has made TMPDIR in a directory that cannot be listed.
 test_hidden_tmpdir() {
 	local n dir=/var/tmp/jobs/17
@@ -1293,6 +1312,8 @@ batch_tests() {
 	add slow  "restored: half of the node's memory" test_large_image
 	add -     "checkpoint refuses a file that cannot be opened again" test_cannot_reopen
 	add -     "restored: TMPDIR in a directory that cannot be listed" on_var_tmp test_hidden_tmpdir
+	add -     "batch: a wrapper removes TMPDIR" test_batch_scratch TMPDIR n1
+	add -     "batch: a wrapper's scratch directory, on another node" test_batch_scratch WORK n2
 	add -     "restored: an unsaved file in TMPDIR is missed" test_unsaved_in_tmpdir
 	add -     "restored: files in a tmpfs that cannot be listed are missed" test_unlisted_shm
 }

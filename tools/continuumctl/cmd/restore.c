@@ -41,6 +41,7 @@
 #include "saved_absence.h"
 #include "saved_appends.h"
 #include "saved_changes.h"
+#include "saved_environment.h"
 #include "saved_fault.h"
 #include "saved_handles.h"
 #include "saved_ipc.h"
@@ -163,6 +164,7 @@ static int scan_image(struct restoring *r)
 
 		scan_record(r, r->buffer);
 		saved_mounts_scan(r->buffer);
+		saved_environment_scan(r->buffer);
 		more = saved_files_scan(&r->saved, r->buffer) ?: saved_ipc_scan(r->buffer) ?:
 		       saved_absence_scan(r->buffer) ?: saved_handles_scan(r->buffer);
 		if (!more && !r->force && !is_unattended(r))
@@ -173,6 +175,7 @@ static int scan_image(struct restoring *r)
 		pages = image_pages(&r->source.reader, r->buffer);
 		if (pages < 0)
 			return (int)pages;
+		saved_environment_pages(r->buffer, (size_t)pages);
 	}
 	return more ?: image_check_annex(&r->source.reader, r->buffer) ?:
 	       saved_temporary_list(&r->source.reader);
@@ -957,6 +960,13 @@ static int follow_renames(struct restoring *r)
 	return r->parked && saved_handles_follow(&r->saved) ? scan_files_again(r) : DONE;
 }
 
+/* continuumd keeps these directories itself, and its environment is not the caller's. */
+static int check_environment(const struct restoring *r)
+{
+	return is_unattended(r) ? 0 :
+	       saved_environment_check(r->source.reader.head.made_ns, r->force);
+}
+
 static int put_files_back(struct restoring *r)
 {
 	enum saved_temporary_mode mode;
@@ -969,7 +979,8 @@ static int put_files_back(struct restoring *r)
 	note_journal(r);
 	returned = change_node(r);
 	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
-	undone = check_ipc(r) ?: check_mappings(r) ?: check_listings(r) ?: undo_changes(r);
+	undone = check_ipc(r) ?: check_mappings(r) ?: check_listings(r) ?: check_environment(r) ?:
+		 undo_changes(r);
 	r->error = undone < 0 ? undone : 0;
 	/* A mapped file may only now have its old name again. */
 	if (undone < 0 || (undone && check_mappings(r)))

@@ -39,6 +39,8 @@ struct item {
 	struct kept_identity identity;	/* of a directory, or with KEPT_LOST */
 	size_t tree_end;		/* for the top of a tree: the index behind its last file */
 	bool replaced, made;
+	bool given;			/* see saved_temporary_add_directory(); it has no record */
+	bool optional;			/* such a directory, which the process may do without */
 	bool reordered;			/* a directory in which positions have another meaning now */
 };
 
@@ -152,6 +154,25 @@ static struct item *find_item(const char *path, size_t length)
 		if (!strncmp(i->path, path, length) && !i->path[length])
 			return i;
 	return NULL;
+}
+
+bool saved_temporary_add_directory(const char *path, bool is_needed)
+{
+	struct kept_file copy = { .size = sizeof(copy), .mode = KEPT_LOST | KEPT_LASTING | KEPT_BARE };
+	size_t length = strlen(strcpy(copy.path, path));
+	struct item *i;
+
+	while (length > 1 && copy.path[length - 1] == '/')
+		copy.path[--length] = '\0';
+	if (find_item(copy.path, length))
+		return true;
+	if (!add_item(&copy, 0))
+		return false;
+	i = &annex.item[annex.count - 1];
+	i->tree_end = annex.count;
+	i->given = true;
+	i->optional = !is_needed;
+	return true;
 }
 
 bool saved_temporary_is_made(const char *path)
@@ -355,6 +376,10 @@ static int object(const struct item *i, int error, const char *why)
 /* The process may not need a file on a disk any more, but only its user knows. */
 static int miss(const struct item *i, const char *why)
 {
+	if (i->optional) {
+		say(i, why);
+		return 0;
+	}
 	if (annex.force || annex.mode == TEMPORARY_OFFER) {
 		say(i, why);
 		annex.left[0].length = 0;	/* the old node has the only copy now */
@@ -618,7 +643,8 @@ static int make_bare(struct item *i)
 		return error < 0 ? error : 0;
 	if (!make_parents(i) || mkdir(i->path, S_IRWXU))
 		return miss(i, "is a directory of the process, and cannot be made again");
-	say(i, "is gone: it is made again from the checkpoint");
+	say(i, i->given ? "is gone: it is made again, because the process has it in its environment" :
+			  "is gone: it is made again from the checkpoint");
 	i->made = true;
 	annex.changed = true;
 	return 0;
@@ -647,7 +673,7 @@ static int revive_bare(void)
 	for (i = annex.item; !error && i < annex.item + annex.count; i++)
 		error = i->mode & KEPT_BARE ? make_bare(i) : 0;
 	while (i-- > annex.item)
-		if (i->mode & KEPT_BARE && i->made)
+		if (i->mode & KEPT_BARE && i->made && !i->given)
 			error = complete_bare(i) ?: error;
 	return error;
 }
@@ -723,7 +749,8 @@ void saved_temporary_end(const struct saved_files *s, uint64_t gpid)
 	bool many = annex.count > TEMPORARY_FILES_MAX;
 
 	for (size_t i = 0; i < annex.count; i++) {
-		int fd = !notes || !(annex.item[i].mode & KEPT_OWN || annex.item[i].made) ? -1 :
+		int fd = !notes || annex.item[i].given ||
+			 !(annex.item[i].mode & KEPT_OWN || annex.item[i].made) ? -1 :
 			 open(annex.item[i].path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 
 		if (fd >= 0) {

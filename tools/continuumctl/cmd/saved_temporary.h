@@ -29,6 +29,15 @@ bool saved_temporary_is_made(const char *path);
 /* The journal cannot put @path back. Return true if its saved copy will take its place. */
 bool saved_temporary_replace(const char *path);
 
+/**
+ * saved_temporary_add_directory() - have saved_temporary_revive() make a directory that is missing
+ * @path: an absolute path
+ * @is_needed: the restore is refused if that fails. Otherwise it only says so.
+ *
+ * Return: false without memory.
+ */
+bool saved_temporary_add_directory(const char *path, bool is_needed);
+
 /* A batch job has a list for each node that it has left: @prefix, this, and the node's id. */
 #define SAVED_TEMPORARY_LEFT	".left."
 
