@@ -188,8 +188,12 @@ void task_settle(struct restore *r)
 
 		if (fd < 0 && text_equal(path, CTM_VIEW_NO_PATH))
 			restore_fail(r, ESTALE, "working directory: it was unmounted or covered at its home");
-		/* A directory that the member may not search gives it nothing. */
-		restore_must(r, fd < 0 ? fd : retry_with_cap(r, CAP_DAC_OVERRIDE, SYS(fchdir, fd)),
+		/*
+		 * A directory that the member may not search gives it nothing.  Without the view it is
+		 * another directory, and the member may have been able to use its own.
+		 */
+		restore_must(r, fd < 0 ? fd : !(r->land.flags & CTM_ADOPT_HOMEFS) ? SYS(fchdir, fd) :
+				retry_with_cap(r, CAP_DAC_OVERRIDE, SYS(fchdir, fd)),
 			     "working directory %s", path);
 		SYS(close, fd);
 	}
