@@ -201,6 +201,7 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 		err = try_migrate(p, node, by, who, tries == 1, out, &again);
 		if (!again || who == SURVEY)
 			return err;
+		out->reason[0] = '\0';	/* the process may end before the next attempt */
 		tries--;
 		/* Each attempt uses up a standby keeper, which takes a moment to replace. */
 		set_current_state(wait_state(who));
