@@ -286,6 +286,12 @@ static bool invalidate(const char *path)
 	return (!lstat(path, &st) && (!st.st_size || !unlink(path))) || !is_fault(errno);
 }
 
+static void note_written(struct journal_copy *c, const char *path, size_t size)
+{
+	if (c->is_exposed && !lstat(path, &c->written))
+		c->written.st_size = (off_t)size;
+}
+
 static int write_changes(struct journal_copy *c, const char *path, const struct excerpt *e)
 {
 	int error;
@@ -304,6 +310,7 @@ static int write_changes(struct journal_copy *c, const char *path, const struct 
 	c->length = e->start + e->length;
 	c->changed_ms = monotonic_ms();
 	c->idle = false;
+	note_written(c, path, c->length);
 	return 0;
 }
 
@@ -313,6 +320,7 @@ static void write_idle(struct journal_copy *c, const char *path)
 
 	c->idle = true;
 	write_at(path, 0, c->length, &end, sizeof(end));
+	note_written(c, path, c->length + sizeof(end));
 }
 
 void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
@@ -321,20 +329,31 @@ void journal_copy_init(struct journal_copy *c, uint64_t gpid, uint32_t uid)
 	c->old = (struct journal_old){ .device = c->device, .gpid = gpid, .uid = uid };
 }
 
+/* A process that copies its directory out and back overwrites the copy with an older one. */
+static bool is_overwritten(const struct journal_copy *c, const char *path)
+{
+	struct stat st;
+
+	return c->is_exposed && c->serial && !lstat(path, &st) &&
+	       (st.st_ino != c->written.st_ino || st.st_size != c->written.st_size);
+}
+
 /* Return false if there is no journal to copy. */
 static bool write_copy(struct journal_copy *c, const char *path, bool is_mirror)
 {
-	struct excerpt e = { .start = c->serial ? c->stable : 0 };
+	bool repairs = is_overwritten(c, path);
+	struct excerpt e = { .start = c->serial && !repairs ? c->stable : 0 };
 	bool idle = !c->idle && monotonic_ms() - c->changed_ms > IDLE_MS, behind = false;
 	int error;
 
 	while ((error = fetch(c, &e)) == -ESTALE)
 		e.start = 0;
-	if (!error && e.serial != c->serial) {
+	if (!error && (e.serial != c->serial || repairs)) {
 		if (!is_mirror) {
 			commit_names(c, path, &e);
 			keep_old_files(c, &e);
 		}
+		c->serial = repairs ? 0 : c->serial;
 		behind = write_changes(c, path, &e);
 	} else if (!error && idle) {
 		write_idle(c, path);

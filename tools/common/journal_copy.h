@@ -38,6 +38,8 @@
  * @lacking: the journal lacks a change since the last checkpoint, so its restore may be refused
  * @stuck: an outdated copy can be neither written nor emptied, so the process has to wait
  * @uses_disk: the journal has had a change on a disk of this node
+ * @is_exposed: the caller sets it if the process can write the copy, which is then repaired
+ * @written: with that, the file as it was last left
  * @unsynced: the set of directories whose names the last entries change
  * @mirror: a second copy for which the process waits too, or NULL
  * @mirror_path: its file
@@ -57,6 +59,8 @@ struct journal_copy {
 	bool idle, lacking;
 	_Atomic bool stuck;
 	bool uses_disk;
+	bool is_exposed;
+	struct stat written;
 	void *unsynced;
 	struct journal_copy *mirror;
 	const char *mirror_path;

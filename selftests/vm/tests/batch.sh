@@ -356,6 +356,54 @@ test_batch_replaced_owner() {
 		allow_step 2 && allow_step 3 && wait $successor && has_lines "$DIR/out" '1 1 2 3'
 }
 
+# The job's tidying removes the locked file.
+test_batch_lock_removed() {
+	local steps="find /local/steps.$count/state -type f -empty -delete; $steps"
+
+	step_dirs && begin_batch --every 1s && has_lines "$DIR/out" 1 &&
+		poll 60 on n1 test -e "$DIR/state/continuum.checkpoint" &&
+		batch_refused 'in use by a batch command on n1' sh -c "$steps" "$STEP" &&
+		allow_step 2 && allow_step 3 && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
+# test_batch_copied_back COPY: the job copies the state out on n1, and back when it has resumed on n2.
+# It then changes a file, and n2 crashes.
+test_batch_copied_back() {
+	local steps="await() { echo \$1; until [ -e \$0.\$1 ]; do sleep 0.2; done; }
+		await 1; $1 \$0.dir/state/. \$0.copy; await 2; await 3; echo a >>\$0.sum; $1 \$0.copy/. \$0.dir/state
+		await 4; echo b >>\$0.sum; await 5; cat \$0.sum; exit 7"
+
+	needs_disks && step_dirs || return
+	DIR=$STEP.dir && as n1 mkdir "$DIR" && batch_on n1 "$DIR/out" && has_lines "$DIR/out" 1 &&
+		allow_step 1 && has_lines "$DIR/out" '1 2' && stop_batch_on n1 && allow_step 2 &&
+		batch_on n2 "$DIR/out" && has_lines "$DIR/out" '1 2 3' && allow_step 3 &&
+		has_lines "$DIR/out" '1 2 3 4' && poll 60 on n2 grep -qa ^n2 "$DIR/state/continuum.owner" &&
+		allow_step 4 && has_lines "$DIR/out" '1 2 3 4 5' && lab crash n2 || return
+	wait "$RUNNER"
+	boots n2 && allow_step 5 && batch_on n2 "$DIR/out" && batch_exits 7 && has_lines "$DIR/out" '1 2 3 4 5 a b'
+}
+
+# The copy has an earlier checkpoint and its journal.
+test_batch_older_copied_back() {
+	local steps="await() { echo \$1; until [ -e \$0.\$1 ]; do sleep 0.2; done; }
+		await 1; cp -r \$0.dir/state/. \$0.copy; await 2; echo a >>\$0.sum; await 3
+		cp -r \$0.copy/. \$0.dir/state; await 4; cat \$0.sum; exit 7"
+
+	needs_disks && step_dirs || return
+	DIR=$STEP.dir && as n1 mkdir "$DIR" && batch_on n2 "$DIR/out" && has_lines "$DIR/out" 1 &&
+		stop_batch_on n2 && allow_step 1 && batch_on n2 "$DIR/out" && has_lines "$DIR/out" '1 2' &&
+		allow_step 2 && has_lines "$DIR/out" '1 2 3' && stop_batch_on n2 && allow_step 3 &&
+		batch_on n2 "$DIR/out" && has_lines "$DIR/out" '1 2 3 4' && lab crash n2 || return
+	wait "$RUNNER"
+	boots n2 && allow_step 4 && batch_on n2 "$DIR/out" || return
+	wait "$RUNNER"
+	case $? in
+	7) has_lines "$DIR/out" '1 2 3 4 a' ;;
+	125) on n2 grep 'does not go back that far' "$DIR/said" || { lines_of "$DIR/said"; false; } ;;
+	*) false ;;
+	esac
+}
+
 test_batch_two_nodes() {
 	step_dirs && DIR=$SHARED/batch.$count && as n1 mkdir "$DIR" || return
 	shared_batch n1 &
@@ -1312,6 +1360,10 @@ batch_tests() {
 	add slow  "restored: half of the node's memory" test_large_image
 	add -     "checkpoint refuses a file that cannot be opened again" test_cannot_reopen
 	add -     "restored: TMPDIR in a directory that cannot be listed" on_var_tmp test_hidden_tmpdir
+	add -     "batch: the job removes the locked file" test_batch_lock_removed
+	add slow  "batch: the job copies its state out and back" test_batch_copied_back 'cp -r'
+	add slow  "batch: the job replaces the files of its state" test_batch_copied_back 'cp -r --remove-destination'
+	add slow  "batch: the job copies an older checkpoint back" test_batch_older_copied_back
 	add -     "batch: a wrapper removes TMPDIR" test_batch_scratch TMPDIR n1
 	add -     "batch: a wrapper's scratch directory, on another node" test_batch_scratch WORK n2
 	add -     "restored: an unsaved file in TMPDIR is missed" test_unsaved_in_tmpdir

@@ -158,6 +158,23 @@ static const char *const state_files[] = {
 	LOCK, NULL,
 };
 
+static char state_path[PATH_MAX];	/* without links, as in the journal; or "" */
+
+/* A job can write these when it copies its working directory. A restore must leave them alone. */
+static bool is_state_file(const char *path)
+{
+	size_t length = strlen(state_path);
+	const char *name = path + length + 1;
+
+	if (!length || strncmp(path, state_path, length) || path[length] != '/')
+		return false;
+	for (const char *const *known = state_files; *known; known++)
+		if (!strcmp(name, *known))
+			return true;
+	return !strcmp(name, BATCH_OWNER) || !fnmatch(UNFINISHED, name, 0) ||
+	       !fnmatch(APPENDS ".*", name, 0);
+}
+
 /* A state has an empty LOCK from first to last. A copy of one may have only the checkpoint's files. */
 static int check_names(const struct batch *b)
 {
@@ -187,6 +204,8 @@ static int lock_state(struct batch *b)
 		return state_error(b, "");
 	if (check_state(b) || check_names(b))
 		return RUN_FAILED;
+	if (!realpath(b->state, state_path))
+		state_path[0] = '\0';
 	b->lock = openat(b->directory, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (b->lock < 0)
 		return state_error(b, LOCK);
@@ -205,7 +224,7 @@ static int lock_state(struct batch *b)
 static int own_state(const struct batch *b)
 {
 	char rival[HOST_NAME_MAX + 1];
-	int error = batch_owner_take(b->directory, rival);
+	int error = batch_owner_take(b->directory, b->lock, rival);
 
 	errno = -error;
 	if (error != -EBUSY)
@@ -517,7 +536,7 @@ static int start_job(struct batch *b, bool resumes)
 		batch_input_hand_over();
 		sigprocmask(SIG_SETMASK, &b->first_mask, NULL);
 		_exit(resumes ? restore_batch_job(b->checkpoint, b->journal, output, b->force,
-						  on_started) :
+						  on_started, is_state_file) :
 				run_process(&options, NULL, b->command));
 	}
 	close(ends[1]);
@@ -690,6 +709,7 @@ static void *keep_journal(void *batch)
 
 	journal_copy_init(&copy, b->gpid, getuid());
 	strcpy(copy.old.prefix, b->journal);
+	copy.is_exposed = true;
 	while (!b->ended) {
 		copy.checkpoint = b->checkpoints;
 		journal_copy_update(&copy, b->journal);

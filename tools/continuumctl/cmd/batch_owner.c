@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,6 +20,7 @@
 
 #define BEAT_S		3
 #define SILENCE_MS	15000	/* then its owner counts as dead */
+#define STALE_BEATS	3	/* then a claim that has not changed is an old copy */
 #define LOOK_MS		250
 #define RELEASE		SIGRTMIN	/* from the command to its child */
 
@@ -26,13 +28,16 @@
 struct claim {
 	char host[HOST_NAME_MAX + 8];
 	uint64_t boot, beats;
+	uint64_t lock;		/* the inode number of the locked file */
 };
 
 static struct {
 	pid_t command, child;
 	int directory;		/* -1 unless this process is the owner */
 	struct claim claim;
-	int64_t beat_ms;	/* when the file was last seen to be its own, or 0 */
+	int64_t beat_ms;	/* when the file was last read, or 0 */
+	struct claim other;	/* of another boot, which the file has had since */
+	unsigned int others;	/* this many looks */
 } owner = { .directory = -1 };
 
 /* A network file system passes changes on at close(2), and looks for them at open(2). */
@@ -60,20 +65,29 @@ static int write_claim(int directory, int flags)
 	return close(fd) ? -errno : error;
 }
 
-/* The command was frozen or cut off for too long.  Its children and its job end with it. */
-static void die_if_replaced(void)
+/*
+ * The command was frozen or cut off for too long.  Its children and its job end with it.
+ *
+ * A job that copies its directory out and back can bring back the claim of an earlier run.  That
+ * one never changes.  Return false while the claim in the file is being watched.
+ */
+static bool check_claim(void)
 {
 	static const char text[] = "continuumctl: a batch command on another node has taken the job over\n";
 	struct claim now;
 	int error = read_claim(owner.directory, &now);
 	bool was_silent = owner.beat_ms && monotonic_ms() >= owner.beat_ms + SILENCE_MS;
+	bool is_other = now.boot && now.boot != owner.claim.boot;
+	bool beats = owner.others && memcmp(&now, &owner.other, sizeof(now));
 	/* The other command may have ended by now.  Without a silence, the user has removed the file. */
 	bool replaced = error == -ENOENT || error == -ESTALE ? was_silent :
-			now.boot && now.boot != owner.claim.boot;
+			is_other && (was_silent || beats);
 
 	owner.beat_ms = error ? 0 : monotonic_ms();
+	owner.other = now;
+	owner.others = is_other ? owner.others + 1 : 0;
 	if (!replaced)
-		return;
+		return !is_other || owner.others > STALE_BEATS;
 	write_full(STDERR_FILENO, text, strlen(text));
 	kill(owner.command, SIGKILL);
 	_exit(RUN_FAILED);
@@ -81,7 +95,7 @@ static void die_if_replaced(void)
 
 static void remove_claim(void)
 {
-	die_if_replaced();
+	check_claim();
 	unlinkat(owner.directory, BATCH_OWNER, 0);
 }
 
@@ -105,22 +119,26 @@ static void start_beating(void)
 	close_range(STDERR_FILENO + 1, ~0U, 0);
 	/* Beyond RLIMIT_SIGPENDING, a signal has no sender. */
 	while (sigtimedwait(&all, &info, &(struct timespec){ .tv_sec = BEAT_S }) != RELEASE ||
-	       (info.si_pid && info.si_pid != owner.command)) {
-		die_if_replaced();
-		write_claim(owner.directory, 0);
-	}
+	       (info.si_pid && info.si_pid != owner.command))
+		if (check_claim())
+			write_claim(owner.directory, 0);
 	remove_claim();
 	_exit(DONE);
 }
 
-/* The lock excludes a command of this boot, and an earlier boot of this node is over. */
+/* The lock excludes a command that has had the same file, and an earlier boot of this node is over. */
+static bool is_surely_dead(const struct claim *other)
+{
+	return other->boot == owner.claim.boot ? other->lock == owner.claim.lock :
+						 !strcmp(other->host, owner.claim.host);
+}
+
 static bool is_alive(int directory, struct claim *now)
 {
 	const int64_t until = monotonic_ms() + SILENCE_MS;
 	struct claim first;
 
-	if (read_claim(directory, &first) || first.boot == owner.claim.boot ||
-	    !strcmp(first.host, owner.claim.host))
+	if (read_claim(directory, &first) || is_surely_dead(&first))
 		return false;
 	fprintf(stderr, "continuumctl: checking whether the job still runs on %s\n", printable_path(first.host));
 	while (monotonic_ms() < until) {
@@ -151,11 +169,15 @@ static int take_over(int directory, struct claim *now)
 	return read_claim(directory, now) ?: now->boot == owner.claim.boot ? 0 : -EBUSY;
 }
 
-int batch_owner_take(int directory, char rival[HOST_NAME_MAX + 1])
+int batch_owner_take(int directory, int lock, char rival[HOST_NAME_MAX + 1])
 {
 	struct claim other = { 0 };
+	struct stat st;
 	int error;
 
+	if (fstat(lock, &st))
+		return -errno;
+	owner.claim.lock = st.st_ino;
 	gethostname(owner.claim.host, HOST_NAME_MAX + 1);
 	owner.claim.boot = read_boot_id();
 	error = write_claim(directory, O_CREAT | O_EXCL);

@@ -73,6 +73,7 @@ struct restoring {
 	uint32_t protect_ms;
 	enum later_output output;
 	void (*started)(struct deputy *deputy);	/* only for a batch job */
+	bool (*is_state)(const char *path);	/* likewise */
 	const char *journal;		/* the copy of its journal of appends, or NULL */
 	const int *streams;		/* only for the restart of a protected job */
 	const struct revived *revived;	/* likewise */
@@ -850,6 +851,9 @@ static void load_journal(struct restoring *r)
 	if (r->has_rival || r->output != OUTPUT_CUT)
 		return;
 	saved_journal_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
+	/* The job may have brought back a checkpoint that is older than its journal. */
+	if (r->is_state && saved_journal_drop(&r->changes, r->is_state) && r->changes.count < 0)
+		r->is_outdated = true;
 	if (r->journal)
 		saved_journal_take_old(&r->changes,
 				       r->revived ? temporary_journal(r->call.gpid, prefix) : r->journal);
@@ -1309,7 +1313,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 }
 
 int restore_batch_job(const char *path, const char *journal, enum later_output output, bool force,
-		      void (*started)(struct deputy *deputy))
+		      void (*started)(struct deputy *deputy), bool (*is_state)(const char *path))
 {
 	static struct restoring r = { .device = -1, .log = -1 };
 
@@ -1318,6 +1322,7 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 	r.output = output;
 	r.force = force;
 	r.started = started;
+	r.is_state = is_state;
 	r.sets_protection = true;	/* batch makes the checkpoints of its job */
 	return open_and_restore(&r, false);
 }

@@ -12,14 +12,16 @@
 /**
  * restore_batch_job() - restore a process and act as its deputy
  * @path: the checkpoint; the caller has made sure that nobody else runs its process
+ * @journal: the copy of its journal
  * @output: what becomes of later output
  * @force: as the option of restore
  * @started: called when the process runs, before deputy_run()
+ * @is_state: tells the caller's own files, whose changes are not taken back
  *
  * Return: the exit status of the process, or RUN_FAILED.
  */
 int restore_batch_job(const char *path, const char *journal, enum later_output output, bool force,
-		      void (*started)(struct deputy *deputy));
+		      void (*started)(struct deputy *deputy), bool (*is_state)(const char *path));
 
 /**
  * restore_protected_job() - restart a process whose host is lost; see CTM_RESTORE_RESTART

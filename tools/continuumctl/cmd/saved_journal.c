@@ -369,6 +369,34 @@ void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 	join_data(j);
 }
 
+/* A rename concerns the name that it replaces. */
+static bool concerns(const struct ctm_append *a, bool (*match)(const char *path))
+{
+	size_t skip = a->kind == CTM_CHANGE_RENAME ? strlen(a->path) + 1 : 0;
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%.*s", (int)(a->path_len - skip), a->path + skip);
+	return match(path);
+}
+
+bool saved_journal_drop(struct saved_journal *j, bool (*match)(const char *path))
+{
+	const struct ctm_append *a;
+	ssize_t kept = 0;
+	bool found = false;
+
+	for (size_t at = 0; !found && at < j->length && has_entry(j, at); at += ctm_append_size(a)) {
+		a = (const void *)(j->bytes + at);
+		found = concerns(a, match);
+	}
+	for (ssize_t i = 0; i < j->count; i++)
+		if (!concerns(j->entry[i], match))
+			j->entry[kept++] = j->entry[i];
+	if (j->count > 0)
+		j->count = kept;
+	return found;
+}
+
 int saved_journal_open_old(const struct saved_journal *j, const struct ctm_append *a)
 {
 	return journal_old_open(j->old_prefix, a->call);

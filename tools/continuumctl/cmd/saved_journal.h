@@ -87,6 +87,8 @@ static inline struct timespec saved_journal_time(const struct ctm_append *a)
  */
 void saved_journal_load(struct saved_journal *j, const struct saved_files *s,
 			const struct image_head *head, uint64_t gpid, const char *copy);
+/* Leave out the entries for the files that @match accepts. Return true if the journal has any. */
+bool saved_journal_drop(struct saved_journal *j, bool (*match)(const char *path));
 /*
  * Make a DATA entry of each LOST one for which journal_old_keep() has made a file. Such an entry has
  * a call number, and its bytes are in the file that saved_journal_open_old() opens.
