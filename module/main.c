@@ -21,6 +21,7 @@
 #include "fork/parent.h"
 #include "lifecycle/init.h"
 #include "lifecycle/kill.h"
+#include "lifecycle/oom.h"
 #include "lifecycle/task_dirs.h"
 #include "lifecycle/ttl.h"
 #include "migrate/balance.h"
@@ -128,6 +129,7 @@ static const struct part parts[] = {
 	{ "load",	ctm_load_init,		ctm_load_exit },
 	{ "tick",	ctm_tick_init,		ctm_tick_exit },
 	{ "ttl",	ctm_expiry_init,	ctm_expiry_exit },
+	{ "oom",	ctm_oom_init,		ctm_oom_exit },
 	{ "signals",	ctm_signals_init,	ctm_signals_exit },
 	{ "store",	ctm_store_init,		ctm_store_exit },
 	{ "rfile",	ctm_rfile_init,		ctm_rfile_exit },

@@ -511,7 +511,7 @@ static int ask_home(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_
 		return restart_syscall();
 	}
 	if (err == -EHOSTUNREACH) {
-		ctm_process_missed_home(p);
+		ctm_process_harmed(p);
 		return -EIO;
 	}
 	if (err == -EOPNOTSUPP)		/* the home has an earlier version */

@@ -111,7 +111,7 @@ static bool gives_up_home(struct ctm_process *p)
 	if (!since || jiffies - READ_ONCE(p->recall.ended) > msecs_to_jiffies(HOLD_MS) ||
 	    ktime_get_seconds() - since <= ctm_home_timeout() || !home_is_away(p))
 		return false;
-	ctm_process_missed_home(p);
+	ctm_process_harmed(p);
 	return true;
 }
 

@@ -149,7 +149,7 @@ bool ctm_process_can_restart(const struct ctm_process *p)
 	       !(READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED);
 }
 
-void ctm_process_missed_home(struct ctm_process *p)
+void ctm_process_harmed(struct ctm_process *p)
 {
 	struct task_struct *leader;
 

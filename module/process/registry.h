@@ -298,7 +298,7 @@ struct ctm_process {
 	bool checkpoint_outdated;	/* at home: CTM_PROTECT_OUTDATED */
 	bool loss_unknown;		/* on the host: CTM_LOSS_UNKNOWN */
 	bool outdated;			/* on the host: its home has restarted it */
-	bool host_stops;		/* on the host: CTM_LOSS_HOST */
+	bool host_stops;		/* on the host: CTM_LOSS_HOST, or an OOM kill */
 	atomic_t settings;		/* on the host: counts changes of pin, ttl and lease */
 	bool synced;			/* at home: there are none; no lock */
 	time64_t cached_until;		/* at home: see CTM_ENTRY_UNSYNCED; no lock */
@@ -535,15 +535,16 @@ static inline bool ctm_process_is_home(const struct ctm_process *p)
 bool ctm_process_can_restart(const struct ctm_process *p);
 
 /**
- * ctm_process_missed_home() - note that a call fails, because home_timeout has passed
+ * ctm_process_harmed() - note a failure that the process might not have had at home
  * @p: the process, which runs here
  *
+ * A call fails because home_timeout has passed, or a member is killed for lack of memory.
  * Its exit status cannot be 0 any more. A protected process would lose its checkpoints with that
  * end. So it is killed, and restarts once its home is back.
  *
  * Context: Takes p->lock.
  */
-void ctm_process_missed_home(struct ctm_process *p);
+void ctm_process_harmed(struct ctm_process *p);
 
 /* Set CTM_ADOPT_* @flags. Takes p->lock. */
 static inline void ctm_process_add_flags(struct ctm_process *p, u32 flags)

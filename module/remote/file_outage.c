@@ -371,7 +371,7 @@ static void note_loss(struct ctm_rhost *host, bool expired)
 	if (!p)
 		return;
 	if (expired)
-		ctm_process_missed_home(p);
+		ctm_process_harmed(p);
 	else
 		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	ctm_process_put(p);

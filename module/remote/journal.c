@@ -665,7 +665,7 @@ static int await_home(const struct ctm_writer *w)
 	}
 	clear_bit(CTM_AWAITS_JOURNAL, &p->awaits);
 	if (err == -EAGAIN)
-		ctm_process_missed_home(p);
+		ctm_process_harmed(p);
 	ctm_process_put(p);
 	return err == -EAGAIN ? -EIO : err;
 }

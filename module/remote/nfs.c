@@ -330,7 +330,7 @@ static int begin_append(struct append *a, struct inode *inode)
 			schedule_timeout_interruptible(HZ / 20);
 	} while (err != -ERESTARTSYS && (again || err == -EAGAIN));
 	if (p && err == -EHOSTUNREACH)
-		ctm_process_missed_home(p);
+		ctm_process_harmed(p);
 	else if (p && err && err != -ERESTARTSYS)	/* few programs check each write */
 		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	ctm_process_put(p);

@@ -101,8 +101,8 @@ enum ctm_state {
  * @CTM_END_TTL: its time to live expired
  * @CTM_END_LEASE: its lease expired
  * @CTM_END_DESTROYED: CTM_IOC_DESTROY was called, or its capsule was removed
- * @CTM_END_INCOMPLETE: it exited, but its home has lost data of it or could not serve a call. The
- *	status is that of SIGBUS.
+ * @CTM_END_INCOMPLETE: it exited, but its home has lost data of it or could not serve a call, or
+ *	a remote host has killed a member for lack of memory. The status is that of SIGBUS.
  */
 enum ctm_end {
 	CTM_END_EXIT		= 1,

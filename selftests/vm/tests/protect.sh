@@ -846,7 +846,33 @@ test_protect_blocks_leaked() {
 	quota 0 0 && poll 30 sees_no_blocks on && return $status
 }
 
+# The job's second step needs 80 MiB. Another program has taken the memory of n2.
+hungry_job() {
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d "$@" -- choom -n 1000 -- sh -c 'echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
+		head -c 80M /dev/zero | tail -n 1 | wc -c' "$STEP") && becomes 60 1 logged_lines && move n2
+}
+
+# starves COMMAND...: let that job go on, and run COMMAND while n2 has 40 MiB left.
+starves() {
+	local status=0
+
+	on n2 sh -c 'mkdir "$0" && mount -t tmpfs -o size=100% none "$0" &&
+		fallocate -l "$(awk "/^MemAvailable/ { print \$2 - 40960 }" /proc/meminfo)K" "$0/ballast"' "/run/ballast.$count" &&
+		allow_step 2 && poll 120 on n2 sh -c 'dmesg | grep -q "process $0: .*lack of memory"' "$GPID" || status=1
+	on n2 umount "/run/ballast.$count" && ((!status)) && "$@"
+}
+
+test_host_out_of_memory() { hungry_job && quietly n2 starves ends_incomplete; }
+
+test_protect_out_of_memory() {
+	hungry_job --protect 1s && is_saved && quietly n2 starves home_status 0 &&
+		becomes 10 '1 83886080' logged_lines
+}
+
 protect_tests() {
+	add -    "host: a member is killed for lack of memory" test_host_out_of_memory
+	add -    "protect: its host kills a member for lack of memory" test_protect_out_of_memory
 	add slow "protect: memory that always changes is stored once" test_protect_hot
 	add slow "protect: pages that are made to collide" test_protect_unseen twins
 	add slow "protect: continuumd dies during a restart" test_protect_daemon_dies_in_restart
