@@ -870,7 +870,19 @@ test_protect_out_of_memory() {
 		becomes 10 '1 83886080' logged_lines
 }
 
+# The crash brings the file back as it was before the append.
+test_protect_appended_temporary() {
+	local STEP=$SHARED/step.$count
+
+	needs_disks || return
+	GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c 'await() { echo $1; until [ -e "$0.$1" ]; do sleep 0.2; done; }
+		t=$(mktemp); echo a >$t; await 1; echo b >>$t; mv $t "$0.result"; await 2; cat "$0.result"' "$STEP") &&
+		becomes 60 1 logged_lines && checkpoints_now && allow_step 1 && becomes 60 '1 2' logged_lines &&
+		lab crash n1 && boots n1 && allow_step 2 && home_status 0 && becomes 10 '1 2 a b' logged_lines
+}
+
 protect_tests() {
+	add slow "protect: a temporary file is appended to and removed" test_protect_appended_temporary
 	add -    "host: a member is killed for lack of memory" test_host_out_of_memory
 	add -    "protect: its host kills a member for lack of memory" test_protect_out_of_memory
 	add slow "protect: memory that always changes is stored once" test_protect_hot

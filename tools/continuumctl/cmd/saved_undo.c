@@ -756,7 +756,7 @@ static bool is_safe_directory(const struct undo *u, const struct place *p,
 	       !(st.st_mode & ~a->parent_mode & (S_IRWXG | S_IRWXO));
 }
 
-/* A reboot makes the temporary directories of a protected job again. */
+/* A reboot makes the temporary files of a protected job again. */
 static bool may_be_revived(const struct undo *u, const struct place *p, const struct ctm_append *a)
 {
 	return u->journal->has_store && a->time_ns < boot_time_ns() &&
@@ -797,6 +797,9 @@ static bool is_still_there(struct undo *u, const struct place *p, const struct c
 		return true;
 	/* A crash can lose the removal, and any of the changes before it. */
 	if (u->journal->lags && has_file(p, f) && a->len && birth_of(p) == a->len)
+		return true;
+	/* After a crash, a temporary file is as at the checkpoint, before the process has appended. */
+	if (u->journal->lags && f->grown && !f->created && has_file(p, f) && may_be_revived(u, p, a))
 		return true;
 	return !f->created && place_looks_like(p, f->sized ?: a);
 }
