@@ -1193,23 +1193,48 @@ test_batch_coarse_time() {
 		has_lines "$DIR/out" '1 a 2'
 }
 
-# wrapped_batch NODE VARIABLE [FILE]: a wrapper makes a scratch directory for this run, with FILE.
+# wrapped_batch NODE SETUP [OPTION...]: a wrapper runs SETUP, and removes $scratch afterwards.
 wrapped_batch() {
-	as "$1" sh -c 'scratch=$(mktemp -d); export "$1=$scratch"; [ -z "$2" ] || echo input >"$scratch/$2"; shift 2
+	as "$1" sh -c 'eval "$1"; shift
 		sh -c "echo \$\$ >$0/pid; exec \"\$@\"" sh "$@" >>"$0/out" 2>"$0/said"
-		status=$?; rm -r "$scratch"; exit $status' "$DIR" "$2" "${3:-}" \
-		"$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" &
+		status=$?; rm -r "$scratch"; exit $status' "$DIR" "$2" \
+		"$ctl" batch --state "$DIR/state" "${@:3}" -- sh -c "$steps" "$STEP" &
 	RUNNER=$!
 }
 
-# test_batch_scratch VARIABLE NODE: the job first uses the directory when it has resumed on NODE.
-test_batch_scratch() {
-	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; seq 9000 | sort -T \$$1 -S 1k | wc -l"
-
+wrapped_is_stopped() {
 	step_dirs && DIR=$STEP.dir && as n1 mkdir "$DIR" && wrapped_batch n1 "$1" && has_lines "$DIR/out" 1 &&
-		stop_batch_on n1 && allow_step 2 && wrapped_batch "$2" "$1" staged && batch_exits 125 &&
-		on n1 grep "as \$$1, and that is gone" "$DIR/said" && wrapped_batch "$2" "$1" && batch_exits 0 &&
-		has_lines "$DIR/out" '1 9000'
+		stop_batch_on n1 && allow_step 2
+}
+
+wrapped_is_refused() { wrapped_batch "$1" "$2" && batch_exits 125 && on n1 grep "$3" "$DIR/said"; }
+
+# test_batch_scratch NODE: the job first uses TMPDIR when it has resumed on NODE.
+test_batch_scratch() {
+	local steps='echo 1; until [ -e $0.2 ]; do sleep 0.2; done; seq 9000 | sort -S 1k | wc -l'
+	local setup='scratch=$(mktemp -d); export TMPDIR=$scratch'
+
+	wrapped_is_stopped "$setup" &&
+		wrapped_is_refused "$1" "$setup; : >\$scratch/staged" 'as $TMPDIR, and that is gone' &&
+		wrapped_batch "$1" "$setup" && batch_exits 0 && has_lines "$DIR/out" '1 9000'
+}
+
+# test_batch_staged SETUP: the wrapper would look for the result at another path than the job has.
+test_batch_staged() {
+	local steps='echo 1; until [ -e $0.2 ]; do sleep 0.2; done; echo 2'
+	local setup="scratch=\$(mktemp -d); $1"
+
+	wrapped_is_stopped "$setup" && wrapped_is_refused n1 "$setup" 'as $DATA, and that is gone' &&
+		wrapped_batch n1 "$setup" --force && batch_exits 0 && has_lines "$DIR/out" '1 2'
+}
+
+# test_batch_wiped STAGING: each run has the same directory on a disk, whose files are not saved.
+test_batch_wiped() {
+	local steps='echo a >>$DATA/part; sleep 1; echo 1; until [ -e $0.2 ]; do sleep 0.2; done; cat $DATA/part'
+	local setup="scratch=/local/scratch.$count; export DATA=\$scratch; mkdir \$scratch; $1"
+
+	needs_disks || return
+	wrapped_is_stopped "$setup" && wrapped_is_refused n1 "$setup" 'part was written.* made anew'
 }
 
 # A scheduler has made TMPDIR in a directory that cannot be listed.
@@ -1364,8 +1389,12 @@ batch_tests() {
 	add slow  "batch: the job copies its state out and back" test_batch_copied_back 'cp -r'
 	add slow  "batch: the job replaces the files of its state" test_batch_copied_back 'cp -r --remove-destination'
 	add slow  "batch: the job copies an older checkpoint back" test_batch_older_copied_back
-	add -     "batch: a wrapper removes TMPDIR" test_batch_scratch TMPDIR n1
-	add -     "batch: a wrapper's scratch directory, on another node" test_batch_scratch WORK n2
+	add -     "batch: a wrapper removes TMPDIR" test_batch_scratch n1
+	add -     "batch: a wrapper's TMPDIR, on another node" test_batch_scratch n2
+	add -     "batch: a wrapper has a new directory for results" test_batch_staged 'export DATA=$scratch'
+	add -     "batch: a wrapper has a new file for input" test_batch_staged 'export DATA=$scratch/in; : >$DATA'
+	add -     "batch: a wrapper wipes a directory on a disk" test_batch_wiped :
+	add -     "batch: a wrapper stages a changed file again" test_batch_wiped 'echo in >$DATA/part'
 	add -     "restored: an unsaved file in TMPDIR is missed" test_unsaved_in_tmpdir
 	add -     "restored: files in a tmpfs that cannot be listed are missed" test_unlisted_shm
 }

@@ -3,6 +3,7 @@
  * Reads the environment of a checkpoint's leader from its pages; see saved_environment.h.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -48,33 +49,54 @@ void saved_environment_pages(const void *pages, size_t length)
 		       (const char *)pages + (from - environment.pages), to - from);
 }
 
-/* May the caller have made the directory @path after the checkpoint? */
+/* May the caller have made the file or directory @path after the checkpoint? */
 static bool is_for_this_run(const char *path, int64_t made_ns)
 {
 	struct stat st;
 
-	return !stat(path, &st) && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
-	       (kept_file_identify(path).born_ns ?: INT64_MAX) > made_ns;
+	return !stat(path, &st) && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) &&
+	       st.st_uid == geteuid() && (kept_file_identify(path).born_ns ?: INT64_MAX) > made_ns;
 }
 
+/* Each login or shell has other values for these, and no job keeps its data there. */
+static bool is_of_session(const char *name, const char *path)
+{
+	static const char *const names[] = { "PWD", "OLDPWD", "_", "XAUTHORITY", "KRB5CCNAME" };
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		if (!strcmp(name, names[i]))
+			return true;
+	return strcmp(name, "TMPDIR") && path_is_within(path, "/run");
+}
+
+/*
+ * A caller that gives each run another path may stage input there, or look for results. Only an
+ * empty TMPDIR is taken to be for neither.
+ */
 static int check_variable(const char *name, const char *path, int64_t made_ns, bool force)
 {
 	const char *now = getenv(name) ?: "";
-	bool differs = strcmp(now, path), is_renewed;
+	bool differs = strcmp(now, path), is_tmpdir = !strcmp(name, "TMPDIR"), is_renewed, is_gone;
+	uint64_t entries;
 
-	if (path[0] != '/' || !strcmp(name, "PWD") || !strcmp(name, "OLDPWD"))
+	if (path[0] != '/' || is_of_session(name, path))
 		return 0;
 	is_renewed = differs && is_for_this_run(now, made_ns);
-	if ((!is_renewed && strcmp(name, "TMPDIR")) || !access(path, F_OK) || errno != ENOENT)
+	if (!is_renewed && !is_tmpdir)
 		return 0;
-	if (is_renewed && !force && kept_file_identify(now).entries > DOT_ENTRIES) {
+	is_gone = access(path, F_OK) && errno == ENOENT;
+	entries = is_renewed ? kept_file_identify(now).entries : DOT_ENTRIES;	/* 0 for a file */
+	if (is_renewed && is_gone && !force && !(is_tmpdir && entries == DOT_ENTRIES)) {
 		fail(-ENOENT,
-		     "the process still has %s as $%s, and that is gone: copy the files for this run there with cp -a; --force goes on without them",
+		     "the process still has %s as $%s, and that is gone: use that path for each run; --force goes on all the same",
 		     printable_path(path), name);
 		return -ENOENT;
 	}
+	if (is_renewed)
+		fprintf(stderr, "continuumctl: the process still has %s as $%s\n", printable_path(path),
+			name);
 	/* If the caller has the same value, the directory may never have existed. */
-	return saved_temporary_add_directory(path, differs) ? 0 : no_memory();
+	return !is_gone || !entries || saved_temporary_add_directory(path, differs) ? 0 : no_memory();
 }
 
 int saved_environment_check(int64_t made_ns, bool force)

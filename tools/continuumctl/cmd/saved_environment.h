@@ -19,7 +19,7 @@ void saved_environment_pages(const void *pages, size_t length);
 /**
  * saved_environment_check() - find the scratch directories that are gone
  * @made_ns: the time of the checkpoint
- * @force: go on without the files that the caller has put into a directory for this run
+ * @force: go on although the caller has made another file or directory for this run
  *
  * Call it before any file is put back. It notes the directories for saved_temporary_revive().
  *

@@ -22,6 +22,7 @@
 #include "continuumctl/util/output.h"
 #include "saved_fault.h"
 #include "saved_temporary.h"
+#include "saved_undo.h"
 
 #define FILES_MAX	(1u << 20)
 #define NAMED_MAX	3
@@ -542,19 +543,40 @@ static bool is_unfinished(const struct item *i, const struct stat *st)
 	       kept_file_identify(i->path).born_ns > annex.reader->head.made_ns;
 }
 
+/* Has the file been lost with its directory, which a wrapper has then made again? */
+static bool is_wiped(const struct saved_files *s, const struct item *i)
+{
+	char parent[PATH_MAX];
+	struct stat st;
+
+	if (!lstat(i->path, &st) &&
+	    (!S_ISREG(st.st_mode) || st.st_mtime == i->time.tv_sec || saved_undo_has_put_back(i->path) ||
+	     saved_files_size(s, i->path) != SAVED_NOT_OPEN))
+		return false;
+	return kept_file_identify(dirname(strcpy(parent, i->path))).born_ns >
+	       annex.reader->head.made_ns;
+}
+
 /*
  * At home, the user may have taken a result away. A scheduler removes the whole directory. An
  * unlisted one stays on record even if the process has removed it.
  */
-static int check_lasting(const struct item *i)
+static int check_lasting(const struct saved_files *s, const struct item *i)
 {
 	struct stat st;
 
 	if (annex.at_home && i->mode & KEPT_NEEDED && lstat(i->path, &st))
 		return miss(i, "is a temporary file that could not be saved, and is gone");
+	if (annex.at_home && i->mode & KEPT_UNLISTED)
+		return 0;
+	if (annex.at_home && !is_in_directory(i))
+		return miss(i, "was written by the process, and its directory is gone");
+	if (annex.at_home && is_wiped(s, i))
+		return miss(i, "was written by the process, and its directory has been made anew");
+	if (annex.at_home && lstat(i->path, &st))
+		say(i, "was written by the process, and is gone");
 	if (annex.at_home)
-		return i->mode & KEPT_UNLISTED || is_in_directory(i) ? 0 :
-		       miss(i, "was written by the process, and its directory is gone");
+		return 0;
 	if (i->mode & KEPT_UNLISTED)
 		return miss(i, "has more files of the process on another node than can be checked");
 	if (lstat(i->path, &st) || st.st_mtime < i->time.tv_sec)
@@ -574,7 +596,7 @@ static int revive_item(const struct saved_files *s, struct item *i)
 	if (i->mode & KEPT_BARE)
 		return 0;
 	if (i->mode & KEPT_LASTING)
-		return saved_files_refills(s, i->path) ? 0 : check_lasting(i);
+		return saved_files_refills(s, i->path) ? 0 : check_lasting(s, i);
 	if (i->mode & KEPT_LOST) {
 		now = kept_file_identify(i->path);
 		return is_same_file(i, &now) || (!exists && saved_files_refills(s, i->path)) ? 0 :
