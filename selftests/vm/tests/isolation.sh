@@ -222,7 +222,8 @@ restores_beside_stuck_restore() {
 		home_stops && stalls_now n1 && ctl n1 up && all_alive &&
 		poll 100 home_logged 'its mount is cut off' &&
 		poll 60 home_logged "process $GPID is restored" && USER=daemon stop &&
-		poll 90 nothing_runs	# the stuck job is tried twice more
+		poll 60 home_logged "process $stuck stays saved" && as n1 "$ctl" kill -s KILL "$stuck" &&
+		poll 90 nothing_runs
 }
 
 holds_requests() { (($(grep -c ^holds "$(here "$server")") >= $1)); }
