@@ -883,7 +883,7 @@ test_protect_appended_temporary() {
 
 protect_tests() {
 	add slow "protect: a temporary file is appended to and removed" test_protect_appended_temporary
-	add -    "host: a member is killed for lack of memory" test_host_out_of_memory
+	add debug "host: a member is killed for lack of memory" test_host_out_of_memory
 	add -    "protect: its host kills a member for lack of memory" test_protect_out_of_memory
 	add slow "protect: memory that always changes is stored once" test_protect_hot
 	add slow "protect: pages that are made to collide" test_protect_unseen twins
