@@ -29,6 +29,8 @@ struct claim {
 	char host[HOST_NAME_MAX + 8];
 	uint64_t boot, beats;
 	uint64_t lock;		/* the inode number of the locked file */
+	int64_t began_ns;	/* identifies the command */
+	int64_t replaced_ns;	/* that of the command from which it has taken over, or 0 */
 };
 
 static struct {
@@ -81,7 +83,7 @@ static bool check_claim(void)
 	bool beats = owner.others && memcmp(&now, &owner.other, sizeof(now));
 	/* The other command may have ended by now.  Without a silence, the user has removed the file. */
 	bool replaced = error == -ENOENT || error == -ESTALE ? was_silent :
-			is_other && (was_silent || beats);
+			is_other && (was_silent || beats || now.replaced_ns == owner.claim.began_ns);
 
 	owner.beat_ms = error ? 0 : monotonic_ms();
 	owner.other = now;
@@ -162,6 +164,8 @@ static int take_over(int directory, struct claim *now)
 	sigprocmask(SIG_UNBLOCK, &interrupt, &before);
 	error = is_alive(directory, now) ? -EBUSY : 0;
 	sigprocmask(SIG_SETMASK, &before, NULL);
+	if (!error && !read_claim(directory, now))
+		owner.claim.replaced_ns = now->began_ns;
 	error = error ?: write_claim(directory, O_CREAT);
 	if (error)
 		return error;
@@ -178,6 +182,7 @@ int batch_owner_take(int directory, int lock, char rival[HOST_NAME_MAX + 1])
 	if (fstat(lock, &st))
 		return -errno;
 	owner.claim.lock = st.st_ino;
+	owner.claim.began_ns = realtime_ns();
 	gethostname(owner.claim.host, HOST_NAME_MAX + 1);
 	owner.claim.boot = read_boot_id();
 	error = write_claim(directory, O_CREAT | O_EXCL);
