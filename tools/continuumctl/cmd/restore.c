@@ -967,8 +967,7 @@ static int follow_renames(struct restoring *r)
 /* continuumd keeps these directories itself, and its environment is not the caller's. */
 static int check_environment(const struct restoring *r)
 {
-	return is_unattended(r) ? 0 :
-	       saved_environment_check(r->source.reader.head.made_ns, r->force);
+	return is_unattended(r) ? 0 : saved_environment_check(&r->source.reader.head, r->force);
 }
 
 static int put_files_back(struct restoring *r)

@@ -49,19 +49,19 @@ void saved_environment_pages(const void *pages, size_t length)
 		       (const char *)pages + (from - environment.pages), to - from);
 }
 
-/* May the caller have made the file or directory @path after the checkpoint? */
-static bool is_for_this_run(const char *path, int64_t made_ns)
+/* May the process's user have made the file or directory @path after the checkpoint? */
+static bool is_for_this_run(const char *path, const struct image_head *head)
 {
 	struct stat st;
 
 	return !stat(path, &st) && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) &&
-	       st.st_uid == geteuid() && (kept_file_identify(path).born_ns ?: INT64_MAX) > made_ns;
+	       st.st_uid == head->uid && (kept_file_identify(path).born_ns ?: INT64_MAX) > head->made_ns;
 }
 
-/* Each login or shell has other values for these, and no job keeps its data there. */
+/* Each login or shell has other values for these, and they are no job's scratch. */
 static bool is_of_session(const char *name, const char *path)
 {
-	static const char *const names[] = { "PWD", "OLDPWD", "_", "XAUTHORITY", "KRB5CCNAME" };
+	static const char *const names[] = { "HOME", "PWD", "OLDPWD", "_", "XAUTHORITY", "KRB5CCNAME" };
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
 		if (!strcmp(name, names[i]))
@@ -73,7 +73,8 @@ static bool is_of_session(const char *name, const char *path)
  * A caller that gives each run another path may stage input there, or look for results. Only an
  * empty TMPDIR is taken to be for neither.
  */
-static int check_variable(const char *name, const char *path, int64_t made_ns, bool force)
+static int check_variable(const char *name, const char *path, const struct image_head *head,
+			  bool force)
 {
 	const char *now = getenv(name) ?: "";
 	bool differs = strcmp(now, path), is_tmpdir = !strcmp(name, "TMPDIR"), is_renewed, is_gone;
@@ -81,7 +82,7 @@ static int check_variable(const char *name, const char *path, int64_t made_ns, b
 
 	if (path[0] != '/' || is_of_session(name, path))
 		return 0;
-	is_renewed = differs && is_for_this_run(now, made_ns);
+	is_renewed = differs && is_for_this_run(now, head);
 	if (!is_renewed && !is_tmpdir)
 		return 0;
 	is_gone = access(path, F_OK) && errno == ENOENT;
@@ -99,7 +100,7 @@ static int check_variable(const char *name, const char *path, int64_t made_ns, b
 	return !is_gone || !entries || saved_temporary_add_directory(path, differs) ? 0 : no_memory();
 }
 
-int saved_environment_check(int64_t made_ns, bool force)
+int saved_environment_check(const struct image_head *head, bool force)
 {
 	const char *end = environment.text + (environment.end - environment.start);
 	char name[NAME_MAX + 1];
@@ -111,7 +112,7 @@ int saved_environment_check(int64_t made_ns, bool force)
 		if (!at[length] || length >= sizeof(name) || strlen(at + length) >= PATH_MAX)
 			continue;
 		*(char *)mempcpy(name, at, length) = '\0';
-		error = check_variable(name, at + length + 1, made_ns, force);
+		error = check_variable(name, at + length + 1, head, force);
 	}
 	return error;
 }

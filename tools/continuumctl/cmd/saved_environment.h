@@ -18,13 +18,13 @@ void saved_environment_pages(const void *pages, size_t length);
 
 /**
  * saved_environment_check() - find the scratch directories that are gone
- * @made_ns: the time of the checkpoint
+ * @head: of the checkpoint
  * @force: go on although the caller has made another file or directory for this run
  *
  * Call it before any file is put back. It notes the directories for saved_temporary_revive().
  *
  * Return: 0, or -errno after printing an error.
  */
-int saved_environment_check(int64_t made_ns, bool force);
+int saved_environment_check(const struct image_head *head, bool force);
 
 #endif /* CONTINUUMCTL_SAVED_ENVIRONMENT_H */
