@@ -7,8 +7,9 @@
  * pid that kill(2) would reach outside the job (lifecycle/kill.c), with the files that such
  * programs read. Any other name in it gives EACCES, as for a task of another user.
  *
- * Ordinary programs of the home find the pids of jobs in the same way. Their listings stay as they
- * are, because those have a local job's tasks already, under other numbers.
+ * Ordinary programs of the home find the pids of jobs in the same way. Their listings have a local
+ * job's tasks already, under other numbers. So they get only the pids among their arguments:
+ * "ps -p PID" lists all of /proc before it selects.
  *
  * Nothing is cached: each use asks the home. Each dentry holds a reference to the module.
  */
@@ -380,6 +381,62 @@ static int emit_list(struct dir_context *ctx, loff_t first, enum ctm_tasks_what 
 	return 0;
 }
 
+/* Return the start of the current task's command line as one string, for kfree(), or NULL. */
+static char *copy_arguments(void)
+{
+	unsigned long start = READ_ONCE(current->mm->arg_start);
+	size_t len = min(READ_ONCE(current->mm->arg_end) - start, PAGE_SIZE - 1);
+	char *text = kzalloc(len + 1, GFP_KERNEL_ACCOUNT);
+
+	if (!text)
+		return NULL;
+	len -= copy_from_user(text, (const char __user *)start, len);
+	while (len--)
+		text[len] = text[len] ?: ' ';
+	return text;
+}
+
+/* Return the smallest number in @text that is at least @from, or NO_PID. */
+static u32 next_number(const char *text, u32 from)
+{
+	u32 best = NO_PID, n;
+
+	while (*text) {
+		for (n = 0; isdigit(*text); text++)
+			n = min_t(u32, n * 10 + *text - '0', NO_PID);
+		if (n >= from)
+			best = min(best, n);
+		text += !!*text;
+	}
+	return best;
+}
+
+/* Emit each number in @text that is the pid of a job's process. */
+static int emit_arguments(struct dir_context *ctx, const char *text)
+{
+	u32 nr = max_t(loff_t, ctx->pos - OUTSIDE_FIRST, 2);
+	struct ctm_tasks_answer *a;
+	bool is_process;
+
+	for (; (nr = next_number(text, nr)) < NO_PID; nr++) {
+		ctx->pos = OUTSIDE_FIRST + nr;
+		cond_resched();
+		if (!is_outside_for_program(nr))
+			continue;
+		a = ctm_tasks_ask(CTM_TASKS_EXISTS, nr, 0, 0);
+		if (a == ERR_PTR(-ENOENT))
+			continue;
+		if (IS_ERR(a))
+			return PTR_ERR(a);
+		is_process = a->task.tgid == nr;
+		kvfree(a);
+		if (is_process && !emit_number(ctx, CTM_TASKS_EXISTS, nr))
+			return 0;
+	}
+	ctx->pos = LIST_END;
+	return 0;
+}
+
 static int list_directory(struct file *f, struct dir_context *ctx)
 {
 	union entry_key k = key_of(file_inode(f));
@@ -582,11 +639,26 @@ static long list_instead(struct file *f, struct dir_context *ctx)
 	return ctm_redirect_end(emit_list(ctx, OUTSIDE_FIRST, CTM_TASKS_LIST, 0));
 }
 
+/* The same for an ordinary program. */
+static long list_arguments_instead(struct file *f, struct dir_context *ctx)
+{
+	char *text = copy_arguments();
+	int err = text ? emit_arguments(ctx, text) : -ENOMEM;
+
+	kfree(text);
+	return ctm_redirect_end(err);
+}
+
 static int on_listing(struct kprobe *kp, struct pt_regs *regs)
 {
-	return ((const struct dir_context *)regs->si)->pos >= OWN_END &&
-	       is_own_proc(file_inode((struct file *)regs->di)->i_sb) && is_member() &&
-	       ctm_redirect(regs, list_instead);
+	loff_t pos = ((const struct dir_context *)regs->si)->pos;
+
+	if (pos < OWN_END || pos >= LIST_END ||
+	    !is_own_proc(file_inode((struct file *)regs->di)->i_sb))
+		return 0;
+	if (ctm_tasks_caller_is_program())
+		return current->mm && ctm_redirect(regs, list_arguments_instead);
+	return is_member() && ctm_redirect(regs, list_instead);
 }
 NOKPROBE_SYMBOL(on_listing);
 

@@ -129,6 +129,7 @@ test_processes_listed() {
 # An ordinary program finds a job by its pid file, wherever that runs.
 test_program_sees_job() {
 	local look='cd $0 && read -r pid <a.pid && [ "$(ps -o comm= -q $pid)" = make-a ] &&
+		[ "$(ps -o comm= -p 1,$pid,$pid | tail -n +2)" = make-a ] && [ "$(pgrep -cx make-a)" -le 1 ] &&
 		grep -q make-a /proc/$pid/cmdline && [ /proc/$pid/fd/5 -ef a.data ]'
 	local exists='[ -d /proc/$(cat $0/a.pid) ]'
 
@@ -137,7 +138,8 @@ test_program_sees_job() {
 		USER=daemon fails as n1 sh -c 'readlink /proc/$(cat $0/a.pid)/cwd' "$DIR" &&
 		fails as n1 unshare -rpf --mount-proc sh -c "$exists" "$DIR" &&
 		fails as n1 sh -c '[ -d /proc/$(($(cat $0/a.pid) - 1))/. ]' "$DIR" &&
-		as n1 touch "$DIR/a.end" && poll 30 fails as n1 sh -c "$exists" "$DIR"
+		as n1 touch "$DIR/a.end" && poll 30 fails as n1 sh -c "$exists" "$DIR" &&
+		fails as n1 sh -c 'ps -p $(cat $0/a.pid)' "$DIR"
 }
 
 # kill(2) finds a thread of a remote job. Root finds the leader also while the host is silent.
