@@ -2,12 +2,38 @@
 /*
  * Notices the victims of the OOM killer among the guests; see oom.h.
  */
+#include <linux/kfifo.h>
 #include <linux/oom.h>
 
 #include "base/probe.h"
 #include "lifecycle/oom.h"
 #include "process/format.h"
 #include "process/registry.h"
+
+#define KILLED	"this node has killed a member for lack of memory"
+
+/* The jobs that await their event. The probe can neither sleep nor expect free memory. */
+static DEFINE_KFIFO(victims, u64, 16);
+static DEFINE_SPINLOCK(victims_lock);	/* among the writers */
+
+static void announce_victims(struct work_struct *work)
+{
+	u64 gpid;
+
+	while (kfifo_get(&victims, &gpid))
+		ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, gpid, ctm_node_id(), KILLED);
+}
+
+static DECLARE_WORK(announcement, announce_victims);
+
+static void announce(u64 gpid)
+{
+	pr_warn_ratelimited("continuum: process %s: " KILLED "\n", ctm_gpid_string(gpid));
+	spin_lock(&victims_lock);
+	kfifo_put(&victims, gpid);
+	spin_unlock(&victims_lock);
+	schedule_work(&announcement);
+}
 
 /*
  * The task still has its descriptors at this tracepoint, so no other member knows of its end. The
@@ -22,8 +48,7 @@ static void on_exit(void *data, struct task_struct *task)
 	rcu_read_lock();
 	p = ctm_process_under(task);
 	if (p && !ctm_process_is_home(p)) {
-		pr_warn_ratelimited("continuum: process %s: this node has killed a member for lack of memory\n",
-				    ctm_gpid_string(p->gpid));
+		announce(p->gpid);
 		WRITE_ONCE(p->host_stops, true);
 		ctm_process_harmed(p);
 	}
@@ -40,4 +65,5 @@ int ctm_oom_init(void)
 void ctm_oom_exit(void)
 {
 	ctm_probe_unregister(&probe);
+	cancel_work_sync(&announcement);
 }

@@ -863,7 +863,11 @@ starves() {
 	on n2 umount "/run/ballast.$count" && ((!status)) && "$@"
 }
 
-test_host_out_of_memory() { hungry_job && quietly n2 starves ends_incomplete; }
+tells_of_memory() {
+	on n2 sh -c 'timeout 3 "$0" events --since 0 | grep -q "$1.*lack of memory"' "$ctl" "$GPID"
+}
+
+test_host_out_of_memory() { hungry_job && quietly n2 starves ends_incomplete && tells_of_memory; }
 
 test_protect_out_of_memory() {
 	hungry_job --protect 1s && is_saved && quietly n2 starves home_status 0 &&
