@@ -276,8 +276,10 @@ static int note_mappings(struct inode *inode, ctm_inode_hash_t hash, void *data)
 {
 	struct ctm_homefs *arg = data;
 
-	if (!has_number(inode, data))
+	if (!has_number(inode, data)) {
+		arg->state |= mapping_mapped(&inode->i_data) ? CTM_HOMEFS_MAPPED : 0;
 		return 0;
+	}
 	if (arg->start) {		/* as FUSE does when it next gets the attributes */
 		inode->i_ino = arg->start;
 		swap(inode->i_blocks, arg->end);
@@ -324,8 +326,9 @@ int ctm_homefs_cache(struct ctm_homefs *arg)
 
 	if (!err && arg->flags & CTM_HOMEFS_PURGE)
 		err = purge_pages(sb, arg);
+	arg->state = 0;
 	if (!err && !find_inode_nowait(sb, arg->handle, note_mappings, arg))
-		err = -ENOENT;
+		err = arg->state ? -ESTALE : -ENOENT;
 	if (f)
 		fput(f);
 	return err;

@@ -56,11 +56,14 @@ static int ask_cache(const struct frame_head *head, uint32_t flags, uint32_t *st
 static bool is_conflict(const struct frame_head *head)
 {
 	uint32_t state;
+	int result;
 
 	if (!(head->flags & (FRAME_F_OPENED | FRAME_F_WRITTEN)) || relay.mount < 0)
 		return false;
-	if (ask_cache(head, 0, &state))
-		state = ~0u;
+	/* A check can arrive before the kernel has made the inode, or after it has dropped it. */
+	result = ask_cache(head, 0, &state);
+	if (result)
+		state = result == -ENOENT ? 0 : ~0u;
 	return ((head->flags & FRAME_F_OPENED && state & CTM_HOMEFS_MAPPED_SHARED) ||
 		(head->flags & FRAME_F_WRITTEN && state & CTM_HOMEFS_MAPPED)) &&
 	       relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS;

@@ -2655,7 +2655,8 @@ struct ctm_serve {
  *	inode of the view fd that has the FUSE node id handle and the inode number ino. With
  *	CTM_HOMEFS_PURGE, also writes its changed pages back and drops all pages, for which the
  *	relay must keep serving requests. Of a directory it drops the names that are not in use.
- *	ENOENT if the kernel does not have that inode. Unless
+ *	ENOENT if the kernel does not have that inode. Without CTM_HOMEFS_PURGE, that is ESTALE
+ *	if a mapped inode may be the same under another number. Unless
  *	start is 0, it becomes the inode's number, and end is exchanged with its count of blocks.
  *	With type 1, the reads of the inode that are in progress are repeated without the cache.
  * @CTM_HOMEFS_TASK: Host. Describes the task whose id is pid, and waits for nothing. pid is set to

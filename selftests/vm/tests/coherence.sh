@@ -132,7 +132,31 @@ test_coherence_explain() {
 		goes_as_explained n2 && ctl n1 kill -s KILL "$GPID"
 }
 
+# A program at home opens each file that the job makes, which the job never maps.
+test_coherence_short_lived() {
+	local reader status=0
+
+	step_dirs || return
+	as n1 python3 -c 'import os, sys
+os.chdir(sys.argv[1])
+while not os.path.exists("end"):
+    try:
+        os.close(os.open("file", os.O_RDONLY))
+    except FileNotFoundError:
+        pass' "$DIR" &
+	reader=$!
+	GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -c 'import os, sys
+os.chdir(sys.argv[1])
+for _ in range(500):
+    fd = os.open("file", os.O_RDWR | os.O_CREAT)
+    os.unlink("file")
+    os.close(fd)
+sys.exit(7)' "$DIR") && ends_with_7 && [ "$(host)" = n2 ] || status=1
+	as n1 touch "$DIR/end" && wait $reader && return $status
+}
+
 coherence_tests() {
+	add - "coherence: files that are never mapped keep no job at home" test_coherence_short_lived
 	add - "coherence: root replaces a link" test_coherence_relinked
 	add debug      "coherence: System V objects of a job that is killed" test_coherence killed KILL
 	add -          "coherence: System V objects of a job that crashes" test_coherence killed SEGV
