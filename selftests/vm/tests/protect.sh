@@ -846,21 +846,21 @@ test_protect_blocks_leaked() {
 	quota 0 0 && poll 30 sees_no_blocks on && return $status
 }
 
-# The job's second step needs 80 MiB. Another program has taken the memory of n2.
+# The job's second step holds 80 MiB until the third is allowed.
 hungry_job() {
 	STEP=$SHARED/step.$count
-	GPID=$(as n1 "$ctl" run -d "$@" -- choom -n 1000 -- sh -c 'echo 1; until [ -e "$0.2" ]; do sleep 0.2; done
-		head -c 80M /dev/zero | tail -n 1 | wc -c' "$STEP") && becomes 60 1 logged_lines && move n2
+	GPID=$(as n1 "$ctl" run -d "$@" -- choom -n 1000 -- sh -c 'await() { until [ -e "$0.$1" ]; do sleep 0.2; done; }
+		echo 1; await 2
+		{ head -c 80M /dev/zero; echo full >"$0.full"; await 3; } | tail -n 1 | wc -c' "$STEP") &&
+		becomes 60 1 logged_lines && move n2
 }
 
-# starves COMMAND...: let that job go on, and run COMMAND while n2 has 40 MiB left.
+# starves COMMAND...: let that job go on, call the OOM killer of n2, and run COMMAND. A node that
+# really lacks memory can thrash for ten minutes before it kills.
 starves() {
-	local status=0
-
-	on n2 sh -c 'mkdir "$0" && mount -t tmpfs -o size=100% none "$0" &&
-		fallocate -l "$(awk "/^MemAvailable/ { print \$2 - 40960 }" /proc/meminfo)K" "$0/ballast"' "/run/ballast.$count" &&
-		allow_step 2 && poll 120 on n2 sh -c 'dmesg | grep -q "process $0: .*lack of memory"' "$GPID" || status=1
-	on n2 umount "/run/ballast.$count" && ((!status)) && "$@"
+	allow_step 2 && says "$STEP.full" full && on n2 sh -c 'echo f >/proc/sysrq-trigger' &&
+		poll 60 on n2 sh -c 'dmesg | grep -q "process $0: .*lack of memory"' "$GPID" &&
+		allow_step 3 && "$@"
 }
 
 tells_of_memory() {
