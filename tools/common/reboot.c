@@ -106,6 +106,11 @@ bool reboot_needs_saving(int device, const struct ctm_info *p)
 	return has_finding(device, p, "save: ");
 }
 
+bool reboot_saving_prevents(int device, const struct ctm_info *p, unsigned int losses)
+{
+	return losses && read_findings(device, p, "save: ", NULL) == (int)losses;
+}
+
 static int passing;
 
 /* See module/dump/dir.c.  The process may close such a directory at any moment. */

@@ -47,6 +47,9 @@ bool reboot_loses_lock(int device, const struct ctm_info *p);
 /* Would a checkpoint prevent one of them, such as that of a listening socket? */
 bool reboot_needs_saving(int device, const struct ctm_info *p);
 
+/* Would it prevent all of them? @losses is their number. */
+bool reboot_saving_prevents(int device, const struct ctm_info *p, unsigned int losses);
+
 /* Has it a socket that waits for peers, and that a checkpoint keeps? */
 bool reboot_serves(int device, const struct ctm_info *p);
 

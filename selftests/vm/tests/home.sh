@@ -256,7 +256,7 @@ test_home_drain_check() {
 	GPID=$(as n1 bash -c 'exec 5> >(exec cat >/dev/null 2>&1) 6>/local/locked 7>/dev/udp/127.0.0.1/9 8</tmp/roots
 		flock 6 && "$0" run -d -- sh -c "exec sleep 1000" >/tmp/gpid 2>&5; cat /tmp/gpid' "$ctl") &&
 		home_loses "${losses[@]}" && move n2 && home_loses "${losses[@]}" || return
-	! grep "^$clean " "$work/said" && fails ctl n1 drain -j >"$work/json" &&
+	! grep -E "^$clean |keeps all that" "$work/said" && fails ctl n1 drain -j >"$work/json" &&
 		grep -q '"lost"' "$work/json" && fails ctl n1 down && ctl n1 drain off || return
 	"$top/selftests/vm/schema" outcome "$work/json" || [ $? = 4 ] || return
 	as n1 "$ctl" kill "$GPID" && home_status 143 && ctl n1 drain --check && GPID=$clean home_ends

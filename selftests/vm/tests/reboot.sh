@@ -456,7 +456,8 @@ print("ready", flush=True)
 while not os.path.exists(sys.argv[2]): time.sleep(.2)
 exec(sys.argv[4])
 sys.exit(7)' "$DIR" "$STEP.1" "$@") && poll 90 has_logged ready &&
-		says_and_fails 'would lose' ctl n1 drain && [ "$(host)" != n1 ]
+		says_and_fails 'would lose' ctl n1 drain && says_and_fails 'keeps all that' ctl n1 drain --check &&
+		[ "$(host)" != n1 ]
 	local status=$?
 	reboots n1 && [ $status = 0 ] && home_finds "n1 running" && allow_step 1 && home_status 7
 }

@@ -380,6 +380,13 @@ static bool loses_mount(int device, const struct ctm_info *p, const struct list 
 	return text[0];
 }
 
+/* A shutdown saves such a process only if there is time and room, so it still counts as a loss. */
+static void note_savable(const struct ctm_info *p)
+{
+	if (!outcome())
+		report_process(p, NULL, "keeps all that if an orderly shutdown can save it to disk", "");
+}
+
 static int check_losses(int device, const struct list *list, uint32_t node,
 			const struct parked *parked)
 {
@@ -394,15 +401,19 @@ static int check_losses(int device, const struct list *list, uint32_t node,
 	limits.bytes -= limits.bytes / 4;
 	drain_find_manual_mounts(&manual);
 	for (size_t i = 0; i < list->count; i++) {
+		unsigned int losses;
 		bool loses;
 
 		if (!lives_at(&p[i], node))
 			continue;
-		loses = reboot_losses_if(device, &p[i], is_parked_here(parked, p[i].gpid), report_loss);
-		loses |= is_out_of_reach(&p[i]);
+		losses = reboot_losses_if(device, &p[i], is_parked_here(parked, p[i].gpid), report_loss);
+		loses = is_out_of_reach(&p[i]);
 		loses |= loses_mount(device, &p[i], &manual);
 		loses |= loses_files(&p[i], &limits, &stalled);
-		count += loses;
+		if (!loses && !is_parked_here(parked, p[i].gpid) &&
+		    reboot_saving_prevents(device, &p[i], losses))
+			note_savable(&p[i]);
+		count += loses || losses;
 	}
 	free(manual.items);
 	free(stalled.items);
