@@ -298,7 +298,8 @@ static int explain_rejection(u32 status, const struct ctm_hello *h,
 		return -EPROTO;
 	case CTM_WIRE_LEFT:
 		snprintf(why, CTM_REASON_MAX,
-			 "%s has left the cluster: run continuumctl join on that node", name);
+			 "%s is stopping, or has left the cluster and needs continuumctl join",
+			 name);
 		return -EHOSTUNREACH;
 	}
 	snprintf(why, CTM_REASON_MAX, "the peer refused the handshake (status %u)", status);

@@ -917,7 +917,7 @@ static int conn_admit(struct ctm_conn *c)
 	if (!err) {
 		err = ctm_peer_met(&h);
 		if (err)
-			status = CTM_WIRE_BUSY;
+			status = err == -ENETDOWN ? CTM_WIRE_LEFT : CTM_WIRE_BUSY;
 	}
 	err2 = ctm_hello_welcome(c, &st, status);
 	err = err ?: err2;
