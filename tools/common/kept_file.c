@@ -124,6 +124,18 @@ bool kept_file_path(int fd, char path[PATH_MAX])
 		!strncmp(path, "/tmp/", strlen("/tmp/")));
 }
 
+static int64_t birth_in(const struct statx *st)
+{
+	return st->stx_mask & STATX_BTIME ? statx_ns(st->stx_btime) : 0;
+}
+
+int64_t kept_file_born(const char *path)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) ? 0 : birth_in(&st);
+}
+
 struct kept_identity kept_file_identify(const char *path)
 {
 	struct kept_identity id = { 0 };
@@ -133,8 +145,7 @@ struct kept_identity kept_file_identify(const char *path)
 	if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_INO | STATX_BTIME, &st))
 		return id;
 	id.ino = st.stx_ino;
-	if (st.stx_mask & STATX_BTIME)
-		id.born_ns = statx_ns(st.stx_btime);
+	id.born_ns = birth_in(&st);
 	list = S_ISDIR(st.stx_mode) ? opendir(path) : NULL;
 	if (!list)
 		return id;

@@ -96,6 +96,9 @@ struct kept_identity {
 /* Return the identity of the file at @path. What cannot be found out is 0. */
 struct kept_identity kept_file_identify(const char *path);
 
+/* Return only its @born_ns, which does not need a listing of a directory. */
+int64_t kept_file_born(const char *path);
+
 /*
  * tar(1) makes such a file for a symbolic link, and makes the link at the end if the file still has
  * its inode number. It can be copied without the permission to read it.

@@ -995,7 +995,7 @@ static bool is_within_mark(int64_t ns, const char *path)
 
 bool temporary_was_restored(const char *path)
 {
-	int64_t born_ns = kept_file_identify(path).born_ns;
+	int64_t born_ns = kept_file_born(path);
 
 	return born_ns &&
 	       (is_within_mark(born_ns, RESTORED_MARK) || is_within_mark(born_ns, RESTORED_AGAIN));

@@ -169,6 +169,17 @@ static void cwd_verify(struct restore *r, const char *path)
 		restore_fail(r, ESTALE, "working directory %s: it was renamed during the move", path);
 }
 
+/*
+ * A directory that the member may not search gives it nothing.  Without the view it is another
+ * directory, and the member may have been able to use its own.
+ */
+static long cwd_enter(struct restore *r, long fd)
+{
+	if (!(r->land.flags & CTM_ADOPT_HOMEFS))
+		return SYS(fchdir, fd);
+	return retry_with_cap(r, CAP_DAC_OVERRIDE, SYS(fchdir, fd));
+}
+
 void task_settle(struct restore *r)
 {
 	char *path = restore_alloc(r, r->task->cwd_len + 1);
@@ -188,13 +199,7 @@ void task_settle(struct restore *r)
 
 		if (fd < 0 && text_equal(path, CTM_VIEW_NO_PATH))
 			restore_fail(r, ESTALE, "working directory: it was unmounted or covered at its home");
-		/*
-		 * A directory that the member may not search gives it nothing.  Without the view it is
-		 * another directory, and the member may have been able to use its own.
-		 */
-		restore_must(r, fd < 0 ? fd : !(r->land.flags & CTM_ADOPT_HOMEFS) ? SYS(fchdir, fd) :
-				retry_with_cap(r, CAP_DAC_OVERRIDE, SYS(fchdir, fd)),
-			     "working directory %s", path);
+		restore_must(r, fd < 0 ? fd : cwd_enter(r, fd), "working directory %s", path);
 		SYS(close, fd);
 	}
 	if (path && path[1] && r->task->cwd_ino)	/* "/" has no cached inode number */

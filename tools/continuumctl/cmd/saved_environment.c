@@ -55,7 +55,7 @@ static bool is_for_this_run(const char *path, const struct image_head *head)
 	struct stat st;
 
 	return !stat(path, &st) && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) &&
-	       st.st_uid == head->uid && (kept_file_identify(path).born_ns ?: INT64_MAX) > head->made_ns;
+	       st.st_uid == head->uid && (kept_file_born(path) ?: INT64_MAX) > head->made_ns;
 }
 
 /* Each login or shell has other values for these, and they are no job's scratch. */

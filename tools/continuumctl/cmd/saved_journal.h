@@ -3,10 +3,17 @@
 #ifndef CONTINUUMCTL_SAVED_JOURNAL_H
 #define CONTINUUMCTL_SAVED_JOURNAL_H
 
+#include <string.h>
 #include <time.h>
 
 #include "common/temporary_store.h"
 #include "saved_files.h"
+
+/* What follows the path in an entry, such as the new name of a rename. */
+static inline const char *saved_second_part(const struct ctm_append *a)
+{
+	return a->path + strlen(a->path) + 1;
+}
 
 struct saved_output {
 	struct saved_output *next;

@@ -208,7 +208,7 @@ int place_set_acl(const struct place *p, const struct ctm_append *a)
 
 int place_set_xattr(const struct place *p, const struct ctm_append *a)
 {
-	const char *end = a->path + a->path_len, *name = a->path + strlen(a->path) + 1;
+	const char *end = a->path + a->path_len, *name = saved_second_part(a);
 	const char *value = name < end ? name + strlen(name) + 1 : end;
 
 	if (value >= end || strncmp(name, "user.", strlen("user."))) {
@@ -235,7 +235,7 @@ static int create_file(struct place *p, const struct ctm_append *a)
 	if (S_ISREG(a->mode))
 		return openat(p->directory, p->base, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0);
 	if (S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, 0) :
-	    S_ISLNK(a->mode) ? symlinkat(a->path + strlen(a->path) + 1, p->directory, p->base) :
+	    S_ISLNK(a->mode) ? symlinkat(saved_second_part(a), p->directory, p->base) :
 			       mknodat(p->directory, p->base, a->mode & S_IFMT, 0))
 		return -1;
 	fd = openat(p->directory, p->base, O_PATH | O_NOFOLLOW | O_CLOEXEC);

@@ -210,7 +210,7 @@ static bool is_volatile(const char *path)
 /* Return the name that @a gives to a temporary file, or NULL. */
 static const char *new_name(const struct ctm_append *a)
 {
-	const char *path = a->kind == CTM_CHANGE_RENAME ? a->path + strlen(a->path) + 1 :
+	const char *path = a->kind == CTM_CHANGE_RENAME ? saved_second_part(a) :
 			   a->kind == CTM_CHANGE_CREATE || a->kind == CTM_CHANGE_LINK ? a->path : "";
 
 	return a->dev && temporary_is_scratch(path) ? path : NULL;
@@ -314,8 +314,7 @@ static void remove_left(const char *entry)
 		rmdir(path);
 		return;
 	}
-	if (st.st_mtime > left + SKEW_S ||
-	    kept_file_identify(path).born_ns / 1000000000 > left + SKEW_S)
+	if (st.st_mtime > left + SKEW_S || kept_file_born(path) / 1000000000 > left + SKEW_S)
 		return;
 	if (S_ISREG(st.st_mode) && saved_files_has_writer(AT_FDCWD, path))
 		return;
@@ -466,7 +465,7 @@ static int check_contents(const struct saved_files *s, struct item *i, const str
 		return add_rest(i, common);
 	i->origin.ino = 0;	/* the process must be able to notice that */
 	if (i->mode & KEPT_OWN && (annex.mode == TEMPORARY_EXACT ||
-				   kept_file_identify(i->path).born_ns > annex.reader->head.made_ns))
+				   kept_file_born(i->path) > annex.reader->head.made_ns))
 		return object(i, -EEXIST, "a different file has that name, and must be removed");
 	say(i, "has been changed since the checkpoint; that is not undone");
 	return 0;
@@ -540,7 +539,7 @@ static bool is_unfinished(const struct item *i, const struct stat *st)
 {
 	return S_ISREG(st->st_mode) && !(st->st_mode & ALLPERMS) && i->mode & ACCESSPERMS &&
 	       st->st_uid == geteuid() &&
-	       kept_file_identify(i->path).born_ns > annex.reader->head.made_ns;
+	       kept_file_born(i->path) > annex.reader->head.made_ns;
 }
 
 /* Has the file been lost with its directory, which a wrapper has then made again? */
@@ -553,30 +552,38 @@ static bool is_wiped(const struct saved_files *s, const struct item *i)
 	    (!S_ISREG(st.st_mode) || st.st_mtime == i->time.tv_sec || saved_undo_has_put_back(i->path) ||
 	     saved_files_size(s, i->path) != SAVED_NOT_OPEN))
 		return false;
-	return kept_file_identify(dirname(strcpy(parent, i->path))).born_ns >
-	       annex.reader->head.made_ns;
+	strcpy(strrchr(strcpy(parent, i->path), '/') + 1, ".");		/* this follows a link */
+	return kept_file_born(parent) > annex.reader->head.made_ns;
 }
 
 /*
  * At home, the user may have taken a result away. A scheduler removes the whole directory. An
  * unlisted one stays on record even if the process has removed it.
  */
+static int check_lasting_at_home(const struct saved_files *s, const struct item *i)
+{
+	struct stat st;
+	bool is_gone = lstat(i->path, &st);
+
+	if (i->mode & KEPT_NEEDED && is_gone)
+		return miss(i, "is a temporary file that could not be saved, and is gone");
+	if (i->mode & KEPT_UNLISTED)
+		return 0;
+	if (!is_in_directory(i))
+		return miss(i, "was written by the process, and its directory is gone");
+	if (is_wiped(s, i))
+		return miss(i, "was written by the process, and its directory has been made anew");
+	if (is_gone)
+		say(i, "was written by the process, and is gone");
+	return 0;
+}
+
 static int check_lasting(const struct saved_files *s, const struct item *i)
 {
 	struct stat st;
 
-	if (annex.at_home && i->mode & KEPT_NEEDED && lstat(i->path, &st))
-		return miss(i, "is a temporary file that could not be saved, and is gone");
-	if (annex.at_home && i->mode & KEPT_UNLISTED)
-		return 0;
-	if (annex.at_home && !is_in_directory(i))
-		return miss(i, "was written by the process, and its directory is gone");
-	if (annex.at_home && is_wiped(s, i))
-		return miss(i, "was written by the process, and its directory has been made anew");
-	if (annex.at_home && lstat(i->path, &st))
-		say(i, "was written by the process, and is gone");
 	if (annex.at_home)
-		return 0;
+		return check_lasting_at_home(s, i);
 	if (i->mode & KEPT_UNLISTED)
 		return miss(i, "has more files of the process on another node than can be checked");
 	if (lstat(i->path, &st) || st.st_mtime < i->time.tv_sec)
@@ -657,8 +664,7 @@ static int make_bare(struct item *i)
 
 	if (!lstat(i->path, &st))
 		return (S_ISDIR(st.st_mode) && st.st_uid == geteuid()) ||
-		       (annex.at_home &&
-			kept_file_identify(i->path).born_ns <= annex.reader->head.made_ns) ?
+		       (annex.at_home && kept_file_born(i->path) <= annex.reader->head.made_ns) ?
 		       0 : miss(i, "is a directory of the process, but something else has that name");
 	error = check_parents(i);
 	if (error)

@@ -162,11 +162,6 @@ struct undo {
 	unsigned int removals, said;
 };
 
-static const char *second_part(const struct ctm_append *a)
-{
-	return a->path + strlen(a->path) + 1;
-}
-
 static bool has_more_names(const struct ctm_append *a)
 {
 	return a->nlink > 1 && !S_ISDIR(a->mode);
@@ -235,7 +230,7 @@ static struct file *file_of(struct undo *u, size_t index, const char *path)
 	const struct ctm_append *a = u->journal->entry[index];
 	struct file key = {
 		.ino = a->ino, .dev = a->dev, .fsuid = a->fsuid, .now = a->ino, .size = NOT_SIZED,
-		.first = a->kind == CTM_CHANGE_LINK && a->nlink ? second_part(a) : path,
+		.first = a->kind == CTM_CHANGE_LINK && a->nlink ? saved_second_part(a) : path,
 		.is_directory = a->kind != CTM_CHANGE_APPEND && S_ISDIR(a->mode), .first_at = index,
 		.saved_ns = u->journal->head->made_ns, .volume = saved_journal_volume(a),
 	};
@@ -299,7 +294,7 @@ static const char *path_of(struct undo *u, const struct ctm_append *a)
 
 static void note_rename(struct undo *u, struct file *f, const struct ctm_append *a, size_t index)
 {
-	struct name *to = name_of(u, second_part(a));
+	struct name *to = name_of(u, saved_second_part(a));
 	bool exchange = a->kind == CTM_CHANGE_EXCHANGE;
 
 	if (S_ISDIR(a->mode) || exchange) {
@@ -339,7 +334,7 @@ static void study_entry(struct undo *u, size_t index)
 		return;
 	if (path && f->move) {
 		f->move->next_at = index;
-		f->move->next = a->kind == CTM_CHANGE_LINK ? second_part(a) : path;
+		f->move->next = a->kind == CTM_CHANGE_LINK ? saved_second_part(a) : path;
 	}
 	if (path) {
 		f->last = path;
@@ -492,7 +487,8 @@ static bool replace_start(char path[PATH_MAX], const char *from, const char *to)
 static void follow_move(const struct undo *u, const struct move *m, char path[PATH_MAX], bool back)
 {
 	const struct ctm_append *a = u->journal->entry[m->at];
-	const char *from = back ? second_part(a) : a->path, *to = back ? a->path : second_part(a);
+	const char *from = back ? saved_second_part(a) : a->path;
+	const char *to = back ? a->path : saved_second_part(a);
 
 	if (!m->failed && !replace_start(path, from, to) && a->kind == CTM_CHANGE_EXCHANGE)
 		replace_start(path, to, from);
@@ -896,7 +892,7 @@ static int undo_removal(struct undo *u, const struct ctm_append *a, struct file 
 static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *f, size_t index)
 {
 	bool exchange = a->kind == CTM_CHANGE_EXCHANGE;
-	PLACE(from, second_part(a));
+	PLACE(from, saved_second_part(a));
 	PLACE(to, a->path);
 
 	/* The restore of a later checkpoint has made it again. */
@@ -912,7 +908,7 @@ static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *
 	if (!has_file(&from, f))
 		return has_file(&to, f) || f->created || f->lost ||
 		       (f->renamed_at <= index && u->journal->lags) ? 0 : -ENOENT;
-	if (f->created && !exchange && replaces_lost(u, second_part(a), index))
+	if (f->created && !exchange && replaces_lost(u, saved_second_part(a), index))
 		return 0;
 	if (to.directory >= 0 && !is_safe_directory(u, &to, a))
 		return -EXDEV;
@@ -1026,7 +1022,7 @@ static int put_old_file(struct undo *u, const struct ctm_append *a, struct file 
 static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f, const char *path)
 {
 	static const char zeros[CTM_PAGE];
-	const char *old = second_part(a) < a->path + a->path_len ? second_part(a) : zeros;
+	const char *old = saved_second_part(a) < a->path + a->path_len ? saved_second_part(a) : zeros;
 	uint64_t length = MIN(a->len, f->size - a->pos);
 	int fd, error;
 	PLACE(p, path);
@@ -1192,7 +1188,7 @@ static void remove_unnoted(const struct undo *u, const struct ctm_append *a)
 static int make_unfilled_again(struct undo *u, struct file *f, size_t index)
 {
 	const struct ctm_append *a = u->journal->entry[index];
-	const char *path = a->kind == CTM_CHANGE_RENAME ? second_part(a) : a->path;
+	const char *path = a->kind == CTM_CHANGE_RENAME ? saved_second_part(a) : a->path;
 	int error = 0;
 	PLACE(p, path);
 	PLACE(next, a->path);
