@@ -734,6 +734,17 @@ static bool is_parked(const struct restoring *r)
 	return !continuum_info(r->device, r->source.reader.head.gpid, &info) && reboot_is_parked(&info);
 }
 
+/* A node that has lost its disk, or has none, issues the same GPIDs again. */
+static bool is_another_job(const struct restoring *r, const struct ctm_info *info)
+{
+	const struct image_head *head = &r->source.reader.head;
+
+	if (info->uid != head->uid && info->uid != getuid())
+		return true;
+	return info->state != CTM_STATE_ENDED && !r->parked &&
+	       saved_journal_is_forgotten(&r->saved, head, info->home);
+}
+
 static int begin_restore(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
@@ -743,8 +754,7 @@ static int begin_restore(struct restoring *r)
 
 	r->lost_host = r->streams || (!error && info.end == CTM_END_HOST_LOST);
 	r->parked = is_parked(r);
-	/* A node that has lost its disk issues the GPID again. */
-	if (r->started && !error && info.uid != head->uid && info.uid != getuid()) {
+	if (r->started && !error && is_another_job(r, &info)) {
 		r->as_new = true;
 		r->parked = false;
 	}

@@ -135,6 +135,42 @@ static bool has_entry(const struct saved_journal *j, size_t at)
 	}
 }
 
+/* Return 0 if the node @id is unknown. */
+static uint64_t boot_of(uint32_t id)
+{
+	struct list peers = { 0 };
+	struct node node = { 0 };
+	uint64_t boot;
+
+	cluster_survey(&node, &peers);
+	boot = node.id == id ? node.boot : 0;
+	for (size_t i = 0; i < peers.count; i++)
+		if (((struct peer *)peers.items)[i].id == id)
+			boot = ((struct peer *)peers.items)[i].boot;
+	free(peers.items);
+	return boot;
+}
+
+bool saved_journal_is_forgotten(const struct saved_files *s, const struct image_head *head,
+				uint32_t home)
+{
+	struct saved_journal j = { .bytes = malloc(JOURNAL_ROOM) };
+	uint64_t boot = boot_of(home);
+	const struct ctm_append *a;
+	bool found = false;
+	int error = -EINVAL;
+
+	if (j.bytes && s->mark.mark && boot && head->boot && boot != head->boot)
+		error = fetch(&j, (struct ctm_appends){ .node = home, .uid = head->uid,
+							.gpid = head->gpid });
+	for (size_t at = 0; has_entry(&j, at); at += ctm_append_size(a)) {
+		a = (const void *)(j.bytes + at);
+		found |= a->mark == s->mark.mark;
+	}
+	free(j.bytes);
+	return error == -ENOENT || (!error && !found);
+}
+
 /* A crash may have cut the last entry short. */
 static void load_copy(struct saved_journal *j, const char *path)
 {

@@ -144,6 +144,13 @@ dev_t saved_journal_volume(const struct ctm_append *a);
 /* Can a file with this mtime end with appends that a crash has kept out of the copy? */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns);
 
+/*
+ * Has the node @home booted since the checkpoint, and does its journal for that GPID lack the mark?
+ * A live process with the GPID is then another one.
+ */
+bool saved_journal_is_forgotten(const struct saved_files *s, const struct image_head *head,
+				uint32_t home);
+
 /* Does another job that runs, and has checkpoints, append to the file of @a? */
 bool saved_journal_is_shared(const struct image_head *head, uint64_t gpid,
 			     const struct ctm_append *a);
