@@ -599,6 +599,15 @@ static bool has_lost_state(struct batch *b)
 	return true;
 }
 
+/* Scratch file systems purge old files, and a resume needs those that the first run has written. */
+static void refresh_state(const struct batch *b)
+{
+	static const char *const names[] = { COMMAND, DIRECTORY, TASK, STREAMS, LOCK };
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		utimensat(b->directory, names[i], NULL, AT_SYMLINK_NOFOLLOW);
+}
+
 /* The restore would refuse an emptied file. Do not mix this into a file of the job's. */
 static void tell_emptied_output(struct batch *b)
 {
@@ -625,6 +634,7 @@ static bool save_job(struct batch *b, bool ends)
 		cut_off(b);
 	if (error || has_lost_state(b))
 		return false;
+	refresh_state(b);
 	errors = memfd_create("errors", MFD_CLOEXEC);
 	if (ends)
 		*option++ = "--kill";
