@@ -823,8 +823,12 @@ static void supervise(struct batch *b)
 	while (b->deputy)
 		await_work(b);
 	b->ended = true;
-	/* After a refusal, the next run must not take the changes of others for the job's. */
-	if (b->was_stopped && !b->gpid && WIFEXITED(b->deputy_status))
+	/*
+	 * If the job has not run, the next run must not take the changes of others for the job's.
+	 * The restore blocks signals before it starts the job, so only SIGKILL leaves that open.
+	 */
+	if (b->was_stopped && !b->gpid &&
+	    (WIFEXITED(b->deputy_status) || WTERMSIG(b->deputy_status) != SIGKILL))
 		mark_stopped(b);
 	b->cut_off |= !!batch_input_withdraw();
 	if (keeps)
