@@ -187,11 +187,25 @@ FORWARD(land_name, ctm_mig_dst_name(cf->dst, arg))
 FORWARD(land_socket, ctm_sock_complete(arg))
 FORWARD(land_epoll, ctm_epoll_disarm(arg))
 
+static bool was_undisturbed(const struct ctm_wait *w)
+{
+	struct ctm_process *p = w->host == ctm_node_id() ? ctm_process_find(w->gpid) : NULL;
+	bool ret = p && ctm_process_is_home(p) && !READ_ONCE(p->terminated);
+
+	ctm_process_put(p);
+	return ret;
+}
+
 static int call_wait(struct ctm_file *cf, void *arg)
 {
 	struct ctm_wait *w = arg;
-	int err = w->flags & CTM_WAIT_CHILD ? ctm_wait_child(w) : ctm_wait(w);
+	bool asks = w->flags & CTM_WAIT_UNDISTURBED;
+	int err;
 
+	if (w->flags & CTM_WAIT_CHILD)
+		err = asks ? -EINVAL : ctm_wait_child(w);
+	else
+		err = ctm_wait(w) ?: asks && !was_undisturbed(w) ? -ECANCELED : 0;
 	/* Home has done this when it learned of the end. */
 	if (!err && w->host != ctm_node_id() && ctm_home_of(w->gpid) != ctm_node_id())
 		ctm_nfs_expire();
@@ -457,7 +471,7 @@ static const struct call calls[] = {
 	     .flags = CTM_PLACE_QUEUE),
 	CALL(CTM_IOC_WHERE,	ctm_where,	forward,	call_where),
 	CALL(CTM_IOC_WAIT,	ctm_wait,	gpid,		call_wait,
-	     .flags = CTM_WAIT_NOHANG | CTM_WAIT_CHILD),
+	     .flags = CTM_WAIT_NOHANG | CTM_WAIT_CHILD | CTM_WAIT_UNDISTURBED),
 	CALL(CTM_IOC_DIST_FORK,	ctm_dist_fork,	made,		call_dist_fork),
 	CALL(CTM_IOC_RESULT,	ctm_result,	data,		call_result),
 	CALL(CTM_IOC_SIGNAL,	ctm_signal,	timeout_ms,	call_signal,

@@ -83,7 +83,7 @@ int continuum_worked(int fd, uint32_t *ttl);
  * continuum_wait() - wait for a process to end
  * @fd: descriptor from continuum_open()
  * @gpid: the process
- * @flags: CTM_WAIT_NOHANG, CTM_WAIT_CHILD
+ * @flags: CTM_WAIT_NOHANG, CTM_WAIT_CHILD, CTM_WAIT_UNDISTURBED
  * @result: receives the exit record
  */
 int continuum_wait(int fd, uint64_t gpid, uint32_t flags, struct ctm_wait *result);

@@ -356,6 +356,10 @@ struct ctm_place {
  * reported exactly once, to one thread. ECHILD means that no such child is left. While the caller's
  * home node does not answer, the call waits, even with CTM_WAIT_NOHANG. After home_timeout it fails
  * with EHOSTUNREACH. No child is lost then, and the call can be repeated.
+ *
+ * A process that catches SIGTERM may exit with 0 before its work is done. With CTM_WAIT_UNDISTURBED
+ * the call fails with ECANCELED unless the process has ended on this node, its home, and no member
+ * has got SIGTERM from outside there.
  */
 struct ctm_wait {
 	__u32 size;
@@ -371,6 +375,7 @@ struct ctm_wait {
 };
 #define CTM_WAIT_NOHANG		(1u << 0)	/* fail with EAGAIN instead of blocking */
 #define CTM_WAIT_CHILD		(1u << 1)
+#define CTM_WAIT_UNDISTURBED	(1u << 2)	/* not with CTM_WAIT_CHILD */
 
 /**
  * struct ctm_result - CTM_IOC_RESULT: set the result value of the calling process

@@ -309,6 +309,47 @@ test_batch() {
 		has_lines "$DIR/said" '' && on n1 test ! -e "$DIR/state"
 }
 
+# SIGTERM reaches only the command, while the job waits for another one and cannot be saved.
+test_batch_finishes_after_term() {
+	local steps="$ctl run -- sh -c 'echo 1; until [ -e \$0.2 ]; do sleep 0.2; done' \$0; echo 2"
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch TERM &&
+		poll 30 on n1 grep -q 'not saved' "$DIR/said" && allow_step 2 && batch_exits 0 &&
+		has_lines "$DIR/out" '1 2' && on n1 test ! -e "$DIR/state"
+}
+
+# SIGTERM ends a resume before the job has run. The state must still say that the job was stopped.
+test_batch_resume_interrupted() {
+	local steps="x=\$(head -c 20M /dev/urandom | base64); $steps"
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 || return
+	as n1 bash -c 'set -m; "$@" >>"$0/out" 2>>"$0/said" &
+		until read -r child _ </proc/$!/task/$!/children; [ "$child" ] && [ ! -e "$0/state/continuum.stopped" ]; do :; done
+		sleep 0.1; kill -TERM -- -$!; wait' "$DIR" "$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" &&
+		on n1 test -e "$DIR/state/continuum.stopped" && allow_step 2 && allow_step 3 && begin_batch &&
+		batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
+# A purge of old files takes none that a resume needs.
+test_batch_state_purged() {
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && as n1 sh -c 'touch -d "90 days ago" "$0"/state/*' "$DIR" &&
+		signal_batch USR1 && batch_exits 85 && as n1 find "$DIR/state" -type f -mtime +30 -delete &&
+		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
+boots_empty() { ctl n1 down && on n1 sh -c 'rm -r /var/lib/continuum/* && sync' && lab crash n1 && boots n1; }
+
+# A node without a disk gives the job's GPID to the next job of the same user.
+test_batch_gpid_reused() {
+	local first
+
+	needs_disks && boots_empty && step_dirs && begin_batch && has_lines "$DIR/out" 1 &&
+		first=$(ctl n1 ps | awk 'NR == 2 { print $1 }') && signal_batch USR1 && batch_exits 85 &&
+		boots_empty && GPID=$(as n1 "$ctl" run -d -- sleep 600) || return
+	[ "$GPID" = "$first" ] || { echo "the new job is $GPID, not $first"; return 1; }
+	allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3' && put_down
+}
+
 # As after "git clean". A resume would refuse the checkpoint, so the job must not be ended.
 test_batch_state_removed() {
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && as n1 rm "$DIR/state/continuum.command" &&
@@ -1264,6 +1305,10 @@ test_unlisted_shm() {
 }
 
 batch_tests() {
+	add -     "batch: the job finishes after SIGTERM to the command" test_batch_finishes_after_term
+	add -     "batch: SIGTERM interrupts a resume" test_batch_resume_interrupted
+	add -     "batch: old files of the state are purged" test_batch_state_purged
+	add slow  "batch: another job of the user has its GPID" test_batch_gpid_reused
 	add debug "restored: an input that had stayed at home has changed" test_input_at_home
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: its state has been removed" test_batch_state_removed

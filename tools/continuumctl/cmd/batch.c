@@ -549,14 +549,28 @@ static int start_job(struct batch *b, bool resumes)
 	return DONE;
 }
 
-/* Return true if the job has ended, and then set @record. */
-static bool has_ended(const struct batch *b, struct ctm_wait *record)
+static bool read_exit(const struct batch *b, uint32_t flags, struct ctm_wait *record)
 {
 	int device = continuum_open();
-	bool ended = !continuum_wait(device, b->gpid, CTM_WAIT_NOHANG, record);
+	bool ended = !continuum_wait(device, b->gpid, CTM_WAIT_NOHANG | flags, record);
 
 	close(device);
 	return ended;
+}
+
+/* Return true if the job has ended, and then set @record. */
+static bool has_ended(const struct batch *b, struct ctm_wait *record)
+{
+	return read_exit(b, 0, record);
+}
+
+/* Has the job done its work before any SIGTERM has reached it? */
+static bool has_succeeded(const struct batch *b)
+{
+	struct ctm_wait record;
+
+	return read_exit(b, CTM_WAIT_UNDISTURBED, &record) && record.end == CTM_END_EXIT &&
+	       !record.status;
 }
 
 /* Pass on the warnings of a checkpoint, or why it has failed, unless that is no news. */
@@ -684,7 +698,7 @@ static void stop_job(struct batch *b, int sig)
 		save_and_end(b);
 	}
 forward:
-	if (b->saved || !b->gpid || sig != SIGTERM)
+	if (b->saved || !b->gpid || sig != SIGTERM || has_succeeded(b))
 		return;
 	b->forwarded = true;
 	device = continuum_open();
@@ -902,9 +916,10 @@ static bool is_finished(const struct batch *b)
 	struct ctm_wait record;
 	int status;
 
-	/* A job that catches SIGTERM may exit with any status. */
-	if (!b->gpid || b->terminated || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
+	if (!b->gpid || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
 		return false;
+	if (b->terminated)	/* a job that catches SIGTERM may exit with any status */
+		return !b->forwarded && has_succeeded(b);
 	status = deputy_status(record.status);
 	/* mpirun, for one, catches these signals and exits with 1. */
 	if (status && (b->interrupted || find_shortage(b)))
