@@ -43,6 +43,8 @@
 #define MARKS_KEPT	2		/* the last one and a reserve; a new one is not good yet */
 #define MARKS_LEFT	16		/* good ones, and others, that stay when their entries go */
 #define APPENDER_BITS	10
+#define FOLD_BITS	12
+#define FOLD_STEP	(PAGE_SIZE / 2)	/* a page has at most two DATA entries */
 #define USER_ENDED	64		/* journals of a user whose processes have ended */
 #define CALL_MS		2000
 #define KEEP_MS		10000
@@ -75,6 +77,7 @@ struct journal {
 	unsigned long retry;		/* after a failure: when to try again */
 	u64 queued, sent;		/* @outgoing: tickets of the last entries */
 	bool kept;			/* changes wait for a copy on disk */
+	bool folded;			/* since the last mark; see fold_failed() */
 	bool trusted;			/* root keeps that copy */
 	unsigned int restores;		/* that have read this journal */
 	unsigned long heard, copied;	/* jiffies of the last KEEP, and before the last write */
@@ -175,6 +178,73 @@ static void drop_oldest(struct journal *j)
 	drop_before(j, &e->link);
 }
 
+static bool is_same_piece(const struct ctm_append *a, const struct ctm_append *earlier)
+{
+	return a->ino == earlier->ino && a->dev == earlier->dev && a->pos == earlier->pos &&
+	       a->len <= earlier->len && !strcmp(a->path, earlier->path);
+}
+
+/* After the other kinds, a restore needs each state of the file, or its inode may be another's. */
+static bool changes_in_place(const struct ctm_append *a)
+{
+	return a->kind == CTM_CHANGE_DATA || a->kind == CTM_CHANGE_SIZE ||
+	       a->kind == CTM_CHANGE_TIMES || a->kind == CTM_CHANGE_ATTRIBUTES;
+}
+
+/* Drop the old bytes between @good and @last that an earlier entry behind @good has too. */
+static void drop_repeated(struct journal *j, struct entry *good, const struct entry *last)
+{
+	static const struct ctm_append *seen[1 << FOLD_BITS];
+	static DECLARE_BITMAP(exempt, 1 << FOLD_BITS);
+	struct entry *e, *next;
+	bool behind_failed = false;
+
+	memset(seen, 0, sizeof(seen));
+	bitmap_zero(exempt, 1 << FOLD_BITS);
+	for (e = good; e != last; e = list_next_entry(e, link))
+		if (!e->a.mark && !changes_in_place(&e->a))
+			__set_bit(hash_64(e->a.ino, FOLD_BITS), exempt);
+	for (e = list_next_entry(good, link); e != last; e = next) {
+		u32 file = hash_64(e->a.ino, FOLD_BITS);
+		const struct ctm_append **slot = &seen[(file + e->a.pos / FOLD_STEP) %
+						       ARRAY_SIZE(seen)];
+
+		next = list_next_entry(e, link);
+		if (e->a.mark) {
+			e->a.mode |= CTM_GAP_FULL;
+			behind_failed = true;
+		}
+		if (e->a.kind != CTM_CHANGE_DATA || test_bit(file, exempt))
+			continue;
+		if (!*slot)
+			*slot = &e->a;
+		else if (behind_failed && is_same_piece(&e->a, *slot))
+			drop_entry(j, e);
+	}
+}
+
+/*
+ * After each mark, a process saves the same pages again, even if that checkpoint fails. These copies
+ * must not push out those of the last good one. The last mark stays whole, because it may succeed.
+ */
+static void fold_failed(struct journal *j)
+{
+	struct entry *e, *last = NULL;
+
+	if (j->folded)
+		return;
+	j->folded = true;
+	list_for_each_entry_reverse(e, &j->entries, link) {
+		if (is_good_mark(e)) {
+			if (last)
+				drop_repeated(j, e, last);
+			return;
+		}
+		if (e->a.mark && !last)
+			last = e;
+	}
+}
+
 static void free_journal(struct journal *j)
 {
 	while (!list_empty(&j->entries))
@@ -189,6 +259,7 @@ static void drop_history(struct journal *j)
 {
 	struct entry *e;
 
+	fold_failed(j);
 	list_for_each_entry_reverse(e, &j->entries, link)
 		if (is_good_mark(e)) {
 			drop_before(j, &e->link);
@@ -344,8 +415,11 @@ static void add_entry(struct journal *j, const struct ctm_append *a, bool waits)
 		ctm_changes_expire(j->gpid, j->uid, false);
 	if (a->mark && !j->outgoing) {
 		j->gaps = 0;
+		j->folded = false;
 		drop_old_marks(j);
 	}
+	if (j->bytes > CTM_APPENDS_MAX)
+		fold_failed(j);
 	while (j->bytes > CTM_APPENDS_MAX)
 		drop_oldest(j);
 	enforce_quota(j);

@@ -376,6 +376,25 @@ test_changes_failed_checkpoints() {
 		bring_back n1 && changes_end && has_lines "$DIR/size" $((3 << 20))
 }
 
+# The job rewrites 4 MiB in place between the failed checkpoints, and reads them first.
+test_changes_between_failed_checkpoints() {
+	local full=/tmp/full.$count round
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1; yes 0 | head -c 4M >a; touch "$0.0"
+		for i in 1 2 3 4 5 6; do
+			until [ -e "$0.go$i" ]; do sleep 0.2; done
+			sort -u a >>seen; yes $i | head -c 4M 1<>a; touch "$0.$i"
+		done
+		until [ -e "$0.end" ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR") && reached_step 0 && keep &&
+		on n1 sh -c 'mkdir "$0" && mount -t tmpfs -o size=64k none "$0"' "$full" || return
+	for round in 1 2 3 4 5 6; do
+		allow_step go$round && reached_step $round &&
+			says_and_fails 'No space' as n1 "$ctl" checkpoint "$GPID" "$full/image" || return
+	done
+	on n1 umount "$full" && put_down && allow_step end && bring_back n1 && changes_end &&
+		has_lines "$DIR/seen" '0 1 2 3 4 5'
+}
+
 # The file is too large for the temporary files, but the image has its pages.
 test_changes_sparse_in_tmp() {
 	changes_dirs tmp && GPID=$(as n1 "$ctl" run -d -- "$changes" work "$DIR" "$STEP" mapped_sparse) &&
@@ -835,6 +854,7 @@ changes_tests() {
 	add -     "changes: the names of sockets" test_changes disk n1 socket_names
 	add -     "changes: the time of a symbolic link" test_changes disk n1 link_times
 	add debug "changes: failed checkpoints leave the journal whole" test_changes_failed_checkpoints
+	add debug "changes: a file is rewritten between failed checkpoints" test_changes_between_failed_checkpoints
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add slow  "changes: batch saves early after a change that is too large" test_changes_batch_large
 	add -     "changes: batch keeps large files for its restore" test_changes_batch_kept disk kills_batch
