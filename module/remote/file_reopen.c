@@ -114,23 +114,6 @@ bool ctm_hop_rewrites(const struct ctm_hop *op)
 	}
 }
 
-/* A POSIX lock belongs to all open files of the inode, and the others to one open file. */
-static bool is_locked(struct file *f)
-{
-	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
-	struct file_lock_core *l;
-	bool locked;
-
-	if (!ctx)
-		return false;
-	spin_lock(&ctx->flc_lock);
-	locked = !list_empty(&ctx->flc_posix);
-	list_for_each_entry(l, &ctx->flc_flock, flc_list)
-		locked |= l->flc_file == f;
-	spin_unlock(&ctx->flc_lock);
-	return locked;
-}
-
 void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 {
 	struct file *f = hf->file;
@@ -150,7 +133,7 @@ void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 				  !inode_is_open_for_write(file_inode(f)) ? CTM_RW_STILL : 0) |
 				 (file_count(f) > 1 ? CTM_RW_SHARED : 0) |
 				 (READ_ONCE(hf->lost) ? CTM_RW_DAMAGED : 0) |
-				 (is_locked(f) ? CTM_RW_HAS_LOCKS : 0));
+				 (ctm_file_has_lock(f) ? CTM_RW_HAS_LOCKS : 0));
 }
 
 static int identify(struct file *f, struct ctm_rw_file *out, unsigned int sync)
