@@ -454,13 +454,19 @@ static bool gives_up(struct ctm_rhost *host)
 	return ctm_rhost_lost(host) || READ_ONCE(host->expired);
 }
 
+/* The process may have the log open twice, and only one handle has the buffer. */
+static bool may_concern_log(struct ctm_rhost *host, const struct ctm_rop *op)
+{
+	return (op->w.handle && le64_to_cpu(op->w.handle) == READ_ONCE(host->log.handle)) ||
+	       (op->w.op == cpu_to_le32(CTM_RW_WRITE) && op->w.oflags & cpu_to_le32(O_APPEND));
+}
+
 /* Other calls on the log come after the buffered writes. */
 static bool has_room(struct ctm_rhost *host, const struct ctm_rop *op)
 {
 	if (is_answered_inline(op))	/* a stopped deputy may have filled host->ops */
 		return !host->expired;
-	if (le64_to_cpu(op->w.handle) == READ_ONCE(host->log.handle) && op->w.handle &&
-	    ctm_rlog_owes(host))
+	if (may_concern_log(host, op) && ctm_rlog_owes(host))
 		return false;
 	return !host->expired && host->nops < CTM_RW_OPS_MAX &&
 	       (!ctm_rw_weight(op->len) || host->nfull < CTM_RW_FULL_MAX);
