@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <grp.h>
 #include <pwd.h>
 #include <stddef.h>
@@ -34,6 +35,7 @@
 #include "results.h"
 #include "temporary.h"
 
+#define UNMARK_MS	500
 #define SAVE_MS		1000
 #define BATCH		64
 #define UNSAVED_MAX	4096	/* starts that wait in memory while the disk is full */
@@ -293,9 +295,27 @@ void record_started(const struct client *client, __u64 gpid, bool detached)
 		record_save();
 }
 
+/*
+ * A save that has begun at @began makes the marks of all earlier consents needless. The module
+ * marks a later one only after it has waited for two seconds.
+ */
+static void drop_unsure_marks(uint64_t began)
+{
+	glob_t marks;
+
+	if (glob(CTM_UNSURE_FILE "*", GLOB_NOSORT, NULL, &marks))
+		return;
+	for (size_t i = 0; i < marks.gl_pathc && loop_now_ms() - began < UNMARK_MS; i++)
+		unlink(marks.gl_pathv[i]);
+	globfree(&marks);
+}
+
 static void save_regularly(struct timer *timer)
 {
-	record_save();
+	uint64_t began = loop_now_ms();
+
+	if (!record_save())
+		drop_unsure_marks(began);
 	timer_set(timer, SAVE_MS);
 }
 

@@ -163,6 +163,42 @@ test_home_unrecorded_move() {
 		home_finds "n2 running" && home_ends
 }
 
+# continuumd saves a move late. After a crash, home must still know that the job had come back.
+test_home_move_recorded_late() {
+	needs_disks && home_job && on n1 sh -c 'kill -STOP "$(cat /run/continuum/continuumd.pid)"' || return
+	move n2 && on n1 sh -c 'ls /var/lib/continuum/unrecorded-*'
+	local status=$?
+	on n1 sh -c 'kill -CONT "$(cat /run/continuum/continuumd.pid)"' && ((!status)) && move n1 &&
+		poll 20 fails on n1 sh -c 'ls /var/lib/continuum/unrecorded-*' && on n1 sync && lab crash n1 &&
+		boots n1 && home_status 125 && grep 'host lost' "$work/said"
+}
+
+# Each stream has its own open file of the log. One has buffered output when the other writes.
+test_home_log_opened_twice() {
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'exec 2>>/dev/stderr; : >"$0.0"
+		until [ -e "$0.1" ]; do :; done; echo 1; echo 2; : >"$0.a"; echo 3 >&2; echo 4' "$STEP") &&
+		reached_step 0 && move n2 && lab shutdown n1 && allow_step 1 && reached_step a && boots n1 &&
+		home_status 0 && becomes 10 '1 2 3 4' logged_lines
+}
+
+# Another user's program has a lock on the job's output. That is no lock of the job's.
+test_home_lock_of_reader() {
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >>"$1"; echo 1
+		until [ -e "$0.1" ]; do sleep 0.2; done; echo 2' "$STEP" "$DIR/out") && has_lines "$DIR/out" 1 &&
+		move n2 && USER=daemon as n1 python3 -c 'import fcntl, os, signal, sys, time
+if os.fork():
+    os.wait()
+    sys.exit()
+os.setsid()
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
+os.closerange(0, 3)
+os.fork() and sys.exit()
+fcntl.lockf(out := open(sys.argv[1]), fcntl.LOCK_SH)
+time.sleep(600)' "$DIR/out" && poll 30 on n1 grep 'POSIX.*READ.*EOF' /proc/locks &&
+		as n2 "$ctl" checkpoint "$GPID" "$STEP.image" && reboots n1 &&
+		allow_step 1 && home_status 0 && has_lines "$DIR/out" '1 2'
+}
+
 test_home_damaged() {
 	home_job n2 && home_cycles 'cd /var/lib/continuum && rm -f state.db-wal &&
 		yes | head -c 6000 | dd of=state.db bs=1 seek=200 conv=notrunc status=none' || return
@@ -970,6 +1006,9 @@ home_tests() {
 	add slow             "home: a crash that has lost a child's output changes the parent's status 0" test_home_child_output
 	add slow             "home: a copy that was given up stays given up" test_home_given_up
 	add slow             "home: a crash after a move without continuumd" test_home_unrecorded_move
+	add slow             "home: a crash after a move that was saved late" test_home_move_recorded_late
+	add slow             "home: a log that is open twice keeps its order" test_home_log_opened_twice
+	add slow             "home: another program has locked the job's output" test_home_lock_of_reader
 	add slow             "home: a reboot waits for a slow migration" test_home_slow_drain n2 20ms
 	add slow             "home: a reboot saves a job whose migration is too slow" test_home_slow_drain n1 100ms
 	add slow             "home: a job ends after a crash that has lost its result" test_home_unsynced_exit 135 'crash n1' 'boots n1'
