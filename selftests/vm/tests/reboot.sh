@@ -1588,6 +1588,22 @@ test_reboot_foreign_output() {
 		move n1 && restarts_daemon && home_finds "n1 running" && allow_step 1 && home_status 135
 }
 
+# works_in DIRECTORY [OPTION...]: start a job there that ends with 7 at step 1.
+works_in() {
+	GPID=$(as n1 sh -c 'cd "$0" && exec "$@"' "$1" "$ctl" run -d "${@:2}" -- sh -c 'echo ready
+		until [ -e "$0.1" ]; do sleep 0.2; done; : >file && exit 7' "$STEP") && poll 60 has_logged ready
+}
+
+# test_check_working_directory OPTION...: the stop saves the user's directory in /tmp, but not root's.
+test_check_working_directory() {
+	local own=/tmp/own.$count other=/tmp/other.$count
+
+	needs_disks && step_dirs && on n1 mkdir -m 777 "$other" && works_in "$other" "$@" &&
+		says_and_fails "would lose.*$other" ctl n1 drain --check && put_down &&
+		as n1 sh -c 'mkdir "$0" && touch -d yesterday "$0"' "$own" && works_in "$own" "$@" &&
+		ctl n1 drain --check && reboots n1 && allow_step 1 && home_status 7
+}
+
 test_check_unreadable_program() {
 	step_dirs && on n1 install -m 711 /bin/sleep "$DIR/hidden" && GPID=$(as n1 "$ctl" run -d --pin "$DIR/hidden" 1000) &&
 		says_and_fails 'would lose.*may not read: hidden' ctl n1 drain --check && put_down
@@ -1903,6 +1919,8 @@ reboot_tests() {
 	add slow "reboot: output that the job may not open again is not lost in silence" test_reboot_foreign_output 1
 	add slow "reboot: errors that the job may not open again are not lost in silence" test_reboot_foreign_output 2
 	add - "reboot: drain names a program that may only be executed" test_check_unreadable_program
+	add slow "reboot: drain names a working directory that is not saved" test_check_working_directory --pin
+	add slow "reboot: drain names the working directory of a remote job" test_check_working_directory --to n2
 	add slow "reboot: an obstacle to the saving passes" test_reboot_passing_obstacle
 	add slow "reboot: a job under fakeroot" test_reboot_fakeroot
 	add slow "reboot: /tmp is mounted after the early service" test_late_tmp

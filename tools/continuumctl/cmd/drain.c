@@ -23,6 +23,7 @@
 #include "common/call.h"
 #include "common/homefs.h"
 #include "common/io.h"
+#include "common/kept_file.h"
 #include "common/machine.h"
 #include "common/path_set.h"
 #include "common/reboot.h"
@@ -213,9 +214,61 @@ static void check_needed(const void *node, VISIT visit, int depth)
 		report_unsaved(path);
 }
 
-static void check_temporaries(int device, const struct ctm_info *p,
-			      const struct temporary_limits *limits)
+/* Return the set of the members' working directories. Root finds those of a remote job too. */
+static void *find_working_directories(const struct ctm_info *p)
 {
+	static struct ctm_tree_process members[CTM_TREE_MAX];
+	char link[32], path[PATH_MAX];
+	int device = continuum_open();
+	uint32_t count = 0;
+	void *found = NULL;
+	ssize_t length;
+
+	if (p->state == CTM_STATE_LIMBO || continuum_tree(device, p->gpid, members, CTM_TREE_MAX, &count))
+		count = 0;
+	close(device);
+	for (uint32_t i = 0; i < count && i < CTM_TREE_MAX; i++) {
+		snprintf(link, sizeof(link), "/proc/%u/cwd",
+			 p->host == p->home ? members[i].host_pid : members[i].pid);
+		length = readlink(link, path, sizeof(path) - 1);
+		if (length <= 0)
+			continue;
+		path[length] = '\0';
+		path_set_add(&found, path);
+	}
+	return found;
+}
+
+/* A boot brings back /tmp itself, and root's mounts. */
+static void note_working_directory(const void *node, VISIT visit, int depth)
+{
+	const char *name = *(char *const *)node;
+	char path[PATH_MAX] = "";
+	struct statx st;
+	int fd;
+
+	(void)depth;
+	if (visit != postorder && visit != leaf)
+		return;
+	fd = open(name, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return;
+	if (kept_file_path(fd, path) && strcmp(path, "/tmp") &&
+	    !statx(fd, "", AT_EMPTY_PATH, STATX_UID, &st) &&
+	    (st.stx_uid || !(st.stx_attributes & STATX_ATTR_MOUNT_ROOT)))
+		path_set_add(&temporaries.needed, path);
+	close(fd);
+}
+
+struct file_check {
+	const struct ctm_info *p;
+	const struct temporary_limits *limits;
+	void *directories;
+};
+
+static void check_temporaries(int device, const struct file_check *check)
+{
+	const struct ctm_info *p = check->p;
 	struct ctm_entry entry;
 	int table;
 
@@ -227,17 +280,13 @@ static void check_temporaries(int device, const struct ctm_info *p,
 	close(table);
 	reboot_kept_files(device, p, note_open);
 	reboot_open_directories(device, p, note_open);
-	temporary_each(&entry, limits, note_saved, NULL);
+	twalk(check->directories, note_working_directory);
+	temporary_each(&entry, check->limits, note_saved, NULL);
 	if (!temporaries.unsaved)
 		twalk(temporaries.needed, check_needed);
 	tdestroy(temporaries.needed, free);
 	tdestroy(temporaries.saved, free);
 }
-
-struct file_check {
-	const struct ctm_info *p;
-	const struct temporary_limits *limits;
-};
 
 /* This may never return, so it must not keep the reader of the command's output waiting. */
 static int check_files(void *data)
@@ -248,7 +297,7 @@ static int check_files(void *data)
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		dup2(null, fd);
 	if (device >= 0)
-		check_temporaries(device, check->p, check->limits);
+		check_temporaries(device, check);
 	return device < 0 ? device : 0;
 }
 
@@ -271,8 +320,11 @@ static bool loses_files(const struct ctm_info *p, const struct temporary_limits 
 		if (((uint32_t *)stalled->items)[i] == p->uid)
 			error = -ETIMEDOUT;
 	if (!error) {
+		struct file_check check = { p, limits, find_working_directories(p) };
+
 		findings = copier.store;
-		error = temporary_as_user(&copier, check_files, &(struct file_check){ p, limits });
+		error = temporary_as_user(&copier, check_files, &check);
+		tdestroy(check.directories, free);
 		uid = error == -ETIMEDOUT ? list_grow(stalled, sizeof(*uid)) : NULL;
 		if (uid)
 			*uid = p->uid;
