@@ -172,13 +172,25 @@ static bool overrides_append(const struct kiocb *iocb)
 	return !(iocb->ki_flags & IOCB_APPEND) != !(iocb->ki_filp->f_flags & O_APPEND);
 }
 
+static bool has_too_many_pages(const struct iov_iter *from)
+{
+	return iov_iter_npages(from, REQUEST_PAGES + 1) > REQUEST_PAGES;
+}
+
+/* Would this append fit into one request if it were in one buffer? */
+static bool needs_gathering(const struct kiocb *iocb, const struct iov_iter *from)
+{
+	return iocb->ki_flags & IOCB_APPEND && iov_iter_count(from) <= REQUEST_BYTES &&
+	       !mapping_mapped(iocb->ki_filp->f_mapping) && has_too_many_pages(from);
+}
+
 /* Another program could append between the pieces. That is the lesser evil if home is no option. */
 static int avoid_pieces(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct ctm_process *p;
 	int err = -EREMOTE;
 
-	if (iov_iter_npages(from, REQUEST_PAGES + 1) <= REQUEST_PAGES)
+	if (!has_too_many_pages(from) || needs_gathering(iocb, from))
 		return 0;
 	p = ctm_process_of_task(current);
 	if (p)
@@ -244,7 +256,8 @@ static ssize_t write_piece(struct kiocb *iocb, struct iov_iter *from, void *buf,
 
 static ssize_t send_write(struct kiocb *iocb, struct iov_iter *from)
 {
-	ssize_t ret = needs_own_write(iocb, from) ? in_pieces(write_piece, iocb, from) : 0;
+	ssize_t ret = needs_own_write(iocb, from) || needs_gathering(iocb, from) ?
+		      in_pieces(write_piece, iocb, from) : 0;
 
 	if (ret > 0 && iocb_is_dsync(iocb))
 		return vfs_fsync_range(iocb->ki_filp, iocb->ki_pos - ret, iocb->ki_pos - 1,
