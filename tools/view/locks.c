@@ -137,18 +137,11 @@ static void *await_lock(void *argument)
 	return NULL;
 }
 
-static void ignore_signal(int signal)
-{
-	(void)signal;
-}
-
 /* Without a thread the request is tried again and again, and a deadlock goes unnoticed. */
 static void start_thread(struct wanted *w)
 {
-	const struct sigaction interrupt = { .sa_handler = ignore_signal };
 	pthread_attr_t attributes;
 
-	sigaction(SIGUSR1, &interrupt, NULL);
 	w->fd = w->owner ? -1 : file_fd(file_of(w->file));
 	if (!w->owner && w->fd < 0)
 		return;

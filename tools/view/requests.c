@@ -44,7 +44,7 @@
  * @unpaid: the job had no room for it, so it must not make way for more
  * @held: it is not sent yet; see follows_background()
  * @queued: it is not sent yet; see send_reads()
- * @interrupted: it is for a lock, and its task has got a signal
+ * @interrupted: it is for a lock, and its task has got a signal; or its task has been killed
  */
 struct request {
 	struct map_entry by_unique;
@@ -1013,10 +1013,15 @@ static bool is_doomed(uint32_t tid)
 	       (task_is_exiting(tid) && (!relay.has_run || relay_abandoned()));
 }
 
-/* The task may not have run since the signal. Home would then go on waiting, and take the lock. */
+/*
+ * The task may not have run since the signal. Home would then go on waiting, and take the lock, or
+ * empty the file once its lease has ended.
+ */
 static void fail_doomed(struct request *request)
 {
-	request->interrupted = header_of(request)->opcode == FUSE_SETLKW && !request->held;
+	uint32_t opcode = header_of(request)->opcode;
+
+	request->interrupted = (opcode == FUSE_SETLKW || opcode == FUSE_OPEN) && !request->held;
 	send_interrupt(request);
 	fail_request(request, EINTR);
 }

@@ -268,6 +268,7 @@ static void execute_request(struct fuse_in_header *in, size_t size)
 		kernel_flags = ((struct fuse_init_in *)(in + 1))->flags;
 	if (opcode == FUSE_INTERRUPT && size >= sizeof(*in) + sizeof(struct fuse_interrupt_in)) {
 		locks_interrupt(((struct fuse_interrupt_in *)(in + 1))->unique);
+		slow_interrupt(((struct fuse_interrupt_in *)(in + 1))->unique);
 		opcode = 0;
 		return;
 	}
@@ -529,6 +530,12 @@ static uint64_t rest_after_poll(uint64_t took_ms)
 	return ms < POLL_MS ? POLL_MS : ms > POLL_MAX_MS ? POLL_MAX_MS : ms;
 }
 
+/* SIGUSR1 only ends a thread's wait. */
+static void ignore_signal(int signal)
+{
+	(void)signal;
+}
+
 /* Return the milliseconds until this is due again, or -1. */
 static int do_chores(void)
 {
@@ -538,8 +545,8 @@ static int do_chores(void)
 	int wait = locks_retry();
 	bool trimming = nodes_trim();
 	bool unsynced = sync_continue();
+	bool interrupting = slow_continue();
 
-	slow_continue();
 	if (mounts_due && now >= mounts_due && server.runs && server.link.up)
 		mounts_due = send_replaced() ? now + REPLACED_MS : 0;
 	if (now >= next_poll) {
@@ -555,7 +562,7 @@ static int do_chores(void)
 	if (down_since && now - down_since > home_timeout_ms())
 		exit(0);
 	return wait >= 0 ? wait :
-	       watching || trimming || unsynced || stop_by || mounts_due ? POLL_MS : -1;
+	       watching || trimming || unsynced || interrupting || stop_by || mounts_due ? POLL_MS : -1;
 }
 
 static _Noreturn void serve(int signals)
@@ -632,6 +639,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news, int64_t u
 
 	prctl(PR_SET_NAME, "continuum-files");
 	signal(SIGXFSZ, SIG_IGN);
+	sigaction(SIGUSR1, &(struct sigaction){ .sa_handler = ignore_signal }, NULL);
 	server.link.fd = -1;
 	server.gpid = stream->gpid;
 	server.owner = stream->uid;

@@ -469,6 +469,8 @@ void sysv_take(const struct frame_head *head, const struct object_frame *object)
  * @result: of @call
  * @next: private
  * @thread: private
+ * @unique: private
+ * @interrupted: private
  * @returned: private
  */
 struct slow_call {
@@ -482,12 +484,19 @@ struct slow_call {
 	bool waits;
 	struct slow_call *next;
 	pthread_t thread;
+	uint64_t unique;
+	bool interrupted;
 	atomic_bool returned;
 };
 
 /* Execute a copy of @call. Its reply comes now, or from slow_continue(). */
 void slow_start(const struct slow_call *call);
-void slow_continue(void);
+
+/* Return true if it must be called again soon. */
+bool slow_continue(void);
+
+/* Make the call for the request @unique fail with EINTR, if it is still waiting. */
+void slow_interrupt(uint64_t unique);
 bool slow_is_running(void (*call)(struct slow_call *slow), const struct node *node);
 
 /* ---- ops.c, file_ops.c, locks.c ---- */

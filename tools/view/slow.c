@@ -5,6 +5,7 @@
  * A program that opens a guarded file waits for this server, but only for some seconds. So while
  * there are guards, the main loop must not wait for a disk, or for the guard of another server.
  */
+#include <signal.h>
 #include <stdlib.h>
 
 #include "server.h"
@@ -50,6 +51,7 @@ void slow_start(const struct slow_call *call)
 	struct timespec until = { (time_t)(due / 1000), (long)(due % 1000) * 1000000 };
 
 	*slow = *call;
+	slow->unique = server.unique;
 	slow->node->users++;
 	if ((!slow->waits && !files_guarded()) || !start_thread(slow)) {
 		slow->call(slow);
@@ -69,10 +71,21 @@ bool slow_is_running(void (*call)(struct slow_call *slow), const struct node *no
 	return false;
 }
 
-void slow_continue(void)
+void slow_interrupt(uint64_t unique)
 {
+	for (struct slow_call *slow = running; slow; slow = slow->next)
+		slow->interrupted |= slow->unique == unique;
+}
+
+/* The signal is repeated, because the thread may not have begun to wait. */
+bool slow_continue(void)
+{
+	bool signalled = false;
+
 	for (struct slow_call **at = &running, *slow; (slow = *at); ) {
 		if (!slow->returned) {
+			if (slow->interrupted)
+				signalled |= !pthread_kill(slow->thread, SIGUSR1);
 			at = &slow->next;
 			continue;
 		}
@@ -80,4 +93,5 @@ void slow_continue(void)
 		pthread_join(slow->thread, NULL);
 		finish_call(slow);
 	}
+	return signalled;
 }
