@@ -357,20 +357,25 @@ static uint64_t count_writers(const struct node *node)
 void files_opened(uint64_t id, uint64_t since, uint64_t writers)
 {
 	struct node *node = node_of(id);
+	bool is_first, writes;
 
 	if (!node || !node->guard) {
 		release_openers(id, 1);
 		return;
 	}
-	node->writers_seen += writers > count_writers(node);
+	is_first = !node->waiting && !node->writers_seen;
 	node->opened_until = now_ms() + OPENING_MS;
 	node->alone = false;
+	/* The job may have opened the file once more since the service has counted. */
+	writes = writers > count_writers(node) || other_users(node) & FRAME_F_WRITTEN;
 	kept_withdraw(node);
 	/* The answer to an earlier check may be older than the job's mapping, so ask once more. */
-	if (node->waiting++ == 0)
+	if (node->waiting++ == 0 || (writes && !node->writers_seen))
 		send_check(node, (node->guard == GUARD_ALL ? FRAME_F_OPENED : 0) |
-				 (node->mapped ? FRAME_F_WRITTEN : 0));
-	if (since < node->checking_since)
+				 (node->mapped && writes ? FRAME_F_WRITTEN : 0));
+	node->writers_seen += writes;
+	/* The service holds the first opener for its full time, however old a periodic check is. */
+	if (is_first || since < node->checking_since)
 		node->checking_since = since;
 }
 
