@@ -332,7 +332,7 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	if (!info->writepage && (file_bypasses_cache(file) || info->flags & O_DIRECT))
 		files_hint(file->node, PAGES_BYPASS);
 	else
-		files_hint(file->node, PAGES_FILL);
+		files_hint(file->node, info->writepage && own.is_unchanged ? PAGES_WRITE_BACK : PAGES_FILL);
 	fuse_reply_write(req, (size_t)put);
 }
 

@@ -191,7 +191,7 @@ static bool is_recent(struct timespec t)
 /* Compare the file with the state for which the host's pages are good, and note the present one. */
 static bool take_staleness(struct node *node, const struct stat *st)
 {
-	bool stale = node->stale || !is_same_time(node->ctime, st->st_ctim) ||
+	bool stale = node->stale || node->racy || !is_same_time(node->ctime, st->st_ctim) ||
 		     !is_same_time(node->mtime, st->st_mtim);
 
 	/* A guard reports writers too. That of a mapping is the only way: its pages are in use. */
@@ -199,6 +199,7 @@ static bool take_staleness(struct node *node, const struct stat *st)
 	    st->st_nlink)
 		stale |= writers_have_passed(node);
 	node->stale = false;
+	node->racy = false;
 	node->mtime = st->st_mtim;
 	node->ctime = st->st_ctim;
 	return stale;
@@ -226,11 +227,12 @@ void files_hint(struct node *node, enum page_use use)
 	}
 	server_catch_up();
 	flags = other_users(node);
-	if (use == PAGES_FILL) {
+	if (use == PAGES_FILL || use == PAGES_WRITE_BACK) {
 		/* A write through a mapping changes no time, and a quick second write may not. */
-		node->stale |= flags & FRAME_F_WRITTEN || is_recent(st.st_ctim);
+		node->stale |= flags & FRAME_F_WRITTEN || (!node->alone && is_recent(st.st_ctim));
+		node->racy |= use == PAGES_WRITE_BACK || is_recent(st.st_ctim);
 		if (!node->unchecked || now_ms() - node->checking_since < MISSED_MS) {
-			node->stale |= !is_same_time(node->ctime, st.st_ctim);
+			node->stale |= use == PAGES_FILL && !is_same_time(node->ctime, st.st_ctim);
 			node->ctime = st.st_ctim;
 		}
 	} else if (use == PAGES_BYPASS) {
@@ -299,9 +301,11 @@ int files_map(struct node *node)
 
 bool files_begin_write(struct node *node, struct own_write *write)
 {
+	struct stat st;
 	bool conflict;
 
 	server_catch_up();
+	write->is_unchanged = node->alone && !fstat(node->fd, &st) && is_same_time(node->ctime, st.st_ctim);
 	write->alone = node->waiting && server_read_notices();
 	write->writers_seen = node->writers_seen;
 	write->alone = write->alone && !(other_users(node) & FRAME_F_WRITTEN);
@@ -392,6 +396,12 @@ void files_checked(uint64_t id)
 	node_put(node, 1);
 }
 
+/* Dropping the pages of a mapping would write them back, and make the next poll drop them again. */
+static bool has_only_own_changes(const struct node *node, const struct stat *st)
+{
+	return node->alone && !node->stale && is_same_time(node->ctime, st->st_ctim);
+}
+
 /* Locks that the job has released must not count as lost. */
 static void note_unlocked(struct node *node)
 {
@@ -429,6 +439,8 @@ bool files_poll(void)
 			continue;
 		/* A mapping makes no request, so its pages have to be dropped unasked. */
 		flags = other_users(node);
+		if (!flags && has_only_own_changes(node, &st))
+			continue;
 		if (take_staleness(node, &st) || flags)
 			send_check(node, flags | FRAME_F_STALE);
 	}

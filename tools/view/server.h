@@ -53,6 +53,7 @@
  * @mtime: as the host's cached pages are known to be good for
  * @ctime: the same
  * @stale: those pages may be out of date although the times are the same
+ * @racy: the same while it was @alone, so that only a call without an open can have done it
  * @size: as the host was last told; the job's own truncation sets it to 0
  * @largest: the largest size that the host may still have
  * @unsettled_until: until then, the host must not cache its pages; see sizes.c
@@ -101,7 +102,7 @@ struct node {
 	off_t size, largest;
 	uint64_t unsettled_until;
 	struct { struct node *next; uint64_t generation, blind_until; } watch;
-	bool stale, hides_writers, locked, mapped, held, protected, generated, unguarded, alone;
+	bool stale, racy, hides_writers, locked, mapped, held, protected, generated, unguarded, alone;
 	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	uint64_t handle;
@@ -327,6 +328,7 @@ bool files_reopen(uint64_t last_boot);
 enum page_use {
 	PAGES_VALIDATE,	/* it asks for the attributes, which it does before it reads from them */
 	PAGES_FILL,	/* it keeps the data that is read or written */
+	PAGES_WRITE_BACK,	/* it writes them, and nothing else has changed the file */
 	PAGES_BYPASS,	/* it has written without them */
 };
 
@@ -335,6 +337,7 @@ void files_hint(struct node *node, enum page_use use);
 
 struct own_write {
 	bool alone;		/* openers wait, but no other process could write at the start */
+	bool is_unchanged;	/* the job alone has the file open, and its time is as last seen */
 	uint64_t writers_seen;	/* of the node, at the start */
 };
 

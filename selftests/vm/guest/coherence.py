@@ -589,6 +589,69 @@ def test_appends(job):
     assert open("log", "rb").read().split()[-2:] == [b"abc" * 900, b"d" * (2 << 20)]
 
 
+def test_large_append(job):
+    """An append of 1 MiB is one piece on a remote host too, wherever its bytes lie in memory."""
+    job.move(AWAY)
+    job("f = open('log', 'ab', 0)")
+    other = subprocess.Popen(["sh", "-c", "while echo; do :; done >>log"])
+    job("f.write(b'x' * (1 << 20)), os.write(f.fileno(), b'\\n')", (1 << 20, 1))
+    job("os.writev(f.fileno(), [b'abc'] * 900)", 2700)
+    end = job.value("f.tell()")
+    other.kill()
+    other.wait()
+    job.is_on(AWAY)
+    data = open("log", "rb").read()
+    assert data.split() == [b"x" * (1 << 20), b"abc" * 900] and data[:end].endswith(b"abc" * 900)
+
+
+def test_pages_stay(job):
+    """The job's own stores do not cost it the pages of its mapping."""
+    job.move(AWAY)
+    job("import mmap, resource; fd = os.open('f', os.O_RDWR | os.O_CREAT)")
+    job("os.ftruncate(fd, 1 << 20); m = mmap.mmap(fd, 0)")
+    job("def faults(): m[::4096] = bytes(256); m.flush(); return resource.getrusage(0).ru_majflt")
+    counts = []
+    for _ in range(8):
+        counts.append(job.value("faults()"))
+        time.sleep(1)
+    assert counts[-1] == counts[-4], counts
+    job("m[0] = 7")
+    assert open("f", "rb").read(1) == b"\7"
+
+
+def test_mere_reader(job):
+    """A reader at home leaves a job alone that has a file open for writing, and maps it to read."""
+    with open("f", "wb") as f:
+        f.write(b"old")
+    job.move(AWAY)
+    job("import mmap; w = os.open('f', os.O_WRONLY)")
+    job("m = mmap.mmap(os.open('f', os.O_RDONLY), 0, prot=mmap.PROT_READ); assert m[:] == b'old'")
+    assert open("f").read() == "old"
+    time.sleep(3)
+    job.is_on(AWAY)
+    with open("f", "r+b", 0) as f:
+        f.write(b"new")
+        job("m[:]", b"new")
+
+
+def test_killed_opener(job):
+    """A member is killed while its open waits for a lease. The file keeps its contents."""
+    with open("f", "w") as f:
+        f.write("precious")
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    job.move(AWAY)
+    with open("f") as f:
+        fcntl.fcntl(f, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        job("child = subprocess.Popen(['sh', '-c', ': >f'])")
+        while fcntl.fcntl(f, fcntl.F_GETLEASE) == fcntl.F_RDLCK:
+            time.sleep(.1)
+        job("child.kill(), child.wait()", (None, -signal.SIGKILL))
+        job("os.path.exists('g')", False)
+        time.sleep(1)
+    time.sleep(2)
+    assert open("f").read() == "precious"
+
+
 def test_grown(job):
     """Calls that do not go through read(2) see what a program at home has just written."""
     home = open("file", "wb", 0)

@@ -155,6 +155,29 @@ sys.exit(7)' "$DIR") && ends_with_7 && [ "$(host)" = n2 ] || status=1
 	as n1 touch "$DIR/end" && wait $reader && return $status
 }
 
+# The host has not answered for ten seconds when a writer comes. It answers while that one waits.
+test_coherence_late_writer() {
+	local writer status=0
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- python3 -c 'import mmap, os, sys, time
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+os.ftruncate(fd, 4096)
+m = mmap.mmap(fd, 0)
+m[0] = 1
+print("ready", flush=True)
+time.sleep(3)
+for i in range(2500):
+    m[0] = i & 255
+    time.sleep(.01)
+sys.exit(7)' "/dev/shm/late.$count") && poll 60 has_logged ready && sleep 5 &&
+		on n2 pkill -STOP -x continuum-relay || return
+	as n1 chmod 640 "/dev/shm/late.$count" && sleep 11 || status=1
+	as n1 sh -c ': <>"$0"' "/dev/shm/late.$count" &
+	writer=$!
+	sleep 3
+	on n2 pkill -CONT -x continuum-relay && wait $writer && ends_with_7 && return $status
+}
+
 coherence_tests() {
 	add - "coherence: files that are never mapped keep no job at home" test_coherence_short_lived
 	add - "coherence: root replaces a link" test_coherence_relinked
@@ -195,6 +218,11 @@ coherence_tests() {
 	add -          "coherence: a terminal with VMIN=0" test_coherence no_input
 	add -          "coherence: new names in a spool" test_coherence spool
 	add wide,debug       "coherence: appends" test_coherence appends
+	add debug      "coherence: an append of 1 MiB" test_coherence large_append
+	add -          "coherence: a mapping keeps its pages" test_coherence pages_stay
+	add -          "coherence: a reader beside a read-only mapping" test_coherence mere_reader
+	add -          "coherence: a killed member's open" test_coherence killed_opener
+	add slow       "coherence: a writer comes while the host is held up" test_coherence_late_writer
 	add wide,debug  "coherence: a file that grows" test_coherence grown
 	add debug      "coherence: holes and times of a mapped file" test_coherence unwritten
 	add debug      "coherence: holes and times after many scattered writes" test_coherence scattered
