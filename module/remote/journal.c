@@ -57,6 +57,7 @@
 struct entry {
 	struct list_head link;
 	u64 awaited;			/* its change waits until the copy has this serial; or 0 */
+	bool may_be_good;		/* a mark whose confirmation may have been lost */
 	struct ctm_append a;
 };
 
@@ -214,7 +215,9 @@ static void drop_repeated(struct journal *j, struct entry *good, const struct en
 			e->a.mode |= CTM_GAP_FULL;
 			behind_failed = true;
 		}
-		if (e->a.kind != CTM_CHANGE_DATA || test_bit(file, exempt))
+		/* A restore ignores what a former host has reported late. */
+		if (e->a.kind != CTM_CHANGE_DATA || test_bit(file, exempt) ||
+		    e->a.epoch < good->a.epoch)
 			continue;
 		if (!*slot)
 			*slot = &e->a;
@@ -235,7 +238,7 @@ static void fold_failed(struct journal *j)
 		return;
 	j->folded = true;
 	list_for_each_entry_reverse(e, &j->entries, link) {
-		if (is_good_mark(e)) {
+		if (is_good_mark(e) || e->may_be_good) {
 			if (last)
 				drop_repeated(j, e, last);
 			return;
@@ -408,6 +411,7 @@ static void add_entry(struct journal *j, const struct ctm_append *a, bool waits)
 		return;
 	}
 	e->awaited = waits ? j->serial : 0;
+	e->may_be_good = false;
 	unsafe_memcpy(&e->a, a, size, "the path follows");
 	list_add_tail(&e->link, &j->entries);
 	j->bytes += size;
@@ -1232,6 +1236,7 @@ static int rewind_journals(const struct ctm_appends_call *call)
 		while (!list_is_last(&e->link, &j->entries))
 			drop_entry(j, list_next_entry(e, link));
 		e->a.mode = 0;
+		e->may_be_good = true;
 		j->gaps = 0;
 		j->serial += REWRITTEN;
 	}
@@ -1364,6 +1369,17 @@ static int await_urgent(const struct ctm_appends *arg)
 	       -EINTR : 0;
 }
 
+/* A mark reaches the copy on disk before it is confirmed. */
+static void trust_loaded_marks(const struct ctm_appends *arg)
+{
+	struct journal *j = find_journal(arg->gpid, arg->uid, false, false);
+	struct entry *e;
+
+	if (j)
+		list_for_each_entry(e, &j->entries, link)
+			e->may_be_good = e->a.mark;
+}
+
 static int load_entries(const struct ctm_appends *arg)
 {
 	struct ctm_appends_call *call;
@@ -1380,6 +1396,8 @@ static int load_entries(const struct ctm_appends *arg)
 	if (!err && !arg->offset && find_journal(arg->gpid, arg->uid, false, false))
 		err = -EEXIST;
 	err = err ?: add_batch(call, arg->mark);
+	if (!err)
+		trust_loaded_marks(arg);
 	spin_unlock(&lock);
 	kvfree(call);
 	return err;

@@ -26,6 +26,7 @@
 #include "saved_journal.h"
 
 #define JOURNAL_ROOM	(6 * CTM_APPENDS_MAX)
+#define CONFIRM_TRIES	3
 #define WEKAFS_MAGIC	0x18031977
 #define SKEW_NS		2000000000ll	/* of the time of a file */
 #define TAIL_NS		(CTM_APPENDS_TAIL_MS * 1000000ll + SKEW_NS)
@@ -68,14 +69,20 @@ static void rewind_to(uint64_t mark, uint32_t uid, uint32_t node, uint64_t gpid,
 				  .mark = mark, .offset = copied });
 }
 
-/* If this fails, the journal only keeps more than it needs. */
+/* If this fails, a full journal may take the checkpoint for a failed one once there is a later mark. */
 void saved_journal_confirm(int device, uint64_t gpid)
 {
 	struct ctm_info info;
 
-	if (!continuum_info(device, gpid, &info))
-		ask((struct ctm_appends){ .op = CTM_APPENDS_CONFIRM, .node = info.home,
-					  .uid = info.uid, .gpid = gpid });
+	if (continuum_info(device, gpid, &info))
+		return;
+	for (int i = 0; i < CONFIRM_TRIES; i++) {
+		int error = ask((struct ctm_appends){ .op = CTM_APPENDS_CONFIRM, .node = info.home,
+						      .uid = info.uid, .gpid = gpid });
+
+		if (error != -ETIMEDOUT)
+			break;
+	}
 }
 
 bool saved_journal_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers)
