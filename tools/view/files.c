@@ -399,7 +399,8 @@ void files_checked(uint64_t id)
 /* Dropping the pages of a mapping would write them back, and make the next poll drop them again. */
 static bool has_only_own_changes(const struct node *node, const struct stat *st)
 {
-	return node->alone && !node->stale && is_same_time(node->ctime, st->st_ctim);
+	return node->alone && !node->stale && is_same_time(node->ctime, st->st_ctim) &&
+	       st->st_size >= node->size;	/* truncate(2) may have come during a write */
 }
 
 /* Locks that the job has released must not count as lost. */
