@@ -227,8 +227,8 @@ static void drop_repeated(struct journal *j, struct entry *good, const struct en
 }
 
 /*
- * After each mark, a process saves the same pages again, even if that checkpoint fails. These copies
- * must not push out those of the last good one. The last mark stays whole, because it may succeed.
+ * After each mark, a process saves the same pages again, even if that checkpoint fails. These
+ * copies must not push out those of the last good one. The last mark may succeed, and stays whole.
  */
 static void fold_failed(struct journal *j)
 {
