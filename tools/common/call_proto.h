@@ -21,6 +21,8 @@
  * CALL_ANNEX returns up to @offset bytes of them; see temporary_annex.h.  The reason is as for
  * CALL_SYNC.
  *
+ * CALL_OWES_WILL, for root, runs will_find_owed() for the node whose id is @offset.
+ *
  * The other calls need CAP_SYS_ADMIN; see rehome.h.  CALL_REHOME has the host find another home for
  * @gpid, with REHOME_* in @offset, and returns a struct ctm_forward.  CALL_GET_ESTATE returns the
  * packed estate of @gpid, or EALREADY if its hash is @offset.  The last three requests are followed
@@ -47,6 +49,7 @@ enum call_type {
 	CALL_HAS_ANNEX	= 14,
 	CALL_ANNEX	= 15,
 	CALL_SPARSE_LOG	= 16,
+	CALL_OWES_WILL	= 17,
 };
 
 struct call_request {

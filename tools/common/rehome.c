@@ -77,6 +77,26 @@ bool will_read(const char *directory, uint64_t gpid, struct will *will)
 	return whole && will->version == WILL_VERSION;
 }
 
+int will_find_owed(uint32_t former, char why[CTM_REASON_MAX])
+{
+	DIR *list = opendir(OWED_DIR);
+	char home[CTM_NAME_MAX] = "?";
+	static struct will will;
+	bool found = false;
+	struct dirent *e;
+
+	while (list && !found && (e = readdir(list)))
+		found = will_read(OWED_DIR, strtoull(e->d_name, NULL, 10), &will) &&
+			(!former || will.former == former);
+	if (list)
+		closedir(list);
+	if (!found)
+		return 0;
+	names_find_name(will.forward.home, home);
+	return refuse(-EBUSY, why, "%s.%u: its new home %s has not taken it yet",
+		      will.forward.issuer, CTM_GPID_SEQ(will.forward.gpid), home);
+}
+
 /* A file with room for a will, which nobody reads yet. */
 struct blank {
 	const char *directory;

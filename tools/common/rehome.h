@@ -102,6 +102,9 @@ int rehome_orphan(const struct config *config, struct will *will, const struct c
 /* Deliver a will of OWED_DIR, and move it to WILL_DIR. Return 0 or -errno. */
 int rehome_deliver(const struct config *config, struct will *will, char why[CTM_REASON_MAX]);
 
+/* Return -EBUSY if this node owes a will for a job of the home @former, or with 0 of any home. */
+int will_find_owed(uint32_t former, char why[CTM_REASON_MAX]);
+
 /* Opens a call to a new home. continuumd sets one that can also reach this node. */
 extern int (*rehome_connect)(uint32_t node);
 

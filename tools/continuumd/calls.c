@@ -216,6 +216,10 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 
 			stalled_fuse_end_for(request.gpid, report);
 			send_reply(0, 0, report);
+		} else if (request.type == CALL_OWES_WILL && call->flags & CTM_CALL_ADMIN) {
+			char why[CTM_REASON_MAX] = "";
+
+			send_reply(-will_find_owed((uint32_t)request.offset, why), 0, why);
 		} else if (request.type == CALL_HAS_ANNEX) {
 			int needed = temporary_annex_is_needed(request.gpid);
 

@@ -213,7 +213,8 @@ retire_unwritable() {
 retire_ended_stays() {
 	local status=0
 
-	retire_job && retire_ends n1 && ctl n2 set accept off && ctl n3 set accept off || return
+	retire_job && retire_ends n1 && ctl n2 set accept off && ctl n3 set accept off &&
+		poll 60 sees_no_room n1 || return
 	says_and_fails 'keeps its exit record here' ctl n1 drain --retire --check &&
 		says_and_fails 'keeps its exit record here' ctl n1 drain --retire || status=1
 	ctl n2 set accept on && ctl n3 set accept on && return $status

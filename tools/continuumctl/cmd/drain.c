@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
-#include <glob.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -625,23 +624,35 @@ static unsigned int count_held_exits(int device)
 	return count;
 }
 
-/* An earlier attempt has turned it to another home, which has not fetched its log yet. */
-static bool is_half_rehomed(int device, const struct ctm_info *p, uint32_t node)
+/* An earlier attempt may have turned a job to a home that has not fetched its log from here. */
+static int check_owed_wills(struct netlink *nl, uint32_t node)
 {
-	if (p->home == node || CTM_GPID_NODE(p->gpid) != node ||
-	    continuum_wait(device, p->gpid, CTM_WAIT_NOHANG, &(struct ctm_wait){ 0 }) != -EHOSTUNREACH)
-		return false;
-	report_need(p, "its new home has not taken it yet, or does not answer");
-	return true;
-}
+	struct call_request request = { .type = CALL_OWES_WILL, .offset = node };
+	struct list peers = { 0 };
+	struct call_reply reply;
+	const struct peer *peer;
+	int status = DONE, error = cluster_peers(nl, &peers);
 
-static bool owes_wills(void)
-{
-	glob_t wills = { 0 };
-	bool any = !glob(OWED_DIR "/[0-9]*", 0, NULL, &wills);
+	if (error)
+		return fail(error, "%s", netlink_text_of(nl, error));
+	if (will_find_owed(0, reply.reason))
+		status = fail(-EBUSY, "%s (see continuumd's log there)", reply.reason);
+	for (peer = peers.items; peer < (const struct peer *)peers.items + peers.count; peer++) {
+		int stream;
 
-	globfree(&wills);
-	return any;
+		if (peer->id == node || peer->state != CTM_NL_PEER_ALIVE)
+			continue;
+		stream = call_open(peer->id);
+		error = stream < 0 ? stream : call_ask(stream, &request, &reply);
+		close(stream);
+		if (error == -EBUSY && stream >= 0)
+			status = fail(error, "%s (see continuumd's log there)", reply.reason);
+		else if (error && error != -EINVAL)	/* the previous version lacks the call */
+			status = fail(error, "cannot ask %s whether a job there needs this node: %s (--force disregards this)",
+				      peer->name, strerror(-error));
+	}
+	free(peers.items);
+	return status;
 }
 
 static int retire(struct netlink *nl, int device, uint32_t node, unsigned int flags)
@@ -664,13 +675,11 @@ static int retire(struct netlink *nl, int device, uint32_t node, unsigned int fl
 	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
 		if (p->home == node && (p->state != CTM_STATE_ENDED || p->family == p->gpid))
 			count += !retire_process(&config, device, p, flags);
-		else if (!(flags & REHOME_FORCE) && p->state != CTM_STATE_ENDED)
-			count += is_half_rehomed(device, p, node);
 	free(list.items);
 	if (!outcome())
 		printf("the logs of jobs that ended over an hour ago stay in %s\n", config.log_dir);
-	if (!(flags & REHOME_FORCE) && owes_wills())
-		error = fail(-EBUSY, "another home has yet to take a job or an exit record from this node: see continuumd's log");
+	if (!(flags & REHOME_FORCE))
+		error = check_owed_wills(nl, node);
 	if (!(flags & REHOME_FORCE) && count_held_exits(device))
 		error = fail(-EBUSY, "this node holds exit records for another home: bring that back, or use --force");
 	fflush(stdout);
