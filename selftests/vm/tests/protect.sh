@@ -22,10 +22,11 @@ told_event() {
 		{ on n1 timeout 5 "$ctl" events --since 0; return 1; }
 }
 
+# The clocks of two nodes differ by up to a second, so only the host knows the exact age.
 saved_since() {
-	local now=${EPOCHREALTIME/./} age
+	local host now age
 
-	age=$(field checkpoint_age_ms)
+	host=$(host) && now=${EPOCHREALTIME/./} && age=$(field checkpoint_age_ms "$host")
 	[ -n "$age" ] && ((age < (now - $1) / 1000))
 }
 
