@@ -14,6 +14,7 @@
 #include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
+#include "process/pids.h"
 #include "process/sysv.h"
 #include "process/vanished.h"
 #include "remote/changes.h"
@@ -340,6 +341,9 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 	/* If it was killed while suspended, nothing else would thaw its lingering children. */
 	while (p->flags & CTM_ADOPT_LINGER && p->freezers)
 		ctm_thaw(p);
+	if (p->flags & CTM_ADOPT_LINGER && end == CTM_END_EXIT && !(status & 0x7f) &&
+	    p->leader && ctm_pids_are_held(p))
+		ctm_pids_linger(p);
 	ctm_process_unhost(p);
 	mutex_unlock(&p->op_lock);
 	report_end(p, &r);
@@ -406,7 +410,7 @@ static bool record_expired(struct ctm_process *p, void *arg)
 	if (p->ended && (is_loss(p) || may_have_void_copy(p)))
 		kept = REPORT_KEPT;
 	return p->ended && !p->here && time_after(jiffies, p->ended_at + kept) &&
-	       !ctm_exit_is_awaited(p);
+	       !ctm_exit_is_awaited(p) && !ctm_pids_lingering(p);
 }
 
 static void sweep(struct work_struct *work)

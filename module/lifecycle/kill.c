@@ -101,15 +101,16 @@ static long signal_remote(struct ctm_process *p, pid_t nr, int sig)
 /* Return false if @p does not run here. Otherwise *@pid is its member @nr, or NULL. */
 static bool get_member_here(struct ctm_process *p, pid_t nr, struct pid **pid)
 {
-	bool here;
+	struct pid_namespace *ns;
 
 	rcu_read_lock();
 	spin_lock(&p->lock);
-	here = p->here && p->leader && !(p->committed && p->under_way);
-	*pid = here ? get_task_pid_in(ns_of_pid(p->leader), nr) : NULL;
+	ns = p->here && p->leader && !(p->committed && p->under_way) ? ns_of_pid(p->leader) :
+								       ctm_pids_lingering(p);
+	*pid = ns ? get_task_pid_in(ns, nr) : NULL;
 	spin_unlock(&p->lock);
 	rcu_read_unlock();
-	return here;
+	return ns;
 }
 
 static long signal_job(struct ctm_process *p, pid_t nr, int sig)

@@ -35,7 +35,7 @@ static size_t size_of(const struct ctm_tasks_answer *a)
 /* The copy here dies once the job has left. The caller holds @p->lock. */
 static bool runs_here(const struct ctm_process *p)
 {
-	return p->here && !p->committed;
+	return (p->here && !p->committed) || ctm_pids_lingering(p);
 }
 
 /* All keepers have the pid 1. Each job must have its own session and group. */
@@ -63,7 +63,7 @@ static int answer_for_job(struct ctm_process *p, const struct ctm_tasks_call *c,
 	int err;
 
 	spin_lock(&p->lock);
-	leader = runs_here(p) ? get_pid(p->leader) : NULL;	/* pins the namespace */
+	leader = runs_here(p) ? get_pid(p->leader ?: p->lingerer) : NULL; /* pins the namespace */
 	spin_unlock(&p->lock);
 	if (!leader)
 		return -EAGAIN;
@@ -226,7 +226,7 @@ static int ask_job(struct ctm_process *p, struct ctm_process *asker, struct ctm_
 		return awaits(p, c, asker && jiffies - asker->made_at < PATIENCE) ? -EAGAIN :
 		       answer_from_record(p, c, a);
 	c->route.gpid = p->gpid;
-	err = READ_ONCE(p->here) ? answer_for_job(p, c, a) : -EAGAIN;
+	err = answer_for_job(p, c, a);
 	if (err == -EAGAIN)
 		err = ctm_route(CTM_RPC_JOB_TASKS, c, sizeof(*c), a, &len, CTM_ROUTE_MS) ?:
 		      is_valid(a, len) ? 0 : -EPROTO;

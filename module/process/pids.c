@@ -2,7 +2,7 @@
 /*
  * Gives each job a range of pids, and keeps the job within it.
  *
- * The registry is the only record of the ranges: a range is free when its job has ended.
+ * The registry is the only record of the ranges: a range is free when its job has no tasks.
  *
  * A PID namespace has no lower limit, and before Linux 6.14 no upper limit of its own. A probe
  * therefore runs after each fork, and moves the namespace's cursor (ns_last_pid) back before it
@@ -48,11 +48,26 @@ u32 ctm_pid_max(void)
 
 /* ---- ranges, at home ---- */
 
+void ctm_pids_linger(struct ctm_process *p)
+{
+	rcu_read_lock();
+	/* Pairs with ctm_pids_lingering(). */
+	smp_store_release(&p->lingerer, get_pid(find_pid_ns(1, ns_of_pid(p->leader))));
+	rcu_read_unlock();
+}
+
+struct pid_namespace *ctm_pids_lingering(const struct ctm_process *p)
+{
+	struct pid *keeper = smp_load_acquire(&p->lingerer);	/* see ctm_pids_linger() */
+
+	return keeper && pid_has_task(keeper, PIDTYPE_PID) ? ns_of_pid(keeper) : NULL;
+}
+
 bool ctm_pids_are_held(const struct ctm_process *p)
 {
 	/* An adopted process keeps its range. It shares no files of this node with the others. */
-	return ctm_process_is_home(p) && !ctm_is_rehomed(p->gpid) && !READ_ONCE(p->ended) &&
-	       READ_ONCE(p->pids.count);
+	return ctm_process_is_home(p) && !ctm_is_rehomed(p->gpid) && READ_ONCE(p->pids.count) &&
+	       (!READ_ONCE(p->ended) || ctm_pids_lingering(p));
 }
 
 static bool has_range(struct ctm_process *p, void *heir)

@@ -72,7 +72,16 @@ u32 ctm_pids_cursor(struct task_struct *task);
  */
 u32 ctm_pid_max(void);
 
-/* Is @p a live job of this home, whose range no other job can have? */
+/*
+ * The leader of @p has exited at home, and its other tasks may stay. They keep their pids for as
+ * long as their keeper lives. The caller holds @p->op_lock.
+ */
+void ctm_pids_linger(struct ctm_process *p);
+
+/* Return the PID namespace of those tasks while it has any, or NULL. It lasts as long as @p. */
+struct pid_namespace *ctm_pids_lingering(const struct ctm_process *p);
+
+/* Is @p a job of this home that still has tasks, and whose range no other job can have? */
 bool ctm_pids_are_held(const struct ctm_process *p);
 
 /**

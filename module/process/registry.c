@@ -61,6 +61,7 @@ static void release_process(struct kref *ref)
 	ctm_job_inodes_put(rcu_dereference_protected(p->inodes, true));
 	kfree_rcu(rcu_dereference_protected(p->locals, true), rcu);
 	kfree(p->dirty_sample);
+	put_pid(p->lingerer);
 	kfree_rcu(p, rcu);
 }
 

@@ -154,6 +154,7 @@ struct ctm_process {
 	u32 uid;
 	char comm[CTM_COMM_MAX];
 	u32 leaving_to;			/* at home: destination that has consent, or 0 */
+	struct pid *lingerer;		/* see ctm_pids_linger(); set once, no lock */
 
 	/* host part: valid while @here */
 	bool here;

@@ -27,6 +27,16 @@ test_kill() {
 	[ $status = 143 ] || { echo "wait: exit status $status, not 143"; return 1; }
 }
 
+# A daemon stays behind. An ordinary program and another job find it by its pid file.
+test_linger_pid_file() {
+	local file=$SHARED/daemon.$count check='pid=$(cat "$0") && kill -0 $pid && grep -q sleep /proc/$pid/cmdline'
+
+	as n1 "$ctl" run --linger --to n2 -- sh -c 'setsid sleep 986 >/dev/null 2>&1 & echo $! >"$0"; sleep 1' "$file" &&
+		as n1 sh -c "$check" "$file" && as n1 "$ctl" run --to n2 -- sh -c "$check && pgrep -f 'sleep 98[6]'" "$file" &&
+		as n1 sh -c 'kill $(cat "$0")' "$file" && poll 60 fails as n1 sh -c 'kill -0 $(cat "$0")' "$file" &&
+		fails on n1 pgrep -f 'sleep 98[6]'
+}
+
 # Children that outlive the command are killed, unless it was started with --linger.
 test_linger() {
 	local late=$SHARED/linger.$count option status=0
@@ -138,6 +148,7 @@ test_screen() {
 cli_tests() {
 	add -                "status fits the screen" test_status
 	add -                "what lingers" test_linger
+	add debug            "a lingering daemon is found by its pid file" test_linger_pid_file
 	add gate             "exit status" test_exit_status
 	add gate,versions    "kill from a third node" test_kill
 	add gate             "others are denied" test_denied
