@@ -37,6 +37,7 @@
 #include "process/partial.h"
 #include "process/permit.h"
 #include "process/pids.h"
+#include "process/ptracer.h"
 #include "process/raw_clock.h"
 #include "process/recall.h"
 #include "process/route.h"
@@ -124,6 +125,7 @@ static const struct part parts[] = {
 	{ "freeze",	ctm_freeze_guard_init,	ctm_freeze_guard_exit },
 	{ "journal",	ctm_journal_init,	ctm_journal_exit },
 	{ "permit",	ctm_permit_init,	ctm_permit_exit },
+	{ "ptracer",	ctm_ptracer_init,	ctm_ptracer_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },
 	{ "times",	ctm_times_init,		ctm_times_exit },
 	{ "CPUs",	ctm_cpus_init,		ctm_cpus_exit },

@@ -95,8 +95,8 @@ static void probe_cpu(struct ctm_abi *a)
 	for (i = 0; i < ARRAY_SIZE(features); i++)
 		if (has_feature(features[i]))
 			a->cpu[i / 64] |= 1ull << (i % 64);
-	if (test_cpu_cap(&boot_cpu_data, X86_FEATURE_OSXSAVE))
-		a->xfeatures = xgetbv(XCR_XFEATURE_ENABLED_MASK);
+	a->xfeatures = test_cpu_cap(&boot_cpu_data, X86_FEATURE_OSXSAVE) ?
+		       xgetbv(XCR_XFEATURE_ENABLED_MASK) : CTM_XFEATURES_LEGACY;
 }
 
 /* Take the size of an XSTATE record from the kernel's regset, and its layout from the CPU. */
@@ -115,6 +115,7 @@ static void probe_xstate(struct ctm_abi *a)
 	for (i = 0; i < view->n; i++)
 		if (view->regsets[i].core_note_type == NT_X86_XSTATE)
 			a->xstate_size = view->regsets[i].n * view->regsets[i].size;
+	a->xstate_size = max(a->xstate_size, CTM_XSTATE_MIN);
 }
 
 /* Find the build id in the ELF notes at @p. */

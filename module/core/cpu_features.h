@@ -4,7 +4,7 @@
  * CPU_FEATURE(name after X86_FEATURE_, name in messages, lowest x86-64 level that has it or 0).
  *
  * The position in this list is the bit in ctm_abi.cpu, which is sent to other nodes and stored in
- * checkpoints, so only append to it. Every level includes xsave, which the restorer needs.
+ * checkpoints, so only append to it.
  */
 CPU_FEATURE(XMM3, "sse3", 2)
 CPU_FEATURE(SSSE3, "ssse3", 2)
@@ -16,7 +16,7 @@ CPU_FEATURE(PCLMULQDQ, "pclmulqdq", 0)
 CPU_FEATURE(CX16, "cx16", 2)
 CPU_FEATURE(MOVBE, "movbe", 3)
 CPU_FEATURE(RDRAND, "rdrand", 0)
-CPU_FEATURE(OSXSAVE, "xsave", 2)
+CPU_FEATURE(OSXSAVE, "xsave", 3)
 CPU_FEATURE(XSAVEOPT, "xsaveopt", 0)
 CPU_FEATURE(XSAVEC, "xsavec", 0)
 CPU_FEATURE(XGETBV1, "xgetbv1", 0)

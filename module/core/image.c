@@ -14,7 +14,6 @@
 #define USER_BOTTOM	0x10000ull		/* the default of vm.mmap_min_addr */
 #define TIME_LIMIT	(1ull << 62)
 #define TAI_CLOCK	11		/* CLOCK_TAI */
-#define XSTATE_MIN	576u			/* legacy area and header */
 #define XSTATE_MAX	(64u * 1024)
 #define FILEDATA_MAX	(128u * 1024)
 #define TTY_IN_MAX	(64u * 1024)
@@ -152,7 +151,7 @@ static int check_head(struct ctm_image_state *st, const void *data, u32 len, con
 		return reject(why, "head: clock out of range");
 	if (!ctm_hole_ok(h->hole, h->hole_len, h->threads))
 		return reject(why, "head: invalid address range for the restorer");
-	if ((h->xfeatures & 3) != 3 || h->xstate_size < XSTATE_MIN ||
+	if ((h->xfeatures & 3) != 3 || h->xstate_size < CTM_XSTATE_MIN ||
 	    h->xstate_size > XSTATE_MAX || h->xstate_size % 8)
 		return reject(why, "head: invalid extended state size or features");
 	st->hole = h->hole;
@@ -362,7 +361,7 @@ static int check_task(struct ctm_image_state *st, const void *data, u32 len, con
 	if (t->pgid > CTM_TID_MAX || t->umask > 0777 || t->personality & ~0x0ffe00ffu ||
 	    t->oom_score_adj < -1000 || t->oom_score_adj > 1000 || t->dumpable > 2 ||
 	    t->oom_score_adj_min < -1000 || t->oom_score_adj_min > 1000 ||
-	    t->child_subreaper > 1 || t->no_terminal > 1 ||
+	    t->child_subreaper > 1 || t->ptracer > CTM_PTRACER_MEMBER || t->no_terminal > 1 ||
 	    (t->report && t->report != (t->stopped ? CTM_REPORT_SEEN : CTM_REPORT_CONTINUED)) ||
 	    (t->cwd_removed && t->cwd_mode > 07777))
 		return reject(why, "task: value out of range");
@@ -425,7 +424,7 @@ static int check_platform(struct ctm_image_state *st, const void *data, u32 len,
 	if (p->flags & ~(CTM_PLATFORM_IN_HANDLER | CTM_PLATFORM_IN_VDSO))
 		return reject(why, "platform: unknown flags");
 	for (x = p->xstate; x < p->xstate + CTM_XFEATURES; x++)
-		if (x->size && (x->offset < XSTATE_MIN || x->offset + x->size > st->xstate_size))
+		if (x->size && (x->offset < CTM_XSTATE_MIN || x->offset + x->size > st->xstate_size))
 			return reject(why, "platform: a component lies outside the extended state");
 	return 0;
 }

@@ -315,6 +315,9 @@ struct ctm_rec_use_creds {
 	__u32 pad;
 };
 
+#define CTM_PTRACER_ANY		1
+#define CTM_PTRACER_MEMBER	2	/* it has named a member, and all members may trace it */
+
 #define CTM_REPORT_SEEN		1	/* wait(2) has already reported the stop */
 #define CTM_REPORT_CONTINUED	2	/* wait(2) has yet to report that it was continued */
 
@@ -328,7 +331,8 @@ struct ctm_rec_task {
 	__u32 personality;
 	__s32 oom_score_adj;
 	__u32 dumpable;
-	__u16 child_subreaper;
+	__u8 child_subreaper;
+	__u8 ptracer;		/* 0 or CTM_PTRACER_*: what PR_SET_PTRACER has allowed */
 	__u16 no_terminal;	/* its session has a controlling terminal, but it has none */
 	__u32 stopped;		/* the stop signal if stopped by job control, otherwise 0 */
 	__u32 cwd_len;		/* @paths holds the cwd, then the executable's path, without NULs */
@@ -380,6 +384,8 @@ struct ctm_rec_mm {
 };
 
 #define CTM_XFEATURES		32u
+#define CTM_XFEATURES_LEGACY	3ull	/* x87 and SSE; a CPU without XSAVE has only these */
+#define CTM_XSTATE_MIN		576u	/* their area, and the header */
 #define CTM_VDSO_MAX		(64u * 1024)
 #define CTM_PLATFORM_IN_HANDLER	(1u << 0)	/* a thread runs a signal handler */
 #define CTM_PLATFORM_IN_VDSO	(1u << 1)	/* a thread will go on inside the vDSO */

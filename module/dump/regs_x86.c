@@ -80,8 +80,21 @@ void ctm_explain_regs(struct ctm_explain_ctx *x, struct task_struct *t)
 
 /* ---- extended state ---- */
 
+/* The software-reserved bytes of the XSAVE area start with the mask of its features. */
+#define XSTATE_SW_OFFSET	464
+
+/* Give the FXSAVE area at @buf the format of XSAVE. Return its new size. */
+static int add_xsave_header(void *buf)
+{
+	memset(buf + XSTATE_SW_OFFSET, 0, CTM_XSTATE_MIN - XSTATE_SW_OFFSET);
+	*(u64 *)(buf + XSTATE_SW_OFFSET) = CTM_XFEATURES_LEGACY;
+	((struct xregs_state *)buf)->header.xfeatures = CTM_XFEATURES_LEGACY;
+	return CTM_XSTATE_MIN;
+}
+
 int ctm_xstate_get(struct task_struct *t, void **data, u32 *len)
 {
+	bool has_xsave = boot_cpu_has(X86_FEATURE_XSAVE);
 	const struct user_regset_view *view;
 	const struct user_regset *rs = NULL;
 	unsigned int i;
@@ -94,11 +107,11 @@ int ctm_xstate_get(struct task_struct *t, void **data, u32 *len)
 	if (!view)
 		return -ESRCH;
 	for (i = 0; i < view->n; i++)
-		if (view->regsets[i].core_note_type == NT_X86_XSTATE)
+		if (view->regsets[i].core_note_type == (has_xsave ? NT_X86_XSTATE : NT_PRFPREG))
 			rs = &view->regsets[i];
 	if (!rs)
 		return -ENODEV;
-	buf = kvzalloc(rs->n * rs->size, GFP_KERNEL);
+	buf = kvzalloc(max(rs->n * rs->size, CTM_XSTATE_MIN), GFP_KERNEL);
 	if (!buf)
 		return -ENOMEM;
 	n = ctm_regset_get(t, rs, rs->n * rs->size, buf);
@@ -107,12 +120,9 @@ int ctm_xstate_get(struct task_struct *t, void **data, u32 *len)
 		return n;
 	}
 	*data = buf;
-	*len = n;
+	*len = has_xsave ? n : add_xsave_header(buf);
 	return 0;
 }
-
-/* The software-reserved bytes of the XSAVE area start with the mask of its features. */
-#define XSTATE_SW_OFFSET	464
 
 u64 ctm_xstate_features(const void *data, u32 len)
 {

@@ -27,6 +27,7 @@
 #include "dump/internal.h"
 #include "lifecycle/task_dirs.h"
 #include "process/freeze.h"
+#include "process/ptracer.h"
 #include "process/usage.h"
 #include "remote/homefs.h"
 
@@ -283,6 +284,7 @@ static int put_cwd(struct ctm_dump *c, struct ctm_rec_task *r, char *scratch)
 	path_put(&pwd);
 	if (IS_ERR(path))
 		return ctm_fail(c, PTR_ERR(path), "its working directory cannot be found: %s",
+				PTR_ERR(path) == -ESTALE ? "its file server no longer has it" :
 				ctm_error_string(PTR_ERR(path)));
 	len = strlen(path);
 	memcpy(r->paths, path, len);
@@ -332,6 +334,7 @@ int ctm_dump_task(struct ctm_dump *c)
 	r->oom_score_adj_min = sig->oom_score_adj_min;
 	r->dumpable = ctm_task_dumpable(c->leader, ctm_present(c)->areas.mm);
 	r->child_subreaper = !c->fork && sig->is_child_subreaper;
+	r->ptracer = c->fork ? 0 : ctm_ptracer_of(c->leader);
 	r->stopped = c->fork ? 0 : stop_signal(sig);
 	ctm_present(c)->stopped = r->stopped;
 	if (r->stopped)

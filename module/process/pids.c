@@ -21,6 +21,7 @@
 #include "compat/compat.h"
 #include "process/home.h"
 #include "process/pids.h"
+#include "process/ptracer.h"
 #include "process/registry.h"
 
 static DEFINE_MUTEX(ranges_lock);	/* protects the next three; outside the registry lock */
@@ -276,6 +277,7 @@ static void on_newtask(void *data, struct task_struct *task, u64 clone_flags)
 
 	if (!ns->level)
 		return;
+	ctm_ptracer_forget(task);
 	rcu_read_lock();
 	p = ctm_process_under(task);
 	for (; p && ns->level; ns = ns->parent)

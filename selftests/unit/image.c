@@ -140,6 +140,7 @@ static void process(void)
 	T(oom_score_adj, 1001);
 	T(dumpable, 3);
 	T(child_subreaper, 2);
+	T(ptracer, 3);
 	T(no_terminal, 2);
 	T(stopped, 9);
 	T(stopped, 23);

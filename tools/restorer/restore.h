@@ -108,6 +108,7 @@ struct restore {
 	__u64 cap_own;		/* capabilities available on this node */
 	__u64 cap_inheritable, cap_bounds;
 	struct ctm_rec_rlimits limits;
+	__u64 xfeatures;
 	struct ctm_xfeature xstate[CTM_XFEATURES];	/* this CPU's layout */
 	int oom_adj, oom_min;	/* /proc/self/oom_score_adj, and the lowest that it may be set to */
 	int dump_filter;	/* /proc/self/coredump_filter */

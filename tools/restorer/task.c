@@ -230,6 +230,10 @@ void task_finish(struct restore *r)
 	/* Set this after the tree is built, or the process would adopt the wrong orphans. */
 	restore_must(r, sys_prctl(PR_SET_CHILD_SUBREAPER, !!r->task->child_subreaper, 0, 0, 0),
 		     "child subreaper");
+	/* Yama also admits the descendants of the tracer. This fails on a node without Yama. */
+	if (r->task->ptracer)
+		sys_prctl(PR_SET_PTRACER, r->task->ptracer == CTM_PTRACER_ANY ? PR_SET_PTRACER_ANY : 1,
+			  0, 0, 0);
 	if (r->task->no_terminal)
 		terminal_leave(r);
 	for (i = 0; i < 16; i++)

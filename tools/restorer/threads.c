@@ -21,7 +21,7 @@
 #define USER_CS			0x33
 #define USER_DS			0x2b
 #define XFEATURE_DYNAMIC	(1ull << 18)	/* AMX tiles, which need separate permission */
-#define XSTATE_MIN		576u		/* legacy area and header */
+#define CPUID_OSXSAVE		(1u << 27)
 #define XFEATURE_PKRU		9
 #define PKRU_DEFAULT		0x55555554u	/* no access with any key but 0 */
 #define FRAME_BYTES		1024u		/* a signal frame without its extended state */
@@ -76,8 +76,11 @@ struct ctm_regs *threads_main_regs(struct restore *r)
 
 static __u64 own_xfeatures(void)
 {
-	__u32 low, high;
+	__u32 low = 1, high, b, c = 0;
 
+	asm volatile("cpuid" : "+a"(low), "=b"(b), "+c"(c), "=d"(high));
+	if (!(c & CPUID_OSXSAVE))
+		return CTM_XFEATURES_LEGACY;
 	asm volatile("xgetbv" : "=a"(low), "=d"(high) : "c"(0));
 	return ((__u64)high << 32 | low) & ~XFEATURE_DYNAMIC;
 }
@@ -85,12 +88,11 @@ static __u64 own_xfeatures(void)
 /* Read this CPU's layout of the standard XSAVE format.  In a virtual machine CPUID is slow. */
 void threads_layout(struct restore *r)
 {
-	__u64 own = own_xfeatures();
-
+	r->xfeatures = own_xfeatures();
 	for (unsigned int i = 2; i < CTM_XFEATURES; i++) {
 		__u32 a = 0xd, b, c = i, d;
 
-		if (!(own >> i & 1))
+		if (!(r->xfeatures >> i & 1))
 			continue;
 		asm volatile("cpuid" : "+a"(a), "=b"(b), "+c"(c), "=d"(d));
 		r->xstate[i] = (struct ctm_xfeature){ .offset = b, .size = a };
@@ -104,7 +106,7 @@ static const struct ctm_xfeature *image_layout(const struct restore *r)
 
 static __u32 layout_end(const struct ctm_xfeature *x)
 {
-	__u32 end = XSTATE_MIN;
+	__u32 end = CTM_XSTATE_MIN;
 
 	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
 		if (!(XFEATURE_DYNAMIC >> i & 1) && (__u32)x[i].offset + x[i].size > end)
@@ -166,10 +168,10 @@ void threads_xstate(struct restore *r, const struct ctm_rec_xstate *rec)
 
 	if (!s || s->rec.tid != rec->tid || s->xstate_len)
 		restore_fail(r, EBADMSG, "extended state of thread %u", rec->tid);
-	if (rec->len < XSTATE_MIN || header[0] >> CTM_XFEATURES || header[1] || *mxcsr & ~0xffffu)
+	if (rec->len < CTM_XSTATE_MIN || header[0] >> CTM_XFEATURES || header[1] || *mxcsr & ~0xffffu)
 		restore_fail(r, EBADMSG, "extended state of thread %u: malformed", rec->tid);
 	frames_check(r, &s->rec);
-	memcpy(to, rec->data, XSTATE_MIN);
+	memcpy(to, rec->data, CTM_XSTATE_MIN);
 	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
 		if (*used >> i & 1 && !component_convert(r, rec, i, to))
 			*used &= ~(1ull << i);
@@ -199,7 +201,7 @@ static void *frame_make(struct slot *s)
 	memset(sw, 0, sizeof(*sw));
 	sw->magic1 = FP_XSTATE_MAGIC1;
 	sw->extended_size = s->xstate_len + FP_XSTATE_MAGIC2_SIZE;
-	sw->xfeatures = own_xfeatures();
+	sw->xfeatures = s->r->xfeatures;
 	sw->xstate_size = s->xstate_len;
 	*(__u32 *)(x + s->xstate_len) = FP_XSTATE_MAGIC2;
 
