@@ -302,7 +302,8 @@ static bool changes_append(const struct home_call *c, struct ctm_process *p, str
 	const struct pt_regs *a = arguments(regs);
 	struct file *f = (u32)a->si == F_SETFL ? fget((unsigned int)a->di) : NULL;
 	bool ret = f && (f->f_flags ^ a->dx) & O_APPEND && (f->f_flags & O_ACCMODE) == O_RDWR &&
-		   S_ISREG(file_inode(f)->i_mode) && file_inode(f)->i_nlink &&
+		   S_ISREG(file_inode(f)->i_mode) &&
+		   (file_inode(f)->i_nlink || f->f_flags & O_APPEND) &&
 		   ctm_fs_view(file_inode(f)->i_sb);
 
 	if (f)

@@ -129,7 +129,7 @@ static bool has_name(const struct node *node)
 {
 	struct stat st;
 
-	return node->parent || (!fstat(node->fd, &st) && st.st_nlink);
+	return node->parent || node->gets_name || (!fstat(node->fd, &st) && st.st_nlink);
 }
 
 /*
@@ -224,6 +224,16 @@ static bool has_conflict(struct node *node)
 		!is_same_time(node->ctime, st.st_ctim));
 }
 
+/* No job may hold an opener up for longer, also if its changes are still on their way. */
+static void warn_of_early_reader(struct node *node)
+{
+	if (!node->waiting || node->is_late || now_ms() - node->checking_since < MISSED_MS)
+		return;
+	node->is_late = true;
+	log_warning("process %s: a program has opened \"%s\" before the job's changes to its mapping arrived, and may have read old data",
+		    server.job, node->name ?: "?");
+}
+
 void files_hint(struct node *node, enum page_use use)
 {
 	struct stat st;
@@ -235,6 +245,8 @@ void files_hint(struct node *node, enum page_use use)
 	}
 	server_catch_up();
 	flags = other_users(node);
+	if (use == PAGES_WRITE_BACK)
+		warn_of_early_reader(node);
 	if (use == PAGES_FILL || use == PAGES_WRITE_BACK) {
 		/* A write through a mapping changes no time, and a quick second write may not. */
 		node->stale |= flags & FRAME_F_WRITTEN || (!node->alone && is_recent(st.st_ctim));
@@ -401,6 +413,7 @@ void files_checked(uint64_t id)
 	if (node->waiting)
 		release_openers(id, node->waiting);
 	node->waiting = 0;
+	node->is_late = false;
 	node_put(node, 1);
 }
 

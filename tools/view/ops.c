@@ -195,6 +195,9 @@ static void do_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t parent, const char
 
 	if (to < 0)
 		return;
+	node_of(id)->gets_name = true;		/* a reader may open it at once */
+	files_update_guard(node_of(id));
+	node_of(id)->gets_name = false;
 	result = checked(linkat(AT_FDCWD, fd_path(from), to, name, AT_SYMLINK_FOLLOW));
 	node_stat(node_of(id), &entry.attr);	/* overlayfs may have given it a new identity */
 	files_update_guard(node_of(id));

@@ -76,6 +76,8 @@
  * @unchecked: FRAME_CHECKs that are unanswered
  * @writers_seen: how many of the processes that wait for the answers may write to the file
  * @checking_since: when the oldest check was due
+ * @is_late: the log says that an opener has not waited for that check
+ * @gets_name: it is about to be linked
  * @waiting: how many of them hold up a process
  * @kept: an earlier server's copy of it, until its file is open again; or NULL
  * @copied: the relay has a copy of it
@@ -109,6 +111,7 @@ struct node {
 	unsigned int unchecked;
 	uint64_t writers_seen;
 	uint64_t checking_since;
+	bool is_late, gets_name;
 	unsigned int waiting;
 	struct kept_file *kept;
 	bool copied, named, removed, mounted, unmounted, two_mounts;

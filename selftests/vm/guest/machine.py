@@ -1629,4 +1629,27 @@ def test_narrowed_sockets(job):
              "len([u.recv(1) for _ in range(100)])", (b"12", 4, 100))
 
 
+def test_append_cleared(job):
+    """A removed file was opened for appending, and is mapped after F_SETFL."""
+    job.move(AWAY)
+    job("import fcntl, mmap; fd = os.open('.', os.O_TMPFILE | os.O_RDWR | os.O_APPEND)")
+    job("os.write(fd, b'x'), fcntl.fcntl(fd, fcntl.F_SETFL, 0), mmap.mmap(fd, 0)[:]", (1, 0, b"x"))
+
+
+def test_ptracer(job):
+    """Under Yama, a process can read the memory of a sibling only if that has allowed it."""
+    job("""def child(tracer):
+    pid = os.fork()
+    while not pid: libc.prctl(0x59616d61, ctypes.c_long(tracer)); os.write(w, b'.'); libc.pause()
+    return os.read(r, 1) and pid""")
+    job("""def reads(pid):
+    if not os.fork(): os._exit(libc.open(b'/proc/%d/mem' % pid, 0) >= 0)
+    return os.wait()[1] >> 8""")
+    job("r, w = os.pipe(); children = child(-1), child(os.getpid()), child(0)")
+    for node in HOME, AWAY, OTHER, HOME:
+        job.move(node)
+        job(f"[reads(pid) for pid in children]  # on {node}", [1, 1, 0])
+    job("for pid in children: os.kill(pid, 9)")
+
+
 run_test(globals()["test_" + sys.argv[1]])

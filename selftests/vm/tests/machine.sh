@@ -15,6 +15,15 @@ test_large_pipe() {
 	on n1 sh -c "echo 1048576 >$limit" && return $status
 }
 
+yama_scope() { for n in "${NODES[@]}"; do on "$n" sh -c "echo $1 >/proc/sys/kernel/yama/ptrace_scope" || return; done; }
+
+test_ptracer() {
+	local n status=0
+
+	yama_scope 1 && test_machine "$USER" ptracer || status=1
+	yama_scope 0 && return $status
+}
+
 # The lab loads the module with insmod, which ignores its soft dependency.
 test_host_formats() {
 	local status=0
@@ -196,6 +205,8 @@ machine_tests() {
 	add -     "machine: the arguments and priority of a busy program" test_machine "$USER" busy_program
 	add -     "machine: an input in an epoll is restored" test_machine "$USER" polled_input
 	add -     "machine: what a restore could not open is refused" test_machine "$USER" not_again
+	add -     "machine: a removed file is mapped after O_APPEND is cleared" test_machine "$USER" append_cleared
+	add debug "machine: PR_SET_PTRACER lasts" test_ptracer
 	add -     "machine: a large pipe is restored" test_large_pipe
 	add -     "machine: many threads wait to open a named pipe" test_machine "$USER" many_waiting_opens
 	add debug "machine: common opens do not bring a job home" test_machine "$USER" common_opens
