@@ -848,6 +848,16 @@ out:
 	return status;
 }
 
+/* @p runs on this node. */
+static bool may_take(const struct peer *peer, const struct ctm_info *p)
+{
+	struct ctm_entry entry;
+
+	return peer->accepting && (peer->compatible ||
+				   (!home_describe(-1, p->gpid, &entry) && entry.flags & CTM_ADOPT_CPU &&
+				    peer->cpu_level >= CTM_ADOPT_CPU_LEVEL(entry.flags)));
+}
+
 /* Why can the process @p not leave this node, given the @peers? Return: NULL if it can. */
 static const char *why_stuck(const struct list *peers, const struct ctm_info *p)
 {
@@ -857,7 +867,7 @@ static const char *why_stuck(const struct list *peers, const struct ctm_info *p)
 	for (size_t i = 0; i < peers->count; i++) {
 		if (peer[i].id == p->host || peer[i].state != CTM_NL_PEER_ALIVE)
 			continue;
-		destination |= peer[i].accepting && peer[i].compatible;
+		destination = destination || may_take(&peer[i], p);
 		home |= peer[i].id == p->home;
 	}
 	return !home ? "its home does not answer" : !destination ? NO_ROOM : NULL;
@@ -932,8 +942,7 @@ static bool fits_with_others(const struct list *peers, const struct ctm_info *p,
 	uint64_t room = 0;
 
 	for (size_t i = 0; i < peers->count; i++)
-		if (peer[i].id != p->host && peer[i].state == CTM_NL_PEER_ALIVE && peer[i].accepting &&
-		    peer[i].compatible)
+		if (peer[i].id != p->host && peer[i].state == CTM_NL_PEER_ALIVE && may_take(&peer[i], p))
 			room += (uint64_t)peer[i].load.free_mib << 20;
 	if (parked->leaving && parked->leaving + p->rss > room)
 		return false;
