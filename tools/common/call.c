@@ -35,7 +35,7 @@ int call_ask_with(int stream, struct call_request *request, int data, struct cal
 	void (*old)(int) = signal(SIGPIPE, SIG_IGN);
 	bool answered;
 
-	request->version = CTM_ABI_VERSION;
+	request->version = CALL_VERSION;
 	answered = !write_full(stream, request, sizeof(*request)) &&
 		   (data < 0 || !copy_full(stream, data, request->offset)) &&
 		   read_full(stream, reply, sizeof(*reply)) == sizeof(*reply);

@@ -21,6 +21,8 @@
  * CALL_ANNEX returns up to @offset bytes of them; see temporary_annex.h.  The reason is as for
  * CALL_SYNC.
  *
+ * CALL_TIME returns the node's CLOCK_REALTIME in nanoseconds, as a __s64.
+ *
  * CALL_OWES_WILL, for root, runs will_find_owed() for the node whose id is @offset.
  *
  * The other calls need CAP_SYS_ADMIN; see rehome.h.  CALL_REHOME has the host find another home for
@@ -34,6 +36,7 @@
 
 #include <linux/continuum.h>
 
+#define CALL_VERSION	2	/* a new type of call needs no new version: others answer EINVAL */
 #define CALL_LOG_MAX	(256u << 10)
 
 enum call_type {
@@ -50,10 +53,11 @@ enum call_type {
 	CALL_ANNEX	= 15,
 	CALL_SPARSE_LOG	= 16,
 	CALL_OWES_WILL	= 17,
+	CALL_TIME	= 18,
 };
 
 struct call_request {
-	__u32 version;			/* CTM_ABI_VERSION */
+	__u32 version;			/* CALL_VERSION */
 	__u32 type;
 	__u64 gpid;
 	__u64 offset;

@@ -173,6 +173,17 @@ static void serve_annex(const struct call_request *request)
 	close(fd);
 }
 
+static void serve_time(void)
+{
+	struct timespec now;
+	__s64 ns;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	ns = now.tv_sec * 1000000000ll + now.tv_nsec;
+	send_reply(0, sizeof(ns), "");
+	send_bytes(&ns, sizeof(ns));
+}
+
 /* The groups decide whether the caller may open /dev/continuum here (allow_group). */
 static int become_caller(const struct ctm_call *call)
 {
@@ -199,7 +210,7 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 		_exit(1);
 	for (;;) {
 		receive_request(&request);
-		if (request.version != CTM_ABI_VERSION) {
+		if (request.version != CALL_VERSION) {
 			send_reply(EPROTO, 0, "that node runs another version of Continuum");
 		} else if (request.type == CALL_LOG || request.type == CALL_SPARSE_LOG) {
 			serve_log(config, &request);
@@ -220,6 +231,8 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 			char why[CTM_REASON_MAX] = "";
 
 			send_reply(-will_find_owed((uint32_t)request.offset, why), 0, why);
+		} else if (request.type == CALL_TIME) {
+			serve_time();
 		} else if (request.type == CALL_HAS_ANNEX) {
 			int needed = temporary_annex_is_needed(request.gpid);
 

@@ -513,8 +513,24 @@ static void tell_unsaved(const char *path)
 	told |= path[0];
 }
 
-/* The job believes in the files that it has closed, so a crash of its home must not lose them. */
-static int sync_home(const struct ctm_info *info)
+/* Return the least by which the clock at the other end of @stream is ahead, or 0 if in doubt. */
+static int64_t measure_skew(int stream)
+{
+	int64_t asked = (int64_t)clock_ns(CLOCK_REALTIME), answered, there;
+	struct call_reply reply;
+
+	if (call_ask(stream, &(struct call_request){ .type = CALL_TIME }, &reply) ||
+	    read_full(stream, &there, sizeof(there)) != sizeof(there))
+		return 0;
+	answered = (int64_t)clock_ns(CLOCK_REALTIME);
+	return there < asked ? there - asked : there > answered ? there - answered : 0;
+}
+
+/*
+ * The job believes in the files that it has closed, so a crash of its home must not lose them.
+ * A restart compares their times with *@made_ns, so this converts that to the home's clock.
+ */
+static int sync_home(const struct ctm_info *info, int64_t *made_ns)
 {
 	/* A job has no temporary files on a new home. */
 	struct call_request request = {
@@ -532,6 +548,8 @@ static int sync_home(const struct ctm_info *info)
 	} else {
 		stream = call_open(info->home);
 		error = stream < 0 ? stream : call_ask(stream, &request, &reply);
+		if (!error)
+			*made_ns += measure_skew(stream);
 		close(stream);
 		snprintf(lost, sizeof(lost), "%.*s", (int)sizeof(reply.reason), reply.reason);
 	}
@@ -580,7 +598,8 @@ static int make_checkpoint(void)
 	end.home_ns = job.known.home_ns;
 	series.pause_ns = 0;
 	will_begin();
-	error = converge(info.rss, &end) ?: leave_room_for_base(info.rss) ?: sync_home(&info);
+	error = converge(info.rss, &end) ?: leave_room_for_base(info.rss) ?:
+		sync_home(&info, &end.head.made_ns);
 	if (error)
 		return error;
 	/* The job may have been resumed meanwhile, and the next checkpoint is a while away. */

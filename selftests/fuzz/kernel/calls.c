@@ -42,7 +42,7 @@ static void call_daemon(int fd, uint64_t gpid)
 	if (CALL(fd, CTM_IOC_CALL, &stream) || mutating)
 		return;
 	do {
-		struct call_request request = { CTM_ABI_VERSION, 1 + below(2), gpid, below(64) };
+		struct call_request request = { CALL_VERSION, 1 + below(2), gpid, below(64) };
 
 		if (one_in(2))
 			mutate(&request, sizeof(request));

@@ -22,11 +22,10 @@ told_event() {
 		{ on n1 timeout 5 "$ctl" events --since 0; return 1; }
 }
 
-# The clocks of two nodes differ by up to a second, so only the host knows the exact age.
 saved_since() {
-	local host now age
+	local now=${EPOCHREALTIME/./} age
 
-	host=$(host) && now=${EPOCHREALTIME/./} && age=$(field checkpoint_age_ms "$host")
+	age=$(field checkpoint_age_ms)
 	[ -n "$age" ] && ((age < (now - $1) / 1000))
 }
 
@@ -92,6 +91,17 @@ test_protect_watcher() {
 }
 
 # The host loses power and comes back. Nobody helps.
+# The job's file is born before the checkpoint, but later than that by the clock of the host.
+test_protect_skew() {
+	local status=0
+
+	needs_disks && on n2 date -s '-40 sec' >/dev/null || return
+	step_dirs && protected --to n2 -- sh -c 'exec 3>"$1/f" 4<"$1/f"; echo 1
+		until [ -e "$0.1" ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR" && becomes 60 1 logged_lines &&
+		sleep 5 && poll 90 saved_since 0 && (($(field checkpoint_age_ms) < 30000)) && is_saved || status=1
+	lab crash n2 && boots n2 && protect_is "n1 running" && allow_step 1 && home_status 7 && return $status
+}
+
 test_protect_crash() {
 	local waiter status=0
 
@@ -944,6 +954,7 @@ protect_tests() {
 	add gate,debug "protect: increments" test_protect_increments
 	add slow "protect: the host crashes" test_protect_crash
 	add slow "protect: a restored job stays protected" test_protect_restored
+	add slow "protect: the host's clock is behind" test_protect_skew
 	add slow "protect: a listener and appends, and the host crashes" test_protect_socket
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
