@@ -90,15 +90,23 @@ u64 ctm_fencer_next(struct ctm_fencer *f, u64 now, struct ctm_fence_request *rq)
 	return due - now;
 }
 
-static u64 fence_due(const struct ctm_fencer *f, const struct ctm_beat *b, u64 now)
+/*
+ * A beat from a backup may name an earlier boot than the one that has the node's jobs. Until the
+ * beat changes, the boot that this node remembers counts.
+ */
+static struct ctm_watch watch_beat(const struct ctm_fencer *f, const struct ctm_beat *b, u64 now)
 {
+	struct ctm_watch w = { *b, now + 6 * fifth(b) };
 	unsigned int i;
 
 	for (i = 0; i < f->count; i++)
 		if (f->watched[i].beat.node == b->node &&
 		    f->watched[i].beat.revision == b->revision)
-			return f->watched[i].due;
-	return now + 6 * fifth(b);
+			return f->watched[i];
+	for (i = 0; i < f->missed_count; i++)
+		if (f->missed[i].node == b->node && b->revision < f->lost_at)
+			w.beat.boot = f->missed[i].boot;
+	return w;
 }
 
 static void watch(struct ctm_fencer *f, u64 now, const struct ctm_fence_reply *r)
@@ -110,7 +118,7 @@ static void watch(struct ctm_fencer *f, u64 now, const struct ctm_fence_reply *r
 	if (forget_after_outage(f, now))
 		f->trust_at = now + 6 * fifth(&f->own);
 	for (i = 0; i < r->count; i++) {
-		fresh[i] = (struct ctm_watch){ r->beats[i], fence_due(f, &r->beats[i], now) };
+		fresh[i] = watch_beat(f, &r->beats[i], now);
 		unmiss(f, r->beats[i].node);
 	}
 	memcpy(f->watched, fresh, r->count * sizeof(*fresh));
@@ -142,6 +150,8 @@ static void start_over(struct ctm_fencer *f, const struct ctm_fence_reply *r)
 
 	for (i = 0; i < f->count && !r->fence; i++)
 		ctm_fencer_miss(f, f->watched[i].beat.node, f->watched[i].beat.boot);
+	if (f->count && !r->fence)
+		f->lost_at = f->own.revision;
 	f->count = 0;
 	f->heard = 0;
 	f->may_miss = false;

@@ -167,6 +167,7 @@ struct ctm_fence_reply {
  * @open_at: the end of the wait of rule 4
  * @trust_at: the end of the wait of rule 6
  * @heard: the time of the last successful RENEW, or 0
+ * @lost_at: the revision of @own when etcd last lost data
  * @count: the number of @watched
  * @watched: the next beats on the ring, and when each may be fenced
  * @may_miss: one of @missed is to be tried before the next renewal
@@ -178,7 +179,7 @@ struct ctm_fencer {
 	bool joined;
 	u64 fence, listed;
 	u32 reach;
-	u64 due, open_at, trust_at, heard;
+	u64 due, open_at, trust_at, heard, lost_at;
 	unsigned int count;
 	struct ctm_watch {
 		struct ctm_beat beat;

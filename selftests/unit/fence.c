@@ -205,6 +205,33 @@ static void rebuilt(void)
 	CHECK(after_rebuild(1) == 3);
 }
 
+/* Node 2 has rebooted since the backup. Return the boot that is fenced after the restore. */
+static u64 fenced_boot(u64 revision)
+{
+	struct ctm_fence_reply r = {
+		.succeeded = true, .revision = 51, .count = 1,
+		.beats = { { .node = 2, .boot = 22, .timeout_ms = 10000, .revision = 49 } },
+	};
+
+	begin(50);
+	next();
+	ctm_fencer_reply(&f, now, &rq, &r);
+	now += 100 * S;
+	next();
+	fail(10, 0);
+	r.beats[0].boot = 21;
+	for (r.beats[0].revision = revision; next() != CTM_FENCE_OTHER; ctm_fencer_reply(&f, now, &rq, &r))
+		r.revision = rq.beat.revision + 1;
+	CHECK(rq.beat.node == 2 && rq.beat.revision == revision);
+	return rq.beat.boot;
+}
+
+static void outdated_beat(void)
+{
+	CHECK(fenced_boot(9) == 22);
+	CHECK(fenced_boot(60) == 21);
+}
+
 static const struct ktap_test tests[] = {
 	{ "fence: a permit ends, and a void copy never gets one", permit },
 	{ "fence: a new node has its permit at once", first_join },
@@ -216,5 +243,6 @@ static const struct ktap_test tests[] = {
 	{ "fence: fences do not count soon after a start, a pause or a restore", trust },
 	{ "fence: a long timeout has a long quarantine", long_quarantine },
 	{ "fence: dead nodes that etcd has forgotten are fenced", rebuilt },
+	{ "fence: a beat from a backup does not hide the latest boot", outdated_beat },
 };
 KTAP_MAIN(tests)
