@@ -205,6 +205,19 @@ test_home_damaged() {
 	home_logged 'state.db is damaged' && home_finds "n2 running" && move n1 && home_ends
 }
 
+# The home returns without its record, and its host cannot tell it of the job.
+test_home_forgets_followed() {
+	local follower status=0
+
+	exits_remotely 'echo result' || return
+	as n3 "$ctl" logs -f "$GPID" >"$work/followed" 2>&1 &
+	follower=$!
+	poll 60 grep -q ready "$work/followed" && lab net n2 cut && ctl n1 down &&
+		on n1 sh -c 'rm /var/lib/continuum/state.db*' && goes_up n1 || status=1
+	fails wait $follower && grep 'more output may follow' "$work/followed" || status=1
+	lab net n2 heal && all_alive && home_finds "n2 running" && allow_step 1 && home_status 0 && return $status
+}
+
 # exits_remotely COMMAND: start a job on n2 that runs COMMAND at step 1, and exits with 0.
 exits_remotely() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'echo ready
@@ -483,6 +496,7 @@ sys.exit(ctypes.string_at(at, 3) != b\"old\")" "$0.1"'
 home_writer='echo old >data; setsid sleep 300 >>data 2>&1 &'
 
 home_renames_tests() {
+	add slow "home: logs -f fails if the home has lost its record" test_home_forgets_followed
 	add slow "home: it loses its record while an exited job still has output" test_home_damaged_after_exit
 	add slow "home: it crashes before it has saved an exit" test_home_crashes_after_exit
 	add slow "home: an older file replaces the output of a saved job" test_home_parks_refuses \

@@ -185,7 +185,7 @@ static int print_rest(struct log *log)
 	return error ?: print_until(log, UINT64_MAX);
 }
 
-/* Return: 0 if the process has ended, -EAGAIN if it lives, or another -errno. */
+/* Return: 0 if the process has ended, -EAGAIN if it lives, -ESRCH without a record, or -errno. */
 static int check_ended(uint64_t gpid)
 {
 	struct ctm_wait record;
@@ -195,7 +195,7 @@ static int check_ended(uint64_t gpid)
 		return -ENETDOWN;
 	error = continuum_wait(device, gpid, CTM_WAIT_NOHANG, &record);
 	close(device);
-	return error == -ESRCH ? 0 : error;
+	return error;
 }
 
 enum match { SAME, SHORTER, DIFFERENT };
@@ -230,14 +230,22 @@ static int rewind_if_truncated(struct log *log, bool ended)
 	return 0;
 }
 
+/* The record of a job that ended long ago is gone. So is any after the loss of the database. */
 static int follow(struct log *log)
 {
+	int64_t known_until = 0;
 	time_t since = 0;
 
 	for (;;) {
-		int ended = check_ended(log->gpid);
-		int error = rewind_if_truncated(log, !ended) ?: print_rest(log) ?: ended;
+		int ended = check_ended(log->gpid), error;
 
+		if (ended != -ESRCH)
+			known_until = monotonic_ms() + 1000 * REPORT_S;
+		else if (!known_until)
+			ended = 0;
+		else if (monotonic_ms() < known_until)
+			ended = -EAGAIN;
+		error = rewind_if_truncated(log, !ended) ?: print_rest(log) ?: ended;
 		if (ferror(stdout))
 			return 0;
 		if (error == -EAGAIN || error == -EINTR) {
@@ -254,6 +262,8 @@ static int report_failure(const struct log *log, const char *home, int error)
 	if (error == -ENOENT)
 		return fail(error, "%s: no log (only run -d creates one, and only if the output does not go to a file)",
 			    log->name);
+	if (error == -ESRCH)
+		return fail(error, "%s: its home has no record of it, so more output may follow", log->name);
 	if (error == -EACCES)
 		return fail(error, "%s: only its owner and root may read its log", log->name);
 	if (is_outage(error))

@@ -24,7 +24,6 @@
 #define EXPLAIN_ROOM	65537
 #define END_MS		1000	/* a killed process has usually ended by then */
 #define END_LOOK_MS	20
-#define REPORT_S	10	/* a home that has lost its record learns of a process within this time */
 
 const char *process_cause(int error, const char *reason)
 {

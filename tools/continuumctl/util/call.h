@@ -11,6 +11,8 @@
 
 #include "common/call.h"
 
+#define REPORT_S	10	/* a home that has lost its record learns of a process within this time */
+
 /* Does @error mean that this node or the other one is away, perhaps for a reboot? */
 bool is_outage(int error);
 

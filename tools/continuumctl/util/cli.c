@@ -178,8 +178,8 @@ bool other_version(void)
 	if (cluster_survey(&node, NULL))
 		return false;
 	if (node.abi_version != CTM_ABI_VERSION)
-		fail(0, "the module speaks version %u, these tools %u: install matching versions, then run "
-		     "continuumctl down and up", node.abi_version, CTM_ABI_VERSION);
+		fail(0, "the module speaks version %u, these tools %u: install matching versions, stop continuumd "
+		     "to move or save the jobs, then run continuumctl down and up", node.abi_version, CTM_ABI_VERSION);
 	return node.abi_version != CTM_ABI_VERSION;
 }
 
