@@ -517,7 +517,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_POINTERS,	ctm_pointers,	robust_list,	call_pointers),
 	CALL(CTM_IOC_RECORD,	ctm_record,	len,		call_record, .needs = RESTORER),
 	CALL(CTM_IOC_LAND_FILE,	ctm_land_file,	fd,		call_land_file, .needs = RESTORER,
-	     .flags = CTM_LAND_FILE_DIRECTORY),
+	     .flags = CTM_LAND_FILE_DIRECTORY | CTM_LAND_FILE_NUMBER),
 	CALL(CTM_IOC_LAND_FAIL,	ctm_land_fail,	reason,		call_land_fail, .needs = RESTORER),
 	CALL(CTM_IOC_LAND_USAGE, ctm_land_usage, step,		call_land_usage, .needs = RESTORER),
 	CALL(CTM_IOC_LAND_TIMER, ctm_land_timer, next,		call_land_timer, .needs = RESTORER),

@@ -543,7 +543,8 @@ struct ctm_rec_local {
  *      two open files, or an O_RDWR one: each is opened separately, and the contents belong to
  *      the first. Such a pipe may also have a path and a mode, with the owner's uid in u[1]. If
  *      u[2] is 1, the contents are packets (O_DIRECT). If u[4] is 1, it is or was a named pipe,
- *      and its last writer was outside the job and has gone.
+ *      and its last writer was outside the job and has gone. ino is for CTM_LAND_FILE_NUMBER, as
+ *      in a MEMFD.
  * @CTM_FILE_PIPE_W: The write end of a pipe; fields as for CTM_FILE_PIPE_R.
  * @CTM_FILE_EVENTFD: u[0] is the count, u[1] is EFD_SEMAPHORE.
  * @CTM_FILE_TIMERFD: u[0] is the clockid, u[1] the interval in ns, u[2] the ns until expiry (0 if

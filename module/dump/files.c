@@ -26,6 +26,7 @@
 #include "core/rwire.h"
 #include "dump/internal.h"
 #include "lifecycle/task_dirs.h"
+#include "process/anonymous.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/proc.h"
@@ -602,6 +603,8 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 			r->ino = ino;
 		}
 	}
+	if (o->kind == CTM_FILE_PIPE_R || o->kind == CTM_FILE_PIPE_W || o->kind == CTM_FILE_MEMFD)
+		r->ino = ctm_is_anonymous(file_inode(o->file)) ? file_inode(o->file)->i_ino : 0;
 	err = fill_kind(c, o, r, &name);
 	if (!err && c->checkpoint)
 		err = fill_checkpoint(c, o, r);

@@ -17,6 +17,7 @@
 #include <linux/slab.h>
 
 #include "dump/internal.h"
+#include "process/freeze.h"
 
 #define KEEPER		1u
 #define ROOM_AT_FIRST	2u	/* most capsules hold one process; grows by a factor of 8 */
@@ -48,6 +49,22 @@ static bool ends_with_parent(struct task_struct *leader)
 	return false;
 }
 
+/* SIGCHLD will go to the main thread of the parent. Does another thread wait for it? */
+static bool is_awaited_by_thread(struct task_struct *t)
+{
+	struct task_struct *parent = rcu_dereference(t->real_parent);
+	struct pt_regs regs;
+
+	if (sigismember(&parent->group_leader->blocked, SIGCHLD) || thread_group_leader(parent) ||
+	    parent->group_leader->exit_state || !ctm_task_regs(parent, &regs))
+		return false;
+	if (regs.orig_ax == __NR_rt_sigtimedwait)
+		return sigismember(&parent->blocked, SIGCHLD) ||
+		       sigismember(&parent->real_blocked, SIGCHLD);
+	return test_tsk_restore_sigmask(parent) && sigismember(&parent->saved_sigmask, SIGCHLD) &&
+	       !sigismember(&parent->blocked, SIGCHLD);
+}
+
 /* Return why the process of the live thread @t cannot be restored, or NULL. */
 static const char *check_member(const struct ctm_process *p, struct task_struct *t)
 {
@@ -55,6 +72,8 @@ static const char *check_member(const struct ctm_process *p, struct task_struct 
 		return "has left the control group of its capsule";
 	if (ends_with_parent(t))
 		return "has a parent-death signal, and its parent's main thread has ended";
+	if (is_awaited_by_thread(t))
+		return "is the child of a thread that waits for SIGCHLD, and would become the main thread's";
 #ifdef CLONE_AUTOREAP
 	if (t->signal->autoreap)
 		return "is reaped automatically (CLONE_AUTOREAP)";

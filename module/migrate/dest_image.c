@@ -23,6 +23,7 @@
 #include "dump/file_id.h"
 #include "migrate/dest_internal.h"
 #include "migrate/image_buf.h"
+#include "process/anonymous.h"
 #include "process/cpus.h"
 #include "process/raw_clock.h"
 #include "process/usage.h"
@@ -906,12 +907,25 @@ static int install_stream(struct ctm_mig_dst *l, u64 handle)
 	return fd;
 }
 
+static int number_file(const struct ctm_land_file *arg)
+{
+	struct file *f = fget(arg->fd);
+
+	if (!f)
+		return -EBADF;
+	ctm_number_anonymous(file_inode(f), arg->handle);
+	fput(f);
+	return 0;
+}
+
 int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg)
 {
 	int fd = -ECONNABORTED;
 
 	if (arg->pad)
 		return -EINVAL;
+	if (arg->flags & CTM_LAND_FILE_NUMBER)
+		return number_file(arg);
 	if (reader_enter(l)) {
 		if (arg->pos && !l->from_checkpoint)
 			ctm_rfile_seek_listing(l->p, arg->handle, arg->pos);

@@ -37,6 +37,7 @@
 #include "dump/mounts.h"
 #include "migrate/home_calls.h"
 #include "migrate/home_disk.h"
+#include "process/anonymous.h"
 #include "process/recall.h"
 #include "process/servers.h"
 #include "process/sysv.h"
@@ -1117,9 +1118,12 @@ static bool changes_file(const struct home_call *c, struct ctm_process *p, struc
 static bool makes_name(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	const struct dentry *name = (const struct dentry *)regs->di;
+	struct inode *inode = (struct inode *)regs->si;
 
+	if (inode)
+		ctm_number_anonymous(inode, 0);
 	if (!d_unhashed(name) || name->d_sb->s_magic == TMPFS_MAGIC)
-		ctm_home_disk_name(p, name, (const struct inode *)regs->si);
+		ctm_home_disk_name(p, name, inode);
 	return false;
 }
 

@@ -481,6 +481,16 @@ static void fifo_await(struct restore *r, struct file_obj *f, struct ctm_rec_fil
 	SYS(close, early);
 }
 
+/* A module of the previous version refuses this, and the file keeps its new number. */
+static void number_restore(struct restore *r, int fd, const struct ctm_rec_file *rec)
+{
+	struct ctm_land_file q = {
+		.size = sizeof(q), .flags = CTM_LAND_FILE_NUMBER, .handle = rec->ino, .fd = fd,
+	};
+
+	SYS(ioctl, r->dev, CTM_IOC_LAND_FILE, &q);
+}
+
 static void pipe_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
 	struct file_obj *same = obj_peer(r, rec->peer, rec->kind, rec->kind);
@@ -502,6 +512,8 @@ static void pipe_take(struct restore *r, struct file_obj *f, const struct ctm_re
 		ends_make(r, f, fds, rec->kind == CTM_FILE_PIPE_W);
 		pipe_size(r, f->fd, rec->size);
 	}
+	if (!first && !same)
+		number_restore(r, f->fd, rec);
 }
 
 /* @option is SO_SNDBUF or SO_RCVBUF. */
@@ -767,6 +779,7 @@ static void memfd_take(struct restore *r, struct file_obj *f, const struct ctm_r
 	f->huge = rec->u[4];
 	f->memfd = rec->u[1] < CTM_MEMFD_FILE;
 	f->fd = temp_move(r, rec->u[1] == CTM_MEMFD_FILE ? unlinked_make(r, rec) : memfd_make(r, rec));
+	number_restore(r, f->fd, rec);
 	f->peer = rec->u[0];
 	if ((rec->oflags & (O_ACCMODE | O_APPEND | O_DIRECT)) == O_RDWR)
 		return;

@@ -1681,7 +1681,7 @@ struct ctm_record {
 /**
  * struct ctm_land_file - CTM_IOC_LAND_FILE: open a file that stays on the home node (restorer)
  * @size: sizeof(struct ctm_land_file)
- * @flags: 0 or CTM_LAND_FILE_DIRECTORY
+ * @flags: 0, CTM_LAND_FILE_DIRECTORY or CTM_LAND_FILE_NUMBER
  * @handle: the handle from the image's FILE record. With CTM_LAND_FILE_DIRECTORY, on the home node:
  *          the inode number of a directory that the file server has put into the table.
  * @fd: out: a new descriptor without O_CLOEXEC. On the home node it refers to the original open
@@ -1693,6 +1693,9 @@ struct ctm_record {
  *
  * If @mode is given, the call does not wait for the home node's reply. The last wait does, and
  * the restore fails there if the home node has no such file.
+ *
+ * CTM_LAND_FILE_NUMBER opens nothing. It gives the new pipe or memfd @fd its former inode number
+ * @handle, or a random one unless that is from 2^31 to 2^32 - 1. Other files stay as they are.
  */
 struct ctm_land_file {
 	__u32 size;
@@ -1705,6 +1708,7 @@ struct ctm_land_file {
 	__u64 pos;
 };
 #define CTM_LAND_FILE_DIRECTORY	(1u << 0)
+#define CTM_LAND_FILE_NUMBER	(1u << 1)
 
 /**
  * struct ctm_land_fail - CTM_IOC_LAND_FAIL: report that the restore has failed (restorer, keeper)

@@ -1636,6 +1636,34 @@ def test_append_cleared(job):
     job("os.write(fd, b'x'), fcntl.fcntl(fd, fcntl.F_SETFL, 0), mmap.mmap(fd, 0)[:]", (1, 0, b"x"))
 
 
+def test_anonymous_numbers(job):
+    """Node.js makes its output blocking again only if the pipe has the same number as before."""
+    job("fds = [*os.pipe(), os.memfd_create('m')]")
+    numbers = "[(os.fstat(fd).st_dev, os.fstat(fd).st_ino) for fd in fds]"
+    for node in AWAY, OTHER, HOME:
+        job("fds += [*os.pipe(), os.memfd_create('m')]")
+        expected = job.value(numbers)
+        job.move(node)
+        job(numbers, expected)
+    assert len(set(expected)) == 8, expected
+    restored(job, numbers, expected)
+
+
+def test_thread_awaits_child(job):
+    """The main thread would get the signal, and discard it."""
+    job("""import signal, subprocess, threading
+def wait():
+    global child, got
+    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})
+    child = subprocess.Popen(['cat'], stdin=subprocess.PIPE)
+    got = signal.sigwait({signal.SIGCHLD})
+thread = threading.Thread(target=wait); thread.start()
+while not open(f'/proc/self/task/{thread.native_id}/syscall').read().startswith('128 '): pass""")
+    assert "waits for SIGCHLD" in job.ctl("migrate", job.gpid, AWAY)
+    job("child.stdin.close(), thread.join(), int(got)", (None, None, 17))
+    job.move(AWAY)
+
+
 def test_ptracer(job):
     """Under Yama, a process can read the memory of a sibling only if that has allowed it."""
     job("""def child(tracer):
