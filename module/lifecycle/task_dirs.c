@@ -421,6 +421,8 @@ static int emit_arguments(struct dir_context *ctx, const char *text)
 	for (; (nr = next_number(text, nr)) < NO_PID; nr++) {
 		ctx->pos = OUTSIDE_FIRST + nr;
 		cond_resched();
+		if (fatal_signal_pending(current))
+			return -EINTR;
 		if (!is_outside_for_program(nr))
 			continue;
 		a = ctm_tasks_ask(CTM_TASKS_EXISTS, nr, 0, 0);

@@ -39,6 +39,14 @@ static bool is_dumpable(struct task_struct *t)
 	return ret;
 }
 
+/* Its owner has all capabilities in a user namespace, and in those below it. */
+static bool is_users(const struct user_namespace *ns, kuid_t uid)
+{
+	while (ns->level > 1)
+		ns = ns->parent;
+	return !ns->level || uid_eq(ns->owner, uid);
+}
+
 /* A stricter ptrace_may_access(), which is not exported. The caller holds RCU. */
 static bool may_trace(struct task_struct *t, const struct ctm_tasks_call *c)
 {
@@ -50,13 +58,16 @@ static bool may_trace(struct task_struct *t, const struct ctm_tasks_call *c)
 		return !(c->flags & CTM_TASKS_CONFINED);
 	return uid_eq(cred->uid, uid) && uid_eq(cred->euid, uid) && uid_eq(cred->suid, uid) &&
 	       gid_eq(cred->gid, gid) && gid_eq(cred->egid, gid) && gid_eq(cred->sgid, gid) &&
-	       cap_isclear(cred->cap_permitted) && (t->exit_state || is_dumpable(t));
+	       is_users(cred->user_ns, uid) && cap_isclear(cred->cap_permitted) &&
+	       (t->exit_state || is_dumpable(t));
 }
 
 /* Restorers and dying copies are in no job, but have the name of one. The caller holds RCU. */
 static bool is_in_capsule(struct pid *pid)
 {
-	struct task_struct *first = pid->level ? READ_ONCE(pid->numbers[1].ns->child_reaper) : NULL;
+	/* The namespace's child_reaper may be a thread that has been freed. */
+	struct task_struct *first =
+		pid->level ? pid_task(find_pid_ns(1, pid->numbers[1].ns), PIDTYPE_PID) : NULL;
 
 	return first && pid->numbers[1].ns->user_ns == &init_user_ns &&
 	       str_has_prefix(first->comm, "keeper");

@@ -21,6 +21,7 @@
 #include "process/route.h"
 
 #define PATIENCE	(30 * HZ)	/* with a job that cannot be asked */
+#define CASUAL_MS	1000
 #define PAUSE		(HZ / 5)
 #define JOBS_FIRST	PID_MAX_LIMIT	/* the position of a member in the list, less its pid */
 #define HOST_INODE	BIT_ULL(62)	/* no socket or pipe of the home has such a number */
@@ -216,6 +217,18 @@ static bool is_valid(struct ctm_tasks_answer *a, size_t len)
 	return len >= sizeof(*a) && len == size_of(a);
 }
 
+/* The owner can keep a job in transit, and would hold the lock of /proc during all the retries. */
+static int ask_host(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_tasks_answer *a,
+		    size_t *len)
+{
+	u32 host = READ_ONCE(p->host);
+
+	if (c->what != CTM_TASKS_EXISTS || !is_casual(p, c) || !is_owner(p, c))
+		return ctm_route(CTM_RPC_JOB_TASKS, c, sizeof(*c), a, len, CTM_ROUTE_MS);
+	return host == ctm_node_id() ? -EAGAIN :
+	       ctm_rpc(host, CTM_RPC_JOB_TASKS, c, sizeof(*c), a, len, CASUAL_MS);
+}
+
 static int ask_job(struct ctm_process *p, struct ctm_process *asker, struct ctm_tasks_call *c,
 		   struct ctm_tasks_answer *a)
 {
@@ -228,8 +241,7 @@ static int ask_job(struct ctm_process *p, struct ctm_process *asker, struct ctm_
 	c->route.gpid = p->gpid;
 	err = answer_for_job(p, c, a);
 	if (err == -EAGAIN)
-		err = ctm_route(CTM_RPC_JOB_TASKS, c, sizeof(*c), a, &len, CTM_ROUTE_MS) ?:
-		      is_valid(a, len) ? 0 : -EPROTO;
+		err = ask_host(p, c, a, &len) ?: is_valid(a, len) ? 0 : -EPROTO;
 	if (!err || err == -ENOENT || err == -EACCES || err == -ENAMETOOLONG) {
 		WRITE_ONCE(p->unlisted.since, 0);
 		return err;
@@ -446,9 +458,7 @@ int ctm_serve_tasks(u32 from, const void *req, size_t len, void *resp, size_t *r
 	struct ctm_process *asker = ctm_process_find(c.route.gpid);
 	int err;
 
-	/* An ordinary program gets here only through a /proc that hides nothing. */
-	if (!(c.flags & CTM_TASKS_PROGRAM_ASKS))
-		c.flags |= hiding_flag(&c);
+	c.flags |= hiding_flag(&c);
 	err = c.what == CTM_TASKS_LIST ? list_some(asker, &c, a) : describe_one(asker, &c, a);
 	if (!err && c.what == CTM_TASKS_COMMAND && !c.number)
 		cut_job_arguments(asker, c.pid, a);

@@ -175,6 +175,22 @@ snoops_as_at_home() {
 
 set_hidepid() { on n1 mount -o "remount,hidepid=$1" /proc; }
 
+# A job opens the file, and an ordinary program of the same user reads it.
+passes_on='import os, socket, subprocess, sys
+mine, its = socket.socketpair()
+subprocess.run([sys.argv[1], "run", "python3", "-c", """import os, socket, sys
+socket.send_fds(socket.socket(fileno=0), [b"."], [os.open(sys.argv[1], 0)])""", sys.argv[2]], stdin=its, check=True)
+print(os.read(socket.recv_fds(mine, 1, 1)[1][0], 999))'
+
+test_hidden_job() {
+	local status=0 file
+
+	step_dirs && start_producer job n2 && file=/proc/$(on n1 cat "$DIR/job.pid")/cmdline &&
+		USER=daemon as n1 env -C / python3 -c "$passes_on" "$ctl" "$file" | grep make-job && set_hidepid noaccess &&
+		USER=daemon says_and_fails PermissionError as n1 env -C / python3 -c "$passes_on" "$ctl" "$file" || status=1
+	set_hidepid off && as n1 touch "$DIR/job.end" && return $status
+}
+
 test_processes_of_others() {
 	local status=0
 
@@ -243,6 +259,7 @@ processes_tests() {
 	add wide       "processes: the same at home" test_sees_processes n1 program n1 n2
 	add debug      "processes: they stay visible while both migrate" test_processes_while_moving
 	add debug      "processes: a checkpoint has a file of one open" test_processes_in_checkpoint
+	add -          "security: hidepid holds for a file that a job has opened" test_hidden_job
 	add -          "processes: those of other users, and hidepid" test_processes_of_others
 	add -          "processes: pkill, killall and fuser" test_signals_processes n2
 	add -          "processes: those that have started the job" test_processes_of_launcher n1
