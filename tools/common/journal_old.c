@@ -27,6 +27,7 @@
 #define UNFINISHED	0		/* the number of the file that is being written */
 #define TIME_FACTOR	20
 #define ROOM_FACTOR	16
+#define USER_FACTOR	4
 #define FREE_BYTES	(16ull << 30)	/* stay free on the disk, or a quarter of it */
 #define BYTES_PER_MS	(256 << 10)	/* a file is not tried if it needs a higher speed */
 #define STEP_BYTES	(16 << 20)	/* between two looks at the clock */
@@ -167,7 +168,37 @@ static int open_source(void *entry)
 	return fd;
 }
 
-static bool has_room(const char *prefix, int fd, uint64_t size)
+/* Root's copies for all jobs of a user are in one directory. Their group is that user's id. */
+static uint64_t size_for_user(DIR *list, uint32_t uid)
+{
+	const struct dirent *entry;
+	uint64_t total = 0;
+	struct stat st;
+
+	while ((entry = readdir(list)))
+		if (strstr(entry->d_name, INFIX) &&
+		    !fstatat(dirfd(list), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) && st.st_gid == uid)
+			total += (uint64_t)st.st_size;
+	return total;
+}
+
+/* The file has its size at first, so that the copies that are made at once count each other. */
+static bool is_within_share(const struct journal_old *old, int fd, uint64_t size, uint64_t share)
+{
+	DIR *list;
+	bool within;
+
+	if (geteuid() || !old->uid)
+		return true;
+	list = list_files(old->prefix).list;
+	within = list && !fchown(fd, 0, old->uid) && !ftruncate(fd, (off_t)size) &&
+		 size_for_user(list, old->uid) <= share;
+	if (list)
+		closedir(list);
+	return within;
+}
+
+static bool has_room(const struct journal_old *old, int fd, uint64_t size)
 {
 	uint64_t free_bytes;
 	struct statvfs fs;
@@ -175,8 +206,9 @@ static bool has_room(const char *prefix, int fd, uint64_t size)
 	if (fstatvfs(fd, &fs))
 		return false;
 	free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
-	return journal_old_size(prefix) + size <= free_bytes / ROOM_FACTOR &&
-	       free_bytes - size >= MIN((uint64_t)fs.f_blocks * fs.f_frsize / 4, FREE_BYTES);
+	return journal_old_size(old->prefix) + size <= free_bytes / ROOM_FACTOR &&
+	       free_bytes - size >= MIN((uint64_t)fs.f_blocks * fs.f_frsize / 4, FREE_BYTES) &&
+	       is_within_share(old, fd, size, free_bytes / USER_FACTOR);
 }
 
 /* A write that waits holds the lock of its inode. On XFS and NFS, read(2) would wait for that. */
@@ -203,7 +235,7 @@ static void write_file(const struct journal_old *old, const struct ctm_append *a
 
 	unlink(path_of(old->prefix, UNFINISHED, fresh));
 	to = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	whole = to >= 0 && has_room(old->prefix, to, size) && copy_mapped(to, from, size, end_ms) &&
+	whole = to >= 0 && has_room(old, to, size) && copy_mapped(to, from, size, end_ms) &&
 		still_waits(old, a);
 	close(to);
 	if (whole && !rename(fresh, path_of(old->prefix, a->call, path)))
