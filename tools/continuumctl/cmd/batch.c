@@ -45,6 +45,7 @@
 #define TASK		"continuum.task"	/* its index in a Slurm array, likewise */
 #define STREAMS		"continuum.streams"	/* its standard streams' paths, or "", likewise */
 #define STOPPED		"continuum.stopped"	/* the job has not run since the checkpoint */
+#define FINISHED	"continuum.finished"	/* the Slurm id and the status of a finished job */
 #define APPENDS		"continuum.appends"	/* a copy of the journal, which a crash loses */
 
 #define UNFINISHED	CHECKPOINT UNFINISHED_INFIX "??????"	/* left by a crash */
@@ -59,13 +60,15 @@
 
 /*
  * Run "scontrol $0" for this job. One task of an array has the id that stands for all of them.
- * scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then.
+ * scancel also sends SIGTERM, but the job is no longer RUNNING then. Neither is it after the time
+ * limit, from which it goes on only if $1 says that it has just been saved.
  * squeue would not do, because the user's SQUEUE_* variables can hide the job.
  */
 #define REQUEUE \
 	"id=${SLURM_ARRAY_TASK_ID:+${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID}; " \
-	"id=${id:-$SLURM_JOB_ID}; case $(scontrol -o show job \"$id\" 2>/dev/null) in " \
-	"'' | *' JobState=RUNNING '*) exec scontrol \"$0\" \"$id\"; esac"
+	"id=${id:-$SLURM_JOB_ID}; case $1$(scontrol -o show job \"$id\" 2>/dev/null) in " \
+	"\"$1\" | *' JobState=RUNNING '* | saved*' Reason=TimeLimit '*) " \
+	"exec scontrol \"$0\" \"$id\"; esac"
 
 struct batch {
 	const char *state, *cpu;
@@ -244,19 +247,9 @@ static int sync_results(void)
 	return error;
 }
 
-/*
- * The job's results must be on disk before its checkpoint is gone, or a crash would take both. The
- * checkpoint goes first: without it, the other files mean nothing.
- */
+/* The checkpoint goes first: without it, the other files mean nothing. */
 static int remove_state(const struct batch *b)
 {
-	int error = may_have_checkpoint(b) ? sync_results() : 0;
-
-	if (error) {
-		fail(error, "the job's results may not be on disk, so its last checkpoint stays in %s: %s",
-		     b->state, strerror(-error));
-		return RUN_FAILED;
-	}
 	if (unlinkat(b->directory, CHECKPOINT, 0) && errno != ENOENT)
 		return state_error(b, CHECKPOINT);
 	remove_matches(b, UNFINISHED);
@@ -851,7 +844,7 @@ static void supervise(struct batch *b)
 
 static void requeue(const struct batch *b, const char *how)
 {
-	const char *const argv[] = { "sh", "-c", REQUEUE, how, NULL };
+	const char *const argv[] = { "sh", "-c", REQUEUE, how, b->saved ? "saved" : "", NULL };
 
 	batch_owner_release();
 	flock(b->lock, LOCK_UN);	/* the next run may start before this one has ended */
@@ -934,6 +927,47 @@ static bool is_finished(const struct batch *b)
 	return true;
 }
 
+/* Slurm requeues a job that it has begun to preempt, even if that finishes. */
+static void mark_finished(const struct batch *b, int status)
+{
+	const char *id = getenv("SLURM_JOB_ID");
+	sigset_t pending;
+	char word[64];
+
+	sigpending(&pending);
+	if (!id || !(b->terminated || sigismember(&pending, SIGTERM)) || !is_finished(b))
+		return;
+	snprintf(word, sizeof(word), "%d %s", status, id);
+	write_words(b, FINISHED, (char *[]){ word, NULL });
+}
+
+/* Remove that mark. Return the status with which this Slurm job has finished, or -1. */
+static int take_finish_mark(const struct batch *b)
+{
+	char word[PATH_MAX], *id;
+	int status;
+
+	if (!read_word(b, FINISHED, word))
+		return -1;
+	unlinkat(b->directory, FINISHED, 0);
+	status = (int)strtol(word, &id, 10);
+	return *id && !strcmp(id + 1, getenv("SLURM_JOB_ID") ?: "") ? status : -1;
+}
+
+/* The job's results must be on disk before its checkpoint is gone, or a crash would take both. */
+static int conclude(const struct batch *b, int status)
+{
+	int error = may_have_checkpoint(b) ? sync_results() : 0;
+
+	if (error) {
+		fail(error, "the job's results may not be on disk, so its last checkpoint stays in %s: %s",
+		     b->state, strerror(-error));
+		return status ?: RUN_FAILED;
+	}
+	mark_finished(b, status);
+	return remove_state(b) && !status ? RUN_FAILED : status;
+}
+
 static int finish(struct batch *b)
 {
 	int status = deputy_status(b->deputy_status);
@@ -949,7 +983,7 @@ static int finish(struct batch *b)
 	if (!b->saved && b->forwarded && !may_have_checkpoint(b))
 		return status ?: 128 + SIGTERM;
 	if (!b->saved && (is_finished(b) || !may_have_checkpoint(b)))
-		return remove_state(b) && !status ? RUN_FAILED : status;
+		return conclude(b, status);
 	if (b->saved || (b->stopping && status != RUN_FAILED)) {
 		requeue(b, "requeue");
 		return CHECKPOINTED;
@@ -1017,9 +1051,14 @@ static int take_signals(struct batch *b)
 
 static int run_batch(struct batch *b)
 {
+	int status = take_finish_mark(b);
 	bool resumes;
-	int status;
 
+	if (status >= 0) {
+		fputs("continuumctl: the job had finished when Slurm requeued it\n", stderr);
+		remove_state(b);
+		return status;
+	}
 	remove_matches(b, UNFINISHED);
 	b->oom_kills = count_oom_kills();
 	resumes = has_file(b, CHECKPOINT);
