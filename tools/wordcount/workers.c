@@ -243,7 +243,7 @@ static const char *end_text(const struct ctm_wait *record)
 		[CTM_END_EXIT] = "it ended without a result", [CTM_END_SIGNAL] = "killed by a signal",
 		[CTM_END_HOST_LOST] = "its host was lost", [CTM_END_TTL] = "its time to live expired",
 		[CTM_END_LEASE] = "its lease ran out", [CTM_END_DESTROYED] = "destroyed",
-		[CTM_END_INCOMPLETE] = "its home has failed it",
+		[CTM_END_INCOMPLETE] = "its host or its home has failed it",
 	};
 
 	return record->end < sizeof(ends) / sizeof(ends[0]) && ends[record->end] ? ends[record->end] :
@@ -269,7 +269,8 @@ static int handle_exit(struct pool *pool, const struct ctm_wait *record)
 	if (job->state == JOB_DONE)
 		return 0;
 	memcpy(&result, record->result, sizeof(result));
-	if (record->result_len != sizeof(result) || result.magic != POOL_MAGIC || result.job != worker->job)
+	if (record->end == CTM_END_INCOMPLETE || record->result_len != sizeof(result) ||
+	    result.magic != POOL_MAGIC || result.job != worker->job)
 		return was_gone ? 0 : requeue_job(pool, worker->job, end_text(record));
 	if (!result.error)
 		return take_result(pool, job, &result, record->host_name);
