@@ -376,12 +376,8 @@ static uint64_t sum_members(void)
 /* Blocks are in memory. Nodes that have stopped may have had all copies of one. */
 static bool may_lack_blocks(void)
 {
-	uint64_t before = series.members;
-
-	if (!(job.known.entry.protection.flags & CTM_PROTECTION_IN_BLOCKS))
-		return false;
-	series.members = sum_members();
-	return series.members != before;
+	return job.known.entry.protection.flags & CTM_PROTECTION_IN_BLOCKS &&
+	       sum_members() != series.members;
 }
 
 static bool should_fold(uint64_t rss)
@@ -428,6 +424,7 @@ static int begin_piece(uint64_t rss)
 
 	if (may_lack_blocks() || (series.device >= 0 && (should_fold(rss) || is_off_record()))) {
 		end_series();
+		series.members = sum_members();
 		series.untracked = false;
 	}
 	if (series.store.writing)
@@ -657,7 +654,8 @@ static bool settings_have_changed(void)
 
 /*
  * A restart must know whether the job is suspended, so a change ends the interval.  So does, after
- * @rest ms, a new setting, or a change to a file that a restart could not take back.
+ * @rest ms, a new setting, a change to a file that a restart could not take back, or a change of
+ * the nodes that have the blocks.
  */
 static void await_change(uint64_t ms, uint64_t rest)
 {
@@ -672,7 +670,7 @@ static void await_change(uint64_t ms, uint64_t rest)
 		rest_ms(step);
 		waited += step;
 		if (waited >= rest && !(waited % ASK_MS) &&
-		    (job_is_outdated() || settings_have_changed()))
+		    (job_is_outdated() || settings_have_changed() || may_lack_blocks()))
 			return;
 	}
 }

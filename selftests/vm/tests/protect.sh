@@ -866,6 +866,18 @@ test_protect_blocks_lost() {
 	poll 30 sees_no_blocks on && return $status
 }
 
+# No regular checkpoint is due after the loss. An early one waits 20 times as long as the last took.
+test_protect_blocks_renewed() {
+	local run_options=(--protect 1h --pin) begin status=0
+
+	needs_disks && protect_sets n1 'protect_dir =' start heap 4 warm && poll 90 saved_since 0 &&
+		lab crash n2 && lab crash n3 && lab boot n2 && boots n3 && booted n2 &&
+		begin=${EPOCHREALTIME/./} && poll 300 saved_since $((begin - 10000000)) &&
+		sleep 20 || return
+	lab crash n1 && boots n1 && protect_is "n1 running" && stop || status=1
+	poll 30 sees_no_blocks on && return $status
+}
+
 names_capability() {
 	GPID=$(on n1 "$ctl" run -d --protect 1s -- setpriv --reuid "$USER" --regid nogroup --clear-groups \
 		--inh-caps +net_raw --ambient-caps +net_raw sleep 1000) &&
@@ -918,6 +930,22 @@ tells_of_memory() {
 
 test_host_out_of_memory() { hungry_job && quietly n2 starves ends_incomplete && tells_of_memory; }
 
+kills_worker() {
+	poll 90 on n2 pgrep -x tac && on n2 sh -c 'echo f >/proc/sysrq-trigger' &&
+		poll 60 fails on n2 pgrep -x tac
+}
+
+# The command of one worker loses its input, and exits with 0.
+test_map_out_of_memory() {
+	local STEP=$SHARED/step.$count status=0
+
+	seq 30000 >"$(here "$STEP.in")" || return
+	as n1 "$ctl" map --chunk 64K --workers 3 --command "{ cat; until [ -e $STEP.1 ]; do sleep 1; done; } |
+		choom -n 1000 tac | cat" "$STEP.in" >"$work/mapped" &
+	quietly n2 kills_worker || status=1
+	allow_step 1 && wait $! && sort -n "$work/mapped" | cmp - "$(here "$STEP.in")" && return $status
+}
+
 test_protect_out_of_memory() {
 	hungry_job --protect 1s && is_saved && quietly n2 starves home_status 0 &&
 		becomes 10 '1 83886080' logged_lines
@@ -936,6 +964,7 @@ test_protect_appended_temporary() {
 
 protect_tests() {
 	add slow "protect: a temporary file is appended to and removed" test_protect_appended_temporary
+	add -     "host: map repeats a worker that has lacked memory" test_map_out_of_memory
 	add debug "host: a member is killed for lack of memory" test_host_out_of_memory
 	add -    "protect: its host kills a member for lack of memory" test_protect_out_of_memory
 	add slow "protect: memory that always changes is stored once" test_protect_hot
@@ -973,6 +1002,7 @@ protect_tests() {
 	add slow "protect: a restart names a suspension and a shared offset" test_protect_restart_notes
 	add slow "protect: the node with its blocks is cut off for a while" test_protect_blocks_away
 	add slow "protect: two nodes with its blocks crash at once" test_protect_blocks_lost
+	add slow "protect: the same within a long interval" test_protect_blocks_renewed
 	add - "protect: a capability without allow_root is told" configured n1 'allow_root = no' names_capability
 	add slow "protect: a checkpoint with a wrong mode is kept" test_protect_opened
 	add slow "protect: checkpoints are compressed" test_protect_compressed
