@@ -1336,6 +1336,20 @@ test_reboot_last_copies() {
 	goes_up n3 && all_alive && return $status
 }
 
+# A job would be saved, but not its block. Later, a user has asked for one copy.
+test_reboot_only_copies() {
+	local status=0
+
+	ctl n2 down && ctl n3 down && sees n1 n2 left && sees n1 n3 left &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'echo data | "$0" put --family - && echo ready && exec sleep 999' "$ctl") &&
+		poll 60 has_logged ready && check_refuses "no other node has the blocks of $GPID" && put_down &&
+		ctl n1 drain --check &&
+		on n1 sh -c 'for i in $(seq 30); do echo $i | "$0" put --copies 1 - || exit; done' "$ctl" >/dev/null || status=1
+	goes_up n2 && goes_up n3 && all_alive && check_refuses 'no other node has the pinned blocks' || status=1
+	drop_everything
+	return $status
+}
+
 # The job is in a cgroup of its caller, where job_memory_max does not apply.
 test_reboot_beyond_limit() {
 	needs_disks && on n1 sh -c 'echo "job_memory_max = 20M" >>/etc/continuum/continuum.conf' &&
@@ -1903,6 +1917,7 @@ reboot_tests() {
 	add -    "reboot: a job reads a log, and writes below log_dir" test_reboot_near_logs
 	add -    "reboot: an error in continuum.conf" test_reboot_bad_configuration
 	add slow "reboot: drain --check knows of the last copies of blocks" test_reboot_last_copies
+	add slow "reboot: the same for a job's blocks, and for single copies" test_reboot_only_copies
 	add -    "reboot: continuum-sh waits while continuumd restarts" test_shell_during_restart
 	add slow "reboot: a make with continuum-sh goes on after a reboot of its home" test_reboot_during_make
 	add -    "reboot: a queue says that its node is down" test_queue_absent_node

@@ -509,17 +509,60 @@ static bool has_live_peer(struct netlink *nl)
 	return found;
 }
 
+/* The service's stop saves a job of this node, which then needs its checkpoint no longer. */
+static bool outlives_node(const struct block_owner *owner, const struct list *list, uint32_t node)
+{
+	const struct ctm_info *p = list->items;
+
+	for (size_t i = 0; i < list->count; i++)
+		if (p[i].family == owner->family && p[i].state != CTM_STATE_ENDED)
+			return !owner->sealed || p[i].host != node || p[i].home != node;
+	return !owner->family || CTM_GPID_NODE(owner->family) != node;
+}
+
+static int check_only_copies(struct netlink *nl, const struct list *list, uint32_t node, bool alone)
+{
+	const struct block_owner *owner = NULL;
+	char name[CONTINUUM_GPID_MAX];
+	struct holdings held = { 0 };
+	int status = DONE;
+
+	cluster_holdings(nl, node, &held);
+	for (size_t i = 0; i < held.items.count && !status; i++) {
+		const struct holding *h = (const struct holding *)held.items.items + i;
+
+		for (size_t k = 0; (alone || h->copies == 1) && k < h->owners && !status; k++) {
+			owner = (const struct block_owner *)held.owners.items + h->first + k;
+			status = outlives_node(owner, list, node) ? FAILED : DONE;
+		}
+	}
+	if (status && !owner->family) {
+		fail(-EBUSY, "no other node has the pinned blocks of this one: get them into files, and drop them");
+	} else if (status) {
+		struct ctm_info p = { .gpid = owner->family, .home = CTM_GPID_NODE(owner->family) };
+
+		names_find_name(p.home, p.home_name);
+		fail(-EBUSY, "no other node has the %s of %s: start another node, or let that job end",
+		     owner->sealed ? "checkpoint" : "blocks", gpid_text(&p, name));
+	}
+	holdings_free(&held);
+	return status;
+}
+
 /* Blocks are in memory. After another node's reboot, this one has their only copies for a while. */
-static int check_blocks(struct netlink *nl)
+static int check_blocks(struct netlink *nl, const struct list *list, uint32_t node)
 {
 	time_t end = time(NULL) + SETTLE_S;
 	struct store store;
+	bool alone;
 
 	if (cluster_store(nl, &store) || !store.blocks)
 		return DONE;
-	if (!has_live_peer(nl))
-		return !store.pinned ? DONE :
-		       fail(-EBUSY, "no other node has the pinned blocks of this one: get them into files, and drop them");
+	alone = !has_live_peer(nl);
+	if (check_only_copies(nl, list, node, alone))
+		return FAILED;
+	if (alone)
+		return DONE;
 	while (store.under && time(NULL) < end && !cluster_store(nl, &store))
 		usleep(LOOK_MS * 1000);
 	return !store.under ? DONE :
@@ -539,7 +582,7 @@ static int check_node(struct netlink *nl, const struct list *list, uint32_t node
 			    config.id ? CONFIG_FILE : "/etc/machine-id");
 	if (!retires && count_users(list, node) && drain_check_next_kernel())
 		return FAILED;
-	return drain_check_lingering() ?: check_blocks(nl);
+	return drain_check_lingering() ?: check_blocks(nl, list, node);
 }
 
 static void report_need(const struct ctm_info *p, const char *what)
