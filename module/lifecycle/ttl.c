@@ -25,6 +25,7 @@
 #include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
+#include "process/route.h"
 #include "sched/tick.h"
 
 #define LOCK_MS		10000
@@ -162,13 +163,45 @@ static void kill_expired(struct ctm_process *p, enum ctm_end why)
 		mutex_unlock(&p->op_lock);
 }
 
+/* In an outage, the member that would write is blocked, and others may spin while they wait. */
+static bool awaits_home(struct ctm_process *p)
+{
+	u32 home = ctm_home_of(p->gpid), pid = 1;
+	struct ctm_pid_answer answer;
+	size_t len = sizeof(answer);
+	struct ctm_peer_info peer;
+	int err;
+
+	if (ctm_process_is_home(p) || ctm_peer_by_id(home, &peer) ||
+	    peer.age_ms / MSEC_PER_SEC >= ctm_home_timeout())
+		return false;
+	if (READ_ONCE(p->awaits) || peer.state != CTM_PEER_ALIVE)
+		return true;
+	/* The outage may have just begun. Any call shows that. */
+	err = ctm_rpc(home, CTM_RPC_PID, &pid, sizeof(pid), &answer, &len, CTM_ROUTE_MS);
+	return err && err != -EOPNOTSUPP;
+}
+
+static bool lease_has_expired(struct ctm_process *p)
+{
+	if (!READ_ONCE(p->life.lease) || update_life(p))
+		return false;
+	if (!awaits_home(p))
+		return !update_life(p);
+	update_life(p);
+	spin_lock(&p->lock);
+	ctm_life_set_lease(&p->life, p->life.lease);
+	spin_unlock(&p->lock);
+	return false;
+}
+
 void ctm_expiry_work(struct work_struct *work)
 {
 	struct ctm_process *p = container_of(work, struct ctm_process, reap);
 	enum ctm_end why = READ_ONCE(p->end_wanted);
 
 	check_budget(p);
-	if (!why && READ_ONCE(p->life.lease) && !update_life(p))
+	if (!why && lease_has_expired(p))
 		why = CTM_END_LEASE;
 	if (why)
 		kill_expired(p, why);

@@ -467,6 +467,14 @@ outage_cut_sockets() {
 	for GPID in "${jobs[@]::2}"; do ends_incomplete || return; done
 }
 
+# One member spins, while the one that renews the lease waits for the home.
+outage_lease() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d --lease 4s --to n2 -- sh -c 'while :; do :; done &
+		echo ready; until [ -e "$0.1" ]; do echo x >>"$1/file"; sleep 0.2; done; kill $!; exit 7' "$STEP" "$DIR") &&
+		poll 60 has_logged ready && lab net n1 cut && sleep 30 && lab net n1 heal && all_alive &&
+		allow_step 1 && home_status 7
+}
+
 outage_tests() {
 	add slow             "outage: a writer is frozen as the network fails" healed outage_frozen_writer
 	add debug            "outage: init stops the deputy while the node stays up" outage_unit_stops
@@ -479,6 +487,7 @@ outage_tests() {
 	add slow             "outage: a read fails at home_timeout" healed outage_hole 1000 'read -u 4'
 	add slow             "outage: a write fails at home_timeout, to a socket" healed outage_socket_hole
 	add slow             "outage: a call that needs the home fails at home_timeout" healed outage_recall
+	add slow             "outage: a lease does not run out" healed outage_lease
 	add slow             "outage: an exit with --linger goes on at home_timeout" healed outage_lingering_exit
 	add slow             "outage: a protected job restarts after home_timeout" healed outage_protected
 	add slow,debug       "outage: timers and timeouts wait with their calls" healed outage_timers
