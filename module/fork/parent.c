@@ -864,6 +864,9 @@ static void close_fork(struct dist_fork *f)
 			}
 		}
 	}
+	/* A home that has crashed may not know whose they are, and a wait would miss them. */
+	if (!known && f->made)
+		ctm_process_harmed(f->p);
 out:
 	kvfree(made);
 }

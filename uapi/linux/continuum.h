@@ -345,7 +345,7 @@ struct ctm_place {
  * @host_name: out: name of the node where it ended
  *
  * Any user may call this, on any node. The call is interruptible. The home node keeps the exit
- * record for one hour.
+ * record for one hour, or for a minute once the parent has waited for a child.
  *
  * A process whose host does not answer may still be running, so the call keeps waiting. If the
  * host returns with a new boot id, the process has ended with CTM_END_HOST_LOST. If the host never
