@@ -348,7 +348,7 @@ static bool emit_number(struct dir_context *ctx, enum ctm_tasks_what what, u32 n
 {
 	char name[12];
 
-	if (what == CTM_TASKS_LIST && !is_outside(number))
+	if (what == CTM_TASKS_LIST && !is_outside(number) && !is_outside_for_program(number))
 		return true;
 	return dir_emit(ctx, name, sprintf(name, "%u", number), 1,
 			what == CTM_TASKS_FILES ? DT_LNK : DT_DIR);
@@ -641,12 +641,34 @@ static long list_instead(struct file *f, struct dir_context *ctx)
 	return ctm_redirect_end(emit_list(ctx, OUTSIDE_FIRST, CTM_TASKS_LIST, 0));
 }
 
+/* pgrep(1) looks for the pid of its file in the listing, and ignores all others. */
+static bool has_pid_file(const char *arguments)
+{
+	static const char *const programs[] = { "pgrep", "pkill", "pidwait" };
+	const char *at = arguments;
+
+	if (match_string(programs, ARRAY_SIZE(programs), current->comm) < 0)
+		return false;
+	while ((at = strstr(at, " -"))) {
+		at += 2;
+		if (str_has_prefix(at, "-pidfile") || at[strspn(at, "acefilnovwxL")] == 'F')
+			return true;
+	}
+	return false;
+}
+
 /* The same for an ordinary program. */
 static long list_arguments_instead(struct file *f, struct dir_context *ctx)
 {
 	char *text = copy_arguments();
-	int err = text ? emit_arguments(ctx, text) : -ENOMEM;
+	int err;
 
+	if (text && has_pid_file(text)) {
+		ctx->pos = max_t(loff_t, ctx->pos, OUTSIDE_FIRST + CTM_TASKS_JOBS_FIRST);
+		err = emit_list(ctx, OUTSIDE_FIRST, CTM_TASKS_LIST, 0);
+	} else {
+		err = text ? emit_arguments(ctx, text) : -ENOMEM;
+	}
 	kfree(text);
 	return ctm_redirect_end(err);
 }

@@ -23,7 +23,7 @@
 #define PATIENCE	(30 * HZ)	/* with a job that cannot be asked */
 #define CASUAL_MS	1000
 #define PAUSE		(HZ / 5)
-#define JOBS_FIRST	PID_MAX_LIMIT	/* the position of a member in the list, less its pid */
+#define JOBS_FIRST	CTM_TASKS_JOBS_FIRST
 #define HOST_INODE	BIT_ULL(62)	/* no socket or pipe of the home has such a number */
 
 static size_t size_of(const struct ctm_tasks_answer *a)
@@ -223,7 +223,8 @@ static int ask_host(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_
 {
 	u32 host = READ_ONCE(p->host);
 
-	if (c->what != CTM_TASKS_EXISTS || !is_casual(p, c) || !is_owner(p, c))
+	if ((c->what != CTM_TASKS_EXISTS && c->what != CTM_TASKS_LIST) || !is_casual(p, c) ||
+	    !is_owner(p, c))
 		return ctm_route(CTM_RPC_JOB_TASKS, c, sizeof(*c), a, len, CTM_ROUTE_MS);
 	return host == ctm_node_id() ? -EAGAIN :
 	       ctm_rpc(host, CTM_RPC_JOB_TASKS, c, sizeof(*c), a, len, CASUAL_MS);
@@ -552,7 +553,7 @@ struct ctm_tasks_answer *ctm_tasks_ask(enum ctm_tasks_what what, u32 pid, u32 nu
 	int err = -ENOENT;
 
 	if (p ? ctm_shares_home_pids(p) && !ctm_has_foreign_pids(p) :
-		ctm_tasks_caller_is_program() && is_held(pid)) {
+		ctm_tasks_caller_is_program() && (what == CTM_TASKS_LIST || is_held(pid))) {
 		describe_caller(p, &c);
 		a = kvmalloc(CTM_RPC_MAX, GFP_KERNEL_ACCOUNT);
 		err = a ? ask_home(p, &c, a) : -ENOMEM;

@@ -7,6 +7,9 @@
 
 #include "process/registry.h"
 
+/* In the list of processes, the position of a job's member less its pid. */
+#define CTM_TASKS_JOBS_FIRST	PID_MAX_LIMIT
+
 /* Is the current task an ordinary program, which may ask about the jobs of its node? */
 bool ctm_tasks_caller_is_program(void);
 
