@@ -255,17 +255,17 @@ static const char *name_of_outside_task(const char *name, char *buf)
 }
 
 /*
- * The deputy opens /proc/net under its own pid, and the leader has the same files. @name is below
- * /proc, and may be in @buf, which has CTM_PATH_MAX bytes. Returns false for any other file.
+ * The deputy opens /proc/net and the lists of mounts under its own pid, and the leader has the same
+ * files. @name may be in @buf, which has CTM_PATH_MAX bytes. Returns false for any other file.
  */
-static bool name_in_own_net(struct ctm_dump *c, const char *name, char *buf)
+static bool name_as_leaders(struct ctm_dump *c, const char *name, char *buf)
 {
-	const char *net = strstr(name, "/net/");
+	const char *tail = strstr(name, "/net/") ?: strstr(name, "/mount");
 	char rest[CTM_PROC_NAME_MAX];
 
-	if (!net || !str_has_prefix(name, "/proc/") || !isdigit(name[strlen("/proc/")]))
+	if (!tail || !str_has_prefix(name, "/proc/") || !isdigit(name[strlen("/proc/")]))
 		return false;
-	strscpy(rest, net, sizeof(rest));
+	strscpy(rest, tail, sizeof(rest));
 	*strchrnul(rest, ' ') = 0;	/* " (deleted)" */
 	snprintf(buf, CTM_PATH_MAX, "/proc/%d%s",
 		 task_tgid_nr_ns(ctm_state(c)->tree.m[0].leader, ctm_state(c)->ns), rest);
@@ -280,7 +280,7 @@ static const char *portable_name(struct ctm_dump *c, const struct file *f, const
 	    !d_unlinked(f->f_path.dentry))
 		return name_of_outside_task(name, scratch);
 	if (file_inode(f)->i_sb->s_magic == PROC_SUPER_MAGIC && is_of_former_task(c, f, name))
-		return name_in_own_net(c, name, scratch) ? scratch :
+		return name_as_leaders(c, name, scratch) ? scratch :
 		       d_is_dir(f->f_path.dentry) ? CTM_PATH_FORMER_TASK :
 						    CTM_PATH_FORMER_TASK "/stat";
 	return is_of_own_cgroup(c, f, name) ? name_in_own_cgroup(name, scratch) : name;
@@ -410,7 +410,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 	r->u[3] = 0;		/* for a path, it would say that the contents follow */
 	if (str_has_prefix(r->path, CTM_CGROUP_MOUNT "/") && strstr(r->path, "/continuum"))
 		name_in_own_cgroup(r->path, r->path);
-	name_in_own_net(c, r->path, r->path);
+	name_as_leaders(c, r->path, r->path);
 	r->path_len = strlen(r->path);
 	r->pos = le64_to_cpu(state.pos);
 	r->peer = held ? CTM_HELD_STREAM(ctm_rfile_handle(o->file), stream) :

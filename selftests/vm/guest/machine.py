@@ -1664,6 +1664,14 @@ while not open(f'/proc/self/task/{thread.native_id}/syscall').read().startswith(
     job.move(AWAY)
 
 
+def test_saved_mounts(job):
+    """GLib keeps this file open. On a remote host, the deputy has opened it."""
+    job.move(AWAY)
+    job("fd = os.open('/proc/self/mountinfo', 0)")
+    job.move(HOME, AWAY)
+    restored(job, "b' /proc ' in os.pread(fd, 1 << 16, 0)", True)
+
+
 def test_ptracer(job):
     """Under Yama, a process can read the memory of a sibling only if that has allowed it."""
     job("""def child(tracer):

@@ -208,6 +208,7 @@ machine_tests() {
 	add -     "machine: a removed file is mapped after O_APPEND is cleared" test_machine "$USER" append_cleared
 	add debug "machine: pipes and memfds keep their inode numbers" test_machine "$USER" anonymous_numbers
 	add -     "machine: a thread waits for the SIGCHLD of its child" test_machine "$USER" thread_awaits_child
+	add -     "machine: an open list of mounts is restored" test_machine "$USER" saved_mounts
 	add debug "machine: PR_SET_PTRACER lasts" test_ptracer
 	add -     "machine: a large pipe is restored" test_large_pipe
 	add -     "machine: many threads wait to open a named pipe" test_machine "$USER" many_waiting_opens
