@@ -381,7 +381,7 @@ static int emit_list(struct dir_context *ctx, loff_t first, enum ctm_tasks_what 
 	return 0;
 }
 
-/* Return the start of the current task's command line as one string, for kfree(), or NULL. */
+/* Return the start of the current task's arguments, one in each line, for kfree(), or NULL. */
 static char *copy_arguments(void)
 {
 	unsigned long start = READ_ONCE(current->mm->arg_start);
@@ -392,7 +392,7 @@ static char *copy_arguments(void)
 		return NULL;
 	len -= copy_from_user(text, (const char __user *)start, len);
 	while (len--)
-		text[len] = text[len] ?: ' ';
+		text[len] = text[len] ?: '\n';
 	return text;
 }
 
@@ -649,7 +649,7 @@ static bool has_pid_file(const char *arguments)
 
 	if (match_string(programs, ARRAY_SIZE(programs), current->comm) < 0)
 		return false;
-	while ((at = strstr(at, " -"))) {
+	while ((at = strstr(at, "\n-")) && !str_has_prefix(at, "\n--\n")) {
 		at += 2;
 		if (str_has_prefix(at, "-pidfile") || at[strspn(at, "acefilnovwxL")] == 'F')
 			return true;

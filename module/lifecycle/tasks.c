@@ -217,14 +217,22 @@ static bool is_valid(struct ctm_tasks_answer *a, size_t len)
 	return len >= sizeof(*a) && len == size_of(a);
 }
 
-/* The owner can keep a job in transit, and would hold the lock of /proc during all the retries. */
+/*
+ * The owner can keep a job in transit, and would hold the lock of the node's /proc during all the
+ * retries of ctm_route(). So its system call is repeated instead.
+ */
+static bool asks_once(struct ctm_process *p, const struct ctm_tasks_call *c)
+{
+	return (c->what == CTM_TASKS_EXISTS || c->what == CTM_TASKS_LIST) && is_casual(p, c) &&
+	       is_owner(p, c);
+}
+
 static int ask_host(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_tasks_answer *a,
 		    size_t *len)
 {
 	u32 host = READ_ONCE(p->host);
 
-	if ((c->what != CTM_TASKS_EXISTS && c->what != CTM_TASKS_LIST) || !is_casual(p, c) ||
-	    !is_owner(p, c))
+	if (!asks_once(p, c))
 		return ctm_route(CTM_RPC_JOB_TASKS, c, sizeof(*c), a, len, CTM_ROUTE_MS);
 	return host == ctm_node_id() ? -EAGAIN :
 	       ctm_rpc(host, CTM_RPC_JOB_TASKS, c, sizeof(*c), a, len, CASUAL_MS);
@@ -247,8 +255,11 @@ static int ask_job(struct ctm_process *p, struct ctm_process *asker, struct ctm_
 		WRITE_ONCE(p->unlisted.since, 0);
 		return err;
 	}
-	return err == -EOPNOTSUPP || gives_up(p) || is_casual(p, c) ? answer_from_record(p, c, a) :
-								       -EAGAIN;
+	if (err == -EOPNOTSUPP || gives_up(p))
+		return answer_from_record(p, c, a);
+	if (asks_once(p, c) && (err == -EAGAIN || err == -ESRCH))
+		return -EAGAIN;
+	return is_casual(p, c) ? answer_from_record(p, c, a) : -EAGAIN;
 }
 
 int ctm_tasks_has_member(u64 gpid, u32 pid)
@@ -532,7 +543,8 @@ static int ask_home(struct ctm_process *p, struct ctm_tasks_call *c, struct ctm_
 
 long ctm_tasks_pause(void)
 {
-	schedule_timeout_interruptible(PAUSE);
+	/* An ordinary program may hold the lock of the node's /proc. */
+	schedule_timeout_interruptible(ctm_tasks_caller_is_program() ? PAUSE / 20 : PAUSE);
 	return restart_syscall();
 }
 

@@ -130,7 +130,7 @@ test_processes_listed() {
 test_program_sees_job() {
 	local look='cd $0 && read -r pid <a.pid && [ "$(ps -o comm= -q $pid)" = make-a ] &&
 		[ "$(ps -o comm= -p 1,$pid,$pid | tail -n +2)" = make-a ] && [ "$(pgrep -cx make-a)" -le 1 ] &&
-		[ "$(pgrep -F a.pid)" = $pid ] && pkill -CONT -xF a.pid make-a &&
+		[ "$(pgrep -F a.pid)" = $pid ] && pkill -CONT -xF a.pid make-a && [ "$(pgrep -cx "make-a|tail -F")" -le 1 ] &&
 		grep -q make-a /proc/$pid/cmdline && [ /proc/$pid/fd/5 -ef a.data ]'
 	local exists='[ -d /proc/$(cat $0/a.pid) ]'
 
