@@ -182,13 +182,18 @@ static bool awaits_home(struct ctm_process *p)
 	return err && err != -EOPNOTSUPP;
 }
 
+/* Calls go on only some time after an outage, so a whole lease follows it. */
 static bool lease_has_expired(struct ctm_process *p)
 {
+	bool was_paused = p->lease_paused;
+
 	if (!READ_ONCE(p->life.lease) || update_life(p))
 		return false;
-	if (!awaits_home(p))
-		return !update_life(p);
-	update_life(p);
+	p->lease_paused = awaits_home(p);
+	if (update_life(p))
+		return false;
+	if (!p->lease_paused && !was_paused)
+		return true;
 	spin_lock(&p->lock);
 	ctm_life_set_lease(&p->life, p->life.lease);
 	spin_unlock(&p->lock);
@@ -203,6 +208,7 @@ void ctm_expiry_work(struct work_struct *work)
 	check_budget(p);
 	if (!why && lease_has_expired(p))
 		why = CTM_END_LEASE;
+	why = why ?: READ_ONCE(p->end_wanted);	/* that check may have taken long */
 	if (why)
 		kill_expired(p, why);
 	if (!why || READ_ONCE(p->here))		/* a process in limbo was not killed */

@@ -214,6 +214,7 @@ struct ctm_process {
 	bool exit_told;			/* the keeper has reported EXITED */
 	bool end_announced;		/* home was told before it was unhosted; @signal_lock */
 	u64 lease_due;			/* ttl.c: charged_ns at which the lease ends; no lock */
+	bool lease_paused;		/* an outage has renewed it; only for @reap */
 	unsigned long reaping;		/* CTM_EXPIRING: @reap is active and has a reference */
 	struct work_struct reap;
 	enum ctm_end end_wanted;	/* the reason for @reap to use; no lock */
