@@ -865,7 +865,7 @@ static void close_fork(struct dist_fork *f)
 		}
 	}
 	/* A home that has crashed may not know whose they are, and a wait would miss them. */
-	if (!known && f->made)
+	if (f->made && (!known || ctm_fork_home_boot(f->p->gpid) != f->home_boot))
 		ctm_process_harmed(f->p);
 out:
 	kvfree(made);
