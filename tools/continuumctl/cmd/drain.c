@@ -683,7 +683,8 @@ static int check_owed_wills(struct netlink *nl, uint32_t node)
 	for (peer = peers.items; peer < (const struct peer *)peers.items + peers.count; peer++) {
 		int stream;
 
-		if (peer->id == node || peer->state != CTM_NL_PEER_ALIVE)
+		if (peer->id == node ||
+		    (peer->state != CTM_NL_PEER_ALIVE && peer->state != CTM_NL_PEER_SUSPECT))
 			continue;
 		stream = call_open(peer->id);
 		error = stream < 0 ? stream : call_ask(stream, &request, &reply);
