@@ -424,7 +424,8 @@ static int check_platform(struct ctm_image_state *st, const void *data, u32 len,
 	if (p->flags & ~(CTM_PLATFORM_IN_HANDLER | CTM_PLATFORM_IN_VDSO))
 		return reject(why, "platform: unknown flags");
 	for (x = p->xstate; x < p->xstate + CTM_XFEATURES; x++)
-		if (x->size && (x->offset < CTM_XSTATE_MIN || x->offset + x->size > st->xstate_size))
+		if (x->size &&
+		    (x->offset < CTM_XSTATE_MIN || x->offset + x->size > st->xstate_size))
 			return reject(why, "platform: a component lies outside the extended state");
 	return 0;
 }

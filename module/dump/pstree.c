@@ -73,7 +73,7 @@ static const char *check_member(const struct ctm_process *p, struct task_struct 
 	if (ends_with_parent(t))
 		return "has a parent-death signal, and its parent's main thread has ended";
 	if (is_awaited_by_thread(t))
-		return "is the child of a thread that waits for SIGCHLD, and would become the main thread's";
+		return "is the child of a thread that waits for SIGCHLD";
 #ifdef CLONE_AUTOREAP
 	if (t->signal->autoreap)
 		return "is reaped automatically (CLONE_AUTOREAP)";

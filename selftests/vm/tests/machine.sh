@@ -20,6 +20,7 @@ yama_scope() { for n in "${NODES[@]}"; do on "$n" sh -c "echo $1 >/proc/sys/kern
 test_ptracer() {
 	local n status=0
 
+	on n1 test -d /proc/sys/kernel/yama || { echo "this kernel lacks Yama"; return 4; }
 	yama_scope 1 && test_machine "$USER" ptracer || status=1
 	yama_scope 0 && return $status
 }
@@ -209,7 +210,7 @@ machine_tests() {
 	add debug "machine: pipes and memfds keep their inode numbers" test_machine "$USER" anonymous_numbers
 	add -     "machine: a thread waits for the SIGCHLD of its child" test_machine "$USER" thread_awaits_child
 	add -     "machine: an open list of mounts is restored" test_machine "$USER" saved_mounts
-	add debug "machine: PR_SET_PTRACER lasts" test_ptracer
+	add -     "machine: PR_SET_PTRACER lasts" test_ptracer
 	add -     "machine: a large pipe is restored" test_large_pipe
 	add -     "machine: many threads wait to open a named pipe" test_machine "$USER" many_waiting_opens
 	add debug "machine: common opens do not bring a job home" test_machine "$USER" common_opens
