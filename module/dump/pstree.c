@@ -15,6 +15,7 @@
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
+#include <asm/unistd.h>
 
 #include "dump/internal.h"
 #include "process/freeze.h"
