@@ -247,8 +247,12 @@ def test_map_output():
           f"{said.out} {said.status}")
     said = run("map", file(data), "cat >/dev/null")
     check(said.out == b"" and said.status == 0, f"{said.status}")
-    said = run("map", file(b""), "cat")
-    check(said.out == b"" and said.status == 0, f"{said.status}")
+    said = run("map", file(b""), "wc -l; echo none >&2; grep -q x")
+    check((said.out, said.errors, said.status) == (b"0\n", b"none\n", 1), f"{vars(said)}")
+    data = content("text", 300000)
+    said = run("map", file(data), "cat >&2", chunk=200000)
+    check(said.errors == data and sum("standard error" in m for m in said.messages) == 2,
+          f"{len(said.errors)} {said.messages}")
 
 
 def test_map_lines():

@@ -21,6 +21,8 @@ struct ends {
 	int in, out, err;
 	char *piece;
 	size_t piece_bytes, written;
+	char *errors;
+	size_t error_bytes;
 };
 
 static void close_end(int *fd)
@@ -119,16 +121,18 @@ static int drain_output(struct filter *f, struct ends *e)
 	return error;
 }
 
-static void drain_errors(struct filter *f, struct ends *e)
+static int drain_errors(struct filter *f, struct ends *e)
 {
-	char rest[4096];
-	size_t room = FILTER_ERRORS - f->error_bytes;
-	ssize_t n = room ? read(e->err, f->errors + f->error_bytes, room) : read(e->err, rest, sizeof(rest));
+	ssize_t n = read(e->err, e->errors + e->error_bytes, FILTER_ERRORS - e->error_bytes);
 
-	if (n > 0 && room)
-		f->error_bytes += (size_t)n;
-	if (!n || (n < 0 && errno != EAGAIN && errno != EINTR))
+	if (n > 0)
+		e->error_bytes += (size_t)n;
+	else if (!n || (errno != EAGAIN && errno != EINTR))
 		close_end(&e->err);
+	if (e->error_bytes < FILTER_ERRORS)
+		return 0;
+	e->error_bytes = 0;
+	return f->report(f->context, e->errors, FILTER_ERRORS);
 }
 
 static int pump_pipes(struct filter *f, struct ends *e)
@@ -149,29 +153,29 @@ static int pump_pipes(struct filter *f, struct ends *e)
 			feed_input(f, e);
 		if (fds[1].revents)
 			error = drain_output(f, e);
-		if (fds[2].revents)
-			drain_errors(f, e);
+		if (fds[2].revents && !error)
+			error = drain_errors(f, e);
 	}
-	return error;
+	return error || !e->error_bytes ? error : f->report(f->context, e->errors, e->error_bytes);
 }
 
 int filter_run(struct filter *f)
 {
-	struct ends e = { -1, -1, -1, NULL, 0, 0 };
+	struct ends e = { .in = -1, .out = -1, .err = -1 };
 	int status, error;
 	pid_t pid = -1;
 
-	f->error_bytes = 0;
-	f->errors = malloc(FILTER_ERRORS);
+	e.errors = malloc(FILTER_ERRORS);
 	e.piece = malloc(FILTER_PIECE);
 	signal(SIGPIPE, SIG_IGN);
-	error = f->errors && e.piece ? start_command(f, &e, &pid) : -ENOMEM;
+	error = e.errors && e.piece ? start_command(f, &e, &pid) : -ENOMEM;
 	if (!error)
 		error = pump_pipes(f, &e);
 	close_end(&e.in);
 	close_end(&e.out);
 	close_end(&e.err);
 	free(e.piece);
+	free(e.errors);
 	if (pid < 0)
 		return error;
 	if (error)

@@ -9,14 +9,14 @@
 #include <stdint.h>
 
 #define FILTER_PIECE	(1u << 20)	/* bytes of output per callback */
-#define FILTER_ERRORS	(64u << 10)	/* bytes of standard error that are kept */
+#define FILTER_ERRORS	(64u << 10)	/* the same for standard error */
 
 /*
- * One run of a command. The caller sets all fields but the last two.
+ * One run of a command.
  *
  * @output receives standard output in pieces of FILTER_PIECE bytes; the last may be shorter. It
- * returns 0, or -errno to kill the command. @errors and @error_bytes receive the first
- * FILTER_ERRORS bytes of standard error.
+ * returns 0, or -errno to kill the command. @report does the same for standard error, whose last
+ * piece comes after all output.
  */
 struct filter {
 	const char *command;
@@ -24,9 +24,8 @@ struct filter {
 	size_t input_bytes;
 	uint64_t chunk;			/* CONTINUUM_CHUNK in the command's environment */
 	int (*output)(void *context, const void *data, size_t length);
+	int (*report)(void *context, const void *data, size_t length);
 	void *context;
-	char *errors;
-	size_t error_bytes;
 };
 
 /**

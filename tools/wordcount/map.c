@@ -44,6 +44,7 @@ struct map {
 	struct chunk *used;	/* output blocks of this wave */
 	uint32_t used_count, used_slots;
 	int status;
+	bool reports;		/* the standard error of this chunk has begun */
 };
 
 /* ---- a worker ---- */
@@ -90,20 +91,22 @@ static int put_output(void *context, const void *data, size_t length)
 	return put_entry(o, KIND_OUTPUT, data, length);
 }
 
+static int put_errors(void *context, const void *data, size_t length)
+{
+	return put_entry(context, KIND_ERRORS, data, length);
+}
+
 static int run_command(struct output *o, const void *data, size_t length)
 {
 	struct filter f = {
 		.command = o->m->command, .input = data, .input_bytes = length, .chunk = o->chunk,
-		.output = put_output, .context = o,
+		.output = put_output, .report = put_errors, .context = o,
 	};
-	int status = filter_run(&f), error = 0;
+	int status = filter_run(&f);
 	struct entry *end;
 
-	if (status >= 0 && f.error_bytes)
-		error = put_entry(o, KIND_ERRORS, f.errors, f.error_bytes);
-	free(f.errors);
-	if (status < 0 || error)
-		return status < 0 ? status : error;
+	if (status < 0)
+		return status;
 	end = add_entry(o, KIND_END);
 	if (!end)
 		return -ENOMEM;
@@ -185,14 +188,16 @@ static int print_entry(struct map *m, const struct entry *entry, void *buffer)
 
 	if (entry->kind == KIND_END) {
 		m->status = (int)entry->status > m->status ? (int)entry->status : m->status;
+		m->reports = false;
 		return 0;
 	}
 	error = get_block(m, entry->name, buffer, &length);
 	if (error)
 		return error;
 	note_used(m, entry->name);
-	if (entry->kind == KIND_ERRORS)
+	if (entry->kind == KIND_ERRORS && !m->reports)
 		frame_message("chunk %llu, standard error:", (unsigned long long)entry->chunk);
+	m->reports |= entry->kind == KIND_ERRORS;
 	frame_send(entry->kind == KIND_ERRORS ? FRAME_ERRORS : FRAME_DATA, buffer, length);
 	return 0;
 }
@@ -227,6 +232,32 @@ static void wave_over(void *context)
 	m->used_count = 0;
 }
 
+static int send_output(void *context, const void *data, size_t length)
+{
+	(void)context;
+	frame_send(FRAME_DATA, data, length);
+	return 0;
+}
+
+static int send_errors(void *context, const void *data, size_t length)
+{
+	(void)context;
+	frame_send(FRAME_ERRORS, data, length);
+	return 0;
+}
+
+/* An empty file has no chunk, but a command such as "grep -q" has a status for it. */
+static int run_without_input(const struct map *m)
+{
+	int status = filter_run(&(struct filter){
+		.command = m->command, .output = send_output, .report = send_errors,
+	});
+
+	if (status < 0)
+		frame_message("%s: %s", m->command, strerror(-status));
+	return status < 0 ? MAP_FAILED_STATUS : status;
+}
+
 int main(int argc, char **argv)
 {
 	static struct map m;
@@ -251,6 +282,8 @@ int main(int argc, char **argv)
 	m.pool.timeout_ns = o.timeout_ms * 1000000;
 	if (pool_run(&m.pool, &o))
 		return MAP_FAILED_STATUS;
+	if (!m.chunks.bytes)
+		m.status = run_without_input(&m);
 	pool_report(&m.pool);
 	return m.status;
 }

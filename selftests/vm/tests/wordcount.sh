@@ -62,6 +62,9 @@ test_wordcount_stdin() {
 	lists "a pipe" "3 /dev/stdin" as n1 sh -c 'cat "$1" | "$0" wordcount /dev/stdin' "$ctl" "$FILE" &&
 		lists "map" $'one two\nthree' \
 			as n1 sh -c 'cat "$1" | "$0" map --command cat /dev/fd/0' "$ctl" "$FILE" &&
+		lists "another descriptor" $'one two\nthree' \
+			as n1 bash -c '"$0" map --command cat <(cat "$1")' "$ctl" "$FILE" &&
+		lists "an empty file" 0 as n1 "$ctl" map --command 'wc -l' /dev/null &&
 		lists "a file" $'3 /dev/stdin\nthree' \
 			as n1 sh -c 'exec <"$1"; read -r line; "$0" wordcount /dev/stdin; cat' "$ctl" "$FILE" &&
 		all_gone
@@ -173,6 +176,8 @@ test_map_redirected() {
 		cmp "$(here "$SHARED/copy.$count")" "$(here "$FILE")" && all_gone
 }
 
+has_worker() { ctl n1 ps -j | grep -q "\"host\": *\"$1\""; }
+
 # A node crashes during the count.
 test_wordcount_crash() {
 	local last=${NODES[-1]} runner status=0
@@ -180,7 +185,7 @@ test_wordcount_crash() {
 	text_file text 30000000 || return
 	(counts --chunk 512K --workers 60 -v; echo "status $?") >"$work/counted" 2>&1 &
 	runner=$!
-	until_members 20 || status=1
+	poll 120 has_worker "$last" || status=1
 	lab crash "$last"
 	wait $runner
 	cat "$work/counted" "$work/err"

@@ -98,12 +98,18 @@ static bool is_stdin(const char *file)
 	return !strcmp(file, "-") || (!stat(file, &named) && is_open_as(STDIN_FILENO, &named));
 }
 
+/* The controller has other descriptors, so it cannot open such a name, as from "<(...)". */
+static bool names_descriptor(const char *file)
+{
+	return !strncmp(file, "/dev/fd/", 8) || !strncmp(file, "/proc/self/fd/", 14);
+}
+
 /* A regular file that is given by name is read from its start, and our own offset stays. */
 static int open_stdin(const char *file)
 {
 	struct stat st;
 
-	if (strcmp(file, "-") && !fstat(STDIN_FILENO, &st) && S_ISREG(st.st_mode))
+	if (!is_stdin(file) || (strcmp(file, "-") && !fstat(STDIN_FILENO, &st) && S_ISREG(st.st_mode)))
 		return open(file, O_RDONLY | O_CLOEXEC);
 	return fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
 }
@@ -334,7 +340,7 @@ static int run_with(struct job *job, char **argv, const int fds[3])
 static int run_job(struct job *job)
 {
 	char numbers[4][24], path[PATH_MAX];
-	bool from_stdin = is_stdin(job->file);
+	bool from_stdin = is_stdin(job->file) || names_descriptor(job->file);
 	char *argv[] = {
 		path, numbers[0], numbers[1], numbers[2], numbers[3],
 		(char *)(from_stdin ? "-" : job->file), (char *)job->what, NULL,
