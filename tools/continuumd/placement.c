@@ -33,6 +33,7 @@
 #include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/sysinfo.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -44,6 +45,7 @@
 #include "placement.h"
 
 #define LIMITED_TREE	"/continuum-limited"
+#define COPY_NAME	"/from-%08x-%llu"	/* of a caller's cgroup: its node, and its id */
 #define TREE_LOCK	"/run/continuum/limited.lock"
 #define CPU_PERIOD_US	100000u
 #define CPU_LIST_MAX	8192
@@ -288,7 +290,7 @@ static int make_limited(const struct keeper_place *job, __u64 user_memory_max,
 	for (unsigned int i = 0; i < CTM_LIMIT_LEVELS && job->caller.level[i].cgroup; i++, count++) {
 		const struct ctm_limit_level *from = &job->caller.level[i];
 
-		sprintf(levels[count].name, "/from-%08x-%llu", job->home, from->cgroup);
+		sprintf(levels[count].name, COPY_NAME, job->home, from->cgroup);
 		levels[count].limits = from->limits;
 		levels[count].seed = from->cgroup;
 	}
@@ -342,6 +344,32 @@ static int check_share(const struct config *config, const struct keeper_place *j
 			  taken >= 1 << 20 ? "the rest of user_memory_max" : "user_memory_max", error, room);
 }
 
+/* The same for a limit of the caller, which its jobs on this node share. Swap prevents the kill. */
+static int check_callers_share(const struct keeper_place *job, uint64_t awaited, char *error, size_t room)
+{
+	const struct ctm_limit_level *level = job->caller.level;
+	struct sysinfo machine;
+	char path[PATH_MAX];
+	int result = 0;
+	bool swaps = !sysinfo(&machine) && machine.freeswap;
+
+	if (job->at_home || job->rebooted)
+		return 0;
+	for (int i = 0; i < CTM_LIMIT_LEVELS && level[i].cgroup; i++)
+		swaps &= level[i].limits.swap_max != 0;
+	snprintf(path, sizeof(path), "%s" LIMITED_TREE "/user-%u", cgroup_mount(), job->uid);
+	for (int i = 0; i < CTM_LIMIT_LEVELS && level[i].cgroup && !swaps && !result; i++) {
+		uint64_t limit = level[i].limits.memory_max, taken;
+
+		sprintf(path + strlen(path), COPY_NAME, job->home, level[i].cgroup);
+		taken = placement_memory(path);
+		if (limit != CTM_UNLIMITED && taken >= 1 << 20)
+			result = check_size(job->rss, limit > taken + awaited ? limit - taken - awaited : 0,
+					    "the rest of its caller's memory.max", error, room);
+	}
+	return result;
+}
+
 static int place_limited(const struct config *config, unsigned int number, const struct keeper_place *job,
 			 uint64_t awaited, char path[PATH_MAX], char *error, size_t room)
 {
@@ -364,6 +392,7 @@ static int place_limited(const struct config *config, unsigned int number, const
 	lower_to_levels(&own.limits, &job->caller, 0);
 	return check_size(job->rss, config->job_memory_max, "job_memory_max", error, room) ?:
 	       check_share(config, job, awaited, error, room) ?:
+	       check_callers_share(job, awaited, error, room) ?:
 	       make_limited(job, config->user_memory_max, &own, path, error, room);
 }
 

@@ -181,6 +181,17 @@ test_limit_of_parent_is_shared() {
 	return $status
 }
 
+# The second job has started when the first had left. Each fits into their limit, but not both.
+test_callers_limit_admits() {
+	local first
+
+	limited_cgroup memory.max=100M && start_limited eat 60 && step eat && says "$OUT" ^eaten && move n2 &&
+		first=$GPID && start_limited eat 50 && step eat && says "$OUT" ^eaten &&
+		as n1 "$ctl" explain "$GPID" n2 | grep "^stop: .*caller's memory.max" &&
+		says_and_fails "caller's memory.max" as n1 "$ctl" migrate "$GPID" n2 && move n3 && put_down &&
+		GPID=$first && [ "$(state)" = running ] && put_down && leaves_no_cgroup
+}
+
 # in_scope COMMAND...: run COMMAND with CGROUP set to a scope in the limited slice $SLICE.
 in_scope() {
 	local status=0
@@ -593,6 +604,8 @@ security_tests() {
 	add -                "security: forked children keep the caller's limits" test_limits_hold_for_forks
 	add -                "security: jobs share the limit of a parent cgroup" \
 		test_limit_of_parent_is_shared
+	add -                "security: an arrival does not push a job out of its caller's limit" \
+		test_callers_limit_admits
 	add -                "security: a host has limits of its own" test_limits_of_host
 	add - "security: an arrival does not push a job out of its user's limit" \
 		configured n2 'user_memory_max = 64M' keeps_first_job
