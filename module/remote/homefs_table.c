@@ -32,6 +32,7 @@
  * @member: @p, or one of the children of a fork that share the table; referenced; may be NULL
  * @rf: holds the files
  * @uid: for a shared table, the user of the children
+ * @host: the node that the server of @p serves
  * @user: number of this descriptor; later ones have higher numbers
  * @appender: the server, which appends for @p
  * @limited: the owner of @p has opened it, and may only ask about temporary files
@@ -40,7 +41,7 @@
 struct table {
 	struct ctm_process *p, *member;
 	struct ctm_rfiles *rf;
-	u32 uid;
+	u32 uid, host;
 	u64 user;
 	struct ctm_appender appender;
 	bool limited;
@@ -492,16 +493,20 @@ static long table_ioctl(struct file *f, unsigned int nr, unsigned long uarg)
 	return ctm_homefs_ioctl(f, nr, uarg, call_table);
 }
 
-/* A server without a stream learns from this that its process is back or has ended. */
+/* A server without a stream learns from this that its host no longer has the process. */
 static __poll_t table_poll(struct file *f, struct poll_table_struct *pt)
 {
 	struct table *t = f->private_data;
+	struct ctm_process *p = t->p;
+	bool gone;
 
-	if (!t->p)
+	if (!p)
 		return 0;
-	poll_wait(f, &t->p->wait, pt);
-	return READ_ONCE(t->p->ended) || READ_ONCE(t->p->here) || !ctm_process_is_home(t->p) ?
-	       EPOLLIN : 0;
+	poll_wait(f, &p->wait, pt);
+	spin_lock(&p->lock);
+	gone = p->ended || p->here || (p->host != t->host && p->leaving_to != t->host);
+	spin_unlock(&p->lock);
+	return gone || !ctm_process_is_home(p) ? EPOLLIN : 0;
 }
 
 static void free_table(struct table *t)
@@ -551,6 +556,7 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 		t->rf = ctm_rfiles_alloc(NULL);
 	} else {
 		t->p = t->member;
+		t->host = arg->state;
 		if (!t->p || !ctm_process_is_home(t->p)) {
 			free_table(t);
 			return -ESRCH;

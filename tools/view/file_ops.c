@@ -301,6 +301,8 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	(void)id;
 	if (fd < 0)
 		return;
+	if (info->writepage)
+		server.written_back = now_ms();
 	match_flags(fd, info->writepage ? 0 : info->flags);
 	safe = files_begin_write(file->node, &own);
 	if (!info->writepage && info->flags & O_APPEND)

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/statfs.h>
 #include <sys/sysmacros.h>
 #include <time.h>
@@ -32,6 +33,8 @@
 #define SEMAPHORES	"/dev/shm/sem."
 #define OPENING_MS	1000
 #define MISSED_MS	9000	/* the service no longer holds up an opener after this time */
+#define RENEW_MS	2000
+#define SILENCE_MS	45000	/* an open waits as long for the holder of a lease */
 
 static struct map by_id;
 
@@ -132,15 +135,23 @@ static bool has_name(const struct node *node)
 	return node->parent || node->gets_name || (!fstat(node->fd, &st) && st.st_nlink);
 }
 
+/* Return true if the service has done it. @fd may be -1. */
+static bool call_service(enum service_type type, const struct node *node, int fd)
+{
+	struct service_msg message = { .type = type, .node = node->by_id.key };
+
+	return !send_with_fd(server.calls, &message, sizeof(message), fd) &&
+	       receive_with_fd(server.calls, &message, sizeof(message), &fd) == 1 && !message.error;
+}
+
 /*
  * Any file that is open for reading and writing has a guard. One that is only read gets it with its
  * first mapping. A file without a name needs none.
  */
 void files_update_guard(struct node *node)
 {
-	struct service_msg message = { .type = SERVICE_UNGUARD, .node = node->by_id.key };
+	const struct service_msg unguard = { .type = SERVICE_UNGUARD, .node = node->by_id.key };
 	unsigned int wanted, had = node->guard;
-	int fd;
 
 	if (!cached_file(node)) {
 		node_set_mapped(node, false);
@@ -154,14 +165,11 @@ void files_update_guard(struct node *node)
 	node->unguarded = false;
 	node->alone = false;
 	node->stale |= !had && node->hides_writers;	/* take_staleness() no longer asks */
-	if (!wanted) {
-		send_with_fd(server.calls, &message, sizeof(message), -1);
-		return;
-	}
-	message.type = wanted == GUARD_ALL ? SERVICE_GUARD : SERVICE_GUARD_WRITERS;
-	node->unguarded = send_with_fd(server.calls, &message, sizeof(message), node->fd) ||
-			  receive_with_fd(server.calls, &message, sizeof(message), &fd) != 1 ||
-			  message.error;
+	if (wanted)
+		node->unguarded = !call_service(wanted == GUARD_ALL ? SERVICE_GUARD : SERVICE_GUARD_WRITERS,
+						node, node->fd);
+	else
+		send_with_fd(server.calls, &unguard, sizeof(unguard), -1);
 }
 
 /* Return FRAME_F_OPENED and FRAME_F_WRITTEN. A file without its guard counts as opened. */
@@ -224,7 +232,7 @@ static bool has_conflict(struct node *node)
 		!is_same_time(node->ctime, st.st_ctim));
 }
 
-/* No job may hold an opener up for longer, also if its changes are still on their way. */
+/* The service does not wait for a server that its user has stopped. */
 static void warn_of_early_reader(struct node *node)
 {
 	if (!node->waiting || node->is_late || now_ms() - node->checking_since < MISSED_MS)
@@ -398,9 +406,18 @@ void files_opened(uint64_t id, uint64_t since, uint64_t writers)
 		send_check(node, (node->guard == GUARD_ALL && minds_readers(node) ? FRAME_F_OPENED : 0) |
 				 (node->mapped && writes ? FRAME_F_WRITTEN : 0));
 	node->writers_seen += writes;
+	node->held_since = node->held_since ?: since;
 	/* The service holds the first opener for its full time, however old a periodic check is. */
 	if (is_first || since < node->checking_since)
 		node->checking_since = since;
+}
+
+static void answer_openers(struct node *node)
+{
+	if (node->waiting)
+		release_openers(node->by_id.key, node->waiting);
+	node->waiting = 0;
+	node->writers_seen = 0;
 }
 
 void files_checked(uint64_t id)
@@ -409,12 +426,58 @@ void files_checked(uint64_t id)
 
 	if (!node || !node->unchecked || --node->unchecked)
 		return;
-	node->writers_seen = 0;
-	if (node->waiting)
-		release_openers(id, node->waiting);
-	node->waiting = 0;
+	answer_openers(node);
+	node->held_since = 0;
 	node->is_late = false;
 	node_put(node, 1);
+}
+
+static void each_open_node(void (*call)(struct node *node))
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		struct file *file = container_of(entry, struct file, by_id);
+
+		if (file == file->node->files)
+			call(file->node);
+	}
+}
+
+/*
+ * A reader would get old data, and the job's pages would overwrite the changes of a writer. A job
+ * can delay its host's answer on purpose, so that must not close another user's file.
+ */
+static void hold_openers(struct node *node)
+{
+	uint64_t now = now_ms(), waited = now - node->checking_since;
+	bool own = node->uid == server.owner, refuse;
+
+	if (!node->waiting || !node->mapped || node->guard != GUARD_ALL || !minds_readers(node) ||
+	    waited >= MISSED_MS)
+		return;
+	refuse = now - MAX(node->held_since, own ? server.written_back : 0) > SILENCE_MS;
+	if (refuse && !own && server.link.up)
+		return;
+	if ((!refuse && waited < RENEW_MS) || !call_service(refuse ? SERVICE_REFUSE : SERVICE_HOLD, node, -1) ||
+	    now_ms() - node->checking_since >= MISSED_MS)	/* one may have gone on meanwhile */
+		return;
+	node->checking_since = now;
+	if (!refuse)
+		return;
+	answer_openers(node);
+	if (!node->is_late)
+		log_warning("process %s has \"%s\" mapped for writing, and its host does not answer; opening that file fails with EPERM until the host is back or the job is recovered",
+			    server.job, node->name ?: "?");
+	node->is_late = true;
+}
+
+void files_hold_openers(void)
+{
+	static uint64_t due;
+
+	if (!guards || now_ms() < due)
+		return;
+	each_open_node(hold_openers);
+	due = now_ms() + RENEW_MS / 4;
 }
 
 /* Dropping the pages of a mapping would write them back, and make the next poll drop them again. */
@@ -669,16 +732,6 @@ static void send_spare(struct node *node)
 {
 	if (!node->copied)
 		kept_send_name(node, true);
-}
-
-static void each_open_node(void (*call)(struct node *node))
-{
-	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
-		struct file *file = container_of(entry, struct file, by_id);
-
-		if (file == file->node->files)
-			call(file->node);
-	}
 }
 
 /* The kernel reports a write error once, so the job's own fsync(2) will not see it. */

@@ -399,6 +399,14 @@ void recall_forget_checks(void)
 	servers++;
 }
 
+static bool has_opener(const struct chore *list)
+{
+	while (list && (list->head.type != FRAME_CHECK ||
+			!(list->head.flags & (FRAME_F_OPENED | FRAME_F_WRITTEN))))
+		list = list->next;
+	return list;
+}
+
 bool recall_continue(void)
 {
 	struct chore *chore = held, *next;
@@ -406,6 +414,8 @@ bool recall_continue(void)
 
 	if (!relay.ready)
 		last_conflict = now;	/* silence does not mean that the others have gone */
+	if (recall != IDLE && (has_opener(purging) || has_opener(flushing)))
+		last_conflict = now;	/* the server sends no further check meanwhile */
 	for (held = NULL; chore; chore = next) {
 		next = chore->next;
 		if (chore->due > now)

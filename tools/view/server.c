@@ -549,6 +549,9 @@ static int do_chores(void)
 
 	if (mounts_due && now >= mounts_due && server.runs && server.link.up)
 		mounts_due = send_replaced() ? now + REPLACED_MS : 0;
+	/* The server of a fork cannot tell whether a silent host still has the children. */
+	if (!is_shared || server.link.fd >= 0)
+		files_hold_openers();
 	if (now >= next_poll) {
 		sync_follow();
 		watching = !server.link.up || !server.runs || files_poll();
@@ -614,7 +617,7 @@ static int describe_job(void)
 
 static int open_table(const struct ctm_homefs *stream)
 {
-	struct ctm_homefs table = { .gpid = stream->gpid, .uid = stream->uid,
+	struct ctm_homefs table = { .gpid = stream->gpid, .uid = stream->uid, .state = stream->state,
 				    .flags = is_shared ? CTM_HOMEFS_SHARED : 0 };
 
 	server.table = homefs_table(&table);

@@ -75,8 +75,9 @@
  * @handle: of a directory that files_keep_directory() has put into the table, or 0
  * @unchecked: FRAME_CHECKs that are unanswered
  * @writers_seen: how many of the processes that wait for the answers may write to the file
- * @checking_since: when the oldest check was due
- * @is_late: the log says that an opener has not waited for that check
+ * @checking_since: when the oldest check was due, or the time of the openers was renewed
+ * @held_since: when the first process began to wait for the unanswered checks, or 0
+ * @is_late: the log says that an opener has not got the answer to those checks
  * @gets_name: it is about to be linked
  * @waiting: how many of them hold up a process
  * @kept: an earlier server's copy of it, until its file is open again; or NULL
@@ -110,7 +111,7 @@ struct node {
 	uint64_t handle;
 	unsigned int unchecked;
 	uint64_t writers_seen;
-	uint64_t checking_since;
+	uint64_t checking_since, held_since;
 	bool is_late, gets_name;
 	unsigned int waiting;
 	struct kept_file *kept;
@@ -162,6 +163,7 @@ struct file {
  * @runs: the restore has been committed
  * @has_run: programs have used this view before this server began; the job may have left it
  * @undone: a crash has lost changes of a protected job, which will go back to its checkpoint
+ * @written_back: when the host has last sent a page of a mapping
  * @unique: of the request that is being executed
  * @rest: if that is a lookup, the steps of its path that follow; NULL if they are unknown
  * @hint: for the next reply: the flags, node and ino of its frame
@@ -179,7 +181,7 @@ struct server {
 	int64_t unguarded_ns;
 	uint64_t next_id;
 	bool devices, adopted, begun, runs, has_run, undone;
-	uint64_t unique;
+	uint64_t written_back, unique;
 	char *rest;
 	struct frame_head hint;
 	char mounts[16 * VIEW_TEXT_MAX];
@@ -353,6 +355,8 @@ bool files_end_write(struct node *node, const struct own_write *write);
 /* Ask the relay whether the job maps a file that another process waits to open. */
 void files_opened(uint64_t node, uint64_t since, uint64_t writers);
 void files_checked(uint64_t node);
+/* Keep such processes waiting while the job's changes to a mapping may still arrive. */
+void files_hold_openers(void);
 /* Look for other users of the files whose pages the host caches. Return false if there are none. */
 bool files_poll(void);
 

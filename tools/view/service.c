@@ -8,9 +8,12 @@
  * It also guards the files that such jobs could have mapped for writing. fanotify holds up any
  * other process that opens one, until the job's host has confirmed that the file is not mapped, or
  * has frozen the job and written its changes back. This is done here and not in the server, because
- * a user can stop the server: no open waits longer than GUARD_MS. A file that a job has mapped only
- * for reading is guarded against writers. If it is another user's, they are only reported and do
- * not wait, because the right to read a file must not let a user slow down its owner.
+ * a user can stop the server: no open waits longer than GUARD_MS for a silent server. One that still
+ * expects changes renews that time, and has the open fail if they do not come.
+ *
+ * A file that a job has mapped only for reading is guarded against writers. If it is another
+ * user's, they are only reported and do not wait, because the right to read a file must not let a
+ * user slow down its owner.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -45,6 +48,7 @@
 #include "service.h"
 
 #define GUARD_MS	10000
+#define HOLD_MAX_MS	600000	/* an open fails if servers renew its time for longer */
 #define GUARDS_MAX	16384	/* for each user */
 #define NEWS_CROWDED	(SERVICE_UNMERGED * 1024)	/* unread bytes from which notices are merged */
 #define NEWS_ROOM	(GUARDS_MAX * 2048)	/* doubled, it holds three more notices for each guard */
@@ -91,7 +95,8 @@ struct opener {
 	pid_t pid;
 	dev_t device;
 	ino_t inode;
-	uint64_t due;
+	uint64_t since, due;
+	bool refused;
 };
 
 static struct {
@@ -209,18 +214,37 @@ static void release_openers(void)
 	uint64_t now = now_ms();
 
 	for (struct opener **at = &service.openers, *opener; (opener = *at); ) {
-		struct fanotify_response allow = { .fd = opener->fd, .response = FAN_ALLOW };
+		const struct fanotify_response verdict = {
+			.fd = opener->fd, .response = opener->refused ? FAN_DENY : FAN_ALLOW,
+		};
 
-		if (must_wait(opener, now)) {
+		if (!opener->refused && must_wait(opener, now)) {
 			at = &opener->next;
 			continue;
 		}
 		/* Close it first, or a server would count it as another user of the file. */
 		close(opener->fd);
-		if (write(service.fanotify.fd, &allow, sizeof(allow)) < 0 && errno != ENOENT)
+		if (write(service.fanotify.fd, &verdict, sizeof(verdict)) < 0 && errno != ENOENT)
 			log_warning("view: fanotify: %s", strerror(errno));
 		*at = opener->next;
 		free(opener);
+	}
+}
+
+static void hold_openers(struct guard *guard, bool refuse)
+{
+	uint64_t now = now_ms();
+
+	guard->due = now + guard->limit_ms;
+	for (struct opener *opener = service.openers; opener; opener = opener->next) {
+		if (opener->device != guard->device || opener->inode != guard->by_inode.key ||
+		    opener->pid == guard->server->pid)
+			continue;
+		opener->due = now + GUARD_MS;
+		opener->refused |= refuse || now - opener->since > HOLD_MAX_MS;
+		if (opener->refused && !refuse)
+			log_warning("view: pid %d cannot open a file: a job on another node keeps changing it through a mapping",
+				    opener->pid);
 	}
 }
 
@@ -265,7 +289,8 @@ static void take_opener(const struct fanotify_event_metadata *event)
 	fstat(event->fd, &st);
 	homefs_call(service.listener.fd, CTM_HOMEFS_USERS, &users);
 	*opener = (struct opener){
-		service.openers, event->fd, event->pid, st.st_dev, st.st_ino, now_ms() + GUARD_MS,
+		service.openers, event->fd, event->pid, st.st_dev, st.st_ino,
+		.since = now_ms(), .due = now_ms() + GUARD_MS,
 	};
 	service.openers = opener;
 	for (struct guard *guard = NULL; (guard = next_guard(st.st_dev, st.st_ino, guard)); )
@@ -340,6 +365,13 @@ static void read_call(struct watch *watch)
 	if (result <= 0)
 		return;
 	entry = map_find(&child->guards, message.node, NULL);
+	if (message.type == SERVICE_HOLD || message.type == SERVICE_REFUSE) {
+		if (entry)
+			hold_openers(container_of(entry, struct guard, by_node),
+				     message.type == SERVICE_REFUSE);
+		send_with_fd(watch->fd, &message, sizeof(message), -1);
+		return;
+	}
 	if (message.type != SERVICE_UNGUARD)
 		message.error = fd < 0 ? EMFILE :
 			(uint32_t)add_guard(child, message.node, fd, message.type != SERVICE_GUARD);

@@ -18,6 +18,8 @@ enum service_type {
 	SERVICE_GUARD,		/* call, with an O_PATH descriptor: report opens of this file */
 	SERVICE_GUARD_WRITERS,	/* the same, but only while it is open for writing */
 	SERVICE_UNGUARD,	/* call without a reply */
+	SERVICE_HOLD,		/* call: those that wait to open this file get their full time again */
+	SERVICE_REFUSE,		/* call: their opens fail with EPERM */
 	SERVICE_STREAM,		/* news, with a descriptor: the session's next stream */
 	SERVICE_OPENED,		/* news: another process waits to open a guarded file */
 	SERVICE_STOP,		/* news */

@@ -2634,7 +2634,8 @@ struct ctm_serve {
  * @CTM_HOMEFS_TABLE: Home. Returns in fd the table of the open files of process gpid, or with
  *	CTM_HOMEFS_SHARED a new table that ends with fd. session is set to a number that is the same
  *	only for the same table. ESRCH if the process is unknown. The owner of the process needs no
- *	capability, but can then use only TEMPORARY, and BORROW from this table.
+ *	capability, but can then use only TEMPORARY, and BORROW from this table. A process's table
+ *	is readable for poll(2) unless the process runs on the node state, or is on its way there.
  * @CTM_HOMEFS_PUT: On a table. Adds the regular file or directory fd, and returns its handle.
  *	With CTM_HOMEFS_EXEC, nobody can open it for writing while it is in the table. ETXTBSY if
  *	somebody has; EMFILE if the table is full; ESRCH if the process has ended. Here and for GET,

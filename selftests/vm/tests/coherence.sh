@@ -178,6 +178,41 @@ sys.exit(7)' "/dev/shm/late.$count") && poll 60 has_logged ready && sleep 5 &&
 	on n2 pkill -CONT -x continuum-relay && wait $writer && ends_with_7 && return $status
 }
 
+# changed_mapping [OPTION...]: a job on n2 changes "old" to "new" in its mapping of $DIR/mapped. It
+# exits with 7 after step 1 if it still sees that.
+changed_mapping() {
+	step_dirs && as n1 sh -c 'printf old >"$0"' "$DIR/mapped" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 "$@" -- python3 -Suc 'import mmap, os, sys, time
+m = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0)
+m[:] = b"new"
+print("ready")
+while not os.path.exists(sys.argv[2]): time.sleep(.1)
+sys.exit(7 if m[:] == b"new" else 1)' "$DIR/mapped" "$STEP.1") && poll 60 has_logged ready
+}
+
+test_coherence_late_reader() {
+	local reader
+
+	changed_mapping && on n2 pkill -STOP -x continuum-relay || return
+	as n1 cat "$DIR/mapped" >"$work/read" &
+	reader=$!
+	sleep 20
+	on n2 pkill -CONT -x continuum-relay && wait $reader && grep -x new "$work/read" && allow_step 1 &&
+		ends_with_7
+}
+
+test_coherence_refused_opens() {
+	changed_mapping && lab net n2 cut && says_and_fails 'not permitted' as n1 cat "$DIR/mapped" &&
+		says_and_fails 'not permitted' as n1 sh -c 'printf bad >"$0"' "$DIR/mapped" &&
+		regains n2 && poll 60 as n1 grep -qsx new "$DIR/mapped" && allow_step 1 && ends_with_7
+}
+
+# The file server of the lost host must not keep the restart from opening the file.
+test_coherence_given_up() {
+	changed_mapping --protect 1s && is_saved && loses n2 && protect_recovers &&
+		as n1 grep -x new "$DIR/mapped" && regains n2 && allow_step 1 && ends_with_7
+}
+
 coherence_tests() {
 	add - "coherence: files that are never mapped keep no job at home" test_coherence_short_lived
 	add - "coherence: root replaces a link" test_coherence_relinked
@@ -223,6 +258,10 @@ coherence_tests() {
 	add -          "coherence: a reader beside a read-only mapping" test_coherence mere_reader
 	add -          "coherence: a killed member's open" test_coherence killed_opener
 	add slow       "coherence: a writer comes while the host is held up" test_coherence_late_writer
+	add slow       "coherence: a reader waits for a host that is held up" test_coherence_late_reader
+	add slow       "coherence: a mapped file does not open while its host is cut off" \
+		healed test_coherence_refused_opens
+	add slow       "coherence: a mapped file opens when its host is given up" healed test_coherence_given_up
 	add wide,debug  "coherence: a file that grows" test_coherence grown
 	add debug      "coherence: holes and times of a mapped file" test_coherence unwritten
 	add debug      "coherence: holes and times after many scattered writes" test_coherence scattered
