@@ -207,6 +207,13 @@ static bool session_ok(const struct ctm_rec_tree *t, u32 i, const struct ctm_tgr
 	return e->sid == (parent ? parent->sid : 1);
 }
 
+/* The restorer checks that the parent has a THREAD record with this id. */
+static bool forker_ok(const struct ctm_tgroup_entry *e, const struct ctm_tgroup_entry *parent)
+{
+	return parent && parent->nthreads > 1 && !e->via && e->forker >= 2 &&
+	       e->forker <= CTM_TID_MAX && e->forker != parent->pid;
+}
+
 static const char *check_tree_entry(const struct ctm_rec_tree *t, u32 i, u32 leader)
 {
 	const struct ctm_tgroup_entry *e = &t->member[i], *parent = NULL;
@@ -233,8 +240,10 @@ static const char *check_tree_entry(const struct ctm_rec_tree *t, u32 i, u32 lea
 	if (e->shares &
 	    ~(parent && e->kind == CTM_TGROUP_LIVE ? CTM_SHARES_FILES | CTM_SHARES_FS : 0))
 		return "tree: invalid sharing flags";
-	if (e->exit_signal > 64 || !status_ok(e->status) ||
-	    (e->status && e->kind != CTM_TGROUP_ZOMBIE))
+	if (e->kind == CTM_TGROUP_LIVE && e->forker && !forker_ok(e, parent))
+		return "tree: invalid thread of the parent";
+	if (e->exit_signal > 64 || (e->kind == CTM_TGROUP_ZOMBIE && !status_ok(e->status)) ||
+	    (e->kind == CTM_TGROUP_HELPER && e->status))
 		return "tree: value out of range";
 	return NULL;
 }

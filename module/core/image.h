@@ -256,6 +256,8 @@ enum ctm_tgroup_kind {
  *              reparented when it exits. Otherwise 0, and always 0 for a helper task.
  * @member.status: for a zombie: the wait4(2) status, without the core dump flag. A signal in it
  *                 must be one that is fatal by default.
+ * @member.forker: for a live entry without via: the thread of its parent whose child it is, or 0
+ *                 for the main thread. That thread must have no seccomp filter of its own.
  * @member.exit_signal: signal that the parent gets when the process exits
  * @member.shares: for a live entry without via: CTM_SHARES_*, what it shares with its parent. The
  *                 FD and EPOLL records of a shared descriptor table come with its last user.
@@ -268,7 +270,10 @@ struct ctm_rec_tree {
 		__u32 pid, ppid, pgid, sid;
 		__u16 kind;
 		__u16 via;
-		__u32 status;
+		union {
+			__u32 status;
+			__u32 forker;
+		};
 		__u16 exit_signal;
 		__u16 shares;
 		__u32 nthreads;

@@ -112,6 +112,7 @@ int ctm_dump_vmas(struct ctm_dump *c);
  * @heir: pid of the process that adopts its orphans during the restore
  * @files: @leader's descriptor table, for comparison only; NULL if it has exited
  * @fs: @leader's fs_struct, likewise
+ * @needs_forker: a signal depends on which thread of its parent it belongs to
  * @refused: why it cannot migrate (a static string), or NULL
  * @tasks: its live threads, @leader first; borrowed from the dump
  * @ntasks: number of entries in @tasks
@@ -131,6 +132,7 @@ struct ctm_tgroup {
 	u32 via;
 	u32 heir;
 	const void *files, *fs;
+	bool needs_forker;
 	const char *refused;
 	struct task_struct **tasks;
 	unsigned int ntasks;
@@ -1100,6 +1102,8 @@ u64 ctm_xstate_features(const void *data, u32 len);
  * Return: the reason why it cannot, or NULL.
  */
 const char *ctm_seccomp_stop(struct task_struct *t);
+/* Count the filters of @t that it did not inherit from the keeper. */
+int ctm_seccomp_count(struct task_struct *t);
 int ctm_dump_seccomp(struct ctm_dump *c);	/* FILTER and CONFINED records */
 
 /* ---- task.c, creds.c, ns.c ---- */

@@ -15,7 +15,6 @@
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
-#include <asm/unistd.h>
 
 #include "dump/internal.h"
 #include "process/freeze.h"
@@ -38,32 +37,34 @@ static u32 parent_of(const struct task_struct *t, struct pid_namespace *ns)
 	return task_tgid_nr_ns(rcu_dereference(t->real_parent), ns);
 }
 
-/* A restored member is a child of its parent's main thread, which exits again if it has ended. */
-static bool ends_with_parent(struct task_struct *leader)
-{
-	struct task_struct *t;
-
-	if (rcu_dereference(leader->real_parent)->group_leader->exit_state)
-		for_each_thread(leader, t)
-			if (t->pdeath_signal)
-				return true;
-	return false;
-}
-
-/* SIGCHLD will go to the main thread of the parent. Does another thread wait for it? */
-static bool is_awaited_by_thread(struct task_struct *t)
+/*
+ * Return the thread of the parent that must fork @t again, or 0 for the main thread. The restorer
+ * creates that thread before the others, so it cannot inherit a seccomp filter from them.
+ */
+static u32 forker_of(struct task_struct *t, struct pid_namespace *ns)
 {
 	struct task_struct *parent = rcu_dereference(t->real_parent);
-	struct pt_regs regs;
 
-	if (sigismember(&parent->group_leader->blocked, SIGCHLD) || thread_group_leader(parent) ||
-	    parent->group_leader->exit_state || !ctm_task_regs(parent, &regs))
+	return thread_group_leader(parent) || ctm_seccomp_count(parent) ? 0 :
+	       task_pid_nr_ns(parent, ns);
+}
+
+/* Could a signal go astray if @child became a child of its parent's main thread? */
+static bool needs_forker(struct task_struct *child)
+{
+	struct task_struct *t, *parent = rcu_dereference(child->real_parent);
+	struct task_struct *main = parent->group_leader;
+
+	if (parent == main)
 		return false;
-	if (regs.orig_ax == __NR_rt_sigtimedwait)
-		return sigismember(&parent->blocked, SIGCHLD) ||
-		       sigismember(&parent->real_blocked, SIGCHLD);
-	return test_tsk_restore_sigmask(parent) && sigismember(&parent->saved_sigmask, SIGCHLD) &&
-	       !sigismember(&parent->blocked, SIGCHLD);
+	for_each_thread(child, t)
+		if (t->pdeath_signal)
+			return true;
+	/* The main thread would take the SIGCHLD that the other one keeps for a later wait. */
+	return !main->exit_state && !sigismember(&main->blocked, SIGCHLD) &&
+	       (sigismember(&parent->blocked, SIGCHLD) ||
+		sigismember(&parent->real_blocked, SIGCHLD) ||
+		(test_tsk_restore_sigmask(parent) && sigismember(&parent->saved_sigmask, SIGCHLD)));
 }
 
 /* Return why the process of the live thread @t cannot be restored, or NULL. */
@@ -71,10 +72,6 @@ static const char *check_member(const struct ctm_process *p, struct task_struct 
 {
 	if (task_dfl_cgroup(t) != p->cgrp)
 		return "has left the control group of its capsule";
-	if (ends_with_parent(t))
-		return "has a parent-death signal, and its parent's main thread has ended";
-	if (is_awaited_by_thread(t))
-		return "is the child of a thread that waits for SIGCHLD";
 #ifdef CLONE_AUTOREAP
 	if (t->signal->autoreap)
 		return "is reaped automatically (CLONE_AUTOREAP)";
@@ -111,8 +108,14 @@ static bool fill_member(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct c
 	} else if (t->flags & PF_EXITING) {
 		tree->unsettled = true;
 	}
-	if (!(m->leader->flags & PF_EXITING))
+	if (!(m->leader->flags & PF_EXITING)) {
 		m->refused = check_member(p, m->leader);
+		m->e.forker = forker_of(t, ns);
+		m->needs_forker = needs_forker(t);
+		/* An exiting thread is not dumped, and is about to pass its children on. */
+		if (rcu_dereference(t->real_parent)->flags & PF_EXITING)
+			tree->unsettled = true;
+	}
 	get_task_struct(m->leader);
 	m->files = READ_ONCE(m->leader->files);
 	m->fs = READ_ONCE(m->leader->fs);
@@ -362,6 +365,17 @@ static int plan_group(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 	return add_helper_task(tree, m->e.pgid, m->e.sid, parent->e.pid) ? 0 : -ENOSPC;
 }
 
+/* The kernel chooses the thread that adopts an orphan. */
+static void plan_forker(struct ctm_tgroup *m)
+{
+	if (m->via && m->e.kind == CTM_TGROUP_LIVE)
+		m->e.forker = 0;
+	if (m->needs_forker && !m->e.forker)
+		m->refused = m->via ?
+			"has a parent-death signal, and its parent's main thread has ended" :
+			"has a parent thread with a seccomp filter, and a signal depends on it";
+}
+
 /* ---- shared descriptor tables and fs_structs ---- */
 
 static u16 shared_with(const struct ctm_tgroup *a, const struct ctm_tgroup *b)
@@ -404,6 +418,7 @@ static int plan_restore(struct ctm_tgroups *tree)
 	if (!err && orphans)
 		plan_adoptions(tree);
 	for (i = 0, n = tree->n; !err && i < n; i++) {
+		plan_forker(&tree->m[i]);
 		plan_sharing(tree, &tree->m[i]);
 		err = plan_group(tree, &tree->m[i]);
 	}

@@ -23,8 +23,7 @@ static const struct ctm_filter *newest_filter(const struct task_struct *t)
 	return (const struct ctm_filter *)READ_ONCE(t->seccomp.filter);
 }
 
-/* Count the filters of @t that it did not inherit from the keeper. */
-static int count_own_filters(struct task_struct *t)
+int ctm_seccomp_count(struct task_struct *t)
 {
 	int n = atomic_read(&t->seccomp.filter_count);
 	struct task_struct *keeper;
@@ -64,7 +63,7 @@ static bool layout_fits(const struct task_struct *t)
 
 const char *ctm_seccomp_stop(struct task_struct *t)
 {
-	int n = count_own_filters(t);
+	int n = ctm_seccomp_count(t);
 	struct sighand_struct *h;
 	const struct ctm_filter *f;
 	const char *why = NULL;
@@ -109,7 +108,7 @@ static const struct ctm_filter *read_next_filter(struct task_struct *t, struct f
 						 struct ctm_rec_filter *r)
 {
 	const struct ctm_filter *f, *next = NULL;
-	int n = count_own_filters(t);
+	int n = ctm_seccomp_count(t);
 	struct sighand_struct *h;
 	unsigned long flags;
 
@@ -164,7 +163,7 @@ static int put_confined(struct ctm_dump *c, struct task_struct *t, u32 place,
 		.no_new_privs = task_no_new_privs(t),
 	};
 
-	if (!r.filter && count_own_filters(t))	/* it is exiting and has released its filters */
+	if (!r.filter && ctm_seccomp_count(t))	/* it is exiting and has released its filters */
 		return -ESRCH;
 	return r.filter || r.no_new_privs ? ctm_put(c, CTM_REC_CONFINED, &r, sizeof(r)) : 0;
 }

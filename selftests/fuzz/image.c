@@ -125,8 +125,10 @@ static const char *entry(const struct ctm_rec_tree *t, u32 i)
 	PROMISED(lives ? e->nthreads && e->nthreads <= CTM_THREADS_MAX : !e->nthreads);
 	PROMISED(e->exit_signal <= 64);
 	PROMISED(!e->shares || (lives && parent && e->shares <= 3));
-	PROMISED(!e->status || e->kind == CTM_TGROUP_ZOMBIE);
-	PROMISED((WIFEXITED(e->status) && !(e->status >> 16)) ||
+	PROMISED(!lives || !e->forker || (parent && parent->nthreads > 1 && !e->via && e->forker > 1 &&
+					  e->forker <= CTM_TID_MAX && e->forker != parent->pid));
+	PROMISED(!e->status || e->kind != CTM_TGROUP_HELPER);
+	PROMISED(lives || (WIFEXITED(e->status) && !(e->status >> 16)) ||
 		 (deadly(WTERMSIG(e->status)) && e->status <= 64));
 	return NULL;
 }

@@ -852,7 +852,13 @@ static void tree_values(void)
 	WRONG(ZOMBIE, kind, CTM_TGROUP_HELPER);	/* with a status */
 	WRONG(HELPER, kind, CTM_TGROUP_LIVE);
 	RIGHT(HELPER, kind, CTM_TGROUP_ZOMBIE);
-	WRONG(CHILD, status, 1 << 8);		/* it is alive */
+	RIGHT(CHILD, forker, 256);
+	WRONG(CHILD, forker, 1);
+	WRONG(CHILD, forker, 2);		/* the main thread */
+	WRONG(CHILD, forker, CTM_TID_MAX + 1);
+	WRONG(GRANDCHILD, forker, 256);		/* its parent has one thread */
+	WRONG(ORPHAN, forker, 256);
+	WRONG(LEADER, forker, 256);
 	WRONG(HELPER, status, 9);
 	WRONG(ZOMBIE, status, 1 << 16);
 	WRONG(ZOMBIE, status, 0x309);		/* a code and a signal */

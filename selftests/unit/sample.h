@@ -381,12 +381,12 @@ enum { SAMPLE_LEADER, SAMPLE_CHILD, SAMPLE_ZOMBIE, SAMPLE_GRANDCHILD, SAMPLE_ORP
 
 /* The grandchild has its own session. The leader of the orphan's group is gone. */
 static const struct ctm_tgroup_entry sample_entries[SAMPLE_MEMBERS] = {
-	[SAMPLE_LEADER]	    = { 2, 1, 2, 1, CTM_TGROUP_LIVE, 0, 0, 17, 0, 2 },
-	[SAMPLE_CHILD]	    = { 41, 2, 2, 1, CTM_TGROUP_LIVE, 0, 0, 17, 0, 1 },
-	[SAMPLE_ZOMBIE]	    = { 42, 2, 2, 1, CTM_TGROUP_ZOMBIE, 0, 3 << 8, 17, 0, 0 },
-	[SAMPLE_GRANDCHILD] = { 43, 41, 43, 43, CTM_TGROUP_LIVE, 0, 0, 0, 0, 2 },
-	[SAMPLE_ORPHAN]	    = { 45, 1, 46, 1, CTM_TGROUP_LIVE, 0, 0, 17, 0, 1 },
-	[SAMPLE_HELPER]	    = { 46, 41, 46, 1, CTM_TGROUP_HELPER, 0, 0, 17, 0, 0 },
+	[SAMPLE_LEADER]	    = { 2, 1, 2, 1, CTM_TGROUP_LIVE, 0, { 0 }, 17, 0, 2 },
+	[SAMPLE_CHILD]	    = { 41, 2, 2, 1, CTM_TGROUP_LIVE, 0, { 0 }, 17, 0, 1 },
+	[SAMPLE_ZOMBIE]	    = { 42, 2, 2, 1, CTM_TGROUP_ZOMBIE, 0, { 3 << 8 }, 17, 0, 0 },
+	[SAMPLE_GRANDCHILD] = { 43, 41, 43, 43, CTM_TGROUP_LIVE, 0, { 0 }, 0, 0, 2 },
+	[SAMPLE_ORPHAN]	    = { 45, 1, 46, 1, CTM_TGROUP_LIVE, 0, { 0 }, 17, 0, 1 },
+	[SAMPLE_HELPER]	    = { 46, 41, 46, 1, CTM_TGROUP_HELPER, 0, { 0 }, 17, 0, 0 },
 };
 
 /* A member shares two of the leader's files. Its VMAs start below those of the previous member. */

@@ -12,7 +12,7 @@ M = (1 << 64) - 1
 P1, P2, P3 = 0x9E3779B185EBCA87, 0xC2B2AE3D27D4EB4F, 0x165667B19E3779F9
 P4, P5 = 0x85EBCA77C2B2AE63, 0x27D4EB2F165667C5
 HEAD, CREDS, TASK, FILE, VMA, THREAD, CONFINED = 1, 2, 3, 6, 10, 14, 29
-USAGE, XSTATE, PLATFORM = 25, 15, 48
+USAGE, XSTATE, PLATFORM, TREE = 25, 15, 48, 23
 HEAD_SIZE, SUM, TABLE_SUM = 512, 504, 440
 
 
@@ -219,6 +219,7 @@ HOWS = {
     "negative": lambda i: put(i.of(FILE)[0], "q", 16, -1),
     "overlap": lambda i: put(i.of(VMA)[1], "Q", 0, get(i.of(VMA)[0], "Q", 0)),
     "keeper": open_keeper,
+    "forker": lambda i: put(i.of(TREE)[0], "I", 8 + 32 + 20, 77),
     "gpid": lambda i: put(i.of(HEAD)[0], "Q", 16, get(i.of(HEAD)[0], "Q", 16) + 1),
 }
 

@@ -4,7 +4,7 @@
  *
  *   events STOP MODE,...
  *
- * See tree.h. The mode "main" must get SIGUSR1 from outside, and "doomed" cannot be migrated.
+ * See tree.h. The mode "main" must get SIGUSR1 from outside.
  */
 #include "tree.h"
 #include <linux/futex.h>

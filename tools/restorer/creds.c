@@ -183,14 +183,14 @@ void creds_member(struct restore *r)
 		task_loginuid(r, r->pid, r->creds->loginuid);
 }
 
-void creds_thread(struct restore *r, unsigned int set, __u32 tid)
+void creds_thread(struct restore *r, unsigned int from, unsigned int to, __u32 tid)
 {
-	if (set == r->own)
+	if (from == to)
 		return;
-	if (r->sets[set]->loginuid != r->creds->loginuid)
-		task_loginuid(r, tid, r->sets[set]->loginuid);
+	if (r->sets[to]->loginuid != r->sets[from]->loginuid)
+		task_loginuid(r, tid, r->sets[to]->loginuid);
 	effective_set(r, ~0ull);
-	ids_set(r, r->sets[set]);
+	ids_set(r, r->sets[to]);
 }
 
 void creds_drop(struct restore *r, unsigned int set)

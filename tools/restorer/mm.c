@@ -128,7 +128,7 @@ void mm_exe(struct restore *r)
 	if ((mm->thp_disable || r->me) &&
 	    (!(mm->thp_disable & 2) || sys_prctl(PR_SET_THP_DISABLE, 1, 2, 0, 0)))
 		restore_must(r, sys_prctl(PR_SET_THP_DISABLE, mm->thp_disable == 1, 0, 0, 0), "THP disable");
-	/* Register while single-threaded: with more threads the kernel has to wait for them. */
+	/* Register before threads_start(): with more threads the kernel has to wait for them. */
 	for (unsigned int command = 1; command <= mm->barriers; command <<= 1)
 		if (mm->barriers & command)
 			restore_must(r, SYS(membarrier, command, 0, 0), "membarrier %x", command);

@@ -8,6 +8,9 @@
  * to read its records, in the order of the TREE record.  A leader that has left its group creates
  * it all the same, and leaves it when the others have entered theirs.
  *
+ * A child belongs to the thread that has cloned it, which decides about SIGCHLD and the
+ * parent-death signal.  Such a thread is therefore created early, by threads_call().
+ *
  * An orphan whose session differs from its parent's is cloned by a helper task in that session.
  * The helper exits, and the parent, a temporary subreaper, adopts the orphan.  This needs a third
  * barrier.
@@ -164,6 +167,7 @@ static void member_clone(struct restore *r, unsigned int i)
 			 "process %d", pid))
 		return;
 	r->me = i;
+	r->forkers = NULL;
 	stack_jump(r->stack, member_start, r);
 }
 
@@ -175,9 +179,16 @@ static bool is_early(const struct restore *r, const struct ctm_tgroup_entry *e)
 
 static void children_clone(struct restore *r, bool early)
 {
-	for (unsigned int i = r->me + 1; i < r->tree->members; i++)
-		if (is_ours_to_make(r, i) && is_early(r, entry(r, i)) == early)
+	for (unsigned int i = r->me + 1; i < r->tree->members; i++) {
+		const struct ctm_tgroup_entry *e = entry(r, i);
+
+		if (!is_ours_to_make(r, i) || is_early(r, e) != early)
+			continue;
+		if (e->kind == CTM_TGROUP_LIVE && e->forker)
+			threads_call(r, e->forker, member_clone, i);
+		else
 			member_clone(r, i);
+	}
 }
 
 /* The keeper's limit prevents a core file. */

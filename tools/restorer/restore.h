@@ -7,8 +7,8 @@
  * the records.  There is one source file per kind of state, as in module/dump/.
  *
  * If the capsule has several processes, the leader clones the others (pstree.c), and each has its
- * own struct restore.  A process is single-threaded until threads_start().  threads.c describes
- * what the other threads may access.
+ * own struct restore.  Until threads_start(), only one thread of a process runs at a time.
+ * threads.c describes what the other threads may access.
  *
  * Every error ends in restore_fail(), which informs the module and exits.  Callers therefore have
  * no error returns to check.
@@ -29,6 +29,7 @@ struct posix_timer;
 struct timerfd_arm;
 struct file_owner;
 struct filter;
+struct forker;
 struct pty_obj;
 struct rights;
 struct tree_sync;
@@ -52,6 +53,7 @@ struct slot {
 	__u32 xstate_len;	/* 0 until the XSTATE record arrives */
 	struct ctm_rec_confined confined;
 	__u32 set;		/* its credentials */
+	struct forker *forker;	/* the thread exists already, or NULL */
 	__u32 filter;		/* newest seccomp filter installed so far */
 	struct ctm_last_wait wait;
 	char rseq[128] __attribute__((aligned(128)));	/* substitute for the program's area */
@@ -156,6 +158,7 @@ struct restore {
 	struct filter *filters;	/* indexed by id; NULL if there are none */
 	void *bypass_page;	/* seccomp bypass page; see <linux/continuum.h> */
 
+	struct forker *forkers;	/* threads that have cloned members; see threads_call() */
 	unsigned int nthreads;	/* THREAD records seen */
 	unsigned int threads_named;	/* threads that have their ids; atomic; futex */
 	unsigned int threads_done;	/* atomic; futex */
@@ -227,9 +230,10 @@ void creds_bounds(struct restore *r);	/* read the bounding set; the zygote may d
 void creds_own(struct restore *r);
 void creds_take(struct restore *r, const struct ctm_rec_creds *rec);
 void creds_select(struct restore *r, const struct ctm_rec_use_creds *rec);
-void creds_use(struct restore *r, unsigned int set);	/* only while single-threaded */
+void creds_use(struct restore *r, unsigned int set);	/* only before threads_start() */
 void creds_member(struct restore *r);	/* make the selected set this process's own, and use it */
-void creds_thread(struct restore *r, unsigned int set, __u32 tid);	/* before creds_drop() */
+/* Change the thread @tid from the set @from to @to, before creds_drop(). */
+void creds_thread(struct restore *r, unsigned int from, unsigned int to, __u32 tid);
 void creds_raise(struct restore *r, unsigned int cap);	/* in this thread, until creds_lower() */
 void creds_lower(struct restore *r);
 void creds_drop(struct restore *r, unsigned int set);	/* for good; each thread calls it */
@@ -432,6 +436,9 @@ void threads_confined(struct restore *r, const struct ctm_rec_confined *rec);
 /* The main thread's usage.  The other threads' follow at steps of CTM_HOLE_PER_THREAD. */
 const struct ctm_usage *threads_used(struct restore *r);
 struct ctm_regs *threads_main_regs(struct restore *r);
+/* Have the thread @tid make this call, and wait for it.  Create that thread if necessary. */
+void threads_call(struct restore *r, __u32 tid, void (*call)(struct restore *r, unsigned int arg),
+		  unsigned int arg);
 void threads_start(struct restore *r);	/* create all threads but the main one */
 void threads_await(struct restore *r);	/* wait until they are ready for the final wait */
 __attribute__((noreturn)) void threads_finish(struct restore *r); /* main thread's last step */

@@ -6,6 +6,9 @@
  * Each thread restores its own state, drops its credentials, and enters the final wait in the
  * module through rt_sigreturn.  The main thread goes last, once threads_done counts all others.
  *
+ * A thread that has children exists from the time when the members are cloned.  It sleeps until its
+ * slot is filled.
+ *
  * No thread registers one of the program's pointers with the kernel; see struct ctm_last_wait.
  */
 #include "restore.h"
@@ -25,6 +28,19 @@
 #define XFEATURE_PKRU		9
 #define PKRU_DEFAULT		0x55555554u	/* no access with any key but 0 */
 #define FRAME_BYTES		1024u		/* a signal frame without its extended state */
+#define FORKER_STACK		(16u << 10)
+
+/* A thread that is created before its THREAD record has arrived. */
+struct forker {
+	struct forker *next;
+	struct restore *r;
+	__u32 tid;
+	__u32 set;		/* the credentials that it has inherited */
+	__u32 busy;		/* it has to make @call, or else to enter @slot; atomic; futex */
+	void (*call)(struct restore *r, unsigned int arg);
+	unsigned int arg;
+	struct slot *slot;
+};
 
 static struct slot *slot_of(struct restore *r, unsigned int i)
 {
@@ -329,7 +345,7 @@ static void thread_name(struct restore *r, const struct slot *s)
 {
 	unsigned int named;
 
-	creds_thread(r, s->set, s->rec.tid);
+	creds_thread(r, s->forker ? s->forker->set : r->own, s->set, s->rec.tid);
 	if (__atomic_add_fetch(&r->threads_named, 1, __ATOMIC_SEQ_CST) == r->nthreads - 1)
 		SYS(futex, &r->threads_named, FUTEX_WAKE | FUTEX_PRIVATE_FLAG,
 		    CTM_THREADS_MAX, 0, 0, 0);
@@ -358,19 +374,92 @@ static void thread_run(void *arg)
 	thread_sigreturn(frame_make(s));
 }
 
-static void thread_make(struct restore *r, struct slot *s)
+static void thread_create(struct restore *r, __s32 tid, __u64 stack, __u64 stack_size,
+			  void (*run)(void *), void *arg)
 {
-	__s32 tid = s->rec.tid;
 	struct clone_args args = {
 		.flags = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD |
 			 CLONE_SYSVSEM,
-		.stack = (__u64)s + CTM_HOLE_PER_THREAD / 2,
-		.stack_size = CTM_HOLE_PER_THREAD / 2,
+		.stack = stack,
+		.stack_size = stack_size,
 		.set_tid = (__u64)&tid,
 		.set_tid_size = 1,
 	};
 
-	restore_must(r, thread_clone(&args, sizeof(args), thread_run, s), "thread %d", tid);
+	restore_must(r, thread_clone(&args, sizeof(args), run, arg), "thread %d", tid);
+}
+
+/* ---- threads that have children ----------------------------------------------- */
+
+static void forker_set(struct forker *f, __u32 busy)
+{
+	__atomic_store_n(&f->busy, busy, __ATOMIC_SEQ_CST);
+	SYS(futex, &f->busy, FUTEX_WAKE | FUTEX_PRIVATE_FLAG, 1, 0, 0, 0);
+}
+
+static void forker_await(struct forker *f, __u32 busy)
+{
+	while (__atomic_load_n(&f->busy, __ATOMIC_SEQ_CST) != busy)
+		SYS(futex, &f->busy, FUTEX_WAIT | FUTEX_PRIVATE_FLAG, !busy, 0, 0, 0);
+}
+
+static void forker_run(void *arg)
+{
+	struct forker *f = arg;
+
+	for (forker_await(f, true); !f->slot; forker_await(f, true)) {
+		f->call(f->r, f->arg);
+		forker_set(f, false);
+	}
+	stack_jump((char *)f->slot + CTM_HOLE_PER_THREAD, thread_run, f->slot);
+}
+
+void threads_call(struct restore *r, __u32 tid, void (*call)(struct restore *r, unsigned int arg),
+		  unsigned int arg)
+{
+	struct forker *f = r->forkers;
+
+	while (f && f->tid != tid)
+		f = f->next;
+	if (!f) {
+		f = restore_alloc(r, sizeof(*f));
+		*f = (struct forker){ .next = r->forkers, .r = r, .tid = tid, .set = r->own };
+		r->forkers = f;
+		creds_raise(r, CAP_CHECKPOINT_RESTORE);
+		thread_create(r, tid, (__u64)restore_alloc(r, FORKER_STACK), FORKER_STACK, forker_run, f);
+		creds_lower(r);
+	}
+	f->call = call;
+	f->arg = arg;
+	forker_set(f, true);
+	forker_await(f, false);
+}
+
+/* A thread without a slot would never enter the last wait, and so would keep its capabilities. */
+static void forkers_assign(struct restore *r)
+{
+	for (struct forker *f = r->forkers; f; f = f->next) {
+		unsigned int i = 1;
+
+		while (i < r->nthreads && slot_of(r, i)->rec.tid != f->tid)
+			i++;
+		if (i == r->nthreads || slot_of(r, i)->confined.filter)
+			restore_fail(r, EBADMSG, "image: thread %u as a parent", f->tid);
+		slot_of(r, i)->forker = f;
+	}
+}
+
+/* ---- creating the threads ------------------------------------------------------ */
+
+static void thread_make(struct restore *r, struct slot *s)
+{
+	if (s->forker) {
+		s->forker->slot = s;
+		forker_set(s->forker, true);
+		return;
+	}
+	thread_create(r, s->rec.tid, (__u64)s + CTM_HOLE_PER_THREAD / 2, CTM_HOLE_PER_THREAD / 2,
+		      thread_run, s);
 }
 
 /*
@@ -409,6 +498,7 @@ void threads_start(struct restore *r)
 {
 	if (r->nthreads != r->threads || !slot_of(r, r->nthreads - 1)->xstate_len)
 		restore_fail(r, EBADMSG, "image: %u of %u threads", r->nthreads, r->threads);
+	forkers_assign(r);
 	heirs_make(r, slot_of(r, 0));
 	thread_confine(r, slot_of(r, 0));
 }

@@ -1649,19 +1649,65 @@ def test_anonymous_numbers(job):
     restored(job, numbers, expected)
 
 
-def test_thread_awaits_child(job):
-    """The main thread would get the signal, and discard it."""
-    job("""import signal, subprocess, threading
-def wait():
-    global child, got
+FORKER = """import concurrent.futures, signal, subprocess
+pool = concurrent.futures.ThreadPoolExecutor(1)
+def in_thread(call, *args): return pool.submit(call, *args).result()
+def fork(death=0):
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})
-    child = subprocess.Popen(['cat'], stdin=subprocess.PIPE)
-    got = signal.sigwait({signal.SIGCHLD})
-thread = threading.Thread(target=wait); thread.start()
-while not open(f'/proc/self/task/{thread.native_id}/syscall').read().startswith('128 '): pass""")
-    assert "waits for SIGCHLD" in job.ctl("migrate", job.gpid, AWAY)
-    job("child.stdin.close(), thread.join(), int(got)", (None, None, 17))
+    return subprocess.Popen(['cat'], stdin=subprocess.PIPE, preexec_fn=lambda: libc.prctl(1, death))
+def hears_end(child):
+    child.stdin.close()
+    return signal.sigtimedwait({signal.SIGCHLD}, 30).si_pid == child.pid"""
+
+
+def test_thread_awaits_child(job):
+    """A child stays with the thread that has forked it. The main thread would discard SIGCHLD."""
+    job(FORKER)
+    job("a, b, doomed = in_thread(fork), in_thread(fork), in_thread(fork, 9)")
+    job.move(AWAY, OTHER, HOME, AWAY)
+    job("in_thread(hears_end, a)", True)
+    job("in_thread(os.waitpid, a.pid, 0x20000000)[1]", 0)       # __WNOTHREAD
+    restored(job, "in_thread(hears_end, b), doomed.poll(), pool.shutdown(), doomed.wait(30)",
+             (True, None, None, -9))
+
+
+def test_other_users_thread(job):
+    """The thread exists before its process gets its own ids."""
+    job(FORKER)
+    job("""ask, answer = os.pipe(), os.pipe()
+if not os.fork():
+    os.setresgid(7, 7, 7); os.setresuid(7, 7, 7)
+    child = in_thread(fork)
+    os.write(answer[1], b'1'); os.read(ask[0], 1)
+    os.write(answer[1], repr((in_thread(os.getresuid), in_thread(hears_end, child))).encode())
+    os._exit(0)
+os.read(answer[0], 1)""")
+    job.move(AWAY, HOME)
+    job("os.write(ask[1], b'1') and os.read(answer[0], 99)", b"((7, 7, 7), True)")
+
+
+def test_confined_forker(job):
+    """Such a thread cannot be created before the others."""
+    job(FORKER)
+    job("""allow = ctypes.create_string_buffer(struct.pack('HBBI', 6, 0, 0, 0x7fff0000))
+in_thread(libc.prctl, 38, 1, 0, 0, 0)
+must(in_thread(libc.prctl, 22, 2, struct.pack('HP', 1, ctypes.addressof(allow))))
+child = in_thread(fork)""")
+    assert "parent thread with a seccomp filter" in job.ctl("migrate", job.gpid, AWAY)
+    job("in_thread(hears_end, child), child.wait()", (True, 0))
     job.move(AWAY)
+
+
+def test_forged_forker(job):
+    """An image names a parent thread that it does not describe. That one would stay privileged."""
+    job(FORKER)
+    job("child = in_thread(fork)")
+    job.ctl("checkpoint", "--kill", job.gpid, "image")
+    job.run.wait()
+    editor = os.path.join(os.path.dirname(__file__), "../hostile_image.py")
+    subprocess.check_call([sys.executable, editor, "image", "forged", "forker"])
+    said = job.ctl("restore", "forged")
+    assert "thread 77 as a parent" in said, said
 
 
 def test_saved_mounts(job):

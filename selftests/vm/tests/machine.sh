@@ -208,7 +208,10 @@ machine_tests() {
 	add -     "machine: what a restore could not open is refused" test_machine "$USER" not_again
 	add -     "machine: a removed file is mapped after O_APPEND is cleared" test_machine "$USER" append_cleared
 	add debug "machine: pipes and memfds keep their inode numbers" test_machine "$USER" anonymous_numbers
-	add -     "machine: a thread waits for the SIGCHLD of its child" test_machine "$USER" thread_awaits_child
+	add debug "machine: a thread keeps its children" test_machine "$USER" thread_awaits_child
+	add -     "machine: so does a thread of another user" test_machine root other_users_thread
+	add -     "machine: a thread with a seccomp filter awaits SIGCHLD" test_machine "$USER" confined_forker
+	add debug "machine: an image names a parent thread that it lacks" test_machine "$USER" forged_forker
 	add -     "machine: an open list of mounts is restored" test_machine "$USER" saved_mounts
 	add -     "machine: PR_SET_PTRACER lasts" test_ptracer
 	add -     "machine: a large pipe is restored" test_large_pipe

@@ -169,7 +169,7 @@ test_unread_lines() {
 
 test_overdue() { start events overdue=20 && move n2 && move n1 && stop; }
 
-test_parent_death() { start events doomed && fails_as_explained "parent-death signal" && stop; }
+test_parent_death() { travels events doomed; }
 
 # Each suspension has an even chance to interrupt the call.
 test_allocating() {

@@ -103,7 +103,7 @@ static void take_tree(struct digest *d, const struct ctm_rec_tree *t)
 		json_add_number(member, "pgid", e->pgid);
 		json_add_number(member, "sid", e->sid);
 		json_add_text(member, "kind", member_kind(e->kind));
-		json_add_number(member, "status", e->status);
+		json_add_number(member, "status", e->kind == CTM_TGROUP_ZOMBIE ? e->status : 0);
 		json_add_number(member, "threads", e->nthreads);
 		json_add_text(member, "exe", "");
 		json_add_number(member, "areas", 0);
