@@ -51,7 +51,7 @@ continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
 view := service util link mounts relay requests records tasks recall ahead sysv_send server slow nodes removed \
-	files ops file_ops locks kept sizes sync sysv_take estate renumber writers formats unguarded
+	files ops file_ops locks kept sizes sync sysv_take estate renumber writers formats unguarded hung
 
 # continuum-protect: makes the checkpoints of a protected job, and restarts it
 protect := main store store_directory store_blocks piece files save assemble restart will

@@ -504,6 +504,7 @@ static void note_unlocked(struct node *node)
 
 bool files_poll(void)
 {
+	uint64_t began = now_ms();
 	bool any = false;
 
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
@@ -512,6 +513,10 @@ bool files_poll(void)
 		struct stat st;
 		uint16_t flags;
 
+		if (hung_skips_poll(node, began)) {
+			any = true;
+			continue;
+		}
 		if (file == node->files)
 			note_unlocked(node);
 		any |= node->locked;

@@ -56,6 +56,14 @@ static struct mount_kind parse_kind(const char *line)
 	return (struct mount_kind){ true, !strcmp(type, "9p") || strstr(rest, ",serverino") };
 }
 
+bool mounts_has_server(const char *line)
+{
+	const char *rest = strstr(line, " - ");
+
+	return rest && (!strncmp(rest, " - fuse ", 8) || !strncmp(rest, " - fuse.", 8) ||
+			parse_kind(line).is_network);
+}
+
 static struct mount_kind kind_of(int fd)
 {
 	static struct { unsigned long long id; struct mount_kind kind; } last = { .id = ~0ull };

@@ -48,6 +48,9 @@ bool mounts_is_network(int fd);
 /* Is it on 9p or SMB, with inode numbers that outlast the mount? */
 bool mounts_has_server_numbers(int fd);
 
+/* Is this @line of /proc/self/mountinfo that of a network or FUSE file system? */
+bool mounts_has_server(const char *line);
+
 #define SAMPLE_SIZE	32
 
 /* Some inodes of a tree. Those that are equal on two nodes are from a common disk image. */

@@ -117,7 +117,7 @@ static void look_ahead(fuse_req_t req, struct node *node)
 		const char *next = next_step(node);
 		int result;
 
-		if (!next)
+		if (!next || hung_would_wait(node, next))
 			return;
 		snprintf(name, sizeof(name), "%s", next);
 		result = look_up(node, name, &entry);

@@ -570,14 +570,15 @@ static void send_interrupt(const struct request *request)
 		link_send(&relay.link, FRAME_FUSE, 0, &all, sizeof(all));
 }
 
-/* Only the wait for a lock can be interrupted. Other calls on files are not, at home either. */
+/* A signal ends the wait for a lock. As at home, only SIGKILL ends other calls on files. */
 static void forward_interrupt(const struct fuse_in_header *in)
 {
 	struct map_entry *entry =
 		map_find(&pending, ((const struct fuse_interrupt_in *)(in + 1))->unique, NULL);
 	struct request *request = entry ? container_of(entry, struct request, by_unique) : NULL;
 
-	if (!request || header_of(request)->opcode != FUSE_SETLKW)
+	if (!request ||
+	    (header_of(request)->opcode != FUSE_SETLKW && !task_is_killed(header_of(request)->pid)))
 		return;
 	request->interrupted = true;
 	if (!request->held)
@@ -1019,9 +1020,7 @@ static bool is_doomed(uint32_t tid)
  */
 static void fail_doomed(struct request *request)
 {
-	uint32_t opcode = header_of(request)->opcode;
-
-	request->interrupted = (opcode == FUSE_SETLKW || opcode == FUSE_OPEN) && !request->held;
+	request->interrupted = !request->held && !request->queued;
 	send_interrupt(request);
 	fail_request(request, EINTR);
 }

@@ -52,6 +52,7 @@ static bool has_groups;		/* FRAME_CREDS has been applied */
 static bool is_shared;
 static uint32_t opcode;		/* of the request that is being executed */
 static const struct fuse_in_header *request;
+static struct frame *last_creds;	/* the last FRAME_CREDS */
 static int wake;		/* an eventfd */
 static int mount_table;		/* reports changes by POLLPRI */
 static char *first_mounts;	/* from FRAME_MOUNTS, or NULL */
@@ -230,14 +231,27 @@ static int start_session(void)
 	return session ? fuse_session_custom_io(session, &io, STDIN_FILENO) : -ENOMEM;
 }
 
+static void fail_request(uint64_t unique, int error)
+{
+	const struct fuse_out_header out = { sizeof(out), -error, unique };
+
+	link_send(&server.link, FRAME_FUSE, 0, &out, sizeof(out));
+}
+
 /* The restart takes the job's changes back. One that follows the lost ones would confuse that. */
 static void refuse_request(const struct fuse_in_header *in)
 {
-	const struct fuse_out_header out = { sizeof(out), -EIO, in->unique };
-
 	if (in->opcode != FUSE_FORGET && in->opcode != FUSE_BATCH_FORGET &&
 	    in->opcode != FUSE_INTERRUPT)
-		link_send(&server.link, FRAME_FUSE, 0, &out, sizeof(out));
+		fail_request(in->unique, EIO);
+}
+
+static void interrupt_request(uint64_t unique)
+{
+	if (hung_cancel(unique))
+		fail_request(unique, EINTR);
+	locks_interrupt(unique);
+	slow_interrupt(unique);
 }
 
 /* Return the string that follows the name in a FUSE_LOOKUP, or NULL. */
@@ -248,30 +262,19 @@ static char *find_rest(struct fuse_in_header *in)
 	return nul && nul < last && !*last ? nul + 1 : NULL;
 }
 
-static void execute_request(struct fuse_in_header *in, size_t size)
+static void execute_request(struct fuse_in_header *in)
 {
-	struct fuse_buf buffer = { .mem = in, .size = size };
+	struct fuse_buf buffer = { .mem = in, .size = in->len };
 
-	if (size < sizeof(*in) || in->len != size)
-		return;
-	if (server.undone) {
-		refuse_request(in);
-		return;
-	}
+	server.hint.flags &= ~FRAME_F_GONE;	/* the server looks nodes up by itself too */
 	if (server.begun && !server.runs)	/* the job still ran when this server began */
 		sync_inherit(false);
 	request = in;
 	opcode = in->opcode;
 	server.unique = in->unique;
 	server.rest = opcode == FUSE_LOOKUP ? find_rest(in) : NULL;
-	if (opcode == FUSE_INIT && size >= sizeof(*in) + FUSE_COMPAT_INIT_OUT_SIZE * 2)
+	if (opcode == FUSE_INIT && in->len >= sizeof(*in) + FUSE_COMPAT_INIT_OUT_SIZE * 2)
 		kernel_flags = ((struct fuse_init_in *)(in + 1))->flags;
-	if (opcode == FUSE_INTERRUPT && size >= sizeof(*in) + sizeof(struct fuse_interrupt_in)) {
-		locks_interrupt(((struct fuse_interrupt_in *)(in + 1))->unique);
-		slow_interrupt(((struct fuse_interrupt_in *)(in + 1))->unique);
-		opcode = 0;
-		return;
-	}
 	if (opcode == FUSE_SETATTR || opcode == FUSE_FALLOCATE || opcode == FUSE_SETLK ||
 	    opcode == FUSE_SETLKW)
 		kept_withdraw(node_of(in->nodeid));
@@ -280,6 +283,26 @@ static void execute_request(struct fuse_in_header *in, size_t size)
 		in->opcode = FUSE_CREATE;
 	fuse_session_process_buf(session, &buffer);
 	opcode = 0;
+}
+
+void server_execute(struct fuse_in_header *in, const void *creds, size_t creds_size)
+{
+	take_credentials(creds, creds_size);
+	execute_request(in);
+	if (last_creds)
+		take_credentials((const void *)last_creds->data, last_creds->head.size);
+}
+
+static void take_request(struct fuse_in_header *in, size_t size)
+{
+	if (size < sizeof(*in) || in->len != size)
+		return;
+	if (server.undone)
+		refuse_request(in);
+	else if (in->opcode == FUSE_INTERRUPT && size >= sizeof(*in) + sizeof(struct fuse_interrupt_in))
+		interrupt_request(((struct fuse_interrupt_in *)(in + 1))->unique);
+	else if (!hung_defer(in, last_creds ? last_creds->data : "", last_creds ? last_creds->head.size : 0))
+		execute_request(in);
 }
 
 /* ---- frames ---- */
@@ -403,8 +426,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 {
 	switch (head->type) {
 	case FRAME_FUSE:
-		server.hint.flags &= ~FRAME_F_GONE;	/* the server looks nodes up by itself too */
-		execute_request(data, head->size);
+		take_request(data, head->size);
 		break;
 	case FRAME_NODE:
 		node_restore(head->node, data, head->size);
@@ -420,6 +442,8 @@ static void handle_frame(const struct frame_head *head, void *data)
 		begin(head, data);
 		break;
 	case FRAME_CREDS:
+		frame_put(last_creds);
+		last_creds = frame_new(FRAME_CREDS, data, head->size);
 		take_credentials(data, head->size);
 		break;
 	case FRAME_MOUNTS:
@@ -547,8 +571,10 @@ static int do_chores(void)
 	bool unsynced = sync_continue();
 	bool interrupting = slow_continue();
 
-	if (mounts_due && now >= mounts_due && server.runs && server.link.up)
+	if (mounts_due && now >= mounts_due && server.runs && server.link.up) {
+		hung_read_mounts();
 		mounts_due = send_replaced() ? now + REPLACED_MS : 0;
+	}
 	/* The server of a fork cannot tell whether a silent host still has the children. */
 	if (!is_shared || server.link.fd >= 0)
 		files_hold_openers();
@@ -669,6 +695,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news, int64_t u
 			  strerror(-result));
 		exit(1);
 	}
+	hung_read_mounts();
 	link_attach(&server.link, stream->fd, FRAME_F_FRESH);
 	sigemptyset(&term);
 	sigaddset(&term, SIGTERM);

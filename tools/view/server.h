@@ -12,6 +12,7 @@
  *   formats.c  the formats of programs that home can run
  *   locks.c    file locks
  *   slow.c     calls that the main loop must not wait for
+ *   hung.c     file systems whose server does not answer
  *   sync.c     changes that a crash would lose
  *   sysv_take.c the System V objects of a job that has died
  *
@@ -25,6 +26,7 @@
 
 #include <fuse_lowlevel.h>
 #include <limits.h>
+#include <linux/fuse.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/stat.h>
@@ -191,6 +193,8 @@ extern struct server server;
 
 /* End the main loop's wait. For other threads. */
 void server_wake(void);
+/* Execute a request that has had to wait. @creds is what hung_defer() has got. */
+void server_execute(struct fuse_in_header *in, const void *creds, size_t creds_size);
 /* Learn of the processes that have opened guarded files while the server was held up. */
 void server_catch_up(void);
 /* The same, however recently it was done. Return true if no open can have been missed. */
@@ -469,7 +473,7 @@ void sysv_take(const struct frame_head *head, const struct object_frame *object)
  * struct slow_call - a request whose system call may take long
  * @call: makes that call, possibly in another thread
  * @reply: then answers @req, in the main thread
- * @req: the request
+ * @req: the request, or NULL
  * @node: its node, which is kept meanwhile
  * @info: for an open
  * @fd: for @call, which closes it
@@ -508,6 +512,19 @@ bool slow_continue(void);
 /* Make the call for the request @unique fail with EINTR, if it is still waiting. */
 void slow_interrupt(uint64_t unique);
 bool slow_is_running(void (*call)(struct slow_call *slow), const struct node *node);
+
+/* ---- hung.c ---- */
+
+/* Find the mounts that have a server. Call this at the start, and when the mounts have changed. */
+void hung_read_mounts(void);
+/* Might a call on @node, or on @name in it, hold up the main loop? */
+bool hung_would_wait(struct node *node, const char *name);
+/* The same for the files_poll() that has begun at the time @began. */
+bool hung_skips_poll(const struct node *node, uint64_t began);
+/* If that is so for this request, keep a copy for server_execute(), and return true. */
+bool hung_defer(const struct fuse_in_header *in, const void *creds, size_t creds_size);
+/* Drop the request @unique. Return false if it is not waiting. */
+bool hung_cancel(uint64_t unique);
 
 /* ---- ops.c, file_ops.c, locks.c ---- */
 

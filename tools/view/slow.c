@@ -51,7 +51,7 @@ void slow_start(const struct slow_call *call)
 	struct timespec until = { (time_t)(due / 1000), (long)(due % 1000) * 1000000 };
 
 	*slow = *call;
-	slow->unique = server.unique;
+	slow->unique = slow->req ? server.unique : 0;
 	slow->node->users++;
 	if ((!slow->waits && !files_guarded()) || !start_thread(slow)) {
 		slow->call(slow);

@@ -977,6 +977,27 @@ def test_fuse_link(job):
         subprocess.check_call("umount -l mnt", shell=True)
 
 
+def test_fuse_hangs(job):
+    """A mount whose server is stopped holds up only the tasks that use it."""
+    subprocess.check_call("mkdir real mnt && echo text >real/file && bindfs real mnt", shell=True)
+    try:
+        job.move(AWAY)
+        job("import concurrent.futures, subprocess; pool = concurrent.futures.ThreadPoolExecutor()")
+        job("held = os.open('mnt/file', os.O_RDONLY)")
+        time.sleep(1)
+        subprocess.check_call(["pkill", "-STOP", "-x", "bindfs"])
+        job("late = pool.submit(os.pread, held, 9, 0), pool.submit(os.listdir, 'mnt')")
+        job("subprocess.call('timeout 2 mkdir $PWD/mnt/killed', shell=True)", 124)
+        job("os.system('echo other >other'), open('other').read()", (0, "other\n"))
+        job("[f.done() for f in late]", [False, False])
+        subprocess.check_call(["pkill", "-CONT", "-x", "bindfs"])
+        job("[f.result() for f in late]", [b"text\n", ["file"]])
+        assert os.listdir("real") == ["file"]
+        job.is_on(AWAY)
+    finally:
+        subprocess.call("pkill -CONT -x bindfs; umount -l mnt", shell=True)
+
+
 def test_fuse_twins(job):
     """A FUSE mount joins two file systems, whose files have the same inode numbers."""
     subprocess.check_call("""mkdir real mnt; for fs in a b; do mkdir real/$fs

@@ -282,6 +282,7 @@ coherence_tests() {
 	add -          "coherence: a write with RWF_DSYNC" test_coherence_on_disk synced_write
 	add wide,debug "coherence: a loop renames what it lists" test_coherence_on_disk renames_listed
 	add -          "coherence: a link on FUSE is replaced" test_coherence_on_fuse fuse_link
+	add -          "coherence: a FUSE mount hangs" test_coherence_on_fuse fuse_hangs
 	add -          "coherence: two files on FUSE have one inode number" test_coherence_on_fuse fuse_twins
 	add -          "coherence: a file with two mounts" test_coherence_as_root two_mounts
 	add debug      "coherence: the working directory is unmounted" test_coherence_as_root unmounted_directory
