@@ -17,6 +17,7 @@
 
 #include "base/strerror.h"
 #include "dump/landlock.h"
+#include "process/pids.h"
 #include "process/registry.h"
 
 /* Runs with preemption disabled. */
@@ -25,7 +26,7 @@ static int at_restrict_self(struct kprobe *kp, struct pt_regs *regs)
 	struct ctm_process *p;
 
 	rcu_read_lock();
-	p = ctm_process_under(current);
+	p = ctm_pids_job_of(current);
 	if (p && task_no_new_privs(current))
 		WRITE_ONCE(p->landlock_used, true);
 	else if (p && cap_raised(current_cred()->cap_effective, CAP_SYS_ADMIN))

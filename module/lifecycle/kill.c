@@ -251,7 +251,7 @@ static long kill_again(struct ctm_process *p, pid_t nr, int sig, long err)
 
 static long kill_outside(pid_t nr, int sig)
 {
-	struct ctm_process *p = ctm_process_of_task(current);
+	struct ctm_process *p = ctm_pids_get_own_job();
 	long ret;
 
 	if (!p)
@@ -280,7 +280,7 @@ static long pidfd_instead(const struct pt_regs *args)
 /* A container or a sandbox keeps its isolation. The caller holds RCU. */
 static bool shares_home_pids(pid_t nr)
 {
-	struct ctm_process *p = ctm_process_under(current);
+	struct ctm_process *p = ctm_pids_job_of(current);
 
 	if (!p)
 		return task_active_pid_ns(current) == &init_pid_ns;

@@ -95,7 +95,7 @@ static bool is_member(void)
 	bool ret;
 
 	rcu_read_lock();
-	p = ctm_process_under(current);
+	p = ctm_pids_job_of(current);
 	ret = p && ctm_shares_home_pids(p);
 	rcu_read_unlock();
 	return ret;
@@ -121,7 +121,7 @@ static bool is_outside(u32 nr)
 	bool ret;
 
 	rcu_read_lock();
-	p = ctm_process_under(current);
+	p = ctm_pids_job_of(current);
 	ret = p && ctm_shares_home_pids(p) && !find_vpid(nr) && !ctm_has_used_pid(p, nr);
 	rcu_read_unlock();
 	return ret;

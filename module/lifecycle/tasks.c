@@ -560,7 +560,7 @@ static bool is_held(u32 pid)
 struct ctm_tasks_answer *ctm_tasks_ask(enum ctm_tasks_what what, u32 pid, u32 number, u32 flags)
 {
 	struct ctm_tasks_call c = { .what = what, .pid = pid, .number = number, .flags = flags };
-	struct ctm_process *p = ctm_process_of_task(current);
+	struct ctm_process *p = ctm_pids_get_own_job();
 	struct ctm_tasks_answer *a = NULL;
 	int err = -ENOENT;
 

@@ -9,7 +9,7 @@
  * leaves the range.
  */
 #include <linux/fs.h>
-#include <linux/hash.h>
+#include <linux/hashtable.h>
 #include <linux/idr.h>
 #include <linux/pid_namespace.h>
 #include <linux/random.h>
@@ -28,6 +28,8 @@ static DEFINE_MUTEX(ranges_lock);	/* protects the next three; outside the regist
 static LIST_HEAD(holds);
 static u32 search_from;
 static u8 leaders[PID_MAX_LIMIT / CTM_PIDS_SLOT / 8 + 1];	/* see ctm_pids_leader() */
+static DEFINE_HASHTABLE(lingering, 10);
+static DEFINE_SPINLOCK(lingering_lock);	/* for changes to that table */
 
 u32 ctm_pid_max(void)
 {
@@ -51,10 +53,52 @@ u32 ctm_pid_max(void)
 
 void ctm_pids_linger(struct ctm_process *p)
 {
+	if (p->lingerer)
+		return;
 	rcu_read_lock();
 	/* Pairs with ctm_pids_lingering(). */
 	smp_store_release(&p->lingerer, get_pid(find_pid_ns(1, ns_of_pid(p->leader))));
 	rcu_read_unlock();
+	if (!p->lingerer)	/* it keeps the namespace's address from being used again */
+		return;
+	spin_lock(&lingering_lock);
+	hash_add_rcu(lingering, &p->lingering, (unsigned long)ns_of_pid(p->lingerer));
+	spin_unlock(&lingering_lock);
+}
+
+void ctm_pids_forget(struct ctm_process *p)
+{
+	if (!p->lingerer)
+		return;
+	spin_lock(&lingering_lock);
+	hash_del_rcu(&p->lingering);
+	spin_unlock(&lingering_lock);
+	put_pid(p->lingerer);
+}
+
+struct ctm_process *ctm_pids_job_of(struct task_struct *t)
+{
+	struct pid_namespace *ns = task_active_pid_ns(t);
+	struct ctm_process *p = ctm_process_under(t);
+
+	if (p || !ns || !ns->level)
+		return p;
+	hash_for_each_possible_rcu(lingering, p, lingering, (unsigned long)ns)
+		if (READ_ONCE(p->pid_ns) == ns)
+			return p;
+	return NULL;
+}
+
+struct ctm_process *ctm_pids_get_own_job(void)
+{
+	struct ctm_process *p;
+
+	rcu_read_lock();
+	p = ctm_pids_job_of(current);
+	if (p && !kref_get_unless_zero(&p->ref))
+		p = NULL;
+	rcu_read_unlock();
+	return p;
 }
 
 struct pid_namespace *ctm_pids_lingering(const struct ctm_process *p)
@@ -231,7 +275,7 @@ bool ctm_has_used_pid(struct ctm_process *p, pid_t nr)
 	bool used;
 
 	spin_lock(&p->lock);
-	used = ctm_pids_were_used(&p->pids, pid_vnr(p->leader), ctm_pids_cursor(current), abs(nr));
+	used = ctm_pids_were_used(&p->pids, p->leader_pid, ctm_pids_cursor(current), abs(nr));
 	spin_unlock(&p->lock);
 	return used;
 }
@@ -279,7 +323,7 @@ static void on_newtask(void *data, struct task_struct *task, u64 clone_flags)
 		return;
 	ctm_ptracer_forget(task);
 	rcu_read_lock();
-	p = ctm_process_under(task);
+	p = ctm_pids_job_of(task);
 	for (; p && ns->level; ns = ns->parent)
 		if (ns == READ_ONCE(p->pid_ns))
 			steer_cursor(p, ns);

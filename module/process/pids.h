@@ -78,6 +78,15 @@ u32 ctm_pid_max(void);
  */
 void ctm_pids_linger(struct ctm_process *p);
 
+/* The last reference to @p is gone. */
+void ctm_pids_forget(struct ctm_process *p);
+
+/* Like ctm_process_under(), but it also finds the job that has left @t behind. Call under RCU. */
+struct ctm_process *ctm_pids_job_of(struct task_struct *t);
+
+/* The same for the current task, with a reference. */
+struct ctm_process *ctm_pids_get_own_job(void);
+
 /* Return the PID namespace of those tasks while it has any, or NULL. It lasts as long as @p. */
 struct pid_namespace *ctm_pids_lingering(const struct ctm_process *p);
 

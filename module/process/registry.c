@@ -25,6 +25,7 @@
 #include "process/capsule.h"
 #include "process/gpid.h"
 #include "process/permit.h"
+#include "process/pids.h"
 #include "process/registry.h"
 #include "process/timeouts.h"
 
@@ -61,7 +62,7 @@ static void release_process(struct kref *ref)
 	ctm_job_inodes_put(rcu_dereference_protected(p->inodes, true));
 	kfree_rcu(rcu_dereference_protected(p->locals, true), rcu);
 	kfree(p->dirty_sample);
-	put_pid(p->lingerer);
+	ctm_pids_forget(p);
 	kfree_rcu(p, rcu);
 }
 

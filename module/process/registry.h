@@ -155,6 +155,7 @@ struct ctm_process {
 	char comm[CTM_COMM_MAX];
 	u32 leaving_to;			/* at home: destination that has consent, or 0 */
 	struct pid *lingerer;		/* see ctm_pids_linger(); set once, no lock */
+	struct hlist_node lingering;	/* hashed by @pid_ns once it has a @lingerer; RCU */
 
 	/* host part: valid while @here */
 	bool here;

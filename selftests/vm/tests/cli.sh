@@ -27,6 +27,22 @@ test_kill() {
 	[ $status = 143 ] || { echo "wait: exit status $status, not 143"; return 1; }
 }
 
+# A daemon stays behind. It finds an ordinary program, and signals it.
+test_linger_signals() {
+	local file=$SHARED/daemon.$count other status=0
+
+	as n1 sh -c 'echo $$ >"$0"; exec sleep 985' "$file" &
+	other=$!
+	says "$file" . && as n1 "$ctl" run --linger -- setsid -f sh -c 'exec >"$0.out" 2>&1
+		until [ -e "$0.go" ]; do sleep 0.2; done
+		pid=$(cat "$0") && ps -o args= -p $pid && kill $pid; echo "status $?"' "$file" &&
+		touch "$(here "$file.go")" && says "$file.out" ^status &&
+		[ "$(xargs <"$(here "$file.out")")" = 'sleep 985 status 0' ] || { cat "$(here "$file.out")"; status=1; }
+	[ $status = 0 ] || on n1 pkill -f 'sleep 98[5]'
+	wait $other
+	[ $? = 143 ] && return $status
+}
+
 # A daemon stays behind. An ordinary program and another job find it by its pid file.
 test_linger_pid_file() {
 	local file=$SHARED/daemon.$count check='pid=$(cat "$0") && kill -0 $pid && grep -q sleep /proc/$pid/cmdline'
@@ -149,6 +165,7 @@ cli_tests() {
 	add -                "status fits the screen" test_status
 	add -                "what lingers" test_linger
 	add debug            "a lingering daemon is found by its pid file" test_linger_pid_file
+	add debug            "a lingering daemon finds and signals other programs" test_linger_signals
 	add gate             "exit status" test_exit_status
 	add gate,versions    "kill from a third node" test_kill
 	add gate             "others are denied" test_denied
