@@ -570,7 +570,8 @@ struct ctm_rec_local {
  *      each message. u[4] may also have CTM_SOCKET_* flags. path is the name of this end if size is
  *      1, otherwise that of the other end, if any. ino is the PID for SO_PEERCRED and isize that
  *      of the sender of the unread data, or 0. If the program has set SO_RCVBUF, the upper half of
- *      u[1] has that. In a stream, off in a FILEDATA may have a CTM_DATA_* flag.
+ *      u[1] has that. In a stream, off in a FILEDATA may have a CTM_DATA_* flag. mtime_ns is the
+ *      inode number, or 0.
  * @CTM_FILE_SOCKET: Any other unix socket; u[] as for CTM_FILE_SOCKPAIR. path is its name, if any,
  *      and begins with NUL if abstract. mode is that of the socket file, or 0 if it was unlinked.
  *      ino is 1 + (gid << 32 | uid) of that file, or 0 if they are not known.

@@ -329,6 +329,7 @@ static int fill_pair(struct ctm_dump *c, const struct ctm_open *o, struct sock *
 	if (o->file->f_flags & FASYNC && test_bit(SOCKWQ_ASYNC_NOSPACE, &sk->sk_socket->wq.flags))
 		r->u[4] |= CTM_SOCKET_AWAITS_ROOM;
 	r->isize = sender;
+	r->mtime_ns = file_inode(o->file)->i_ino;
 	spin_lock(&sk->sk_peer_lock);
 	r->ino = member_pid(c, sk->sk_peer_pid);
 	spin_unlock(&sk->sk_peer_lock);

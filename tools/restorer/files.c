@@ -482,10 +482,10 @@ static void fifo_await(struct restore *r, struct file_obj *f, struct ctm_rec_fil
 }
 
 /* A module of the previous version refuses this, and the file keeps its new number. */
-static void number_restore(struct restore *r, int fd, const struct ctm_rec_file *rec)
+static void number_restore(struct restore *r, int fd, __u64 ino)
 {
 	struct ctm_land_file q = {
-		.size = sizeof(q), .flags = CTM_LAND_FILE_NUMBER, .handle = rec->ino, .fd = fd,
+		.size = sizeof(q), .flags = CTM_LAND_FILE_NUMBER, .handle = ino, .fd = fd,
 	};
 
 	SYS(ioctl, r->dev, CTM_IOC_LAND_FILE, &q);
@@ -513,7 +513,7 @@ static void pipe_take(struct restore *r, struct file_obj *f, const struct ctm_re
 		pipe_size(r, f->fd, rec->size);
 	}
 	if (!first && !same)
-		number_restore(r, f->fd, rec);
+		number_restore(r, f->fd, rec->ino);
 }
 
 /* @option is SO_SNDBUF or SO_RCVBUF. */
@@ -618,6 +618,7 @@ static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_re
 		restore_must(r, SYS(socketpair, AF_UNIX, rec->u[0], 0, fds), "socket pair");
 		ends_make(r, f, fds, 0);
 	}
+	number_restore(r, f->fd, rec->mtime_ns);
 	if (rec->u[4] & CTM_SOCKET_RESET)	/* the other end is closed later, with this byte unread */
 		restore_must(r, SYS(sendto, f->fd, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL, 0, 0), "socket pair: reset");
 	pair_note(r, rec);
@@ -779,7 +780,7 @@ static void memfd_take(struct restore *r, struct file_obj *f, const struct ctm_r
 	f->huge = rec->u[4];
 	f->memfd = rec->u[1] < CTM_MEMFD_FILE;
 	f->fd = temp_move(r, rec->u[1] == CTM_MEMFD_FILE ? unlinked_make(r, rec) : memfd_make(r, rec));
-	number_restore(r, f->fd, rec);
+	number_restore(r, f->fd, rec->ino);
 	f->peer = rec->u[0];
 	if ((rec->oflags & (O_ACCMODE | O_APPEND | O_DIRECT)) == O_RDWR)
 		return;

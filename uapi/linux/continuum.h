@@ -1694,8 +1694,9 @@ struct ctm_record {
  * If @mode is given, the call does not wait for the home node's reply. The last wait does, and
  * the restore fails there if the home node has no such file.
  *
- * CTM_LAND_FILE_NUMBER opens nothing. It gives the new pipe or memfd @fd its former inode number
- * @handle, or a random one unless that is from 2^31 to 2^32 - 1. Other files stay as they are.
+ * CTM_LAND_FILE_NUMBER opens nothing. It gives the new pipe, socket pair or memfd @fd its former
+ * inode number @handle, or a random one unless that is from 2^31 to 2^32 - 1. Other files stay as
+ * they are.
  */
 struct ctm_land_file {
 	__u32 size;

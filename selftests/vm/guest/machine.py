@@ -1638,14 +1638,16 @@ def test_append_cleared(job):
 
 def test_anonymous_numbers(job):
     """Node.js makes its output blocking again only if the pipe has the same number as before."""
-    job("fds = [*os.pipe(), os.memfd_create('m')]")
+    make = "[*os.pipe(), os.memfd_create('m'), *(s.detach() for s in socket.socketpair())]"
+    job(f"fds = {make}")
     numbers = "[(os.fstat(fd).st_dev, os.fstat(fd).st_ino) for fd in fds]"
     for node in AWAY, OTHER, HOME:
-        job("fds += [*os.pipe(), os.memfd_create('m')]")
+        job(f"fds += {make}")
         expected = job.value(numbers)
         job.move(node)
         job(numbers, expected)
-    assert len(set(expected)) == 8, expected
+    assert len(set(expected)) == 16, expected
+    assert f" {expected[-1][1]}\n" in open("/proc/net/unix").read()
     restored(job, numbers, expected)
 
 

@@ -207,7 +207,7 @@ machine_tests() {
 	add -     "machine: an input in an epoll is restored" test_machine "$USER" polled_input
 	add -     "machine: what a restore could not open is refused" test_machine "$USER" not_again
 	add -     "machine: a removed file is mapped after O_APPEND is cleared" test_machine "$USER" append_cleared
-	add debug "machine: pipes and memfds keep their inode numbers" test_machine "$USER" anonymous_numbers
+	add debug "machine: pipes, socket pairs and memfds keep their inode numbers" test_machine "$USER" anonymous_numbers
 	add debug "machine: a thread keeps its children" test_machine "$USER" thread_awaits_child
 	add -     "machine: so does a thread of another user" test_machine root other_users_thread
 	add -     "machine: a thread with a seccomp filter awaits SIGCHLD" test_machine "$USER" confined_forker
