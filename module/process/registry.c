@@ -440,6 +440,8 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 	p->state = CTM_STATE_RUNNING;
 	p->host_boot = 0;
 	p->unconfirmed = false;
+	if (p->restarting)
+		p->protection.restarted_ns = ktime_get_real_ns();
 	p->restarting = false;
 	atomic64_set(&p->charged_ns, 0);
 	p->seen_ns = 0;

@@ -2153,7 +2153,8 @@ struct ctm_deputy {
  * @id: a random number that tells its checkpoints from those of an earlier holder of its GPID
  * @saved_ns: CLOCK_REALTIME of its last checkpoint, or 0
  * @serial: the number of that checkpoint, or 0
- * @restarted_ns: CLOCK_REALTIME at which its host was last found to be lost, or 0
+ * @restarted_ns: CLOCK_REALTIME at which its host was last found to be lost, and from the end of
+ *	the restart on that of this end; or 0
  * @interval_ms: time between checkpoints; 0 if the process is not protected
  * @uid: the user who has started it
  * @restarts: the number of hosts that it has lost in quick succession
