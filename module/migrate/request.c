@@ -464,6 +464,19 @@ static noinline_for_stack int explain_unsaved(struct ctm_explain_ctx *x)
 	return err;
 }
 
+static const char *describe_recall(struct ctm_process *p)
+{
+	bool held_up;
+
+	if (ctm_process_is_home(p))
+		return "the valve keeps it here for now";
+	spin_lock(&p->lock);
+	held_up = ctm_recall_is_held_up(p);
+	spin_unlock(&p->lock);
+	return held_up ? "it waits while its home is away, drained or full" :
+			 "it is on its way there";
+}
+
 /* No trial is made unless @by says who asks. */
 static int explain_here(struct ctm_process *p, const char *node, const struct ctm_caller *by,
 			struct ctm_explain_answer *out, size_t room)
@@ -492,7 +505,7 @@ static int explain_here(struct ctm_process *p, const char *node, const struct ct
 		ctm_note(&x, "note", "it is pinned: the cluster does not move it by itself");
 	if (!err && recalled)
 		ctm_note(&x, "note", "it %s, which works only at home: %s", recalled,
-			 x.at_home ? "the valve keeps it here for now" : "it is on its way there");
+			 describe_recall(p));
 	if (!err && !x.blockers && by) {
 		err = explain_destination(&x, node);
 	} else if (!err && node[0]) {

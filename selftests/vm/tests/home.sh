@@ -1009,6 +1009,18 @@ with sqlite3.connect(\"/var/lib/continuum/state.db\") as db:
 		on n1 sleep 70 && home_status 7
 }
 
+is_explained_as() { as n1 "$ctl" explain "$GPID" | grep -q "$1"; }
+
+test_home_drained_recall() {
+	local status=0
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'cd "$0"; echo ready
+		until [ -e "$1" ]; do sleep 0.2; done; flock . true && exit 7' "$DIR" "$STEP.1") &&
+		poll 60 has_logged ready && ctl n1 drain && allow_step 1 &&
+		poll 60 is_explained_as 'waits while its home is away, drained' || status=1
+	ctl n1 drain off && ends_with_7 && return $status
+}
+
 home_tests() {
 	add wide             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
@@ -1026,6 +1038,7 @@ home_tests() {
 	add slow             "home: a host that stops at once keeps an exit" test_home_fresh_exit
 	add -                "home: drain --check knows what the stop cannot save" test_home_check_stop
 	add debug            "home: drain --check names a closed message queue" test_home_closed_queue
+	add -                "home: explain says that a call waits for a drained home" test_home_drained_recall
 	add -                "home: drain --check waits for a migration" test_home_check_moving
 	add -                "home: a job is saved although the database fails" test_home_parks_unwritable
 	add -                "home: a job is saved after the loss of the database" home_parks home_forgets_and_restarts
