@@ -15,7 +15,7 @@
  *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES, QUEUE }*,
  *   { COMMON, JOIN }*, PAGES*,
- *   FD*, { EPOLL, LOCK }*, TTY?, LOCALS?,
+ *   FD*, { EPOLL, LOCK }*, TTY?, LOCALS*,
  *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
  *   USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
  *   FILTER*, CONFINED*, { PAGES, DROP, COPY, FILEDATA, DIGEST }*, TEXTS?, PENDING*,
@@ -146,10 +146,10 @@ enum ctm_rec_type {
 	CTM_REC_TEXTS		= 71,	/* optional; read by the module; struct ctm_rec_text[] */
 	CTM_REC_COPIES		= 72,	/* optional; read by the module; struct ctm_copy[] */
 	CTM_REC_MOUNT		= 73,	/* optional; read by "continuumctl restore" */
-	CTM_REC_LOCALS		= 74,	/* optional; read by the module; struct ctm_rec_local[] */
 	CTM_REC_HANDLE		= 75,	/* optional; read by "continuumctl restore" */
 	/* optional; read by the module; __u32[CTM_CPUSETS]: hashes of its cpusets so far, or 0 */
 	CTM_REC_CPUSETS		= 76,
+	CTM_REC_LOCALS		= 77,	/* optional; read by the module; struct ctm_rec_local[] */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -511,21 +511,27 @@ struct ctm_rec_text {
 	__u32 fd, len;
 };
 
-#define CTM_LOCALS_MAX	512u
-
 /**
- * struct ctm_rec_local - a file or directory in use that may lie in local_paths
+ * struct ctm_rec_local - a file in local_paths that the process has passed to stat(2)
  * @path: the ctm_name_hash() of its path
- * @known: the number that the process sees
- * @now: the number of the destination's copy; 0 in an image
- * @known_ns: the ctime that belongs to @known
- * @now_ns: the ctime that belongs to @now
+ * @known: the number that the process has seen
+ * @known_ns: the ctime that it has seen
+ * @seen_ns: CLOCK_REALTIME when it saw that. A copy with a later ctime has changed since.
+ * @mtime_ns: its mtime on @node
+ * @size: in bytes, or CTM_LOCAL_DIRECTORY. A file of another size is another file.
+ * @len: the length of the path that follows, below CTM_PATH_MAX. Zeros pad it to a multiple of 8.
+ *       It is 0 unless the file has several links.
+ * @node: the node on which the process has first seen it
  */
 struct ctm_rec_local {
 	__u64 path;
-	struct ctm_file_number known, now;
-	__s64 known_ns, now_ns;
+	struct ctm_file_number known;
+	__s64 known_ns, seen_ns, mtime_ns, size;
+	__u32 len, node;
 };
+
+#define CTM_LOCAL_DIRECTORY	(-1ll)
+#define CTM_LOCALS_ROOM		(sizeof(struct ctm_rec_local) + CTM_PATH_MAX)
 
 /**
  * enum ctm_file_kind - how to recreate an open file, and what the fields of its FILE record mean

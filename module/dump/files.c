@@ -29,6 +29,7 @@
 #include "process/anonymous.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/locals.h"
 #include "remote/proc.h"
 #include "remote/sock.h"
 
@@ -950,40 +951,16 @@ int ctm_dump_inodes(struct ctm_dump *c)
 	return err;
 }
 
-static void list_locals(struct ctm_locals *l, const struct ctm_files *t, bool directories)
+static int put_locals(void *c, u32 len)
 {
-	const struct ctm_open *o;
-
-	for (o = t->o; o < t->o + t->n; o++) {
-		if (o->kind == CTM_FILE_PATH && o->fds && !(o->file->f_mode & FMODE_WRITE) &&
-		    d_is_dir(o->file->f_path.dentry) == directories)
-			ctm_locals_add(l, &o->file->f_path);
-		cond_resched();
-	}
+	return ctm_put_record(c, CTM_REC_LOCALS, 0, len);
 }
 
-/* Only the destination knows its local_paths, and so which of these it has a copy of. */
+/* A destination has to enlarge its buffer for a longer record. */
 int ctm_dump_locals(struct ctm_dump *c)
 {
-	const struct ctm_files *t = &ctm_state(c)->files;
-	struct ctm_locals l = {
-		.p = c->p, .task = c->leader, .list = c->buf + sizeof(struct ctm_rec),
-		/* A restore would find the home's other files too, which may have changed. */
-		.only_kept = c->checkpoint && t->at_home,
-	};
-	struct ctm_tgroup *m;
-	struct path cwd;
-
 	if (!(READ_ONCE(c->p->flags) & CTM_ADOPT_HOMEFS))
 		return 0;
-	l.buf = (char *)(l.list + CTM_LOCALS_MAX);
-	list_locals(&l, t, true);
-	ctm_each_tgroup(m, t->tree) {
-		if (!m->leader || !ctm_cwd_of(m->leader, &cwd))
-			continue;
-		ctm_locals_add(&l, &cwd);
-		path_put(&cwd);
-	}
-	list_locals(&l, t, false);
-	return l.count ? ctm_put_record(c, CTM_REC_LOCALS, 0, l.count * sizeof(*l.list)) : 0;
+	return ctm_locals_dump(c->p, c->buf + sizeof(struct ctm_rec), 3 * CTM_LOCALS_ROOM,
+			       put_locals, c);
 }

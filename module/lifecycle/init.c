@@ -18,6 +18,7 @@
 #include "process/sysv.h"
 #include "remote/changes.h"
 #include "remote/file.h"
+#include "remote/locals.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
 
@@ -55,6 +56,7 @@ static void free_process(struct ctm_process *p)
 {
 	ctm_changes_close(p);
 	ctm_ipc_forget(p);
+	ctm_locals_free(p);
 	ctm_rfiles_free(p);
 	ctm_term_free(p);
 }

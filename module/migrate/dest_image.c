@@ -29,6 +29,7 @@
 #include "process/usage.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/locals.h"
 #include "remote/lock_take.h"
 #include "remote/nfs.h"
 #include "signal/deliver.h"
@@ -519,31 +520,16 @@ static int keep_copies(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 	return 0;
 }
 
-/* Each member looks for these files in its last wait. */
-static int keep_locals(struct ctm_mig_dst *l, const struct ctm_rec *rec)
-{
-	u32 i, count = rec->len / sizeof(*l->locals);
-
-	if (rec->len % sizeof(*l->locals) || count > CTM_LOCALS_MAX || l->locals)
-		return -EBADMSG;
-	l->locals = kmemdup(rec + 1, rec->len, GFP_KERNEL_ACCOUNT);
-	if (!l->locals)
-		return -ENOMEM;
-	for (i = 0; i < count; i++)
-		l->locals[i].now.dev = 0;
-	/* Pairs with match_locals(). */
-	smp_store_release(&l->local_count, count);
-	return 0;
-}
-
 static int handle_numbers(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
 	int err;
 
-	if (rec->type == CTM_REC_DEVICES)
+	if (rec->type == CTM_REC_HEAD)		/* the restorer compares real numbers */
+		err = ctm_inodes_restore(l->p, NULL, 0) ?: ctm_locals_begin(l->p);
+	else if (rec->type == CTM_REC_DEVICES)
 		err = ctm_devices_restore(l->p, (const void *)(rec + 1), rec->len);
 	else if (rec->type == CTM_REC_LOCALS)
-		err = keep_locals(l, rec);
+		err = ctm_locals_restore(l->p, rec + 1, rec->len);
 	else if (rec->type == CTM_REC_END)
 		err = l->copy_count ? ctm_inodes_restore(l->p, l->copies, l->copy_count) : 0;
 	else
@@ -580,9 +566,7 @@ static int handle_record(struct ctm_mig_dst *l)
 	switch (rec->type) {
 	case CTM_REC_HEAD:
 		ctm_process_note_cpuset(l->p, task_pid(current));
-		ctm_inodes_restore(l->p, NULL, 0);	/* the restorer compares real numbers */
-		ctm_locals_restore(l->p, NULL, 0);
-		return handle_head(l);
+		return handle_numbers(l, rec) ?: handle_head(l);
 	case CTM_REC_RAW_CLOCK:		/* any value concerns only the process itself */
 		if (rec->len == sizeof(s64))
 			ctm_raw_clock_set(*(const s64 *)p);

@@ -116,8 +116,6 @@ struct ctm_mig_dst {
 	u32 queue[16], queues;		/* the ids of the QUEUE records */
 	struct ctm_copy *copies;	/* from the INODES and COPIES records */
 	u32 copy_count, copy_records;
-	struct ctm_rec_local *locals;	/* from the first LOCALS record */
-	u32 local_count;		/* written after @locals */
 	void *buf;			/* one record; initially REC_USUAL bytes */
 	bool buf_full;			/* buf has grown to CTM_REC_ROOM bytes */
 	int error;

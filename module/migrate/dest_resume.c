@@ -32,6 +32,7 @@
 #include "remote/changes.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/locals.h"
 
 #define STACK_ROOM_MAX	(512ul << 30)	/* within the range of address randomization */
 #define GO_MS		10000
@@ -536,9 +537,8 @@ static struct restored_group *enter_last_wait(struct ctm_mig_dst *l)
 	mutex_unlock(&l->todo.lock);
 	if (built && ctm_offer_is_trial(&l->offer)) {
 		ctm_dest_fail(l, CTM_HO_TRIAL_PASSED, "it was a trial");
-	} else if (built && ctm_locals_restore(l->p, l->locals, l->local_count)) {
-		ctm_dest_fail(l, ENOMEM, "out of memory");
 	} else if (built) {
+		ctm_locals_resume(l->p);
 		ctm_trace_phase(&l->m.id, CTM_PHASE_BUILT);
 		ctm_dest_event(l, CTM_HO_EV_BUILT, 0);
 	}
@@ -559,14 +559,6 @@ static int restore_texts(struct ctm_mig_dst *l)
 	g = group_of(l);
 	mutex_unlock(&l->todo.lock);
 	return g && thread_group_leader(current) ? ctm_texts_restore(g->texts, g->texts_size) : 0;
-}
-
-static int match_locals(struct ctm_mig_dst *l)
-{
-	/* Pairs with keep_locals(). */
-	u32 count = smp_load_acquire(&l->local_count);
-
-	return thread_group_leader(current) ? ctm_locals_match(l->locals, count) : 0;
 }
 
 /* The keeper has cloned the child of a fork as root, so apply the rule of fork(2) now. */
@@ -595,7 +587,7 @@ static bool admit_thread(struct ctm_mig_dst *l)
 		ctm_dest_fail(l, EAGAIN, "the user would have too many processes (ulimit -u)");
 		return false;
 	}
-	err = restore_texts(l) ?: match_locals(l);
+	err = restore_texts(l);
 	if (err) {
 		ctm_dest_fail(l, -err, err == -ENOMEM ? "out of memory" : "bad image: texts");
 		return false;

@@ -37,7 +37,6 @@ static void free_restore(struct kref *ref)
 	xa_destroy(&l->thread_sets);
 	kvfree(l->commit);
 	kvfree(l->copies);
-	kfree(l->locals);
 	kvfree(l->buf);
 	kfree(l);
 }

@@ -60,7 +60,6 @@ static void release_process(struct kref *ref)
 	kvfree(p->applied);
 	kfree_rcu(rcu_dereference_protected(p->devices, true), rcu);
 	ctm_job_inodes_put(rcu_dereference_protected(p->inodes, true));
-	kfree_rcu(rcu_dereference_protected(p->locals, true), rcu);
 	kfree(p->dirty_sample);
 	ctm_pids_forget(p);
 	kfree_rcu(p, rcu);

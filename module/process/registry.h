@@ -34,6 +34,7 @@
 struct cgroup;
 struct ctm_capsule;
 struct ctm_keeper;	/* lifecycle/keeper.h */
+struct ctm_locals;	/* remote/locals.c */
 struct ctm_mig_src;	/* migrate/source_internal.h */
 struct ctm_mig_dst;	/* migrate/dest_internal.h */
 struct ctm_rfiles;	/* remote/file.c */
@@ -46,12 +47,6 @@ struct netlink_callback;
 struct ctm_job_devices {
 	struct rcu_head rcu;
 	bool differ;
-};
-
-/* See remote/homefs_devices.c. An array of struct ctm_rec_local follows. */
-struct ctm_job_locals {
-	struct rcu_head rcu;
-	u32 count;
 };
 
 /* See core/inodes.h. It never changes. The memory of @table follows. */
@@ -239,7 +234,7 @@ struct ctm_process {
 	u64 took;			/* number of the last answered TAKE; migrates */
 	struct ctm_job_devices __rcu *devices;	/* those that it knew when it was restored */
 	struct ctm_job_inodes __rcu *inodes;
-	struct ctm_job_locals __rcu *locals;
+	struct ctm_locals *locals;	/* set once */
 	u64 last_child;			/* the highest GPID that it has reserved, or 0; migrates */
 
 	/* home part: valid when ctm_home_of(gpid) == ctm_node_id() */

@@ -22,6 +22,7 @@
 #include "net/transport.h"
 #include "process/sysv.h"
 #include "remote/homefs_internal.h"
+#include "remote/locals.h"
 
 #define CONNECT_MS	5000u
 #define IO_MS		15000u
@@ -477,6 +478,8 @@ int ctm_homefs_call(struct ctm_homefs *arg)
 		return ctm_homefs_device(arg);
 	case CTM_HOMEFS_MOUNTS:
 		return ctm_homefs_mounts(arg);
+	case CTM_HOMEFS_LOCAL_PATHS:
+		return ctm_locals_configure(arg);
 	case CTM_HOMEFS_COPIES:
 		return ctm_homefs_copies(arg);
 	case CTM_HOMEFS_TASK:
@@ -501,6 +504,7 @@ void ctm_homefs_exit(void)
 	struct ctm_homefs lost;
 
 	ctm_channel_serve(CTM_CHANNEL_HOMEFS, NULL);
+	ctm_locals_exit();
 	ctm_homefs_mount_exit();
 	ctm_homefs_table_exit();
 	while (ctm_ipc_next_lost(&lost.type, &lost.handle, &lost.gpid))

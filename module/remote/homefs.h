@@ -20,8 +20,6 @@
 
 #include "process/registry.h"
 
-struct ctm_rec_local;
-
 /* super_block.s_id of a view. Only CTM_HOMEFS_MARK sets it. */
 #define CTM_VIEW_ID	"continuum-view"
 
@@ -281,54 +279,6 @@ struct ctm_job_inodes *ctm_inodes_dump(struct ctm_process *p, struct ctm_inode *
  * Return: 0 or -ENOMEM.
  */
 int ctm_inodes_restore(struct ctm_process *p, struct ctm_copy *list, u32 count);
-
-/**
- * struct ctm_locals - a list of the files in use that may lie in local_paths
- * @p: the process; only for ctm_locals_add()
- * @task: one of its tasks
- * @buf: CTM_PATH_MAX bytes
- * @list: has room for CTM_LOCALS_MAX entries
- * @count: of @list
- * @only_kept: list only files whose numbers are from another node already
- */
-struct ctm_locals {
-	struct ctm_process *p;
-	struct task_struct *task;
-	char *buf;
-	struct ctm_rec_local *list;
-	u32 count;
-	bool only_kept;
-};
-
-/**
- * ctm_locals_add() - list a file, or a directory and those above it, as far as there is room
- * @l: the list
- * @path: any path; one that no node could have a copy of is ignored
- *
- * Context: may sleep.
- */
-void ctm_locals_add(struct ctm_locals *l, const struct path *path);
-
-/**
- * ctm_locals_match() - find this node's copies among the files that the current member uses
- * @list: from an image. The entries that are found get their @now and @now_ns.
- * @count: of @list
- *
- * Context: the restorer's, which has the member's descriptors and working directory. May sleep.
- * Return: 0 or -ENOMEM.
- */
-int ctm_locals_match(struct ctm_rec_local *list, u32 count);
-
-/**
- * ctm_locals_restore() - make stat(2) report the known numbers of the copies that were found
- * @p: the process, which does not run here yet
- * @list: from ctm_locals_match()
- * @count: of @list, at most CTM_LOCALS_MAX; 0 removes the earlier list
- *
- * Context: may sleep.
- * Return: 0 or -ENOMEM.
- */
-int ctm_locals_restore(struct ctm_process *p, const struct ctm_rec_local *list, u32 count);
 
 /**
  * ctm_numbers_inherit() - make stat(2) report the same numbers and change times as in another job

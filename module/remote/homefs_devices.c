@@ -8,15 +8,13 @@
  * numbers, which is applied when the result is copied to the program.
  *
  * The host's copy of local_paths has inode numbers of its own. They get a tag of this node, or
- * dlopen(3) would take a library for another one that the job has loaded on another node. Those
- * that are open in a migration keep their numbers until the next one, and so do the directories
- * above them: fts(3) returns through "..", and stops if that has another number than before.
+ * dlopen(3) would take a library for another one that the job has loaded on another node. Files
+ * that the job has seen before keep their numbers (locals.h).
  *
  * The home's numbers change when it reboots, and when a checkpoint is restored on another node. As
  * a last step, they are translated into those that the job knows (core/devices.h, core/inodes.h).
  */
 #include <linux/bitfield.h>
-#include <linux/fdtable.h>
 #include <linux/file.h>
 #include <linux/fs_struct.h>
 #include <linux/hashtable.h>
@@ -30,11 +28,11 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/devices.h"
-#include "core/image.h"
 #include "core/inodes.h"
 #include "process/registry.h"
 #include "remote/changes.h"
 #include "remote/homefs_internal.h"
+#include "remote/locals.h"
 
 #define FROM_HOME	BIT_ULL(63)	/* in kstat.attributes: the number is the home's */
 
@@ -53,7 +51,7 @@ struct device_pair {
 };
 
 static DEFINE_HASHTABLE(pairs, 8);
-/* For changes of the table, of p->devices, p->inodes and p->locals, and for the next two. */
+/* For changes of the table, of p->devices and p->inodes, and for the next two. */
 static DEFINE_MUTEX(pairs_lock);
 static struct ctm_redirects redirects;
 static struct ctm_devices *own_mounts;
@@ -137,12 +135,7 @@ static struct ctm_devices *table_of(struct ctm_job_devices *job)
 	return (struct ctm_devices *)(job + 1);
 }
 
-static struct ctm_rec_local *locals_of(struct ctm_job_locals *job)
-{
-	return (struct ctm_rec_local *)(job + 1);
-}
-
-/* This and the next two functions run under RCU. */
+/* This and the next function run under RCU. */
 static u32 known_device(const struct ctm_process *p, u32 real)
 {
 	struct ctm_job_devices *job = rcu_dereference(p->devices);
@@ -150,29 +143,15 @@ static u32 known_device(const struct ctm_process *p, u32 real)
 	return job && job->differ && real ? ctm_devices_translate(table_of(job), real) : real;
 }
 
-static const struct ctm_rec_local *find_local(const struct ctm_process *p, struct ctm_file_number n)
-{
-	struct ctm_job_locals *job = rcu_dereference(p->locals);
-	u32 i;
-
-	for (i = 0; job && i < job->count; i++)
-		if (locals_of(job)[i].now.ino == n.ino && locals_of(job)[i].now.dev == n.dev)
-			return locals_of(job) + i;
-	return NULL;
-}
-
 /* Another kind of file can have a number that is in the table. It must keep its device. */
 static struct ctm_file_number known_number(const struct ctm_process *p, struct ctm_file_number n,
 					   bool regular, s64 *changed_ns, s64 *size)
 {
 	const struct ctm_job_inodes *job = rcu_dereference(p->inodes);
-	const struct ctm_rec_local *local = find_local(p, n);
 	struct ctm_file_number known;
 
-	if (local) {
-		*changed_ns = *changed_ns == local->now_ns ? local->known_ns : *changed_ns;
-		return local->known;
-	}
+	if (ctm_locals_translate(p, &n, changed_ns))
+		return n;
 	n.dev = known_device(p, n.dev);
 	known = job ? ctm_inodes_translate(&job->table, n, changed_ns, size) : n;
 	return regular || known.dev == n.dev ? known : n;
@@ -193,13 +172,38 @@ static bool is_own_tool(void)
 	return !strcmp(current->comm, "continuumctl") || !strcmp(current->comm, "continuum-temp");
 }
 
+bool ctm_homefs_translates(const struct ctm_process *p)
+{
+	return trusts_tables(p) && !is_own_tool();
+}
+
+struct ctm_file_number ctm_homefs_known_number(const struct ctm_process *p, const struct kstat *st,
+					       s64 *changed_ns)
+{
+	struct ctm_file_number known;
+
+	rcu_read_lock();
+	known = known_number(p, ctm_stat_number(st), S_ISREG(st->mode), changed_ns, &(s64){ 0 });
+	rcu_read_unlock();
+	return known;
+}
+
+void ctm_homefs_use_homes_number(struct kstat *st)
+{
+	rcu_read_lock();
+	if (!(st->attributes & FROM_HOME))
+		use_homes_number(READ_ONCE(current->fs->root.dentry)->d_sb, st);
+	rcu_read_unlock();
+	st->attributes &= ~FROM_HOME;
+}
+
 static void use_known_number(struct kstat *st)
 {
-	struct ctm_file_number n = { st->ino, new_encode_dev(st->dev) };
+	struct ctm_file_number n = ctm_stat_number(st);
 	struct ctm_process *p = ctm_process_under(current);
 	s64 changed_ns = timespec64_to_ns(&st->ctime), size = 0;
 
-	if (!p || !trusts_tables(p) || is_own_tool())
+	if (!p || !ctm_homefs_translates(p))
 		return;
 	n = known_number(p, n, S_ISREG(st->mode), &changed_ns, &size);
 	if (size) {
@@ -216,10 +220,8 @@ static int on_copy(struct kprobe *kp, struct pt_regs *regs)
 {
 	struct kstat *st = (struct kstat *)regs->di;
 
+	ctm_homefs_use_homes_number(st);
 	rcu_read_lock();
-	if (!(st->attributes & FROM_HOME))
-		use_homes_number(READ_ONCE(current->fs->root.dentry)->d_sb, st);
-	st->attributes &= ~FROM_HOME;
 	use_known_number(st);
 	rcu_read_unlock();
 	return 0;
@@ -256,7 +258,7 @@ static int on_entry(struct kprobe *kp, struct pt_regs *regs)
 
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	if (p && rcu_access_pointer(p->inodes) && trusts_tables(p) && !is_own_tool())
+	if (p && rcu_access_pointer(p->inodes) && ctm_homefs_translates(p))
 		regs->r8 = known_number(p, (struct ctm_file_number){ regs->r8, listed_device() },
 					(regs->r9 & S_DT_MASK) == DT_REG, &(s64){ 0 },
 					&(s64){ 0 }).ino;
@@ -301,6 +303,16 @@ static int probe_copies(void)
 	static int err;
 
 	return probe_once(&redirects, &err);
+}
+
+int ctm_homefs_probe_stat(void)
+{
+	int err;
+
+	mutex_lock(&pairs_lock);
+	err = probe_copies();
+	mutex_unlock(&pairs_lock);
+	return err;
 }
 
 /* Add a copy of @like to the view in @arg. This takes over @like->mounts. */
@@ -395,7 +407,7 @@ void ctm_homefs_number(struct task_struct *t, struct ctm_file_number *number)
 	rcu_read_lock();
 	use_homes_number(root, &st);
 	rcu_read_unlock();
-	*number = (struct ctm_file_number){ st.ino, new_encode_dev(st.dev) };
+	*number = ctm_stat_number(&st);
 }
 
 /* The view of a job that has lost its first home has no table, and shows this node's numbers. */
@@ -446,7 +458,7 @@ int ctm_devices_restore(struct ctm_process *p, const struct ctm_devices *known, 
 
 void ctm_inodes_describe(u64 gpid, const struct kstat *st, struct ctm_append *a)
 {
-	struct ctm_file_number n = { st->ino, new_encode_dev(st->dev) };
+	struct ctm_file_number n = ctm_stat_number(st);
 	s64 changed_ns = timespec64_to_ns(&st->ctime);
 	struct ctm_process *p;
 
@@ -585,152 +597,6 @@ int ctm_homefs_copies(struct ctm_homefs *arg)
 	ctm_process_put(p);
 	kvfree(list);
 	return err;
-}
-
-/* ---- files of local_paths that are open in a migration ---- */
-
-static bool may_be_local(const struct dentry *dentry)
-{
-	const struct super_block *sb = dentry->d_sb;
-
-	return (d_is_dir(dentry) || d_is_reg(dentry)) && ctm_fs_holds_files(sb) &&
-	       !ctm_fs_users(sb) && !ctm_fs_shared(sb);
-}
-
-/* Set @e->path, and put the number that the view of @t shows for @path into @e->now. */
-static bool describe_local(struct task_struct *t, const struct path *path, char *buf,
-			   struct ctm_rec_local *e)
-{
-	const char *name = d_path(path, buf, CTM_PATH_MAX);
-	const struct super_block *root = root_of(t);
-	struct kstat st;
-
-	if (IS_ERR(name) || vfs_getattr(path, &st, STATX_BASIC_STATS, AT_STATX_DONT_SYNC))
-		return false;
-	rcu_read_lock();
-	use_homes_number(root, &st);
-	rcu_read_unlock();
-	*e = (struct ctm_rec_local){
-		.path = ctm_name_hash(name, strlen(name)),
-		.now = { st.ino, new_encode_dev(st.dev) }, .now_ns = timespec64_to_ns(&st.ctime),
-	};
-	return true;
-}
-
-/* Call @each for @path and, if that is a directory, for those above it, until it returns false. */
-static void walk_up(struct ctm_locals *l, const struct path *path,
-		    bool (*each)(struct ctm_locals *l, struct ctm_rec_local *e,
-				 struct ctm_rec_local *listed))
-{
-	struct path at = { .mnt = path->mnt, .dentry = dget(path->dentry) };
-	struct ctm_rec_local e, *listed;
-	struct dentry *parent;
-
-	while (may_be_local(at.dentry) && describe_local(l->task, &at, l->buf, &e)) {
-		for (listed = l->list; listed < l->list + l->count && listed->path != e.path; )
-			listed++;
-		if (!each(l, &e, listed < l->list + l->count ? listed : NULL) ||
-		    !d_is_dir(at.dentry) || at.dentry == at.mnt->mnt_root || IS_ROOT(at.dentry))
-			break;
-		parent = dget_parent(at.dentry);
-		dput(at.dentry);
-		at.dentry = parent;
-	}
-	dput(at.dentry);
-}
-
-static bool add_local(struct ctm_locals *l, struct ctm_rec_local *e, struct ctm_rec_local *listed)
-{
-	bool wanted = !listed && l->count < CTM_LOCALS_MAX;
-	struct ctm_file_number known;
-
-	rcu_read_lock();
-	wanted = wanted && (!l->only_kept || find_local(l->p, e->now));
-	known = known_number(l->p, e->now, true, &e->now_ns, &(s64){ 0 });
-	rcu_read_unlock();
-	if (wanted)
-		l->list[l->count++] = (struct ctm_rec_local){
-			.path = e->path, .known = known, .known_ns = e->now_ns,
-		};
-	return wanted;
-}
-
-void ctm_locals_add(struct ctm_locals *l, const struct path *path)
-{
-	if (l->count < CTM_LOCALS_MAX)
-		walk_up(l, path, add_local);
-}
-
-/* Members that find the same file at the same time write the same values. */
-static bool match_local(struct ctm_locals *l, struct ctm_rec_local *e, struct ctm_rec_local *listed)
-{
-	if (!listed || listed->now.dev)
-		return false;
-	listed->now = e->now;
-	listed->now_ns = e->now_ns;
-	return true;
-}
-
-static int next_local(const void *unused, struct file *f, unsigned int fd)
-{
-	return may_be_local(f->f_path.dentry) ? fd + 1 : 0;
-}
-
-int ctm_locals_match(struct ctm_rec_local *list, u32 count)
-{
-	struct ctm_locals l = { .task = current, .list = list, .count = count };
-	struct path pwd;
-	struct file *f;
-	int next = 0;
-
-	if (!count)
-		return 0;
-	l.buf = kmalloc(CTM_PATH_MAX, GFP_KERNEL_ACCOUNT);
-	if (!l.buf)
-		return -ENOMEM;
-	get_fs_pwd(current->fs, &pwd);
-	walk_up(&l, &pwd, match_local);
-	path_put(&pwd);
-	while ((next = iterate_fd(current->files, next, next_local, NULL))) {
-		f = fget_raw(next - 1);
-		if (!f)
-			continue;
-		walk_up(&l, &f->f_path, match_local);
-		fput(f);
-		cond_resched();
-	}
-	kfree(l.buf);
-	return 0;
-}
-
-static bool has_changed(const struct ctm_rec_local *e)
-{
-	return e->now.dev &&
-	       (memcmp(&e->now, &e->known, sizeof(e->now)) || e->now_ns != e->known_ns);
-}
-
-int ctm_locals_restore(struct ctm_process *p, const struct ctm_rec_local *list, u32 count)
-{
-	struct ctm_job_locals *job = NULL;
-	u32 i;
-
-	for (i = 0; i < count; i++) {
-		if (!has_changed(list + i))
-			continue;
-		if (!job)
-			job = kzalloc(sizeof(*job) + (count - i) * sizeof(*list),
-				      GFP_KERNEL_ACCOUNT);
-		if (!job)
-			return -ENOMEM;
-		locals_of(job)[job->count++] = list[i];
-	}
-	mutex_lock(&pairs_lock);
-	if (job && probe_copies())
-		pr_warn_once("continuum: cannot probe stat(2): jobs see inode numbers change\n");
-	job = rcu_replace_pointer(p->locals, job, lockdep_is_held(&pairs_lock));
-	mutex_unlock(&pairs_lock);
-	kfree_rcu(job, rcu);
-	return 0;
 }
 
 int ctm_homefs_getattr_init(void)

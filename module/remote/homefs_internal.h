@@ -37,6 +37,23 @@ int ctm_homefs_appended(struct ctm_homefs *arg);
 int ctm_homefs_device(struct ctm_homefs *arg);
 int ctm_homefs_mounts(struct ctm_homefs *arg);
 
+static inline struct ctm_file_number ctm_stat_number(const struct kstat *st)
+{
+	return (struct ctm_file_number){ st->ino, new_encode_dev(st->dev) };
+}
+
+/*
+ * For locals.c, which repeats what stat(2) does to a result in the current task. The first step
+ * gives the number that the view shows, and the second the one that the job knows.
+ */
+void ctm_homefs_use_homes_number(struct kstat *st);
+struct ctm_file_number ctm_homefs_known_number(const struct ctm_process *p, const struct kstat *st,
+					       s64 *changed_ns);
+/* Does the second step apply to the current task of @p? */
+bool ctm_homefs_translates(const struct ctm_process *p);
+/* Register the probes that take those steps. May sleep. Returns 0 or -errno. */
+int ctm_homefs_probe_stat(void);
+
 /* Give home what the current job has stored through mappings of a file. May sleep. */
 void ctm_homefs_send_changes(struct dentry *dentry);
 /* Have the reads of @inode that are in progress repeated without the cache. Does not sleep. */

@@ -170,18 +170,32 @@ static void add_shared(struct list *list, bool as_host)
 		endmntent(table);
 }
 
+size_t mounts_local_trees(char list[VIEW_TEXT_MAX])
+{
+	char words[sizeof(local_paths)], real[PATH_MAX], *state = NULL;
+	size_t used = 0;
+
+	strcpy(words, local_paths);
+	for (char *word = strtok_r(words, " ", &state); word; word = strtok_r(NULL, " ", &state)) {
+		const char *path = realpath(word, real) ?: word;
+
+		if (used + strlen(path) < VIEW_TEXT_MAX)
+			used = (size_t)(stpcpy(list + used, path) + 1 - list);
+	}
+	return used;
+}
+
 static size_t describe(char *text, size_t room, bool as_host)
 {
 	struct list list = { .text = text, .room = room };
-	char words[sizeof(local_paths)], path[PATH_MAX], *state = NULL;
+	char trees[VIEW_TEXT_MAX];
+	const char *end = trees + mounts_local_trees(trees);
 	struct statvfs fs;
 
 	add_shared(&list, as_host);
-	strcpy(words, local_paths);
-	for (char *word = strtok_r(words, " ", &state); word; word = strtok_r(NULL, " ", &state))
-		if (realpath(word, path))
-			add_entry(&list, VIEW_PATH_LOCAL, path,
-				  !statvfs(path, &fs) && fs.f_flag & ST_NOEXEC ? "noexec" : "");
+	for (const char *path = trees; path < end; path += strlen(path) + 1)
+		if (!statvfs(path, &fs))
+			add_entry(&list, VIEW_PATH_LOCAL, path, fs.f_flag & ST_NOEXEC ? "noexec" : "");
 	text[list.used] = '\0';
 	return list.used + 1;
 }

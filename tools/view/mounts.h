@@ -16,6 +16,9 @@
 /* This node's local_paths, separated by spaces. */
 extern char local_paths[VIEW_TEXT_MAX];
 
+/* Put the real paths of local_paths into @list, each with a terminator. Return their size. */
+size_t mounts_local_trees(char list[VIEW_TEXT_MAX]);
+
 /**
  * mounts_describe() - list this node's local_paths and network file systems
  * @list: receives one string for each: VIEW_PATH_*, the path, a newline, and what identifies it

@@ -605,6 +605,20 @@ static bool has_servers(void)
 	return false;
 }
 
+static void publish_local_paths(void)
+{
+	char list[VIEW_TEXT_MAX];
+	struct ctm_homefs call = { .start = (uintptr_t)list, .end = mounts_local_trees(list) };
+	int device = continuum_open();
+	int result = device < 0 ? -errno : homefs_call(device, CTM_HOMEFS_LOCAL_PATHS, &call);
+
+	if (result && call.end)
+		log_warning("files in local_paths get other inode numbers when a job moves: %s",
+			    strerror(-result));
+	if (device >= 0)
+		close(device);
+}
+
 static void read_request(struct watch *watch)
 {
 	struct view_msg request;
@@ -614,6 +628,7 @@ static void read_request(struct watch *watch)
 		return;
 	if (result > 0 && request.type == VIEW_CONFIG) {
 		snprintf(local_paths, sizeof(local_paths), "%.*s", VIEW_TEXT_MAX - 1, request.text);
+		publish_local_paths();
 		return;
 	}
 	if (result > 0 && request.type == VIEW_STOP) {

@@ -2739,6 +2739,9 @@ struct ctm_serve {
  *	directory fd, or with start 0 it lists that directory. See CTM_HOME_VANISHED. With the
  *	type CTM_MISSED_*, it has made the file fd instead. ENODATA if no such file concerns the
  *	process, and further calls are needless.
+ * @CTM_HOMEFS_LOCAL_PATHS: start is the address of this node's local_paths, each with a
+ *	terminator, in end bytes (at most 16,384). A file below one keeps the inode number and ctime
+ *	that stat(2) has reported to a process, also on other nodes.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2770,6 +2773,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_GUESS	= 28,
 	CTM_HOMEFS_PRIVATE	= 29,
 	CTM_HOMEFS_MISSED	= 30,
+	CTM_HOMEFS_LOCAL_PATHS	= 31,
 };
 
 #define CTM_MISSED_CREATED	1	/* by a call that would have kept old contents */

@@ -103,6 +103,105 @@ test_numbers_local_paths() {
 	allow_step 2 && ends_with_7 || { logged_lines; return 1; }
 }
 
+# local_tree NODE PADDING: the same files in a new tree of local_paths, after PADDING other inodes.
+local_tree() {
+	on "$1" sh -ec 'mount -t tmpfs -o mode=755 none /media; cd /media; mkdir pad; cd pad
+		seq "$0" | xargs touch; cd ..; rm -r pad; mkdir -p a/deep b; ln -s a link
+		for name in a/one a/deep/two b/three; do echo $name >$name; done; ln a/one b/twin
+		find . -exec touch -h -d @1000000000 {} +' "$2" &&
+		edit_configuration 's|^ *local_paths.*|& /media|' "$1"
+}
+
+# The job has closed all files when it moves, and meets the second name of a file only afterwards.
+check_closed_numbers() {
+	local node step=1
+
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d --to "$1" -- /usr/bin/python3 -uc 'if True:
+		import ctypes, os, sys, time
+		def number(name):
+			# STATX_INO alone, as in "ls -i". The number is at offset 32.
+			ctypes.CDLL(None).statx(0, b"/media/" + name.encode(), 0x100, 0x100, x := (ctypes.c_uint64 * 32)())
+			st = os.lstat("/media/" + name)
+			assert x[4] == st.st_ino, (name, x[4], st.st_ino)
+			return st.st_dev, st.st_ino, st.st_ctime_ns
+		seen = {name: number(name) for name in ("", "a", "a/deep", "a/one", "a/deep/two", "link")}
+		seen = {"b/twin": seen["a/one"], **seen}
+		for step in range(1, int(sys.argv[2])):
+			print("ready", step)
+			while not os.path.exists(f"{sys.argv[1]}.{step}"): time.sleep(0.2)
+			for name in (*seen, "b", "b/three"):
+				assert number(name) == seen.setdefault(name, number(name)), (step, name)
+			assert len({n[:2] for n in seen.values()}) == len(seen) - 1, seen
+		sys.exit(7)' "$STEP" $#) || return
+	for node in "${@:2}"; do
+		poll 60 has_logged "ready $step" || break
+		if [ "$node" = saved ]; then keep && put_down && bring_back n1; else move "$node"; fi &&
+			allow_step $((step++)) || return
+	done
+	ends_with_7 || { logged_lines; return 1; }
+}
+
+# Between the checkpoint and the restore, root renames one file and replaces one of the same size.
+check_changed_numbers() {
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d -- bash -ec 'cd /media; old=($(stat -c %i a/deep/two b/three))
+		changed=$(stat -c %z b); echo ready
+		until [ -e "$0" ]; do sleep 0.2; done
+		set -x; [ $(stat -c %i a/renamed/two) = ${old[0]} ]; [ $(stat -c %i b/three) != ${old[1]} ]
+		[ "$(stat -c %z b)" != "$changed" ]; exit 7' "$STEP.1") &&
+		poll 60 has_logged ready && keep && put_down &&
+		on n1 sh -ec 'cd /media; mv a/deep a/renamed; tr a-z A-Z <b/three >new; mv new b/three' &&
+		bring_back n1 && allow_step 1 && ends_with_7 || { logged_lines; return 1; }
+}
+
+# Root rewrites a file on both nodes, and keeps its size and mtime. Only the ctime tells that.
+check_rewritten_ctime() {
+	local node
+
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d -- bash -ec 'old=$(stat -c %z /media/b/three); echo ready
+		until [ -e "$0" ]; do sleep 0.2; done
+		[ "$(stat -c %z /media/b/three)" != "$old" ]; exit 7' "$STEP.1") && poll 60 has_logged ready || return
+	for node in n1 n2; do
+		on $node sh -ec 'echo B/THREE >$0; touch -d @1000000000 $0' /media/b/three || return
+	done
+	move n2 && allow_step 1 && ends_with_7
+}
+
+# The job waits below a directory of which it has seen more subdirectories than the module records.
+check_many_numbers() {
+	local node
+
+	for node in n1 n2; do on $node sh -ec 'mount -o remount,nr_inodes=0 /media; cd /media/a/deep; seq 66000 | xargs mkdir' || return; done
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d -- bash -ec 'old=$(stat -c %i /media/a /media/a/deep)
+		seq -f /media/a/deep/%g 66000 | xargs stat -c %i >/dev/null; echo ready
+		until [ -e "$0" ]; do sleep 0.2; done
+		[ "$(stat -c %i /media/a /media/a/deep)" = "$old" ]; exit 7' "$STEP.1") &&
+		poll 300 has_logged ready && move n2 && allow_step 1 && ends_with_7
+}
+
+# with_local_tree CHECK [ARGUMENT...]
+with_local_tree() {
+	local node status=0
+
+	local_tree n1 1 && local_tree n2 4 && "$@" || status=1
+	edit_configuration '/^ *local_paths/s| /media$||' n1 n2 || return
+	for node in n1 n2; do on $node umount -l /media || return; done
+	return $status
+}
+
+# rsync opens each source directory again for each file, and compares its number.
+test_numbers_rsync() {
+	local from=(/usr/bin/bash /usr/include/linux/can /usr/include/linux/usb)
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'to=$0; rsync -av --outbuf=L --bwlimit=150 "$@" $to &&
+		for name; do diff -r $name $to/${name##*/} || exit; done; exit 7' "$DIR" "${from[@]}") &&
+		poll 60 has_logged 'sending incremental file list' && move n2 && ends_with_7 ||
+		{ logged_lines; return 1; }
+}
+
 # The job makes memfds on n2 until one has the number of the library that it has loaded on n1.
 test_numbers_memfd() {
 	STEP=$SHARED/step.$count
@@ -210,6 +309,12 @@ numbers_tests() {
 	add -     "numbers: dlopen tells the disks of two nodes apart" test_numbers_disks libraries
 	add -     "numbers: directories of the host and the home differ" test_numbers_overlay
 	add debug "numbers: find goes on in local_paths after it leaves home" test_numbers_local_paths n1 n2 n3
+	add smoke,debug "numbers: closed files of local_paths keep theirs" with_local_tree check_closed_numbers n1 n2 n1
+	add -     "numbers: closed files of local_paths, first seen on a remote host" with_local_tree check_closed_numbers n2 n1 saved n2
+	add -     "numbers: files of local_paths that change before a restore" with_local_tree check_changed_numbers
+	add -     "numbers: a move hides no change in local_paths" with_local_tree check_rewritten_ctime
+	add slow  "numbers: local_paths has more directories than a job remembers" with_local_tree check_many_numbers
+	add -     "numbers: rsync copies from local_paths while it moves" test_numbers_rsync
 	add -     "numbers: find goes on in local_paths after it comes home" test_numbers_local_paths n2 n1
 	add -     "numbers: find goes on in local_paths after restores" test_numbers_local_paths n2 saved saved
 	add -     "numbers: dlopen tells the memfds of two nodes apart" test_numbers_memfd

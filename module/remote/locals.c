@@ -1,0 +1,640 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The numbers that a job has seen in local_paths; see locals.h.
+ *
+ * A replacement of vfs_getattr_nosec() has the path, and keeps the record. It changes no result,
+ * because the kernel calls that function too. homefs_devices.c applies the record when a result is
+ * copied to the program.
+ */
+#include <linux/namei.h>
+#include <linux/rbtree.h>
+#include <linux/sched/task_stack.h>
+#include <linux/slab.h>
+#include <linux/unistd.h>
+
+#include "base/fs_kind.h"
+#include "base/node.h"
+#include "base/redirect.h"
+#include "core/image.h"
+#include "remote/homefs_internal.h"
+#include "remote/locals.h"
+
+#define TREES_BYTES_MAX		(4 * PATH_MAX)
+#define NAMES_BYTES_MAX		(8u << 20)	/* further files count as having one link */
+
+/* Programs remember directories and hard links for long, so other files do not displace them. */
+enum { PLAIN, LASTING, KINDS };
+static const u32 kind_max[KINDS] = { [PLAIN] = 8192, [LASTING] = 65536 };
+
+enum { BY_PATH, BY_KNOWN, BY_NOW, INDEXES };
+
+struct index_key {
+	struct rb_node node;
+	struct ctm_file_number value;
+};
+
+struct entry {
+	struct index_key key[INDEXES];	/* BY_NOW has no device until this node's copy is found */
+	struct list_head age;
+	s64 known_ns, now_ns, seen_ns, mtime_ns, size;
+	u32 node, len;			/* as in struct ctm_rec_local */
+	char name[];			/* the path of a file with several links, or "" */
+};
+
+/**
+ * struct ctm_locals - the record of one job. It lasts as long as the struct ctm_process.
+ * @rcu: for freeing
+ * @change: held for each change, also across lookups of paths
+ * @lock: also held for changes of @index, and protects readers that cannot sleep
+ * @index: the entries by each of their keys
+ * @age: the entries of each kind, with the least recently used first
+ * @count: the lengths of @age
+ * @name_bytes: the sum of the lengths of their names
+ * @has_links: there may be entries with a name that nobody has looked for on this node
+ * @restoring: see ctm_locals_begin()
+ */
+struct ctm_locals {
+	struct rcu_head rcu;
+	struct mutex change;
+	spinlock_t lock;
+	struct rb_root index[INDEXES];
+	struct list_head age[KINDS];
+	u32 count[KINDS], name_bytes;
+	bool has_links, restoring;
+};
+
+/* This node's local_paths. An empty string follows the last. */
+struct trees {
+	struct rcu_head rcu;
+	char text[];
+};
+
+static struct trees __rcu *trees;
+static DEFINE_MUTEX(setup_lock);	/* for changes of @trees, and for the probe */
+
+/* ---- the table ---- */
+
+static int compare(const void *wanted, const struct rb_node *node)
+{
+	return memcmp(wanted, &rb_entry(node, struct index_key, node)->value,
+		      sizeof(struct ctm_file_number));
+}
+
+static bool is_less(struct rb_node *a, const struct rb_node *b)
+{
+	return compare(&rb_entry(a, struct index_key, node)->value, b) < 0;
+}
+
+static struct entry *find(struct ctm_locals *l, int index, struct ctm_file_number value)
+{
+	struct rb_node *node = rb_find(&value, &l->index[index], compare);
+
+	if (!node)
+		return NULL;
+	return container_of(rb_entry(node, struct index_key, node) - index, struct entry, key[0]);
+}
+
+static struct ctm_file_number path_key(u64 hash)
+{
+	return (struct ctm_file_number){ .ino = hash };
+}
+
+static bool is_found(const struct entry *e)
+{
+	return e->key[BY_NOW].value.dev;
+}
+
+static int kind_of(const struct entry *e)
+{
+	return e->size == CTM_LOCAL_DIRECTORY || e->len ? LASTING : PLAIN;
+}
+
+static void drop(struct ctm_locals *l, struct entry *e)
+{
+	int i;
+
+	if (!e)
+		return;
+	spin_lock(&l->lock);
+	for (i = 0; i < (is_found(e) ? INDEXES : BY_NOW); i++)
+		rb_erase(&e->key[i].node, &l->index[i]);
+	spin_unlock(&l->lock);
+	list_del(&e->age);
+	l->count[kind_of(e)]--;
+	l->name_bytes -= e->len;
+	kfree(e);
+}
+
+static void drop_all(struct ctm_locals *l)
+{
+	struct entry *e, *next;
+	int kind;
+
+	for (kind = 0; kind < KINDS; kind++) {
+		list_for_each_entry_safe(e, next, &l->age[kind], age) {
+			drop(l, e);
+			cond_resched();
+		}
+	}
+}
+
+/* The new entry replaces those with its path or its number. @name has @rec->len bytes. */
+static struct entry *add(struct ctm_locals *l, const struct ctm_rec_local *rec, const char *name)
+{
+	u32 len = l->name_bytes < NAMES_BYTES_MAX ? rec->len : 0;
+	struct entry *e = kzalloc(struct_size(e, name, len + 1), GFP_KERNEL_ACCOUNT);
+	int kind, i;
+
+	if (!e)
+		return NULL;
+	e->key[BY_PATH].value = path_key(rec->path);
+	e->key[BY_KNOWN].value = rec->known;
+	e->known_ns = rec->known_ns;
+	e->seen_ns = rec->seen_ns;
+	e->mtime_ns = rec->mtime_ns;
+	e->size = rec->size;
+	e->node = rec->node;
+	e->len = len;
+	memcpy(e->name, name, len);
+	l->name_bytes += len;
+	for (i = 0; i < BY_NOW; i++) {
+		drop(l, find(l, i, e->key[i].value));
+		spin_lock(&l->lock);
+		rb_add(&e->key[i].node, &l->index[i], is_less);
+		spin_unlock(&l->lock);
+	}
+	kind = kind_of(e);
+	list_add_tail(&e->age, &l->age[kind]);
+	if (++l->count[kind] > kind_max[kind])
+		drop(l, list_first_entry(&l->age[kind], struct entry, age));
+	return e;
+}
+
+/* Files get their times from this clock. */
+static s64 file_time_ns(void)
+{
+	struct timespec64 now;
+
+	ktime_get_coarse_real_ts64(&now);
+	return timespec64_to_ns(&now);
+}
+
+static void set_found(struct ctm_locals *l, struct entry *e, const struct kstat *st)
+{
+	spin_lock(&l->lock);
+	e->key[BY_NOW].value = ctm_stat_number(st);
+	e->now_ns = timespec64_to_ns(&st->ctime);
+	if (e->now_ns > e->seen_ns) {
+		e->known_ns = e->now_ns;
+		e->seen_ns = max(e->now_ns, file_time_ns());
+	}
+	rb_add(&e->key[BY_NOW].node, &l->index[BY_NOW], is_less);
+	spin_unlock(&l->lock);
+}
+
+static struct ctm_locals *locals_of(const struct ctm_process *p)
+{
+	/* Pairs with make_locals(). */
+	return smp_load_acquire(&p->locals);
+}
+
+static struct ctm_locals *make_locals(struct ctm_process *p)
+{
+	struct ctm_locals *l = locals_of(p);
+
+	if (l)
+		return l;
+	l = kzalloc(sizeof(*l), GFP_KERNEL_ACCOUNT);
+	if (!l)
+		return NULL;
+	mutex_init(&l->change);
+	spin_lock_init(&l->lock);
+	INIT_LIST_HEAD(&l->age[PLAIN]);
+	INIT_LIST_HEAD(&l->age[LASTING]);
+	if (cmpxchg(&p->locals, NULL, l))
+		kfree(l);
+	return locals_of(p);
+}
+
+void ctm_locals_free(struct ctm_process *p)
+{
+	if (!p->locals)
+		return;
+	drop_all(p->locals);
+	kfree_rcu(p->locals, rcu);
+}
+
+bool ctm_locals_translate(const struct ctm_process *p, struct ctm_file_number *number,
+			  s64 *changed_ns)
+{
+	struct ctm_locals *l = locals_of(p);
+	const struct entry *e;
+
+	if (!l || RB_EMPTY_ROOT(&l->index[BY_NOW]))
+		return false;
+	spin_lock(&l->lock);
+	e = find(l, BY_NOW, *number);
+	if (e) {
+		*number = e->key[BY_KNOWN].value;
+		*changed_ns = *changed_ns == e->now_ns ? e->known_ns : *changed_ns;
+	}
+	spin_unlock(&l->lock);
+	return e;
+}
+
+static bool has_path(struct ctm_locals *l, u64 hash)
+{
+	bool result;
+
+	if (!l || RB_EMPTY_ROOT(&l->index[BY_PATH]))
+		return false;
+	spin_lock(&l->lock);
+	result = find(l, BY_PATH, path_key(hash));
+	spin_unlock(&l->lock);
+	return result;
+}
+
+/* ---- stat(2) ---- */
+
+static s64 size_of(const struct kstat *st)
+{
+	return S_ISDIR(st->mode) ? CTM_LOCAL_DIRECTORY : st->size;
+}
+
+static bool is_linked(const struct kstat *st)
+{
+	return !S_ISDIR(st->mode) && st->nlink > 1;
+}
+
+static bool has_same_mtime(const struct entry *e, const struct kstat *st)
+{
+	return e->mtime_ns == timespec64_to_ns(&st->mtime);
+}
+
+/* Is @st, which has the path of @e, a copy of it? An older one elsewhere may have any mtime. */
+static bool is_copy(const struct entry *e, const struct kstat *st)
+{
+	return !is_found(e) && e->size == size_of(st) &&
+	       (S_ISDIR(st->mode) || has_same_mtime(e, st) ||
+		(e->node != ctm_node_id() && timespec64_to_ns(&st->ctime) <= e->seen_ns));
+}
+
+/* Since Linux 6.13, a disk reports times only on request. In a view, that would cost a flush. */
+static int real_getattr(const struct path *path, struct kstat *st, u32 mask, unsigned int flags)
+{
+	int (*getattr)(const struct path *path, struct kstat *st, u32 mask, u64 flags);
+
+	mask |= ctm_fs_view(path->dentry->d_sb) ? 0 : STATX_CTIME | STATX_MTIME;
+	getattr = (void *)vfs_getattr_nosec;
+	return getattr(path, st, mask, CTM_PASS | flags);
+}
+
+static void find_link(struct ctm_locals *l, struct entry *e)
+{
+	struct path path;
+	struct kstat st;
+
+	if (kern_path(e->name, 0, &path))
+		return;
+	if (!ctm_fs_view(path.dentry->d_sb) && !real_getattr(&path, &st, STATX_BASIC_STATS, 0)) {
+		ctm_homefs_use_homes_number(&st);
+		if (st.dev && is_copy(e, &st) && !find(l, BY_NOW, ctm_stat_number(&st)))
+			set_found(l, e, &st);
+	}
+	path_put(&path);
+}
+
+/* The job may meet a file under another name than on the last node. */
+static void find_links(struct ctm_locals *l)
+{
+	struct entry *e;
+
+	list_for_each_entry(e, &l->age[LASTING], age) {
+		if (fatal_signal_pending(current))
+			return;
+		if (e->len && !is_found(e))
+			find_link(l, e);
+		cond_resched();
+	}
+	l->has_links = false;
+}
+
+/* Back on its first node, a file needs no entry to keep its number, even under a new name. */
+static void drop_original(struct ctm_locals *l, const struct ctm_rec_local *rec,
+			  const struct kstat *st)
+{
+	struct entry *e = find(l, BY_KNOWN, rec->known);
+
+	if (e && !is_found(e) && e->node == rec->node &&
+	    (e->key[BY_PATH].value.ino == rec->path || has_same_mtime(e, st)))
+		drop(l, e);
+}
+
+/* Return the entry of a file that has not been found on this node, or NULL if it is a new one. */
+static struct entry *match(struct ctm_locals *l, const struct ctm_rec_local *rec,
+			   const struct kstat *st)
+{
+	struct entry *e;
+
+	drop_original(l, rec, st);
+	if (l->has_links && is_linked(st)) {
+		find_links(l);
+		e = find(l, BY_NOW, ctm_stat_number(st));
+		if (e)
+			return e;
+	}
+	e = find(l, BY_PATH, path_key(rec->path));
+	if (e && is_copy(e, st)) {
+		set_found(l, e, st);
+		return e;
+	}
+	drop(l, e);	/* the file has been replaced */
+	return NULL;
+}
+
+static void renew(struct ctm_locals *l, struct entry *e)
+{
+	if (e)
+		list_move_tail(&e->age, &l->age[kind_of(e)]);
+}
+
+/* fts(3) looks at the directories above @name again only at its end. */
+static void renew_parents(struct ctm_locals *l, const char *name)
+{
+	const char *slash = name;
+
+	while ((slash = strchr(slash + 1, '/')))
+		renew(l, find(l, BY_PATH, path_key(ctm_name_hash(name, slash - name))));
+}
+
+static void add_found(struct ctm_locals *l, const struct ctm_rec_local *rec, const char *name,
+		      const struct kstat *st)
+{
+	struct entry *e;
+
+	if (l->count[LASTING] == kind_max[LASTING])
+		renew_parents(l, name);
+	e = add(l, rec, name);
+	if (e)
+		set_found(l, e, st);
+}
+
+/* @rec describes the file @st, which has the path @name. Its number is still missing. */
+static void record(struct ctm_process *p, struct ctm_rec_local *rec, const char *name,
+		   const struct kstat *st)
+{
+	struct ctm_locals *l = p->locals;
+	struct entry *e = find(l, BY_NOW, ctm_stat_number(st));
+
+	if (e && e->now_ns == rec->known_ns) {
+		renew(l, e);
+		return;
+	}
+	rec->known = ctm_homefs_known_number(p, st, &rec->known_ns);
+	if (e) {	/* it has changed, and keeps its number */
+		add_found(l, rec, name, st);
+		return;
+	}
+	e = match(l, rec, st);
+	if (e) {
+		renew(l, e);
+		return;
+	}
+	/* On a new home, this file can have the number that another one had on the first. */
+	while (find(l, BY_KNOWN, rec->known))
+		rec->known = ctm_inodes_vacant(rec->known);
+	add_found(l, rec, name, st);
+}
+
+/* The job has reached the home's own file, so this node's copy has yet to be found. */
+static void record_homes(struct ctm_process *p, struct ctm_rec_local *rec, const char *name,
+			 const struct kstat *st)
+{
+	struct ctm_locals *l = p->locals;
+
+	rec->known = ctm_homefs_known_number(p, st, &rec->known_ns);
+	rec->node = ctm_home_of(p->gpid);
+	if (!find(l, BY_PATH, path_key(rec->path)) && !find(l, BY_KNOWN, rec->known))
+		add(l, rec, name);
+}
+
+static bool is_in_trees(const char *name)
+{
+	const struct trees *list;
+	bool found = false;
+	const char *tree;
+	size_t len;
+
+	rcu_read_lock();
+	list = rcu_dereference(trees);
+	for (tree = list ? list->text : ""; *tree && !found; tree += len + 1) {
+		len = strlen(tree);
+		found = !strncmp(name, tree, len) && (!name[len] || name[len] == '/');
+	}
+	rcu_read_unlock();
+	return found;
+}
+
+/* A node may have a recorded file although its local_paths lack the tree. */
+static void note_name(struct ctm_process *p, const char *name, struct kstat st, bool in_view)
+{
+	struct ctm_rec_local rec = {
+		.path = ctm_name_hash(name, strlen(name)), .known_ns = timespec64_to_ns(&st.ctime),
+		.mtime_ns = timespec64_to_ns(&st.mtime), .size = size_of(&st),
+		.len = is_linked(&st) ? strlen(name) : 0, .node = ctm_node_id(),
+		.seen_ns = file_time_ns(),
+	};
+	struct ctm_locals *l;
+
+	if (!is_in_trees(name) && !has_path(locals_of(p), rec.path))
+		return;
+	ctm_homefs_use_homes_number(&st);
+	l = make_locals(p);
+	if (!l || !st.dev || mutex_lock_killable(&l->change))
+		return;
+	if (!READ_ONCE(l->restoring))
+		(in_view ? record_homes : record)(p, &rec, name, &st);
+	mutex_unlock(&l->change);
+}
+
+static int getattr_instead(const struct path *path, struct kstat *st, u32 mask, unsigned int flags)
+{
+	int err = real_getattr(path, st, mask, flags);
+	struct ctm_process *p = err ? NULL : ctm_process_of_task(current);
+	char *buf = p && ctm_homefs_translates(p) ? kmalloc(PATH_MAX, GFP_KERNEL) : NULL;
+	const char *name = buf ? d_path(path, buf, PATH_MAX) : NULL;
+
+	if (!IS_ERR_OR_NULL(name))
+		note_name(p, name, *st, ctm_fs_view(path->dentry->d_sb));
+	kfree(buf);
+	ctm_process_put(p);
+	return ctm_redirect_end(err);
+}
+
+/* An overlay asks its layers with other credentials. */
+static bool is_programs_call(void)
+{
+	if (current->flags & (PF_KTHREAD | PF_IO_WORKER) || current_cred() != current_real_cred())
+		return false;
+	switch (task_pt_regs(current)->orig_ax) {
+	case __NR_stat:
+	case __NR_fstat:
+	case __NR_lstat:
+	case __NR_newfstatat:
+	case __NR_statx:
+		return !in_ia32_syscall();
+	}
+	return false;
+}
+
+static int on_getattr(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct super_block *sb = ((struct path *)regs->di)->dentry->d_sb;
+	bool is_job;
+
+	if (ctm_passes(regs->cx) || !is_programs_call())
+		return 0;
+	rcu_read_lock();
+	is_job = ctm_process_under(current);
+	rcu_read_unlock();
+	return is_job && ctm_fs_holds_files(sb) && !ctm_fs_shared(sb) &&
+	       ctm_redirect(regs, getattr_instead);
+}
+NOKPROBE_SYMBOL(on_getattr);
+
+/* It sees every stat(2) on the machine, so it is registered only when it is needed. */
+CTM_DEFINE_REDIRECTS(probe, CTM_PROBE("vfs_getattr_nosec", on_getattr));
+
+static int arm_probe(void)
+{
+	static int err;
+
+	mutex_lock(&setup_lock);
+	err = err ?: ctm_redirects_register(&probe);
+	mutex_unlock(&setup_lock);
+	return err;
+}
+
+int ctm_locals_configure(struct ctm_homefs *arg)
+{
+	struct trees *list;
+	int err;
+
+	if (arg->end > TREES_BYTES_MAX)
+		return -EINVAL;
+	list = kzalloc(struct_size(list, text, arg->end + 2), GFP_KERNEL);
+	if (!list)
+		return -ENOMEM;
+	err = copy_from_user(list->text, u64_to_user_ptr(arg->start), arg->end) ? -EFAULT :
+	      list->text[0] ? arm_probe() : 0;
+	mutex_lock(&setup_lock);
+	if (!err)
+		list = rcu_replace_pointer(trees, list, lockdep_is_held(&setup_lock));
+	mutex_unlock(&setup_lock);
+	kfree_rcu(list, rcu);
+	return err;
+}
+
+void ctm_locals_exit(void)
+{
+	ctm_redirects_unregister(&probe);
+	kfree(rcu_dereference_protected(trees, true));
+}
+
+/* ---- images ---- */
+
+static u32 put_entry(void *buf, const struct entry *e)
+{
+	struct ctm_rec_local *rec = buf;
+
+	*rec = (struct ctm_rec_local){
+		.path = e->key[BY_PATH].value.ino, .known = e->key[BY_KNOWN].value,
+		.known_ns = e->known_ns, .seen_ns = e->seen_ns, .mtime_ns = e->mtime_ns,
+		.size = e->size, .len = e->len, .node = e->node,
+	};
+	memcpy_and_pad(rec + 1, round_up(rec->len, 8), e->name, rec->len, 0);
+	return sizeof(*rec) + round_up(rec->len, 8);
+}
+
+int ctm_locals_dump(struct ctm_process *p, void *buf, u32 room, int (*put)(void *data, u32 len),
+		    void *data)
+{
+	struct ctm_locals *l = locals_of(p);
+	const struct entry *e;
+	int kind, err = 0;
+	u32 len = 0;
+
+	if (!l)
+		return 0;
+	if (mutex_lock_killable(&l->change))
+		return -EINTR;
+	for (kind = 0; kind < KINDS; kind++) {
+		list_for_each_entry(e, &l->age[kind], age) {
+			if (room - len < CTM_LOCALS_ROOM) {
+				err = err ?: put(data, len);
+				len = 0;
+			}
+			len += put_entry(buf + len, e);
+		}
+	}
+	mutex_unlock(&l->change);
+	return err ?: len ? put(data, len) : 0;
+}
+
+int ctm_locals_begin(struct ctm_process *p)
+{
+	struct ctm_locals *l = make_locals(p);
+
+	if (!l)
+		return -ENOMEM;
+	if (mutex_lock_killable(&l->change))
+		return -EINTR;
+	WRITE_ONCE(l->restoring, true);
+	drop_all(l);
+	mutex_unlock(&l->change);
+	return 0;
+}
+
+static int add_all(struct ctm_locals *l, const void *at, u32 left)
+{
+	while (left) {
+		const struct ctm_rec_local *rec = at;
+		u32 size;
+
+		if (left < sizeof(*rec) || rec->len >= PATH_MAX)
+			return -EBADMSG;
+		size = sizeof(*rec) + round_up(rec->len, 8);
+		if (size > left)
+			return -EBADMSG;
+		if (!add(l, rec, (const char *)(rec + 1)))
+			return -ENOMEM;
+		l->has_links |= !!rec->len;
+		at += size;
+		left -= size;
+	}
+	return 0;
+}
+
+int ctm_locals_restore(struct ctm_process *p, const void *payload, u32 len)
+{
+	struct ctm_locals *l = locals_of(p);
+	int err;
+
+	if (!l)
+		return -EBADMSG;
+	if (arm_probe() || ctm_homefs_probe_stat())
+		pr_warn_once("continuum: cannot probe stat(2): jobs see inode numbers change\n");
+	if (mutex_lock_killable(&l->change))
+		return -EINTR;
+	err = add_all(l, payload, len);
+	mutex_unlock(&l->change);
+	return err;
+}
+
+void ctm_locals_resume(struct ctm_process *p)
+{
+	struct ctm_locals *l = locals_of(p);
+
+	if (l)
+		WRITE_ONCE(l->restoring, false);
+}
