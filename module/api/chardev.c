@@ -123,6 +123,7 @@ union arg {
 	struct ctm_take_lock take_lock;
 	struct ctm_land_socket land_socket;
 	struct ctm_land_epoll land_epoll;
+	struct ctm_land_events land_events;
 	struct ctm_event event;
 	struct ctm_deputy deputy;
 	struct ctm_arbiter arbiter;
@@ -186,6 +187,7 @@ FORWARD(land_cgroup, ctm_mig_dst_cgroup(cf->dst, arg))
 FORWARD(land_name, ctm_mig_dst_name(cf->dst, arg))
 FORWARD(land_socket, ctm_sock_complete(arg))
 FORWARD(land_epoll, ctm_epoll_disarm(arg))
+FORWARD(land_events, ctm_inotify_queue(arg))
 
 static bool was_undisturbed(const struct ctm_wait *w)
 {
@@ -526,6 +528,8 @@ static const struct call calls[] = {
 	     .flags = CTM_LAND_SOCKET_ROOM | CTM_LAND_SOCKET_AWAITS_ROOM | CTM_LAND_SOCKET_PEER |
 		      CTM_LAND_SOCKET_ERROR),
 	CALL(CTM_IOC_LAND_EPOLL, ctm_land_epoll, pad,		call_land_epoll, .needs = RESTORER),
+	CALL(CTM_IOC_LAND_EVENTS, ctm_land_events, events,	call_land_events,
+	     .needs = RESTORER),
 	CALL(CTM_IOC_TAKE_LOCK,	ctm_take_lock,	len,		call_take_lock, .needs = ANY_UID),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event, .needs = ANY_UID),
 	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell, .needs = ANY_UID),

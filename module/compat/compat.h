@@ -703,7 +703,8 @@ static inline bool ctm_task_amx(struct task_struct *t)
  *
  *   process/sysv.h  the containers of struct kern_ipc_perm  ipc/shm.c, ipc/sem.c
  *   seccomp.h       struct seccomp_filter                   kernel/seccomp.c
- *   dump/inotify.c  the start of struct inotify_inode_mark  fs/notify/inotify/inotify.h
+ *   dump/inotify.c  struct inotify_inode_mark               fs/notify/inotify/inotify.h
+ *   dump/inotify.c  struct inotify_event_info               fs/notify/inotify/inotify.h
  *   eventpoll.h     the end of struct epitem                fs/eventpoll.c
  *   eventpoll.h     the start of struct eventpoll           fs/eventpoll.c
  *   dump/netlink.c  the start of struct netlink_sock        net/netlink/af_netlink.h

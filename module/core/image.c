@@ -622,6 +622,15 @@ static int check_watch(struct ctm_image_state *st, const void *data, u32 len, co
 	return 0;
 }
 
+static int check_events(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_events *e = data;
+
+	if (len - sizeof(*e) != e->len)
+		return reject(why, "events: length does not match");
+	return file_known(st, e->id) ? 0 : reject(why, "events: unknown file");
+}
+
 static int check_semaphores(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {
 	const struct ctm_rec_semaphores *s = data;
@@ -1215,6 +1224,8 @@ static const struct {
 			       sizeof(struct ctm_rec_rights) },
 	[CTM_REC_WATCH]	   = { check_watch, ST_FILES, ST_FILES, false, false,
 			       sizeof(struct ctm_rec_watch) },
+	[CTM_REC_EVENTS]   = { check_events, ST_FILES, ST_FILES, false, false,
+			       sizeof(struct ctm_rec_events) },
 	[CTM_REC_SEMAPHORES] = { check_semaphores, ST_FILES, ST_MM, false, false,
 			       sizeof(struct ctm_rec_semaphores) },
 	[CTM_REC_QUEUE]	   = { check_queue, ST_FILES, ST_MM, false, true,

@@ -13,7 +13,7 @@
  *   { ROUND, { WINDOW, EARLY, ALIVE }*, SYNC? }* (only in a pre-copy migration),
  *   HEAD, RAW_CLOCK?, MARK?, LAST_CHILD?, UNCOLLECTED?, NEXT_PID?, TREE?, CREDS, OTHER_CREDS*,
  *   TASK, RLIMITS, MM, PLATFORM?,
- *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES, QUEUE }*,
+ *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, EVENTS, SOCK_FILTER, SEMAPHORES, QUEUE }*,
  *   { COMMON, JOIN }*, PAGES*,
  *   FD*, { EPOLL, LOCK }*, TTY?, LOCALS*,
  *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
@@ -150,6 +150,7 @@ enum ctm_rec_type {
 	/* optional; read by the module; __u32[CTM_CPUSETS]: hashes of its cpusets so far, or 0 */
 	CTM_REC_CPUSETS		= 76,
 	CTM_REC_LOCALS		= 77,	/* optional; read by the module; struct ctm_rec_local[] */
+	CTM_REC_EVENTS		= 78,	/* unread events of an inotify FILE */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -750,6 +751,17 @@ struct ctm_rec_watch {
 	__u32 mask;
 	__u32 path_len;
 	char path[];
+};
+
+/**
+ * struct ctm_rec_events - EVENTS: unread events of an inotify instance, oldest first
+ * @id: the inotify FILE
+ * @len: size of @events in bytes
+ * @events: as for CTM_IOC_LAND_EVENTS, which validates them
+ */
+struct ctm_rec_events {
+	__u32 id, len;
+	__u8 events[];
 };
 
 enum ctm_lock_kind {

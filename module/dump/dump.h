@@ -261,6 +261,14 @@ int ctm_sock_complete(const struct ctm_land_socket *arg);
 int ctm_epoll_disarm(const struct ctm_land_epoll *arg);
 
 /**
+ * ctm_inotify_queue() - handle CTM_IOC_LAND_EVENTS
+ * @arg: the request
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_inotify_queue(const struct ctm_land_events *arg);
+
+/**
  * ctm_timer_complete() - handle CTM_IOC_LAND_TIMER
  * @arg: the request
  *

@@ -4,7 +4,7 @@
  *
  * An instance that watches files on the home node stays there, where the events occur, and is read
  * as a remote file. That is not possible on a remote host or in a checkpoint. There the watches are
- * recreated by path, with the same watch descriptors.
+ * recreated by path, with the same watch descriptors, and the unread events are queued again.
  *
  * A watch refers to an inode, not to a path. The path is rebuilt from a cached dentry of the inode
  * and a mount of its file system that the process can see.
@@ -12,6 +12,7 @@
 #include <linux/file.h>
 #include <linux/fsnotify_backend.h>
 #include <linux/inotify.h>
+#include <linux/magic.h>
 #include <linux/mount.h>
 #include <linux/poll.h>
 #include <linux/string_helpers.h>
@@ -23,6 +24,22 @@
 #include "process/origin.h"
 
 #define MOUNTINFO_MAX	(1u << 20)	/* mounts beyond this many bytes are ignored */
+#define EVENTS_MAX	65536u		/* four times the default of max_queued_events */
+
+/* The kernel's private structures; see CTM_LAYOUTS_KNOWN. */
+struct queued_event {
+	struct fsnotify_event event;
+	u32 mask;
+	int wd;
+	u32 cookie;
+	int name_len;
+	char name[];
+};
+
+struct numbered_mark {
+	struct fsnotify_mark mark;
+	int wd;
+};
 
 /* State of a walk over the watches of one inotify instance. */
 struct walk {
@@ -248,22 +265,139 @@ static int put_watches(struct ctm_dump *c, const struct ctm_open *o)
 	return err;
 }
 
+/**
+ * struct events - the progress of a dump through a queue
+ * @done: the number of events that have been copied
+ * @earlier: the number of those that were queued before the watches were listed
+ * @outdated: a later one says that a watch is gone
+ */
+struct events {
+	u32 done, earlier;
+	bool outdated;
+};
+
+/* Fill @r with the next events, as far as they fit. */
+static void copy_events(struct fsnotify_group *group, struct ctm_rec_events *r, struct events *at)
+{
+	const u32 room = CTM_REC_MAX - sizeof(struct ctm_rec) - sizeof(*r);
+	const struct queued_event *e;
+	u32 skip = at->done;
+
+	r->len = 0;
+	spin_lock(&group->notification_lock);
+	list_for_each_entry(e, &group->notification_list, event.list) {
+		struct inotify_event *out = (void *)(r->events + r->len);
+		u32 len = e->name_len ? round_up(e->name_len + 1, 4) : 0;
+
+		if (skip) {
+			skip--;
+			continue;
+		}
+		if (sizeof(*out) + len > room - r->len || at->done == EVENTS_MAX)
+			break;
+		*out = (struct inotify_event){ e->wd, e->mask, e->cookie, len };
+		memcpy_and_pad(out + 1, len, e->name, e->name_len, 0);
+		r->len += sizeof(*out) + len;
+		at->outdated |= at->done++ >= at->earlier && e->mask & IN_IGNORED;
+	}
+	spin_unlock(&group->notification_lock);
+}
+
+/* Return 0, 1 if the records are incomplete or outdated, or -errno. */
+static int put_events(struct ctm_dump *c, const struct ctm_open *o, struct events *at)
+{
+	struct ctm_rec_events *r = c->buf + sizeof(struct ctm_rec);
+	int err = 0;
+
+	if (!CTM_LAYOUTS_KNOWN)
+		return has_events(o);
+	while (!err) {
+		r->id = o->id;
+		copy_events(group_of(o), r, at);
+		if (!r->len)
+			return at->outdated || READ_ONCE(group_of(o)->q_len) > EVENTS_MAX;
+		err = ctm_put_buf(c, CTM_REC_EVENTS, sizeof(*r) + r->len);
+	}
+	return err;
+}
+
 /*
- * Queued events cannot be restored. Fail with -EAGAIN: the program may read them before a retry.
+ * If the records are wrong, fail with -EAGAIN: the program may read its events before a retry.
  * After the last attempt of a shutdown, the whole job would be lost instead.
  */
 int ctm_inotify_watches(struct ctm_dump *c, const struct ctm_open *o)
 {
+	struct events at = { .earlier = READ_ONCE(group_of(o)->q_len) };
 	int err = has_watches(o) ? put_watches(c, o) : 0;
 
-	if (err || !has_events(o))
+	err = err ?: put_events(c, o, &at);
+	if (err <= 0)
 		return err;
 	if (READ_ONCE(c->p->saving) != CTM_SAVING_FINAL)
-		return ctm_fail(c, -EAGAIN,
-				"fd %d: inotify has events that the program has not read yet",
-				o->fd);
+		return ctm_fail(c, -EAGAIN, "fd %d: inotify has %s", o->fd,
+				at.outdated ? "just lost a watch" : "too many unread events");
 	ctm_process_add_flags(c->p, CTM_ADOPT_FILE_LOSS);
 	pr_warn("continuum: process %s: its checkpoint lacks events of inotify, so its exit status cannot be 0\n",
 		ctm_gpid_string(c->p->gpid));
 	return 0;
+}
+
+/* inotify takes only the group, the flags and the number from a mark, so any will do. */
+static int queue_event(struct fsnotify_group *group, const struct inotify_event *e,
+		       const char *name)
+{
+	struct numbered_mark from = { .mark.group = group, .wd = max(e->wd, 0) };
+	const struct qstr text = QSTR_INIT(name, strlen(name));
+	unsigned int limit = group->max_events;
+	int err;
+
+	if (e->mask & IN_Q_OVERFLOW)	/* the group has one such event of its own */
+		WRITE_ONCE(group->max_events, 0);
+	err = group->ops->handle_inode_event(&from.mark, e->mask, NULL, NULL,
+					     text.len ? &text : NULL, e->cookie);
+	WRITE_ONCE(group->max_events, limit);
+	return err;
+}
+
+static int queue_events(struct fsnotify_group *group, const char __user *at, u32 left)
+{
+	struct inotify_event e;
+	char *name;
+	int err;
+
+	for (; left; at += sizeof(e) + e.len, left -= sizeof(e) + e.len) {
+		if (left < sizeof(e))
+			return -EINVAL;
+		if (copy_from_user(&e, at, sizeof(e)))
+			return -EFAULT;
+		if (e.len > left - sizeof(e) || e.len > PATH_MAX)
+			return -EINVAL;
+		name = memdup_user_nul(at + sizeof(e), e.len);
+		if (IS_ERR(name))
+			return PTR_ERR(name);
+		err = fatal_signal_pending(current) ? -EINTR : queue_event(group, &e, name);
+		kfree(name);
+		if (err)
+			return err;
+		cond_resched();
+	}
+	return 0;
+}
+
+int ctm_inotify_queue(const struct ctm_land_events *arg)
+{
+	struct file *f = fget(arg->fd);
+	int err;
+
+	if (!f)
+		return -EBADF;
+	if (file_inode(f)->i_sb->s_magic != ANON_INODE_FS_MAGIC ||
+	    strcmp(f->f_path.dentry->d_name.name, "inotify"))
+		err = -EINVAL;
+	else if (!CTM_LAYOUTS_KNOWN)
+		err = -EOPNOTSUPP;
+	else
+		err = queue_events(f->private_data, u64_to_user_ptr(arg->events), arg->len);
+	fput(f);
+	return err;
 }

@@ -786,11 +786,11 @@ void ctm_epoll_late_free(struct ctm_files *t);
 void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o);
 void ctm_inotify_fill(const struct ctm_open *o, struct ctm_rec_file *r);
 /**
- * ctm_inotify_watches() - write the WATCH records of an inotify instance
+ * ctm_inotify_watches() - write the WATCH and EVENTS records of an inotify instance
  * @c: dump of a frozen process
  * @o: the instance
  *
- * Return: 0, -EAGAIN if it has unread events, or another -errno.
+ * Return: 0, -EAGAIN if it has too many unread events or has just lost a watch, or another -errno.
  */
 int ctm_inotify_watches(struct ctm_dump *c, const struct ctm_open *o);
 /**

@@ -395,6 +395,14 @@ static const char *watch(struct seen *s, const void *data, u32 len)
 	return NULL;
 }
 
+static const char *events(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_events *e = data;
+
+	PROMISED(!s->member && e->id && e->id <= s->files && sizeof(*e) + (u64)e->len == len);
+	return NULL;
+}
+
 static const char *semaphores(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_semaphores *e = data;
@@ -723,6 +731,8 @@ static const struct kind {
 	{ CTM_REC_WATCH, 8, 0, sizeof(struct ctm_rec_watch), watch, {
 		FIELD(ctm_rec_watch, id, ID, 0), FIELD(ctm_rec_watch, wd, NUMBER, 0),
 		FIELD(ctm_rec_watch, path_len, COUNT, 1) } },
+	{ CTM_REC_EVENTS, 8, 0, sizeof(struct ctm_rec_events), events, {
+		FIELD(ctm_rec_events, id, ID, 0), FIELD(ctm_rec_events, len, COUNT, 1) } },
 	{ CTM_REC_SEMAPHORES, 8, 0, sizeof(struct ctm_rec_semaphores), semaphores, {
 		FIELD(ctm_rec_semaphores, id, NUMBER, 0), FIELD(ctm_rec_semaphores, n, COUNT, 2) } },
 	{ CTM_REC_QUEUE, 8, 0, sizeof(struct ctm_rec_queue), queue, {

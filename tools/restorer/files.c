@@ -871,13 +871,30 @@ static void inotify_take(struct restore *r, struct file_obj *f, const struct ctm
 	watch_number(r, f, f->peer);
 }
 
-void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
+static const struct file_obj *inotify_of(struct restore *r, __u32 id)
 {
-	const struct file_obj *f = obj_of(r, rec->id);
-	long wd;
+	const struct file_obj *f = obj_of(r, id);
 
 	if (f->kind != CTM_FILE_INOTIFY)
-		restore_fail(r, EBADMSG, "file %u: not an inotify", rec->id);
+		restore_fail(r, EBADMSG, "file %u: not an inotify", id);
+	return f;
+}
+
+void files_events(struct restore *r, const struct ctm_rec_events *rec)
+{
+	struct ctm_land_events call = {
+		.size = sizeof(call), .fd = inotify_of(r, rec->id)->fd, .len = rec->len,
+		.events = (unsigned long)rec->events,
+	};
+
+	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_EVENTS, &call), "inotify: unread events");
+}
+
+void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
+{
+	const struct file_obj *f = inotify_of(r, rec->id);
+	long wd;
+
 	path_check(r, rec->path);
 	watch_number(r, f, rec->wd);
 	wd = SYS(inotify_add_watch, f->fd, rec->path, rec->mask | IN_DONT_FOLLOW | IN_MASK_CREATE);

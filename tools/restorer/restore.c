@@ -282,6 +282,7 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	case CTM_REC_PTY:
 	case CTM_REC_RIGHTS:
 	case CTM_REC_WATCH:
+	case CTM_REC_EVENTS:
 	case CTM_REC_FILE:	return 6;
 	case CTM_REC_FD:	return 7;
 	case CTM_REC_EPOLL:
@@ -327,6 +328,7 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_FILE:	return sizeof(struct ctm_rec_file);
 	case CTM_REC_RIGHTS:	return sizeof(struct ctm_rec_rights);
 	case CTM_REC_WATCH:	return sizeof(struct ctm_rec_watch);
+	case CTM_REC_EVENTS:	return sizeof(struct ctm_rec_events);
 	case CTM_REC_FILEDATA:	return sizeof(struct ctm_rec_filedata);
 	case CTM_REC_SEMAPHORES: return sizeof(struct ctm_rec_semaphores);
 	case CTM_REC_QUEUE:	return sizeof(struct ctm_rec_queue);
@@ -384,6 +386,8 @@ static size_t rec_tail(const struct ctm_rec *rec)
 		return ((const struct ctm_rec_file *)p)->path_len;
 	case CTM_REC_WATCH:
 		return ((const struct ctm_rec_watch *)p)->path_len;
+	case CTM_REC_EVENTS:
+		return ((const struct ctm_rec_events *)p)->len;
 	case CTM_REC_RIGHTS:
 		return 4ul * ((const struct ctm_rec_rights *)p)->n;
 	case CTM_REC_FILEDATA:
@@ -557,6 +561,7 @@ static bool rec_do(struct restore *r)
 	case CTM_REC_FILE:	files_take(r, p);	break;
 	case CTM_REC_RIGHTS:	files_rights(r, p);	break;
 	case CTM_REC_WATCH:	files_watch(r, p);	break;
+	case CTM_REC_EVENTS:	files_events(r, p);	break;
 	case CTM_REC_FILEDATA:	files_data(r, p);	break;
 	case CTM_REC_SEMAPHORES: sysv_semaphores(r, p);	break;
 	case CTM_REC_QUEUE:	sysv_queue(r, p);	break;

@@ -320,6 +320,7 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec);
 /* Open @path with the host's own file tree as the root.  Return the descriptor or -errno. */
 long files_open_host(struct restore *r, const char *path, unsigned int flags);
 void files_watch(struct restore *r, const struct ctm_rec_watch *rec);
+void files_events(struct restore *r, const struct ctm_rec_events *rec);
 int files_map(struct restore *r, __u32 id);	/* descriptor of a mappable FILE */
 int files_map_read_only(struct restore *r, __u32 id);	/* a memfd; the caller closes it */
 /* Have home report the writers of that FILE, if it is in the view.  Return false if it cannot. */

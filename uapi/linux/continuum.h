@@ -1893,6 +1893,28 @@ struct ctm_land_socket {
 #define CTM_LAND_SOCKET_ERROR		(1u << 3)
 
 /**
+ * struct ctm_land_events - CTM_IOC_LAND_EVENTS: queue unread events of an inotify (restorer)
+ * @size: sizeof(struct ctm_land_events)
+ * @flags: must be 0
+ * @fd: the inotify instance
+ * @len: the size of the events in bytes
+ * @events: their address. Each is a struct inotify_event with its name, as read(2) returns it. A
+ *	name may have any padding.
+ *
+ * The watches need not exist any more. As usual, events beyond fs.inotify.max_queued_events become
+ * one IN_Q_OVERFLOW.
+ *
+ * The call fails with EBADF, EINVAL, EFAULT, ENOMEM, EINTR or EOPNOTSUPP (an unknown kernel).
+ */
+struct ctm_land_events {
+	__u32 size;
+	__u32 flags;
+	__s32 fd;
+	__u32 len;
+	__u64 events;
+};
+
+/**
  * struct ctm_land_epoll - CTM_IOC_LAND_EPOLL: disarm an entry of an epoll (restorer)
  * @size: sizeof(struct ctm_land_epoll)
  * @flags: must be 0
@@ -3131,6 +3153,7 @@ static inline __u64 ctm_view_path_hash(const char *path)
 #define CTM_IOC_LAND_TIMER	CTM_IOC(0x56)
 #define CTM_IOC_TAKE_LOCK	CTM_IOC(0x57)
 #define CTM_IOC_PIDS		CTM_IOC(0x58)
+#define CTM_IOC_LAND_EVENTS	CTM_IOC(0x59)
 #define CTM_IOC_POINTERS	CTM_IOC(0x5e)
 #define CTM_IOC_ARBITER		CTM_IOC(0x64)
 #define CTM_IOC_HOME		CTM_IOC(0x68)

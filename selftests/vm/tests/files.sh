@@ -46,6 +46,30 @@ test_watches_anew() {
 	as n1 touch "$dir/file" && move n1 && keep && put_down && bring_back n1 && stop
 }
 
+# Two instances get the same events, and one is read before the checkpoint. A third has overflowed.
+test_unread_events() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- /usr/bin/python3 -uc 'if True:
+		import ctypes, os, sys, time
+		libc = ctypes.CDLL(None)
+		def watch(mask): return fd if libc.inotify_add_watch(fd := libc.inotify_init(), b".", mask) else -1
+		os.chdir(sys.argv[1]); open("gone", "w").close()
+		early, late = watch(0x3c8), watch(0x3c8)
+		for fd in early, late: libc.inotify_add_watch(fd, b"gone", 0x400)
+		os.remove("gone"); os.mkdir("directory")
+		for i in range(600): open(name := f"{i:0255}", "w").close(); os.rename(name, "x" * (1 + i % 9))
+		wanted = os.read(early, 1 << 20)
+		full, limit = watch(4), int(open("/proc/sys/fs/inotify/max_queued_events").read())
+		for i in range(limit + 1): os.utime("x" * (1 + i % 2))
+		print("ready")
+		while not os.path.exists(sys.argv[2]): time.sleep(0.2)
+		os.mkdir("later")
+		assert os.read(late, 1 << 20) == wanted + os.read(early, 99) and len(wanted) > 1 << 18
+		events = os.read(full, 1 << 20)
+		assert len(events) == 32 * limit + 16 and events[-16:-8] == b"\xff\xff\xff\xff\0\x40\0\0"
+		sys.exit(7)' "$DIR" "$STEP.1") && poll 90 has_logged ready &&
+		keep && put_down && bring_back n1 && allow_step 1 && ends_with_7 || { logged_lines; return 1; }
+}
+
 # only_left NODE STEM.SUFFIX: remove this file, which made a restore fail, and check that the failed
 # restore left no other STEM.* behind.
 only_left() {
@@ -358,6 +382,7 @@ files_tests() {
 	add -                "directories that are read" test_directories
 	add -                "restored: temporary files" test_temporary_kept
 	add wide,debug       "watches of inotify are made anew" test_watches_anew
+	add smoke,debug      "a checkpoint keeps unread events of inotify" test_unread_events
 	add -                "tail -f hears of its home" test_watches
 	add -                "an eventfd shared with somebody at home" test_eventfd_shared
 	add -                "refused memory shared with another" test_memory_shared
