@@ -42,6 +42,7 @@
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/pids.h"
+#include "process/recall.h"
 #include "process/usage.h"
 #include "remote/file.h"
 #include "remote/tty.h"
@@ -1052,9 +1053,21 @@ static void await_relay(struct ctm_process *p)
 		msleep(50);
 }
 
+/* @recall is the call for which the process has asked to go home, or NULL. */
+static void announce_end(const struct ctm_mig_src *j, const char *recall)
+{
+	char text[CTM_REASON_MAX] = "moved";
+
+	if (recall && j->target.id == ctm_home_of(j->p->gpid))
+		snprintf(text, sizeof(text), "it %s, which works only at home", recall);
+	ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED, j->p->gpid,
+			  j->target.id, j->err ? j->why : text);
+}
+
 void ctm_source_run(struct ctm_mig_src *j)
 {
 	struct ctm_process *p = j->p;
+	const char *recall = READ_ONCE(p->recall.running) ? ctm_recall_reason(p) : NULL;
 	bool moved = false, suspended;
 	int err;
 
@@ -1101,8 +1114,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 	if (p->here && !p->committed && p->copy_end)	/* killed in limbo, and never started */
 		ctm_process_ended(p, p->copy_status, p->copy_end, p->copy_cpu_ns);
 	if (!j->trial && !ctm_source_will_retry(j))
-		ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED,
-				  p->gpid, j->target.id, j->err ? j->why : "moved");
+		announce_end(j, recall);
 	if (!err && !p->here && !ctm_process_is_home(p) && j->m.state == CTM_HO_SRC_RELEASED) {
 		ctm_process_forget(p);
 		moved = true;

@@ -1016,9 +1016,11 @@ test_home_drained_recall() {
 
 	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'cd "$0"; echo ready
 		until [ -e "$1" ]; do sleep 0.2; done; flock . true && exit 7' "$DIR" "$STEP.1") &&
-		poll 60 has_logged ready && ctl n1 drain && allow_step 1 &&
-		poll 60 is_explained_as 'waits while its home is away, drained' || status=1
-	ctl n1 drain off && ends_with_7 && return $status
+		poll 60 has_logged ready && on n1 script -qec "$ctl drain" /dev/null | grep 'waits until the reboot' &&
+		allow_step 1 && poll 60 is_explained_as 'waits while its home is away, drained' || status=1
+	ctl n1 drain off && ends_with_7 && [ $status = 0 ] &&
+		on n2 sh -c 'timeout 3 "$0" events --since 0; true' "$ctl" |
+		grep "$GPID .*to n1: it .*, which works only at home"
 }
 
 home_tests() {

@@ -845,6 +845,19 @@ static int report_result(int device, const struct list *before, const struct lis
 		    " (\"continuumctl kill -s KILL GPID\" ends one)");
 }
 
+/* A job that came home now might not outlive the reboot, so the module refuses it. */
+static void mention_waiting(const struct list *list, uint32_t node)
+{
+	const struct ctm_info *p = list->items;
+	size_t count = 0;
+
+	for (size_t i = 0; i < list->count; i++)
+		count += lives_at(p + i, node) && p[i].host != node;
+	if (count && isatty(STDERR_FILENO))
+		fprintf(stderr, "%zu process%s of this node run%s elsewhere. A call that works only here, as in \"tail -f\", waits until the reboot or \"continuumctl drain off\".\n",
+			count, count == 1 ? "" : "es", count == 1 ? "s" : "");
+}
+
 static int drain(struct netlink *nl, bool force, bool retires)
 {
 	struct list before = { 0 }, after = { 0 }, events = { 0 };
@@ -879,6 +892,8 @@ static int drain(struct netlink *nl, bool force, bool retires)
 			status = FAILED;
 		if (!error && check_node(nl, &after, node.id, retires))
 			status = FAILED;
+		if (!status && !retires)
+			mention_waiting(&after, node.id);
 		/* The user may cut the power next, and the jobs still need their input. */
 		error = reboot_sync_disks();
 		if (error)
