@@ -23,7 +23,6 @@
 #define PATIENCE	(30 * HZ)	/* with a job that cannot be asked */
 #define CASUAL_MS	1000
 #define PAUSE		(HZ / 5)
-#define JOBS_FIRST	CTM_TASKS_JOBS_FIRST
 #define HOST_INODE	BIT_ULL(62)	/* no socket or pipe of the home has such a number */
 
 static size_t size_of(const struct ctm_tasks_answer *a)
@@ -344,20 +343,20 @@ static int list_some(struct ctm_process *asker, struct ctm_tasks_call *c,
 	u32 end;
 	int err;
 
-	if (c->number < JOBS_FIRST) {
+	if (c->number < CTM_TASKS_JOBS_FIRST) {
 		err = ctm_task_info_answer(&init_pid_ns, c, a);
-		a->next = a->next ?: JOBS_FIRST;
+		a->next = a->next ?: CTM_TASKS_JOBS_FIRST;
 		return err;
 	}
-	p = get_next_job(asker, c->number - JOBS_FIRST);
+	p = get_next_job(asker, c->number - CTM_TASKS_JOBS_FIRST);
 	if (IS_ERR_OR_NULL(p))
 		return PTR_ERR_OR_ZERO(p);
-	c->number = max(c->number - JOBS_FIRST, p->pids.first);
+	c->number = max(c->number - CTM_TASKS_JOBS_FIRST, p->pids.first);
 	end = p->pids.first + p->pids.count;
 	err = ask_job(p, asker, c, a);
 	if (!err) {
 		keep_own_pids(p, a);
-		a->next = JOBS_FIRST + (a->next > c->number ? min(a->next, end) : end);
+		a->next = CTM_TASKS_JOBS_FIRST + (a->next > c->number ? min(a->next, end) : end);
 	}
 	ctm_process_put(p);
 	return err;

@@ -56,10 +56,10 @@ void ctm_pids_linger(struct ctm_process *p)
 	if (p->lingerer)
 		return;
 	rcu_read_lock();
-	/* Pairs with ctm_pids_lingering(). */
+	/* Pairs with ctm_pids_lingering(). The pid keeps the namespace's address from reuse. */
 	smp_store_release(&p->lingerer, get_pid(find_pid_ns(1, ns_of_pid(p->leader))));
 	rcu_read_unlock();
-	if (!p->lingerer)	/* it keeps the namespace's address from being used again */
+	if (!p->lingerer)
 		return;
 	spin_lock(&lingering_lock);
 	hash_add_rcu(lingering, &p->lingering, (unsigned long)ns_of_pid(p->lingerer));

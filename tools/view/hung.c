@@ -165,7 +165,7 @@ static bool is_mounted_at(const struct served *mount, struct node *directory, co
 	size_t length = (size_t)(mount->name - mount->path) - 1;
 	char path[PATH_MAX];
 
-	if (!name || !mount->listed || strcmp(name, mount->name))
+	if (!mount->listed || strcmp(name, mount->name))
 		return false;
 	length += !length;	/* the root directory */
 	return readlink(fd_path(node_fd(directory)), path, sizeof(path)) == (ssize_t)length &&
@@ -202,7 +202,7 @@ static struct served *find_silent(struct node *node, const char *name)
 
 	if (mount && is_silent(mount, node, ""))
 		return mount;
-	for (mount = mounts; mount; mount = mount->next)
+	for (mount = name ? mounts : NULL; mount; mount = mount->next)
 		if (is_mounted_at(mount, node, name) && is_silent(mount, node, mount->name))
 			return mount;
 	return NULL;
