@@ -3,6 +3,9 @@
 #ifndef CTM_HOMEFS_INTERNAL_H
 #define CTM_HOMEFS_INTERNAL_H
 
+#include <linux/fs.h>
+#include <linux/dirent.h>	/* it needs the types of fs.h */
+
 #include "remote/homefs.h"
 
 /**
@@ -53,6 +56,22 @@ struct ctm_file_number ctm_homefs_known_number(const struct ctm_process *p, cons
 bool ctm_homefs_translates(const struct ctm_process *p);
 /* Register the probes that take those steps. May sleep. Returns 0 or -errno. */
 int ctm_homefs_probe_stat(void);
+
+/* A getdents64(2) in progress. It has put @used bytes into the buffer of @outer. */
+struct ctm_listing {
+	struct dir_context ctx, *outer;
+	size_t used;
+	bool refused;
+};
+
+/* The actor of such a listing. */
+bool ctm_listing_pass(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+		      unsigned int type);
+
+static inline size_t ctm_listing_size(size_t name_len)
+{
+	return ALIGN(offsetof(struct linux_dirent64, d_name) + name_len + 1, sizeof(u64));
+}
 
 /* Give home what the current job has stored through mappings of a file. May sleep. */
 void ctm_homefs_send_changes(struct dentry *dentry);

@@ -516,25 +516,13 @@ NOKPROBE_SYMBOL(on_setattr);
 
 /* ---- directories ---- */
 
-/* A getdents64(2) in progress. It has put @used bytes into the buffer of @outer. */
-struct listing {
-	struct dir_context ctx, *outer;
-	size_t used;
-	bool refused;
-};
-
-static size_t entry_size(size_t name_len)
+bool ctm_listing_pass(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+		      unsigned int type)
 {
-	return ALIGN(offsetof(struct linux_dirent64, d_name) + name_len + 1, sizeof(u64));
-}
-
-static bool pass_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
-		       unsigned int type)
-{
-	struct listing *l = container_of(ctx, struct listing, ctx);
+	struct ctm_listing *l = container_of(ctx, struct ctm_listing, ctx);
 
 	l->refused = !l->outer->actor(l->outer, name, len, pos, ino, type);
-	l->used += entry_size(len);
+	l->used += l->refused ? 0 : ctm_listing_size(len);
 	return !l->refused;
 }
 
@@ -547,15 +535,15 @@ static int list_instead(struct file *f, struct dir_context *ctx)
 {
 	int (*list)(struct file *f, struct dir_context *ctx, u64 pass);
 	size_t room = (u32)task_pt_regs(current)->dx, before, reply;
-	struct listing l = { *ctx, ctx };
+	struct ctm_listing l = { *ctx, ctx };
 	int err;
 
 	list = (void *)f->f_op->iterate_shared;
-	l.ctx.actor = pass_entry;
+	l.ctx.actor = ctm_listing_pass;
 	do {
 		before = l.used;
 		err = list(f, &l.ctx, CTM_PASS);
-		reply = l.used - before + entry_size(NAME_MAX);
+		reply = l.used - before + ctm_listing_size(NAME_MAX);
 	} while (!err && !l.refused && reply > SMALLEST_LISTING && l.used + reply <= room);
 	ctx->pos = l.ctx.pos;
 	if (err == -CTM_VIEW_RECALL)

@@ -4,8 +4,9 @@
  *
  * A replacement of vfs_getattr_nosec() has the path, and keeps the record. It changes no result,
  * because the kernel calls that function too. homefs_devices.c applies the record when a result is
- * copied to the program.
+ * copied to the program. A replacement of iterate_dir() gives directory entries the same numbers.
  */
+#include <linux/file.h>
 #include <linux/namei.h>
 #include <linux/rbtree.h>
 #include <linux/sched/task_stack.h>
@@ -15,6 +16,7 @@
 #include "base/fs_kind.h"
 #include "base/node.h"
 #include "base/redirect.h"
+#include "compat/compat.h"
 #include "core/image.h"
 #include "remote/homefs_internal.h"
 #include "remote/locals.h"
@@ -25,6 +27,8 @@
 /* Programs remember directories and hard links for long, so other files do not displace them. */
 enum { PLAIN, LASTING, KINDS };
 static const u32 kind_max[KINDS] = { [PLAIN] = 8192, [LASTING] = 65536 };
+
+enum sight { ASKED, ASKED_HOME, LISTED };	/* how the job has met a file */
 
 enum { BY_PATH, BY_KNOWN, BY_NOW, INDEXES };
 
@@ -51,6 +55,7 @@ struct entry {
  * @count: the lengths of @age
  * @name_bytes: the sum of the lengths of their names
  * @has_links: there may be entries with a name that nobody has looked for on this node
+ * @restored: the job has come from an image
  * @restoring: see ctm_locals_begin()
  */
 struct ctm_locals {
@@ -60,7 +65,7 @@ struct ctm_locals {
 	struct rb_root index[INDEXES];
 	struct list_head age[KINDS];
 	u32 count[KINDS], name_bytes;
-	bool has_links, restoring;
+	bool has_links, restored, restoring;
 };
 
 /* This node's local_paths. An empty string follows the last. */
@@ -379,9 +384,12 @@ static void add_found(struct ctm_locals *l, const struct ctm_rec_local *rec, con
 		set_found(l, e, st);
 }
 
-/* @rec describes the file @st, which has the path @name. Its number is still missing. */
+/*
+ * @rec describes the file @st, which has the path @name. Its number is still missing. A listing
+ * would flood the record, so it adds a file only if that needs another number.
+ */
 static void record(struct ctm_process *p, struct ctm_rec_local *rec, const char *name,
-		   const struct kstat *st)
+		   const struct kstat *st, enum sight sight)
 {
 	struct ctm_locals *l = p->locals;
 	struct entry *e = find(l, BY_NOW, ctm_stat_number(st));
@@ -400,6 +408,8 @@ static void record(struct ctm_process *p, struct ctm_rec_local *rec, const char 
 		renew(l, e);
 		return;
 	}
+	if (sight == LISTED && !find(l, BY_KNOWN, rec->known))
+		return;
 	/* On a new home, this file can have the number that another one had on the first. */
 	while (find(l, BY_KNOWN, rec->known))
 		rec->known = ctm_inodes_vacant(rec->known);
@@ -436,7 +446,7 @@ static bool is_in_trees(const char *name)
 }
 
 /* A node may have a recorded file although its local_paths lack the tree. */
-static void note_name(struct ctm_process *p, const char *name, struct kstat st, bool in_view)
+static void note_name(struct ctm_process *p, const char *name, struct kstat st, enum sight sight)
 {
 	struct ctm_rec_local rec = {
 		.path = ctm_name_hash(name, strlen(name)), .known_ns = timespec64_to_ns(&st.ctime),
@@ -452,8 +462,10 @@ static void note_name(struct ctm_process *p, const char *name, struct kstat st, 
 	l = make_locals(p);
 	if (!l || !st.dev || mutex_lock_killable(&l->change))
 		return;
-	if (!READ_ONCE(l->restoring))
-		(in_view ? record_homes : record)(p, &rec, name, &st);
+	if (!l->restoring && sight == ASKED_HOME)
+		record_homes(p, &rec, name, &st);
+	else if (!l->restoring)
+		record(p, &rec, name, &st, sight);
 	mutex_unlock(&l->change);
 }
 
@@ -465,26 +477,25 @@ static int getattr_instead(const struct path *path, struct kstat *st, u32 mask, 
 	const char *name = buf ? d_path(path, buf, PATH_MAX) : NULL;
 
 	if (!IS_ERR_OR_NULL(name))
-		note_name(p, name, *st, ctm_fs_view(path->dentry->d_sb));
+		note_name(p, name, *st, ctm_fs_view(path->dentry->d_sb) ? ASKED_HOME : ASKED);
 	kfree(buf);
 	ctm_process_put(p);
 	return ctm_redirect_end(err);
 }
 
-/* An overlay asks its layers with other credentials. */
-static bool is_programs_call(void)
+/* Return the system call that a program waits for, or -1. Overlays use other credentials. */
+static int programs_call(void)
 {
-	if (current->flags & (PF_KTHREAD | PF_IO_WORKER) || current_cred() != current_real_cred())
-		return false;
-	switch (task_pt_regs(current)->orig_ax) {
-	case __NR_stat:
-	case __NR_fstat:
-	case __NR_lstat:
-	case __NR_newfstatat:
-	case __NR_statx:
-		return !in_ia32_syscall();
-	}
-	return false;
+	const struct pt_regs *regs = task_pt_regs(current);
+
+	return current->flags & (PF_KTHREAD | PF_IO_WORKER) || in_ia32_syscall() ||
+	       current_cred() != current_real_cred() || regs->ax != -ENOSYS ? -1 : regs->orig_ax;
+}
+
+static bool is_stat(int call)
+{
+	return call == __NR_stat || call == __NR_fstat || call == __NR_lstat ||
+	       call == __NR_newfstatat || call == __NR_statx;
 }
 
 static int on_getattr(struct kprobe *kp, struct pt_regs *regs)
@@ -492,7 +503,7 @@ static int on_getattr(struct kprobe *kp, struct pt_regs *regs)
 	const struct super_block *sb = ((struct path *)regs->di)->dentry->d_sb;
 	bool is_job;
 
-	if (ctm_passes(regs->cx) || !is_programs_call())
+	if (ctm_passes(regs->cx) || !is_stat(programs_call()))
 		return 0;
 	rcu_read_lock();
 	is_job = ctm_process_under(current);
@@ -502,8 +513,112 @@ static int on_getattr(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_getattr);
 
-/* It sees every stat(2) on the machine, so it is registered only when it is needed. */
-CTM_DEFINE_REDIRECTS(probe, CTM_PROBE("vfs_getattr_nosec", on_getattr));
+/* ---- getdents64(2) ---- */
+
+/* A mount point is left alone, because its entry has the number of what it covers. */
+static int stat_entry(const struct path *dir, const char *name, struct kstat *st)
+{
+	struct inode *inode = d_inode(dir->dentry);
+	struct path path = { .mnt = dir->mnt };
+	int err = down_read_killable(&inode->i_rwsem);
+
+	if (err)
+		return err;
+	path.dentry = ctm_lookup_locked(name, dir->dentry);
+	inode_unlock_shared(inode);
+	if (IS_ERR(path.dentry))
+		return PTR_ERR(path.dentry);
+	err = d_is_negative(path.dentry) || d_managed(path.dentry) ? -ENOENT :
+	      real_getattr(&path, st, STATX_BASIC_STATS, 0);
+	dput(path.dentry);
+	return err;
+}
+
+/* @name is the path of @dir with a slash. Room for a name of an entry follows at @last. */
+static void renumber(struct ctm_process *p, const struct path *dir, const char *name, char *last,
+		     void __user *buf, size_t size)
+{
+	struct linux_dirent64 __user *entry;
+	struct kstat st;
+	size_t at;
+	long len;
+
+	for (at = 0; at < size && !fatal_signal_pending(current); at += ctm_listing_size(len)) {
+		entry = buf + at;
+		len = strncpy_from_user(last, entry->d_name, NAME_MAX + 1);
+		if (len < 0 || len > NAME_MAX)
+			return;
+		cond_resched();
+		if (stat_entry(dir, last, &st))
+			continue;
+		note_name(p, name, st, LISTED);
+		ctm_homefs_use_homes_number(&st);
+		if (put_user(ctm_homefs_known_number(p, &st, &(s64){ 0 }).ino, &entry->d_ino))
+			return;
+	}
+}
+
+static void renumber_listing(struct file *f, size_t size)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	char *buf = p && ctm_homefs_translates(p) ? kmalloc(PATH_MAX, GFP_KERNEL) : NULL;
+	const int room = PATH_MAX - NAME_MAX - 1;
+	const char *name = buf ? d_path(&f->f_path, buf, room) : NULL;
+
+	if (!IS_ERR_OR_NULL(name) && is_in_trees(name) && !file_permission(f, MAY_EXEC)) {
+		buf[room - 1] = '/';
+		renumber(p, &f->f_path, name, buf + room,
+			 (void __user *)task_pt_regs(current)->si, size);
+	}
+	kfree(buf);
+	ctm_process_put(p);
+}
+
+/*
+ * "find -samefile" compares the numbers in directory entries with one from stat(2). No lookup is
+ * possible while a file system lists a directory, so this corrects the program's buffer afterwards.
+ */
+static int list_instead(struct file *f, struct dir_context *ctx)
+{
+	int (*list)(struct file *f, struct dir_context *ctx, u64 pass) = (void *)iterate_dir;
+	struct file *asked = fget_raw(task_pt_regs(current)->di);
+	struct ctm_listing l = { *ctx, ctx };
+	int err;
+
+	l.ctx.actor = ctm_listing_pass;
+	err = list(f, &l.ctx, CTM_PASS);
+	ctx->pos = l.ctx.pos;
+	if (l.used && asked == f)	/* and not a layer below it */
+		renumber_listing(f, l.used);
+	if (asked)
+		fput(asked);
+	return ctm_redirect_end(err);
+}
+
+static int on_list(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct super_block *sb = file_inode((struct file *)regs->di)->i_sb;
+	const struct ctm_process *p;
+	const struct ctm_locals *l;
+	bool has_moved;
+
+	if (ctm_passes(regs->dx) || programs_call() != __NR_getdents64)
+		return 0;
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	l = p ? locals_of(p) : NULL;
+	has_moved = l && READ_ONCE(l->restored) && !READ_ONCE(l->restoring);
+	rcu_read_unlock();
+	return has_moved && ctm_fs_local(sb) && ctm_redirect(regs, list_instead);
+}
+NOKPROBE_SYMBOL(on_list);
+
+/* ---- setup ---- */
+
+/* They see every such call on the machine, so they are registered only when they are needed. */
+CTM_DEFINE_REDIRECTS(probe,
+		     CTM_PROBE("vfs_getattr_nosec", on_getattr),
+		     CTM_PROBE("iterate_dir", on_list));
 
 static int arm_probe(void)
 {
@@ -590,6 +705,7 @@ int ctm_locals_begin(struct ctm_process *p)
 	if (mutex_lock_killable(&l->change))
 		return -EINTR;
 	WRITE_ONCE(l->restoring, true);
+	WRITE_ONCE(l->restored, true);
 	drop_all(l);
 	mutex_unlock(&l->change);
 	return 0;

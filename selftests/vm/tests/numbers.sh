@@ -132,6 +132,8 @@ check_closed_numbers() {
 			while not os.path.exists(f"{sys.argv[1]}.{step}"): time.sleep(0.2)
 			for name in (*seen, "b", "b/three"):
 				assert number(name) == seen.setdefault(name, number(name)), (step, name)
+			for top in "", "a/", "a/deep/", "b/":
+				for e in os.scandir("/media/" + top): assert e.inode() == seen[top + e.name][1], e
 			assert len({n[:2] for n in seen.values()}) == len(seen) - 1, seen
 		sys.exit(7)' "$STEP" $#) || return
 	for node in "${@:2}"; do
@@ -190,6 +192,11 @@ with_local_tree() {
 	edit_configuration '/^ *local_paths/s| /media$||' n1 n2 || return
 	for node in n1 n2; do on $node umount -l /media || return; done
 	return $status
+}
+
+# find takes the number of one name from stat(2), and those of the others from the directories.
+check_samefile() {
+	[ "$(as n1 "$ctl" run --to n2 find /media -samefile /media/a/one | sort | xargs)" = '/media/a/one /media/b/twin' ]
 }
 
 # rsync opens each source directory again for each file, and compares its number.
@@ -314,6 +321,7 @@ numbers_tests() {
 	add -     "numbers: files of local_paths that change before a restore" with_local_tree check_changed_numbers
 	add -     "numbers: a move hides no change in local_paths" with_local_tree check_rewritten_ctime
 	add slow  "numbers: local_paths has more directories than a job remembers" with_local_tree check_many_numbers
+	add -     "numbers: find -samefile in local_paths" with_local_tree check_samefile
 	add -     "numbers: rsync copies from local_paths while it moves" test_numbers_rsync
 	add -     "numbers: find goes on in local_paths after it comes home" test_numbers_local_paths n2 n1
 	add -     "numbers: find goes on in local_paths after restores" test_numbers_local_paths n2 saved saved
