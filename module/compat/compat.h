@@ -775,6 +775,15 @@ static inline void simple_inode_init_ts(struct inode *inode)
 }
 #endif
 
+/* ---- remote/homefs_devices.c ---- */
+
+/* "fs: remove the inode argument to ->d_real() method" (6.9). A lookup of the data could fail. */
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 9, 0)
+#define ctm_layer_dentry(dentry)	d_real(dentry, D_REAL_METADATA)
+#else
+#define ctm_layer_dentry(dentry)	d_real(dentry, NULL)
+#endif
+
 /* ---- remote/homefs_mount.c ---- */
 
 /* The hash value of an inode has the type of its number, which newer kernels have widened. */

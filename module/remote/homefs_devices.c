@@ -348,6 +348,27 @@ static u64 node_tag(void)
 	return FIELD_PREP(CTM_VIEW_INO_TAG, 1 + ctm_node_id() % FIELD_MAX(CTM_VIEW_INO_TAG));
 }
 
+/* An image that the nodes share has the same numbers on all of them. */
+static bool is_in_image(struct dentry *dentry)
+{
+	const struct super_block *layer = ctm_layer_dentry(dentry)->d_sb;
+
+	return layer != dentry->d_sb && (ctm_fs_shared(layer) || sb_rdonly(layer));
+}
+
+void ctm_homefs_tag_layer(struct dentry *dentry, struct kstat *st)
+{
+	bool in_view;
+
+	if (dentry->d_sb->s_magic != OVERLAYFS_SUPER_MAGIC || st->dev == dentry->d_sb->s_dev)
+		return;
+	rcu_read_lock();
+	in_view = ctm_fs_view(READ_ONCE(current->fs->root.dentry)->d_sb);
+	rcu_read_unlock();
+	if (in_view && !is_in_image(dentry))
+		st->ino ^= node_tag();
+}
+
 int ctm_homefs_device(struct ctm_homefs *arg)
 {
 	const struct device_pair pair = {

@@ -52,6 +52,8 @@ static inline struct ctm_file_number ctm_stat_number(const struct kstat *st)
 void ctm_homefs_use_homes_number(struct kstat *st);
 struct ctm_file_number ctm_homefs_known_number(const struct ctm_process *p, const struct kstat *st,
 					       s64 *changed_ns);
+/* An overlay without xino gives each layer a device, for which the relay cannot ask for a tag. */
+void ctm_homefs_tag_layer(struct dentry *dentry, struct kstat *st);
 /* Does the second step apply to the current task of @p? */
 bool ctm_homefs_translates(const struct ctm_process *p);
 /* Register the probes that take those steps. May sleep. Returns 0 or -errno. */

@@ -2,9 +2,9 @@
 /*
  * The numbers that a job has seen in local_paths; see locals.h.
  *
- * A replacement of vfs_getattr_nosec() has the path, and keeps the record. It changes no result,
- * because the kernel calls that function too. homefs_devices.c applies the record when a result is
- * copied to the program. A replacement of iterate_dir() gives directory entries the same numbers.
+ * A replacement of vfs_getattr_nosec() has the path, and keeps the record. homefs_devices.c
+ * applies the record when a result is copied to the program, together with the job's other tables.
+ * A replacement of iterate_dir() gives directory entries the same numbers.
  */
 #include <linux/file.h>
 #include <linux/namei.h>
@@ -288,10 +288,14 @@ static bool is_copy(const struct entry *e, const struct kstat *st)
 static int real_getattr(const struct path *path, struct kstat *st, u32 mask, unsigned int flags)
 {
 	int (*getattr)(const struct path *path, struct kstat *st, u32 mask, u64 flags);
+	int err;
 
 	mask |= ctm_fs_view(path->dentry->d_sb) ? 0 : STATX_CTIME | STATX_MTIME;
 	getattr = (void *)vfs_getattr_nosec;
-	return getattr(path, st, mask, CTM_PASS | flags);
+	err = getattr(path, st, mask, CTM_PASS | flags);
+	if (!err)
+		ctm_homefs_tag_layer(path->dentry, st);
+	return err;
 }
 
 static void find_link(struct ctm_locals *l, struct entry *e)

@@ -199,6 +199,17 @@ check_samefile() {
 	[ "$(as n1 "$ctl" run --to n2 find /media -samefile /media/a/one | sort | xargs)" = '/media/a/one /media/b/twin' ]
 }
 
+# du counts a number once, so no file in a host's overlay may have that of one in the home's.
+test_numbers_layers() {
+	local top=/usr/local/layer.$count status=0
+
+	on n1 sh -ec 'mkdir $0; seq -f $0/%g 2000 | xargs touch' "$top" &&
+		on n2 sh -ec 'mkdir $0; seq -f $0/%g 2000 | xargs touch' "$top" &&
+		[ "$({ as n1 "$ctl" run find "$top" -type f -printf '%i\n'
+		       as n1 "$ctl" run --to n2 find "$top" -type f -printf '%i\n'; } | sort -u | wc -l)" = 4000 ] || status=1
+	on n1 rm -r "$top" && on n2 rm -r "$top" && return $status
+}
+
 # rsync opens each source directory again for each file, and compares its number.
 test_numbers_rsync() {
 	local from=(/usr/bin/bash /usr/include/linux/can /usr/include/linux/usb)
@@ -322,6 +333,7 @@ numbers_tests() {
 	add -     "numbers: a move hides no change in local_paths" with_local_tree check_rewritten_ctime
 	add slow  "numbers: local_paths has more directories than a job remembers" with_local_tree check_many_numbers
 	add -     "numbers: find -samefile in local_paths" with_local_tree check_samefile
+	add -     "numbers: files in the overlays of two nodes differ" test_numbers_layers
 	add -     "numbers: rsync copies from local_paths while it moves" test_numbers_rsync
 	add -     "numbers: find goes on in local_paths after it comes home" test_numbers_local_paths n2 n1
 	add -     "numbers: find goes on in local_paths after restores" test_numbers_local_paths n2 saved saved
