@@ -522,13 +522,15 @@ struct ctm_rec_text {
  * @size: in bytes, or CTM_LOCAL_DIRECTORY. A file of another size is another file.
  * @len: the length of the path that follows, below CTM_PATH_MAX. Zeros pad it to a multiple of 8.
  *       It is 0 unless the file has several links.
+ * @in_use: not 0 if it is open, a working directory, or a directory above such a file
  * @node: the node on which the process has first seen it
  */
 struct ctm_rec_local {
 	__u64 path;
 	struct ctm_file_number known;
 	__s64 known_ns, seen_ns, mtime_ns, size;
-	__u32 len, node;
+	__u16 len, in_use;
+	__u32 node;
 };
 
 #define CTM_LOCAL_DIRECTORY	(-1ll)

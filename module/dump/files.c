@@ -959,8 +959,26 @@ static int put_locals(void *c, u32 len)
 /* A destination has to enlarge its buffer for a longer record. */
 int ctm_dump_locals(struct ctm_dump *c)
 {
+	const struct ctm_files *t = &ctm_state(c)->files;
+	/* On another node, the job would also find the home's other files with new numbers. */
+	bool only_copies = c->checkpoint && t->at_home;
+	const struct ctm_open *o;
+	struct ctm_tgroup *m;
+	struct path cwd;
+
 	if (!(READ_ONCE(c->p->flags) & CTM_ADOPT_HOMEFS))
 		return 0;
+	for (o = t->o; o < t->o + t->n; o++) {
+		if (o->kind == CTM_FILE_PATH && o->fds)
+			ctm_locals_mark(c->p, &o->file->f_path, c->buf, only_copies);
+		cond_resched();
+	}
+	ctm_each_tgroup(m, t->tree) {
+		if (!m->leader || !ctm_cwd_of(m->leader, &cwd))
+			continue;
+		ctm_locals_mark(c->p, &cwd, c->buf, only_copies);
+		path_put(&cwd);
+	}
 	return ctm_locals_dump(c->p, c->buf + sizeof(struct ctm_rec), 3 * CTM_LOCALS_ROOM,
 			       put_locals, c);
 }

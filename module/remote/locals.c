@@ -41,7 +41,9 @@ struct entry {
 	struct index_key key[INDEXES];	/* BY_NOW has no device until this node's copy is found */
 	struct list_head age;
 	s64 known_ns, now_ns, seen_ns, mtime_ns, size;
-	u32 node, len;			/* as in struct ctm_rec_local */
+	u32 node;
+	u16 len;
+	bool was_in_use, in_use;	/* in the last image, and in the next */
 	char name[];			/* the path of a file with several links, or "" */
 };
 
@@ -160,6 +162,7 @@ static struct entry *add(struct ctm_locals *l, const struct ctm_rec_local *rec, 
 	e->size = rec->size;
 	e->node = rec->node;
 	e->len = len;
+	e->was_in_use = rec->in_use;
 	memcpy(e->name, name, len);
 	l->name_bytes += len;
 	for (i = 0; i < BY_NOW; i++) {
@@ -277,11 +280,16 @@ static bool has_same_mtime(const struct entry *e, const struct kstat *st)
 }
 
 /* Is @st, which has the path of @e, a copy of it? An older one elsewhere may have any mtime. */
-static bool is_copy(const struct entry *e, const struct kstat *st)
+static bool is_copy(const struct ctm_process *p, const struct entry *e, const struct kstat *st)
 {
-	return !is_found(e) && e->size == size_of(st) &&
-	       (S_ISDIR(st->mode) || has_same_mtime(e, st) ||
-		(e->node != ctm_node_id() && timespec64_to_ns(&st->ctime) <= e->seen_ns));
+	u64 dev = ctm_homefs_known_number(p, st, &(s64){ 0 }).dev;
+
+	/* A new home's disk is another device. "du -x" would stop at the files that are new. */
+	if (is_found(e) || e->size != size_of(st) ||
+	    (e->key[BY_KNOWN].value.dev != dev && !e->was_in_use))
+		return false;
+	return S_ISDIR(st->mode) || has_same_mtime(e, st) ||
+	       (e->node != ctm_node_id() && timespec64_to_ns(&st->ctime) <= e->seen_ns);
 }
 
 /* Since Linux 6.13, a disk reports times only on request. In a view, that would cost a flush. */
@@ -298,8 +306,9 @@ static int real_getattr(const struct path *path, struct kstat *st, u32 mask, uns
 	return err;
 }
 
-static void find_link(struct ctm_locals *l, struct entry *e)
+static void find_link(struct ctm_process *p, struct entry *e)
 {
+	struct ctm_locals *l = p->locals;
 	struct path path;
 	struct kstat st;
 
@@ -307,22 +316,23 @@ static void find_link(struct ctm_locals *l, struct entry *e)
 		return;
 	if (!ctm_fs_view(path.dentry->d_sb) && !real_getattr(&path, &st, STATX_BASIC_STATS, 0)) {
 		ctm_homefs_use_homes_number(&st);
-		if (st.dev && is_copy(e, &st) && !find(l, BY_NOW, ctm_stat_number(&st)))
+		if (st.dev && is_copy(p, e, &st) && !find(l, BY_NOW, ctm_stat_number(&st)))
 			set_found(l, e, &st);
 	}
 	path_put(&path);
 }
 
 /* The job may meet a file under another name than on the last node. */
-static void find_links(struct ctm_locals *l)
+static void find_links(struct ctm_process *p)
 {
+	struct ctm_locals *l = p->locals;
 	struct entry *e;
 
 	list_for_each_entry(e, &l->age[LASTING], age) {
 		if (fatal_signal_pending(current))
 			return;
 		if (e->len && !is_found(e))
-			find_link(l, e);
+			find_link(p, e);
 		cond_resched();
 	}
 	l->has_links = false;
@@ -340,20 +350,21 @@ static void drop_original(struct ctm_locals *l, const struct ctm_rec_local *rec,
 }
 
 /* Return the entry of a file that has not been found on this node, or NULL if it is a new one. */
-static struct entry *match(struct ctm_locals *l, const struct ctm_rec_local *rec,
+static struct entry *match(struct ctm_process *p, const struct ctm_rec_local *rec,
 			   const struct kstat *st)
 {
+	struct ctm_locals *l = p->locals;
 	struct entry *e;
 
 	drop_original(l, rec, st);
 	if (l->has_links && is_linked(st)) {
-		find_links(l);
+		find_links(p);
 		e = find(l, BY_NOW, ctm_stat_number(st));
 		if (e)
 			return e;
 	}
 	e = find(l, BY_PATH, path_key(rec->path));
-	if (e && is_copy(e, st)) {
+	if (e && is_copy(p, e, st)) {
 		set_found(l, e, st);
 		return e;
 	}
@@ -407,14 +418,14 @@ static void record(struct ctm_process *p, struct ctm_rec_local *rec, const char 
 		add_found(l, rec, name, st);
 		return;
 	}
-	e = match(l, rec, st);
+	e = match(p, rec, st);
 	if (e) {
 		renew(l, e);
 		return;
 	}
 	if (sight == LISTED && !find(l, BY_KNOWN, rec->known))
 		return;
-	/* On a new home, this file can have the number that another one had on the first. */
+	/* A disk that has been made again can give this file the number of another one. */
 	while (find(l, BY_KNOWN, rec->known))
 		rec->known = ctm_inodes_vacant(rec->known);
 	add_found(l, rec, name, st);
@@ -662,15 +673,40 @@ void ctm_locals_exit(void)
 
 /* ---- images ---- */
 
-static u32 put_entry(void *buf, const struct entry *e)
+static void mark(struct ctm_locals *l, const char *name, size_t len, bool only_copies)
+{
+	struct entry *e = find(l, BY_PATH, path_key(ctm_name_hash(name, len)));
+
+	if (e && (!only_copies || e->node != ctm_node_id()))
+		e->in_use = true;
+}
+
+void ctm_locals_mark(struct ctm_process *p, const struct path *path, char *buf, bool only_copies)
+{
+	struct ctm_locals *l = locals_of(p);
+	const char *name, *slash;
+
+	if (!l || RB_EMPTY_ROOT(&l->index[BY_PATH]))
+		return;
+	name = d_path(path, buf, PATH_MAX);
+	if (IS_ERR(name) || mutex_lock_killable(&l->change))
+		return;
+	for (slash = name; (slash = strchr(slash + 1, '/')); )
+		mark(l, name, slash - name, only_copies);
+	mark(l, name, strlen(name), only_copies);
+	mutex_unlock(&l->change);
+}
+
+static u32 put_entry(void *buf, struct entry *e)
 {
 	struct ctm_rec_local *rec = buf;
 
 	*rec = (struct ctm_rec_local){
 		.path = e->key[BY_PATH].value.ino, .known = e->key[BY_KNOWN].value,
 		.known_ns = e->known_ns, .seen_ns = e->seen_ns, .mtime_ns = e->mtime_ns,
-		.size = e->size, .len = e->len, .node = e->node,
+		.size = e->size, .len = e->len, .in_use = e->in_use, .node = e->node,
 	};
+	e->in_use = false;
 	memcpy_and_pad(rec + 1, round_up(rec->len, 8), e->name, rec->len, 0);
 	return sizeof(*rec) + round_up(rec->len, 8);
 }
@@ -679,7 +715,7 @@ int ctm_locals_dump(struct ctm_process *p, void *buf, u32 room, int (*put)(void 
 		    void *data)
 {
 	struct ctm_locals *l = locals_of(p);
-	const struct entry *e;
+	struct entry *e;
 	int kind, err = 0;
 	u32 len = 0;
 

@@ -35,6 +35,20 @@ bool ctm_locals_translate(const struct ctm_process *p, struct ctm_file_number *n
 			  s64 *changed_ns);
 
 /**
+ * ctm_locals_mark() - tell the next dump that a file and the directories above it are in use
+ * @p: the job, which is frozen
+ * @path: an open file or a working directory
+ * @buf: PATH_MAX bytes
+ * @only_copies: leave out what the job has first seen on this node
+ *
+ * Such files keep their numbers even on a new home, whose disks have other device numbers. fts(3)
+ * would otherwise stop at "..".
+ *
+ * Context: may sleep.
+ */
+void ctm_locals_mark(struct ctm_process *p, const struct path *path, char *buf, bool only_copies);
+
+/**
  * ctm_locals_dump() - make the payloads of LOCALS records
  * @p: the job
  * @buf: space for one payload

@@ -210,6 +210,17 @@ test_numbers_layers() {
 	on n1 rm -r "$top" && on n2 rm -r "$top" && return $status
 }
 
+# On a new home, a directory that the job has seen is on the same device as those that it has not.
+test_numbers_new_device() {
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d -- bash -ec 'cd /; test -d /usr/include/linux; echo ready
+		until [ -e "$0" ]; do sleep 0.2; done
+		[ $(find /usr/include/linux -type d -printf "%D\n" | sort -u | wc -l) = 1 ]; exit 7' "$STEP.1") &&
+		poll 60 has_logged ready && keep && put_down && bring_back n2 && allow_step 1 || return
+	as n2 "$ctl" wait "$GPID"
+	[ $? = 7 ]
+}
+
 # rsync opens each source directory again for each file, and compares its number.
 test_numbers_rsync() {
 	local from=(/usr/bin/bash /usr/include/linux/can /usr/include/linux/usb)
@@ -334,6 +345,7 @@ numbers_tests() {
 	add slow  "numbers: local_paths has more directories than a job remembers" with_local_tree check_many_numbers
 	add -     "numbers: find -samefile in local_paths" with_local_tree check_samefile
 	add -     "numbers: files in the overlays of two nodes differ" test_numbers_layers
+	add -     "numbers: local_paths is one device on a new home" test_numbers_new_device
 	add -     "numbers: rsync copies from local_paths while it moves" test_numbers_rsync
 	add -     "numbers: find goes on in local_paths after it comes home" test_numbers_local_paths n2 n1
 	add -     "numbers: find goes on in local_paths after restores" test_numbers_local_paths n2 saved saved
