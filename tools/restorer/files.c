@@ -159,10 +159,12 @@ static void obj_verify(struct restore *r, const struct ctm_rec_file *rec, long f
 	mtime = (__s64)(st.st_mtime * NS + st.st_mtime_nsec);
 	if ((rec->mode && (rec->mode ^ st.st_mode) & S_IFMT) ||
 	    (rec->ino && !is_inode(rec->ino, st.st_ino)) ||
-	    (rec->isize && !(rec->isize & CTM_FILE_OWNED_BY) && rec->isize != (__u64)st.st_size) ||
-	    (rec->u[1] && st.st_uid && st.st_uid != rec->u[1] - 1) ||
-	    (rec->mtime_ns && !is_time(rec->mtime_ns, mtime)))
+	    (rec->u[1] && st.st_uid && st.st_uid != rec->u[1] - 1))
 		restore_fail(r, ESTALE, "file %s: another file here", rec->path);
+	if ((rec->isize && !(rec->isize & CTM_FILE_OWNED_BY) && rec->isize != (__u64)st.st_size) ||
+	    (rec->mtime_ns && !is_time(rec->mtime_ns, mtime)))
+		restore_fail(r, ESTALE, "file %s: another file here, or a changed one%s", rec->path,
+			     r->land.flags & CTM_LAND_CHECKPOINT ? " (see --keep-output)" : "");
 }
 
 /* Reuse the descriptor that mm_exe() opened if @rec maps the executable.  Otherwise return -1. */

@@ -137,7 +137,7 @@ test_closed_directory() {
 # Another program appends to the job's input, as it may while a node stops and boots.
 test_input_grows() {
 	step_dirs && start_after "echo 1 >$DIR/input; exec 3<$DIR/input" && keep && put_down &&
-		as n1 sh -c 'echo 2 >>"$0"' "$DIR/input" && refused n1 'input: another file' "$IMAGE" &&
+		as n1 sh -c 'echo 2 >>"$0"' "$DIR/input" && refused n1 'input: .*changed.*--keep-output' "$IMAGE" &&
 		bring_back n1 --keep-output && restore_said 'input has been changed' && put_down &&
 		as n1 sed -i s/1/3/ "$DIR/input" && refused n1 'input: another file' --keep-output "$IMAGE"
 }
