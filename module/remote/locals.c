@@ -279,7 +279,7 @@ static bool has_same_mtime(const struct entry *e, const struct kstat *st)
 	return e->mtime_ns == timespec64_to_ns(&st->mtime);
 }
 
-/* Is @st, which has the path of @e, a copy of it? An older one elsewhere may have any mtime. */
+/* Is @st, which has the path of @e, a copy of it? Another node's may be newer than @e. */
 static bool is_copy(const struct ctm_process *p, const struct entry *e, const struct kstat *st)
 {
 	u64 dev = ctm_homefs_known_number(p, st, &(s64){ 0 }).dev;
@@ -288,8 +288,8 @@ static bool is_copy(const struct ctm_process *p, const struct entry *e, const st
 	if (is_found(e) || e->size != size_of(st) ||
 	    (e->key[BY_KNOWN].value.dev != dev && !e->was_in_use))
 		return false;
-	return S_ISDIR(st->mode) || has_same_mtime(e, st) ||
-	       (e->node != ctm_node_id() && timespec64_to_ns(&st->ctime) <= e->seen_ns);
+	return timespec64_to_ns(&st->ctime) <= e->seen_ns ||
+	       (e->node != ctm_node_id() && (S_ISDIR(st->mode) || has_same_mtime(e, st)));
 }
 
 /* Since Linux 6.13, a disk reports times only on request. In a view, that would cost a flush. */
@@ -298,7 +298,7 @@ static int real_getattr(const struct path *path, struct kstat *st, u32 mask, uns
 	int (*getattr)(const struct path *path, struct kstat *st, u32 mask, u64 flags);
 	int err;
 
-	mask |= ctm_fs_view(path->dentry->d_sb) ? 0 : STATX_CTIME | STATX_MTIME;
+	mask |= ctm_fs_view(path->dentry->d_sb) ? 0 : STATX_CTIME | STATX_MTIME | STATX_BTIME;
 	getattr = (void *)vfs_getattr_nosec;
 	err = getattr(path, st, mask, CTM_PASS | flags);
 	if (!err)
@@ -345,7 +345,8 @@ static void drop_original(struct ctm_locals *l, const struct ctm_rec_local *rec,
 	struct entry *e = find(l, BY_KNOWN, rec->known);
 
 	if (e && !is_found(e) && e->node == rec->node &&
-	    (e->key[BY_PATH].value.ino == rec->path || has_same_mtime(e, st)))
+	    (e->key[BY_PATH].value.ino == rec->path || has_same_mtime(e, st) ||
+	     (st->result_mask & STATX_BTIME && timespec64_to_ns(&st->btime) <= e->seen_ns)))
 		drop(l, e);
 }
 

@@ -144,16 +144,18 @@ check_closed_numbers() {
 	ends_with_7 || { logged_lines; return 1; }
 }
 
-# Between the checkpoint and the restore, root renames one file and replaces one of the same size.
+# Between the checkpoint and the restore, root renames, changes and replaces files.
 check_changed_numbers() {
 	STEP=$SHARED/step.$count
-	GPID=$(as n1 "$ctl" run -d -- bash -ec 'cd /media; old=($(stat -c %i a/deep/two b/three))
+	GPID=$(as n1 "$ctl" run -d -- bash -ec 'cd /media; old=($(stat -c %i a/deep/two b/three a/deep))
 		changed=$(stat -c %z b); echo ready
 		until [ -e "$0" ]; do sleep 0.2; done
-		set -x; [ $(stat -c %i a/renamed/two) = ${old[0]} ]; [ $(stat -c %i b/three) != ${old[1]} ]
+		set -x; [ $(stat -c %i a/deep) != ${old[2]} ]; [ $(stat -c %i a/renamed) = ${old[2]} ]
+		[ $(stat -c %i a/renamed/two) = ${old[0]} ]; [ $(stat -c %i b/three) != ${old[1]} ]
 		[ "$(stat -c %z b)" != "$changed" ]; exit 7' "$STEP.1") &&
 		poll 60 has_logged ready && keep && put_down &&
-		on n1 sh -ec 'cd /media; mv a/deep a/renamed; tr a-z A-Z <b/three >new; mv new b/three' &&
+		on n1 sh -ec 'cd /media; mv a/deep a/renamed; mkdir a/deep; echo more >>a/renamed/two
+			tr a-z A-Z <b/three >new; mv new b/three' &&
 		bring_back n1 && allow_step 1 && ends_with_7 || { logged_lines; return 1; }
 }
 
