@@ -739,13 +739,23 @@ test_scratch_listing() {
 		scratch_prints "$2" "$1 $1"
 }
 
+half_listing='opendir my $d, shift; readdir $d; open my $f, ">", "$ENV{STEP}.1";
+	select undef, undef, undef, 0.2 until -e "$ENV{STEP}.2"; print @{[readdir $d]} - 1, "\n"'
+
 test_listing_of_copy() {
-	local data=/local/data.$count n program='opendir my $d, shift; readdir $d; open my $f, ">", "$ENV{STEP}.1";
-		select undef, undef, undef, 0.2 until -e "$ENV{STEP}.2"; print @{[readdir $d]} - 1, "\n"'
+	local data=/local/data.$count n
 
 	for n in n1 n2; do on $n sh -c 'mkdir "$0" && cd "$0" && seq 2000 | xargs touch' "$data" || return; done
-	scratch_job n1 "perl -e '$program' $data" && refused n2 "has read a part of $data" "$IMAGE" &&
+	scratch_job n1 "perl -e '$half_listing' $data" && refused n2 "has read a part of $data" "$IMAGE" &&
 		scratch_prints n1 2000
+}
+
+# To statfs(2), a 9p share looks like its server's disk. The C library reads up to 1 MiB there.
+test_listing_of_share() {
+	local data=$SHARED/data.$count
+
+	mkdir "$(here "$data")" && (cd "$(here "$data")" && seq -f %0250g 5000 | xargs touch) &&
+		scratch_job n1 "perl -e '$half_listing' $data" && scratch_prints n2 5000
 }
 
 # Sets DISK, a directory of the user on each node's own disk, below none that everyone can write.
@@ -1394,6 +1404,7 @@ batch_tests() {
 	add -     "restored: a small temporary directory that is being read" test_scratch_listing 50 n2
 	add -     "restored: a large temporary directory that is being read" test_scratch_listing 2000 n1
 	add -     "restored: a directory that is being read, with a copy on each node" test_listing_of_copy
+	add -     "restored: a directory that is being read, on 9p and another node" test_listing_of_share
 	add -     "restored: files in /var/tmp, on another node" on_var_tmp test_scratch_var_tmp
 	add debug "restored: files in TMPDIR on a disk, on another node" test_scratch_tmpdir
 	add debug "restored: closed files on its home's disk, on another node" test_own_disk

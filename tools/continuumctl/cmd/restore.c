@@ -458,6 +458,15 @@ static int refuse_listing(const char *path, const char *cause)
 	return -ESTALE;
 }
 
+static bool is_own_directory(const char *path)
+{
+	int fd = open(path, O_PATH | O_CLOEXEC);
+	bool is_own = mounts_is_own(path) && !mounts_is_network(fd);
+
+	close(fd);
+	return is_own;
+}
+
 /* Each disk lists a directory in its own order. */
 static int check_position(const struct restoring *r, const struct ctm_rec *rec)
 {
@@ -472,7 +481,7 @@ static int check_position(const struct restoring *r, const struct ctm_rec *rec)
 	if (is_at_home(r))
 		return is_reordered(r, path, f->pos) ?
 		       refuse_listing(path, "by now; it may miss entries with") : 0;
-	return !saved_temporary_covers(path) && mounts_is_own(path) ?
+	return !saved_temporary_covers(path) && is_own_directory(path) ?
 	       refuse_listing(path, "on this node; restore it on its home, or use") : 0;
 }
 
