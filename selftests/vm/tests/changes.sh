@@ -531,15 +531,9 @@ test_changes_privileged() {
 
 # A protected job runs at home, which loses power. Suspending and resuming cause checkpoints.
 test_changes_home_crash() {
-	local begin what
-
 	needs_disks && changes_dirs disk || return
 	GPID=$(as n1 "$ctl" run -d --protect 1h -- "$changes" work "$DIR" "$STEP" PORTABLE) &&
-		reached_step 1 || return
-	for what in suspend resume; do
-		begin=${EPOCHREALTIME/./}
-		ctl n1 "$what" "$GPID" && poll 90 saved_since "$begin" || return
-	done
+		reached_step 1 && checkpoints_now || return
 	allow_step 2 && reached_step 3 && lab crash n1 && allow_step 4 && boots n1 && : >"$work/restore" && changes_end &&
 		has_plain_result PORTABLE && becomes 20 '' on n1 ls /var/lib/continuum/protected
 }

@@ -664,15 +664,10 @@ test_protect_inotify() {
 
 # A file arrives after the last checkpoint, and the home crashes. The restarted job gets no event.
 test_protect_missed_event() {
-	local begin what
-
 	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --protect 1h -- perl -e '$| = 1;
 		$watch = syscall 253; syscall 254, $watch, $ARGV[1], 8; print "ready\n";
-		sleep 1 until -e "$ARGV[0].1"' "$STEP" "$DIR") && poll 60 has_logged ready || return
-	for what in suspend resume; do
-		begin=${EPOCHREALTIME/./}
-		ctl n1 "$what" "$GPID" && poll 90 saved_since "$begin" || return
-	done
+		sleep 1 until -e "$ARGV[0].1"' "$STEP" "$DIR") && poll 60 has_logged ready &&
+		checkpoints_now || return
 	as n1 sh -c 'sleep 1; echo work >$0/new; sync' "$DIR" && lab crash n1 && allow_step 1 && boots n1 &&
 		home_status 135
 }
