@@ -37,11 +37,13 @@ static inline bool ctm_take_pass(unsigned long *reg)
  * @probes: the probes, each with a symbol and a pre_handler
  * @count: their number
  * @armed: they are registered
+ * @failure: see ctm_redirects_once()
  */
 struct ctm_redirects {
 	struct kprobe **probes;
 	unsigned int count;
 	bool armed;
+	int failure;
 };
 
 #define CTM_PROBE(symbol, handler) \
@@ -60,6 +62,13 @@ struct ctm_redirects {
  * Return: 0 or -errno.
  */
 int ctm_redirects_register(struct ctm_redirects *set);
+
+/* The same, but a set that has failed is not tried again: a failure takes a grace period. */
+static inline int ctm_redirects_once(struct ctm_redirects *set)
+{
+	set->failure = set->failure ?: ctm_redirects_register(set);
+	return set->failure;
+}
 
 /**
  * ctm_redirects_try() - register probes that the module can do without

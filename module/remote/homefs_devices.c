@@ -289,20 +289,10 @@ static const struct file_operations pair_fops = {
 	.release	= release_pair,
 };
 
-/* A set that has failed is not tried again. */
-static int probe_once(struct ctm_redirects *set, int *err)
-{
-	lockdep_assert_held(&pairs_lock);
-	if (!*err)
-		*err = ctm_redirects_register(set);
-	return *err;
-}
-
 static int probe_copies(void)
 {
-	static int err;
-
-	return probe_once(&redirects, &err);
+	lockdep_assert_held(&pairs_lock);
+	return ctm_redirects_once(&redirects);
 }
 
 int ctm_homefs_probe_stat(void)
@@ -536,10 +526,8 @@ static struct ctm_job_inodes *make_inodes(const struct ctm_inodes *old, const st
 
 static void replace_inodes(struct ctm_process *p, struct ctm_job_inodes *job)
 {
-	static int err;
-
 	mutex_lock(&pairs_lock);
-	if (job && job->table.count && (probe_copies() || probe_once(&entries, &err)))
+	if (job && job->table.count && (probe_copies() || ctm_redirects_once(&entries)))
 		pr_warn_once("continuum: cannot probe stat(2) or getdents(2): jobs see inode numbers change\n");
 	job = rcu_replace_pointer(p->inodes, job, lockdep_is_held(&pairs_lock));
 	mutex_unlock(&pairs_lock);
