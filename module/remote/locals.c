@@ -17,14 +17,14 @@
 #include "base/node.h"
 #include "base/redirect.h"
 #include "compat/compat.h"
-#include "core/image.h"
+#include "core/locals.h"
 #include "remote/homefs_internal.h"
 #include "remote/locals.h"
 
 #define TREES_BYTES_MAX		(4 * PATH_MAX)
 #define NAMES_BYTES_MAX		(8u << 20)	/* further files count as having one link */
 
-/* Programs remember directories and hard links for long, so other files do not displace them. */
+/* Programs remember directories, hard links and open files for long. Others do not evict them. */
 enum { PLAIN, LASTING, KINDS };
 static const u32 kind_max[KINDS] = { [PLAIN] = 8192, [LASTING] = 65536 };
 
@@ -40,11 +40,18 @@ struct index_key {
 struct entry {
 	struct index_key key[INDEXES];	/* BY_NOW has no device until this node's copy is found */
 	struct list_head age;
-	s64 known_ns, now_ns, seen_ns, mtime_ns, size;
-	u32 node;
-	u16 len;
-	bool was_in_use, in_use;	/* in the last image, and in the next */
+	struct ctm_rec_local rec;
+	s64 now_ns;			/* the ctime of this node's copy */
+	bool marked;			/* rec.in_use of the next image */
 	char name[];			/* the path of a file with several links, or "" */
+};
+
+/* A file that the job meets, with its number on this node and the entry that it would get. */
+struct sighting {
+	const char *name;
+	struct ctm_file_number number;
+	struct ctm_local_file file;
+	struct ctm_rec_local rec;
 };
 
 /**
@@ -113,7 +120,7 @@ static bool is_found(const struct entry *e)
 
 static int kind_of(const struct entry *e)
 {
-	return e->size == CTM_LOCAL_DIRECTORY || e->len ? LASTING : PLAIN;
+	return e->rec.size == CTM_LOCAL_DIRECTORY || e->rec.len || e->rec.in_use ? LASTING : PLAIN;
 }
 
 static void drop(struct ctm_locals *l, struct entry *e)
@@ -128,7 +135,7 @@ static void drop(struct ctm_locals *l, struct entry *e)
 	spin_unlock(&l->lock);
 	list_del(&e->age);
 	l->count[kind_of(e)]--;
-	l->name_bytes -= e->len;
+	l->name_bytes -= e->rec.len;
 	kfree(e);
 }
 
@@ -156,13 +163,8 @@ static struct entry *add(struct ctm_locals *l, const struct ctm_rec_local *rec, 
 		return NULL;
 	e->key[BY_PATH].value = path_key(rec->path);
 	e->key[BY_KNOWN].value = rec->known;
-	e->known_ns = rec->known_ns;
-	e->seen_ns = rec->seen_ns;
-	e->mtime_ns = rec->mtime_ns;
-	e->size = rec->size;
-	e->node = rec->node;
-	e->len = len;
-	e->was_in_use = rec->in_use;
+	e->rec = *rec;
+	e->rec.len = len;
 	memcpy(e->name, name, len);
 	l->name_bytes += len;
 	for (i = 0; i < BY_NOW; i++) {
@@ -187,15 +189,12 @@ static s64 file_time_ns(void)
 	return timespec64_to_ns(&now);
 }
 
-static void set_found(struct ctm_locals *l, struct entry *e, const struct kstat *st)
+static void set_found(struct ctm_locals *l, struct entry *e, const struct sighting *s)
 {
 	spin_lock(&l->lock);
-	e->key[BY_NOW].value = ctm_stat_number(st);
-	e->now_ns = timespec64_to_ns(&st->ctime);
-	if (e->now_ns > e->seen_ns) {
-		e->known_ns = e->now_ns;
-		e->seen_ns = max(e->now_ns, file_time_ns());
-	}
+	e->key[BY_NOW].value = s->number;
+	e->now_ns = s->file.ctime_ns;
+	ctm_local_match(&e->rec, &s->file, file_time_ns());
 	rb_add(&e->key[BY_NOW].node, &l->index[BY_NOW], is_less);
 	spin_unlock(&l->lock);
 }
@@ -244,18 +243,20 @@ bool ctm_locals_translate(const struct ctm_process *p, struct ctm_file_number *n
 	e = find(l, BY_NOW, *number);
 	if (e) {
 		*number = e->key[BY_KNOWN].value;
-		*changed_ns = *changed_ns == e->now_ns ? e->known_ns : *changed_ns;
+		*changed_ns = *changed_ns == e->now_ns ? e->rec.known_ns : *changed_ns;
 	}
 	spin_unlock(&l->lock);
 	return e;
 }
 
-static bool has_path(struct ctm_locals *l, u64 hash)
+static bool has_path(struct ctm_locals *l, const char *name)
 {
+	u64 hash;
 	bool result;
 
 	if (!l || RB_EMPTY_ROOT(&l->index[BY_PATH]))
 		return false;
+	hash = ctm_name_hash(name, strlen(name));
 	spin_lock(&l->lock);
 	result = find(l, BY_PATH, path_key(hash));
 	spin_unlock(&l->lock);
@@ -264,32 +265,32 @@ static bool has_path(struct ctm_locals *l, u64 hash)
 
 /* ---- stat(2) ---- */
 
-static s64 size_of(const struct kstat *st)
+/* @st must have the home's numbers. */
+static struct sighting describe(const struct ctm_process *p, const char *name,
+				const struct kstat *st)
 {
-	return S_ISDIR(st->mode) ? CTM_LOCAL_DIRECTORY : st->size;
+	bool has_birth = st->result_mask & STATX_BTIME;
+	struct sighting s = { .name = name, .number = ctm_stat_number(st) };
+
+	s.file = (struct ctm_local_file){
+		.path = ctm_name_hash(name, strlen(name)), .node = ctm_node_id(),
+		.ctime_ns = timespec64_to_ns(&st->ctime), .mtime_ns = timespec64_to_ns(&st->mtime),
+		.birth_ns = has_birth ? timespec64_to_ns(&st->btime) : CTM_BIRTH_UNKNOWN,
+		.size = S_ISDIR(st->mode) ? CTM_LOCAL_DIRECTORY : st->size,
+	};
+	s.rec = (struct ctm_rec_local){
+		.path = s.file.path, .known_ns = s.file.ctime_ns, .seen_ns = file_time_ns(),
+		.mtime_ns = s.file.mtime_ns, .size = s.file.size, .node = s.file.node,
+		.len = !S_ISDIR(st->mode) && st->nlink > 1 ? strlen(name) : 0,
+	};
+	s.rec.known = ctm_homefs_known_number(p, st, &s.rec.known_ns);
+	s.file.known_dev = s.rec.known.dev;
+	return s;
 }
 
-static bool is_linked(const struct kstat *st)
+static bool is_copy(const struct entry *e, const struct sighting *s)
 {
-	return !S_ISDIR(st->mode) && st->nlink > 1;
-}
-
-static bool has_same_mtime(const struct entry *e, const struct kstat *st)
-{
-	return e->mtime_ns == timespec64_to_ns(&st->mtime);
-}
-
-/* Is @st, which has the path of @e, a copy of it? Another node's may be newer than @e. */
-static bool is_copy(const struct ctm_process *p, const struct entry *e, const struct kstat *st)
-{
-	u64 dev = ctm_homefs_known_number(p, st, &(s64){ 0 }).dev;
-
-	/* A new home's disk is another device. "du -x" would stop at the files that are new. */
-	if (is_found(e) || e->size != size_of(st) ||
-	    (e->key[BY_KNOWN].value.dev != dev && !e->was_in_use))
-		return false;
-	return timespec64_to_ns(&st->ctime) <= e->seen_ns ||
-	       (e->node != ctm_node_id() && (S_ISDIR(st->mode) || has_same_mtime(e, st)));
+	return !is_found(e) && ctm_local_is_copy(&e->rec, &s->file);
 }
 
 /* Since Linux 6.13, a disk reports times only on request. In a view, that would cost a flush. */
@@ -309,6 +310,7 @@ static int real_getattr(const struct path *path, struct kstat *st, u32 mask, uns
 static void find_link(struct ctm_process *p, struct entry *e)
 {
 	struct ctm_locals *l = p->locals;
+	struct sighting s;
 	struct path path;
 	struct kstat st;
 
@@ -316,8 +318,9 @@ static void find_link(struct ctm_process *p, struct entry *e)
 		return;
 	if (!ctm_fs_view(path.dentry->d_sb) && !real_getattr(&path, &st, STATX_BASIC_STATS, 0)) {
 		ctm_homefs_use_homes_number(&st);
-		if (st.dev && is_copy(p, e, &st) && !find(l, BY_NOW, ctm_stat_number(&st)))
-			set_found(l, e, &st);
+		s = describe(p, e->name, &st);
+		if (st.dev && is_copy(e, &s) && !find(l, BY_NOW, s.number))
+			set_found(l, e, &s);
 	}
 	path_put(&path);
 }
@@ -331,42 +334,31 @@ static void find_links(struct ctm_process *p)
 	list_for_each_entry(e, &l->age[LASTING], age) {
 		if (fatal_signal_pending(current))
 			return;
-		if (e->len && !is_found(e))
+		if (e->rec.len && !is_found(e))
 			find_link(p, e);
 		cond_resched();
 	}
 	l->has_links = false;
 }
 
-/* Back on its first node, a file needs no entry to keep its number, even under a new name. */
-static void drop_original(struct ctm_locals *l, const struct ctm_rec_local *rec,
-			  const struct kstat *st)
-{
-	struct entry *e = find(l, BY_KNOWN, rec->known);
-
-	if (e && !is_found(e) && e->node == rec->node &&
-	    (e->key[BY_PATH].value.ino == rec->path || has_same_mtime(e, st) ||
-	     (st->result_mask & STATX_BTIME && timespec64_to_ns(&st->btime) <= e->seen_ns)))
-		drop(l, e);
-}
-
 /* Return the entry of a file that has not been found on this node, or NULL if it is a new one. */
-static struct entry *match(struct ctm_process *p, const struct ctm_rec_local *rec,
-			   const struct kstat *st)
+static struct entry *match(struct ctm_process *p, const struct sighting *s)
 {
 	struct ctm_locals *l = p->locals;
-	struct entry *e;
+	struct entry *e = find(l, BY_KNOWN, s->rec.known);
 
-	drop_original(l, rec, st);
-	if (l->has_links && is_linked(st)) {
+	/* Back on its first node, a file needs no entry to keep its number. */
+	if (e && !is_found(e) && ctm_local_is_original(&e->rec, &s->file))
+		drop(l, e);
+	if (l->has_links && s->rec.len) {
 		find_links(p);
-		e = find(l, BY_NOW, ctm_stat_number(st));
+		e = find(l, BY_NOW, s->number);
 		if (e)
 			return e;
 	}
-	e = find(l, BY_PATH, path_key(rec->path));
-	if (e && is_copy(p, e, st)) {
-		set_found(l, e, st);
+	e = find(l, BY_PATH, path_key(s->rec.path));
+	if (e && is_copy(e, s)) {
+		set_found(l, e, s);
 		return e;
 	}
 	drop(l, e);	/* the file has been replaced */
@@ -375,73 +367,63 @@ static struct entry *match(struct ctm_process *p, const struct ctm_rec_local *re
 
 static void renew(struct ctm_locals *l, struct entry *e)
 {
-	if (e)
-		list_move_tail(&e->age, &l->age[kind_of(e)]);
+	list_move_tail(&e->age, &l->age[kind_of(e)]);
 }
 
-/* fts(3) looks at the directories above @name again only at its end. */
-static void renew_parents(struct ctm_locals *l, const char *name)
+/* Return the entry of the next directory in @name that has one. *@at begins as @name. */
+static struct entry *next_parent(struct ctm_locals *l, const char *name, const char **at)
 {
-	const char *slash = name;
+	struct entry *e = NULL;
 
-	while ((slash = strchr(slash + 1, '/')))
-		renew(l, find(l, BY_PATH, path_key(ctm_name_hash(name, slash - name))));
+	while (!e && (*at = strchr(*at + 1, '/')))
+		e = find(l, BY_PATH, path_key(ctm_name_hash(name, *at - name)));
+	return e;
 }
 
-static void add_found(struct ctm_locals *l, const struct ctm_rec_local *rec, const char *name,
-		      const struct kstat *st)
+static void add_found(struct ctm_locals *l, const struct sighting *s)
 {
+	const char *at = s->name;
 	struct entry *e;
 
-	if (l->count[LASTING] == kind_max[LASTING])
-		renew_parents(l, name);
-	e = add(l, rec, name);
+	/* fts(3) looks at the directories above the file again only at its end. */
+	while (l->count[LASTING] == kind_max[LASTING] && (e = next_parent(l, s->name, &at)))
+		renew(l, e);
+	e = add(l, &s->rec, s->name);
 	if (e)
-		set_found(l, e, st);
+		set_found(l, e, s);
 }
 
-/*
- * @rec describes the file @st, which has the path @name. Its number is still missing. A listing
- * would flood the record, so it adds a file only if that needs another number.
- */
-static void record(struct ctm_process *p, struct ctm_rec_local *rec, const char *name,
-		   const struct kstat *st, enum sight sight)
+/* A listing would flood the record, so it adds a file only if that needs another number. */
+static void record(struct ctm_process *p, struct sighting *s, enum sight sight)
 {
 	struct ctm_locals *l = p->locals;
-	struct entry *e = find(l, BY_NOW, ctm_stat_number(st));
+	struct entry *e = find(l, BY_NOW, s->number);
 
-	if (e && e->now_ns == rec->known_ns) {
-		renew(l, e);
+	if (e && e->now_ns != s->file.ctime_ns) {	/* it has changed, and keeps its number */
+		add_found(l, s);
 		return;
 	}
-	rec->known = ctm_homefs_known_number(p, st, &rec->known_ns);
-	if (e) {	/* it has changed, and keeps its number */
-		add_found(l, rec, name, st);
-		return;
-	}
-	e = match(p, rec, st);
+	e = e ?: match(p, s);
 	if (e) {
 		renew(l, e);
 		return;
 	}
-	if (sight == LISTED && !find(l, BY_KNOWN, rec->known))
+	if (sight == LISTED && !find(l, BY_KNOWN, s->rec.known))
 		return;
 	/* A disk that has been made again can give this file the number of another one. */
-	while (find(l, BY_KNOWN, rec->known))
-		rec->known = ctm_inodes_vacant(rec->known);
-	add_found(l, rec, name, st);
+	while (find(l, BY_KNOWN, s->rec.known))
+		s->rec.known = ctm_inodes_vacant(s->rec.known);
+	add_found(l, s);
 }
 
 /* The job has reached the home's own file, so this node's copy has yet to be found. */
-static void record_homes(struct ctm_process *p, struct ctm_rec_local *rec, const char *name,
-			 const struct kstat *st)
+static void record_homes(struct ctm_process *p, struct sighting *s)
 {
 	struct ctm_locals *l = p->locals;
 
-	rec->known = ctm_homefs_known_number(p, st, &rec->known_ns);
-	rec->node = ctm_home_of(p->gpid);
-	if (!find(l, BY_PATH, path_key(rec->path)) && !find(l, BY_KNOWN, rec->known))
-		add(l, rec, name);
+	s->rec.node = ctm_home_of(p->gpid);
+	if (!find(l, BY_PATH, path_key(s->rec.path)) && !find(l, BY_KNOWN, s->rec.known))
+		add(l, &s->rec, s->name);
 }
 
 static bool is_in_trees(const char *name)
@@ -464,24 +446,20 @@ static bool is_in_trees(const char *name)
 /* A node may have a recorded file although its local_paths lack the tree. */
 static void note_name(struct ctm_process *p, const char *name, struct kstat st, enum sight sight)
 {
-	struct ctm_rec_local rec = {
-		.path = ctm_name_hash(name, strlen(name)), .known_ns = timespec64_to_ns(&st.ctime),
-		.mtime_ns = timespec64_to_ns(&st.mtime), .size = size_of(&st),
-		.len = is_linked(&st) ? strlen(name) : 0, .node = ctm_node_id(),
-		.seen_ns = file_time_ns(),
-	};
 	struct ctm_locals *l;
+	struct sighting s;
 
-	if (!is_in_trees(name) && !has_path(locals_of(p), rec.path))
+	if (!is_in_trees(name) && !has_path(locals_of(p), name))
 		return;
 	ctm_homefs_use_homes_number(&st);
 	l = make_locals(p);
 	if (!l || !st.dev || mutex_lock_killable(&l->change))
 		return;
+	s = describe(p, name, &st);
 	if (!l->restoring && sight == ASKED_HOME)
-		record_homes(p, &rec, name, &st);
+		record_homes(p, &s);
 	else if (!l->restoring)
-		record(p, &rec, name, &st, sight);
+		record(p, &s, sight);
 	mutex_unlock(&l->change);
 }
 
@@ -638,10 +616,10 @@ CTM_DEFINE_REDIRECTS(probe,
 
 static int arm_probe(void)
 {
-	static int err;
+	int err;
 
 	mutex_lock(&setup_lock);
-	err = err ?: ctm_redirects_register(&probe);
+	err = ctm_redirects_once(&probe);
 	mutex_unlock(&setup_lock);
 	return err;
 }
@@ -674,27 +652,26 @@ void ctm_locals_exit(void)
 
 /* ---- images ---- */
 
-static void mark(struct ctm_locals *l, const char *name, size_t len, bool only_copies)
+static void mark(struct entry *e, bool only_copies)
 {
-	struct entry *e = find(l, BY_PATH, path_key(ctm_name_hash(name, len)));
-
-	if (e && (!only_copies || e->node != ctm_node_id()))
-		e->in_use = true;
+	if (e && (!only_copies || e->rec.node != ctm_node_id()))
+		e->marked = true;
 }
 
 void ctm_locals_mark(struct ctm_process *p, const struct path *path, char *buf, bool only_copies)
 {
 	struct ctm_locals *l = locals_of(p);
-	const char *name, *slash;
+	const char *name, *at;
+	struct entry *e;
 
 	if (!l || RB_EMPTY_ROOT(&l->index[BY_PATH]))
 		return;
 	name = d_path(path, buf, PATH_MAX);
 	if (IS_ERR(name) || mutex_lock_killable(&l->change))
 		return;
-	for (slash = name; (slash = strchr(slash + 1, '/')); )
-		mark(l, name, slash - name, only_copies);
-	mark(l, name, strlen(name), only_copies);
+	for (at = name; (e = next_parent(l, name, &at)); )
+		mark(e, only_copies);
+	mark(find(l, BY_PATH, path_key(ctm_name_hash(name, strlen(name)))), only_copies);
 	mutex_unlock(&l->change);
 }
 
@@ -702,14 +679,11 @@ static u32 put_entry(void *buf, struct entry *e)
 {
 	struct ctm_rec_local *rec = buf;
 
-	*rec = (struct ctm_rec_local){
-		.path = e->key[BY_PATH].value.ino, .known = e->key[BY_KNOWN].value,
-		.known_ns = e->known_ns, .seen_ns = e->seen_ns, .mtime_ns = e->mtime_ns,
-		.size = e->size, .len = e->len, .in_use = e->in_use, .node = e->node,
-	};
-	e->in_use = false;
+	*rec = e->rec;
+	rec->in_use = e->marked;
+	e->marked = false;
 	memcpy_and_pad(rec + 1, round_up(rec->len, 8), e->name, rec->len, 0);
-	return sizeof(*rec) + round_up(rec->len, 8);
+	return ctm_local_bytes(rec, CTM_LOCALS_ROOM);
 }
 
 int ctm_locals_dump(struct ctm_process *p, void *buf, u32 room, int (*put)(void *data, u32 len),
@@ -756,12 +730,9 @@ static int add_all(struct ctm_locals *l, const void *at, u32 left)
 {
 	while (left) {
 		const struct ctm_rec_local *rec = at;
-		u32 size;
+		u32 size = ctm_local_bytes(rec, left);
 
-		if (left < sizeof(*rec) || rec->len >= PATH_MAX)
-			return -EBADMSG;
-		size = sizeof(*rec) + round_up(rec->len, 8);
-		if (size > left)
+		if (!size)
 			return -EBADMSG;
 		if (!add(l, rec, (const char *)(rec + 1)))
 			return -ENOMEM;

@@ -16,6 +16,7 @@ tool-tests := words inc imagefile imageblocks chunked proxy
 tests := abi call image handoff frame replay wire rwire sock sim policy signal ttl member place pids precopy spread home
 tests += devices
 tests += inodes
+tests += locals
 tests += fence
 tests += forward
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
@@ -41,6 +42,7 @@ spread-core := spread.o
 home-core :=
 devices-core := devices.o
 inodes-core := inodes.o
+locals-core := locals.o
 fence-core := fence.o
 forward-core :=
 

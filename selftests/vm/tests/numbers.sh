@@ -186,6 +186,18 @@ check_many_numbers() {
 		poll 300 has_logged ready && move n2 && allow_step 1 && ends_with_7
 }
 
+check_open_number() {
+	local node
+
+	for node in n1 n2; do on $node sh -ec 'cd /media/b; seq 8300 | xargs touch' || return; done
+	STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d -- bash -ec 'exec </media/a/deep/two; old=$(stat -c %i -); echo ready
+		until [ -e "$0" ]; do sleep 0.2; done
+		seq -f /media/b/%g 8300 | xargs stat -c %i >/dev/null
+		[ "$(stat -c %i -)" = "$old" ]; exit 7' "$STEP.1") &&
+		poll 60 has_logged ready && move n2 && allow_step 1 && ends_with_7
+}
+
 # with_local_tree CHECK [ARGUMENT...]
 with_local_tree() {
 	local node status=0
@@ -345,6 +357,7 @@ numbers_tests() {
 	add -     "numbers: files of local_paths that change before a restore" with_local_tree check_changed_numbers
 	add -     "numbers: a move hides no change in local_paths" with_local_tree check_rewritten_ctime
 	add slow  "numbers: local_paths has more directories than a job remembers" with_local_tree check_many_numbers
+	add -     "numbers: an open file in local_paths outlasts thousands of others" with_local_tree check_open_number
 	add -     "numbers: find -samefile in local_paths" with_local_tree check_samefile
 	add -     "numbers: files in the overlays of two nodes differ" test_numbers_layers
 	add -     "numbers: local_paths is one device on a new home" test_numbers_new_device
