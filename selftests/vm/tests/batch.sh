@@ -1027,7 +1027,7 @@ test_batch_copied_state() {
 	local steps='echo 1; until [ -e "$0.2" ]; do sleep 0.2; done; echo 2; [ -e "$0.3" ] && exit 7'
 
 	step_dirs && begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 2 &&
-		as n1 cp -a "$DIR/state" "$DIR/copy" && begin_batch && batch_exits 1 && allow_step 3 &&
+		as n1 cp "$1" "$DIR/state" "$DIR/copy" && begin_batch && batch_exits 1 && allow_step 3 &&
 		as n1 mv -T "$DIR/copy" "$DIR/state" && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
 }
 
@@ -1036,7 +1036,7 @@ test_batch_overwritten() {
 	local steps="exec $1/local/steps.$count/own; $steps"
 
 	step_dirs && begin_batch && has_lines "$DIR/own" 1 && stop_batch_on n1 &&
-		as n1 sh -c 'seq 5 9 >$0' "$DIR/own" && allow_step 2 && allow_step 3 || return
+		as n1 sh -c "${2:-:}"'; seq 5 9 >$0/own' "$DIR" && allow_step 2 && allow_step 3 || return
 	for _ in 1 2; do
 		as n1 "$ctl" batch --state "$DIR/state" -- sh -c "$steps" "$STEP" 2>&1 |
 			grep 'own has been replaced or emptied' || return
@@ -1385,9 +1385,11 @@ batch_tests() {
 	add -     "batch: a job that fails for lack of memory keeps its checkpoint" test_batch_short_of_memory
 	add -     "batch: a job that fails slowly keeps its good checkpoint" test_batch_slow_failure
 	add -     "batch: a job that loses its reader keeps its checkpoint" test_batch_lost_reader
-	add -     "batch: a copy of a stopped state repeats no output" test_batch_copied_state
+	add -     "batch: a copy of a stopped state repeats no output" test_batch_copied_state -a
+	add -     "batch: nor does a copy that consists of hard links" test_batch_copied_state -al
 	add - "batch: the output is overwritten between two runs" test_batch_overwritten '>'
 	add - "batch: so is output that the job appends" test_batch_overwritten '>>'
+	add - "batch: that is noticed after a chmod of the state" test_batch_overwritten '>' 'chmod -R g+rX $0'
 	add -     "batch: a log that a shell has put aside" test_log_aside
 	add debug "batch: a shell in a redirection" test_batch_redirected
 	add -     "batch: its temporary output comes back" test_batch_temporary_output

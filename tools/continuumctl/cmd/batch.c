@@ -476,29 +476,52 @@ static int begin_input(struct batch *b, bool resumes)
 	return error;
 }
 
-/* A copy of the state may be older than the job's last run. Its checkpoint has another ctime. */
-static int64_t stamp_of_checkpoint(const struct batch *b)
+/* Return a time of the file @name in ns, or 0. @which is STATX_CTIME or STATX_BTIME. */
+static long long time_of(const struct batch *b, const char *name, unsigned int which)
 {
 	struct statx st;
 
-	return statx(b->directory, CHECKPOINT, AT_STATX_FORCE_SYNC, STATX_CTIME, &st) ? 0 :
-	       statx_ns(st.stx_ctime);
+	if (statx(b->directory, name, AT_STATX_FORCE_SYNC, which, &st) || !(st.stx_mask & which))
+		return 0;
+	return statx_ns(which == STATX_BTIME ? st.stx_btime : st.stx_ctime);
 }
 
 static void mark_stopped(const struct batch *b)
 {
-	char stamp[24];
+	char stamp[48];
 
-	snprintf(stamp, sizeof(stamp), "%lld", (long long)stamp_of_checkpoint(b));
+	close(openat(b->directory, STOPPED, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+	snprintf(stamp, sizeof(stamp), "%lld %lld", time_of(b, CHECKPOINT, STATX_CTIME),
+		 time_of(b, STOPPED, STATX_BTIME));
 	write_words(b, STOPPED, (char *[]){ stamp, NULL });
+}
+
+/*
+ * A copy of the state may be older than the job's last run. Its checkpoint has another ctime, but
+ * so has the original after "chmod -R". Each run removes the mark, so only a copy of that is newer.
+ */
+static bool is_copied_mark(const struct batch *b)
+{
+	long long changed = 0, born = 0;
+	char stamp[PATH_MAX];
+
+	if (!read_word(b, STOPPED, stamp))
+		return false;
+	sscanf(stamp, "%lld %lld", &changed, &born);
+	return changed != time_of(b, CHECKPOINT, STATX_CTIME) &&
+	       !(born && born == time_of(b, STOPPED, STATX_BTIME));
 }
 
 /* Set @b->was_stopped, and remove the mark. The journal in a copy is as outdated as the mark. */
 static int take_stop_mark(struct batch *b)
 {
-	char stamp[PATH_MAX];
-	bool is_copy = read_word(b, STOPPED, stamp) && atoll(stamp) != stamp_of_checkpoint(b);
+	bool is_copy = is_copied_mark(b);
+	struct stat st;
 
+	/* The mark must not come back from a backup of "cp -al". */
+	if (!fstatat(b->directory, STOPPED, &st, 0) && st.st_nlink > 1 &&
+	    write_words(b, STOPPED, (char *[]){ "-1", NULL }))
+		return RUN_FAILED;
 	if (is_copy && unlinkat(b->directory, APPENDS, 0) && errno != ENOENT)
 		return state_error(b, APPENDS);
 	if (unlinkat(b->directory, STOPPED, 0))
