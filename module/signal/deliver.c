@@ -292,6 +292,8 @@ static int end_members(struct ctm_process *p, int sig)
 	if (!member)
 		return -ESRCH;
 	put_task_struct(member);
+	if (sig == SIGTERM)	/* the members get it from within the job */
+		WRITE_ONCE(p->terminated, jiffies ?: 1);
 	spin_lock(&p->lock);
 	rcu_read_lock();
 	if (p->here && ns_of_pid(p->leader) != &init_pid_ns)

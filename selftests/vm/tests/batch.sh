@@ -318,6 +318,17 @@ test_batch_finishes_after_term() {
 		has_lines "$DIR/out" '1 2' && on n1 test ! -e "$DIR/state"
 }
 
+# The job cannot be saved, ignores the SIGTERM that it then gets, and finishes. Slurm requeues it.
+test_batch_ignores_term() {
+	local steps='trap "" TERM; exec 9</proc/self/ns/uts; echo 1; until [ -e $0.2 ]; do sleep 0.2; done; echo 2'
+	local ctl=$ctl
+
+	step_dirs && as n1 sh -c 'printf "#!/bin/sh\nSLURM_JOB_ID=1 exec $1 \"\$@\"" >$0; chmod +x $0' "$DIR/ctl" "$ctl" || return
+	ctl=$DIR/ctl
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch TERM && sleep $((20 * SLOW)) && allow_step 2 &&
+		batch_exits 0 && begin_batch && batch_exits 0 && has_lines "$DIR/out" '1 2'
+}
+
 # SIGTERM ends a resume before the job has run. The state must still say that the job was stopped.
 test_batch_resume_interrupted() {
 	local steps="x=\$(head -c 20M /dev/urandom | base64); $steps"
@@ -1329,6 +1340,7 @@ test_unlisted_shm() {
 
 batch_tests() {
 	add -     "batch: the job finishes after SIGTERM to the command" test_batch_finishes_after_term
+	add slow  "batch: the job ignores SIGTERM, and finishes" test_batch_ignores_term
 	add -     "batch: SIGTERM interrupts a resume" test_batch_resume_interrupted
 	add -     "batch: old files of the state are purged" test_batch_state_purged
 	add slow  "batch: another job of the user has its GPID" test_batch_gpid_reused

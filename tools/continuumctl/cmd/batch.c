@@ -935,7 +935,7 @@ static bool is_finished(const struct batch *b)
 	if (!b->gpid || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
 		return false;
 	if (b->terminated)	/* a job that catches SIGTERM may exit with any status */
-		return !b->forwarded && has_succeeded(b);
+		return has_succeeded(b);
 	status = deputy_status(record.status);
 	/* mpirun, for one, catches these signals and exits with 1. */
 	if (status && (b->interrupted || find_shortage(b)))
@@ -1003,7 +1003,7 @@ static int finish(struct batch *b)
 		probe_disk(b, getenv("TMPDIR") ?: "/tmp");
 	}
 	/* The job has got the signal because it could not be saved, and may have caught it. */
-	if (!b->saved && b->forwarded && !may_have_checkpoint(b))
+	if (!b->saved && b->forwarded && !may_have_checkpoint(b) && !has_succeeded(b))
 		return status ?: 128 + SIGTERM;
 	if (!b->saved && (is_finished(b) || !may_have_checkpoint(b)))
 		return conclude(b, status);
