@@ -49,6 +49,7 @@
 #define APPENDS		"continuum.appends"	/* a copy of the journal, which a crash loses */
 
 #define UNFINISHED	CHECKPOINT UNFINISHED_INFIX "??????"	/* left by a crash */
+#define OUT_OF_MEMORY	"or another program of its cgroup has run out of memory"
 #define MESSAGE_MAX	1024
 #define PROBE_BYTES	(1 << 20)	/* a disk with less room counts as full */
 #define RETRY_MS	10000
@@ -102,6 +103,7 @@ struct batch {
 	unsigned long oom_kills;	/* in our cgroup, before the job */
 	unsigned long harms;		/* kills since, and an interrupt, at the last look */
 	int64_t failing_until;		/* in ms; see may_be_failing() */
+	unsigned int paused_at;		/* @checkpoints when that was set */
 	bool told_output;		/* tell_emptied_output() has run */
 };
 
@@ -783,15 +785,20 @@ static unsigned long count_oom_kills(void)
 	return kills;
 }
 
-/* The job may take long to fail from its harm. A checkpoint of that would replace the good one. */
+/*
+ * The job may take long to fail from its harm. A checkpoint of that would replace the good one.
+ * A job that lives on is saved again, however many processes of the cgroup are killed.
+ */
 static bool may_be_failing(struct batch *b)
 {
 	unsigned long harms = count_oom_kills() - b->oom_kills + b->interrupted;
 
-	if (harms != b->harms && has_file(b, CHECKPOINT)) {
+	if (harms != b->harms && has_file(b, CHECKPOINT) &&
+	    (!b->failing_until || b->paused_at != b->checkpoints)) {
+		b->paused_at = b->checkpoints;
 		b->failing_until = monotonic_ms() + FAILING_MINUTES * 60000;
 		fprintf(stderr, "continuumctl: the job %s; its last checkpoint stays for %d minutes\n",
-			count_oom_kills() > b->oom_kills ? "has run out of memory" : "was interrupted",
+			count_oom_kills() > b->oom_kills ? OUT_OF_MEMORY : "was interrupted",
 			FAILING_MINUTES);
 	}
 	b->harms = harms;
@@ -917,7 +924,7 @@ static bool has_lost_reader(void)
 /* Return what the job has lacked, if that may be why it has failed. */
 static const char *find_shortage(const struct batch *b)
 {
-	return count_oom_kills() > b->oom_kills ? "has run out of memory" :
+	return count_oom_kills() > b->oom_kills ? OUT_OF_MEMORY :
 	       b->filled ? "has failed after the disk was full" :
 	       b->faulty ? "has failed while a file system gives I/O errors" :
 	       has_lost_reader() ? "has failed after the reader of its output was gone" : NULL;
