@@ -1042,6 +1042,16 @@ test_batch_copied_state() {
 		as n1 mv -T "$DIR/copy" "$DIR/state" && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
 }
 
+# test_batch_copied_output END: the job goes on with a copy of its output, and is then lost.
+test_batch_copied_output() {
+	local steps="exec >/local/steps.$count/own; $steps"
+
+	needs_disks && step_dirs && begin_batch && has_lines "$DIR/own" 1 && stop_batch_on n1 &&
+		as n1 sh -c 'cp -a $0/own $0/copy; mv $0/copy $0/own; sync' "$DIR" && allow_step 2 && begin_batch &&
+		has_lines "$DIR/own" '1 2' && on n1 sync && "$1" && allow_step 3 && begin_batch && batch_exits 7 &&
+		has_lines "$DIR/own" '1 2 3'
+}
+
 # The user runs the command by hand between two runs, with the same output file.
 test_batch_overwritten() {
 	local steps="exec $1/local/steps.$count/own; $steps"
@@ -1399,6 +1409,8 @@ batch_tests() {
 	add -     "batch: a job that loses its reader keeps its checkpoint" test_batch_lost_reader
 	add -     "batch: a copy of a stopped state repeats no output" test_batch_copied_state -a
 	add -     "batch: nor does a copy that consists of hard links" test_batch_copied_state -al
+	add -     "batch: killed after it has written to a copy of its output" test_batch_copied_output kills_batch
+	add slow  "batch: its node crashes after it has written to such a copy" test_batch_copied_output crashes_batch
 	add - "batch: the output is overwritten between two runs" test_batch_overwritten '>'
 	add - "batch: so is output that the job appends" test_batch_overwritten '>>'
 	add - "batch: that is noticed after a chmod of the state" test_batch_overwritten '>' 'chmod -R g+rX $0'

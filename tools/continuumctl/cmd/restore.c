@@ -1053,8 +1053,10 @@ static void find_output_of_others(struct restoring *r)
 
 	saved_files_spare(&r->saved, NULL,
 			  has_local_journal(r) && j->ended_ns && !j->lags && !j->gaps && !r->lost_host);
-	for (const struct saved_output *o = j->outputs; o; o = o->next)
+	for (const struct saved_output *o = j->outputs; o; o = o->next) {
 		saved_files_spare(&r->saved, o->path, o->foreign && !(o->shared && r->lost_host));
+		saved_files_vouch(&r->saved, o->path, o->own_ino);
+	}
 	for (ssize_t i = 0; i < j->count; i++) {	/* saved_undo() has found only appends */
 		snprintf(path, sizeof(path), "%.*s", (int)j->entry[i]->path_len, j->entry[i]->path);
 		saved_files_spare(&r->saved, path, false);

@@ -71,6 +71,7 @@ struct saved_file {
 	bool locked;
 	bool is_stream;			/* see saved_files_share() */
 	bool spared;			/* see saved_files_spare() */
+	uint64_t own_ino;		/* see saved_files_vouch() */
 	bool verified;			/* as in struct saved_files */
 };
 
@@ -1180,6 +1181,13 @@ void saved_files_spare(struct saved_files *s, const char *path, bool spare)
 			s->file[i]->spared = spare;
 }
 
+void saved_files_vouch(struct saved_files *s, const char *path, uint64_t ino)
+{
+	for (uint32_t i = 0; i < s->count; i++)
+		if (s->file[i] && !strcmp(s->file[i]->rec->path, path))
+			s->file[i]->own_ino = ino;
+}
+
 static bool is_successor(const struct saved_file *f, int fd)
 {
 	const int64_t written_ns = (int64_t)f->rec->u[2];
@@ -1235,7 +1243,8 @@ static int check_size(struct saved_file *f, enum later_output how)
 	/* A reboot makes a temporary file again, and another job may have written to it since. */
 	replaced = (f->verified ? !kept_file_path(fd, (char[PATH_MAX]){ 0 }) :
 				  how != OUTPUT_KEEP && is_output(f)) &&
-		   is_successor(f, fd) && !saved_temporary_covers(f->rec->path) &&
+		   st.st_ino != f->own_ino && is_successor(f, fd) &&
+		   !saved_temporary_covers(f->rec->path) &&
 		   !(kept_file_path(fd, (char[PATH_MAX]){ 0 }) && temporary_was_restored(f->rec->path));
 	/* A second instance empties a pid file before it finds that locked. */
 	emptied = how == OUTPUT_KEEP && !st.st_size && f->rec->size <= CTM_LOCK_FILE_MAX && f->locked &&

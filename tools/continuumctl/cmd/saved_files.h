@@ -79,6 +79,9 @@ void saved_files_share(struct saved_files *s, uint32_t id);
 /* Note whether another program has written the end of @path, or with NULL, of all files. */
 void saved_files_spare(struct saved_files *s, const char *path, bool spare);
 
+/* The process has gone on with the inode @ino at @path, so a late birth time proves nothing. */
+void saved_files_vouch(struct saved_files *s, const char *path, uint64_t ino);
+
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);
 

@@ -19,6 +19,7 @@ struct saved_output {
 	struct saved_output *next;
 	bool foreign;		/* another program has written to it too */
 	bool shared;		/* it is on a shared file system */
+	uint64_t own_ino;	/* of the file, if only the process has changed it; otherwise 0 */
 	char path[];
 };
 
