@@ -127,6 +127,21 @@ test_changes_kept_trimmed() {
 		batch_exits 7
 }
 
+# Checkpoints fail at their last step. The job then loses its input again, and that is too large to copy.
+test_changes_kept_first() {
+	needs_disks && step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
+	local steps="cd $DIR; echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; wc -l <input; seq 2000000 >input; touch \$0.3
+		until [ -e \$0.4 ]; do sleep 0.2; done; truncate -s 4G input; : >input; touch \$0.5
+		until [ -e \$0.6 ]; do sleep 0.2; done; exit 7"
+
+	begin_batch && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 && begin_batch --every 2s &&
+		poll 60 fails on n1 test -e "$DIR/state/continuum.stopped" &&
+		on n1 chattr +i "$DIR/state/continuum.checkpoint" && allow_step 2 && reached_step 3 &&
+		poll 60 on n1 grep -q 'is not saved' "$DIR/said" && sleep $((6 * SLOW)) && allow_step 4 && reached_step 5 &&
+		kills_batch && on n1 chattr -i "$DIR/state/continuum.checkpoint" && allow_step 6 && begin_batch &&
+		batch_exits 7 && has_lines "$DIR/out" '1 4194304'
+}
+
 # A checkpoint that batch has not made does not replace its own.
 test_changes_kept_other_checkpoint() {
 	needs_disks && step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/input"' "$DIR" || return
@@ -882,6 +897,7 @@ changes_tests() {
 	add -     "changes: batch keeps large files for its restore" test_changes_batch_kept disk kills_batch
 	add slow  "changes: the same on a shared file system" test_changes_batch_kept shared kills_batch
 	add slow  "changes: the same after a power loss" test_changes_batch_kept disk crashes_batch
+	add slow  "changes: batch needs only its first copy of a large file" test_changes_kept_first
 	add slow  "changes: batch removes its copies of large files" test_changes_kept_trimmed
 	add slow  "changes: another checkpoint leaves those copies alone" test_changes_kept_other_checkpoint
 	add slow  "changes: batch is killed before it has such a copy" test_changes_killed_while_kept

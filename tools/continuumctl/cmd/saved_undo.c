@@ -81,6 +81,7 @@ struct file {
 	bool is_directory;		/* after a crash, a file may have a directory's old number */
 	bool created, removed;
 	bool overwritten;
+	bool has_old_file;		/* see journal_old.h */
 	bool retimed;			/* an entry after @sized has another time */
 	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
 	const struct ctm_append *unfilled;	/* has its path while it is @remade but incomplete */
@@ -276,6 +277,9 @@ static void note_contents(struct file *f, const struct ctm_append *a, size_t ind
 	f->retimed |= f->sized && a->kind != CTM_CHANGE_APPEND && a->path_len &&
 		      a->time_ns != f->sized->time_ns;
 	f->overwritten |= matters && a->kind == CTM_CHANGE_DATA;
+	/* After a checkpoint that has failed, the module offers the file again. The first copy counts. */
+	f->has_old_file |= matters && a->kind == CTM_CHANGE_DATA && a->call;
+	matters &= !f->has_old_file;
 	f->lost |= matters && a->kind == CTM_CHANGE_LOST && a->path_len;
 	f->lost_whole |= matters && a->kind == CTM_CHANGE_LOST && a->flags & CTM_APPEND_WHOLE;
 	f->foreign |= f->sized && a->kind == CTM_CHANGE_FOREIGN;
