@@ -467,11 +467,23 @@ void await_restart(void)
 	close(fd);
 }
 
+/* The size of the file @counter counts the turns of all helpers that have waited for the blocks. */
+static bool may_wait_another_turn(const char *counter)
+{
+	int fd = open(counter, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	off_t turns = lseek(fd, 0, SEEK_END);
+	bool counted = turns >= 0 && !ftruncate(fd, turns + 1);
+
+	close(fd);
+	return !counted || (uint64_t)turns * PATIENCE_NS < job.config.home_timeout * NS_PER_S;
+}
+
 /* An earlier helper may outlive its daemon, and has the lock. */
 int restart(void)
 {
 	uint64_t start = clock_ns(CLOCK_MONOTONIC), end = 0;
-	char lock[PATH_MAX], progress[PATH_MAX];
+	char lock[PATH_MAX], progress[PATH_MAX], counter[PATH_MAX];
+	bool assembled = false;
 	int error, tries = 0;
 
 	signal(SIGTERM, SIG_DFL);
@@ -479,14 +491,20 @@ int restart(void)
 	if (flock(lock_fd, LOCK_EX | LOCK_NB))
 		return 1;
 	snprintf(progress, sizeof(progress), "/run/continuum/%s.undo", job.name);
+	snprintf(counter, sizeof(counter), "/run/continuum/%s.turns", job.name);
 	saved_progress_set_path(progress);
 	announce_restart();
 	while ((error = try_restart()) == -EINPROGRESS || error == -EAGAIN) {
 		uint64_t now = clock_ns(CLOCK_MONOTONIC);
 
+		if (path[0] && !assembled)
+			end = 0;
+		assembled = path[0];
 		end = error == -EAGAIN ? end ?: now + PATIENCE_NS : 0;
 		/* Until the checkpoint is assembled, giving up would destroy it. */
-		if (end && now >= end + (path[0] ? 0 : job.config.home_timeout * NS_PER_S))
+		if (end && now >= end && !assembled && may_wait_another_turn(counter))
+			return 1;
+		if (end && now >= end)
 			break;
 		job_tell(CTM_PROTECT_PROBLEM, "its restart waits: %s", job.why);
 		if (now > start + PRECEDENCE_NS)
@@ -503,6 +521,7 @@ int restart(void)
 		unlink(path);
 	error = error == -EALREADY ? 0 : error ? give_up() : finish();
 	unlink(progress);
+	unlink(counter);
 	unlink(lock);
 	return error;
 }
