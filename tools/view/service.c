@@ -49,6 +49,7 @@
 
 #define GUARD_MS	10000
 #define HOLD_MAX_MS	600000	/* an open fails if servers renew its time for longer */
+#define OTHERS_HOLD_MS	60000	/* the most for a file of another user; its open then goes on */
 #define GUARDS_MAX	16384	/* for each user */
 #define NEWS_CROWDED	(SERVICE_UNMERGED * 1024)	/* unread bytes from which notices are merged */
 #define NEWS_ROOM	(GUARDS_MAX * 2048)	/* doubled, it holds three more notices for each guard */
@@ -231,17 +232,21 @@ static void release_openers(void)
 	}
 }
 
+/* Each server keeps to the limit for another user's file, but two of one user could take turns. */
 static void hold_openers(struct guard *guard, bool refuse)
 {
 	uint64_t now = now_ms();
+	struct stat st;
+	bool own = !guard->server->uid || (!fstat(guard->fd, &st) && st.st_uid == guard->server->uid);
 
 	guard->due = now + guard->limit_ms;
 	for (struct opener *opener = service.openers; opener; opener = opener->next) {
 		if (opener->device != guard->device || opener->inode != guard->by_inode.key ||
 		    opener->pid == guard->server->pid)
 			continue;
-		opener->due = now + GUARD_MS;
-		opener->refused |= refuse || now - opener->since > HOLD_MAX_MS;
+		if (own || now + GUARD_MS <= opener->since + OTHERS_HOLD_MS)
+			opener->due = now + GUARD_MS;
+		opener->refused |= refuse || (own && now - opener->since > HOLD_MAX_MS);
 		if (opener->refused && !refuse)
 			log_warning("view: pid %d cannot open a file: a job on another node keeps changing it through a mapping",
 				    opener->pid);
