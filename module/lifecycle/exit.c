@@ -21,6 +21,7 @@
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/locals.h"
 #include "remote/nfs.h"
 #include "remote/tty.h"
 
@@ -110,6 +111,8 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *report
 	ctm_term_ended(p);
 	ctm_rfiles_ended(p);
 	ctm_changes_end(p);
+	ctm_locals_end(p);
+	ctm_inodes_restore(p, NULL, 0);
 	if (!(READ_ONCE(p->flags) & CTM_ADOPT_LINGER))
 		ctm_temporary_close(p);
 	ctm_deputy_post(p, CTM_EV_EXITED, (u32)r->status);

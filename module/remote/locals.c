@@ -223,6 +223,18 @@ static struct ctm_locals *make_locals(struct ctm_process *p)
 	return locals_of(p);
 }
 
+void ctm_locals_end(struct ctm_process *p)
+{
+	struct ctm_locals *l = locals_of(p);
+
+	/* A member of an outdated copy may hold the lock while it waits for a file server. */
+	if (!l || !mutex_trylock(&l->change))
+		return;
+	WRITE_ONCE(l->restoring, true);
+	drop_all(l);
+	mutex_unlock(&l->change);
+}
+
 void ctm_locals_free(struct ctm_process *p)
 {
 	if (!p->locals)

@@ -85,6 +85,8 @@ int ctm_locals_begin(struct ctm_process *p);
 int ctm_locals_restore(struct ctm_process *p, const void *payload, u32 len);
 
 void ctm_locals_resume(struct ctm_process *p);
+/* Free the entries of a job that has ended, whose exit record may stay for weeks. May sleep. */
+void ctm_locals_end(struct ctm_process *p);
 void ctm_locals_free(struct ctm_process *p);
 void ctm_locals_exit(void);
 

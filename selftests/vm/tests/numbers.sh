@@ -198,6 +198,18 @@ check_open_number() {
 		poll 60 has_logged ready && move n2 && allow_step 1 && ends_with_7
 }
 
+# The record of each job has 2 MiB.
+check_numbers_freed() {
+	local before after
+
+	on n1 sh -ec 'cd /media/b; seq 8000 | xargs touch' && before=$(node_slab_kib) || return
+	for _ in 1 2 3 4 5 6; do
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'du -s /media/b; exit 7') && ends_with_7 || return
+	done
+	after=$(node_slab_kib)
+	((after - before < 6000)) || { echo "the kernel keeps $((after - before)) KiB"; return 1; }
+}
+
 # with_local_tree CHECK [ARGUMENT...]
 with_local_tree() {
 	local node status=0
@@ -358,6 +370,7 @@ numbers_tests() {
 	add -     "numbers: a move hides no change in local_paths" with_local_tree check_rewritten_ctime
 	add slow  "numbers: local_paths has more directories than a job remembers" with_local_tree check_many_numbers
 	add -     "numbers: an open file in local_paths outlasts thousands of others" with_local_tree check_open_number
+	add -     "numbers: a job's record of local_paths ends with the job" with_local_tree check_numbers_freed
 	add -     "numbers: find -samefile in local_paths" with_local_tree check_samefile
 	add -     "numbers: files in the overlays of two nodes differ" test_numbers_layers
 	add -     "numbers: local_paths is one device on a new home" test_numbers_new_device
