@@ -176,14 +176,17 @@ static unsigned int log_fds_of(const struct client *client)
 	return client->head.flags & DAEMON_DETACH ? client->head.log_fds & 6 : 0;
 }
 
-static void note_search_paths(const struct keeper_start *start)
+/* Each note writes a file, so a variable that is repeated counts once. */
+static void note_search_path(const struct keeper_start *start, const char *prefix)
 {
 	const char *text = start->strings;
 
-	for (__u32 i = 0; i <= start->argc + start->envc; i++, text += strlen(text) + 1)
-		if (i > start->argc && (!strncmp(text, "PATH=", strlen("PATH=")) ||
-					!strncmp(text, "LD_LIBRARY_PATH=", strlen("LD_LIBRARY_PATH="))))
-			estate_note_search(start->uid, strchr(text, '=') + 1);
+	for (__u32 i = 0; i <= start->argc + start->envc; i++, text += strlen(text) + 1) {
+		if (i > start->argc && !strncmp(text, prefix, strlen(prefix))) {
+			estate_note_search(start->uid, text + strlen(prefix));
+			return;
+		}
+	}
 }
 
 /* Replace the client's memfd, request->fds[0], by one with the client's real credentials. */
@@ -195,8 +198,10 @@ static int rewrite_request(struct start *start, const struct client *client, str
 	if (result)
 		return result;
 	start_request_set_owner(&req, client);
-	if (start->flags & DAEMON_DETACH && !(req.start->flags & CTM_ADOPT_USED_DISK))
-		note_search_paths(req.start);
+	if (start->flags & DAEMON_DETACH && !(req.start->flags & CTM_ADOPT_USED_DISK)) {
+		note_search_path(req.start, "PATH=");
+		note_search_path(req.start, "LD_LIBRARY_PATH=");
+	}
 	result = add_log(start, log_fds_of(client), &req, request) ?: start_request_memfd(&req);
 	start_request_free(&req);
 	if (result < 0)
