@@ -661,6 +661,13 @@ NOKPROBE_SYMBOL(on_want_write_file);
 
 /* ---- descriptors ---- */
 
+/* The new contents then depend on the old ones, as if the job had read them. */
+static bool shifts_contents(const struct pt_regs *a)
+{
+	return a->orig_ax == __NR_fallocate &&
+	       a->si & (FALLOC_FL_COLLAPSE_RANGE | FALLOC_FL_INSERT_RANGE);
+}
+
 /* Return the descriptor whose file the call changes, or -1. */
 static int decode_range(const struct pt_regs *a, u64 *pos, u64 *len)
 {
@@ -672,7 +679,7 @@ static int decode_range(const struct pt_regs *a, u64 *pos, u64 *len)
 		return a->di;
 	case __NR_fallocate:
 		*pos = a->dx;
-		if (!(a->si & (FALLOC_FL_COLLAPSE_RANGE | FALLOC_FL_INSERT_RANGE)))
+		if (!shifts_contents(a))
 			*len = (int)a->si & ~FALLOC_FL_KEEP_SIZE ? a->r10 : 0;
 		return a->di;
 	case __NR_copy_file_range:	/* the file system may clone the range, without a write */
@@ -731,7 +738,7 @@ static struct file *find_unsaved(const struct pt_regs *a, struct ctm_writer *w, 
 		bool found = ctm_writer_find(file, w);
 
 		ctm_changes_note_writer(d_inode(file), found ? w->gpid : 0);
-		if (found && (a->orig_ax == __NR_mmap || names_mapping(a)))
+		if (found && (a->orig_ax == __NR_mmap || names_mapping(a) || shifts_contents(a)))
 			ctm_changes_note_read(w, d_inode(file));
 		if (found && !ctm_changes_saved(w, file, *pos, *len))
 			return f;

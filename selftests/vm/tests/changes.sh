@@ -187,6 +187,15 @@ test_changes_large_unread() {
 		restore_said 'large_unread is not put back.*had not read it' && has_plain_result large_unread
 }
 
+# The job has removed the start of a large file, and would remove another piece.
+test_changes_large_collapsed() {
+	needs_disks && step_dirs && as n1 sh -c 'yes | head -c 8M >"$0/data"' "$DIR" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'echo 1; until [ -e $0.2 ]; do sleep 0.2; done
+			fallocate -c -l 1M $1/data && touch $0.3; exec sleep 600' "$STEP" "$DIR") &&
+		becomes 60 1 logged_lines && keep && allow_step 2 && reached_step 3 && put_down &&
+		refused n1 'data cannot be put back' "$IMAGE"
+}
+
 # test_changes_large_updated NODE
 test_changes_large_updated() {
 	changed_on disk "$1" large_updated && put_down && allow_step 4 && bring_back n1 && changes_end &&
@@ -906,6 +915,7 @@ changes_tests() {
 	add -     "changes: a large file is written anew and removed" test_changes_rewritten_removed
 	add -     "changes: root's job cannot read a stand-in" test_changes_root_stand_in disk
 	add debug "changes: nor one on a shared file system" test_changes_root_stand_in shared
+	add -     "changes: a large file whose start the job has removed" test_changes_large_collapsed
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
 	for n in n1 n2; do
 		add - "changes: a large file that is opened for reading too, on $n" test_changes_large_updated $n
