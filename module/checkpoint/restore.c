@@ -955,6 +955,8 @@ static int restart_process(struct restore_ctx *r, struct ctm_image_file *s,
 	fill_restore_request(r, s, arg);
 	spin_lock(&p->lock);
 	r->offer.confinement = p->confinement;
+	if (p->protection.flags & CTM_PROTECTION_REPEATS)
+		r->offer.flags |= cpu_to_le32(CTM_ADOPT_FILE_LOSS);
 	r->offer.hops = cpu_to_le32(p->hops - 1);
 	ctm_offer_pids(&r->offer, &p->pids);
 	r->order.epoch = p->epoch;

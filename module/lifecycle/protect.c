@@ -362,6 +362,12 @@ static int call_on_process(struct ctm_process *p, struct ctm_protect *arg)
 	case CTM_PROTECT_OUTDATED:
 		WRITE_ONCE(p->checkpoint_outdated, arg->count);
 		return 0;
+	case CTM_PROTECT_REPEATS:
+		spin_lock(&p->lock);
+		p->protection.flags |= CTM_PROTECTION_REPEATS;
+		spin_unlock(&p->lock);
+		ctm_record_changed(p);
+		return 0;
 	case CTM_PROTECT_RESTARTED:
 	case CTM_PROTECT_NOTE:
 		ctm_event_process(arg->op == CTM_PROTECT_NOTE ? CTM_NL_EV_PROCESS_PROTECT :

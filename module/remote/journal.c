@@ -1409,6 +1409,8 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 		.op = arg->op, .uid = arg->uid, .gpid = arg->gpid, .mark = arg->mark,
 		.offset = arg->offset,
 	};
+	/* Root's restore asks about a file while it has taken the rights of the process. */
+	kuid_t caller = arg->op == CTM_APPENDS_SHARED ? current_euid() : current_uid();
 	size_t len = CTM_RPC_MAX;
 	u64 *serial;
 	int err;
@@ -1416,7 +1418,7 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
 	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_WAITS)
 		return -EINVAL;
-	if (arg->uid != from_kuid(&init_user_ns, current_uid()) && !capable(CAP_SYS_ADMIN))
+	if (arg->uid != from_kuid(&init_user_ns, caller) && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	if (arg->op == CTM_APPENDS_AWAIT)
 		return await_urgent(arg);

@@ -1186,7 +1186,8 @@ static inline int ctm_append_has_xattr(const struct ctm_append *a)
  * @CTM_APPENDS_COPY: Fail with EBUSY if another process that has not ended was restored from a
  *	checkpoint of the GPID in the mark. With a GPID, also note that this one is such a copy.
  * @CTM_APPENDS_SHARED: Fail with EBUSY if the journal of another process that has not ended has
- *	the file whose inode number is in the mark. The offset is the length of its path.
+ *	the file whose inode number is in the mark. The offset is the length of its path. For this
+ *	call, the caller's effective uid counts.
  * @CTM_APPENDS_KEEP: The caller has the GPID's journal on disk, up to the serial in the mark. From
  *	now on, a change to a file on this node waits until the caller has its entry too. A further
  *	append to a file does not wait, unless the journal has been idle for CTM_APPENDS_IDLE_MS, or
@@ -2201,6 +2202,7 @@ struct ctm_protection {
 #define CTM_PROTECTION_FORKED		(1u << 2)	/* it has used CTM_IOC_DIST_FORK */
 #define CTM_PROTECTION_KILLED		(1u << 3)	/* a SIGKILL for it has passed its home */
 #define CTM_PROTECTION_MISSED		(1u << 4)	/* a checkpoint follows a missed file */
+#define CTM_PROTECTION_REPEATS		(1u << 5)	/* see CTM_PROTECT_REPEATS */
 
 /**
  * struct ctm_entry - what a node must remember of one process across a reboot
@@ -2550,6 +2552,8 @@ struct ctm_duty {
  *	long as CTM_PROTECT_STINT returns count.
  * @CTM_PROTECT_OUTDATED: Home. count is 1 if the process has made a change that a restart from its
  *	last checkpoint cannot take back, and else 0. CTM_PROTECT_GET returns that in count.
+ * @CTM_PROTECT_REPEATS: Home. The restart has not taken back all output of the process. This and
+ *	each later restart then give it CTM_ADOPT_FILE_LOSS.
  */
 enum ctm_protect_op {
 	CTM_PROTECT_LIST	= 1,
@@ -2565,6 +2569,7 @@ enum ctm_protect_op {
 	CTM_PROTECT_STINT	= 11,
 	CTM_PROTECT_CLAIMED	= 12,
 	CTM_PROTECT_OUTDATED	= 13,
+	CTM_PROTECT_REPEATS	= 14,
 };
 
 /**

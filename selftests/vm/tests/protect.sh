@@ -324,6 +324,32 @@ test_protect_shared_output() {
 	regains n2 && [ $status = 0 ] && has_lines "$DIR/out" "${jobs[*]} job 2 job 3"
 }
 
+# test_protect_shared_results ORDER: two jobs have appended a line to one file, and restart in that
+# order, or at once. Each must then have its line once, or must not end with 0.
+test_protect_shared_results() {
+	local name status lines
+	local -A job
+
+	step_dirs && as n1 touch "$DIR/results" || return
+	for name in a b; do
+		GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'until [ -e $0.$2 ]; do sleep 0.2; done
+			echo $2 >>$1; touch $0.$2$2; until [ -e $0.end ]; do sleep 0.2; done' "$STEP" "$DIR/results" $name) &&
+			poll 90 saved_since 0 && checkpoints_now && allow_step $name && reached_step $name$name || return
+		job[$name]=$GPID
+	done
+	if [ -z "$1" ]; then lab crash n2 && boots n2; else loses n2; fi || return
+	for name in $1; do GPID=${job[$name]} protect_recovers || return; done
+	allow_step end && { [ -z "$1" ] || regains n2; } || return
+	for name in a b; do
+		LIMIT=$((90 * SLOW)) as n1 "$ctl" wait "${job[$name]}"
+		status=$? lines=$(on n1 grep -c $name "$DIR/results")
+		[[ "$status $lines" = '0 1' || "$status $lines" = '135 2' ]] && continue
+		echo "$name has the status $status and $lines lines"
+		on n1 timeout 3 "$ctl" events --since 0 | tail -n 20
+		return 1
+	done
+}
+
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
 test_protect_member_killed() {
 	protected -- sh -c 'sleep 300 & echo 1; wait; echo 2; exec sleep 300' &&
@@ -982,6 +1008,8 @@ protect_tests() {
 	add slow "protect: a listener and appends, and the host crashes" test_protect_socket
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
+	add slow       "protect: two jobs append to one file, and restart at once" test_protect_shared_results ''
+	add slow       "protect: two jobs append to one file, and restart in turn" test_protect_shared_results 'a b'
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed

@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/sysmacros.h>
@@ -1063,6 +1064,20 @@ static void find_output_of_others(struct restoring *r)
 	}
 }
 
+/* Nobody reads the messages of a restart. The image has been sent, so its flags cannot say this. */
+static int forbid_success_of_restart(const struct restoring *r)
+{
+	struct ctm_protect arg = { .size = sizeof(arg), .op = CTM_PROTECT_REPEATS, .gpid = r->call.gpid };
+	int device = continuum_open(), error = ioctl(device, CTM_IOC_PROTECT, &arg) ? -errno : 0;
+
+	close(device);
+	if (error)
+		fail(error, "its home cannot note that output is repeated: %s", strerror(-error));
+	else
+		fputs("continuumctl: it may repeat that output, so its exit status cannot be 0\n", stderr);
+	return error;
+}
+
 static int cut_output(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
@@ -1073,6 +1088,8 @@ static int cut_output(struct restoring *r)
 		return r->error ? RUN_FAILED : DONE;
 	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
 				      r->streams || (r->journal && r->output != OUTPUT_KEEP));
+	if (!r->error && r->streams && saved_appends_some_stay())
+		r->error = forbid_success_of_restart(r);
 	if (r->error)
 		return RUN_FAILED;
 	saved_changes_tell(&r->saved);

@@ -240,8 +240,8 @@ static bool is_quiet_output(const struct appended *f)
 /* Return why the file must stay as it is, or NULL. A restarted job's caller has its output open. */
 static const char *find_obstacle(const struct appended *f, uint64_t others, bool alone)
 {
-	/* Its own checkpoints rely on the positions. */
-	if (saved_journal_is_shared(f->head, f->gpid, f->entry[0]))
+	/* Its own checkpoints rely on the positions, and on the size of a file that it keeps open. */
+	if ((others || was_open(f)) && saved_journal_is_shared(f->head, f->gpid, f->entry[0]))
 		return "another job with checkpoints appends to it too";
 	if (alone)
 		return NULL;
@@ -471,6 +471,13 @@ static void undo_as_writer(const struct saved_files *s, struct appended *f)
 	saved_files_return_rights();
 }
 
+static bool some_stay;
+
+bool saved_appends_some_stay(void)
+{
+	return some_stay;
+}
+
 static void replay_or_undo(const struct saved_files *s, struct appended *f)
 {
 	if (saved_progress_replay(&f->left, sizeof(f->left))) {
@@ -501,6 +508,7 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, origin ?: f.path);
 		replay_or_undo(s, &f);
+		some_stay |= f.left;
 	}
 	signal(SIGIO, before);
 	return f.error;

@@ -15,6 +15,9 @@
 int saved_appends_take_back(const struct saved_files *s, const struct saved_journal *j,
 			    struct ctm_append **entry, size_t count, const char *origin);
 
+/* Has that function left any appends in a file? The process will probably repeat them. */
+bool saved_appends_some_stay(void);
+
 /**
  * saved_appends_undo() - prepare the files and the journal for a restore
  * @s: the files of the checkpoint, after saved_files_cut()
