@@ -1042,6 +1042,14 @@ test_batch_copied_state() {
 		as n1 mv -T "$DIR/copy" "$DIR/state" && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2'
 }
 
+# The user puts an older checkpoint in place of the last one. The stop is not that one's.
+test_batch_older_checkpoint() {
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 &&
+		as n1 cp "$DIR/state/continuum.checkpoint" "$DIR" && allow_step 2 && begin_batch &&
+		has_lines "$DIR/out" '1 2' && stop_batch_on n1 && as n1 cp "$DIR/continuum.checkpoint" "$DIR/state" &&
+		allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
 # test_batch_copied_output END: the job goes on with a copy of its output, and is then lost.
 test_batch_copied_output() {
 	local steps="exec >/local/steps.$count/own; $steps"
@@ -1409,6 +1417,7 @@ batch_tests() {
 	add -     "batch: a job that loses its reader keeps its checkpoint" test_batch_lost_reader
 	add -     "batch: a copy of a stopped state repeats no output" test_batch_copied_state -a
 	add -     "batch: nor does a copy that consists of hard links" test_batch_copied_state -al
+	add -     "batch: the user goes back to an older checkpoint" test_batch_older_checkpoint
 	add -     "batch: killed after it has written to a copy of its output" test_batch_copied_output kills_batch
 	add slow  "batch: its node crashes after it has written to such a copy" test_batch_copied_output crashes_batch
 	add - "batch: the output is overwritten between two runs" test_batch_overwritten '>'

@@ -488,13 +488,24 @@ static long long time_of(const struct batch *b, const char *name, unsigned int w
 	return statx_ns(which == STATX_BTIME ? st.stx_btime : st.stx_ctime);
 }
 
+/* The header has the time of the checkpoint, so this tells it from others of the job. */
+static unsigned int sum_of_header(const struct batch *b)
+{
+	int fd = openat(b->directory, CHECKPOINT, O_RDONLY | O_CLOEXEC);
+	struct image_head head = { 0 };
+
+	read_full(fd, &head, sizeof(head));
+	close(fd);
+	return (unsigned int)image_sum(&head, sizeof(head));
+}
+
 static void mark_stopped(const struct batch *b)
 {
-	char stamp[48];
+	char stamp[64];
 
 	close(openat(b->directory, STOPPED, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-	snprintf(stamp, sizeof(stamp), "%lld %lld", time_of(b, CHECKPOINT, STATX_CTIME),
-		 time_of(b, STOPPED, STATX_BTIME));
+	snprintf(stamp, sizeof(stamp), "%lld %lld %u", time_of(b, CHECKPOINT, STATX_CTIME),
+		 time_of(b, STOPPED, STATX_BTIME), sum_of_header(b));
 	write_words(b, STOPPED, (char *[]){ stamp, NULL });
 }
 
@@ -506,12 +517,13 @@ static bool is_copied_mark(const struct batch *b)
 {
 	long long changed = 0, born = 0;
 	char stamp[PATH_MAX];
+	unsigned int sum = 0;
 
 	if (!read_word(b, STOPPED, stamp))
 		return false;
-	sscanf(stamp, "%lld %lld", &changed, &born);
+	sscanf(stamp, "%lld %lld %u", &changed, &born, &sum);
 	return changed != time_of(b, CHECKPOINT, STATX_CTIME) &&
-	       !(born && born == time_of(b, STOPPED, STATX_BTIME));
+	       !(born && born == time_of(b, STOPPED, STATX_BTIME) && sum == sum_of_header(b));
 }
 
 /* Set @b->was_stopped, and remove the mark. The journal in a copy is as outdated as the mark. */
