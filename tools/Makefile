@@ -41,7 +41,7 @@ continuumd := daemon loop log node capsule keeper standby client start_request s
 commands := batch batch_input batch_owner blocklist blocks check checkpoint drain drain_machine \
 	    drain_mounts events image_info logs mapreduce metrics metrics_text migrate node peers process ps \
 	    ps_tree report report_data \
-	    report_svg restore run saved_absence saved_appends saved_changes saved_environment \
+	    report_svg restore run saved_absence saved_appends saved_changes saved_cuts saved_environment \
 	    saved_fault saved_files saved_handles saved_ipc saved_journal saved_limits saved_mounts saved_place \
 	    saved_progress saved_shares saved_sockets saved_temporary saved_undo settings shell status top top_data top_view \
 	    trace trace_data up whereami

@@ -58,6 +58,7 @@ struct entry {
 	struct list_head link;
 	u64 awaited;			/* its change waits until the copy has this serial; or 0 */
 	bool may_be_good;		/* a mark whose confirmation may have been lost */
+	bool closed;			/* its bytes may move, so no later append continues it */
 	struct ctm_append a;
 };
 
@@ -363,7 +364,7 @@ static bool merge(struct journal *j, const struct ctm_append *a)
 		if (e->a.ino != a->ino || e->a.path_len != a->path_len ||
 		    memcmp(e->a.path, a->path, a->path_len))
 			continue;
-		if (e->a.pos + e->a.len != a->pos || e->a.epoch != a->epoch ||
+		if (e->closed || e->a.pos + e->a.len != a->pos || e->a.epoch != a->epoch ||
 		    e->a.fsuid != a->fsuid || !e->a.head_len || !e->a.tail_len || !a->tail_len)
 			return false;
 		/* A host may have merged @a already. */
@@ -412,6 +413,7 @@ static void add_entry(struct journal *j, const struct ctm_append *a, bool waits)
 	}
 	e->awaited = waits ? j->serial : 0;
 	e->may_be_good = false;
+	e->closed = false;
 	unsafe_memcpy(&e->a, a, size, "the path follows");
 	list_add_tail(&e->link, &j->entries);
 	j->bytes += size;
@@ -1143,6 +1145,9 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 		waits = !a->mark && needs_copy(j, a) && j->trusted;
 		urgent |= waits;
 		add_entry(j, a, waits);
+		/* The copy does not say which entries were closed. */
+		if (call->op == CTM_APPENDS_LOAD && !list_empty(&j->entries))
+			list_last_entry(&j->entries, struct entry, link)->closed = true;
 	}
 	if (!j)
 		return 0;
@@ -1294,20 +1299,24 @@ static int note_copy(const struct ctm_appends_call *call)
 	return 0;
 }
 
-static int find_sharer(const struct ctm_appends_call *call)
+static int find_sharers(const struct ctm_appends_call *call)
 {
 	const struct journal *j;
-	const struct entry *e;
+	struct entry *e;
+	int err = 0;
 
 	list_for_each_entry(j, &journals, link) {
 		if (j->uid != call->uid || j->gpid == call->gpid ||
 		    !ctm_process_lives(j->gpid, j->uid))
 			continue;
-		list_for_each_entry(e, &j->entries, link)
-			if (!e->a.kind && e->a.ino == call->mark && e->a.path_len == call->offset)
-				return -EBUSY;
+		list_for_each_entry(e, &j->entries, link) {
+			if (e->a.kind || e->a.ino != call->mark || e->a.path_len != call->offset)
+				continue;
+			e->closed = true;
+			err = -EBUSY;
+		}
 	}
-	return 0;
+	return err;
 }
 
 static int serve_appends(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
@@ -1338,7 +1347,7 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 	else if (call->op == CTM_APPENDS_COPY)
 		err = note_copy(call);
 	else if (call->op == CTM_APPENDS_SHARED)
-		err = find_sharer(call);
+		err = find_sharers(call);
 	else
 		err = rewind_journals(call);
 	spin_unlock(&lock);
@@ -1390,7 +1399,7 @@ static int load_entries(const struct ctm_appends *arg)
 	call = kvmalloc(sizeof(*call) + arg->mark, GFP_KERNEL);
 	if (!call)
 		return -ENOMEM;
-	*call = (struct ctm_appends_call){ .gpid = arg->gpid, .uid = arg->uid };
+	*call = (struct ctm_appends_call){ .op = arg->op, .gpid = arg->gpid, .uid = arg->uid };
 	err = copy_from_user(call + 1, u64_to_user_ptr(arg->buf), arg->mark) ? -EFAULT : 0;
 	spin_lock(&lock);
 	if (!err && !arg->offset && find_journal(arg->gpid, arg->uid, false, false))
@@ -1409,8 +1418,7 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 		.op = arg->op, .uid = arg->uid, .gpid = arg->gpid, .mark = arg->mark,
 		.offset = arg->offset,
 	};
-	/* Root's restore asks about a file while it has taken the rights of the process. */
-	kuid_t caller = arg->op == CTM_APPENDS_SHARED ? current_euid() : current_uid();
+	const u32 caller = from_kuid(&init_user_ns, current_uid());
 	size_t len = CTM_RPC_MAX;
 	u64 *serial;
 	int err;
@@ -1418,13 +1426,14 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
 	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_WAITS)
 		return -EINVAL;
-	if (arg->uid != from_kuid(&init_user_ns, caller) && !capable(CAP_SYS_ADMIN))
+	/* Root's restore asks about a file while it has taken the rights of a member. */
+	if (arg->uid != caller && (caller || arg->op != CTM_APPENDS_SHARED) &&
+	    !capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	if (arg->op == CTM_APPENDS_AWAIT)
 		return await_urgent(arg);
 	if (arg->op == CTM_APPENDS_KEEP)
-		return note_kept(arg->gpid, arg->uid, arg->mark,
-				 uid_eq(current_uid(), GLOBAL_ROOT_UID));
+		return note_kept(arg->gpid, arg->uid, arg->mark, !caller);
 	if (arg->op == CTM_APPENDS_LOAD)
 		return capable(CAP_SYS_ADMIN) ? load_entries(arg) : -EPERM;
 	serial = kvmalloc(len, GFP_KERNEL_ACCOUNT);

@@ -83,6 +83,12 @@ test_appends_same_start() {
 		restore_said 'out has been changed' && has_lines "$DIR/out" 'head x'
 }
 
+# Another restore has removed the line before the job's, so the journal has a wrong position.
+test_appends_moved() {
+	appended_on disk && put_down && as n1 sh -c 'echo 2 | dd of="$0" status=none' "$FILE" && bring_back n1 &&
+		restore_said 'out has been changed' && put_down
+}
+
 test_appends_two_copies() {
 	local first
 
@@ -203,6 +209,7 @@ appends_tests() {
 	add -     "appends: root's rights are not lent" test_appends_other_user
 	add -     "appends: no link is followed" test_appends_link
 	add -     "appends: a rewritten file with the same start stays" test_appends_same_start
+	add -     "appends: those that have moved down are reported" test_appends_moved
 	add -     "appends: those of a running copy stay" test_appends_two_copies
 	add -     "appends: a program that has the output open keeps its lines" test_appends_live_writer
 	add -     "appends: an open file stays if the journal is gone" test_appends_open_forgotten

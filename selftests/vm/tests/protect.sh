@@ -324,30 +324,59 @@ test_protect_shared_output() {
 	regains n2 && [ $status = 0 ] && has_lines "$DIR/out" "${jobs[*]} job 2 job 3"
 }
 
-# test_protect_shared_results ORDER: two jobs have appended a line to one file, and restart in that
-# order, or at once. Each must then have its line once, or must not end with 0.
-test_protect_shared_results() {
-	local name status lines
-	local -A job
+# shares_results NAME NODE [SETUP]: start a job that appends NAME1 to NAME3 to $FILE, each on request.
+shares_results() {
+	GPID=$(as n1 "$ctl" run -d --to "$2" --protect 1h -- sh -c "${3:-:}"'; for i in 1 2 3; do
+		until [ -e $0.$2$i ]; do sleep 0.2; done; echo $2$i >>$1; touch $0.did.$2$i; done
+		until [ -e $0.end ]; do sleep 0.2; done' "$STEP" "$FILE" "$1") && poll 90 saved_since 0 &&
+		sharer[$1]=$GPID
+}
 
-	step_dirs && as n1 touch "$DIR/results" || return
-	for name in a b; do
-		GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'until [ -e $0.$2 ]; do sleep 0.2; done
-			echo $2 >>$1; touch $0.$2$2; until [ -e $0.end ]; do sleep 0.2; done' "$STEP" "$DIR/results" $name) &&
-			poll 90 saved_since 0 && checkpoints_now && allow_step $name && reached_step $name$name || return
-		job[$name]=$GPID
-	done
+add_results() { local line; for line; do allow_step "$line" && reached_step "did.$line" || return; done; }
+
+# ends_sharing NAME STATUS LINES
+ends_sharing() {
+	GPID=${sharer[$1]} home_status "$2" && [ "$(on n1 grep "$1" "$FILE" | xargs)" = "$3" ] && return
+	echo "$1: $(lines_of "$FILE")"
+	on n1 timeout 3 "$ctl" events --since 0 | tail -n 20
+	return 1
+}
+
+# test_protect_shared_results ORDER [LINES]: two jobs have appended lines to one file in turns. They
+# restart in that order, or at once. The second has the file open at its checkpoint, before LINES.
+test_protect_shared_results() {
+	local -A sharer
+	local name
+
+	step_dirs && FILE=$DIR/results && shares_results a n2 && checkpoints_now && add_results a1 &&
+		shares_results b n2 "${2:+exec 3>>\$1; until [ -e \$0.close ]; do sleep 0.2; done; exec 3>&-; touch \$0.did.close}" &&
+		checkpoints_now && add_results ${2:-b1 a2 b2 a3 b3} || return
 	if [ -z "$1" ]; then lab crash n2 && boots n2; else loses n2; fi || return
-	for name in $1; do GPID=${job[$name]} protect_recovers || return; done
-	allow_step end && { [ -z "$1" ] || regains n2; } || return
-	for name in a b; do
-		LIMIT=$((90 * SLOW)) as n1 "$ctl" wait "${job[$name]}"
-		status=$? lines=$(on n1 grep -c $name "$DIR/results")
-		[[ "$status $lines" = '0 1' || "$status $lines" = '135 2' ]] && continue
-		echo "$name has the status $status and $lines lines"
-		on n1 timeout 3 "$ctl" events --since 0 | tail -n 20
-		return 1
-	done
+	for name in $1; do GPID=${sharer[$name]} protect_recovers || return; done
+	for name in a2 a3 b1 b2 b3 end; do allow_step $name; done
+	{ [ -z "$1" ] || regains n2; } && ends_sharing a 0 'a1 a2 a3' && ends_sharing b 0 'b1 b2 b3'
+}
+
+# The second job goes on while the first restarts. Its next line begins where its last one has ended.
+test_protect_shared_results_later() {
+	local -A sharer
+
+	needs_disks && step_dirs && FILE=$DIR/results && shares_results a n2 && checkpoints_now &&
+		shares_results b n3 && checkpoints_now && add_results a1 b1 && rm "$(here "$STEP.did.a1")" &&
+		lab crash n2 && boots n2 && has_lines "$FILE" 'b1 a1' && add_results b2 a2 && "$@" &&
+		add_results a3 b3 && allow_step end && ends_sharing a 0 'a1 a2 a3' && ends_sharing b 0 'b1 b2 b3'
+}
+
+loses_second() { lab crash n3 && boots n3 && GPID=${sharer[b]} told_event restarted 'n3 was lost'; }
+
+# On a shared file system, the lines of the first job have to stay.
+test_protect_shared_results_stay() {
+	local -A sharer
+
+	step_dirs && FILE=$STEP.results && shares_results a n2 && checkpoints_now && shares_results b n3 &&
+		checkpoints_now && add_results a1 b1 && lab crash n2 && boots n2 &&
+		GPID=${sharer[a]} told_event restarted 'n2 was lost' && add_results a2 a3 b2 b3 && allow_step end &&
+		ends_sharing a 135 'a1 a1 a2 a3' && ends_sharing b 0 'b1 b2 b3'
 }
 
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
@@ -1010,6 +1039,10 @@ protect_tests() {
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
 	add slow       "protect: two jobs append to one file, and restart at once" test_protect_shared_results ''
 	add slow       "protect: two jobs append to one file, and restart in turn" test_protect_shared_results 'a b'
+	add slow       "protect: two jobs append to one file, which one had open" test_protect_shared_results 'a b' 'close b1 a2'
+	add slow       "protect: two jobs append to one file, and one finds it shorter" test_protect_shared_results 'a b' close
+	add slow       "protect: two jobs append to one file, and one restarts later" test_protect_shared_results_later loses_second
+	add slow       "protect: two jobs append to one file on a shared file system" test_protect_shared_results_stay
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed

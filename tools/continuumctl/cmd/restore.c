@@ -1086,12 +1086,13 @@ static int cut_output(struct restoring *r)
 	r->error = saved_files_cut(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output);
 	if (r->error || r->has_rival)
 		return r->error ? RUN_FAILED : DONE;
-	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
-				      r->streams || (r->journal && r->output != OUTPUT_KEEP));
-	if (!r->error && r->streams && saved_appends_some_stay())
+	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->output);
+	if (!r->error && r->streams && r->changes.keeps_appends)
 		r->error = forbid_success_of_restart(r);
 	if (r->error)
 		return RUN_FAILED;
+	saved_appends_finish(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
+			     r->streams || (r->journal && r->output != OUTPUT_KEEP));
 	saved_changes_tell(&r->saved);
 	return DONE;
 }

@@ -4,11 +4,13 @@
  *
  * An entry of the journal counts only if the file still has its first and last bytes. If others
  * have appended behind the process, their bytes move down. A lease keeps them away meanwhile.
+ * If they are other jobs, their restarts learn of that from saved_cuts.h.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,12 +23,16 @@
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
 #include "saved_appends.h"
+#include "saved_cuts.h"
 #include "saved_fault.h"
 #include "saved_progress.h"
 #include "saved_temporary.h"
 
 #define QUIET_SECONDS	1
 #define SECTOR		512
+#define LEASE_MS	2000		/* for another job to close the file */
+#define LOOK_MS		5
+#define SEARCH_BYTES	(1 << 20)	/* for appends that are not at their place */
 
 /* The entries of one file, in the order of their positions. */
 struct appended {
@@ -36,12 +42,14 @@ struct appended {
 	const char *base;		/* the last part of @path */
 	int directory, fd;
 	bool has_writer;
+	bool logs_cuts;			/* saved_cuts_lock() is held */
+	bool has_moved;			/* see saved_cuts_follow() */
 	struct statx st;
 	const struct image_head *head;
 	uint64_t gpid;			/* that the process will have */
 	int64_t open_size;		/* from saved_files_size() */
 	int error;			/* with which the restore fails; it has been printed */
-	const struct saved_journal *journal;
+	struct saved_journal *journal;
 	bool torn;			/* the file does not end where the journal does */
 	bool left;			/* some of the entries stay */
 	bool has_fragment;		/* of a write that was cut short */
@@ -147,6 +155,40 @@ static uint64_t length_in_file(struct appended *f, size_t i)
 	return room;
 }
 
+/* Do the @length bytes at @at begin with @a, except perhaps for its last write? */
+static bool begins_with(const uint8_t *at, size_t length, const struct ctm_append *a)
+{
+	const uint64_t before = a->len - a->last_len, end = before ?: a->len;
+	const size_t sample = before ? a->prior_len : a->tail_len;
+
+	return a->head_len && a->head_len <= length && end <= length &&
+	       !memcmp(at, a->head, a->head_len) &&
+	       !memcmp(at + end - sample, before ? a->prior : a->tail, sample);
+}
+
+/*
+ * The file ends before the entry @a. Mostly that write has not taken place, and then the file still
+ * has its time. But the restore of a job that this node does not know may have moved the bytes down.
+ * They would be behind @from, where the entries end that are at their place.
+ */
+static bool may_have_moved(const struct appended *f, const struct ctm_append *a, uint64_t from)
+{
+	static uint8_t end[SEARCH_BYTES];
+	const int64_t changed_ns = statx_ns(f->st.stx_mtime);
+	ssize_t got;
+
+	if (a->ino != f->st.stx_ino || changed_ns == a->time_ns ||
+	    (f->journal->lags && f->journal->copied_ns < boot_time_ns() && changed_ns < boot_time_ns()))
+		return false;
+	if (f->st.stx_size - from > sizeof(end))
+		from = f->st.stx_size - sizeof(end);
+	got = read_at(f, end, sizeof(end), from);
+	for (ssize_t at = 0; at < got; at++)
+		if (begins_with(end + at, (size_t)(got - at), a))
+			return true;
+	return false;
+}
+
 /* Reduce the entries to what the file has, without overlaps. Return the sum of their lengths. */
 static uint64_t verify(struct appended *f, bool *changed)
 {
@@ -156,10 +198,17 @@ static uint64_t verify(struct appended *f, bool *changed)
 
 	for (size_t i = 0; i < f->count; i++) {
 		struct ctm_append *a = f->entry[i];
-		uint64_t until = a->pos < f->st.stx_size ? a->pos + length_in_file(f, i) : 0;
+		uint64_t until;
 
-		if (a->pos < f->st.stx_size && until == a->pos && until >= end)
+		if (a->pos >= f->st.stx_size) {
+			*changed |= may_have_moved(f, a, end);
+			break;
+		}
+		until = a->pos + length_in_file(f, i);
+		if (until == a->pos && until >= end)
 			*(a->head_len && a->tail_len ? changed : &unknown) = true;
+		/* Its last write may have come after the cut, and only seemed to continue it. */
+		*changed |= f->has_moved && until < a->pos + a->len && until < f->st.stx_size;
 		a->pos = a->pos < end ? end : a->pos;
 		if (until <= a->pos)
 			continue;
@@ -180,9 +229,14 @@ static uint64_t add_tail(struct appended *f, uint64_t total)
 	struct ctm_append *last = f->entry[f->count - 1];
 	uint64_t tail = f->st.stx_size - last->pos - last->len;
 
-	if (!tail || f->entry[0]->pos + total + tail != f->st.stx_size ||
-	    !saved_journal_lacks_tail(f->journal, f->st.stx_mtime.tv_sec, f->st.stx_mtime.tv_nsec))
+	if (!tail || !f->journal->lags || !f->journal->busy_ns)
 		return total;
+	if (f->has_moved || f->entry[0]->pos + total + tail != f->st.stx_size ||
+	    saved_journal_is_shared(f->head, f->gpid, last) ||
+	    !saved_journal_lacks_tail(f->journal, f->st.stx_mtime.tv_sec, f->st.stx_mtime.tv_nsec)) {
+		say_left(f, "its last appends before the crash cannot be told from those of others");
+		return total;
+	}
 	last->len += tail;
 	f->torn = true;
 	return total + tail;
@@ -240,8 +294,13 @@ static bool is_quiet_output(const struct appended *f)
 /* Return why the file must stay as it is, or NULL. A restarted job's caller has its output open. */
 static const char *find_obstacle(const struct appended *f, uint64_t others, bool alone)
 {
+	/* A lease does not hold off other nodes. */
+	bool is_logged = f->logs_cuts && alone && f->entry[0]->dev &&
+			 saved_cuts_can_add(f->fd, f->count);
+
 	/* Its own checkpoints rely on the positions, and on the size of a file that it keeps open. */
-	if ((others || was_open(f)) && saved_journal_is_shared(f->head, f->gpid, f->entry[0]))
+	if ((others || was_open(f)) && saved_journal_is_shared(f->head, f->gpid, f->entry[0]) &&
+	    !is_logged)
 		return "another job with checkpoints appends to it too";
 	if (alone)
 		return NULL;
@@ -292,6 +351,12 @@ static void set_old_time(const struct appended *f)
 					     saved_journal_time(f->entry[0]) });
 }
 
+/* A program that waits for the lease has found the file, and would append to it without a name. */
+static bool is_awaited(const struct appended *f, bool alone)
+{
+	return alone && fcntl(f->fd, F_GETLEASE) != F_WRLCK;
+}
+
 static void remove_entries(struct appended *f, uint64_t total, bool alone)
 {
 	uint64_t first = f->entry[0]->pos, others = f->st.stx_size - first - total;
@@ -313,8 +378,9 @@ static void remove_entries(struct appended *f, uint64_t total, bool alone)
 	}
 	if (!saved_files_may_cut())
 		size = -EAGAIN;
-	cut.moves = size >= 0 && others && !f->torn;
-	saved_progress_intend(&cut, sizeof(cut));
+	cut.moves = size >= 0 && others;
+	if (size >= 0)		/* the next attempt would take another job's cut for this one */
+		saved_progress_intend(&cut, sizeof(cut));
 	if (cut.moves)
 		size = close_gaps(f);
 	if (size < 0 || ftruncate(f->fd, size)) {
@@ -327,7 +393,7 @@ static void remove_entries(struct appended *f, uint64_t total, bool alone)
 		fprintf(stderr,
 			"continuumctl: %s loses the %" PRIu64 " bytes that the process has appended since the checkpoint; %" PRIu64 " other bytes stay, and its old end is in %s\n",
 			f->name, total, others, copy);
-	else if (!size && was_created(f) && !unlinkat(f->directory, f->base, 0))
+	else if (!size && was_created(f) && !is_awaited(f, alone) && !unlinkat(f->directory, f->base, 0))
 		fprintf(stderr,
 			"continuumctl: %s is removed: the process has made it since the checkpoint\n",
 			f->name);
@@ -335,6 +401,7 @@ static void remove_entries(struct appended *f, uint64_t total, bool alone)
 		fprintf(stderr,
 			"continuumctl: %s is cut back from %llu to %" PRIu64 " bytes, which takes back what the process has appended since the checkpoint\n",
 			f->name, f->st.stx_size, first);
+	saved_cuts_add(f->fd, f->entry, f->count, others, statx_ns(f->st.stx_mtime));
 }
 
 /*
@@ -411,6 +478,36 @@ static bool is_copy_of_log(const struct appended *f)
 	       !strcmp(f->base, continuum_gpid_print(f->gpid, (char[CONTINUUM_GPID_MAX]){ 0 }));
 }
 
+/* Other jobs may have the file open for a moment, for each line. */
+static bool take_lease(const struct appended *f)
+{
+	const bool waits = f->logs_cuts && f->entry[0]->dev && !was_open(f);
+	const int64_t end = monotonic_ms() + LEASE_MS;
+
+	while (fcntl(f->fd, F_SETLEASE, F_WRLCK)) {
+		if (errno != EAGAIN || !waits || monotonic_ms() >= end)
+			return false;
+		poll(NULL, 0, LOOK_MS);
+	}
+	return true;
+}
+
+/* Convert the entries for what other restarts have removed since. Return false if none is left. */
+static bool follow_cuts(struct appended *f)
+{
+	size_t kept = 0;
+
+	f->has_moved = saved_cuts_follow(f->fd, f->entry, f->count);
+	for (size_t i = 0; i < f->count; i++)
+		if (f->entry[i]->len)
+			f->entry[kept++] = f->entry[i];
+	f->count = kept;
+	qsort(f->entry, kept, sizeof(*f->entry), compare_entries);
+	if (was_open(f))
+		f->open_size = (int64_t)saved_cuts_size(f->fd, (uint64_t)f->open_size, f->head->made_ns);
+	return kept;
+}
+
 static void undo_file(struct appended *f)
 {
 	bool changed = false, alone;
@@ -427,10 +524,10 @@ static void undo_file(struct appended *f)
 				f->name);
 		return;
 	}
-	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
+	alone = take_lease(f);
 	if (!saved_fault_check(statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS,
 				     &f->st), f->name) &&
-	    S_ISREG(f->st.stx_mode) && !is_copy_of_log(f) && resume_cut(f)) {
+	    S_ISREG(f->st.stx_mode) && !is_copy_of_log(f) && resume_cut(f) && follow_cuts(f)) {
 		f->error = was_replaced(f) ? -ESTALE : 0;
 		if (f->error)
 			fail(-ESTALE, SAVED_REPLACED, f->name);
@@ -464,18 +561,13 @@ static void undo_as_writer(const struct saved_files *s, struct appended *f)
 		say_left(f, "cannot act as its user");
 	} else {
 		f->directory = saved_files_open_parent(f->path, &f->base);
+		f->logs_cuts = saved_cuts_lock(f->entry[0]->ino);
 		undo_file(f);
+		saved_cuts_unlock();
 		if (f->directory >= 0)
 			close(f->directory);
 	}
 	saved_files_return_rights();
-}
-
-static bool some_stay;
-
-bool saved_appends_some_stay(void)
-{
-	return some_stay;
 }
 
 static void replay_or_undo(const struct saved_files *s, struct appended *f)
@@ -491,7 +583,7 @@ static void replay_or_undo(const struct saved_files *s, struct appended *f)
 		saved_progress_note(&f->left, sizeof(f->left));
 }
 
-int saved_appends_take_back(const struct saved_files *s, const struct saved_journal *j,
+int saved_appends_take_back(const struct saved_files *s, struct saved_journal *j,
 			    struct ctm_append **entry, size_t count, const char *origin)
 {
 	void (*before)(int) = signal(SIGIO, SIG_IGN);	/* somebody waits for a lease */
@@ -508,28 +600,33 @@ int saved_appends_take_back(const struct saved_files *s, const struct saved_jour
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, origin ?: f.path);
 		replay_or_undo(s, &f);
-		some_stay |= f.left;
+		j->keeps_appends |= f.left;
 	}
 	signal(SIGIO, before);
 	return f.error;
 }
 
-int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
-		       const struct image_head *head, uint64_t gpid, enum later_output how,
-		       const char *copy, bool copied)
+int saved_appends_undo(const struct saved_files *s, struct saved_journal *j,
+		       const struct image_head *head, enum later_output how)
 {
-	char unused[PATH_MAX];
-	bool cuts = how == OUTPUT_CUT && s->has_mark;
-	int error = cuts && j->count >= 0 ?
-		    saved_appends_take_back(s, j, j->entry, (size_t)j->count, NULL) : 0;
-
-	if (error)
-		return error;
-	if (cuts && j->count < 0 && !saved_files_was_stopped(s, head))
+	if (how != OUTPUT_CUT || !s->has_mark)
+		return 0;
+	if (j->count >= 0)
+		return saved_appends_take_back(s, j, j->entry, (size_t)j->count, NULL);
+	if (!saved_files_was_stopped(s, head))
 		fprintf(stderr,
 			"continuumctl: no node knows what the process has appended or changed since the checkpoint; it may do that twice\n");
+	return 0;
+}
+
+void saved_appends_finish(struct saved_files *s, struct saved_journal *j,
+			  const struct image_head *head, uint64_t gpid, enum later_output how,
+			  const char *copy, bool copied)
+{
+	char unused[PATH_MAX];
+
 	if (!saved_files_may_cut())	/* the next attempt needs the journal */
-		return 0;
+		return;
 	if (how == OUTPUT_CUT)
 		saved_files_tell_rest(s);
 	/* The next crash must not bring the changes back. */
@@ -540,5 +637,4 @@ int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
 	journal_old_trim(j->old_prefix, NULL, 0);
 	saved_journal_rewind(s, head, gpid, copied);
 	saved_progress_end(true);
-	return 0;
 }

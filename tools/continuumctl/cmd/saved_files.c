@@ -34,6 +34,7 @@
 #include "continuumctl/util/output.h"
 #include "core/inodes.h"
 #include "lib/text.h"
+#include "saved_cuts.h"
 #include "saved_fault.h"
 #include "saved_files.h"
 #include "saved_handles.h"
@@ -1229,6 +1230,19 @@ static bool is_overwritten(const struct saved_file *f, enum later_output how)
 	return now && now != saved;
 }
 
+/* The restart of another job may have taken back lines that the file had at the checkpoint. */
+static bool is_cut_for_others(const struct saved_file *f, int fd, const struct stat *st)
+{
+	bool is_cut;
+
+	if (!is_journaled(f) || (uint64_t)st->st_size >= f->rec->size)
+		return false;
+	is_cut = saved_cuts_lock(st->st_ino) &&
+		 saved_cuts_size(fd, f->rec->size, f->made_ns) <= (uint64_t)st->st_size;
+	saved_cuts_unlock();
+	return is_cut;
+}
+
 static int check_size(struct saved_file *f, enum later_output how)
 {
 	struct stat st;
@@ -1238,8 +1252,10 @@ static int check_size(struct saved_file *f, enum later_output how)
 	/* Root cannot look into a user's FUSE mount. The restorer reports all other errors. */
 	if (fd == -EACCES && taken_rights)
 		fprintf(stderr, "continuumctl: %s: root cannot check its size\n", f->name);
-	if (fd < 0)
+	if (fd < 0 || is_cut_for_others(f, fd, &st)) {
+		close(fd);
 		return 0;
+	}
 	/* A reboot makes a temporary file again, and another job may have written to it since. */
 	replaced = (f->verified ? !kept_file_path(fd, (char[PATH_MAX]){ 0 }) :
 				  how != OUTPUT_KEEP && is_output(f)) &&
