@@ -17,7 +17,7 @@
 /* What the user is told about CTM_END_INCOMPLETE. */
 #define DEPUTY_INCOMPLETE \
 	"its results may be incomplete, because its home has lost data or could not serve a call, " \
-	"a host has lacked memory, or a restart has repeated output; " \
+	"a host has lacked memory, or a restart has left changes to files; " \
 	"check its output, and see continuumctl events --since 0 on its hosts"
 
 struct signalfd_siginfo;

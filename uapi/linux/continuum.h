@@ -2552,7 +2552,7 @@ struct ctm_duty {
  *	long as CTM_PROTECT_STINT returns count.
  * @CTM_PROTECT_OUTDATED: Home. count is 1 if the process has made a change that a restart from its
  *	last checkpoint cannot take back, and else 0. CTM_PROTECT_GET returns that in count.
- * @CTM_PROTECT_REPEATS: Home. The restart has not taken back all output of the process. This and
+ * @CTM_PROTECT_REPEATS: Home. The restart has not taken back all changes of the process. This and
  *	each later restart then give it CTM_ADOPT_FILE_LOSS.
  */
 enum ctm_protect_op {

@@ -379,6 +379,37 @@ test_protect_shared_results_stay() {
 		ends_sharing a 135 'a1 a1 a2 a3' && ends_sharing b 0 'b1 b2 b3'
 }
 
+# test_protect_not_undone COMMAND: the user runs that after the job has appended a result.
+test_protect_not_undone() {
+	needs_disks && step_dirs && as n1 sh -c 'echo head >$0' "$DIR/results" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'until [ -e $0.1 ]; do sleep 0.2; done
+			echo result >>$1; touch $0.2; until [ -e $0.3 ]; do sleep 0.2; done' "$STEP" "$DIR/results") &&
+		poll 90 saved_since 0 && checkpoints_now && allow_step 1 && reached_step 2 &&
+		as n1 env -C "$DIR" sh -c "$1" && lab crash n2 && boots n2 && allow_step 3 && ends_incomplete
+}
+
+# Two workers fill their halves of one mapped file. One cannot put it back while the other runs.
+test_protect_shared_mapping() {
+	local worker='import mmap, os, sys, time
+file = open(sys.argv[2], "r+b"); data = mmap.mmap(file.fileno(), 0); print("ready", flush=True)
+while not os.path.exists(sys.argv[1] + ".1"): time.sleep(.2)
+data[int(sys.argv[3])] += 1; data.flush(); print("done", flush=True)
+while not os.path.exists(sys.argv[1] + ".2"): time.sleep(.2)' i statuses=
+	local jobs=()
+
+	needs_disks && step_dirs && as n1 truncate -s 2 "$DIR/data" || return
+	for i in 0 1; do
+		GPID=$(as n1 "$ctl" run -d --pin --protect 1h -- python3 -c "$worker" "$STEP" "$DIR/data" $i) &&
+			poll 90 has_logged ready && checkpoints_now && jobs+=("$GPID") || return
+	done
+	allow_step 1 && for GPID in "${jobs[@]}"; do poll 60 has_logged 'done' || return; done
+	on n1 sync && lab crash n1 && boots n1 || return
+	for GPID in "${jobs[@]}"; do told_event restarted 'n1 was lost' || return; done
+	allow_step 2
+	for GPID in "${jobs[@]}"; do as n1 "$ctl" wait "$GPID"; statuses+=" $?"; done
+	[[ $statuses = *135* || "$statuses $(on n1 od -An -tu1 "$DIR/data" | xargs)" = ' 0 0 1 1' ]]
+}
+
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
 test_protect_member_killed() {
 	protected -- sh -c 'sleep 300 & echo 1; wait; echo 2; exec sleep 300' &&
@@ -1043,6 +1074,9 @@ protect_tests() {
 	add slow       "protect: two jobs append to one file, and one finds it shorter" test_protect_shared_results 'a b' close
 	add slow       "protect: two jobs append to one file, and one restarts later" test_protect_shared_results_later loses_second
 	add slow       "protect: two jobs append to one file on a shared file system" test_protect_shared_results_stay
+	add slow       "protect: its results are moved away before the restart" test_protect_not_undone 'mv results old'
+	add slow       "protect: its results are rotated before the restart" test_protect_not_undone 'mv results old; : >results'
+	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed

@@ -210,6 +210,17 @@ static void turn_into_stream(struct ctm_rec *rec, uint32_t fd)
 	rec->len = sizeof(*f);
 }
 
+static bool has_written(const struct saved_journal *j, const char *path)
+{
+	for (const struct saved_output *o = j->outputs; o; o = o->next)
+		if (!strcmp(o->path, path))
+			return true;
+	for (ssize_t i = 0; i < j->count; i++)
+		if (j->entry[i]->path_len == strlen(path) && !memcmp(j->entry[i]->path, path, strlen(path)))
+			return true;
+	return j->count < 0;
+}
+
 /* At a restart, the job gets back the open file that it shares with its caller's shell. */
 static void share_offset(struct restoring *r, struct ctm_rec *rec)
 {
@@ -233,8 +244,11 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 	if (fcntl(r->streams[fd], F_GETFL) & O_APPEND) {
 		saved_files_forget(&r->saved, f->id);
 		path[f->path_len] = '\0';
-		fprintf(stderr, "continuumctl: other jobs write to %s too, so its output may be repeated\n",
-			printable_path(path));
+		if (has_written(&r->changes, path)) {
+			fprintf(stderr, "continuumctl: other jobs write to %s too, so its output may be repeated\n",
+				printable_path(path));
+			r->changes.keeps_appends = true;
+		}
 	}
 	turn_into_stream(rec, fd);
 }
@@ -1072,9 +1086,9 @@ static int forbid_success_of_restart(const struct restoring *r)
 
 	close(device);
 	if (error)
-		fail(error, "its home cannot note that output is repeated: %s", strerror(-error));
+		fail(error, "its home cannot note that changes stay: %s", strerror(-error));
 	else
-		fputs("continuumctl: it may repeat that output, so its exit status cannot be 0\n", stderr);
+		fputs("continuumctl: those changes stay, so its exit status cannot be 0\n", stderr);
 	return error;
 }
 
@@ -1087,7 +1101,7 @@ static int cut_output(struct restoring *r)
 	if (r->error || r->has_rival)
 		return r->error ? RUN_FAILED : DONE;
 	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->output);
-	if (!r->error && r->streams && r->changes.keeps_appends)
+	if (!r->error && r->streams && (r->changes.keeps_appends || r->saved.keeps_mapping))
 		r->error = forbid_success_of_restart(r);
 	if (r->error)
 		return RUN_FAILED;

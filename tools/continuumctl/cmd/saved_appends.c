@@ -177,7 +177,9 @@ static bool may_have_moved(const struct appended *f, const struct ctm_append *a,
 	const int64_t changed_ns = statx_ns(f->st.stx_mtime);
 	ssize_t got;
 
-	if (a->ino != f->st.stx_ino || changed_ns == a->time_ns ||
+	if (a->ino != f->st.stx_ino)	/* the file has been rotated */
+		return !saved_temporary_covers(f->path);
+	if (changed_ns == a->time_ns ||
 	    (f->journal->lags && f->journal->copied_ns < boot_time_ns() && changed_ns < boot_time_ns()))
 		return false;
 	if (f->st.stx_size - from > sizeof(end))
@@ -520,8 +522,7 @@ static void undo_file(struct appended *f)
 		if (errno != ENOENT)
 			say_left(f, strerror(errno));
 		else if (f->entry[0]->pos && !saved_temporary_covers(f->path))
-			fprintf(stderr, "continuumctl: %s, to which the process appends, is gone\n",
-				f->name);
+			say_left(f, "the file has been renamed or removed");
 		return;
 	}
 	alone = take_lease(f);

@@ -653,7 +653,7 @@ static int fill_again(struct saved_file *f, enum later_output how)
  * that another program of this node uses stays: it may be the lock table of a database. The caller
  * has the rights of the process.
  */
-static int refill(const struct saved_files *s, struct saved_file *f, enum later_output how)
+static int refill(struct saved_files *s, struct saved_file *f, enum later_output how)
 {
 	char *slash = strrchr(f->rec->path, '/');
 	int directory = open_directory(f, slash), error = 0;
@@ -674,6 +674,7 @@ static int refill(const struct saved_files *s, struct saved_file *f, enum later_
 	else
 		error = refuse_mapping(f, "another program may have changed it too; --force puts it back all the same");
 	if (!f->made) {
+		s->keeps_mapping = true;
 		close(f->fd);
 		f->fd = -1;
 	}

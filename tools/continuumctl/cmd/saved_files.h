@@ -50,6 +50,7 @@ struct saved_files {
 	bool rewinds;			/* later changes to this node's files are taken back */
 	bool force;			/* so are changes to mapped files that others may have made */
 	bool verified;			/* a replaced file is refused even with OUTPUT_KEEP */
+	bool keeps_mapping;		/* saved_files_decide() has left a changed mapped file */
 	int64_t ended_ns;		/* as in struct saved_journal */
 	bool has_mark;
 	struct ctm_rec_mark mark;
