@@ -410,6 +410,20 @@ while not os.path.exists(sys.argv[1] + ".2"): time.sleep(.2)' i statuses=
 	[[ $statuses = *135* || "$statuses $(on n1 od -An -tu1 "$DIR/data" | xargs)" = ' 0 0 1 1' ]]
 }
 
+# As under "xargs -P". The second job has ended when the first loses its host.
+test_protect_parallel_output() {
+	local runner
+
+	needs_disks && step_dirs || return
+	LIMIT=$((300 * SLOW)) as n1 sh -c 'exec >$1/out; wait="until [ -e \$0 ]; do sleep 0.2; done"
+		$0 run --to n2 --protect 1h -- sh -c "echo start; $wait; echo first" $2.2 &
+		sh -c "$wait" $2.1; $0 run --protect 1h -- echo second; wait $!' "$ctl" "$DIR" "$STEP" &
+	runner=$!
+	has_lines "$DIR/out" start && GPID=$(protect_newest) && checkpoints_now && allow_step 1 &&
+		has_lines "$DIR/out" 'start second' && lab crash n2 && boots n2 && told_event restarted 'n2 was lost' &&
+		allow_step 2 && wait $runner && has_lines "$DIR/out" 'start second first'
+}
+
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
 test_protect_member_killed() {
 	protected -- sh -c 'sleep 300 & echo 1; wait; echo 2; exec sleep 300' &&
@@ -1077,6 +1091,7 @@ protect_tests() {
 	add slow       "protect: its results are moved away before the restart" test_protect_not_undone 'mv results old'
 	add slow       "protect: its results are rotated before the restart" test_protect_not_undone 'mv results old; : >results'
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
+	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed

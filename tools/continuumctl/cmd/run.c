@@ -419,6 +419,22 @@ static void share_output(void)
 			fcntl(fd, F_SETSIG, OUTPUT_MARK);
 }
 
+/*
+ * The same for protected jobs in the foreground, as under "xargs -P": a restart would cut off what
+ * the others have written. A job that runs alone may seek, so the mark lasts only as long as its command.
+ */
+static void share_output_while_running(void)
+{
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+		pid_t first = writes_at_end(fd) ? fcntl(fd, F_GETOWN) : -1;
+
+		if (first > 0 && first != getpid() && !kill(first, 0))
+			fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_APPEND);
+		else if (first >= 0)
+			fcntl(fd, F_SETOWN, getpid());
+	}
+}
+
 /* make has removed its half-written targets by now, so the command must not begin any more. */
 static void end_if_interrupted(uint64_t gpid)
 {
@@ -454,6 +470,8 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 		return failed(status, "%s: %s", req.cause, strerror(-status));
 	if (opts->detach)
 		share_output();
+	else if (opts->protect_ms)
+		share_output_while_running();
 	status = check_locks(req.fds + 1, req.count - 1) ?:
 		 start_patiently(&req, opts, &reply, &device);
 	if (status)
