@@ -196,6 +196,15 @@ test_changes_large_collapsed() {
 		refused n1 'data cannot be put back' "$IMAGE"
 }
 
+# The job has claimed its work in a directory that is closed at the restore.
+test_changes_hidden_claim() {
+	step_dirs && as n1 mkdir "$DIR/claims" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'echo 1; until [ -e $0.2 ]; do sleep 0.2; done
+			mkdir $1/claims/one && touch $0.3; exec sleep 600' "$STEP" "$DIR") &&
+		becomes 60 1 logged_lines && keep && allow_step 2 && reached_step 3 && put_down &&
+		as n1 chmod 0 "$DIR/claims" && refused n1 'one cannot be put back.*cannot be searched' "$IMAGE"
+}
+
 # test_changes_large_updated NODE
 test_changes_large_updated() {
 	changed_on disk "$1" large_updated && put_down && allow_step 4 && bring_back n1 && changes_end &&
@@ -916,6 +925,7 @@ changes_tests() {
 	add -     "changes: root's job cannot read a stand-in" test_changes_root_stand_in disk
 	add debug "changes: nor one on a shared file system" test_changes_root_stand_in shared
 	add -     "changes: a large file whose start the job has removed" test_changes_large_collapsed
+	add -     "changes: a new directory that the restore cannot reach" test_changes_hidden_claim
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
 	for n in n1 n2; do
 		add - "changes: a large file that is opened for reading too, on $n" test_changes_large_updated $n
