@@ -367,6 +367,19 @@ test_protect_shared_results_later() {
 		add_results a3 b3 && allow_step end && ends_sharing a 0 'a1 a2 a3' && ends_sharing b 0 'b1 b2 b3'
 }
 
+# The restore of a batch job could not follow its lines, so the restart does not move them.
+test_protect_shared_with_batch() {
+	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; echo b1 >>/local/steps.$count/results; touch \$0.3
+		until [ -e \$0.end ]; do sleep 0.2; done; exit 7"
+	local -A sharer
+
+	needs_disks && step_dirs && FILE=$DIR/results && begin_batch && has_lines "$DIR/out" 1 &&
+		stop_batch_on n1 && begin_batch && shares_results a n2 && checkpoints_now && add_results a1 &&
+		allow_step 2 && reached_step 3 && lab crash n2 && boots n2 && told_event restarted 'n2 was lost' &&
+		add_results a2 a3 && kills_batch && allow_step end && ends_sharing a 135 'a1 a1 a2 a3' &&
+		begin_batch && batch_exits 7 && [ "$(on n1 grep -c b1 "$FILE")" = 1 ]
+}
+
 loses_second() { lab crash n3 && boots n3 && GPID=${sharer[b]} told_event restarted 'n3 was lost'; }
 
 # On a shared file system, the lines of the first job have to stay.
@@ -1092,6 +1105,7 @@ protect_tests() {
 	add slow       "protect: its results are rotated before the restart" test_protect_not_undone 'mv results old; : >results'
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
+	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a kill of one member keeps the protection" test_protect_member_killed

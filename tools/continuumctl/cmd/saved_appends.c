@@ -234,7 +234,7 @@ static uint64_t add_tail(struct appended *f, uint64_t total)
 	if (!tail || !f->journal->lags || !f->journal->busy_ns)
 		return total;
 	if (f->has_moved || f->entry[0]->pos + total + tail != f->st.stx_size ||
-	    saved_journal_is_shared(f->head, f->gpid, last) ||
+	    saved_journal_sharers(f->journal, last) ||
 	    !saved_journal_lacks_tail(f->journal, f->st.stx_mtime.tv_sec, f->st.stx_mtime.tv_nsec)) {
 		say_left(f, "its last appends before the crash cannot be told from those of others");
 		return total;
@@ -296,13 +296,14 @@ static bool is_quiet_output(const struct appended *f)
 /* Return why the file must stay as it is, or NULL. A restarted job's caller has its output open. */
 static const char *find_obstacle(const struct appended *f, uint64_t others, bool alone)
 {
+	/* Their checkpoints rely on the positions, and on the size of a file that they keep open. */
+	enum saved_sharers sharers = others || was_open(f) ?
+				     saved_journal_sharers(f->journal, f->entry[0]) : SHARERS_NONE;
 	/* A lease does not hold off other nodes. */
 	bool is_logged = f->logs_cuts && alone && f->entry[0]->dev &&
 			 saved_cuts_can_add(f->fd, f->count);
 
-	/* Its own checkpoints rely on the positions, and on the size of a file that it keeps open. */
-	if ((others || was_open(f)) && saved_journal_is_shared(f->head, f->gpid, f->entry[0]) &&
-	    !is_logged)
+	if (sharers == SHARERS_ANY || (sharers && !is_logged))
 		return "another job with checkpoints appends to it too";
 	if (alone)
 		return NULL;
