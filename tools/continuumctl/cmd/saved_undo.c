@@ -565,6 +565,14 @@ static bool has_impostor(const struct place *p, const struct file *f)
 	return !f->removed && (f->sized || f->renamed_at) && has_number(p, f) && !has_file(p, f);
 }
 
+/* Has a file that the process has made by appending got bytes from somebody else? */
+static bool has_others_bytes(const struct undo *u, const struct place *p, const struct file *f)
+{
+	return (uint64_t)p->st.st_size > f->appended &&
+	       (!saved_journal_lacks_tail(u->journal, p->st.st_mtim.tv_sec, p->st.st_mtim.tv_nsec) ||
+		(f->grown && saved_journal_sharers(u->journal, f->grown)));
+}
+
 /* Return 0, or -ESTALE if another user's file has taken its place. */
 static int look_at_file(struct undo *u, struct file *f)
 {
@@ -578,9 +586,7 @@ static int look_at_file(struct undo *u, struct file *f)
 	f->foreign |= was_written_after_crash(u, &p, f);
 	/* A kill can cut the last append short. Only a crash takes more from a local file. */
 	if (!f->sized && S_ISREG(p.st.st_mode) && f->created)
-		f->foreign |= ((uint64_t)p.st.st_size > f->appended &&
-			       !saved_journal_lacks_tail(u->journal, p.st.st_mtim.tv_sec,
-							 p.st.st_mtim.tv_nsec)) ||
+		f->foreign |= has_others_bytes(u, &p, f) ||
 			      (p.st.st_size && (uint64_t)p.st.st_size < f->appended - f->last_len &&
 			       f->dev && !u->journal->lags) ||
 			      saved_files_has_writer(p.directory, p.base);
@@ -1131,6 +1137,15 @@ static int undo_entry(struct undo *u, size_t index)
 	return 0;
 }
 
+/* Another job may have been restarted since the decision, and appends to the new file again. */
+static bool has_become_foreign(struct undo *u, struct file *f, const struct ctm_append *a)
+{
+	PLACE(p, f->sized ? "" : path_of(u, a));
+
+	f->foreign = has_file(&p, f) && has_others_bytes(u, &p, f);
+	return f->foreign;
+}
+
 /*
  * The appends to a file are taken back together, at the first one, where the file has that name and
  * mode. Those after a SIZE entry have been cut off with the rest. Return 0 or -errno.
@@ -1140,12 +1155,13 @@ static int undo_append(struct undo *u, size_t index)
 	struct ctm_append *a = u->journal->entry[index];
 	struct file *f = u->file[index];
 
-	if ((f->created && (!f->foreign || f->removed)) || needs_old_length(u, f))
+	if ((f->created && f->removed) || needs_old_length(u, f))
 		return 0;
 	f->later = f->later ?: must(calloc(f->appends, sizeof(*f->later)));
 	if (!f->sized || f->left || index < f->sized_at)
 		f->later[f->later_count++] = a;
-	if (--f->appends || !f->later_count)
+	if (--f->appends || !f->later_count ||
+	    (f->created && !f->foreign && !has_become_foreign(u, f, a)))
 		return 0;
 	for (size_t i = 0; i < f->later_count; i++) {
 		f->later[i] = must(saved_journal_copy(u->journal, f->later[i], a->path, a->path_len));
