@@ -231,7 +231,7 @@ static uint64_t add_tail(struct appended *f, uint64_t total)
 	struct ctm_append *last = f->entry[f->count - 1];
 	uint64_t tail = f->st.stx_size - last->pos - last->len;
 
-	if (!tail || !f->journal->lags || !f->journal->busy_ns)
+	if (!tail || !saved_journal_may_lack(f->journal, statx_ns(f->st.stx_mtime)))
 		return total;
 	if (f->has_moved || f->entry[0]->pos + total + tail != f->st.stx_size ||
 	    saved_journal_sharers(f->journal, last) ||

@@ -9,6 +9,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <grp.h>
 #include <limits.h>
 #include <linux/capability.h>
@@ -648,6 +649,13 @@ static int fill_again(struct saved_file *f, enum later_output how)
 	return empty_file(f, true);
 }
 
+/* Those of SQLite and LMDB. Readers change them too, and the database is checked by itself. */
+static bool is_lock_table(const char *path)
+{
+	return !fnmatch("*-shm", path, 0) || !fnmatch("*-lock", path, 0) ||
+	       !fnmatch("*/lock.mdb", path, 0);
+}
+
 /*
  * No write tells the journal of a change through a mapping, so the checkpoint's copy is used. A file
  * that another program of this node uses stays: it may be the lock table of a database. The caller
@@ -674,7 +682,7 @@ static int refill(struct saved_files *s, struct saved_file *f, enum later_output
 	else
 		error = refuse_mapping(f, "another program may have changed it too; --force puts it back all the same");
 	if (!f->made) {
-		s->keeps_mapping = true;
+		s->keeps_mapping |= !is_lock_table(f->rec->path);
 		close(f->fd);
 		f->fd = -1;
 	}

@@ -646,13 +646,18 @@ int saved_journal_follow_reboots(struct saved_journal *j, const struct temporary
 	return error;
 }
 
+bool saved_journal_may_lack(const struct saved_journal *j, int64_t changed_ns)
+{
+	return j->lags && j->busy_ns && changed_ns >= j->busy_ns - SKEW_NS;
+}
+
 /* The process has not run since this node's boot, but other programs have. */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns)
 {
 	int64_t later = seconds * 1000000000 + ns - j->busy_ns;
 	int64_t boot = boot_time_ns() - j->busy_ns;
 
-	return j->lags && j->busy_ns && later >= -SKEW_NS && later <= TAIL_NS &&
+	return saved_journal_may_lack(j, j->busy_ns + later) && later <= TAIL_NS &&
 	       (later <= SKEW_NS || boot < 0 || later < boot);
 }
 

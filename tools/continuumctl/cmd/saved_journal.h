@@ -143,7 +143,10 @@ struct saved_mount saved_journal_mount(const struct ctm_append *a);
 /* Return what tells the shared file system of @a from others, or 0 if it is not on one. */
 dev_t saved_journal_volume(const struct ctm_append *a);
 
-/* Can a file with this mtime end with appends that a crash has kept out of the copy? */
+/* Can a file with this mtime have appends that a crash has kept out of the copy? */
+bool saved_journal_may_lack(const struct saved_journal *j, int64_t changed_ns);
+
+/* Can it end with those, because nobody has written to it since? */
 bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, int64_t ns);
 
 /*

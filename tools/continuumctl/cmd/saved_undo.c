@@ -1282,7 +1282,7 @@ static const char *find_obstacle(const struct ctm_append *a, const struct file *
 	if (p.error == -EMEDIUMTYPE)
 		return a->flags & CTM_APPEND_FUSE ? NO_FUSE : "a user's FUSE mount covers it";
 	/* So it is for root on a user's FUSE mount. What the process has made there would stay. */
-	if (p.error == -EACCES && a->kind == CTM_CHANGE_CREATE)
+	if (p.error == -EACCES && a->kind == CTM_CHANGE_CREATE && !(f && f->removed))
 		return "its directory cannot be searched";
 	if (!f || f->created || f->left)
 		return NULL;
