@@ -392,11 +392,11 @@ test_protect_shared_results_stay() {
 		ends_sharing a 135 'a1 a1 a2 a3' && ends_sharing b 0 'b1 b2 b3'
 }
 
-# test_protect_not_undone COMMAND: the user runs that after the job has appended a result.
+# test_protect_not_undone COMMAND [WORK]: the user runs COMMAND after the job has done WORK.
 test_protect_not_undone() {
 	needs_disks && step_dirs && as n1 sh -c 'echo head >$0' "$DIR/results" &&
 		GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'until [ -e $0.1 ]; do sleep 0.2; done
-			echo result >>$1; touch $0.2; until [ -e $0.3 ]; do sleep 0.2; done' "$STEP" "$DIR/results") &&
+			cd $1; eval "$2"; touch $0.2; until [ -e $0.3 ]; do sleep 0.2; done' "$STEP" "$DIR" "${2:-echo result >>results}") &&
 		poll 90 saved_since 0 && checkpoints_now && allow_step 1 && reached_step 2 &&
 		as n1 env -C "$DIR" sh -c "$1" && lab crash n2 && boots n2 && allow_step 3 && ends_incomplete
 }
@@ -1103,6 +1103,10 @@ protect_tests() {
 	add slow       "protect: two jobs append to one file on a shared file system" test_protect_shared_results_stay
 	add slow       "protect: its results are moved away before the restart" test_protect_not_undone 'mv results old'
 	add slow       "protect: its results are rotated before the restart" test_protect_not_undone 'mv results old; : >results'
+	add slow       "protect: its results are emptied before the restart" test_protect_not_undone ': >results'
+	add slow       "protect: its results in a new file are emptied" test_protect_not_undone ': >new' 'echo result >>new'
+	add slow       "protect: its results in a new file are consumed" test_protect_not_undone 'rm new' 'echo result >tmp; mv tmp new'
+	add slow       "protect: its results would overwrite those of others" test_protect_not_undone 'echo other >>results' 'echo result >results'
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch

@@ -247,7 +247,7 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 		if (has_written(&r->changes, path)) {
 			fprintf(stderr, "continuumctl: other jobs write to %s too, so its output may be repeated\n",
 				printable_path(path));
-			r->changes.keeps_appends = true;
+			r->changes.keeps_changes = true;
 		}
 	}
 	turn_into_stream(rec, fd);
@@ -1088,7 +1088,7 @@ static int forbid_success_of_restart(const struct restoring *r)
 	if (error)
 		fail(error, "its home cannot note that changes stay: %s", strerror(-error));
 	else
-		fputs("continuumctl: those changes stay, so its exit status cannot be 0\n", stderr);
+		fputs("continuumctl: its files may not be as at its checkpoint, so its exit status cannot be 0\n", stderr);
 	return error;
 }
 
@@ -1101,7 +1101,7 @@ static int cut_output(struct restoring *r)
 	if (r->error || r->has_rival)
 		return r->error ? RUN_FAILED : DONE;
 	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->output);
-	if (!r->error && r->streams && (r->changes.keeps_appends || r->saved.keeps_mapping))
+	if (!r->error && r->streams && (r->changes.keeps_changes || r->saved.keeps_mapping))
 		r->error = forbid_success_of_restart(r);
 	if (r->error)
 		return RUN_FAILED;

@@ -168,8 +168,8 @@ static bool begins_with(const uint8_t *at, size_t length, const struct ctm_appen
 
 /*
  * The file ends before the entry @a. Mostly that write has not taken place, and then the file still
- * has its time. But the restore of a job that this node does not know may have moved the bytes down.
- * They would be behind @from, where the entries end that are at their place.
+ * has its time. Otherwise another program or restore has removed bytes. The time of a shared file may
+ * be stale, so look for the entry behind @from, where those end that are at their place.
  */
 static bool may_have_moved(const struct appended *f, const struct ctm_append *a, uint64_t from)
 {
@@ -182,6 +182,8 @@ static bool may_have_moved(const struct appended *f, const struct ctm_append *a,
 	if (changed_ns == a->time_ns ||
 	    (f->journal->lags && f->journal->copied_ns < boot_time_ns() && changed_ns < boot_time_ns()))
 		return false;
+	if (a->dev)
+		return true;
 	if (f->st.stx_size - from > sizeof(end))
 		from = f->st.stx_size - sizeof(end);
 	got = read_at(f, end, sizeof(end), from);
@@ -602,7 +604,7 @@ int saved_appends_take_back(const struct saved_files *s, struct saved_journal *j
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, origin ?: f.path);
 		replay_or_undo(s, &f);
-		j->keeps_appends |= f.left;
+		j->keeps_changes |= f.left;
 	}
 	signal(SIGIO, before);
 	return f.error;

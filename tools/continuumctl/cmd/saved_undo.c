@@ -123,7 +123,7 @@ struct step {
 	uint8_t remarks;		/* a bit for each enum remark */
 };
 
-enum remark { NOT_EMPTY, STAND_IN, EMPTIED, COPY, NO_ACL, REMARKS };
+enum remark { NOT_EMPTY, STAND_IN, EMPTIED, COPY, NO_ACL, TAKEN_AWAY, REMARKS };
 
 static const char *const remarks[] = {
 	[NOT_EMPTY] = "is new since the checkpoint, but stays: it has other files",
@@ -131,6 +131,7 @@ static const char *const remarks[] = {
 	[EMPTIED] = "has lost its contents, and comes back empty; the process will write it again",
 	[COPY] = "comes back as a copy: its other hard links were not found",
 	[NO_ACL] = "has lost its access control list, so only its owner has access",
+	[TAKEN_AWAY] = "is new since the checkpoint, and another program has taken it away; the process will make it again",
 };
 
 /* What is known about a path. */
@@ -573,6 +574,12 @@ static bool has_others_bytes(const struct undo *u, const struct place *p, const 
 		(f->grown && saved_journal_sharers(u->journal, f->grown)));
 }
 
+/* A kill can prevent the only append to a new file, but that leaves its time as it was. */
+static bool was_emptied(const struct place *p, const struct file *f)
+{
+	return !p->st.st_size && f->grown && timespec_ns(p->st.st_mtim) != f->grown->time_ns;
+}
+
 /* Return 0, or -ESTALE if another user's file has taken its place. */
 static int look_at_file(struct undo *u, struct file *f)
 {
@@ -587,7 +594,7 @@ static int look_at_file(struct undo *u, struct file *f)
 	/* A kill can cut the last append short. Only a crash takes more from a local file. */
 	if (!f->sized && S_ISREG(p.st.st_mode) && f->created)
 		f->foreign |= has_others_bytes(u, &p, f) ||
-			      (p.st.st_size && (uint64_t)p.st.st_size < f->appended - f->last_len &&
+			      (((uint64_t)p.st.st_size < f->appended - f->last_len || was_emptied(&p, f)) &&
 			       f->dev && !u->journal->lags) ||
 			      saved_files_has_writer(p.directory, p.base);
 	return 0;
@@ -660,13 +667,15 @@ static void note_lost_names(struct undo *u)
 
 static void tell_decisions(const struct undo *u)
 {
-	for (const struct file *f = u->files; f; f = f->next)
-		if (f->warns)
-			fprintf(stderr,
-				"continuumctl: %s is not put back, because %s; the process had not read it\n",
-				printable_path(f->origin),
-				f->foreign ? "another program has written to it too" :
-					     "the journal lacks its old contents");
+	for (const struct file *f = u->files; f; f = f->next) {
+		if (!f->warns)
+			continue;
+		fprintf(stderr, "continuumctl: %s is not put back, because %s; the process had not read it\n",
+			printable_path(f->origin),
+			f->foreign ? "another program has written to it too" :
+				     "the journal lacks its old contents");
+		u->journal->keeps_changes |= f->foreign;	/* it will overwrite that */
+	}
 }
 
 /* ---- second pass; the functions return 0 or -errno ---- */
@@ -707,6 +716,10 @@ static int undo_creation(struct undo *u, const struct ctm_append *a, struct file
 {
 	PLACE(p, a->path);
 
+	/* A crash may have lost the file, and a boot removes temporary ones. */
+	if (p.error == -ENOENT && f && !f->removed && S_ISREG(a->mode) && !u->journal->lags &&
+	    !saved_temporary_covers(a->path))
+		u->remarks |= 1 << TAKEN_AWAY;
 	if (!p.exists || (p.st.st_mode ^ a->mode) & S_IFMT || name_of(u, a->path)->taken ||
 	    replaces_lost(u, a->path, index))
 		return 0;
@@ -1422,6 +1435,7 @@ static int go_backwards(struct undo *u)
 			return error;
 		note_filling(u->file[i], a, i);
 		name_of(u, a->path)->stays |= !!(u->remarks & 1 << NOT_EMPTY);
+		u->journal->keeps_changes |= !!(u->remarks & 1 << TAKEN_AWAY);
 		for (int r = 0; r < REMARKS; r++)
 			if (u->remarks & 1 << r)
 				say(u, a->path, remarks[r], "");
