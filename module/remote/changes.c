@@ -57,6 +57,7 @@ struct known {
 	bool foreign;			/* it has a FOREIGN entry */
 	loff_t size;			/* in the SIZE entry */
 	struct xarray saved;		/* the pages that have their DATA entries */
+	bool opened;			/* for reading, since the mark */
 };
 
 struct file_key {
@@ -168,6 +169,7 @@ static void renew(struct ctm_process *p)
 
 	list_for_each_entry_safe(k, next, &c->files, link) {
 		set_changed(k, k->sized && !READ_ONCE(c->restoring));
+		k->opened = false;
 		if (k->read || k->unread || k->lost_part || k->changed)
 			forget_entries(k);
 		else
@@ -265,6 +267,7 @@ void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode)
 
 	if (k) {
 		k->read = true;
+		k->opened = true;
 		k->unread = false;
 		k->lost_part = false;
 	} else if (p) {
@@ -301,6 +304,16 @@ void ctm_changes_note_read(struct ctm_writer *w, const struct inode *inode)
 	unlock_process();
 	if (first)
 		ctm_changes_note_reader(w, inode);
+}
+
+bool ctm_changes_has_read(const struct ctm_writer *w, const struct inode *inode)
+{
+	struct ctm_process *p = lock_process(w);
+	const struct known *k = p ? find_known(p, inode) : NULL;
+	bool ret = k && k->opened;
+
+	unlock_process();
+	return ret;
 }
 
 /* Find a process other than @gpid that has changed the file and has not been told yet. */

@@ -107,6 +107,8 @@ void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode);
 void ctm_changes_note_updater(struct ctm_writer *w, const struct inode *inode);
 void ctm_changes_note_read(struct ctm_writer *w, const struct inode *inode);
 void ctm_changes_note_writer(const struct inode *inode, u64 gpid);
+/* Is the process known to have opened the file for reading since its last mark? Does not sleep. */
+bool ctm_changes_has_read(const struct ctm_writer *w, const struct inode *inode);
 /* After a mark or a restore, the next change to each file needs an entry again. */
 void ctm_changes_expire(u64 gpid, u32 uid, bool restoring);
 /* At home, put the end of @p into its journal. */

@@ -370,6 +370,7 @@ static bool merge(struct journal *j, const struct ctm_append *a)
 		/* A host may have merged @a already. */
 		e->a.prior_len = a->prior_len ?: e->a.tail_len;
 		memcpy(e->a.prior, a->prior_len ? a->prior : e->a.tail, sizeof(a->prior));
+		e->a.flags |= a->flags & CTM_APPEND_READ;
 		e->a.len += a->len;
 		e->a.last_len = a->last_len;
 		e->a.tail_len = a->tail_len;
@@ -812,6 +813,7 @@ static void note_append(struct ctm_writer *w, const struct path *path, const str
 	struct ctm_append *a = &newest.a;
 	const char *name;
 
+	entry.flags |= ctm_changes_has_read(w, d_inode(path->dentry)) ? CTM_APPEND_READ : 0;
 	entry.head_len = sample(from, 0, some, entry.head);
 	entry.tail_len = sample(from, len - some, some, entry.tail);
 	spin_lock(&lock);

@@ -1107,6 +1107,8 @@ protect_tests() {
 	add slow       "protect: its results in a new file are emptied" test_protect_not_undone ': >new' 'echo result >>new'
 	add slow       "protect: its results in a new file are consumed" test_protect_not_undone 'rm new' 'echo result >tmp; mv tmp new'
 	add slow       "protect: its results would overwrite those of others" test_protect_not_undone 'echo other >>results' 'echo result >results'
+	add slow       "protect: its results are numbered together with those of others" test_protect_not_undone \
+		'wc -l <results >>results' 'wc -l <results >>results'
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch

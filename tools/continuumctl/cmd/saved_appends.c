@@ -362,6 +362,18 @@ static bool is_awaited(const struct appended *f, bool alone)
 	return alone && fcntl(f->fd, F_GETLEASE) != F_WRLCK;
 }
 
+/* Programs that read a common file to decide what they append have built on each other's lines. */
+static void tell_dependence(struct appended *f)
+{
+	for (size_t i = 0; i < f->count && !f->left; i++) {
+		f->left = f->entry[i]->flags & CTM_APPEND_READ;
+		if (f->left)
+			fprintf(stderr,
+				"continuumctl: the process reads %s too, so the other lines may depend on those that are gone\n",
+				f->name);
+	}
+}
+
 static void remove_entries(struct appended *f, uint64_t total, bool alone)
 {
 	uint64_t first = f->entry[0]->pos, others = f->st.stx_size - first - total;
@@ -406,6 +418,8 @@ static void remove_entries(struct appended *f, uint64_t total, bool alone)
 		fprintf(stderr,
 			"continuumctl: %s is cut back from %llu to %" PRIu64 " bytes, which takes back what the process has appended since the checkpoint\n",
 			f->name, f->st.stx_size, first);
+	if (others)
+		tell_dependence(f);
 	saved_cuts_add(f->fd, f->entry, f->count, others, statx_ns(f->st.stx_mtime));
 }
 

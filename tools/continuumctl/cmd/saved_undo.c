@@ -274,7 +274,7 @@ static void note_contents(struct file *f, const struct ctm_append *a, size_t ind
 		f->foreign |= f->created && !f->link && a->pos > f->appended;
 	}
 	matters = f->sized && a->pos < f->size;
-	f->read |= !!(a->flags & CTM_APPEND_READ);
+	f->read |= a->kind != CTM_CHANGE_APPEND && a->flags & CTM_APPEND_READ;
 	f->retimed |= f->sized && a->kind != CTM_CHANGE_APPEND && a->path_len &&
 		      a->time_ns != f->sized->time_ns;
 	f->overwritten |= matters && a->kind == CTM_CHANGE_DATA;
