@@ -1301,18 +1301,6 @@ static int note_copy(const struct ctm_appends_call *call)
 	return 0;
 }
 
-static bool is_protected(u64 gpid)
-{
-	const struct ctm_process *p;
-	bool ret;
-
-	rcu_read_lock();
-	p = ctm_process_peek(gpid);
-	ret = p && ctm_process_is_protected(p);
-	rcu_read_unlock();
-	return ret;
-}
-
 static int find_sharers(const struct ctm_appends_call *call)
 {
 	const struct journal *j;
@@ -1327,8 +1315,7 @@ static int find_sharers(const struct ctm_appends_call *call)
 			if (e->a.kind || e->a.ino != call->mark || e->a.path_len != call->offset)
 				continue;
 			e->closed = true;
-			if (err != -EBUSY)
-				err = is_protected(j->gpid) ? -EUSERS : -EBUSY;
+			err = -EBUSY;
 		}
 	}
 	return err;

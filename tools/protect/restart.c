@@ -19,7 +19,6 @@
 #include "common/reboot.h"
 #include "common/temporary_store.h"
 #include "continuumctl/cmd/restore.h"
-#include "continuumctl/cmd/saved_cuts.h"
 #include "continuumctl/cmd/saved_journal.h"
 #include "continuumctl/cmd/saved_progress.h"
 #include "continuumctl/util/output.h"
@@ -197,7 +196,6 @@ static int restore(void)
 	if (!pid) {
 		dup2(said, STDERR_FILENO);
 		saved_files_set_guard(job_is_claimed);
-		saved_cuts_open(SAVED_CUTS_FILE);
 		if (store.dir >= 0)
 			saved_journal_set_mirror(claim_journal(store.dir, mirror));
 		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, &revived, streams,

@@ -1186,9 +1186,8 @@ static inline int ctm_append_has_xattr(const struct ctm_append *a)
  * @CTM_APPENDS_COPY: Fail with EBUSY if another process that has not ended was restored from a
  *	checkpoint of the GPID in the mark. With a GPID, also note that this one is such a copy.
  * @CTM_APPENDS_SHARED: Fail with EBUSY if the journal of another process that has not ended has
- *	the file whose inode number is in the mark. The offset is the length of its path. If all
- *	such processes are protected, the error is EUSERS. Later appends do not extend those entries.
- *	With the real uid 0, it needs no capability.
+ *	the file whose inode number is in the mark. The offset is the length of its path. Later
+ *	appends do not extend those entries. With the real uid 0, it needs no capability.
  * @CTM_APPENDS_KEEP: The caller has the GPID's journal on disk, up to the serial in the mark. From
  *	now on, a change to a file on this node waits until the caller has its entry too. A further
  *	append to a file does not wait, unless the journal has been idle for CTM_APPENDS_IDLE_MS, or

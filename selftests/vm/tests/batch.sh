@@ -1050,6 +1050,23 @@ test_batch_older_checkpoint() {
 		allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
 }
 
+# two_batches: run the jobs a and b, which append to one file on request. Their statuses go to $DIR/ends.
+two_batches() {
+	as n1 sh -c 'cd $1; for job in a b; do { $0 batch --state $job -- sh -c "$2" $3 $job 2>>said; echo $? >>ends; } & done
+		wait' "$ctl" "$DIR" 'echo ready >>ready; for i in 1 2; do until [ -e $0.$1$i ]; do sleep 0.2; done
+			echo $1$i >>results; touch $0.did.$1$i; done; until [ -e $0.end ]; do sleep 0.2; done' "$STEP" &
+	RUNNER=$!
+}
+
+# The node crashes, and both jobs are resumed at once.
+test_batch_shared_results() {
+	needs_disks && step_dirs && two_batches && has_lines "$DIR/ready" 'ready ready' &&
+		as n1 pkill -USR1 -f '^[^ ]*continuumctl batch' && wait "$RUNNER" && two_batches &&
+		add_results a1 b1 a2 b2 && sleep 2 && on n1 sync && crashes_batch && allow_step end && two_batches &&
+		wait "$RUNNER" && has_lines "$DIR/ends" '85 85 0 0' &&
+		[ "$(on n1 sort "$DIR/results" | xargs)" = 'a1 a2 b1 b2' ] || { lines_of "$DIR/said"; return 1; }
+}
+
 # test_batch_copied_output END: the job goes on with a copy of its output, and is then lost.
 test_batch_copied_output() {
 	local steps="exec >/local/steps.$count/own; $steps"
@@ -1417,6 +1434,7 @@ batch_tests() {
 	add -     "batch: a job that loses its reader keeps its checkpoint" test_batch_lost_reader
 	add -     "batch: a copy of a stopped state repeats no output" test_batch_copied_state -a
 	add -     "batch: nor does a copy that consists of hard links" test_batch_copied_state -al
+	add slow  "batch: two jobs append to one file, and their node crashes" test_batch_shared_results
 	add -     "batch: the user goes back to an older checkpoint" test_batch_older_checkpoint
 	add -     "batch: killed after it has written to a copy of its output" test_batch_copied_output kills_batch
 	add slow  "batch: its node crashes after it has written to such a copy" test_batch_copied_output crashes_batch

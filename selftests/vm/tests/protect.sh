@@ -362,22 +362,22 @@ test_protect_shared_results_later() {
 	local -A sharer
 
 	needs_disks && step_dirs && FILE=$DIR/results && shares_results a n2 && checkpoints_now &&
-		shares_results b n3 && checkpoints_now && add_results a1 b1 && rm "$(here "$STEP.did.a1")" &&
+		shares_results b n3 && checkpoints_now && add_results a1 b1 &&
 		lab crash n2 && boots n2 && has_lines "$FILE" 'b1 a1' && add_results b2 a2 && "$@" &&
 		add_results a3 b3 && allow_step end && ends_sharing a 0 'a1 a2 a3' && ends_sharing b 0 'b1 b2 b3'
 }
 
-# The restore of a batch job could not follow its lines, so the restart does not move them.
+# The restart moves the line of a batch job, which is killed later.
 test_protect_shared_with_batch() {
 	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; echo b1 >>/local/steps.$count/results; touch \$0.3
-		until [ -e \$0.end ]; do sleep 0.2; done; exit 7"
+		until [ -e \$0.4 ]; do sleep 0.2; done; exit 7"
 	local -A sharer
 
 	needs_disks && step_dirs && FILE=$DIR/results && begin_batch && has_lines "$DIR/out" 1 &&
 		stop_batch_on n1 && begin_batch && shares_results a n2 && checkpoints_now && add_results a1 &&
 		allow_step 2 && reached_step 3 && lab crash n2 && boots n2 && told_event restarted 'n2 was lost' &&
-		add_results a2 a3 && kills_batch && allow_step end && ends_sharing a 135 'a1 a1 a2 a3' &&
-		begin_batch && batch_exits 7 && [ "$(on n1 grep -c b1 "$FILE")" = 1 ]
+		add_results a2 a3 && allow_step end && ends_sharing a 0 'a1 a2 a3' && kills_batch &&
+		allow_step 4 && begin_batch && batch_exits 7 && [ "$(on n1 grep -c b1 "$FILE")" = 1 ]
 }
 
 loses_second() { lab crash n3 && boots n3 && GPID=${sharer[b]} told_event restarted 'n3 was lost'; }

@@ -4,7 +4,7 @@
  *
  * An entry of the journal counts only if the file still has its first and last bytes. If others
  * have appended behind the process, their bytes move down. A lease keeps them away meanwhile.
- * If they are other jobs, their restarts learn of that from saved_cuts.h.
+ * If they are other jobs, their restores learn of that from saved_cuts.h.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -42,7 +42,6 @@ struct appended {
 	const char *base;		/* the last part of @path */
 	int directory, fd;
 	bool has_writer;
-	bool logs_cuts;			/* saved_cuts_lock() is held */
 	bool has_moved;			/* see saved_cuts_follow() */
 	struct statx st;
 	const struct image_head *head;
@@ -236,7 +235,7 @@ static uint64_t add_tail(struct appended *f, uint64_t total)
 	if (!tail || !saved_journal_may_lack(f->journal, statx_ns(f->st.stx_mtime)))
 		return total;
 	if (f->has_moved || f->entry[0]->pos + total + tail != f->st.stx_size ||
-	    saved_journal_sharers(f->journal, last) ||
+	    saved_journal_is_shared(f->journal, last) ||
 	    !saved_journal_lacks_tail(f->journal, f->st.stx_mtime.tv_sec, f->st.stx_mtime.tv_nsec)) {
 		say_left(f, "its last appends before the crash cannot be told from those of others");
 		return total;
@@ -298,15 +297,13 @@ static bool is_quiet_output(const struct appended *f)
 /* Return why the file must stay as it is, or NULL. A restarted job's caller has its output open. */
 static const char *find_obstacle(const struct appended *f, uint64_t others, bool alone)
 {
-	/* Their checkpoints rely on the positions, and on the size of a file that they keep open. */
-	enum saved_sharers sharers = others || was_open(f) ?
-				     saved_journal_sharers(f->journal, f->entry[0]) : SHARERS_NONE;
 	/* A lease does not hold off other nodes. */
-	bool is_logged = f->logs_cuts && alone && f->entry[0]->dev &&
-			 saved_cuts_can_add(f->fd, f->count);
+	bool is_logged = alone && f->entry[0]->dev && saved_cuts_can_add(f->fd, f->count);
 
-	if (sharers == SHARERS_ANY || (sharers && !is_logged))
-		return "another job with checkpoints appends to it too";
+	/* Its checkpoints rely on the positions, and on the size of a file that it keeps open. */
+	if ((others || was_open(f)) && saved_journal_is_shared(f->journal, f->entry[0]) && !is_logged)
+		return alone ? "another job with checkpoints appends to it too" :
+			       "another job with checkpoints appends to it too, and a program has it open";
 	if (alone)
 		return NULL;
 	if (has_grown(f) || (f->has_writer && !was_open(f)))
@@ -500,7 +497,8 @@ static bool is_copy_of_log(const struct appended *f)
 /* Other jobs may have the file open for a moment, for each line. */
 static bool take_lease(const struct appended *f)
 {
-	const bool waits = f->logs_cuts && f->entry[0]->dev && !was_open(f);
+	const bool waits = f->entry[0]->dev && !was_open(f) &&
+			   saved_journal_is_shared(f->journal, f->entry[0]);
 	const int64_t end = monotonic_ms() + LEASE_MS;
 
 	while (fcntl(f->fd, F_SETLEASE, F_WRLCK)) {
@@ -579,7 +577,7 @@ static void undo_as_writer(const struct saved_files *s, struct appended *f)
 		say_left(f, "cannot act as its user");
 	} else {
 		f->directory = saved_files_open_parent(f->path, &f->base);
-		f->logs_cuts = saved_cuts_lock(f->entry[0]->ino);
+		saved_cuts_lock(f->entry[0]->ino);
 		undo_file(f);
 		saved_cuts_unlock();
 		if (f->directory >= 0)

@@ -9,7 +9,9 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <poll.h>
+#include <stdio.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <unistd.h>
 
@@ -27,8 +29,7 @@ struct range {
 	int64_t born_ns;	/* of the file, or 0 */
 	int64_t cut_ns;		/* with @moved, the file's mtime afterwards; else CLOCK_REALTIME */
 	uint64_t pos, len;
-	uint32_t moved;
-	uint32_t uid;		/* of the file */
+	uint64_t moved;
 	uint64_t unused[2];
 };
 
@@ -37,30 +38,41 @@ _Static_assert(512 % sizeof(struct range) == 0, "a crash must not leave half a r
 static int log_fd = -1;
 static struct range ranges[LOG_RANGES];
 
-void saved_cuts_open(const char *path)
+/* Another user may have taken the name. */
+static bool open_log(void)
 {
-	log_fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	char path[sizeof(SAVED_CUTS_FILE) + 16];
+	struct stat st;
+
+	snprintf(path, sizeof(path), SAVED_CUTS_FILE, geteuid());
+	log_fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
+		      0600);
+	return log_fd >= 0 && !fstat(log_fd, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid() &&
+	       st.st_nlink == 1 && !(st.st_mode & (S_IWGRP | S_IWOTH));
 }
 
 bool saved_cuts_lock(uint64_t ino)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_start = (off_t)(ino % INT64_MAX), .l_len = 1 };
 	const int64_t end = monotonic_ms() + LOCK_MS;
+	bool usable = open_log();
 
-	while (fcntl(log_fd, F_OFD_SETLK, &lock)) {
-		if (errno != EAGAIN || monotonic_ms() >= end)
-			return false;
+	while (usable && fcntl(log_fd, F_OFD_SETLK, &lock)) {
+		usable = errno == EAGAIN && monotonic_ms() < end;
 		poll(NULL, 0, LOOK_MS);
 	}
-	return true;
+	if (!usable)
+		saved_cuts_unlock();
+	return usable;
 }
 
 void saved_cuts_unlock(void)
 {
-	fcntl(log_fd, F_OFD_SETLK, &(struct flock){ .l_type = F_UNLCK });
+	close(log_fd);
+	log_fd = -1;
 }
 
-/* Fill in what names the file @fd, and its mtime. A FUSE server could report another user's file. */
+/* Fill in what names the file @fd, and its mtime. The numbers and times of FUSE are unreliable. */
 static bool identify(int fd, struct range *r)
 {
 	struct statfs fs;
@@ -70,7 +82,7 @@ static bool identify(int fd, struct range *r)
 	    statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS | STATX_BTIME, &st))
 		return false;
 	*r = (struct range){
-		.ino = st.stx_ino, .uid = st.stx_uid, .cut_ns = statx_ns(st.stx_mtime),
+		.ino = st.stx_ino, .cut_ns = statx_ns(st.stx_mtime),
 		.born_ns = st.stx_mask & STATX_BTIME ? statx_ns(st.stx_btime) : 0,
 	};
 	return true;
@@ -114,7 +126,8 @@ void saved_cuts_add(int fd, struct ctm_append *const *entry, size_t count, bool 
 		ranges[count - 1 - i] = cut;
 	}
 	size = lseek(log_fd, 0, SEEK_END);
-	if ((size_t)size > (LOG_RANGES - count) * sizeof(cut) && ftruncate(log_fd, 0))
+	if (((size_t)size > (LOG_RANGES - count) * sizeof(cut) || (size_t)size % sizeof(cut)) &&
+	    ftruncate(log_fd, 0))
 		return;
 	if (!write_full(log_fd, ranges, count * sizeof(cut)))
 		fdatasync(log_fd);
@@ -128,8 +141,7 @@ static size_t load(int fd)
 	ssize_t got = identify(fd, &file) ? pread(log_fd, ranges, sizeof(ranges), 0) : 0;
 
 	for (ssize_t i = 0; i < got / (ssize_t)sizeof(file); i++)
-		if (ranges[i].ino == file.ino && ranges[i].born_ns == file.born_ns &&
-		    ranges[i].uid == file.uid)
+		if (ranges[i].ino == file.ino && ranges[i].born_ns == file.born_ns)
 			ranges[count++] = ranges[i];
 	return count;
 }

@@ -1,34 +1,31 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The log of the bytes that restarts have removed from files.
+ * The log of the bytes that restores have removed from files.
  *
- * Several jobs may append to one file. When a restart takes back the lines of one, those of the
+ * Several jobs may append to one file. When a restore takes back the lines of one, those of the
  * others move down, and their journals and checkpoints have the old positions. This log converts
  * them. It only predicts where bytes are: the restore still compares them with the file.
  *
- * Only root's restarts of protected jobs use it. Without saved_cuts_open(), nothing is converted.
+ * Each user has a log on each node. The functions use that of the effective uid, and need its lock.
  */
 #ifndef CONTINUUMCTL_SAVED_CUTS_H
 #define CONTINUUMCTL_SAVED_CUTS_H
 
-#include <sys/stat.h>
+#include <stdbool.h>
+#include <stddef.h>
 
-#include "common/config.h"
 #include "lib/continuum.h"
 
-#define SAVED_CUTS_FILE	STATE_DIR "/cuts"
+#define SAVED_CUTS_FILE	"/var/tmp/continuum-cuts.%u"
 #define SAVED_CUTS_MAX	8192	/* ranges of one cut */
 
-/* Open the log at @path, before this process takes the rights of a user. */
-void saved_cuts_open(const char *path);
-
 /**
- * saved_cuts_lock() - keep other restarts away from a file
+ * saved_cuts_lock() - open the log, and keep other restores away from a file
  * @ino: its inode number
  *
  * It waits for at most ten seconds. The lock lasts until saved_cuts_unlock().
  *
- * Return: true if the log is open and the lock is held.
+ * Return: true if that has succeeded. Otherwise nothing is recorded or converted.
  */
 bool saved_cuts_lock(uint64_t ino);
 void saved_cuts_unlock(void);

@@ -688,12 +688,10 @@ void saved_journal_free(struct saved_journal *j)
 	*j = (struct saved_journal){ .count = -1 };
 }
 
-enum saved_sharers saved_journal_sharers(const struct saved_journal *j, const struct ctm_append *a)
+bool saved_journal_is_shared(const struct saved_journal *j, const struct ctm_append *a)
 {
-	int error = ask((struct ctm_appends){ .op = CTM_APPENDS_SHARED, .uid = j->head->uid,
-					      .gpid = j->gpid, .mark = a->ino, .offset = a->path_len });
-
-	return error == -EBUSY ? SHARERS_ANY : error == -EUSERS ? SHARERS_PROTECTED : SHARERS_NONE;
+	return ask((struct ctm_appends){ .op = CTM_APPENDS_SHARED, .uid = j->head->uid, .gpid = j->gpid,
+					 .mark = a->ino, .offset = a->path_len }) == -EBUSY;
 }
 
 void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid,

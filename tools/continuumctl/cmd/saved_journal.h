@@ -156,10 +156,8 @@ bool saved_journal_lacks_tail(const struct saved_journal *j, int64_t seconds, in
 bool saved_journal_is_forgotten(const struct saved_files *s, const struct image_head *head,
 				uint32_t home);
 
-enum saved_sharers { SHARERS_NONE, SHARERS_PROTECTED, SHARERS_ANY };
-
-/* Which other jobs that run, and have checkpoints, append to the file of @a? */
-enum saved_sharers saved_journal_sharers(const struct saved_journal *j, const struct ctm_append *a);
+/* Does another job that runs, and has checkpoints, append to the file of @a? */
+bool saved_journal_is_shared(const struct saved_journal *j, const struct ctm_append *a);
 
 /*
  * Drop the entries behind the checkpoint's mark, and go on from there as @gpid. With @copied, the

@@ -571,7 +571,7 @@ static bool has_others_bytes(const struct undo *u, const struct place *p, const 
 {
 	return (uint64_t)p->st.st_size > f->appended &&
 	       (!saved_journal_lacks_tail(u->journal, p->st.st_mtim.tv_sec, p->st.st_mtim.tv_nsec) ||
-		(f->grown && saved_journal_sharers(u->journal, f->grown)));
+		(f->grown && saved_journal_is_shared(u->journal, f->grown)));
 }
 
 /* A kill can prevent the only append to a new file, but that leaves its time as it was. */
