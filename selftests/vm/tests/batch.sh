@@ -1067,6 +1067,21 @@ test_batch_shared_results() {
 		[ "$(on n1 sort "$DIR/results" | xargs)" = 'a1 a2 b1 b2' ] || { lines_of "$DIR/said"; return 1; }
 }
 
+# Another program has appended behind the job's line, and keeps the file open.
+test_batch_repeats() {
+	local steps="echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; echo line >>/local/steps.$count/results; touch \$0.3
+		until [ -e \$0.4 ]; do sleep 0.2; done"
+	local status=0
+
+	step_dirs && as n1 touch "$DIR/results" && begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 &&
+		begin_batch && allow_step 2 && reached_step 3 && kills_batch || return
+	as n1 sh -c 'exec >>$0; echo other; until [ -e $1.5 ]; do sleep 0.2; done' "$DIR/results" "$STEP" &
+	has_lines "$DIR/results" 'line other' && begin_batch && has_lines "$DIR/results" 'line other line' &&
+		stop_batch_on n1 && allow_step 4 && begin_batch && batch_exits 135 && on n1 test ! -e "$DIR/state" || status=1
+	allow_step 5
+	return $status
+}
+
 # test_batch_copied_output END: the job goes on with a copy of its output, and is then lost.
 test_batch_copied_output() {
 	local steps="exec >/local/steps.$count/own; $steps"
@@ -1435,6 +1450,7 @@ batch_tests() {
 	add -     "batch: a copy of a stopped state repeats no output" test_batch_copied_state -a
 	add -     "batch: nor does a copy that consists of hard links" test_batch_copied_state -al
 	add slow  "batch: two jobs append to one file, and their node crashes" test_batch_shared_results
+	add -     "batch: a job that has repeated a line does not end with 0" test_batch_repeats
 	add -     "batch: the user goes back to an older checkpoint" test_batch_older_checkpoint
 	add -     "batch: killed after it has written to a copy of its output" test_batch_copied_output kills_batch
 	add slow  "batch: its node crashes after it has written to such a copy" test_batch_copied_output crashes_batch

@@ -159,8 +159,8 @@ static int check_state(const struct batch *b)
 
 /* In the order of their removal. */
 static const char *const state_files[] = {
-	CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, DIRECTORY, TASK, STREAMS, BATCH_INPUT,
-	LOCK, NULL,
+	CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", APPENDS RESTORE_REPEATS, COMMAND, DIRECTORY, TASK,
+	STREAMS, BATCH_INPUT, LOCK, NULL,
 };
 
 static char state_path[PATH_MAX];	/* without links, as in the journal; or "" */
@@ -1005,6 +1005,11 @@ static int conclude(const struct batch *b, int status)
 		fail(error, "the job's results may not be on disk, so its last checkpoint stays in %s: %s",
 		     b->state, strerror(-error));
 		return status ?: RUN_FAILED;
+	}
+	if (!status && has_file(b, APPENDS RESTORE_REPEATS)) {
+		fputs("continuumctl: the job has finished, but a resume could not take back what it had appended; check its output for repeated lines\n",
+		      stderr);
+		status = 128 + SIGBUS;
 	}
 	mark_finished(b, status);
 	return remove_state(b) && !status ? RUN_FAILED : status;

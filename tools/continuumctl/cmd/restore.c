@@ -1092,6 +1092,24 @@ static int forbid_success_of_restart(const struct restoring *r)
 	return error;
 }
 
+/* The mark lasts until the job has finished, through any number of runs. */
+static int forbid_success_of_batch(const struct restoring *r)
+{
+	char path[PATH_MAX + sizeof(RESTORE_REPEATS)];
+	int fd, error;
+
+	snprintf(path, sizeof(path), "%s" RESTORE_REPEATS, r->journal);
+	fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	error = fd < 0 || fsync(fd) ? -errno : 0;
+	close(fd);
+	if (error)
+		fail(error, "%s: %s", path, strerror(-error));
+	else
+		fprintf(stderr, "continuumctl: so its exit status cannot be 0; remove %s to accept that output\n",
+			path);
+	return error;
+}
+
 static int cut_output(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
@@ -1101,8 +1119,12 @@ static int cut_output(struct restoring *r)
 	if (r->error || r->has_rival)
 		return r->error ? RUN_FAILED : DONE;
 	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->output);
-	if (!r->error && r->streams && (r->changes.keeps_changes || r->saved.keeps_mapping))
+	if (!r->error && r->streams &&
+	    (r->changes.keeps_appends || r->changes.keeps_changes || r->saved.keeps_mapping))
 		r->error = forbid_success_of_restart(r);
+	/* A wrapper script may move or remove the job's files between two runs. */
+	if (!r->error && !r->streams && r->journal && r->changes.keeps_appends)
+		r->error = forbid_success_of_batch(r);
 	if (r->error)
 		return RUN_FAILED;
 	saved_appends_finish(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,

@@ -9,6 +9,9 @@
 #include "common/temporary_store.h"
 #include "saved_files.h"
 
+/* A file with this after the path of a batch job's journal says that some of its appends have stayed. */
+#define RESTORE_REPEATS	".repeated"
+
 /**
  * restore_batch_job() - restore a process and act as its deputy
  * @path: the checkpoint; the caller has made sure that nobody else runs its process

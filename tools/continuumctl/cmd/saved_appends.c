@@ -616,7 +616,7 @@ int saved_appends_take_back(const struct saved_files *s, struct saved_journal *j
 		text_clean(strcpy(f.name, f.path));
 		f.open_size = saved_files_size(s, origin ?: f.path);
 		replay_or_undo(s, &f);
-		j->keeps_changes |= f.left;
+		j->keeps_appends |= f.left;
 	}
 	signal(SIGIO, before);
 	return f.error;

@@ -46,7 +46,8 @@ enum saved_undone {
  * @lags: it comes from a copy, so the disk may lack changes that it has
  * @copy: the path of the copy that was read, or NULL
  * @has_elsewhere: it has had entries for the disks of another node
- * @keeps_changes: some could not be taken back, or another program has built on them
+ * @keeps_appends: some could not be taken back, or another program has built on them
+ * @keeps_changes: the same for other changes
  * @undone: see saved_journal_set_undone()
  * @copied_ns: when that copy was written, or 0
  * @busy_ns: the same, but 0 if the process was idle then
@@ -69,7 +70,7 @@ struct saved_journal {
 	uint32_t gaps;
 	bool lags;
 	const char *copy;
-	bool has_elsewhere, keeps_changes;
+	bool has_elsewhere, keeps_appends, keeps_changes;
 	enum saved_undone undone;
 	int64_t copied_ns, busy_ns;
 	const struct image_head *head;
