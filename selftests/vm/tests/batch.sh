@@ -1082,6 +1082,16 @@ test_batch_repeats() {
 	return $status
 }
 
+# The command's own message follows the job's in a separate file for errors.
+test_batch_own_errors() {
+	local steps='echo 1; until [ -e $0.2 ]; do sleep 0.2; done; echo warning >&2; touch $0.3
+		until [ -e $0.4 ]; do sleep 0.2; done'
+
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 && begin_batch && allow_step 2 &&
+		reached_step 3 && signal_batch HUP && batch_exits 129 && allow_step 4 && begin_batch && batch_exits 0 &&
+		[ "$(on n1 grep -cx warning "$DIR/said")" = 1 ]
+}
+
 # test_batch_copied_output END: the job goes on with a copy of its output, and is then lost.
 test_batch_copied_output() {
 	local steps="exec >/local/steps.$count/own; $steps"
@@ -1451,6 +1461,7 @@ batch_tests() {
 	add -     "batch: nor does a copy that consists of hard links" test_batch_copied_state -al
 	add slow  "batch: two jobs append to one file, and their node crashes" test_batch_shared_results
 	add -     "batch: a job that has repeated a line does not end with 0" test_batch_repeats
+	add -     "batch: the job's errors are taken back before the command's" test_batch_own_errors
 	add -     "batch: the user goes back to an older checkpoint" test_batch_older_checkpoint
 	add -     "batch: killed after it has written to a copy of its output" test_batch_copied_output kills_batch
 	add slow  "batch: its node crashes after it has written to such a copy" test_batch_copied_output crashes_batch

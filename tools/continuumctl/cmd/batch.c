@@ -1111,6 +1111,8 @@ static int run_batch(struct batch *b)
 	resumes = has_file(b, CHECKPOINT);
 	if (!resumes && errno != ENOENT)
 		return hold(b, state_error(b, CHECKPOINT));
+	if (!resumes)
+		unlinkat(b->directory, APPENDS RESTORE_REPEATS, 0);
 	if (!resumes && has_file(b, COMMAND))
 		fprintf(stderr,
 			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");

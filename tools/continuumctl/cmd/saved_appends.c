@@ -167,8 +167,8 @@ static bool begins_with(const uint8_t *at, size_t length, const struct ctm_appen
 
 /*
  * The file ends before the entry @a. Mostly that write has not taken place, and then the file still
- * has its time. Otherwise another program or restore has removed bytes. The time of a shared file may
- * be stale, so look for the entry behind @from, where those end that are at their place.
+ * has its time. Otherwise another program or restore may have removed bytes. Look for the entry
+ * behind @from, where those end that are at their place.
  */
 static bool may_have_moved(const struct appended *f, const struct ctm_append *a, uint64_t from)
 {
@@ -181,8 +181,15 @@ static bool may_have_moved(const struct appended *f, const struct ctm_append *a,
 	if (changed_ns == a->time_ns ||
 	    (f->journal->lags && f->journal->copied_ns < boot_time_ns() && changed_ns < boot_time_ns()))
 		return false;
-	if (a->dev)
+	/* The time of a shared file may be stale. */
+	if (a->dev && a->pos > f->st.stx_size && f->st.stx_size && !from)
 		return true;
+	/* A full disk looks the same, and the wrapper of a batch job may empty its files. */
+	if (a->dev && !f->st.stx_size) {
+		fprintf(stderr, "continuumctl: %s is empty, although the process has appended to it\n",
+			f->name);
+		f->journal->keeps_changes = true;
+	}
 	if (f->st.stx_size - from > sizeof(end))
 		from = f->st.stx_size - sizeof(end);
 	got = read_at(f, end, sizeof(end), from);
@@ -290,8 +297,8 @@ static bool is_quiet_output(const struct appended *f)
 {
 	struct stat st;
 
-	return !fstat(f->fd, &st) && is_open_as(STDOUT_FILENO, &st) && !sleep(QUIET_SECONDS) &&
-	       !has_grown(f);
+	return !fstat(f->fd, &st) && (is_open_as(STDOUT_FILENO, &st) || is_open_as(STDERR_FILENO, &st)) &&
+	       !sleep(QUIET_SECONDS) && !has_grown(f);
 }
 
 /* Return why the file must stay as it is, or NULL. A restarted job's caller has its output open. */
@@ -417,7 +424,8 @@ static void remove_entries(struct appended *f, uint64_t total, bool alone)
 			f->name, f->st.stx_size, first);
 	if (others)
 		tell_dependence(f);
-	saved_cuts_add(f->fd, f->entry, f->count, others, statx_ns(f->st.stx_mtime));
+	if (others || was_open(f) || saved_journal_is_shared(f->journal, f->entry[0]))
+		saved_cuts_add(f->fd, f->entry, f->count, others, statx_ns(f->st.stx_mtime));
 }
 
 /*

@@ -15,9 +15,12 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
+#include "common/config.h"
 #include "common/io.h"
 #include "saved_cuts.h"
 
+#define USERS_LOG	"/var/tmp/continuum-cuts.%u"
+#define ROOTS_LOG	STATE_DIR "/cuts"
 #define LOG_RANGES	(4 * SAVED_CUTS_MAX)
 #define LOCK_MS		10000
 #define TICK_MS		2500		/* of the times of files, at most */
@@ -41,10 +44,11 @@ static struct range ranges[LOG_RANGES];
 /* Another user may have taken the name. */
 static bool open_log(void)
 {
-	char path[sizeof(SAVED_CUTS_FILE) + 16];
+	char path[sizeof(ROOTS_LOG) + sizeof(USERS_LOG) + 8] = ROOTS_LOG;
 	struct stat st;
 
-	snprintf(path, sizeof(path), SAVED_CUTS_FILE, geteuid());
+	if (geteuid())
+		snprintf(path, sizeof(path), USERS_LOG, geteuid());
 	log_fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
 		      0600);
 	return log_fd >= 0 && !fstat(log_fd, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid() &&

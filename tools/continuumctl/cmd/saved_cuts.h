@@ -16,7 +16,6 @@
 
 #include "lib/continuum.h"
 
-#define SAVED_CUTS_FILE	"/var/tmp/continuum-cuts.%u"
 #define SAVED_CUTS_MAX	8192	/* ranges of one cut */
 
 /**

@@ -15,7 +15,7 @@
 #include "saved_fault.h"
 #include "saved_progress.h"
 
-#define VERSION		2	/* of the steps and their results */
+#define VERSION		3	/* of the steps and their results */
 #define ANY_TIME	(-1)
 
 /* Each run of a process may leave the same entries, so the key also tells the runs apart. */

@@ -92,6 +92,7 @@ struct file {
 		int64_t checked_ns;	/* a later write is not this restore's */
 		uid_t owner;		/* after its last entry, or since it was made again */
 		bool stayed;		/* its @move has failed */
+		bool missing;		/* at its last path, when the restore began */
 		bool read;
 		bool foreign;		/* another program has written to it */
 		bool touched_later;	/* somebody has changed its attributes since the end */
@@ -585,7 +586,8 @@ static int look_at_file(struct undo *u, struct file *f)
 {
 	PLACE(p, f->former && !is_at(u, f, f->last) ? f->former : f->last);	/* that has failed */
 
-	if (!has_file(&p, f))
+	f->missing = !has_file(&p, f);
+	if (f->missing)
 		return has_impostor(&p, f) ? -ESTALE : 0;
 	f->touched_later = is_later(u, &p, p.st.st_ctim, !f->dev);
 	f->foreign |= f->touched_later && S_ISREG(p.st.st_mode) &&
@@ -717,7 +719,7 @@ static int undo_creation(struct undo *u, const struct ctm_append *a, struct file
 	PLACE(p, a->path);
 
 	/* A crash may have lost the file, and a boot removes temporary ones. */
-	if (p.error == -ENOENT && f && !f->removed && S_ISREG(a->mode) && !u->journal->lags &&
+	if (p.error == -ENOENT && f && f->missing && S_ISREG(a->mode) && !u->journal->lags &&
 	    !saved_temporary_covers(a->path))
 		u->remarks |= 1 << TAKEN_AWAY;
 	if (!p.exists || (p.st.st_mode ^ a->mode) & S_IFMT || name_of(u, a->path)->taken ||
@@ -1153,9 +1155,12 @@ static int undo_entry(struct undo *u, size_t index)
 /* Another job may have been restarted since the decision, and appends to the new file again. */
 static bool has_become_foreign(struct undo *u, struct file *f, const struct ctm_append *a)
 {
-	PLACE(p, f->sized ? "" : path_of(u, a));
+	if (!f->sized && !saved_progress_replay(&f->foreign, sizeof(f->foreign))) {
+		PLACE(p, act_as(u, f->fsuid) ? path_of(u, a) : "");
 
-	f->foreign = has_file(&p, f) && has_others_bytes(u, &p, f);
+		f->foreign = has_file(&p, f) && has_others_bytes(u, &p, f);
+		saved_progress_note(&f->foreign, sizeof(f->foreign));
+	}
 	return f->foreign;
 }
 
