@@ -422,7 +422,7 @@ static void remove_entries(struct appended *f, uint64_t total, bool alone)
 		fprintf(stderr,
 			"continuumctl: %s is cut back from %llu to %" PRIu64 " bytes, which takes back what the process has appended since the checkpoint\n",
 			f->name, f->st.stx_size, first);
-	if (others)
+	if (others && !was_open(f))	/* a checkpoint on a remote host reads an open file itself */
 		tell_dependence(f);
 	if (others || was_open(f) || saved_journal_is_shared(f->journal, f->entry[0]))
 		saved_cuts_add(f->fd, f->entry, f->count, others, statx_ns(f->st.stx_mtime));
