@@ -346,11 +346,12 @@ ends_sharing() {
 # restart in that order, or at once. The second has the file open at its checkpoint, before LINES.
 test_protect_shared_results() {
 	local -A sharer
-	local name
+	local name order
 
+	read -ra order <<<"${2:-b1 a2 b2 a3 b3}"
 	step_dirs && FILE=$DIR/results && shares_results a n2 && checkpoints_now && add_results a1 &&
 		shares_results b n2 "${2:+exec 3>>\$1; until [ -e \$0.close ]; do sleep 0.2; done; exec 3>&-; touch \$0.did.close}" &&
-		checkpoints_now && add_results ${2:-b1 a2 b2 a3 b3} || return
+		checkpoints_now && add_results "${order[@]}" || return
 	if [ -z "$1" ]; then lab crash n2 && boots n2; else loses n2; fi || return
 	for name in $1; do GPID=${sharer[$name]} protect_recovers || return; done
 	for name in a2 a3 b1 b2 b3 end; do allow_step $name; done
