@@ -403,36 +403,28 @@ static bool writes_at_end(int fd)
 	       S_ISREG(st.st_mode) && lseek(fd, 0, SEEK_CUR) >= st.st_size;
 }
 
-/*
- * In "for ...; do continuumctl run -d ...; done >out", all jobs share one offset. A restart gives
- * each its own, and they would overwrite each other. So they append, as the jobs of make do. The
- * first job only marks the open file, because a restore can then cut its output back by size.
- * Programs may seek in their other descriptors.
- */
-static void share_output(void)
+/* A job that runs alone may seek, so the mark of one in the foreground lasts as long as its command. */
+static bool is_marked(int fd, bool detach)
 {
-	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
-		if (fcntl(fd, F_GETSIG) == OUTPUT_MARK && writes_at_end(fd))
-			fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_APPEND);
-	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
-		if (!fcntl(fd, F_GETSIG) && writes_at_end(fd))
-			fcntl(fd, F_SETSIG, OUTPUT_MARK);
+	pid_t first = fcntl(fd, F_GETOWN);
+
+	return detach ? fcntl(fd, F_GETSIG) == OUTPUT_MARK : first > 0 && !kill(first, 0);
 }
 
 /*
- * The same for protected jobs in the foreground, as under "xargs -P": a restart would cut off what
- * the others have written. A job that runs alone may seek, so the mark lasts only as long as its command.
+ * In "for ...; do continuumctl run -d ...; done >out", or under "xargs -P", all jobs share one
+ * offset. A restart of one would cut off what the others have written. So they append, as the jobs
+ * of make do. The first job only marks the open file, because a restore can then cut its output back
+ * by size. Programs may seek in their other descriptors.
  */
-static void share_output_while_running(void)
+static void share_output(bool detach)
 {
-	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
-		pid_t first = writes_at_end(fd) ? fcntl(fd, F_GETOWN) : -1;
-
-		if (first > 0 && first != getpid() && !kill(first, 0))
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+		if (writes_at_end(fd) && is_marked(fd, detach))
 			fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_APPEND);
-		else if (first >= 0)
-			fcntl(fd, F_SETOWN, getpid());
-	}
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+		if (writes_at_end(fd) && !is_marked(fd, detach))
+			fcntl(fd, detach ? F_SETSIG : F_SETOWN, detach ? OUTPUT_MARK : getpid());
 }
 
 /* make has removed its half-written targets by now, so the command must not begin any more. */
@@ -468,10 +460,8 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	status = start_request_build(&req, opts, tty, launch.argv);
 	if (status)
 		return failed(status, "%s: %s", req.cause, strerror(-status));
-	if (opts->detach)
-		share_output();
-	else if (opts->protect_ms)
-		share_output_while_running();
+	if (opts->detach || opts->protect_ms)
+		share_output(opts->detach);
 	status = check_locks(req.fds + 1, req.count - 1) ?:
 		 start_patiently(&req, opts, &reply, &device);
 	if (status)
