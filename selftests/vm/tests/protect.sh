@@ -438,6 +438,31 @@ test_protect_parallel_output() {
 		allow_step 2 && wait $runner && has_lines "$DIR/out" 'start second first'
 }
 
+# test_protect_slices WORK: another program fills the second slice of a file. Then the job does WORK.
+test_protect_slices() {
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'exec 3>$1; echo a >&3
+		until [ -e $0.1 ]; do sleep 0.2; done; eval "$2"; touch $0.2
+		until [ -e $0.3 ]; do sleep 0.2; done; echo c >&3' "$STEP" "$DIR/out" "$1") && has_lines "$DIR/out" a &&
+		checkpoints_now && as n1 sh -c 'echo other | dd of=$0 bs=1 seek=$1 conv=notrunc' "$DIR/out" "$2" &&
+		allow_step 1 && reached_step 2 && loses n2 && protect_recovers && regains n2 && allow_step 3 &&
+		home_status 0 && has_lines "$DIR/out" "$3"
+}
+
+# test_protect_shares SCRIPT STATUS: SCRIPT runs the job as "$@", and calls "later" after its checkpoint.
+test_protect_shares() {
+	local runner status=0
+
+	needs_disks && step_dirs && as n1 sh -c 'seq 4 >$0' "$DIR/in" || return
+	LIMIT=$((300 * SLOW)) as n1 env -C "$DIR" sh -c 'later() { until [ -e $0.1 ]; do sleep 0.2; done; "$@"; touch $0.2; }
+		'"$1"'; wait $!' "$STEP" "$ctl" run --to n2 --protect 1h -- sh -c 'touch $0.0
+		until [ -e $0.3 ]; do sleep 0.2; done' "$STEP" &
+	runner=$!
+	reached_step 0 && GPID=$(protect_newest) && checkpoints_now && allow_step 1 && reached_step 2 &&
+		loses n2 && protect_recovers && regains n2 && allow_step 3 || return
+	wait $runner || status=$?
+	[ $status = "$2" ] || { echo "status $status"; on n1 timeout 3 "$ctl" events --since 0 | tail; return 1; }
+}
+
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
 test_protect_member_killed() {
 	protected -- sh -c 'sleep 300 & echo 1; wait; echo 2; exec sleep 300' &&
@@ -1112,6 +1137,11 @@ protect_tests() {
 		'wc -l <results >>results' 'wc -l <results >>results'
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
+	add slow       "protect: sharing: a slice of another program stays" test_protect_slices : 4 'a c other'
+	add slow       "protect: sharing: a slice stays that precedes its own write" \
+		test_protect_slices 'echo b >&3' 6 'a b c other'
+	add slow       "protect: sharing: the output of its shell is cut off" \
+		test_protect_shares 'exec >out; "$@" & later echo shell' 135
 	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others

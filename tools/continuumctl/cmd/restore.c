@@ -999,6 +999,7 @@ static void note_journal(struct restoring *r)
 	r->saved.rewinds = has_local_journal(r);
 	r->saved.at_home = is_at_home(r);
 	r->saved.force = r->force;
+	r->saved.lost_host = r->lost_host;
 	r->saved.verified = r->parked;
 	r->saved.in_foreground = !r->detach && !r->streams;
 	r->saved.log_dir = r->log_dir;
@@ -1066,12 +1067,9 @@ static void find_output_of_others(struct restoring *r)
 	const struct saved_journal *j = &r->changes;
 	char path[PATH_MAX];
 
-	saved_files_spare(&r->saved, NULL,
-			  has_local_journal(r) && j->ended_ns && !j->lags && !j->gaps && !r->lost_host);
-	for (const struct saved_output *o = j->outputs; o; o = o->next) {
-		saved_files_spare(&r->saved, o->path, o->foreign && !(o->shared && r->lost_host));
-		saved_files_vouch(&r->saved, o->path, o->own_ino);
-	}
+	saved_files_spare(&r->saved, NULL, has_local_journal(r) && j->ended_ns && !j->lags && !j->gaps);
+	for (const struct saved_output *o = j->outputs; o; o = o->next)
+		saved_files_note_output(&r->saved, o);
 	for (ssize_t i = 0; i < j->count; i++) {	/* saved_undo() has found only appends */
 		snprintf(path, sizeof(path), "%.*s", (int)j->entry[i]->path_len, j->entry[i]->path);
 		saved_files_spare(&r->saved, path, false);
@@ -1120,7 +1118,7 @@ static int cut_output(struct restoring *r)
 		return r->error ? RUN_FAILED : DONE;
 	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->output);
 	if (!r->error && r->streams &&
-	    (r->changes.keeps_appends || r->changes.keeps_changes || r->saved.keeps_mapping))
+	    (r->changes.keeps_appends || r->changes.keeps_changes || r->saved.is_inexact))
 		r->error = forbid_success_of_restart(r);
 	/* A wrapper script may move or remove the job's files between two runs. */
 	if (!r->error && !r->streams && r->journal && r->changes.keeps_appends)

@@ -73,8 +73,9 @@ struct saved_file {
 	bool locked;
 	bool is_stream;			/* see saved_files_share() */
 	bool spared;			/* see saved_files_spare() */
-	uint64_t own_ino;		/* see saved_files_vouch() */
-	bool verified;			/* as in struct saved_files */
+	bool cut_others;		/* the cut has taken their output too */
+	uint64_t own_ino;		/* as in struct saved_output */
+	bool verified, lost_host;	/* as in struct saved_files */
 };
 
 struct saved_directory {
@@ -682,7 +683,7 @@ static int refill(struct saved_files *s, struct saved_file *f, enum later_output
 	else
 		error = refuse_mapping(f, "another program may have changed it too; --force puts it back all the same");
 	if (!f->made) {
-		s->keeps_mapping |= !is_lock_table(f->rec->path);
+		s->is_inexact |= !is_lock_table(f->rec->path);
 		close(f->fd);
 		f->fd = -1;
 	}
@@ -1191,11 +1192,16 @@ void saved_files_spare(struct saved_files *s, const char *path, bool spare)
 			s->file[i]->spared = spare;
 }
 
-void saved_files_vouch(struct saved_files *s, const char *path, uint64_t ino)
+void saved_files_note_output(struct saved_files *s, const struct saved_output *o)
 {
-	for (uint32_t i = 0; i < s->count; i++)
-		if (s->file[i] && !strcmp(s->file[i]->rec->path, path))
-			s->file[i]->own_ino = ino;
+	for (uint32_t i = 0; i < s->count; i++) {
+		struct saved_file *f = s->file[i];
+
+		if (!f || strcmp(f->rec->path, o->path))
+			continue;
+		f->spared = o->foreign || o->first_size > f->rec->size;
+		f->own_ino = o->own_ino;
+	}
 }
 
 static bool is_successor(const struct saved_file *f, int fd)
@@ -1386,6 +1392,7 @@ static int cut_output(struct saved_file *f, enum later_output how)
 	close(fd);
 	if ((uint64_t)st.st_size <= f->rec->size)
 		return 0;
+	f->spared &= !appends(f) && !(f->lost_host && is_shared(f));
 	/* Messages about the process follow its streams. Other files may have a slice for each job. */
 	if (!appends(f) && !f->is_stream && (f->spared || how == OUTPUT_OF_OTHERS) &&
 	    !is_open_as(STDOUT_FILENO, &st) && !is_open_as(STDERR_FILENO, &st)) {
@@ -1398,6 +1405,7 @@ static int cut_output(struct saved_file *f, enum later_output how)
 	if (fd < 0)
 		return refuse(f, fd, "it cannot be cut back (see --keep-output)");
 	error = cut_open_file(f, fd, &st, how);
+	f->cut_others = f->spared;
 	close(fd);
 	return error;
 }
@@ -1415,14 +1423,20 @@ static int each_written(struct saved_files *s, int (*work)(struct saved_file *, 
 
 int saved_files_cut(struct saved_files *s, enum later_output how)
 {
+	int error;
+
 	for (uint32_t i = 0; i < s->count; i++) {
 		if (!s->file[i])
 			continue;
 		s->file[i]->made_ns = s->made_ns;
+		s->file[i]->lost_host = s->lost_host;
 		s->file[i]->verified = s->verified;
 		s->file[i]->is_log = saved_files_log_number(s->log_dir, s->file[i]->rec);
 	}
-	return each_written(s, check_size, how) ?: each_written(s, cut_output, how);
+	error = each_written(s, check_size, how) ?: each_written(s, cut_output, how);
+	for (uint32_t i = 0; i < s->count; i++)
+		s->is_inexact |= s->file[i] && s->file[i]->cut_others;
+	return error;
 }
 
 static int tell_rest(struct saved_file *f, enum later_output how)

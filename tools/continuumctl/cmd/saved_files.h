@@ -32,6 +32,15 @@ enum later_output {
 struct saved_file;
 struct saved_directory;
 
+/* What the journal knows of a file that the process has written since, and that would be cut back. */
+struct saved_output {
+	struct saved_output *next;
+	bool foreign;		/* another program has written to it after the process */
+	uint64_t first_size;	/* before the process did; 0 if that may have been stale */
+	uint64_t own_ino;	/* of the file, if only the process has changed it; otherwise 0 */
+	char path[];
+};
+
 /* Zero it before use. */
 struct saved_files {
 	struct saved_file **file;	/* by id - 1; NULL unless it is a regular file */
@@ -50,7 +59,8 @@ struct saved_files {
 	bool rewinds;			/* later changes to this node's files are taken back */
 	bool force;			/* so are changes to mapped files that others may have made */
 	bool verified;			/* a replaced file is refused even with OUTPUT_KEEP */
-	bool keeps_mapping;		/* saved_files_decide() has left a changed mapped file */
+	bool lost_host;			/* which may have written on to shared files, unseen */
+	bool is_inexact;		/* a changed mapped file stays, or output of others is cut off */
 	int64_t ended_ns;		/* as in struct saved_journal */
 	bool has_mark;
 	struct ctm_rec_mark mark;
@@ -80,8 +90,8 @@ void saved_files_share(struct saved_files *s, uint32_t id);
 /* Note whether another program has written the end of @path, or with NULL, of all files. */
 void saved_files_spare(struct saved_files *s, const char *path, bool spare);
 
-/* The process has gone on with the inode @ino at @path, so a late birth time proves nothing. */
-void saved_files_vouch(struct saved_files *s, const char *path, uint64_t ino);
+/* The same from the journal. If the process has gone on with an inode, a late birth proves nothing. */
+void saved_files_note_output(struct saved_files *s, const struct saved_output *o);
 
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);

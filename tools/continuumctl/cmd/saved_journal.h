@@ -15,14 +15,6 @@ static inline const char *saved_second_part(const struct ctm_append *a)
 	return a->path + strlen(a->path) + 1;
 }
 
-struct saved_output {
-	struct saved_output *next;
-	bool foreign;		/* another program has written to it too */
-	bool shared;		/* it is on a shared file system */
-	uint64_t own_ino;	/* of the file, if only the process has changed it; otherwise 0 */
-	char path[];
-};
-
 /*
  * Changes of names cannot be undone twice. The values are bits in the mode of the copy. Those of
  * UNDONE_WHOLE are a pattern that neither "chmod -R" nor a mount option is likely to make.

@@ -1572,7 +1572,7 @@ static void note_outputs(struct undo *u)
 		if (f->created || !saved_files_cuts(u->saved, f->origin))
 			continue;
 		o = must(malloc(sizeof(*o) + strlen(f->origin) + 1));
-		*o = (struct saved_output){ u->journal->outputs, f->foreign, !f->dev, 0 };
+		*o = (struct saved_output){ u->journal->outputs, f->foreign, f->sized && f->dev ? f->size : 0, 0 };
 		if (f->sized && !f->foreign && f->sized->time_ns <= f->saved_ns)
 			o->own_ino = f->now;
 		strcpy(o->path, f->origin);
