@@ -415,7 +415,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 	r->path_len = strlen(r->path);
 	r->pos = le64_to_cpu(state.pos);
 	r->peer = held ? CTM_HELD_STREAM(ctm_rfile_handle(o->file), stream) :
-			 CTM_OPEN_FILE(0, true);
+			 CTM_OPEN_FILE(0, ctm_rw_has(&state, CTM_RW_SHARED));
 	r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
 	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
 		r->size = le64_to_cpu(state.size);

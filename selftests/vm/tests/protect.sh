@@ -1142,6 +1142,12 @@ protect_tests() {
 		test_protect_slices 'echo b >&3' 6 'a b c other'
 	add slow       "protect: sharing: the output of its shell is cut off" \
 		test_protect_shares 'exec >out; "$@" & later echo shell' 135
+	add slow       "protect: sharing: its shell reads on from one offset" \
+		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 135
+	add slow       "protect: sharing: another job reads its standard input" test_protect_shares \
+		'exec 3<in; "$@" <&3 3<&- & later "$1" run --protect 1h -- head -n 1 <&3 3<&-' 135
+	add slow       "protect: sharing: a lock file and an input of its own" \
+		test_protect_shares 'exec 3>lock; flock 3; "$@" 4<in & later :' 0
 	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others

@@ -228,6 +228,7 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 	uint32_t fd = CTM_HELD_FD(f->peer);
 	char link[32], path[PATH_MAX];
 	struct stat st;
+	off_t before;
 
 	if (f->kind != CTM_FILE_PATH || !f->peer || fd >= CTM_STREAMS)
 		return;
@@ -236,14 +237,20 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 	    st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec != f->mtime_ns)
 		return;
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", r->streams[fd]);
+	before = lseek(r->streams[fd], 0, SEEK_CUR);
 	if (readlink(link, path, sizeof(path) - 1) != f->path_len ||
 	    memcmp(path, f->path, f->path_len) ||
 	    lseek(r->streams[fd], (off_t)f->pos, SEEK_SET) < 0)
 		return;
+	path[f->path_len] = '\0';
+	if (!fd && before != (off_t)f->pos && fcntl(r->streams[fd], F_GETSIG) == RUN_SHARED_MARK) {
+		fprintf(stderr, "continuumctl: other jobs read %s too, so their input may be repeated\n",
+			printable_path(path));
+		r->changes.keeps_changes = true;
+	}
 	/* Another job has joined it since the checkpoint; see share_output() in run.c. */
 	if (fcntl(r->streams[fd], F_GETFL) & O_APPEND) {
 		saved_files_forget(&r->saved, f->id);
-		path[f->path_len] = '\0';
 		if (has_written(&r->changes, path)) {
 			fprintf(stderr, "continuumctl: other jobs write to %s too, so its output may be repeated\n",
 				printable_path(path));
@@ -618,13 +625,18 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 		forbid_success(head, "the file on its standard error was cut; the rest goes to its log");
 }
 
-/* Each protected job has checkpoints of its own, so a restart cannot join them again. */
-static void tell_own_offset(const struct ctm_rec_file *f)
+/*
+ * Each protected job has checkpoints of its own, so a restart cannot join them again. A standard
+ * stream gets here if its home has rebooted, and its caller is gone.
+ */
+static void tell_own_offset(struct restoring *r, const struct ctm_rec_file *f)
 {
 	char path[CTM_PATH_MAX + 1];
 
 	if (!has_shared_offset(f))
 		return;
+	r->changes.keeps_changes |= r->first_fd[f->id - 1] >= CTM_STREAMS &&
+				    saved_files_needs_offset(&r->saved, f);
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
 	fprintf(stderr, "continuumctl: it no longer shares its offset in %s with other processes\n",
 		printable_path(path));
@@ -696,7 +708,7 @@ static int send_records(struct restoring *r)
 			hand_over_log(r, rec);
 			share_again(r, rec);
 			if (r->streams)
-				tell_own_offset(f);
+				tell_own_offset(r, f);
 			edit_listing(r, f);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}

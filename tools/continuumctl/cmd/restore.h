@@ -12,6 +12,9 @@
 /* A file with this after the path of a batch job's journal says that some of its appends have stayed. */
 #define RESTORE_REPEATS	".repeated"
 
+/* "run" marks an open file that jobs share with F_SETSIG, which has no other effect on a regular one. */
+#define RUN_SHARED_MARK	SIGIO
+
 /**
  * restore_batch_job() - restore a process and act as its deputy
  * @path: the checkpoint; the caller has made sure that nobody else runs its process
