@@ -393,13 +393,22 @@ test_protect_shared_results_stay() {
 		ends_sharing a 135 'a1 a1 a2 a3' && ends_sharing b 0 'b1 b2 b3'
 }
 
-# test_protect_not_undone COMMAND [WORK]: the user runs COMMAND after the job has done WORK.
+# test_protect_not_undone COMMAND [WORK [NODE]]: the user runs COMMAND after the job has done WORK on
+# NODE, which then crashes.
 test_protect_not_undone() {
+	local node=${3:-n2}
+
 	needs_disks && step_dirs && as n1 sh -c 'echo head >$0' "$DIR/results" &&
-		GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'until [ -e $0.1 ]; do sleep 0.2; done
+		GPID=$(as n1 "$ctl" run -d --to "$node" --protect 1h -- sh -c 'until [ -e $0.1 ]; do sleep 0.2; done
 			cd $1; eval "$2"; touch $0.2; until [ -e $0.3 ]; do sleep 0.2; done' "$STEP" "$DIR" "${2:-echo result >>results}") &&
 		poll 90 saved_since 0 && checkpoints_now && allow_step 1 && reached_step 2 &&
-		as n1 env -C "$DIR" sh -c "$1" && lab crash n2 && boots n2 && allow_step 3 && ends_incomplete
+		as n1 env -C "$DIR" sh -c "$1" && lab crash "$node" && boots "$node" && allow_step 3 && ends_incomplete
+}
+
+# As with "sudo tee -a". The user may not take that line back.
+test_protect_privileged_append() {
+	needs_disks && on n1 install -m 4755 /usr/bin/tee /local/set-id.$count &&
+		test_protect_not_undone : "echo result | /local/set-id.$count -a results" n1
 }
 
 # Two workers fill their halves of one mapped file. One cannot put it back while the other runs.
@@ -1135,6 +1144,7 @@ protect_tests() {
 	add slow       "protect: its results would overwrite those of others" test_protect_not_undone 'echo other >>results' 'echo result >results'
 	add slow       "protect: its results are numbered together with those of others" test_protect_not_undone \
 		'wc -l <results >>results' 'wc -l <results >>results'
+	add slow       "protect: sharing: a privileged member has appended" test_protect_privileged_append
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: sharing: a slice of another program stays" test_protect_slices : 4 'a c other'

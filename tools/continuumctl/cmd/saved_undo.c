@@ -1628,12 +1628,16 @@ static bool drop_others(const struct saved_files *s, struct saved_journal *j, bo
 	return any;
 }
 
-/* What a privileged program has done for the process is like what a server has done for it. */
-static int check_gaps(uint32_t gaps)
+/* The user may not take back what a privileged program has done for the process. */
+static int check_gaps(struct saved_journal *j)
 {
-	if (gaps & CTM_GAP_RIGHTS)
+	const uint32_t gaps = j->gaps;
+
+	if (gaps & CTM_GAP_RIGHTS) {
 		fprintf(stderr,
 			"continuumctl: a member with other rights than its user's has changed files since the checkpoint; that is not undone\n");
+		j->keeps_changes = true;
+	}
 	if (!(gaps & ~CTM_GAP_TOLERATED))
 		return 0;
 	fail(-ESTALE, "its files cannot be put back as they were at the checkpoint: %s" ADVICE,
@@ -1734,7 +1738,7 @@ static void clean_up(void *undo)
 int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
 {
 	struct undo u = { .saved = s, .journal = j, .end = &u.files };
-	int error = check_gaps(j->gaps) ?: check_mounts(j, at_home);
+	int error = check_gaps(j) ?: check_mounts(j, at_home);
 
 	if (error || !drop_others(s, j, at_home))
 		return error;
