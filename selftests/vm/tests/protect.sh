@@ -1145,6 +1145,8 @@ protect_tests() {
 	add slow       "protect: its results are numbered together with those of others" test_protect_not_undone \
 		'wc -l <results >>results' 'wc -l <results >>results'
 	add slow       "protect: sharing: a privileged member has appended" test_protect_privileged_append
+	add slow       "protect: sharing: a new file is consumed, and its home crashes" \
+		test_protect_not_undone 'rm new; sync' 'echo result >tmp; mv tmp new' n1
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: sharing: a slice of another program stays" test_protect_slices : 4 'a c other'

@@ -690,8 +690,7 @@ static int refill(struct saved_files *s, struct saved_file *f, enum later_output
 	return error;
 }
 
-/* An overlay does not tell on what it lies. */
-static bool may_be_in_memory(int fd)
+bool saved_files_may_be_in_memory(int fd)
 {
 	struct statfs fs;
 
@@ -704,7 +703,7 @@ static int check_mapping(const struct saved_files *s, struct saved_file *f, bool
 {
 	struct stat st;
 	int fd = open_file(f, O_PATH, &st);
-	bool timeless = f->was_renamed || may_be_in_memory(fd);
+	bool timeless = f->was_renamed || saved_files_may_be_in_memory(fd);
 
 	close(fd);
 	f->was_renamed |= fd < 0;

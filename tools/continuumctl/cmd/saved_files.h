@@ -96,6 +96,9 @@ void saved_files_note_output(struct saved_files *s, const struct saved_output *o
 /* First pass: take note of a valid record, and compare saved contents with their file. */
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);
 
+/* Is @fd on a file system in memory, or on an overlay, which does not tell on what it lies? */
+bool saved_files_may_be_in_memory(int fd);
+
 /* Is this a file that the process can change through a mapping, and whose contents are not saved? */
 static inline bool saved_files_lacks_memory(const struct ctm_rec_file *file)
 {

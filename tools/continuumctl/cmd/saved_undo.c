@@ -718,8 +718,9 @@ static int undo_creation(struct undo *u, const struct ctm_append *a, struct file
 {
 	PLACE(p, a->path);
 
-	/* A crash may have lost the file, and a boot removes temporary ones. */
-	if (p.error == -ENOENT && f && f->missing && S_ISREG(a->mode) && !u->journal->lags &&
+	/* A crash spares a new file that has a later entry, unless that is in memory or temporary. */
+	if (p.error == -ENOENT && f && f->missing && S_ISREG(a->mode) &&
+	    (!u->journal->lags || (p.directory >= 0 && !saved_files_may_be_in_memory(p.directory))) &&
 	    !saved_temporary_covers(a->path))
 		u->remarks |= 1 << TAKEN_AWAY;
 	if (!p.exists || (p.st.st_mode ^ a->mode) & S_IFMT || name_of(u, a->path)->taken ||
