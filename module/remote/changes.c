@@ -46,7 +46,8 @@ struct known {
 	struct list_head link;		/* in ctm_changes.files */
 	struct ctm_process *p;
 	u64 ino;
-	u32 dev;			/* from ctm_inode_origin() */
+	u32 dev;			/* from ctm_inode_origin(), which a FUSE server can forge */
+	dev_t fs;			/* the device of its file system, which it cannot */
 	bool read;
 	bool unread;			/* see ctm_changes_note_updater() */
 	bool changed;			/* it has a SIZE entry after one of the last two marks */
@@ -146,7 +147,10 @@ static struct known *add_known(struct ctm_process *p, const struct inode *inode,
 	k = kmalloc(sizeof(*k), GFP_ATOMIC | __GFP_ACCOUNT | __GFP_NOWARN);
 	if (!k)
 		return NULL;
-	*k = (struct known){ .p = p, .ino = inode->i_ino, .dev = ctm_inode_origin(inode) };
+	*k = (struct known){
+		.p = p, .ino = inode->i_ino, .dev = ctm_inode_origin(inode),
+		.fs = inode->i_sb->s_dev,
+	};
 	xa_init_flags(&k->saved, XA_FLAGS_ACCOUNT);
 	rb_add(&k->node, &tree, is_less);
 	list_add(&k->link, &p->changes.files);
@@ -326,7 +330,7 @@ static bool find_rival(const struct inode *inode, u64 gpid, struct ctm_writer *w
 		struct known *k = known_of(node);
 
 		if (k->changed && !k->foreign && k->p->gpid != gpid &&
-		    !READ_ONCE(k->p->changes.restoring)) {
+		    k->fs == inode->i_sb->s_dev && !READ_ONCE(k->p->changes.restoring)) {
 			k->foreign = true;
 			ctm_writer_init(w, k->p);
 			break;
