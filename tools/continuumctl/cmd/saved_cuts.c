@@ -58,12 +58,13 @@ static bool open_log(void)
 bool saved_cuts_lock(uint64_t ino)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_start = (off_t)(ino % INT64_MAX), .l_len = 1 };
-	const int64_t end = monotonic_ms() + LOCK_MS;
+	static int patience_ms = LOCK_MS;	/* the user may hold the lock, and root may be waiting */
 	bool usable = open_log();
 
 	while (usable && fcntl(log_fd, F_OFD_SETLK, &lock)) {
-		usable = errno == EAGAIN && monotonic_ms() < end;
-		poll(NULL, 0, LOOK_MS);
+		usable = errno == EAGAIN && patience_ms > 0;
+		patience_ms -= usable ? LOOK_MS : 0;
+		poll(NULL, 0, usable ? LOOK_MS : 0);
 	}
 	if (!usable)
 		saved_cuts_unlock();

@@ -22,7 +22,8 @@
  * saved_cuts_lock() - open the log, and keep other restores away from a file
  * @ino: its inode number
  *
- * It waits for at most ten seconds. The lock lasts until saved_cuts_unlock().
+ * All calls together wait for about ten seconds at most. The lock lasts until
+ * saved_cuts_unlock().
  *
  * Return: true if that has succeeded. Otherwise nothing is recorded or converted.
  */
