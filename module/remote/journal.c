@@ -1414,6 +1414,19 @@ static int load_entries(const struct ctm_appends *arg)
 	return err;
 }
 
+/* A user's call may walk all of that user's entries. The other callers sleep instead of spinning. */
+static int call_as_user(const struct ctm_appends_call *call, void *reply, size_t *len)
+{
+	static DEFINE_MUTEX(turn);
+	int err;
+
+	if (mutex_lock_killable(&turn))
+		return -EINTR;
+	err = ctm_rpc(ctm_node_id(), CTM_RPC_APPENDS, call, sizeof(*call), reply, len, CALL_MS);
+	mutex_unlock(&turn);
+	return err;
+}
+
 int ctm_journal_ioctl(struct ctm_appends *arg)
 {
 	struct ctm_appends_call call = {
@@ -1421,6 +1434,7 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 		.offset = arg->offset,
 	};
 	const u32 caller = from_kuid(&init_user_ns, current_uid());
+	const u32 node = arg->node ?: ctm_node_id();
 	size_t len = CTM_RPC_MAX;
 	u64 *serial;
 	int err;
@@ -1441,8 +1455,8 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 	serial = kvmalloc(len, GFP_KERNEL_ACCOUNT);
 	if (!serial)
 		return -ENOMEM;
-	err = ctm_rpc(arg->node ?: ctm_node_id(), CTM_RPC_APPENDS, &call, sizeof(call), serial,
-		      &len, CALL_MS);
+	err = caller && node == ctm_node_id() ? call_as_user(&call, serial, &len) :
+	      ctm_rpc(node, CTM_RPC_APPENDS, &call, sizeof(call), serial, &len, CALL_MS);
 	arg->len = !err && len >= sizeof(*serial) ? len - sizeof(*serial) : 0;
 	arg->serial = !err && len >= sizeof(*serial) ? *serial : 0;
 	if (copy_to_user(u64_to_user_ptr(arg->buf), serial + 1, arg->len))
