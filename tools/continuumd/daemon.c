@@ -472,6 +472,7 @@ static void request_stop(struct client *client)
 		client_refuse(client, -result, "%s", error);
 		return;
 	}
+	park_end_restores();
 	daemon_state.stopper = client;
 	client->gone = stopper_gone;
 	stop_standby_and_finish();

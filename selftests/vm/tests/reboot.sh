@@ -1715,6 +1715,11 @@ test_bare_mount() {
 		mounts_disk && home_status 0 && has_logged 1
 }
 
+test_down_with_saved_job() {
+	works_in_mount_point --pin && reboots n1 && allow_step 2 && awaits_mount && home_cycles : &&
+		awaits_mount && mounts_disk && home_status 0 && has_logged 1
+}
+
 test_bare_mount_given_up() {
 	works_in_mount_point --pin && reboots n1 && awaits_mount && as n1 "$ctl" recover "$GPID" &&
 		home_status 125 && mounts_disk && poll 60 home_logged "$GPID is not restored"
@@ -1953,6 +1958,7 @@ reboot_tests() {
 	add slow "reboot: a file system that was mounted by hand" test_manual_mount
 	add -    "reboot: a bind mount that was made by hand" test_bind_mount
 	add slow "reboot: a saved job waits for its mount" test_bare_mount
+	add slow "reboot: down works while a job stays saved" test_down_with_saved_job
 	add slow "reboot: an open file on FAT" test_file_on_fat
 	add slow "reboot: an open file on sshfs" test_file_on_sshfs
 	add slow "reboot: a listing on FUSE is right, or fails" test_listing_on_fuse_in_reboot

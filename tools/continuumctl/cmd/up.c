@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 
 #include "common/config.h"
+#include "common/reboot.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/libexec.h"
@@ -136,7 +137,7 @@ int command_up(int argc, char **argv)
 
 static bool is_hosted_on(const struct ctm_info *process, uint32_t node)
 {
-	return process->host == node && process->state != CTM_STATE_ENDED;
+	return process->host == node && process->state != CTM_STATE_ENDED && !reboot_stays_saved(process);
 }
 
 /* Return: DONE if no processes run here, else FAILED after listing them. */
