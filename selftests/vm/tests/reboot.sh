@@ -1720,6 +1720,17 @@ test_down_with_saved_job() {
 		awaits_mount && mounts_disk && home_status 0 && has_logged 1
 }
 
+# set_format_version N: change the saved checkpoint of the job, as a rollback of the package would.
+set_format_version() {
+	on n1 sh -c 'printf "\\$1" | dd of="$0" bs=1 seek=8 conv=nocreat,notrunc' "/var/lib/continuum/parked/${GPID#*.}" "$1"
+}
+
+test_saved_by_later_release() {
+	home_counter --pin && home_stops && set_format_version 11 && goes_up n1 && all_alive && awaits_mount &&
+		ctl n1 ps -a "$GPID" | grep 'later release' && home_stops && set_format_version 1 && goes_up n1 &&
+		all_alive && home_finds "n1 running" && home_ends
+}
+
 test_bare_mount_given_up() {
 	works_in_mount_point --pin && reboots n1 && awaits_mount && as n1 "$ctl" recover "$GPID" &&
 		home_status 125 && mounts_disk && poll 60 home_logged "$GPID is not restored"
@@ -1959,6 +1970,7 @@ reboot_tests() {
 	add -    "reboot: a bind mount that was made by hand" test_bind_mount
 	add slow "reboot: a saved job waits for its mount" test_bare_mount
 	add slow "reboot: down works while a job stays saved" test_down_with_saved_job
+	add slow "reboot: a checkpoint of a later release stays saved" test_saved_by_later_release
 	add slow "reboot: an open file on FAT" test_file_on_fat
 	add slow "reboot: an open file on sshfs" test_file_on_sshfs
 	add slow "reboot: a listing on FUSE is right, or fails" test_listing_on_fuse_in_reboot

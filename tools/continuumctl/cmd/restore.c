@@ -1415,7 +1415,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	free(r->first_fd);
 	free(r->buffer);
 	/* Parked jobs that share an open file get it back only if they are restored together. */
-	if (!status || !r->parked || !r->detach || r->shares_offset)
+	if (!status || !(r->parked || getenv(PARK_SHARES_VARIABLE)) || !r->detach || r->shares_offset)
 		return status;
 	return r->error == -ENOMEM ? PARK_NO_MEMORY : PARK_STAYS_SAVED;
 }
