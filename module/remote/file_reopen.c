@@ -6,6 +6,7 @@
  * CTM_RW_REOPEN. A thread of the deputy opens the path, so the user's own rights apply.
  */
 #include <linux/file.h>
+#include <linux/namei.h>
 #include <linux/pagemap.h>
 #include <linux/random.h>
 #include <linux/siphash.h>
@@ -185,12 +186,28 @@ static bool may_be_forged(const struct ctm_rw_file *was, const struct super_bloc
 	       (ctm_fs_users(sb) || !ctm_fs_holds_files(sb));
 }
 
+/* cp and git write to files that they create read-only. The owner could change the mode anyway. */
+static struct file *open_as_owner(const char *name, int flags)
+{
+	struct file *f = filp_open(name, flags, 0);
+	const struct inode *inode;
+	struct path path;
+
+	if (f != ERR_PTR(-EACCES) || kern_path(name, LOOKUP_FOLLOW, &path))
+		return f;
+	inode = d_inode(path.dentry);
+	if (S_ISREG(inode->i_mode) && (inode->i_mode & 0600) == 0400 && !IS_APPEND(inode) &&
+	    uid_eq(inode->i_uid, current_fsuid()) && ctm_fs_disk(inode->i_sb))
+		f = dentry_open(&path, flags, current_cred());
+	path_put(&path);
+	return f;
+}
+
 /* O_NONBLOCK, because the path may name a FIFO by now. Each operation sets that flag anew. */
 static struct file *open_same(const struct ctm_rw_file *was, u64 gpid)
 {
-	struct file *f = filp_open((const char *)(was + 1),
-				   (le32_to_cpu(was->oflags) & REOPEN_FLAGS) | O_NONBLOCK |
-				   O_NOCTTY, 0);
+	const int flags = (le32_to_cpu(was->oflags) & REOPEN_FLAGS) | O_NONBLOCK | O_NOCTTY;
+	struct file *f = open_as_owner((const char *)(was + 1), flags);
 	struct ctm_rw_file now = {};
 	int err;
 
