@@ -1079,7 +1079,8 @@ static void find_output_of_others(struct restoring *r)
 	const struct saved_journal *j = &r->changes;
 	char path[PATH_MAX];
 
-	saved_files_spare(&r->saved, NULL, has_local_journal(r) && j->ended_ns && !j->lags && !j->gaps);
+	saved_files_spare(&r->saved, NULL,
+			  has_local_journal(r) && (j->ended_ns || r->streams) && !j->lags && !j->gaps);
 	for (const struct saved_output *o = j->outputs; o; o = o->next)
 		saved_files_note_output(&r->saved, o);
 	for (ssize_t i = 0; i < j->count; i++) {	/* saved_undo() has found only appends */
