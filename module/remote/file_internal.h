@@ -428,6 +428,11 @@ struct ctm_hfile *ctm_hfile_next(struct ctm_rfiles *rf, u64 after);
 void ctm_hfile_put(struct ctm_hfile *hf);
 void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle);
 void ctm_hfile_close_all(struct ctm_rfiles *rf);
+/*
+ * A process that has left its home runs on before its old copy is gone, which has the same open
+ * files. Sleep until then, for a bounded time. Return true if there was such a copy.
+ */
+bool ctm_home_await_old_copy(struct ctm_rfiles *rf);
 /* Call ctm_sock_resets() for each file that only the table has, and no restart needs. */
 void ctm_hfile_reset_sockets(struct ctm_rfiles *rf);
 __poll_t ctm_hfile_poll(struct ctm_hfile *hf, struct poll_table_struct *pt);

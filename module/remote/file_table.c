@@ -14,6 +14,8 @@
 #include "remote/sock.h"
 #include "remote/sock_save.h"
 
+#define OLD_COPY_S	10	/* it frees its memory before it closes its files */
+
 /* ---- the indexes; a process can have 256K files in the view ---- */
 
 #define handle_entry(node)	rb_entry(node, struct ctm_hfile, by_handle)
@@ -631,6 +633,29 @@ static int serve_files(u32 from, const void *req, size_t len, void *resp, size_t
 	return 0;
 }
 
+bool ctm_home_await_old_copy(struct ctm_rfiles *rf)
+{
+	const unsigned long end = jiffies + OLD_COPY_S * HZ;
+	bool waited = false;
+
+	while (rf->p && READ_ONCE(rf->p->here) && READ_ONCE(rf->p->committed) &&
+	       time_before(jiffies, end) && !fatal_signal_pending(current)) {
+		schedule_timeout_killable(1);
+		waited = true;
+	}
+	return waited;
+}
+
+/* Would the process miss a lock or an address that only the last close of @f releases? */
+static bool holds_until_closed(struct file *f)
+{
+	const struct sock *sk = ctm_sock_of(f);
+
+	if (!sk)
+		return ctm_file_has_lock(f);
+	return READ_ONCE(sk->sk_state) == TCP_LISTEN || sk->sk_userlocks & SOCK_BINDPORT_LOCK;
+}
+
 void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
 {
 	struct ctm_hfile *hf;
@@ -642,8 +667,11 @@ void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
 		pass_reads_on(hf);
 	}
 	spin_unlock(&rf->lock);
-	if (hf)
-		hfile_drop(hf);
+	if (!hf)
+		return;
+	if (file_count(hf->file) > 1 && holds_until_closed(hf->file))
+		ctm_home_await_old_copy(rf);
+	hfile_drop(hf);
 }
 
 /* Does @p run on without the files of the table, or can it do so from a checkpoint? */

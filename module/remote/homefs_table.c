@@ -85,6 +85,8 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, unsigned in
 	new->twin = flags & CTM_EXPORT_TWIN;
 	new->shared = flags & CTM_EXPORT_SHARED;
 	new->denies_write = exec && !deny_write_access(f);
+	if (exec && user && !new->denies_write && ctm_home_await_old_copy(rf))
+		new->denies_write = !deny_write_access(f);
 	if (exec && user && !new->denies_write) {
 		ctm_hfile_put(new);
 		return -ETXTBSY;

@@ -49,6 +49,18 @@ test_recall_without_directory() {
 		poll 240 eval '[ "$(state)" = ended ]' && { home_status 0 || home_status 135; }
 }
 
+# test_released_at_once CODE: CODE takes something in a loop, and releases it by a close. The old copy
+# of a large process takes a while to exit.
+test_released_at_once() {
+	local n
+
+	step_dirs && GPID=$(as n1 env -C "$DIR" "$ctl" run -d -- perl -MSocket -e '$| = 1; $big = "x"; $big x= 100 << 20;
+		sub rest { select undef, undef, undef, 0.02 } print "ready\n";
+		until (-e "$ARGV[0].1") { '"$1"' or die "$!\n" } exit 7' "$STEP") && poll 120 has_logged ready || return
+	for n in n2 n1 n2 n1 n2; do move $n || { as n1 "$ctl" logs "$GPID"; return 1; }; done
+	allow_step 1 && home_status 7
+}
+
 test_locks_home() { test_locks n1; }
 
 # A checkpoint includes the locks. It cannot be restored while another process holds one of them.
@@ -211,6 +223,12 @@ print('locked'); time.sleep(1000)") && poll 120 has_logged locked && keep && put
 locks_tests() {
 	add debug            "restored: locks" test_locks_kept
 	add wide,debug       "locks on files" test_locks
+	add slow             "released at once after a move: a lock" test_released_at_once \
+		'open F, ">lock" and flock F, 6 and rest() + 1 and close F'
+	add slow             "released at once after a move: a port" test_released_at_once \
+		'socket F, AF_INET, SOCK_STREAM, 0 and bind F, pack_sockaddr_in(7654, INADDR_ANY) and rest() + 1 and close F'
+	add slow             "released at once after a move: a script" test_released_at_once \
+		'open F, ">s" and print F "#!/bin/true\n" and chmod 0755, "s" and rest() + 1 and close F and !system "./s"'
 	add -                "locks on files, and home" test_locks_home
 	add -                "locks of one that is killed abroad" test_locks_killed
 	add -                "locks and a move that is aborted" test_locks_aborted
