@@ -567,7 +567,8 @@ static void validate_owner(struct ctm_open *o)
 		return;
 	read_lock_irq(&own->lock);
 	rcu_read_lock();
-	told = own->pid && pid_task(own->pid, own->pid_type);	/* ignore a dead owner */
+	/* Ignore a dead owner. Any thread can stand for its process, as in send_sigio(). */
+	told = pid_task(own->pid, own->pid_type == PIDTYPE_TGID ? PIDTYPE_PID : own->pid_type);
 	rcu_read_unlock();
 	thread = told && own->pid_type == PIDTYPE_PID;
 	read_unlock_irq(&own->lock);

@@ -36,11 +36,16 @@
 static void fill_owner(const struct file *f, struct pid_namespace *ns, struct ctm_rec_file *r)
 {
 	struct fown_struct *own = file_f_owner(f);
+	struct task_struct *thread;
 
 	if (!own)
 		return;
 	read_lock_irq(&own->lock);
-	r->owner = own->pid ? pid_nr_ns(own->pid, ns) : 0;
+	rcu_read_lock();
+	/* The restorer sets the owner before there are further threads. */
+	thread = own->pid_type == PIDTYPE_TGID ? pid_task(own->pid, PIDTYPE_PID) : NULL;
+	r->owner = thread ? task_tgid_nr_ns(thread, ns) : own->pid ? pid_nr_ns(own->pid, ns) : 0;
+	rcu_read_unlock();
 	if (own->pid && own->pid_type == PIDTYPE_PGID)
 		r->owner = -r->owner;
 	r->sig = own->signum;

@@ -21,6 +21,7 @@
 #include <linux/userfaultfd.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/file.h>
@@ -340,6 +341,34 @@ static void do_chroot(void)
 	work_stop += strlen(root);
 }
 
+static pthread_barrier_t done;
+
+static void *call_and_stay(void *fn)
+{
+	(*(void (**)(void))fn)();
+	pthread_barrier_wait(&done);
+	for (;;)
+		pause();
+	return NULL;
+}
+
+static void in_thread(void (*fn)(void))
+{
+	pthread_t thread;
+
+	MUST(!pthread_barrier_init(&done, NULL, 2) && !pthread_create(&thread, NULL, call_and_stay, &fn));
+	pthread_barrier_wait(&done);
+}
+
+static void watch_directory(void)
+{
+	signal(SIGIO, SIG_IGN);
+	if (fcntl(open(dir, O_RDONLY | O_DIRECTORY), F_NOTIFY, DN_CREATE | DN_MULTISHOT))
+		cannot("F_NOTIFY");
+}
+
+static void do_dnotify(void) { in_thread(watch_directory); }
+
 static const struct {
 	const char *name;
 	void (*fn)(void);
@@ -352,6 +381,7 @@ static const struct {
 	{ "lock", do_lock, "file lock .*server" },
 	{ "dir_lock", do_dir_lock, "not a file on a disk" },
 	{ "lease", do_lease, "lease" },
+	{ "dnotify", do_dnotify, "F_NOTIFY" },
 	{ "userfaultfd", do_userfaultfd, "userfaultfd" },
 	{ "perf", do_perf, "perf" },
 	{ "bpf", do_bpf, "bpf" },
