@@ -72,7 +72,7 @@ static void check_sharing(struct ctm_explain_ctx *x)
 		ctm_stop(x, "its threads have different descriptors or directories: cannot move");
 }
 
-static const char *find_thread_blocker(struct task_struct *t)
+static const char *find_thread_blocker(struct task_struct *t, const struct task_struct *leader)
 {
 	if (t->ptrace)
 		return "is being traced (debugger, strace)";
@@ -82,6 +82,8 @@ static const char *find_thread_blocker(struct task_struct *t)
 		return "has SysV semaphores to undo";
 	if (t->policy == SCHED_DEADLINE)
 		return "runs under SCHED_DEADLINE";
+	if (t->personality != leader->personality)
+		return "has a personality(2) of its own";
 	return ctm_seccomp_stop(t);
 }
 
@@ -101,7 +103,7 @@ static void check_threads(struct ctm_explain_ctx *x)
 		bound += ctm_thread_is_bound(x->p, t);
 		needs_build |= x->reboot && x->at_home && task_is_stopped(t) && ctm_runs_vdso(t);
 		if (!why)
-			why = find_thread_blocker(t);
+			why = find_thread_blocker(t, x->leader);
 		if (why && !comm[0])
 			strscpy(comm, t->comm, sizeof(comm));
 		ctm_explain_regs(x, t);

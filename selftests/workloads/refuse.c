@@ -30,6 +30,7 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/msg.h>
+#include <sys/personality.h>
 #include <sys/prctl.h>
 #include <sys/sem.h>
 #include <sys/shm.h>
@@ -367,7 +368,9 @@ static void watch_directory(void)
 		cannot("F_NOTIFY");
 }
 
+static void change_personality(void) { MUST(personality(personality(0xffffffff) ^ SHORT_INODE) >= 0); }
 static void do_dnotify(void) { in_thread(watch_directory); }
+static void do_personality(void) { in_thread(change_personality); }
 
 static const struct {
 	const char *name;
@@ -395,6 +398,7 @@ static const struct {
 	{ "apparmor", do_apparmor, "AppArmor" },
 	{ "keys", do_keys, "keyring of its own" },
 	{ "ldt", do_ldt, "modify_ldt" },
+	{ "personality", do_personality, "personality" },
 	{ "shm", do_shm, "System V shared memory that is locked" },
 	{ "msg", do_msg, "System V message queue" },
 	{ "semundo", do_semundo, "SysV semaphores" },
