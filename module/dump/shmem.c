@@ -16,6 +16,7 @@
 #include <linux/shmem_fs.h>
 #include <linux/siphash.h>
 #include <linux/slab.h>
+#include <linux/xattr.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -130,6 +131,18 @@ static bool is_open_outside(struct ctm_files *t, struct inode *inode)
 	return held > have;
 }
 
+/* Since Linux 6.6, a user can set these on a tmpfs. The copy would lack them. */
+static bool has_user_xattr(const struct file *f)
+{
+	char names[256];
+	ssize_t len = vfs_listxattr(f->f_path.dentry, names, sizeof(names)), at;
+
+	for (at = 0; at < len; at += strlen(names + at) + 1)
+		if (str_has_prefix(names + at, XATTR_USER_PREFIX))
+			return true;
+	return len == -ERANGE;
+}
+
 bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	struct file *f = o->file, *readable;
@@ -154,6 +167,8 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
 			sizeof(o->refused));
 	else if (!count_opens(t, f, &readable) || !readable || f->f_mode & FMODE_PATH)
 		strscpy(o->refused, "a memfd that cannot be read", sizeof(o->refused));
+	else if (is_memfd(f) && has_user_xattr(f))
+		strscpy(o->refused, "a memfd with extended attributes", sizeof(o->refused));
 	else
 		o->kind = CTM_FILE_MEMFD;
 	return true;

@@ -38,6 +38,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 
 #define CANNOT_TRY 4	/* exit status: the kernel or user does not allow the setup */
 
@@ -342,6 +343,12 @@ static void do_chroot(void)
 	work_stop += strlen(root);
 }
 
+static void do_memfd_xattr(void)
+{
+	if (fsetxattr(memfd_create("marked", 0), "user.mark", "1", 1, 0))
+		cannot("extended attributes");
+}
+
 static pthread_barrier_t done;
 
 static void *call_and_stay(void *fn)
@@ -403,6 +410,7 @@ static const struct {
 	{ "msg", do_msg, "System V message queue" },
 	{ "semundo", do_semundo, "SysV semaphores" },
 	{ "mapping", do_mapping, "maps a file that is open for appending" },
+	{ "memfd_xattr", do_memfd_xattr, "extended attributes" },
 	{ "hugetlb", do_hugetlb, "a file of huge pages" },
 	{ "shared_vm", do_shared_vm, "shares its memory" },
 	{ "traced", do_traced, "traced" },
