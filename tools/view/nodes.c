@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/fsuid.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -766,6 +767,13 @@ static bool have_other_rights(int fd, int other)
 	return !fstatfs(fd, &a) && !fstatfs(other, &b) && (a.f_flags ^ b.f_flags) & (ST_RDONLY | ST_NOEXEC);
 }
 
+/* FUSE admits only a task that has none but the mounter's ids. The server of a privileged job has root's. */
+static bool is_closed_to_server(int fd)
+{
+	return !server.uid && server.owner && (uid_t)setfsuid((uid_t)-1) == server.owner &&
+	       trusted_server(fd) == server.owner;
+}
+
 int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry)
 {
 	static bool told;
@@ -774,6 +782,11 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	bool created, other_mount;
 	int result = fd < 0 ? fd : get_statx(fd, "", &st);
 
+	if (result == -EACCES && fd >= 0 && is_closed_to_server(fd)) {
+		log_warning("process %s ends as incomplete: with a privileged member, it cannot use its user's FUSE mounts on another node",
+			    server.job);
+		server.hint.flags |= FRAME_F_GONE;
+	}
 	if (!result && (is_forbidden(fd, &st, parent) || is_impostor(parent, name, fd, &st)))
 		result = -EACCES;
 	if (result == -ENOTCONN && server.adopted && !told) {

@@ -854,7 +854,7 @@ static void report_gone(const struct fuse_in_header *in, const struct frame_head
 {
 	if (in->opcode == FUSE_READ && error == EIO && recall_is_mapped(hint))
 		relay_report_lost_mapping(in->nodeid, error);
-	else if (error == ESTALE && task_member(in->pid))
+	else if ((error == ESTALE || error == EACCES) && task_member(in->pid))
 		relay_report_lost_call(in->pid);
 }
 

@@ -71,7 +71,7 @@ enum frame_type {
 #define FRAME_F_OPENED		(1u << 3)	/* others have it open; the job can write it */
 #define FRAME_F_WRITTEN		(1u << 4)	/* others have it open for writing */
 #define FRAME_F_UNSETTLED	(1u << 12)	/* this data should not be cached; see sizes.c */
-#define FRAME_F_GONE		(1u << 13)	/* the job uses a node that a boot has lost */
+#define FRAME_F_GONE		(1u << 13)	/* the server has lost a node, or cannot enter it */
 
 #define FRAME_F_UNSYNCED	(1u << 5)	/* BEGIN: the last server had unwritten changes */
 #define FRAME_F_FIRST		(1u << 6)	/* OBJECT: clear the segment */

@@ -88,6 +88,19 @@ test_privileged_member() {
 	[ "$(on n2 ps -o ruid=,euid= -C "${run##*/}" | xargs)" = "65534 0" ] && stop
 }
 
+# Only the user's own tasks may enter this mount, as with sshfs.
+test_privileged_with_fuse() {
+	command -v bindfs >/dev/null || { echo "bindfs is not installed"; return 4; }
+	step_dirs && on n1 sh -c 'modprobe fuse; mkdir $0/real $0/mount && touch $0/real/data &&
+		install -m 4755 /bin/sleep $0/sleep &&
+		setpriv --ruid $1 --rgid "$(id -g $1)" --clear-groups bindfs --no-allow-other -o nosuid $0/real $0/mount' \
+		"$DIR" "$USER" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c '$1/sleep 1000 & look() { [ -f $1/mount/data ] && echo yes; }; look $1
+			until [ -e $0.1 ]; do sleep 0.2; done; look $1; kill $!; exit 0' "$STEP" "$DIR") &&
+		poll 60 has_logged yes && poll 30 on n1 pgrep -u root -x sleep && USER=root move n2 && allow_step 1 &&
+		ends_incomplete && poll 30 on n1 umount "$DIR/mount"
+}
+
 test_moves_with_others() { start exact itself && [ "$(host)" = n2 ] && stop; }
 
 # The destination's answer, and a step that only the restorer takes.
@@ -194,6 +207,7 @@ state_tests() {
 	add -                "state: the holder of a flock" exact_abroad locked
 	add debug            "state: other users, a terminal's owner" test_exact_as_root users,pty
 	add -                "state: a privileged member" test_privileged_member home
+	add -                "state: a privileged member and its user's FUSE mount" test_privileged_with_fuse
 	add -                "state: a privileged member with --fs host" test_privileged_member host
 	add slow             "state: thousands of descriptors" test_exact_as_root many=1100
 	add debug            "state: a pool of workers" test_pool
