@@ -1737,7 +1737,7 @@ test_bare_mount_given_up() {
 }
 
 # As cp does for a read-only file. Without the view, the open file stays at home.
-test_read_only_output() {
+test_reboot_read_only_output() {
 	needs_disks && step_dirs &&
 		GPID=$(as n1 "$ctl" run -d --fs host -- sh -c "umask 222; exec >$DIR/out; $steps" "$STEP") &&
 		has_lines "$DIR/out" 1 && move n2 && ctl n1 drain --check && reboots n1 && allow_step 2 &&
@@ -1979,7 +1979,7 @@ reboot_tests() {
 	add slow "reboot: a saved job waits for its mount" test_bare_mount
 	add slow "reboot: down works while a job stays saved" test_down_with_saved_job
 	add slow "reboot: a checkpoint of a later release stays saved" test_saved_by_later_release
-	add slow "reboot: an output that was made read-only" test_read_only_output
+	add slow "reboot: an output that was made read-only" test_reboot_read_only_output
 	add slow "reboot: an open file on FAT" test_file_on_fat
 	add slow "reboot: an open file on sshfs" test_file_on_sshfs
 	add slow "reboot: a listing on FUSE is right, or fails" test_listing_on_fuse_in_reboot
