@@ -257,6 +257,7 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 			r->changes.keeps_changes = true;
 		}
 	}
+	saved_files_share(&r->saved, f->id);
 	turn_into_stream(rec, fd);
 }
 

@@ -1573,7 +1573,9 @@ static void note_outputs(struct undo *u)
 		if (f->created || !saved_files_cuts(u->saved, f->origin))
 			continue;
 		o = must(malloc(sizeof(*o) + strlen(f->origin) + 1));
-		*o = (struct saved_output){ u->journal->outputs, f->foreign, f->sized && f->dev ? f->size : 0, 0 };
+		*o = (struct saved_output){ .next = u->journal->outputs, .foreign = f->foreign };
+		if (f->sized && f->dev)
+			o->first_size = (f->grown ?: f->sized)->pos;
 		if (f->sized && !f->foreign && f->sized->time_ns <= f->saved_ns)
 			o->own_ino = f->now;
 		strcpy(o->path, f->origin);
