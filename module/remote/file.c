@@ -555,9 +555,10 @@ static bool may_have_read(const struct ctm_hfile *hf, bool input, u64 before_ns)
 	       (input && hf->file->f_mode & FMODE_READ && hf->since_ns > before_ns);
 }
 
-struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool input,
+struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, unsigned int fd,
 			       u64 before_ns)
 {
+	const bool is_stream = fd < CTM_STREAMS;
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 	struct file *f = ERR_PTR(-ENOENT);
 	struct ctm_hfile *hf, *other;
@@ -567,11 +568,12 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool 
 	spin_lock(&rf->lock);
 	list_for_each_entry(hf, &rf->files, link) {
 		if (hf->view_inode || (handle ? hf->handle != handle :
-				       hf->regular || file_inode(hf->file)->i_ino != ino))
+				       hf->regular == is_stream ||
+				       file_inode(hf->file)->i_ino != ino))
 			continue;
 		list_for_each_entry(other, &rf->files, link)
 			ctm_hfile_share_reads(other, hf);
-		hf->for_restart = hf->regular || !may_have_read(hf, input, before_ns);
+		hf->for_restart = (is_stream && hf->regular) || !may_have_read(hf, !fd, before_ns);
 		f = hf->for_restart ? get_file(hf->file) : ERR_PTR(-ESPIPE);
 		break;
 	}

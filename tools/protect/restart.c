@@ -101,29 +101,40 @@ static int rewind_stream(int fd, off_t pos, const char *name)
 	return job_fail(-errno, "its standard %s cannot be rewound: %s", name, strerror(errno));
 }
 
+/* Return a descriptor or -errno. */
+static int take_held(int fd, uint64_t handle, uint64_t ino)
+{
+	job.known.fd = fd;
+	job.known.handle = handle;
+	job.known.ino = ino;
+	job.known.home_ns = state.end.home_ns;
+	return job_call(CTM_PROTECT_STREAM) ?: job.known.fd;
+}
+
+static int take_file(uint64_t ino)
+{
+	return take_held(CTM_STREAMS, 0, ino);
+}
+
 static int take_streams(void)
 {
 	static const char *const names[] = { "input", "output", "error" };
 
 	for (int fd = 0; fd < CTM_STREAMS; fd++) {
-		int error;
+		int held;
 
 		if ((!state.stream[fd].needed && !state.stream[fd].handle) || streams[fd] >= 0)
 			continue;
-		job.known.fd = fd;
-		job.known.handle = state.stream[fd].handle;
-		job.known.ino = state.stream[fd].ino;
-		job.known.home_ns = state.end.home_ns;
-		error = job_call(CTM_PROTECT_STREAM);
-		if (error && !state.stream[fd].needed)
+		held = take_held(fd, state.stream[fd].handle, state.stream[fd].ino);
+		if (held < 0 && !state.stream[fd].needed)
 			continue;
-		if (error == -ESPIPE)
-			return job_fail(error,
+		if (held == -ESPIPE)
+			return job_fail(held,
 					"what it has read from its standard %s since its checkpoint cannot be read again",
 					names[fd]);
-		if (error)
-			return job_fail(error, "its standard %s is gone", names[fd]);
-		streams[fd] = job.known.fd;
+		if (held < 0)
+			return job_fail(held, "its standard %s is gone", names[fd]);
+		streams[fd] = held;
 	}
 	for (int fd = 0, error; fd < CTM_STREAMS; fd++)
 		if (state.stream[fd].has_pos &&
@@ -199,7 +210,7 @@ static int restore(void)
 		if (store.dir >= 0)
 			saved_journal_set_mirror(claim_journal(store.dir, mirror));
 		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, &revived, streams,
-					     state.damage[0], state.end.suspended));
+					     take_file, state.damage[0], state.end.suspended));
 	}
 	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status)) {
 		close(said);

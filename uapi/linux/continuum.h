@@ -2540,8 +2540,9 @@ struct ctm_duty {
  * @CTM_PROTECT_PLACE: Home. Takes over the CTM_PROTECTION_IN_* flags of entry.protection.
  * @CTM_PROTECT_STREAM: Home, before a restart. Replaces fd, the number of a standard stream, by a
  *	descriptor of the file that home holds under handle or, if that is 0, of the pipe or socket
- *	with the inode number ino. Home keeps the file until the restart. ENOENT if there is none.
- *	ESPIPE if the process may have read from it since home_ns.
+ *	with the inode number ino. With a higher fd, ino is that of a regular file whose offset the
+ *	process shares. Home keeps the file until the restart. ENOENT if there is none. ESPIPE if
+ *	the process may have read from it since home_ns.
  * @CTM_PROTECT_GIVE_UP: Home. Ends a process that waits for its restart, for the reason in
  *	entry.protection.problem.
  * @CTM_PROTECT_RESTARTED: Publishes text as the event of a restart.

@@ -457,16 +457,18 @@ test_protect_slices() {
 		home_status 0 && has_lines "$DIR/out" "$3"
 }
 
-# test_protect_shares SCRIPT STATUS: SCRIPT runs the job as "$@", and calls "later" after its checkpoint.
+# test_protect_shares SCRIPT STATUS [WORK [END]]: SCRIPT runs the job as "$@", and calls "later" after
+# its checkpoint. The job then does WORK, and after its restart also END.
 test_protect_shares() {
-	local runner status=0
+	local runner status=0 GPID=
 
 	needs_disks && step_dirs && as n1 sh -c 'seq 4 >$0' "$DIR/in" || return
 	LIMIT=$((300 * SLOW)) as n1 env -C "$DIR" sh -c 'later() { until [ -e $0.1 ]; do sleep 0.2; done; "$@"; touch $0.2; }
 		'"$1"'; wait $!' "$STEP" "$ctl" run --to n2 --protect 1h -- sh -c 'touch $0.0
-		until [ -e $0.3 ]; do sleep 0.2; done' "$STEP" &
+		await() { until [ -e $0.$1 ]; do sleep 0.2; done; }; await 2; eval "$1"; touch $0.4; await 3; eval "$2"' \
+		"$STEP" "${3:-}" "${4:-}" &
 	runner=$!
-	reached_step 0 && GPID=$(protect_newest) && checkpoints_now && allow_step 1 && reached_step 2 &&
+	reached_step 0 && GPID=$(protect_newest) && checkpoints_now && allow_step 1 && reached_step 4 &&
 		loses n2 && protect_recovers && regains n2 && allow_step 3 || return
 	wait $runner || status=$?
 	[ $status = "$2" ] || { echo "status $status"; on n1 timeout 3 "$ctl" events --since 0 | tail; return 1; }
@@ -1154,8 +1156,12 @@ protect_tests() {
 		test_protect_slices 'echo b >&3' 6 'a b c other'
 	add slow       "protect: sharing: the output of its shell is cut off" \
 		test_protect_shares 'exec >out; "$@" & later echo shell' 135
-	add slow       "protect: sharing: its shell reads on from one offset" \
-		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 135
+	add slow       "protect: sharing: it reads in turns with its shell" \
+		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 135 'read -r line <&3'
+	add slow       "protect: sharing: only its shell reads on" \
+		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 0
+	add slow       "protect: sharing: it reads first after its restart" test_protect_shares \
+		'exec 3<in; "$@" & later :; wait $! && read -r line <&3 && [ $line = 2 ]; exit' 0 : 'read -r line <&3'
 	add slow       "protect: sharing: another job reads its standard input" test_protect_shares \
 		'exec 3<in; "$@" <&3 3<&- & later "$1" run --protect 1h -- head -n 1 <&3 3<&-' 135
 	add slow       "protect: sharing: a lock file and an input of its own" \

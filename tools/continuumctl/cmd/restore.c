@@ -78,6 +78,7 @@ struct restoring {
 	const char *journal;		/* the copy of its journal of appends, or NULL */
 	const int *streams;		/* only for the restart of a protected job */
 	const struct revived *revived;	/* likewise */
+	int (*take_file)(uint64_t ino);	/* likewise */
 	bool is_outdated;		/* the process has made later checkpoints */
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
@@ -280,28 +281,35 @@ static int find_inherited(const struct restoring *r, const struct ctm_rec_file *
 	return fd >= 0 && (is_cut || lseek(fd, 0, SEEK_CUR) == (off_t)f->pos) ? fd : -1;
 }
 
+/* The process gets @fd in the place of the file @rec. */
+static void pass_open_file(struct restoring *r, struct ctm_rec *rec, int fd)
+{
+	uint32_t slot = r->call.nshared++;
+
+	r->call.shared[slot] = fd;
+	r->shared_offset[slot] = (off_t)((const struct ctm_rec_file *)(rec + 1))->pos;
+	turn_into_stream(rec, CTM_STREAMS + slot);
+}
+
 /* Give the process an open file that it has shared with its caller, or with other saved jobs. */
 static void share_again(struct restoring *r, struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *f = (void *)(rec + 1);
-	uint32_t slot = r->call.nshared;
 	int fd;
 
-	if (r->streams || slot == CTM_RESTORE_SHARED_MAX)
+	if (r->streams || r->call.nshared == CTM_RESTORE_SHARED_MAX)
 		return;
 	fd = r->detach ? saved_shares_join(&r->source, &r->saved, f) : find_inherited(r, f);
 	if (fd < 0)
 		return;
-	r->call.shared[r->call.nshared++] = fd;
-	r->shared_offset[slot] = (off_t)f->pos;
 	saved_files_share(&r->saved, f->id);
-	turn_into_stream(rec, CTM_STREAMS + slot);
+	pass_open_file(r, rec, fd);
 }
 
 /* This moves the caller's offsets too, so it waits until the output has been cut back. */
 static int seek_inherited(const struct restoring *r)
 {
-	for (uint32_t i = 0; !r->detach && i < r->call.nshared; i++)
+	for (uint32_t i = 0; !r->detach && !r->streams && i < r->call.nshared; i++)
 		if (lseek(r->call.shared[i], r->shared_offset[i], SEEK_SET) < 0)
 			return failed(-errno, "fd %d: %s", r->call.shared[i], strerror(errno));
 	return DONE;
@@ -626,21 +634,57 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 		forbid_success(head, "the file on its standard error was cut; the rest goes to its log");
 }
 
-/*
- * Each protected job has checkpoints of its own, so a restart cannot join them again. A standard
- * stream gets here if its home has rebooted, and its caller is gone.
- */
-static void tell_own_offset(struct restoring *r, const struct ctm_rec_file *f)
+/* Return the open file that home holds for @f, -ESPIPE if the job has read it since, or -ENOENT. */
+static int take_held_file(const struct restoring *r, const struct ctm_rec_file *f)
 {
+	struct stat st;
+	int fd = saved_files_open(&r->saved, f, &st);
+
+	if (fd < 0)
+		return -ENOENT;
+	close(fd);
+	fd = r->take_file(st.st_ino);
+	if (fd < 0)
+		return fd;
+	if (is_open_as(fd, &st) && !((fcntl(fd, F_GETFL) ^ f->oflags) & (O_ACCMODE | O_APPEND)))
+		return fd;
+	close(fd);
+	return -ENOENT;
+}
+
+/* Two open files of one inode cannot be told apart. */
+static bool is_shared_already(const struct restoring *r, int fd)
+{
+	struct stat st;
+	bool found = fstat(fd, &st) || r->call.nshared == CTM_RESTORE_SHARED_MAX;
+
+	for (uint32_t i = 0; !found && i < r->call.nshared; i++)
+		found = is_open_as(r->call.shared[i], &st);
+	return found;
+}
+
+/*
+ * At a restart, the job gets back any other open file that it shares, if nobody has used that since
+ * the checkpoint. Otherwise the offset cannot be right for all, which matters if the job uses it.
+ */
+static void share_unused_offset(struct restoring *r, struct ctm_rec *rec)
+{
+	const struct ctm_rec_file *f = (void *)(rec + 1);
 	char path[CTM_PATH_MAX + 1];
+	int fd;
 
 	if (!has_shared_offset(f))
 		return;
-	r->changes.keeps_changes |= r->first_fd[f->id - 1] >= CTM_STREAMS &&
-				    saved_files_needs_offset(&r->saved, f);
+	fd = take_held_file(r, f);
+	if (fd >= 0 && lseek(fd, 0, SEEK_CUR) == (off_t)f->pos && !is_shared_already(r, fd)) {
+		pass_open_file(r, rec, fd);
+		return;
+	}
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
 	fprintf(stderr, "continuumctl: it no longer shares its offset in %s with other processes\n",
 		printable_path(path));
+	r->changes.keeps_changes |= fd == -ESPIPE || (fd >= 0 && has_written(&r->changes, path));
+	close(fd);
 }
 
 static size_t add_copies(struct ctm_copy *all, size_t count, const struct ctm_copy *more, size_t size)
@@ -709,7 +753,7 @@ static int send_records(struct restoring *r)
 			hand_over_log(r, rec);
 			share_again(r, rec);
 			if (r->streams)
-				tell_own_offset(r, f);
+				share_unused_offset(r, rec);
 			edit_listing(r, f);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
@@ -1438,7 +1482,8 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 }
 
 int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
-			  const int streams[CTM_STREAMS], bool is_outdated, bool suspended)
+			  const int streams[CTM_STREAMS], int (*take_file)(uint64_t ino),
+			  bool is_outdated, bool suspended)
 {
 	static struct restoring r = { .device = -1, .log = -1 };
 
@@ -1446,6 +1491,7 @@ int restore_protected_job(const char *path, const char *journal, const struct re
 	r.journal = journal;
 	r.revived = revived;
 	r.streams = streams;
+	r.take_file = take_file;
 	r.is_outdated = is_outdated;
 	r.suspended = suspended;
 	saved_fault_set_status(EAGAIN);

@@ -35,12 +35,14 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
  * @journal: a copy from journal_copy_update(), or NULL
  * @revived: from temporary_revive()
  * @streams: the standard streams that the checkpoint lacks, or -1
+ * @take_file: returns a regular file of the process that home holds, or -errno; see CTM_PROTECT_STREAM
  * @is_outdated: there are later checkpoints, which are damaged
  * @suspended: as the option of restore
  *
  * Return: 0, or -errno after printing an error.
  */
 int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
-			  const int streams[CTM_STREAMS], bool is_outdated, bool suspended);
+			  const int streams[CTM_STREAMS], int (*take_file)(uint64_t ino),
+			  bool is_outdated, bool suspended);
 
 #endif /* CONTINUUMCTL_RESTORE_H */

@@ -1018,19 +1018,6 @@ int saved_files_open(const struct saved_files *s, const struct ctm_rec_file *rec
 	return -1;
 }
 
-bool saved_files_needs_offset(const struct saved_files *s, const struct ctm_rec_file *rec)
-{
-	struct stat st;
-	int fd = saved_files_open(s, rec, &st);
-
-	if (fd < 0)
-		return false;
-	close(fd);
-	if (rec->oflags & O_ACCMODE)
-		return st.st_size || !s->file[rec->id - 1]->locked;
-	return rec->pos < (uint64_t)st.st_size;
-}
-
 int saved_files_find_inherited(const struct saved_files *s, const struct ctm_rec_file *rec,
 			       uint32_t likely)
 {
