@@ -928,6 +928,16 @@ static void await_close(struct ctm_rhost *host, struct ctm_rop *op)
 		WRITE_ONCE(host->late_close, op->id);
 }
 
+/* Home then delays some closes, which another program must not outrun; see ctm_hfile_close(). */
+static bool has_old_copy(const struct ctm_rhost *host)
+{
+	struct ctm_process *p = ctm_process_find(host->gpid);
+	bool ret = p && READ_ONCE(p->arriving);
+
+	ctm_process_put(p);
+	return ret;
+}
+
 /* Home keeps the file open if the process has only migrated away. */
 void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 {
@@ -951,7 +961,7 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 	kref_get(&op->ref);
 	ctm_rop_post(n->host, op);
 	WRITE_ONCE(n->host->has_closed, true);
-	if (watched && n->stream)
+	if (n->stream && (watched || has_old_copy(n->host)))
 		await_close(n->host, op);
 	ctm_rop_put(op);
 }

@@ -646,14 +646,18 @@ bool ctm_home_await_old_copy(struct ctm_rfiles *rf)
 	return waited;
 }
 
-/* Would the process miss a lock or an address that only the last close of @f releases? */
+/* Does only the last close of @f release a lock, an address, or an end of a named pipe? */
 static bool holds_until_closed(struct file *f)
 {
+	const struct inode *inode = file_inode(f);
 	const struct sock *sk = ctm_sock_of(f);
 
-	if (!sk)
-		return ctm_file_has_lock(f);
-	return READ_ONCE(sk->sk_state) == TCP_LISTEN || sk->sk_userlocks & SOCK_BINDPORT_LOCK;
+	if (sk)
+		return READ_ONCE(sk->sk_state) != TCP_ESTABLISHED ||
+		       sk->sk_userlocks & SOCK_BINDPORT_LOCK;
+	if (S_ISFIFO(inode->i_mode))
+		return inode->i_sb->s_magic != PIPEFS_MAGIC;
+	return ctm_file_has_lock(f);
 }
 
 void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)

@@ -227,6 +227,8 @@ locks_tests() {
 		'open F, ">lock" and flock F, 6 and rest() + 1 and close F'
 	add slow             "released at once after a move: a port" test_released_at_once \
 		'socket F, AF_INET, SOCK_STREAM, 0 and bind F, pack_sockaddr_in(7654, INADDR_ANY) and rest() + 1 and close F'
+	add slow             "released at once after a move: an abstract name" test_released_at_once \
+		'socket F, AF_UNIX, SOCK_DGRAM, 0 and bind F, pack_sockaddr_un("\0once") and rest() + 1 and close F'
 	add slow             "released at once after a move: a script" test_released_at_once \
 		'open F, ">s" and print F "#!/bin/true\n" and chmod 0755, "s" and rest() + 1 and close F and !system "./s"'
 	add -                "locks on files, and home" test_locks_home
