@@ -246,9 +246,33 @@ out:
 	mutex_unlock(&opened_lock);
 }
 
+static bool is_old_copy(struct ctm_process *p, void *home)
+{
+	return READ_ONCE(p->here) && READ_ONCE(p->committed) &&
+	       ctm_home_of(p->gpid) == *(u32 *)home;
+}
+
+static bool has_old_copy_from(u32 home)
+{
+	struct ctm_process **v;
+	unsigned int n = ctm_process_collect(is_old_copy, &home, &v);
+
+	ctm_process_collect_put(v, n);
+	return n;
+}
+
+/* A job that has just gone home may be removing its own file, which its old copy still has open. */
 int ctm_nfs_serve_is_open(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
+	const unsigned long end = jiffies + msecs_to_jiffies(CTM_NFS_CALL_MS / 2);
+
 	*resp_len = 0;
+	if (!is_open_here(req))
+		return -ENOENT;
+	if (!has_old_copy_from(from))
+		return 0;
+	while (has_old_copy_from(from) && time_before(jiffies, end))
+		msleep(20);
 	return is_open_here(req) ? 0 : -ENOENT;
 }
 
