@@ -448,6 +448,8 @@ static void classify_chr(struct ctm_files *t, struct ctm_open *o)
 		o->kind = CTM_FILE_PATH;
 	else if (device_use(o->file) == CTM_DEVICE_JOB)
 		refuse_file(o, "waits for a job that it has started");
+	else if (!t->fork && !t->checkpoint && ctm_tty_controls_member(t, o->file))
+		refuse_file(o, "a terminal of the node that controls a session of the job");
 	else if (ctm_tty_of(o->file))
 		ctm_stay_home(t, o, "a terminal");
 	else

@@ -692,6 +692,8 @@ bool ctm_is_covered(struct task_struct *task, const struct path *path);
 bool ctm_may_reopen(const struct ctm_files *t, const struct ctm_open *o);
 bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o);
+/* Is @f a terminal whose session a member leads? The exit of the old copy would hang it up. */
+bool ctm_tty_controls_member(const struct ctm_files *t, struct file *f);
 /* Returns false if the file is not unlinked, or if it stays on the home node. */
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o);
 /* Is @f root's, readable for all and without a writer, and may these members get a copy of it? */

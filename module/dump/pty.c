@@ -74,6 +74,13 @@ static int session_of(const struct ctm_files *t, struct tty_struct *slave)
 	return nr ? -1 : 0;
 }
 
+bool ctm_tty_controls_member(const struct ctm_files *t, struct file *f)
+{
+	struct tty_struct *tty = ctm_tty_of(f);
+
+	return tty && session_of(t, tty) > 0;
+}
+
 /* Do only members have this pty open? The slave's count includes one for the master. */
 static bool is_members_only(struct ctm_files *t, struct tty_struct *master)
 {

@@ -343,6 +343,23 @@ static void do_chroot(void)
 	work_stop += strlen(root);
 }
 
+/* A child becomes the leader of a session, and gets a console as its terminal. */
+static void do_console(void)
+{
+	int ready[2], fd = open("/dev/tty9", O_RDWR | O_NOCTTY | O_NONBLOCK);
+	char c = 0;
+
+	if (fd < 0 || !isatty(fd))
+		cannot("/dev/tty9");
+	MUST(!pipe(ready));
+	if (!fork()) {
+		MUST(!prctl(PR_SET_PDEATHSIG, SIGKILL) && setsid() > 0 && !ioctl(fd, TIOCSCTTY, 0) &&
+		     write(ready[1], &c, 1) == 1);
+		pause();
+	}
+	MUST(!close(ready[1]) && read(ready[0], &c, 1) == 1);
+}
+
 static void do_memfd_xattr(void)
 {
 	if (fsetxattr(memfd_create("marked", 0), "user.mark", "1", 1, 0))
@@ -397,6 +414,7 @@ static const struct {
 	{ "bpf", do_bpf, "bpf" },
 	{ "pidfd", do_pidfd, "pidfd of a thread" },
 	{ "device", do_device, "device.*kmsg" },
+	{ "console", do_console, "controls a session" },
 	{ "mqueue", do_mqueue, "message queue" },
 	{ "dispatch", do_dispatch, "system calls itself" },
 	{ "seccomp", do_seccomp, "seccomp filter that asks a supervisor" },
