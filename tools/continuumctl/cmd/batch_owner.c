@@ -82,10 +82,13 @@ static bool check_claim(void)
 	bool is_other = now.boot && now.boot != owner.claim.boot;
 	bool beats = owner.others && memcmp(&now, &owner.other, sizeof(now));
 	/* The other command may have ended by now.  Without a silence, the user has removed the file. */
-	bool replaced = error == -ENOENT || error == -ESTALE ? was_silent :
+	bool is_gone = error == -ENOENT || error == -ESTALE;
+	bool replaced = is_gone ? was_silent :
 			is_other && (was_silent || beats || now.replaced_ns == owner.claim.began_ns);
 
-	owner.beat_ms = error ? 0 : monotonic_ms();
+	/* Other errors are silence: a soft mount of NFS fails when it is cut off. */
+	if (!error || is_gone)
+		owner.beat_ms = is_gone ? 0 : monotonic_ms();
 	owner.other = now;
 	owner.others = is_other ? owner.others + 1 : 0;
 	if (!replaced)
