@@ -190,14 +190,14 @@ static bool may_be_forged(const struct ctm_rw_file *was, const struct super_bloc
 static struct file *open_as_owner(const char *name, int flags)
 {
 	struct file *f = filp_open(name, flags, 0);
-	const struct inode *inode;
+	struct inode *inode;
 	struct path path;
 
 	if (f != ERR_PTR(-EACCES) || kern_path(name, LOOKUP_FOLLOW, &path))
 		return f;
 	inode = d_inode(path.dentry);
 	if (S_ISREG(inode->i_mode) && (inode->i_mode & 0600) == 0400 && !IS_APPEND(inode) &&
-	    uid_eq(inode->i_uid, current_fsuid()) && ctm_fs_disk(inode->i_sb))
+	    inode_owner_or_capable(ctm_mnt_idmap(path.mnt), inode) && ctm_fs_disk(inode->i_sb))
 		f = dentry_open(&path, flags, current_cred());
 	path_put(&path);
 	return f;
