@@ -1720,15 +1720,16 @@ test_down_with_saved_job() {
 		awaits_mount && mounts_disk && home_status 0 && has_logged 1
 }
 
-# set_format_version N: change the saved checkpoint of the job, as a rollback of the package would.
-set_format_version() {
-	on n1 sh -c 'printf "\\$1" | dd of="$0" bs=1 seek=8 conv=nocreat,notrunc' "/var/lib/continuum/parked/${GPID#*.}" "$1"
-}
-
+# As after a rollback of the package, which is then installed again.
 test_saved_by_later_release() {
-	home_counter --pin && home_stops && set_format_version 11 && goes_up n1 && all_alive && awaits_mount &&
-		ctl n1 ps -a "$GPID" | grep 'later release' && home_stops && set_format_version 1 && goes_up n1 &&
-		all_alive && home_finds "n1 running" && home_ends
+	local image
+
+	home_counter --pin && image=/var/lib/continuum/parked/${GPID#*.} && home_stops &&
+		on n1 sh -c 'cp $0 /tmp/image && zstd -qdc /tmp/image >/tmp/later &&
+			printf "\11" | dd of=/tmp/later bs=1 seek=8 conv=notrunc && zstd -qc /tmp/later >$0' "$image" &&
+		goes_up n1 && all_alive && awaits_mount && home_logged "$GPID stays saved.*later release" && home_stops &&
+		on n1 sh -c 'cat /tmp/image >$0; rm /tmp/image /tmp/later' "$image" && goes_up n1 && all_alive &&
+		home_finds "n1 running" && home_ends
 }
 
 test_bare_mount_given_up() {
