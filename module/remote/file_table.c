@@ -439,6 +439,9 @@ int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 	new = ctm_hfile_new(rf, f);
 	if (!new)
 		return -ENOMEM;
+	/* recvmmsg(2) leaves its interruption by the freeze there; see drop_interruption(). */
+	if (ctm_sock_of(f))
+		cmpxchg(&ctm_sock_of(f)->sk_err, ERESTARTSYS, 0);
 	new->member = ctm_hsock_member(rf->p, f);
 	spin_lock(&rf->lock);
 	hf = ctm_hfile_of_file(rf, file_inode(f), f, false);

@@ -165,7 +165,18 @@ print(n, "closed")') || return
 	note "$(tail -n 1 "$(here "$out")")"
 }
 
+# The move interrupts a call that has got one of its two datagrams.
+test_after_partial_recvmmsg() {
+	GPID=$(as n1 "$ctl" run -d -- python3 -Suc 'import ctypes, socket
+libc = ctypes.CDLL(None, use_errno=True); heads = (ctypes.c_long * 16)()
+s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("127.0.0.1", 0)); s.connect(s.getsockname())
+s.send(b"1"); print("ready"); libc.recvmmsg(s.fileno(), heads, 2, 0, None)
+s.send(b"2"); print(libc.recv(s.fileno(), heads, 1, 0), ctypes.get_errno())') &&
+		poll 60 has_logged ready && sleep 1 && move n2 && home_status 0 && has_logged '1 0'
+}
+
 sockets_tests() {
+	add - "sockets: a receive after an interrupted recvmmsg" test_after_partial_recvmmsg
 	add gate,smoke,debug,versions "sockets stay at home" test_sockets socks
 	add -                "sockets stay at home static" test_sockets socks.static n1
 	add -                "a web server" test_web_server
