@@ -1725,10 +1725,10 @@ test_saved_by_later_release() {
 	local image
 
 	home_counter --pin && image=/var/lib/continuum/parked/${GPID#*.} && home_stops &&
-		on n1 sh -c 'cp $0 /tmp/image && zstd -qdc /tmp/image >/tmp/later &&
-			printf "\11" | dd of=/tmp/later bs=1 seek=8 conv=notrunc && zstd -qc /tmp/later >$0' "$image" &&
+		on n1 sh -c 'cp $0 /tmp/image && zstd -qdc /tmp/image >$0 &&
+			printf "\11" | dd of=$0 bs=1 seek=8 conv=notrunc' "$image" &&
 		goes_up n1 && all_alive && awaits_mount && home_logged "$GPID stays saved.*later release" && home_stops &&
-		on n1 sh -c 'cat /tmp/image >$0; rm /tmp/image /tmp/later' "$image" && goes_up n1 && all_alive &&
+		on n1 sh -c 'cat /tmp/image >$0; rm /tmp/image' "$image" && goes_up n1 && all_alive &&
 		home_finds "n1 running" && home_ends
 }
 
