@@ -1164,8 +1164,9 @@ protect_tests() {
 		'exec 3<in; "$@" & later :; wait $! && read -r line <&3 && [ $line = 2 ]; exit' 0 : 'read -r line <&3'
 	add slow       "protect: sharing: another job reads its standard input" test_protect_shares \
 		'exec 3<in; "$@" <&3 3<&- & later "$1" run --protect 1h -- head -n 1 <&3 3<&-' 135
-	add slow       "protect: sharing: a lock file and an input of its own" \
-		test_protect_shares 'exec 3>lock; flock 3; "$@" 4<in & later :' 0
+	add slow       "protect: sharing: it writes first after its restart" test_protect_shares \
+		'exec 3>log; echo a >&3; "$@" 4<in & later :; wait $! && echo c >&3 && [ "$(xargs <log)" = "a b c" ]; exit' \
+		0 'read -r line <&4' 'echo b >&3'
 	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
