@@ -573,7 +573,8 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, unsig
 			continue;
 		list_for_each_entry(other, &rf->files, link)
 			ctm_hfile_share_reads(other, hf);
-		hf->for_restart = (is_stream && hf->regular) || !may_have_read(hf, !fd, before_ns);
+		hf->for_restart = (is_stream && hf->regular) ||
+				  !may_have_read(hf, !fd || !is_stream, before_ns);
 		f = hf->for_restart ? get_file(hf->file) : ERR_PTR(-ESPIPE);
 		break;
 	}

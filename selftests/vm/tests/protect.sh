@@ -1158,8 +1158,8 @@ protect_tests() {
 		test_protect_shares 'exec >out; "$@" & later echo shell' 135
 	add slow       "protect: sharing: it reads in turns with its shell" \
 		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 135 'read -r line <&3'
-	add slow       "protect: sharing: only its shell reads on" \
-		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 0
+	add slow       "protect: sharing: it reads on where its shell has stopped" \
+		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 0 : 'read -r line <&3; [ $line = 2 ]'
 	add slow       "protect: sharing: it reads first after its restart" test_protect_shares \
 		'exec 3<in; "$@" & later :; wait $! && read -r line <&3 && [ $line = 2 ]; exit' 0 : 'read -r line <&3'
 	add slow       "protect: sharing: another job reads its standard input" test_protect_shares \

@@ -62,6 +62,13 @@
 #define ENDING_MS	10000
 #define POLL_MS		100
 
+/* An open file that a restarted job shares with others, and that its home still holds. */
+struct held_file {
+	uint32_t id;
+	int fd;
+	bool was_read;			/* by the job, since the checkpoint */
+};
+
 /* The state of the restore command. */
 struct restoring {
 	const char *path;		/* the file, or the name of the index block */
@@ -78,7 +85,9 @@ struct restoring {
 	const char *journal;		/* the copy of its journal of appends, or NULL */
 	const int *streams;		/* only for the restart of a protected job */
 	const struct revived *revived;	/* likewise */
-	int (*take_file)(uint64_t ino);	/* likewise */
+	take_file_fn *take_file;	/* likewise */
+	struct held_file held[CTM_RESTORE_SHARED_MAX];
+	uint32_t held_count;
 	bool is_outdated;		/* the process has made later checkpoints */
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
@@ -154,6 +163,32 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 		r->first_fd[fd->id - 1] = fd->fd;
 }
 
+/* The start of a restart closes the other files of the lost copy. */
+static void hold_shared_file(struct restoring *r, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_file *f = (const void *)(rec + 1);
+	struct held_file *h = &r->held[r->held_count];
+	struct stat st;
+	int fd;
+
+	if (!r->streams || rec->type != CTM_REC_FILE || !has_shared_offset(f) ||
+	    CTM_HELD_FD(f->peer) < CTM_STREAMS || r->held_count == CTM_RESTORE_SHARED_MAX)
+		return;
+	fd = saved_files_open(&r->saved, f, &st);
+	if (fd < 0)
+		return;
+	close(fd);
+	for (const struct held_file *other = r->held; other < h; other++)
+		if (is_open_as(other->fd, &st))		/* home finds them by their inodes */
+			return;
+	h->id = f->id;
+	h->fd = r->take_file(st.st_ino, &h->was_read);
+	if (is_open_as(h->fd, &st) && !((fcntl(h->fd, F_GETFL) ^ f->oflags) & (O_ACCMODE | O_APPEND)))
+		r->held_count++;
+	else
+		close(h->fd);
+}
+
 /* continuumd restarts a job, or brings one back from disk. Nobody could give it other CPUs. */
 static bool is_unattended(const struct restoring *r)
 {
@@ -178,6 +213,7 @@ static int scan_image(struct restoring *r)
 		r->reported = more;
 		if (more)
 			return more;
+		hold_shared_file(r, r->buffer);
 		pages = image_pages(&r->source.reader, r->buffer);
 		if (pages < 0)
 			return (int)pages;
@@ -634,57 +670,40 @@ static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 		forbid_success(head, "the file on its standard error was cut; the rest goes to its log");
 }
 
-/* Return the open file that home holds for @f, -ESPIPE if the job has read it since, or -ENOENT. */
-static int take_held_file(const struct restoring *r, const struct ctm_rec_file *f)
+static const struct held_file *find_held(const struct restoring *r, uint32_t id)
 {
-	struct stat st;
-	int fd = saved_files_open(&r->saved, f, &st);
-
-	if (fd < 0)
-		return -ENOENT;
-	close(fd);
-	fd = r->take_file(st.st_ino);
-	if (fd < 0)
-		return fd;
-	if (is_open_as(fd, &st) && !((fcntl(fd, F_GETFL) ^ f->oflags) & (O_ACCMODE | O_APPEND)))
-		return fd;
-	close(fd);
-	return -ENOENT;
-}
-
-/* Two open files of one inode cannot be told apart. */
-static bool is_shared_already(const struct restoring *r, int fd)
-{
-	struct stat st;
-	bool found = fstat(fd, &st) || r->call.nshared == CTM_RESTORE_SHARED_MAX;
-
-	for (uint32_t i = 0; !found && i < r->call.nshared; i++)
-		found = is_open_as(r->call.shared[i], &st);
-	return found;
+	for (const struct held_file *h = r->held; h < r->held + r->held_count; h++)
+		if (h->id == id)
+			return h;
+	return NULL;
 }
 
 /*
- * At a restart, the job gets back any other open file that it shares, if nobody has used that since
- * the checkpoint. Otherwise the offset cannot be right for all, which matters if the job uses it.
+ * At a restart, the job gets back any other open file that it shares, if it has not used that since
+ * the checkpoint. Otherwise the offset cannot be right for both it and the others. A standard stream
+ * gets here if its home has rebooted, and its caller is gone.
  */
 static void share_unused_offset(struct restoring *r, struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *f = (void *)(rec + 1);
+	const struct held_file *h = find_held(r, f->id);
 	char path[CTM_PATH_MAX + 1];
-	int fd;
+	bool is_at_place;
 
 	if (!has_shared_offset(f))
 		return;
-	fd = take_held_file(r, f);
-	if (fd >= 0 && lseek(fd, 0, SEEK_CUR) == (off_t)f->pos && !is_shared_already(r, fd)) {
-		pass_open_file(r, rec, fd);
+	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
+	is_at_place = h && lseek(h->fd, 0, SEEK_CUR) == (off_t)f->pos;
+	if (is_at_place || (h && !h->was_read && !has_written(&r->changes, path))) {
+		if (!is_at_place)	/* what others have written stays */
+			saved_files_forget(&r->saved, f->id);
+		pass_open_file(r, rec, h->fd);
 		return;
 	}
-	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
 	fprintf(stderr, "continuumctl: it no longer shares its offset in %s with other processes\n",
 		printable_path(path));
-	r->changes.keeps_changes |= fd == -ESPIPE || (fd >= 0 && has_written(&r->changes, path));
-	close(fd);
+	r->changes.keeps_changes |= r->first_fd[f->id - 1] >= CTM_STREAMS &&
+				    saved_files_needs_offset(&r->saved, f);
 }
 
 static size_t add_copies(struct ctm_copy *all, size_t count, const struct ctm_copy *more, size_t size)
@@ -1482,8 +1501,8 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 }
 
 int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
-			  const int streams[CTM_STREAMS], int (*take_file)(uint64_t ino),
-			  bool is_outdated, bool suspended)
+			  const int streams[CTM_STREAMS], take_file_fn *take_file, bool is_outdated,
+			  bool suspended)
 {
 	static struct restoring r = { .device = -1, .log = -1 };
 

@@ -29,20 +29,23 @@
 int restore_batch_job(const char *path, const char *journal, enum later_output output, bool force,
 		      void (*started)(struct deputy *deputy), bool (*is_state)(const char *path));
 
+/* Return the regular file @ino that home holds, or -errno. Say if the process may have read it since. */
+typedef int take_file_fn(uint64_t ino, bool *was_read);
+
 /**
  * restore_protected_job() - restart a process whose host is lost; see CTM_RESTORE_RESTART
  * @path: the checkpoint
  * @journal: a copy from journal_copy_update(), or NULL
  * @revived: from temporary_revive()
  * @streams: the standard streams that the checkpoint lacks, or -1
- * @take_file: returns a regular file of the process that home holds, or -errno; see CTM_PROTECT_STREAM
+ * @take_file: for the other open files that the process shares
  * @is_outdated: there are later checkpoints, which are damaged
  * @suspended: as the option of restore
  *
  * Return: 0, or -errno after printing an error.
  */
 int restore_protected_job(const char *path, const char *journal, const struct revived *revived,
-			  const int streams[CTM_STREAMS], int (*take_file)(uint64_t ino),
-			  bool is_outdated, bool suspended);
+			  const int streams[CTM_STREAMS], take_file_fn *take_file, bool is_outdated,
+			  bool suspended);
 
 #endif /* CONTINUUMCTL_RESTORE_H */

@@ -1018,6 +1018,21 @@ int saved_files_open(const struct saved_files *s, const struct ctm_rec_file *rec
 	return -1;
 }
 
+bool saved_files_needs_offset(const struct saved_files *s, const struct ctm_rec_file *rec)
+{
+	struct stat st;
+	int fd = saved_files_open(s, rec, &st);
+	bool locked;
+
+	if (fd < 0)
+		return false;
+	close(fd);
+	locked = s->file[rec->id - 1]->locked;
+	if (rec->oflags & O_ACCMODE)
+		return !locked || st.st_size > CTM_LOCK_FILE_MAX;
+	return rec->pos < (uint64_t)st.st_size && (!locked || rec->pos);
+}
+
 int saved_files_find_inherited(const struct saved_files *s, const struct ctm_rec_file *rec,
 			       uint32_t likely)
 {

@@ -120,6 +120,9 @@ int saved_files_edit(struct saved_files *s, struct ctm_rec *rec);
 /* Open a regular file as the restorer would. Return a descriptor, or -1. It prints nothing. */
 int saved_files_open(const struct saved_files *s, const struct ctm_rec_file *rec, struct stat *st);
 
+/* Can the offset of @rec still matter? It does not at the end of an input, or for a mere lock. */
+bool saved_files_needs_offset(const struct saved_files *s, const struct ctm_rec_file *rec);
+
 /*
  * Return the descriptor that this command has inherited for a file whose offset the process shared
  * with its caller, or -1. @likely is the process's own number for it. It prints nothing.
