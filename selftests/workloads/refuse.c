@@ -354,10 +354,10 @@ static void do_console(void)
 	MUST(!pipe(ready));
 	if (!fork()) {
 		MUST(!prctl(PR_SET_PDEATHSIG, SIGKILL) && setsid() > 0 && !ioctl(fd, TIOCSCTTY, 0) &&
-		     write(ready[1], &c, 1) == 1);
+		     open("/dev/tty", O_RDWR) >= 0 && !close(fd) && write(ready[1], &c, 1) == 1);
 		pause();
 	}
-	MUST(!close(ready[1]) && read(ready[0], &c, 1) == 1);
+	MUST(!close(fd) && !close(ready[1]) && read(ready[0], &c, 1) == 1);
 }
 
 static void do_memfd_xattr(void)
