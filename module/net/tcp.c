@@ -103,7 +103,6 @@ static struct {
 	struct socket *listener;
 	struct task_struct *accepter;
 	sa_family_t family;
-	struct ctm_addr bound;
 	/* @lock: each channel's serve function, and how many calls of it are running */
 	void (*serve[CTM_CHANNEL_MAX])(struct ctm_conn *c);
 	unsigned int serving[CTM_CHANNEL_MAX];
