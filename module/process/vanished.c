@@ -7,6 +7,7 @@
  * reports the lookups that fail.
  */
 #include <linux/fs.h>
+#include <linux/hashtable.h>
 #include <linux/namei.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
@@ -54,7 +55,7 @@ struct place {
 
 /* What a family has done about one file of the list. */
 struct note {
-	struct list_head link;
+	struct hlist_node link;
 	u64 family;
 	bool made, unsaved;
 	struct ctm_vanished file;
@@ -64,7 +65,7 @@ static DEFINE_SPINLOCK(lock);		/* protects the next four */
 static struct entry *entries;
 static unsigned int entry_count;
 static u32 newest;			/* the highest in @entries, or 0 */
-static LIST_HEAD(notes);
+static DEFINE_HASHTABLE(notes, 10);	/* by family, newest first */
 
 static DEFINE_MUTEX(probes_lock);	/* protects the probes, and serializes new lists */
 
@@ -86,7 +87,7 @@ static void add_note(struct ctm_process *p, const struct ctm_vanished *file, boo
 	unsigned int count = 0;
 
 	lockdep_assert_held(&lock);
-	list_for_each_entry(n, &notes, link) {
+	hash_for_each_possible(notes, n, link, p->family) {
 		if (n->family != p->family)
 			continue;
 		if (!strcmp(n->file.path, file->path)) {
@@ -94,19 +95,19 @@ static void add_note(struct ctm_process *p, const struct ctm_vanished *file, boo
 			n->made |= made;
 			return;
 		}
-		spare = spare ?: n->made ? n : NULL;
+		spare = n->made ? n : spare;
 		count++;
 	}
 	if (count == NOTES_MAX && spare) {
-		list_del(&spare->link);
+		hash_del(&spare->link);
 		kfree(spare);
 		count--;
 	}
-	n = count < NOTES_MAX ? kmalloc(sizeof(*n), GFP_ATOMIC) : NULL;
+	n = count < NOTES_MAX ? kmalloc(sizeof(*n), GFP_ATOMIC | __GFP_ACCOUNT) : NULL;
 	if (n) {
 		*n = (struct note){ .family = p->family, .made = made, .unsaved = !made };
 		n->file = *file;
-		list_add_tail(&n->link, &notes);
+		hash_add(notes, &n->link, n->family);
 	} else if (!made) {
 		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	}
@@ -212,7 +213,7 @@ bool ctm_vanished_is_missed(const struct ctm_process *p)
 	bool missed = false;
 
 	spin_lock(&lock);
-	list_for_each_entry(n, &notes, link)
+	hash_for_each_possible(notes, n, link, p->gpid)
 		missed |= n->family == p->gpid && !n->made;
 	spin_unlock(&lock);
 	return missed;
@@ -221,18 +222,19 @@ bool ctm_vanished_is_missed(const struct ctm_process *p)
 bool ctm_vanished_end(const struct ctm_process *p)
 {
 	char text[CTM_REASON_MAX] = "";
-	struct note *n, *next;
+	struct hlist_node *next;
+	struct note *n;
 
 	spin_lock(&lock);
-	list_for_each_entry_safe(n, next, &notes, link) {
+	hash_for_each_possible_safe(notes, n, next, link, p->gpid) {
 		if (n->family != p->gpid)
 			continue;
-		if (!n->made && !text[0])
+		if (!n->made)
 			scnprintf(text, sizeof(text),
 				  "it has missed %.*s%s, which a boot of its home removed",
 				  n->file.shown, n->file.path,
 				  n->file.path[n->file.shown] ? "/..." : "");
-		list_del(&n->link);
+		hash_del(&n->link);
 		kfree(n);
 	}
 	spin_unlock(&lock);
@@ -308,10 +310,11 @@ CTM_DEFINE_REDIRECTS(lookups, CTM_PROBE("__d_lookup_rcu", on_lookup),
 u64 ctm_vanished_next_unsaved(void)
 {
 	struct note *n;
+	unsigned int i;
 	u64 family = 0;
 
 	spin_lock(&lock);
-	list_for_each_entry(n, &notes, link)
+	hash_for_each(notes, i, n, link)
 		if (n->unsaved && (!family || n->family == family)) {
 			family = n->family;
 			n->unsaved = false;
@@ -403,12 +406,14 @@ int ctm_vanished_set(const struct ctm_home *arg)
 /* Processes can still end afterwards. */
 void ctm_vanished_exit(void)
 {
-	struct note *n, *next;
+	struct hlist_node *next;
+	struct note *n;
+	unsigned int i;
 
 	replace_list(NULL, 0, 0);
 	spin_lock(&lock);
-	list_for_each_entry_safe(n, next, &notes, link)
+	hash_for_each_safe(notes, i, next, n, link)
 		kfree(n);
-	INIT_LIST_HEAD(&notes);
+	hash_init(notes);
 	spin_unlock(&lock);
 }
