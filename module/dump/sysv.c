@@ -143,6 +143,7 @@ static void claim_attached(struct ctm_files *t)
 			if (f && file_inode(f)->i_sb->s_flags & SB_KERNMOUNT && ctm_is_shmem(f) &&
 			    str_has_prefix(f->f_path.dentry->d_name.name, "SYSV"))
 				ctm_ipc_attached(t->p, file_inode(f)->i_ino);
+			cond_resched();
 		}
 	}
 }

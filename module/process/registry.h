@@ -270,6 +270,7 @@ struct ctm_process {
 		unsigned long since, tried;
 	} unlisted;
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */
+	u64 ipc_full_at;		/* likewise: jiffies when none could be dropped, or 0 */
 	bool made_queue;		/* at home: it has called mq_open(O_CREAT); no lock */
 	u64 fed_pipes[16];		/* at home: see ctm_pipe_note_open(); no lock */
 	u64 mounts;			/* dump/mounts.c; changed by cmpxchg() */

@@ -120,8 +120,11 @@ static struct claim *add_claim(struct ctm_process *p, unsigned long key, kuid_t 
 
 	if (!kref_read(&p->ref))	/* ctm_ipc_forget() may have run */
 		return NULL;
-	if (p->ipc_claims == CLAIMS_MAX)
+	/* One dump can ask for millions of claims, and each search would be in vain. */
+	if (p->ipc_claims == CLAIMS_MAX && get_jiffies_64() - p->ipc_full_at > HZ) {
 		drop_claims(p, false);
+		p->ipc_full_at = p->ipc_claims == CLAIMS_MAX ? get_jiffies_64() : 0;
+	}
 	c = p->ipc_claims < CLAIMS_MAX ? kzalloc(sizeof(*c), GFP_NOWAIT | __GFP_NOWARN) : NULL;
 	if (!c || __xa_insert(&claims, key, c, GFP_NOWAIT | __GFP_NOWARN)) {
 		kfree(c);

@@ -10,7 +10,22 @@ test_mpi() {
 	mpicc -o "$(here "$SHARED/ranks")" "$top/selftests/vm/guest/ranks.c" && test_ipc mpi "$SHARED/ranks"
 }
 
+# The job has used up its claims. Each attachment made the module search them all, without a pause.
+test_many_attachments() {
+	local status=0
+
+	GPID=$(as n1 "$ctl" run -d --pin -- python3 -Suc 'import ctypes
+libc = ctypes.CDLL(None)
+for i in range(4096): libc.semget(0, 1, 0o600)
+segment = libc.shmget(0, 4096, 0o600)
+for i in range(30000): libc.shmat(segment, None, 0)
+print("ready"); libc.pause()') && poll 180 has_logged ready &&
+		{ as n1 "$ctl" explain "$GPID" || [ $? = 1 ]; } || status=1
+	put_down && as n1 ipcrm --all && return $status
+}
+
 ipc_tests() {
+	add slow       "ipc: a segment that is attached very often" test_many_attachments
 	add debug      "ipc: unix sockets that are bound and connected abroad" test_ipc names
 	add debug      "ipc: descriptors on unix sockets" test_ipc descriptors
 	add wide,debug "ipc: credentials on unix sockets" test_ipc credentials
