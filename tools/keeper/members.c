@@ -85,20 +85,27 @@ unsigned int members_name(const struct keeper *k, char names[NOTE_NAMES_MAX])
 	return count;
 }
 
-/* This knows only the signals up to 32. */
-static __u32 caught_signals(const struct keeper *k, int pid)
+/* Return the signals up to 32 of the mask that follows @label, such as "\nSigCgt:\t", in @text. */
+static __u32 parse_mask(const char *text, size_t length, const char *label)
 {
-	static const char label[] = "\nSigCgt:\t";
-	const size_t skip = sizeof(label) - 1, digits = 16;
-	char text[4096];
-	size_t length = proc_read(k, pid, "status", text, sizeof(text)), at = 0;
+	const size_t skip = sizeof("\nSigCgt:\t") - 1, digits = 16;
 	__u32 mask = 0;
+	size_t at = 0;
 
 	while (at + skip + digits <= length && memcmp(text + at, label, skip))
 		at++;
 	for (size_t i = at + skip; at + skip + digits <= length && i < at + skip + digits; i++)
 		mask = mask << 4 | (text[i] <= '9' ? text[i] - '0' : text[i] - 'a' + 10);
 	return mask;
+}
+
+/* The handler of make resets itself first, so its signal is only blocked. So is one for a signalfd. */
+static __u32 caught_signals(const struct keeper *k, int pid)
+{
+	char text[4096];
+	size_t length = proc_read(k, pid, "status", text, sizeof(text));
+
+	return parse_mask(text, length, "\nSigCgt:\t") | parse_mask(text, length, "\nSigBlk:\t");
 }
 
 bool members_catch(const struct keeper *k, int sig)

@@ -162,6 +162,14 @@ test_child_cleans_up() {
 	done
 }
 
+# The shell above make dies at once. make removes its half-written targets after it has reset its handler.
+test_make_cleans_up() {
+	step_dirs && as n1 sh -c 'printf "all: a b c d\na b c d: ; echo half >\$@; sleep 1000\n" >$0/Makefile' "$DIR" &&
+		as n1 env -C "$DIR" bash -c 'timeout 1000 "$0" run --to n2 sh -c "make -j4; :" &
+			until [ -e a -a -e b -a -e c -a -e d ]; do sleep 0.1; done; kill -ALRM $!; wait
+			ls; [ "$(ls)" = Makefile ]' "$ctl"
+}
+
 # The commands overlap, and the first one ends first.
 test_parallel_terminal() {
 	timeout $((120 * SLOW)) "${lab_exec[@]}" -t -u "$USER" n1 -- sh -c 'before=$(stty -g); : >"$1"
@@ -205,6 +213,7 @@ test_small_file_limit() {
 
 foreground_tests() {
 	add -    "foreground: a child's signal handler cleans up" test_child_cleans_up
+	add -    "foreground: make removes its targets after a signal" test_make_cleans_up
 	add -    "foreground: parallel commands restore the terminal" test_parallel_terminal
 	add -    "foreground: setsid in a script" test_setsid
 	add -    "foreground: setsid in a job that moves" test_machine "$USER" session
