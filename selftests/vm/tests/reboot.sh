@@ -1240,6 +1240,17 @@ test_shell_during_restart() {
 	goes_up n1 && all_alive && { wait $shell; [ $? = 7 ]; }
 }
 
+# The request is still in the socket's backlog when the daemon exits.
+test_shell_request_unread() {
+	local shell
+
+	on n1 pkill -STOP -ox continuumd || return
+	as n1 "${ctl%ctl}-sh" -c 'exit 7' &
+	shell=$!
+	poll 60 on n1 sh -c 'grep -q poll /proc/$(pgrep -x continuum-sh)/wchan'
+	on n1 pkill -KILL -ox continuumd && goes_up n1 && all_alive && { wait $shell; [ $? = 7 ]; }
+}
+
 # Two recipes outlast the drain, and one of them needs a further job after that.
 test_reboot_during_make() {
 	local reboot recipes='all: a b c ; cat a b c
@@ -1944,6 +1955,7 @@ reboot_tests() {
 	add slow "reboot: drain --check knows of the last copies of blocks" test_reboot_last_copies
 	add slow "reboot: the same for a job's blocks, and for single copies" test_reboot_only_copies
 	add -    "reboot: continuum-sh waits while continuumd restarts" test_shell_during_restart
+	add -    "reboot: continuum-sh repeats a request that continuumd has not read" test_shell_request_unread
 	add slow "reboot: a make with continuum-sh goes on after a reboot of its home" test_reboot_during_make
 	add -    "reboot: a queue says that its node is down" test_queue_absent_node
 	add slow "reboot: job_memory_max does not begin to apply at home" test_reboot_beyond_limit

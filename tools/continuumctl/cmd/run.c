@@ -215,9 +215,18 @@ static bool lacks_daemon(void)
 	return socket == -ENOENT || socket == -ECONNREFUSED;
 }
 
-static void await_daemon(const struct run_options *opts)
+/* A daemon that stops still listens for a while after it has taken the node down. */
+static bool is_node_down(void)
 {
-	for (int waited = 0; waited < DAEMON_RESTART_S && is_patient(opts) && lacks_daemon(); waited++) {
+	struct node node;
+
+	return !cluster_survey(&node, NULL) && !node.up;
+}
+
+static void await_daemon(const struct run_options *opts, bool has_stopped)
+{
+	for (int waited = 0; waited < DAEMON_RESTART_S && is_patient(opts) &&
+			     (lacks_daemon() || (has_stopped && is_node_down())); waited++) {
 		if (waited == TELL_WAIT_S)
 			fputs("continuumctl: waiting for continuumd to start (see continuumctl up)\n", stderr);
 		sleep(1);
@@ -244,6 +253,9 @@ static int await_reply(const struct run_options *opts, int socket, struct daemon
 	error = daemon_receive(socket, reply, device);
 	if (error && sig)
 		return die_from_signal(sig);
+	/* The daemon has exited without reading the request. After a plain end of file, the job may run. */
+	if (error == -ECONNRESET && poll_socket.revents & POLLERR && is_patient(opts))
+		return AGAIN;
 	if (error)
 		return failed(error, "continuumd: %s", strerror(-error));
 	if (reply->error == ESHUTDOWN && is_patient(opts))
@@ -272,7 +284,9 @@ static int request_start(const struct start_request *req, const struct run_optio
 		return RUN_FAILED;
 	}
 	status = daemon_send(socket, &request, req->fds, req->count);
-	if (status)
+	if ((status == -EPIPE || status == -ECONNRESET) && is_patient(opts))
+		status = AGAIN;
+	else if (status)
 		status = failed(status, "continuumd: %s", strerror(-status));
 	else
 		status = await_reply(opts, socket, reply, device);
@@ -292,7 +306,7 @@ static int start_patiently(const struct start_request *req, const struct run_opt
 	while ((status = request_start(req, opts, reply, device)) == AGAIN) {
 		sigprocmask(SIG_SETMASK, &mask, NULL);
 		sleep(1);
-		await_daemon(opts);
+		await_daemon(opts, true);
 	}
 	return status;
 }
@@ -465,7 +479,7 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	/* All runs of ccache would map one file of hashes, and so keep each other at home. */
 	if (!access("/usr/bin/ccache", F_OK) && !getenv("CCACHE_INODECACHE"))
 		setenv("CCACHE_NOINODECACHE", "1", 0);
-	await_daemon(opts);
+	await_daemon(opts, false);
 	if (check_target(opts->to) || launch_prepare(&launch, opts, argv))
 		return RUN_FAILED;
 	if (opts->queue && opts->to && strcmp(opts->to, "any"))
