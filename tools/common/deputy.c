@@ -253,6 +253,14 @@ static pid_t take_continue(void)
 	return sigtimedwait(&set, &info, &now) == SIGCONT ? info.si_pid : 0;
 }
 
+/* A stop would discard a pending SIGCONT, and halt the thread that is about to send one. */
+static bool is_continued(void)
+{
+	sigset_t set;
+
+	return signal_relay_will_continue() || (!sigpending(&set) && sigismember(&set, SIGCONT));
+}
+
 /* Go on, in the foreground or the background.  If @signals, continue the process too. */
 static void resume(struct session *s, bool signals)
 {
@@ -262,6 +270,22 @@ static void resume(struct session *s, bool signals)
 		return;
 	tty_take(s->tty);
 	send_window_size(s);
+}
+
+static void stop_by(int sig, bool whole_job)
+{
+	sigset_t stop, old;
+
+	if (sig == SIGSTOP) {
+		raise(SIGSTOP);
+		return;
+	}
+	sigemptyset(&stop);
+	sigaddset(&stop, sig);
+	signal(sig, SIG_DFL);
+	kill(whole_job ? 0 : getpid(), sig);
+	sigprocmask(SIG_UNBLOCK, &stop, &old);	/* stops here */
+	sigprocmask(SIG_SETMASK, &old, NULL);
 }
 
 static void handle_event(struct session *s, const struct ctm_event *event);
@@ -277,7 +301,6 @@ static void stop_self(struct session *s, int sig)
 	bool whole_job = s->tty && s->tty->raw && sig == SIGTSTP;
 	struct ctm_event event;
 	struct waker waker = { .data = s };
-	sigset_t stop, old;
 	pid_t by;
 
 	/* The other signals stop a whole group, whose last output must not follow the prompt. */
@@ -286,16 +309,8 @@ static void stop_self(struct session *s, int sig)
 	if (s->tty)
 		tty_restore(s->tty);
 	waker_start(&waker, s->deputy->device);
-	if (sig == SIGSTOP) {
-		raise(SIGSTOP);
-	} else {
-		sigemptyset(&stop);
-		sigaddset(&stop, sig);
-		signal(sig, SIG_DFL);
-		kill(whole_job ? 0 : getpid(), sig);
-		sigprocmask(SIG_UNBLOCK, &stop, &old);	/* stops here */
-		sigprocmask(SIG_SETMASK, &old, NULL);
-	}
+	if (!is_continued())
+		stop_by(sig, whole_job);
 	while (waker_collect(&waker, &event))
 		handle_event(s, &event);
 	by = take_continue();

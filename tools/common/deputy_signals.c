@@ -18,6 +18,7 @@ static struct {
 	int device;
 	uint64_t gpid;
 	int to, from;		/* the pipe */
+	_Atomic int continues;	/* SIGCONTs in it, or being sent */
 } relay = { .to = -1 };
 
 #define JOB		0x80	/* flag in a pipe byte: signal the whole process group */
@@ -58,8 +59,10 @@ static void *run(void *argument)
 	unsigned char byte;
 
 	(void)argument;
-	while (read(relay.from, &byte, 1) == 1)
+	while (read(relay.from, &byte, 1) == 1) {
 		deliver(byte & ~JOB, byte & JOB);
+		relay.continues -= (byte & ~JOB) == SIGCONT;
+	}
 	return NULL;
 }
 
@@ -90,6 +93,11 @@ void signal_relay_send(int sig, bool job)
 	unsigned char byte = (unsigned char)(sig | (job ? JOB : 0));
 
 	/* If the pipe is full the relay is stuck, and dropping a signal makes no difference. */
-	if (relay.to >= 0 && write(relay.to, &byte, 1) < 0)
-		return;
+	if (relay.to >= 0 && write(relay.to, &byte, 1) == 1)
+		relay.continues += sig == SIGCONT;
+}
+
+bool signal_relay_will_continue(void)
+{
+	return relay.continues > 0;
 }

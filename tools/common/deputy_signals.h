@@ -17,4 +17,7 @@ int signal_relay_start(int device, uint64_t gpid);
 /* Queue a signal without blocking.  If @job, send it to the process group, like a terminal. */
 void signal_relay_send(int sig, bool job);
 
+/* Has a SIGCONT been queued, and not been delivered yet? */
+bool signal_relay_will_continue(void);
+
 #endif /* COMMON_DEPUTY_SIGNALS_H */
