@@ -253,12 +253,14 @@ static pid_t take_continue(void)
 	return sigtimedwait(&set, &info, &now) == SIGCONT ? info.si_pid : 0;
 }
 
-/* A stop would discard a pending SIGCONT, and halt the thread that is about to send one. */
+/* A stop would halt the thread that is about to send a SIGCONT, and discard a pending one. */
 static bool is_continued(void)
 {
 	sigset_t set;
 
-	return signal_relay_will_continue() || (!sigpending(&set) && sigismember(&set, SIGCONT));
+	for (int ms = 0; ms < BLOCKED_MS && signal_relay_will_continue(); ms++)
+		poll(NULL, 0, 1);
+	return !sigpending(&set) && sigismember(&set, SIGCONT);
 }
 
 /* Go on, in the foreground or the background.  If @signals, continue the process too. */
