@@ -44,6 +44,18 @@ bool ctm_call_repeats(u64 nr)
 	case 275:			/* splice */
 	case 65:			/* semop */
 	case 285:			/* fallocate, on a tmpfs */
+	/* A FUSE server may answer the kernel's interrupt with EINTR. */
+	case 17: case 295: case 327:	/* pread64, preadv, preadv2 */
+	case 18: case 296: case 328:	/* pwrite64, pwritev, pwritev2 */
+	case 2: case 85: case 257: case 437:	/* open, creat, openat, openat2 */
+	case 4 ... 6: case 262: case 332:	/* stat, fstat, lstat, newfstatat, statx */
+	case 21: case 269: case 439:	/* access, faccessat, faccessat2 */
+	case 74 ... 78: case 217:	/* from fsync to getdents, getdents64 */
+	case 80 ... 84: case 86 ... 94:	/* from chdir to lchown */
+	case 137: case 138:		/* statfs, fstatfs */
+	case 188 ... 199:		/* extended attributes */
+	case 258 ... 260: case 263 ... 268:	/* from mkdirat to fchmodat */
+	case 280: case 316: case 452:	/* utimensat, renameat2, fchmodat2 */
 		return true;
 	}
 	return ctm_call_timeout(nr);

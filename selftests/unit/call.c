@@ -39,9 +39,13 @@ static void repeated(void)
 {
 	static const int yes[] = { SYS_read, SYS_readv, SYS_write, SYS_writev, SYS_recvfrom,
 		SYS_recvmsg, SYS_recvmmsg, SYS_sendto, SYS_sendmsg, SYS_sendmmsg, SYS_accept,
-		SYS_accept4, SYS_semop, SYS_splice };
-	static const int no[] = { SYS_close, SYS_connect, SYS_open, SYS_openat, SYS_nanosleep,
-		SYS_pause, SYS_wait4, SYS_dup2, SYS_fsync };
+		SYS_accept4, SYS_semop, SYS_splice, SYS_pread64, SYS_pwritev2, SYS_open, SYS_openat,
+		SYS_stat, SYS_lstat, SYS_newfstatat, SYS_statx, SYS_access, SYS_fsync, SYS_ftruncate,
+		SYS_getdents64, SYS_chdir, SYS_rename, SYS_unlink, SYS_lchown, SYS_statfs,
+		SYS_setxattr, SYS_fremovexattr, SYS_mkdirat, SYS_readlinkat, SYS_fchmodat,
+		SYS_utimensat, SYS_renameat2 };
+	static const int no[] = { SYS_close, SYS_connect, SYS_nanosleep, SYS_pause, SYS_wait4,
+		SYS_dup2, SYS_execve, SYS_ioctl };
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(yes); i++)

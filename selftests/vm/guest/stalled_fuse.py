@@ -5,6 +5,7 @@
 # does for that user. Every name in it is a file of 1 MiB. The server reads requests of the kind
 # REQUEST (lookup, open, read, flush, fsync or poll) and never answers them, so no signal ends the
 # wait. With "late-" before REQUEST, it does so only after SIGUSR1, and lets no name be cached.
+# With "polite-", it answers an interrupt with EINTR, as gcsfuse does, and then holds no more.
 # The name "dir" is a directory. If DIRECTORY is a regular file, the mount is one too, and claims to
 # be a new set-user-ID program of root's.
 # It prints "ready PID", and "holds" for each such request. Killing it fails all requests.
@@ -20,7 +21,8 @@ import time
 LOOKUP, FORGET, GETATTR, OPEN, READ, STATFS, FSYNC, FLUSH, INIT, INTERRUPT, POLL, BATCH_FORGET = (
     1, 2, 3, 14, 15, 17, 20, 25, 26, 36, 40, 42)
 where, uid = sys.argv[1], int(sys.argv[2])
-late, _, kind = sys.argv[3].rpartition("-")
+manner, _, kind = sys.argv[3].rpartition("-")
+late = manner == "late"
 held = {"lookup": LOOKUP, "open": OPEN, "read": READ, "flush": FLUSH, "fsync": FSYNC,
         "poll": POLL}[kind]
 forges = os.path.isfile(where)
@@ -62,6 +64,9 @@ while True:
     op, unique, node = struct.unpack_from("<IQQ", request, 4)
     if op == held and (not late or signal.SIGUSR1 in signal.sigpending()):
         print("holds", flush=True)
+    elif op == INTERRUPT and manner == "polite":
+        held = None
+        os.write(device, struct.pack("<Ii", 16, -errno.EINTR) + request[40:48])
     elif op not in (FORGET, INTERRUPT, BATCH_FORGET):
         body = answer(op, node, request[40:])
         error, body = (-errno.ENOSYS, b"") if body is None else (0, body)

@@ -53,7 +53,14 @@ test_calls_spawned() {
 	stop
 }
 
+# The kernel passes a freeze on to a FUSE server as an interrupt.
+test_polite_fuse() {
+	GPID=$(as n1 "$ctl" run -d --pin -- perl -e 'stat "$ARGV[0]/file" or die "$!\n"; exit 7' "$fuse") &&
+		says "$server" ^holds && as n1 "$ctl" suspend "$GPID" && as n1 "$ctl" resume "$GPID" && home_status 7
+}
+
 whole_calls_tests() {
+	add - "whole calls: a FUSE server that honours interrupts" with_stalled_fuse n1 polite-lookup test_polite_fuse
 	add debug "whole calls: blocked transfers are moved" test_calls_moved
 	add debug "whole calls: blocked transfers are restored" test_calls_restored
 	add -     "whole calls: a pipe to a program at home" test_calls_outside
