@@ -1414,7 +1414,7 @@ static int load_entries(const struct ctm_appends *arg)
 	return err;
 }
 
-/* A user's call may walk all of that user's entries. The other callers sleep instead of spinning. */
+/* A user's call may walk all of that user's entries. Other callers sleep instead of spinning. */
 static int call_as_user(const struct ctm_appends_call *call, void *reply, size_t *len)
 {
 	static DEFINE_MUTEX(turn);

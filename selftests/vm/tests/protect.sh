@@ -407,7 +407,7 @@ test_protect_not_undone() {
 
 # As with "sudo tee -a". The user may not take that line back.
 test_protect_privileged_append() {
-	needs_disks && on n1 install -m 4755 /usr/bin/tee /local/set-id.$count &&
+	needs_disks && on n1 install -m 4755 /usr/bin/tee "/local/set-id.$count" &&
 		test_protect_not_undone : "echo result | /local/set-id.$count -a results" n1
 }
 
