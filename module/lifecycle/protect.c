@@ -327,9 +327,7 @@ static int set_place(struct ctm_process *p, u32 flags)
 
 static int take_stream(struct ctm_process *p, struct ctm_protect *arg)
 {
-	struct file *f = READ_ONCE(p->restarting) ?
-			 ctm_rfiles_stream(p, arg->handle, arg->ino, arg->fd, arg->home_ns) :
-			 ERR_PTR(-EINVAL);
+	struct file *f = READ_ONCE(p->restarting) ? ctm_rfiles_stream(p, arg) : ERR_PTR(-EINVAL);
 
 	return ctm_give_descriptor(f, &arg->fd);
 }

@@ -555,10 +555,20 @@ static bool may_have_read(const struct ctm_hfile *hf, bool input, u64 before_ns)
 	       (input && hf->file->f_mode & FMODE_READ && hf->since_ns > before_ns);
 }
 
-struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, unsigned int fd,
-			       u64 before_ns)
+/* What has happened at home is unknown. An earlier attempt to restart may have moved the offset. */
+static u32 use_since(struct ctm_hfile *hf, u64 before_ns)
 {
-	const bool is_stream = fd < CTM_STREAMS;
+	bool own = hf->offset.users || max(hf->offset.used_ns, hf->since_ns) > before_ns;
+
+	if (!hf->for_restart)
+		ctm_hfile_check_offset(hf);
+	return (own ? CTM_USED_BY_PROCESS : 0) |
+	       (hf->offset.others_ns > before_ns ? CTM_USED_BY_OTHERS : 0);
+}
+
+struct file *ctm_rfiles_stream(struct ctm_process *p, struct ctm_protect *arg)
+{
+	const bool is_stream = (u32)arg->fd < CTM_STREAMS;
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 	struct file *f = ERR_PTR(-ENOENT);
 	struct ctm_hfile *hf, *other;
@@ -567,14 +577,14 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, unsig
 		return ERR_PTR(-ENOMEM);
 	spin_lock(&rf->lock);
 	list_for_each_entry(hf, &rf->files, link) {
-		if (hf->view_inode || (handle ? hf->handle != handle :
+		if (hf->view_inode || (arg->handle ? hf->handle != arg->handle :
 				       hf->regular == is_stream ||
-				       file_inode(hf->file)->i_ino != ino))
+				       file_inode(hf->file)->i_ino != arg->ino))
 			continue;
 		list_for_each_entry(other, &rf->files, link)
 			ctm_hfile_share_reads(other, hf);
-		hf->for_restart = (is_stream && hf->regular) ||
-				  !may_have_read(hf, !fd || !is_stream, before_ns);
+		arg->count = hf->regular ? use_since(hf, arg->home_ns) : 0;
+		hf->for_restart = hf->regular || !may_have_read(hf, !arg->fd, arg->home_ns);
 		f = hf->for_restart ? get_file(hf->file) : ERR_PTR(-ESPIPE);
 		break;
 	}

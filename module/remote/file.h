@@ -264,16 +264,12 @@ void ctm_rfiles_ended(struct ctm_process *p);
 /**
  * ctm_rfiles_stream() - find a file that has stayed at home for a process whose host is lost
  * @p: the process, at home
- * @handle: the handle of the remote file, or 0
- * @ino: without @handle, the file's inode number
- * @fd: its descriptor in the process. Above the standard ones, @ino is that of a regular file.
- * @before_ns: this node's CLOCK_BOOTTIME before the checkpoint was made
+ * @arg: as for CTM_PROTECT_STREAM. This sets its count.
  *
  * Return: the file with a reference, ERR_PTR(-ENOENT), or ERR_PTR(-ESPIPE) if the process may have
  * read from it after the checkpoint.
  */
-struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, unsigned int fd,
-			       u64 before_ns);
+struct file *ctm_rfiles_stream(struct ctm_process *p, struct ctm_protect *arg);
 /* Returns a number that tells the open files of this node apart, and reveals no address. */
 u64 ctm_open_file_tag(const struct file *f);
 /* Gives @f, which is consumed or an ERR_PTR, a close-on-exec descriptor. Returns 0 or -errno. */

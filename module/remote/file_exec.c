@@ -685,6 +685,46 @@ static bool reports_loss(const struct ctm_hop *op)
 	       xchg(&op->hf->lost, false);
 }
 
+void ctm_hfile_check_offset(struct ctm_hfile *hf)
+{
+	loff_t pos = READ_ONCE(hf->file->f_pos);
+
+	lockdep_assert_held(&hf->rf->lock);
+	if (hf->offset.users || pos == hf->offset.known)
+		return;
+	hf->offset.known = pos;
+	hf->offset.others_ns = ktime_get_boottime_ns();
+}
+
+/* A restart may rewind a shared offset only if nobody else has moved it. */
+static enum ctm_hexec dispatch_on_regular(struct ctm_hop *op, const struct ctm_hscratch *sc)
+{
+	struct ctm_hfile *hf = op->hf;
+	enum ctm_hexec how;
+	loff_t pos;
+
+	spin_lock(&hf->rf->lock);
+	ctm_hfile_check_offset(hf);
+	hf->offset.users++;
+	spin_unlock(&hf->rf->lock);
+	how = dispatch_as_caller(op, sc);
+	spin_lock(&hf->rf->lock);
+	pos = READ_ONCE(hf->file->f_pos);
+	if (pos != hf->offset.known || (op->op != CTM_RW_READ && op->op != CTM_RW_LSEEK))
+		hf->offset.used_ns = ktime_get_boottime_ns();
+	hf->offset.known = pos;
+	hf->offset.users--;
+	spin_unlock(&hf->rf->lock);
+	return how;
+}
+
+static bool uses_regular(const struct ctm_hop *op)
+{
+	return op->hf && op->hf->regular &&
+	       (op->op == CTM_RW_READ || op->op == CTM_RW_LSEEK || op->op == CTM_RW_WRITE ||
+		op->op == CTM_RW_SETATTR || op->op == CTM_RW_FALLOCATE);
+}
+
 enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scratch)
 {
 	enum ctm_hexec how;
@@ -705,7 +745,7 @@ enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scrat
 	/* Block these signals, so that they stay pending for take_signal() and spare the deputy. */
 	siginitset(&block, sigmask(SIGPIPE) | sigmask(SIGXFSZ));
 	sigprocmask(SIG_BLOCK, &block, &old);
-	how = dispatch_as_caller(op, scratch);
+	how = uses_regular(op) ? dispatch_on_regular(op, scratch) : dispatch_as_caller(op, scratch);
 	if (rewrites)
 		WRITE_ONCE(op->hf->rewritten, true);
 	op->sig = take_signal();

@@ -215,6 +215,11 @@ struct ctm_hwait {
  * @for_restart: a standard stream of a protected process whose host is lost; rf->lock
  * @since_ns: CLOCK_BOOTTIME when it was exported
  * @read_ns: CLOCK_BOOTTIME when a host has last read data from it, or 0; no lock
+ * @offset: who has moved the offset of a regular file; rf->lock
+ * @offset.known: its value after the last operation of the process
+ * @offset.users: the operations that are running
+ * @offset.used_ns: CLOCK_BOOTTIME when one has last moved it or changed the file, or 0
+ * @offset.others_ns: the same when it was last found to have moved between two of them
  * @oflags: flags last received from the host, protected by file->f_lock
  * @parked: operations that wait for the file to become ready, protected by rf->lock
  * @retry: retries operations that have ctm_hop.by_clock set
@@ -251,6 +256,11 @@ struct ctm_hfile {
 	loff_t found;
 	bool for_restart;
 	u64 since_ns, read_ns;
+	struct {
+		loff_t known;
+		unsigned int users;
+		u64 used_ns, others_ns;
+	} offset;
 	unsigned int oflags;
 	struct list_head parked;
 	struct delayed_work retry;
@@ -565,6 +575,8 @@ void ctm_hop_set_sleeper(struct ctm_hop *op, struct task_struct *task);
 /* Performs CTM_RW_OPEN in a thread of the deputy, and returns its result. */
 s64 ctm_hop_open(struct ctm_hop *op);
 
+/* Note if another process has moved the offset of this regular file. Needs rf->lock. */
+void ctm_hfile_check_offset(struct ctm_hfile *hf);
 /* If both are files of one pipe, give @to the later @read_ns, and return true. Needs rf->lock. */
 bool ctm_hfile_share_reads(const struct ctm_hfile *from, struct ctm_hfile *to);
 

@@ -405,6 +405,7 @@ struct ctm_hfile *ctm_hfile_new(struct ctm_rfiles *rf, struct file *f)
 	hf->oflags = f->f_flags & CTM_RFILE_FLAGS;
 	hf->pollable = file_can_poll(f) && !S_ISREG(mode) && !S_ISBLK(mode);
 	hf->since_ns = ktime_get_boottime_ns();
+	hf->offset.known = READ_ONCE(f->f_pos);
 	INIT_LIST_HEAD(&hf->parked);
 	mutex_init(&hf->receiving);
 	mutex_init(&hf->watch_lock);

@@ -102,21 +102,21 @@ static int rewind_stream(int fd, off_t pos, const char *name)
 }
 
 /* Return a descriptor or -errno. */
-static int take_held(int fd, uint64_t handle, uint64_t ino, uint64_t unread_since)
+static int take_held(int fd, uint64_t handle, uint64_t ino)
 {
 	job.known.fd = fd;
 	job.known.handle = handle;
 	job.known.ino = ino;
-	job.known.home_ns = unread_since;
+	job.known.home_ns = state.end.home_ns;
 	return job_call(CTM_PROTECT_STREAM) ?: job.known.fd;
 }
 
-static int take_file(uint64_t ino, bool *was_read)
+static int take_file(uint64_t handle, uint64_t ino, uint32_t *use)
 {
-	int fd = take_held(CTM_STREAMS, 0, ino, state.end.home_ns);
+	int fd = take_held(CTM_STREAMS, handle, ino);
 
-	*was_read = fd == -ESPIPE;
-	return *was_read ? take_held(CTM_STREAMS, 0, ino, UINT64_MAX) : fd;
+	*use = fd < 0 ? CTM_USED_BY_PROCESS : job.known.count;
+	return fd;
 }
 
 static int take_streams(void)
@@ -128,7 +128,7 @@ static int take_streams(void)
 
 		if ((!state.stream[fd].needed && !state.stream[fd].handle) || streams[fd] >= 0)
 			continue;
-		held = take_held(fd, state.stream[fd].handle, state.stream[fd].ino, state.end.home_ns);
+		held = take_held(fd, state.stream[fd].handle, state.stream[fd].ino);
 		if (held < 0 && !state.stream[fd].needed)
 			continue;
 		if (held == -ESPIPE)

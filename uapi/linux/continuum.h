@@ -2542,7 +2542,8 @@ struct ctm_duty {
  *	descriptor of the file that home holds under handle or, if that is 0, of the pipe or socket
  *	with the inode number ino. With a higher fd, ino is that of a regular file whose offset the
  *	process shares. Home keeps the file until the restart. ENOENT if there is none. ESPIPE if
- *	the process may have read from it since home_ns.
+ *	the process may have read from a pipe or socket since home_ns. For a regular file,
+ *	count gets the CTM_USED_BY_* flags for that time.
  * @CTM_PROTECT_GIVE_UP: Home. Ends a process that waits for its restart, for the reason in
  *	entry.protection.problem.
  * @CTM_PROTECT_RESTARTED: Publishes text as the event of a restart.
@@ -2573,12 +2574,15 @@ enum ctm_protect_op {
 	CTM_PROTECT_REPEATS	= 14,
 };
 
+#define CTM_USED_BY_PROCESS	(1u << 0)	/* it may have moved the offset, or written */
+#define CTM_USED_BY_OTHERS	(1u << 1)	/* another process may have moved the offset */
+
 /**
  * struct ctm_protect - CTM_IOC_PROTECT: one operation for protected processes (continuumd)
  * @size: sizeof(struct ctm_protect)
  * @flags: must be 0
  * @op: enum ctm_protect_op, which says how the other fields are used
- * @count: a number of struct ctm_duty, or a stint
+ * @count: a number of struct ctm_duty, a stint, or flags
  * @gpid: a protected process; ESRCH for any other
  * @list: user address of an array of struct ctm_duty
  * @node: out, at home: the host that was lost last

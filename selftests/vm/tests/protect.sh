@@ -1155,18 +1155,22 @@ protect_tests() {
 	add slow       "protect: sharing: a slice stays that precedes its own write" \
 		test_protect_slices 'echo b >&3' 6 'a b c other'
 	add slow       "protect: sharing: the output of its shell is cut off" \
-		test_protect_shares 'exec >out; "$@" & later echo shell' 135
+		test_protect_shares 'exec >out; "$@" & later echo shell' 135 'echo job'
+	add slow       "protect: sharing: the output of only its shell stays" test_protect_shares \
+		'exec >out; "$@" & later echo shell; wait $! && [ "$(xargs <out)" = "shell job" ]; exit' 0 : 'echo job'
 	add slow       "protect: sharing: it reads in turns with its shell" \
 		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 135 'read -r line <&3'
 	add slow       "protect: sharing: it reads on where its shell has stopped" \
 		test_protect_shares 'exec 3<in; "$@" & later read -r line <&3' 0 : 'read -r line <&3; [ $line = 2 ]'
-	add slow       "protect: sharing: it reads first after its restart" test_protect_shares \
-		'exec 3<in; "$@" & later :; wait $! && read -r line <&3 && [ $line = 2 ]; exit' 0 : 'read -r line <&3'
-	add slow       "protect: sharing: another job reads its standard input" test_protect_shares \
-		'exec 3<in; "$@" <&3 3<&- & later "$1" run --protect 1h -- head -n 1 <&3 3<&-' 135
-	add slow       "protect: sharing: it writes first after its restart" test_protect_shares \
+	add slow       "protect: sharing: only it has read" test_protect_shares \
+		'exec 3<in; "$@" & later :; wait $! && read -r line <&3 && [ $line = 2 ]; exit' 0 'read -r line <&3'
+	add slow       "protect: sharing: only its shell reads its standard input" test_protect_shares \
+		'exec 3<in; "$@" <&3 3<&- & later read -r x <&3; wait $! && read -r x <&3 && [ $x = 2 ]; exit' 0
+	add slow       "protect: sharing: both read its standard input" test_protect_shares \
+		'exec 3<in; "$@" <&3 3<&- & later read -r x <&3' 135 'read -r line'
+	add slow       "protect: sharing: only it has written" test_protect_shares \
 		'exec 3>log; echo a >&3; "$@" 4<in & later :; wait $! && echo c >&3 && [ "$(xargs <log)" = "a b c" ]; exit' \
-		0 'read -r line <&4' 'echo b >&3'
+		0 'read -r line <&4; echo b >&3'
 	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others

@@ -66,7 +66,7 @@
 struct held_file {
 	uint32_t id;
 	int fd;
-	bool was_read;			/* by the job, since the checkpoint */
+	uint32_t use;			/* CTM_USED_BY_*, since the checkpoint */
 };
 
 /* The state of the restore command. */
@@ -182,7 +182,7 @@ static void hold_shared_file(struct restoring *r, const struct ctm_rec *rec)
 		if (is_open_as(other->fd, &st))		/* home finds them by their inodes */
 			return;
 	h->id = f->id;
-	h->fd = r->take_file(st.st_ino, &h->was_read);
+	h->fd = r->take_file(0, st.st_ino, &h->use);
 	if (is_open_as(h->fd, &st) && !((fcntl(h->fd, F_GETFL) ^ f->oflags) & (O_ACCMODE | O_APPEND)))
 		r->held_count++;
 	else
@@ -258,14 +258,33 @@ static bool has_written(const struct saved_journal *j, const char *path)
 	return j->count < 0;
 }
 
+/*
+ * Take back the job's use of the open file @fd, which it shares as @f. What only others have done to
+ * it stays. Return false if both have moved the offset, which then cannot be right for both.
+ */
+static bool rewind_shared(struct restoring *r, const struct ctm_rec_file *f, int fd, uint32_t use)
+{
+	char path[CTM_PATH_MAX + 1];
+
+	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
+	if (!(use & CTM_USED_BY_PROCESS) && !(f->oflags & O_ACCMODE && has_written(&r->changes, path))) {
+		saved_files_forget(&r->saved, f->id);
+		return true;
+	}
+	if (use & CTM_USED_BY_OTHERS) {
+		r->changes.keeps_changes = true;
+		return false;
+	}
+	return lseek(fd, (off_t)f->pos, SEEK_SET) >= 0;
+}
+
 /* At a restart, the job gets back the open file that it shares with its caller's shell. */
 static void share_offset(struct restoring *r, struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *f = (void *)(rec + 1);
-	uint32_t fd = CTM_HELD_FD(f->peer);
+	uint32_t fd = CTM_HELD_FD(f->peer), use;
 	char link[32], path[PATH_MAX];
 	struct stat st;
-	off_t before;
 
 	if (f->kind != CTM_FILE_PATH || !f->peer || fd >= CTM_STREAMS)
 		return;
@@ -274,20 +293,16 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 	    st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec != f->mtime_ns)
 		return;
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", r->streams[fd]);
-	before = lseek(r->streams[fd], 0, SEEK_CUR);
-	if (readlink(link, path, sizeof(path) - 1) != f->path_len ||
-	    memcmp(path, f->path, f->path_len) ||
-	    lseek(r->streams[fd], (off_t)f->pos, SEEK_SET) < 0)
+	if (readlink(link, path, sizeof(path) - 1) != f->path_len || memcmp(path, f->path, f->path_len))
 		return;
-	path[f->path_len] = '\0';
-	if (!fd && before != (off_t)f->pos && fcntl(r->streams[fd], F_GETSIG) == RUN_SHARED_MARK) {
-		fprintf(stderr, "continuumctl: other jobs read %s too, so their input may be repeated\n",
-			printable_path(path));
-		r->changes.keeps_changes = true;
-	}
+	close(r->take_file(CTM_HELD_HANDLE(f->peer), 0, &use));
+	/* An output is cut back in any case, and the journal tells if that costs others something. */
+	if (!rewind_shared(r, f, r->streams[fd], f->oflags & O_ACCMODE ? use & ~CTM_USED_BY_OTHERS : use))
+		return;
 	/* Another job has joined it since the checkpoint; see share_output() in run.c. */
 	if (fcntl(r->streams[fd], F_GETFL) & O_APPEND) {
 		saved_files_forget(&r->saved, f->id);
+		path[f->path_len] = '\0';
 		if (has_written(&r->changes, path)) {
 			fprintf(stderr, "continuumctl: other jobs write to %s too, so its output may be repeated\n",
 				printable_path(path));
@@ -679,27 +694,22 @@ static const struct held_file *find_held(const struct restoring *r, uint32_t id)
 }
 
 /*
- * At a restart, the job gets back any other open file that it shares, if it has not used that since
- * the checkpoint. Otherwise the offset cannot be right for both it and the others. A standard stream
- * gets here if its home has rebooted, and its caller is gone.
+ * The same as share_offset() for any other open file. A standard stream gets here if its checkpoint
+ * was made at home, or if its home has rebooted and its caller is gone.
  */
-static void share_unused_offset(struct restoring *r, struct ctm_rec *rec)
+static void share_held_file(struct restoring *r, struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *f = (void *)(rec + 1);
 	const struct held_file *h = find_held(r, f->id);
 	char path[CTM_PATH_MAX + 1];
-	bool is_at_place;
 
 	if (!has_shared_offset(f))
 		return;
-	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
-	is_at_place = h && lseek(h->fd, 0, SEEK_CUR) == (off_t)f->pos;
-	if (is_at_place || (h && !h->was_read && !has_written(&r->changes, path))) {
-		if (!is_at_place)	/* what others have written stays */
-			saved_files_forget(&r->saved, f->id);
+	if (h && rewind_shared(r, f, h->fd, h->use)) {
 		pass_open_file(r, rec, h->fd);
 		return;
 	}
+	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
 	fprintf(stderr, "continuumctl: it no longer shares its offset in %s with other processes\n",
 		printable_path(path));
 	r->changes.keeps_changes |= r->first_fd[f->id - 1] >= CTM_STREAMS &&
@@ -772,7 +782,7 @@ static int send_records(struct restoring *r)
 			hand_over_log(r, rec);
 			share_again(r, rec);
 			if (r->streams)
-				share_unused_offset(r, rec);
+				share_held_file(r, rec);
 			edit_listing(r, f);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}

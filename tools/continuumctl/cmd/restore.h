@@ -12,9 +12,6 @@
 /* A file with this after the path of a batch job's journal says that some of its appends have stayed. */
 #define RESTORE_REPEATS	".repeated"
 
-/* "run" marks an open file that jobs share with F_SETSIG, which has no other effect on a regular one. */
-#define RUN_SHARED_MARK	SIGIO
-
 /**
  * restore_batch_job() - restore a process and act as its deputy
  * @path: the checkpoint; the caller has made sure that nobody else runs its process
@@ -29,8 +26,8 @@
 int restore_batch_job(const char *path, const char *journal, enum later_output output, bool force,
 		      void (*started)(struct deputy *deputy), bool (*is_state)(const char *path));
 
-/* Return the regular file @ino that home holds, or -errno. Say if the process may have read it since. */
-typedef int take_file_fn(uint64_t ino, bool *was_read);
+/* Return a regular file that home holds, or -errno; see CTM_PROTECT_STREAM. @use gets its flags. */
+typedef int take_file_fn(uint64_t handle, uint64_t ino, uint32_t *use);
 
 /**
  * restore_protected_job() - restart a process whose host is lost; see CTM_RESTORE_RESTART

@@ -26,7 +26,6 @@
 #include "continuumctl/util/launch.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
-#include "restore.h"
 
 #define TELL_WAIT_S	10
 #define AGAIN		(-1)	/* in the place of an exit status */
@@ -408,6 +407,8 @@ static int check_locks(const int *fds, unsigned int count)
 	return DONE;
 }
 
+#define OUTPUT_MARK	SIGIO	/* for F_SETSIG, which has no other effect on a regular file */
+
 static bool writes_at_end(int fd)
 {
 	struct stat st;
@@ -421,7 +422,7 @@ static bool is_marked(int fd, bool detach)
 {
 	pid_t first = fcntl(fd, F_GETOWN);
 
-	return detach ? fcntl(fd, F_GETSIG) == RUN_SHARED_MARK : first > 0 && !kill(first, 0);
+	return detach ? fcntl(fd, F_GETSIG) == OUTPUT_MARK : first > 0 && !kill(first, 0);
 }
 
 /*
@@ -437,21 +438,7 @@ static void share_output(bool detach)
 			fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_APPEND);
 	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
 		if (writes_at_end(fd) && !is_marked(fd, detach))
-			fcntl(fd, detach ? F_SETSIG : F_SETOWN, detach ? RUN_SHARED_MARK : getpid());
-}
-
-/* A restart rewinds the input of a job. It must know if workers take their tasks from that in turns. */
-static void share_input(void)
-{
-	struct stat st;
-
-	if (fstat(STDIN_FILENO, &st) || !S_ISREG(st.st_mode) ||
-	    (fcntl(STDIN_FILENO, F_GETFL) & O_ACCMODE) != O_RDONLY)
-		return;
-	if (is_marked(STDIN_FILENO, false))
-		fcntl(STDIN_FILENO, F_SETSIG, RUN_SHARED_MARK);
-	else
-		fcntl(STDIN_FILENO, F_SETOWN, getpid());
+			fcntl(fd, detach ? F_SETSIG : F_SETOWN, detach ? OUTPUT_MARK : getpid());
 }
 
 /* make has removed its half-written targets by now, so the command must not begin any more. */
@@ -489,8 +476,6 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 		return failed(status, "%s: %s", req.cause, strerror(-status));
 	if (opts->detach || opts->protect_ms)
 		share_output(opts->detach);
-	if (!opts->detach && opts->protect_ms)
-		share_input();
 	status = check_locks(req.fds + 1, req.count - 1) ?:
 		 start_patiently(&req, opts, &reply, &device);
 	if (status)
