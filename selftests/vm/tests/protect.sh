@@ -405,6 +405,16 @@ test_protect_not_undone() {
 		as n1 env -C "$DIR" sh -c "$1" && lab crash "$node" && boots "$node" && allow_step 3 && ends_incomplete
 }
 
+test_protect_replaced_input() {
+	local replace='seq $1 $(($1 + 4)) >$0.new; touch -d @1 $0.new; mv $0.new $0'
+
+	needs_disks && step_dirs && as n1 sh -c "$replace" "$DIR/in" 1 &&
+		GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c 'exec <$1; read -r x; echo $x
+			until [ -e $0.1 ]; do sleep 0.2; done; cat' "$STEP" "$DIR/in") && becomes 60 1 logged_lines &&
+		checkpoints_now && loses n2 && as n1 sh -c "$replace" "$DIR/in" 5 && protect_recovers && regains n2 &&
+		allow_step 1 && ends_incomplete
+}
+
 # As with "sudo tee -a". The user may not take that line back.
 test_protect_privileged_append() {
 	needs_disks && on n1 install -m 4755 /usr/bin/tee "/local/set-id.$count" &&
@@ -1163,6 +1173,7 @@ protect_tests() {
 	add slow       "protect: sharing: a privileged member has appended" test_protect_privileged_append
 	add slow       "protect: sharing: a new file is consumed, and its home crashes" \
 		test_protect_not_undone 'rm new; sync' 'echo result >tmp; mv tmp new' n1
+	add slow       "protect: sharing: its input is replaced with the same size and time" test_protect_replaced_input
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: sharing: a slice of another program stays" test_protect_slices : 4 'a c other'

@@ -1424,6 +1424,28 @@ static int cut_output(struct saved_file *f, enum later_output how)
 	return error;
 }
 
+/* The restorer knows an input by its size and time, which a copy has too. So can another file. */
+static bool is_replaced_input(const struct saved_files *s, const struct saved_file *f)
+{
+	struct statx st;
+	bool is_new;
+	int fd;
+
+	if (!s->lost_host || !s->at_home || f->rec->kind != CTM_FILE_PATH || !was_constant(f) ||
+	    has_contents(f) || saved_temporary_covers(f->rec->path) ||
+	    saved_undo_has_put_back(f->rec->path) || saved_files_take_rights(f->creds))
+		return false;
+	fd = open_path(f, O_PATH, 0);
+	is_new = !statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &st) && st.stx_mask & STATX_BTIME &&
+		 statx_ns(st.stx_btime) > s->made_ns + SKEW_NS && statx_ns(st.stx_btime) <= realtime_ns() &&
+		 !is_shared(f);
+	close(fd);
+	if (is_new)
+		fprintf(stderr, "continuumctl: %s has been replaced by a file of the same size and time\n",
+			f->name);
+	return is_new;
+}
+
 static int each_written(struct saved_files *s, int (*work)(struct saved_file *, enum later_output),
 			enum later_output how)
 {
@@ -1448,8 +1470,9 @@ int saved_files_cut(struct saved_files *s, enum later_output how)
 		s->file[i]->is_log = saved_files_log_number(s->log_dir, s->file[i]->rec);
 	}
 	error = each_written(s, check_size, how) ?: each_written(s, cut_output, how);
-	for (uint32_t i = 0; i < s->count; i++)
-		s->is_inexact |= s->file[i] && s->file[i]->cut_others;
+	for (uint32_t i = 0; !error && i < s->count; i++)
+		s->is_inexact |= s->file[i] && (s->file[i]->cut_others || is_replaced_input(s, s->file[i]));
+	saved_files_return_rights();
 	return error;
 }
 

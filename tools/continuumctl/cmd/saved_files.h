@@ -60,7 +60,7 @@ struct saved_files {
 	bool force;			/* so are changes to mapped files that others may have made */
 	bool verified;			/* a replaced file is refused even with OUTPUT_KEEP */
 	bool lost_host;			/* which may have written on to shared files, unseen */
-	bool is_inexact;		/* a changed mapped file stays, or output of others is cut off */
+	bool is_inexact;		/* a file is not as at the checkpoint, or others lose output */
 	int64_t ended_ns;		/* as in struct saved_journal */
 	bool has_mark;
 	struct ctm_rec_mark mark;
