@@ -545,6 +545,16 @@ static void report_killed(struct session *s)
 		close(log);
 }
 
+static void report_refused_restart(const struct deputy *deputy)
+{
+	struct ctm_info info;
+
+	if (continuum_info(deputy->device, deputy->gpid, &info) || !info.problem[0])
+		return;
+	text_clean(info.problem);
+	fprintf(stderr, "continuumctl: %s (see continuumctl events --since 0)\n", info.problem);
+}
+
 /* Prefer the module's exit record, which also says why the process ended. */
 static int exit_status(struct session *s)
 {
@@ -561,6 +571,8 @@ static int exit_status(struct session *s)
 	if (text && !(record.end == CTM_END_DESTROYED && s->deputy->is_batch))
 		fprintf(stderr, "continuumctl: the process ended: %s\n", text);
 	s->lost = record.end == CTM_END_HOST_LOST;
+	if (s->lost)
+		report_refused_restart(s->deputy);
 	return s->lost ? FAILED : deputy_status(record.status);
 }
 

@@ -219,7 +219,7 @@ test_protect_foreground() {
 	for GPID in $piped; do protect_recovers || status=1; done
 	regains n2 && [ $status = 0 ] && allow_step 2 && allow_step 3 || return
 	wait $reads
-	[ $? = 125 ] || { cat "$work/reads"; return 1; }
+	[ $? = 125 ] && grep 'not restarted: .*standard input' "$work/reads" || { cat "$work/reads"; return 1; }
 	wait $typed
 	[ $? = 7 ] && [ "$(tr -d '\r' <"$work/typed" | xargs)" = '1 2 3' ] &&
 		grep -q '^continuumctl: the job writes to a pipe' "$work/piped" &&
