@@ -214,6 +214,7 @@ int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t 
 	spin_unlock(&p->lock);
 	if (READ_ONCE(p->checkpoint_outdated))
 		c->op = CTM_PROTECT_OUTDATED;
+	ctm_rfiles_check_offsets(p);
 	c->home_ns = ktime_get_boottime_ns();
 	*resp_len = sizeof(*c);
 out:

@@ -555,15 +555,35 @@ static bool may_have_read(const struct ctm_hfile *hf, bool input, u64 before_ns)
 	       (input && hf->file->f_mode & FMODE_READ && hf->since_ns > before_ns);
 }
 
-/* What has happened at home is unknown. An earlier attempt to restart may have moved the offset. */
+/* A restart that has failed may have moved the offset itself. */
+static void check_offset(struct ctm_hfile *hf)
+{
+	if (hf->regular && !hf->view_inode && !hf->for_restart)
+		ctm_hfile_check_offset(hf);
+}
+
+void ctm_rfiles_check_offsets(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
+	struct ctm_hfile *hf;
+
+	if (!rf)
+		return;
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link)
+		check_offset(hf);
+	spin_unlock(&rf->lock);
+}
+
+/* If the file was opened again after a reboot, @before_ns may be from the earlier boot. */
 static u32 use_since(struct ctm_hfile *hf, u64 before_ns)
 {
-	bool own = hf->offset.users || max(hf->offset.used_ns, hf->since_ns) > before_ns;
-
-	if (!hf->for_restart)
-		ctm_hfile_check_offset(hf);
-	return (own ? CTM_USED_BY_PROCESS : 0) |
-	       (hf->offset.others_ns > before_ns ? CTM_USED_BY_OTHERS : 0);
+	check_offset(hf);
+	if (hf->offset.is_reopened)
+		return CTM_USED_BY_PROCESS;
+	return (hf->offset.users || hf->offset.used_ns > before_ns ? CTM_USED_BY_PROCESS : 0) |
+	       (hf->offset.others_ns > before_ns ? CTM_USED_BY_OTHERS : 0) |
+	       (hf->since_ns > before_ns ? CTM_USED_AT_HOME : 0);
 }
 
 struct file *ctm_rfiles_stream(struct ctm_process *p, struct ctm_protect *arg)

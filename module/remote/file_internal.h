@@ -220,6 +220,7 @@ struct ctm_hwait {
  * @offset.users: the operations that are running
  * @offset.used_ns: CLOCK_BOOTTIME when one has last moved it or changed the file, or 0
  * @offset.others_ns: the same when it was last found to have moved between two of them
+ * @offset.is_reopened: the file was opened again after a reboot
  * @oflags: flags last received from the host, protected by file->f_lock
  * @parked: operations that wait for the file to become ready, protected by rf->lock
  * @retry: retries operations that have ctm_hop.by_clock set
@@ -260,6 +261,7 @@ struct ctm_hfile {
 		loff_t known;
 		unsigned int users;
 		u64 used_ns, others_ns;
+		bool is_reopened;
 	} offset;
 	unsigned int oflags;
 	struct list_head parked;

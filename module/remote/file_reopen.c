@@ -316,6 +316,7 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 		goto out;
 	hf->handle = le64_to_cpu(was->handle);
 	hf->was_share = le64_to_cpu(was->share);
+	hf->offset.is_reopened = true;
 	hf->found = first ? first->found : found;
 	hf->log = ctm_rw_has(&was->state, CTM_RW_LOG);
 	hf->rewritten = false;

@@ -2576,6 +2576,7 @@ enum ctm_protect_op {
 
 #define CTM_USED_BY_PROCESS	(1u << 0)	/* it may have moved the offset, or written */
 #define CTM_USED_BY_OTHERS	(1u << 1)	/* another process may have moved the offset */
+#define CTM_USED_AT_HOME	(1u << 2)	/* for a while, anybody may have, unseen */
 
 /**
  * struct ctm_protect - CTM_IOC_PROTECT: one operation for protected processes (continuumd)

@@ -474,11 +474,11 @@ test_protect_shares() {
 
 	needs_disks && step_dirs && as n1 sh -c 'seq 4 >$0' "$DIR/in" || return
 	LIMIT=$((300 * SLOW)) as n1 env -C "$DIR" sh -c 'later() { until [ -e $0.1 ]; do sleep 0.2; done; "$@"; touch $0.2; }
-		'"$1"'; wait $!' "$STEP" "$ctl" run --to n2 --protect 1h -- sh -c 'touch $0.0
+		'"$1"'; wait $!' "$STEP" "$ctl" run --to n2 --protect 1h -- sh -c 'touch $0.started
 		await() { until [ -e $0.$1 ]; do sleep 0.2; done; }; await 2; eval "$1"; touch $0.4; await 3; eval "$2"' \
 		"$STEP" "${3:-}" "${4:-}" &
 	runner=$!
-	reached_step 0 && GPID=$(protect_newest) && checkpoints_now && allow_step 1 && reached_step 4 &&
+	reached_step started && GPID=$(protect_newest) && checkpoints_now && allow_step 1 && reached_step 4 &&
 		loses n2 && protect_recovers && regains n2 && allow_step 3 || return
 	wait $runner || status=$?
 	[ $status = "$2" ] || { echo "status $status"; on n1 timeout 3 "$ctl" events --since 0 | tail; return 1; }
@@ -1191,6 +1191,9 @@ protect_tests() {
 		'exec 3<in; "$@" & later :; wait $! && read -r line <&3 && [ $line = 2 ]; exit' 0 'read -r line <&3'
 	add slow       "protect: sharing: only its shell reads its standard input" test_protect_shares \
 		'exec 3<in; "$@" <&3 3<&- & later read -r x <&3; wait $! && read -r x <&3 && [ $x = 2 ]; exit' 0
+	add slow       "protect: sharing: its shell has read before its checkpoint" test_protect_shares \
+		'exec 3<in; "$@" <&3 3<&- & until [ -e $0.started ]; do sleep 0.1; done; read -r x <&3; later :' \
+		0 'read -r line; [ $line = 2 ] || exit'
 	add slow       "protect: sharing: both read its standard input" test_protect_shares \
 		'exec 3<in; "$@" <&3 3<&- & later read -r x <&3' 135 'read -r line'
 	add slow       "protect: sharing: only it has written" test_protect_shares \

@@ -267,7 +267,13 @@ static bool rewind_shared(struct restoring *r, const struct ctm_rec_file *f, int
 	char path[CTM_PATH_MAX + 1];
 
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
-	if (!(use & CTM_USED_BY_PROCESS) && !(f->oflags & O_ACCMODE && has_written(&r->changes, path))) {
+	if (f->oflags & O_ACCMODE && has_written(&r->changes, path))
+		use |= CTM_USED_BY_PROCESS;
+	/* The journal tells who has written the end of a file, but not who has read. */
+	if (use & CTM_USED_AT_HOME && lseek(fd, 0, SEEK_CUR) != (off_t)f->pos &&
+	    ((f->oflags & O_ACCMODE) != O_WRONLY || f->pos < f->size))
+		use |= CTM_USED_BY_PROCESS | CTM_USED_BY_OTHERS;
+	if (!(use & CTM_USED_BY_PROCESS)) {
 		saved_files_forget(&r->saved, f->id);
 		return true;
 	}
@@ -275,6 +281,7 @@ static bool rewind_shared(struct restoring *r, const struct ctm_rec_file *f, int
 		r->changes.keeps_changes = true;
 		return false;
 	}
+	saved_files_share(&r->saved, f->id);
 	return lseek(fd, (off_t)f->pos, SEEK_SET) >= 0;
 }
 
@@ -309,7 +316,6 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 			r->changes.keeps_changes = true;
 		}
 	}
-	saved_files_share(&r->saved, f->id);
 	turn_into_stream(rec, fd);
 }
 
