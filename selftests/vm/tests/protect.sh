@@ -484,13 +484,14 @@ test_protect_shares() {
 	[ $status = "$2" ] || { echo "status $status"; on n1 timeout 3 "$ctl" events --since 0 | tail; return 1; }
 }
 
-# The last checkpoint was made at home. The open named pipe prevents one on the host.
+# test_protect_shares_since_home NODE: after its last checkpoint there, the job opens a named pipe.
+# That brings it home, and prevents further checkpoints.
 test_protect_shares_since_home() {
 	local runner
 
 	needs_disks && step_dirs && as n1 mkfifo "$DIR/pipe" || return
 	LIMIT=$((300 * SLOW)) as n1 env -C "$DIR" sh -c 'exec >out 7<>pipe; "$@" 7<&-; echo "status $?"' - \
-		"$ctl" run --protect 1h -- sh -c 'await() { touch $0.at.$1; until [ -e $0.$1 ]; do sleep 0.2; done; }
+		"$ctl" run --to "$1" --protect 1h -- sh -c 'await() { touch $0.at.$1; until [ -e $0.$1 ]; do sleep 0.2; done; }
 		await 1; exec 5<pipe; echo one; await 2; echo the-result' "$STEP" &
 	runner=$!
 	reached_step at.1 && GPID=$(protect_newest) && checkpoints_now && allow_step 1 && reached_step at.2 &&
@@ -1199,7 +1200,8 @@ protect_tests() {
 	add slow       "protect: sharing: only it has written" test_protect_shares \
 		'exec 3>log; echo a >&3; "$@" 4<in & later :; wait $! && echo c >&3 && [ "$(xargs <log)" = "a b c" ]; exit' \
 		0 'read -r line <&4; echo b >&3'
-	add slow       "protect: sharing: its checkpoint was made at home" test_protect_shares_since_home
+	add slow       "protect: sharing: its checkpoint was made at home" test_protect_shares_since_home n1
+	add slow       "protect: sharing: it has been at home since its checkpoint" test_protect_shares_since_home n2
 	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others

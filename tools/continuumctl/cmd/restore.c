@@ -172,7 +172,10 @@ static void hold_shared_file(struct restoring *r, const struct ctm_rec *rec)
 	int fd;
 
 	if (!r->streams || rec->type != CTM_REC_FILE || !has_shared_offset(f) ||
-	    CTM_HELD_FD(f->peer) < CTM_STREAMS || r->held_count == CTM_RESTORE_SHARED_MAX)
+	    r->held_count == CTM_RESTORE_SHARED_MAX)
+		return;
+	/* A standard stream has a handle, unless the job has been at home since. */
+	if (CTM_HELD_FD(f->peer) < CTM_STREAMS && r->streams[CTM_HELD_FD(f->peer)] >= 0)
 		return;
 	fd = saved_files_open(&r->saved, f, &st);
 	if (fd < 0)
@@ -700,8 +703,8 @@ static const struct held_file *find_held(const struct restoring *r, uint32_t id)
 }
 
 /*
- * The same as share_offset() for any other open file. A standard stream gets here if its checkpoint
- * was made at home, or if its home has rebooted and its caller is gone.
+ * The same as share_offset() for any other open file. A standard stream gets here if the job has
+ * been at home since the checkpoint, or if its home has rebooted and its caller is gone.
  */
 static void share_held_file(struct restoring *r, struct ctm_rec *rec)
 {
