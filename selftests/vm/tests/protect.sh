@@ -490,7 +490,7 @@ test_protect_shares_since_home() {
 	local runner
 
 	needs_disks && step_dirs && as n1 mkfifo "$DIR/pipe" || return
-	LIMIT=$((300 * SLOW)) as n1 env -C "$DIR" sh -c 'exec >out 7<>pipe; "$@" 7<&-; echo "status $?"' - \
+	LIMIT=$((300 * SLOW)) as n1 env -C "$DIR" sh -c 'exec </dev/null >out 7<>pipe; "$@" 7<&-; echo "status $?"' - \
 		"$ctl" run --to "$1" --protect 1h -- sh -c 'await() { touch $0.at.$1; until [ -e $0.$1 ]; do sleep 0.2; done; }
 		await 1; exec 5<pipe; echo one; await 2; echo the-result' "$STEP" &
 	runner=$!
