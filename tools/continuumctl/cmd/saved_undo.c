@@ -529,19 +529,33 @@ static bool has_failed(struct undo *u, const struct move *m, bool looks)
 	return f->stayed;
 }
 
-/* The process may have renamed a directory above a file before it first changed the file. */
+/* Has the process made a file at @path before the move @m, and not changed it under that path? */
+static bool was_made_before(const struct undo *u, const char *path, const struct move *m)
+{
+	struct name **found = tfind(&(struct name){ .path = path }, &u->by_path, compare_names);
+
+	return found && (*found)->created_at && (*found)->created_at <= m->at;
+}
+
+/*
+ * The process may have renamed a directory above a file before it first changed the file. A new
+ * file keeps its later path, because the checkpoint may have another file at the earlier one.
+ */
 static void find_origins(struct undo *u, bool looks)
 {
 	for (size_t i = u->move_count; i--; )
 		u->moves[i].failed = has_failed(u, &u->moves[i], looks);
 	for (struct file *f = u->files; f; f = f->next) {
 		char path[PATH_MAX];
+		bool is_new = false;
 
 		snprintf(path, sizeof(path), "%s", f->first);
-		for (size_t i = u->move_count; i--; )
-			if (u->moves[i].at < f->first_at)
+		for (size_t i = u->move_count; !is_new && i--; )
+			if (u->moves[i].at < f->first_at) {
 				follow_move(u, &u->moves[i], path, true);
-		f->origin = strcmp(path, f->first) ? must(strdup(path)) : f->first;
+				is_new = was_made_before(u, path, &u->moves[i]);
+			}
+		f->origin = !is_new && strcmp(path, f->first) ? must(strdup(path)) : f->first;
 	}
 }
 
