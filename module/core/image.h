@@ -547,7 +547,7 @@ struct ctm_rec_local {
  *      ctm_name_sum() of those before it. The restorer must find one of them, unless u[2] is 1.
  * @CTM_FILE_HOME: A file that stays on the home node; pass handle to CTM_IOC_LAND_FILE. In a
  *      checkpoint, handle must be a CTM_STREAM(). In an increment, u[0] is then the handle of the
- *      remote file that it stands for, or else u[1] is its inode number at home. In a migration,
+ *      remote file that it stands for, and u[1] its inode number at home, or 0. In a migration,
  *      u[2] has bit N if the process has got the file as its standard stream N. In a checkpoint,
  *      u[3] is 1 for a regular file other than the log. In an increment, u[2] is 1 if pos is the
  *      offset of such a file.

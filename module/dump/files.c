@@ -403,7 +403,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 		}
 		if (c->increment) {
 			r->u[0] = ctm_rfile_handle(o->file);
-			r->u[1] = file_inode(o->file)->i_ino;
+			r->u[1] = ctm_rfile_ino(o->file);
 		}
 		return o->handle ? 0 : ctm_fail(c, -ESTALE, "fd %d: its home has lost it", o->fd);
 	}

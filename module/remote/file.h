@@ -86,6 +86,8 @@ int ctm_dir_unread(struct file *f);
  * Return: The handle, or 0 if @f is not remote.
  */
 u64 ctm_rfile_handle(struct file *f);
+/* Return the inode number of @f on the node that has it, or 0 for a remote socket. */
+u64 ctm_rfile_ino(struct file *f);
 /* Is @f a remote file, and @pos the huge offset that stands for its position at home? */
 bool ctm_rfile_is_own_position(struct file *f, loff_t pos);
 /* Is the handle of the remote file @f one of @p? Descriptors can be passed between jobs. */

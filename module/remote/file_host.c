@@ -71,6 +71,13 @@ u64 ctm_rfile_handle(struct file *f)
 	return n ? n->handle : 0;
 }
 
+u64 ctm_rfile_ino(struct file *f)
+{
+	struct ctm_rnode *n = find_node(f);
+
+	return n ? READ_ONCE(n->ino) : file_inode(f)->i_ino;
+}
+
 u64 ctm_rfile_stream_handle(const struct inode *inode)
 {
 	const struct ctm_rnode *n = inode->i_private;
@@ -698,6 +705,7 @@ static void cache_attr(struct inode *inode, const struct ctm_rw_attr *a)
 	inode->i_mode = (inode->i_mode & S_IFMT) | (mode & S_IALLUGO);
 	inode->i_uid = make_kuid(&init_user_ns, le32_to_cpu(a->uid));
 	inode->i_gid = make_kgid(&init_user_ns, le32_to_cpu(a->gid));
+	WRITE_ONCE(n->ino, le64_to_cpu(a->ino));
 	set_size(inode, le64_to_cpu(a->size));
 	ctm_rlog_note_attr(n, a);
 	if (le32_to_cpu(a->mask) & CTM_RW_ANONYMOUS)

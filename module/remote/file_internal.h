@@ -1079,6 +1079,7 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
  * @host: the host state, referenced
  * @link: entry in host->nodes, protected by host->lock
  * @handle: handle of the file at home
+ * @ino: its inode number there; 0 for a socket
  * @reopens: its open files besides the first; negative when none is left
  * @stream: I/O can block indefinitely
  * @anonymous: see CTM_RW_ANONYMOUS
@@ -1097,7 +1098,7 @@ bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64
 struct ctm_rnode {
 	struct ctm_rhost *host;
 	struct list_head link;
-	u64 handle;
+	u64 handle, ino;
 	atomic_t reopens;
 	bool stream;
 	bool anonymous;

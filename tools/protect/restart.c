@@ -131,6 +131,9 @@ static int take_streams(void)
 		held = take_held(fd, state.stream[fd].handle, state.stream[fd].ino);
 		if (held < 0 && !state.stream[fd].needed)
 			continue;
+		/* If the job has been at home since, the file has another handle. */
+		if (held == -ENOENT && state.stream[fd].handle)
+			held = take_held(state.stream[fd].has_pos ? CTM_STREAMS : fd, 0, state.stream[fd].ino);
 		if (held == -ESPIPE)
 			return job_fail(held,
 					"what it has read from its standard %s since its checkpoint cannot be read again",
