@@ -115,8 +115,8 @@ mounted_between() {
 
 test_half_file_removed() {
 	needs_strace && step_dirs && two_steps 'seq 100000 >in' 'seq 100000 | cmp - in && rm in || exit' &&
-		allow_step 2 && ends_with_7 && killed_at pwrite64 100 && as n1 rm "$DIR/in" && bring_back n1 &&
-		ends_with_7
+		allow_step 2 && ends_with_7 && killed_at pwrite64 16 &&
+		as n1 sh -c '[ -s $0 ] && ! seq 100000 | cmp -s - $0 && rm $0' "$DIR/in" && bring_back n1 && ends_with_7
 }
 
 # test_interrupted_move CALL N: another program's lines move down, in ten pieces.
