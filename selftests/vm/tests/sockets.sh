@@ -171,9 +171,9 @@ test_after_partial_recvmmsg() {
 libc = ctypes.CDLL(None, use_errno=True); heads = (ctypes.c_long * 16)()
 s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("127.0.0.1", 0)); s.connect(s.getsockname())
 s.send(b"1"); print("ready"); libc.recvmmsg(s.fileno(), heads, 2, 0, None)
-s.send(b"2"); print(libc.recv(s.fileno(), heads, 1, 0), ctypes.get_errno()); libc.pause()') &&
+print(libc.recv(s.fileno(), heads, 1, socket.MSG_DONTWAIT), ctypes.get_errno()); libc.pause()') &&
 		poll 60 has_logged ready && sleep 1 && as n1 "$ctl" migrate --stop-and-copy "$GPID" n2 &&
-		becomes 30 'ready 1 0' logged_lines && put_down
+		becomes 30 'ready -1 11' logged_lines && put_down
 }
 
 sockets_tests() {
