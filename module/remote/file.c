@@ -580,7 +580,7 @@ static u32 use_since(struct ctm_hfile *hf, u64 before_ns)
 {
 	check_offset(hf);
 	if (hf->offset.is_reopened)
-		return CTM_USED_BY_PROCESS;
+		return CTM_USED_BY_PROCESS | CTM_USED_AT_HOME;
 	return (hf->offset.users || hf->offset.used_ns > before_ns ? CTM_USED_BY_PROCESS : 0) |
 	       (hf->offset.others_ns > before_ns ? CTM_USED_BY_OTHERS : 0) |
 	       (hf->since_ns > before_ns ? CTM_USED_AT_HOME : 0);

@@ -212,7 +212,7 @@ struct ctm_hwait {
  * @reopened: entry in the list of files that were opened again (file_reopen.c)
  * @was_share: for such a file, ctm_rw_file.share from before the reboot
  * @found: for such a file, its size after the reboot
- * @for_restart: a standard stream of a protected process whose host is lost; rf->lock
+ * @for_restart: the restart of a protected process whose host is lost needs it; rf->lock
  * @since_ns: CLOCK_BOOTTIME when it was exported
  * @read_ns: CLOCK_BOOTTIME when a host has last read data from it, or 0; no lock
  * @offset: who has moved the offset of a regular file; rf->lock
