@@ -219,7 +219,7 @@ static int check_dumpable(struct checkpoint_ctx *m)
 {
 	struct ctm_explain_ctx x = {
 		.p = m->p, .leader = m->leader, .at_home = ctm_process_is_home(m->p),
-		.checkpoint = true, .buf = m->cap.buf, .room = CTM_REASON_MAX,
+		.checkpoint = true, .will_freeze = true, .buf = m->cap.buf, .room = CTM_REASON_MAX,
 	};
 	int err = ctm_explain_process(&x);
 

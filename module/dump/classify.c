@@ -1062,6 +1062,19 @@ static bool has_epoll(struct ctm_tgroups *tree)
 	return any;
 }
 
+/* Would the running program notice that our references outlast its close(2)? So does execve(2). */
+static bool delays_close(const struct ctm_files *t)
+{
+	const struct ctm_open *o;
+
+	for (o = t->o; o < t->o + t->n; o++)
+		if (ctm_holds_until_closed(o->file) ||
+		    (o->file->f_mode & FMODE_WRITE && S_ISREG(file_inode(o->file)->i_mode) &&
+		     file_inode(o->file)->i_mode & 0111 && !ctm_is_shmem(o->file)))
+			return true;
+	return false;
+}
+
 static void explain_paths(struct ctm_explain_ctx *x)
 {
 	if (!(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS) && !x->fork && !x->checkpoint)
@@ -1097,6 +1110,10 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 		ctm_areas_fork(&tree->m[0].areas);
 	if (!err)
 		err = ctm_files_get(&t, tree);
+	if (!err && x->will_freeze && delays_close(&t)) {
+		x->unsure = true;
+		goto out;
+	}
 	if (!err)
 		err = ctm_files_classify(&t);
 	for (i = 0; !err && i < t.n; i++) {
@@ -1118,6 +1135,7 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 	else if (err)
 		ctm_stop(x, err == -ESRCH ? "it is ending" : "its files cannot be read: %s",
 			 ctm_error_string(err));
+out:
 	ctm_files_put(&t);
 	kvfree(buf);
 }

@@ -361,6 +361,7 @@ struct ctm_explain_ctx {
 	bool at_home;
 	bool frozen;			/* the process does not run, so the findings are exact */
 	bool unsure;			/* a blocker may be caused by a call in progress; recheck */
+	bool will_freeze;		/* the caller checks again, frozen, if @unsure is set */
 	bool fork;			/* explain a fork by the thread @leader */
 	bool checkpoint;		/* explain a checkpoint */
 	bool reboot;			/* CTM_EXPLAIN_REBOOT: the "reboot: " lines must be exact */

@@ -920,11 +920,16 @@ int ctm_source_explain(struct ctm_explain_ctx *x)
 {
 	struct ctm_explain_ctx again = *x;
 	char why[CTM_REASON_MAX];
-	int err = ctm_explain_process(x);
+	int err;
 
-	if (err || !x->unsure || x->frozen || !x->p->here ||
-	    ctm_freeze_but(x->p, x->caller, FREEZE_MS, why))
+	x->will_freeze = !x->frozen && x->p->here;
+	err = ctm_explain_process(x);
+	if (err || !x->unsure || !x->will_freeze)
 		return err;
+	if (ctm_freeze_but(x->p, x->caller, FREEZE_MS, why)) {
+		*x = again;
+		return ctm_explain_process(x);
+	}
 	again.frozen = true;
 	err = ctm_explain_frozen(&again);
 	ctm_thaw(x->p);

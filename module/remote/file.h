@@ -144,6 +144,8 @@ bool ctm_rfiles_unknown(struct ctm_process *p);
 int ctm_rfile_locker(struct ctm_process *p, u32 pid, struct pid *tgid);
 /* Was a lock set through @f, whoever owns it by now? */
 bool ctm_file_has_lock(struct file *f);
+/* Does only the last close of @f release a lock, an address, or an end of a named pipe? */
+bool ctm_holds_until_closed(struct file *f);
 /* Describe a lock for an image. @fd is copied. */
 struct ctm_rec_lock ctm_lock_record(const struct file_lock_core *l, u32 fd);
 /**

@@ -650,8 +650,7 @@ bool ctm_home_await_old_copy(struct ctm_rfiles *rf)
 	return waited;
 }
 
-/* Does only the last close of @f release a lock, an address, or an end of a named pipe? */
-static bool holds_until_closed(struct file *f)
+bool ctm_holds_until_closed(struct file *f)
 {
 	const struct inode *inode = file_inode(f);
 	const struct sock *sk = ctm_sock_of(f);
@@ -677,7 +676,7 @@ void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
 	spin_unlock(&rf->lock);
 	if (!hf)
 		return;
-	if (file_count(hf->file) > 1 && holds_until_closed(hf->file))
+	if (file_count(hf->file) > 1 && ctm_holds_until_closed(hf->file))
 		ctm_home_await_old_copy(rf);
 	hfile_drop(hf);
 }
