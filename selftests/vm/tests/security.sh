@@ -203,9 +203,12 @@ in_scope() {
 
 deputy_is_in() { on n1 grep "^0::${1#/sys/fs/cgroup}" "/proc/$(newest_deputy)/cgroup"; }
 
+# While its loader has a file open, the job would come home again to map that.
+moves_asleep() { poll 20 on n1 grep -q nanosleep "/proc/$(field pid)/wchan" && move n2; }
+
 # The scope can be removed because a job with --fs host has no file server in it.
 scope_ends() {
-	GPID=$(in_cgroup "$ctl" run -d --fs host sleep 600) && move n2 && unit_stops &&
+	GPID=$(in_cgroup "$ctl" run -d --fs host sleep 600) && moves_asleep && unit_stops &&
 		poll 20 deputy_is_in "$SLICE/continuum-" && poll 20 on n1 rmdir "$CGROUP" && move n1 &&
 		job_has cgroup "^0::${SLICE#/sys/fs/cgroup}/"
 }
@@ -215,7 +218,7 @@ user_removes_cgroup() {
 
 	on n1 sh -ec 'for cgroup in "$1/.." "$1"; do echo +pids >"$cgroup/cgroup.subtree_control"; done
 		mkdir "$1/own" "$1/other" && echo 99 >"$1/own/pids.max" && chown -R "$0" "$1"' "$USER" "$CGROUP" &&
-		GPID=$(CGROUP=$own in_cgroup "$ctl" run -d --fs host sleep 600) && move n2 &&
+		GPID=$(CGROUP=$own in_cgroup "$ctl" run -d --fs host sleep 600) && moves_asleep &&
 		as n1 sh -c 'echo "$1" >"$0/other/cgroup.procs"' "$CGROUP" "$(newest_deputy)" &&
 		poll 20 as n1 rmdir "$own" && move n1 && job_has cgroup "^0::${CGROUP#/sys/fs/cgroup}/" &&
 		job_limit pids.max 99 &&
