@@ -34,6 +34,11 @@ bool ctm_fs_channels(const struct super_block *sb)
 	       sb->s_magic == DEVPTS_SUPER_MAGIC;
 }
 
+bool ctm_is_named_pipe(const struct inode *inode)
+{
+	return S_ISFIFO(inode->i_mode) && inode->i_sb->s_magic != PIPEFS_MAGIC;
+}
+
 bool ctm_fs_local(const struct super_block *sb)
 {
 	return !ctm_fs_shared(sb) &&

@@ -8,6 +8,7 @@
 struct delayed_call;
 struct dentry;
 struct file;
+struct inode;
 struct super_block;
 struct tty_struct;
 
@@ -16,6 +17,7 @@ bool ctm_fs_shared(const struct super_block *sb);
 bool ctm_fs_holds_files(const struct super_block *sb);
 /* Is it that of pipes, sockets or pseudo terminals, whose inodes no other node knows by name? */
 bool ctm_fs_channels(const struct super_block *sb);
+bool ctm_is_named_pipe(const struct inode *inode);
 bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by the kernel */
 bool ctm_fs_disk(const struct super_block *sb);	/* local, and outlasts a boot */
 /* Is it a directory of an overlay whose position may be a count of entries, and not a hash? */

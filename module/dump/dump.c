@@ -369,6 +369,7 @@ static int put_head_and_mark(struct ctm_dump *c, struct ctm_dump_state *s)
 	int err = ctm_journal_mark(c->p, &m.mark);
 	struct ctm_peer_info home;
 
+	ctm_pipe_note_marked(&s->files);
 	/* Without a mark, a restore takes nothing back. That is only good for a rescue. */
 	if (err && (c->increment || (!ctm_peer_by_id(m.home, &home) &&
 				     home.state != CTM_PEER_DEAD && home.state != CTM_PEER_LEFT)))

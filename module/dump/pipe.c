@@ -21,8 +21,10 @@
 #include <linux/poll.h>
 #include <linux/sched/task.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "remote/changes.h"
 #include "process/deadline.h"
 
 #define LOCK_MS	1000
@@ -99,11 +101,6 @@ static bool is_fed_by(const struct ctm_process *p, const struct inode *inode)
 	return false;
 }
 
-static bool is_fifo(const struct inode *inode)
-{
-	return S_ISFIFO(inode->i_mode) && inode->i_sb->s_magic != PIPEFS_MAGIC;
-}
-
 static void note_fed(struct ctm_process *p, const struct inode *inode)
 {
 	unsigned int i;
@@ -117,14 +114,14 @@ void ctm_pipe_note_open(struct ctm_process *p, const struct file *f)
 {
 	const struct inode *inode = file_inode(f);
 
-	if (is_fifo(inode) && f->f_mode & FMODE_WRITE && !is_fed_by(p, inode))
+	if (ctm_is_named_pipe(inode) && f->f_mode & FMODE_WRITE && !is_fed_by(p, inode))
 		note_fed(p, inode);
 }
 
 /* Nothing tells a writer that has finished from one that a shutdown has ended. */
 bool ctm_pipe_is_cut(const struct ctm_process *p, struct file *f)
 {
-	return is_fifo(file_inode(f)) && vfs_poll(f, NULL) & EPOLLHUP &&
+	return ctm_is_named_pipe(file_inode(f)) && vfs_poll(f, NULL) & EPOLLHUP &&
 	       !is_fed_by(p, file_inode(f));
 }
 
@@ -133,8 +130,9 @@ static int note_restored(const void *arg, struct file *f, unsigned int fd)
 	struct ctm_process *p = (struct ctm_process *)arg;
 
 	/* A remote pipe is no pipe of this kernel, and its poll would sleep. */
-	if (!is_fifo(file_inode(f)) || !file_inode(f)->i_pipe || f->f_mode & FMODE_PATH)
+	if (!ctm_is_named_pipe(file_inode(f)) || !file_inode(f)->i_pipe || f->f_mode & FMODE_PATH)
 		return 0;
+	ctm_changes_note_own_pipe(p, file_inode(f));
 	if (ctm_pipe_is_cut(p, f))
 		note_fed(p, file_inode(f));
 	else
@@ -160,6 +158,15 @@ void ctm_pipe_note_restored(struct ctm_process *p, struct pid_namespace *ns)
 	rcu_read_unlock();
 }
 
+void ctm_pipe_note_marked(const struct ctm_files *t)
+{
+	const struct ctm_open *o;
+
+	for (o = t->o; o < t->o + t->n; o++)
+		if (o->named && (o->kind == CTM_FILE_PIPE_R || o->kind == CTM_FILE_PIPE_W))
+			ctm_changes_note_own_pipe(t->p, file_inode(o->file));
+}
+
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	struct inode *inode = file_inode(o->file);
@@ -171,7 +178,7 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 		return false;
 	readers = READ_ONCE(pipe->readers);
 	writers = READ_ONCE(pipe->writers);
-	fifo = is_fifo(inode);
+	fifo = ctm_is_named_pipe(inode);
 	if (readers != count_member_ends(t, inode, FMODE_READ, FMODE_READ) ||
 	    writers != count_member_ends(t, inode, FMODE_WRITE, FMODE_WRITE)) {
 		t->unsure = true;	/* a member may be opening or closing an end */

@@ -58,7 +58,7 @@ struct known {
 	bool foreign;			/* it has a FOREIGN entry */
 	loff_t size;			/* in the SIZE entry */
 	struct xarray saved;		/* the pages that have their DATA entries */
-	bool opened;			/* for reading, since the mark */
+	bool opened;			/* since the mark: for reading, or a named pipe */
 };
 
 struct file_key {
@@ -320,6 +320,11 @@ bool ctm_changes_has_read(const struct ctm_writer *w, const struct inode *inode)
 	return ret;
 }
 
+static bool is_affected(const struct known *k, const struct inode *inode)
+{
+	return S_ISFIFO(inode->i_mode) ? k->opened && is_current(k->p) : k->changed;
+}
+
 /* Find a process other than @gpid that has changed the file and has not been told yet. */
 static bool find_rival(const struct inode *inode, u64 gpid, struct ctm_writer *w)
 {
@@ -329,7 +334,7 @@ static bool find_rival(const struct inode *inode, u64 gpid, struct ctm_writer *w
 	rb_for_each(node, KEY(inode, 0), &tree, compare) {
 		struct known *k = known_of(node);
 
-		if (k->changed && !k->foreign && k->p->gpid != gpid &&
+		if (is_affected(k, inode) && !k->foreign && k->p->gpid != gpid &&
 		    k->fs == inode->i_sb->s_dev && !READ_ONCE(k->p->changes.restoring)) {
 			k->foreign = true;
 			ctm_writer_init(w, k->p);
@@ -346,6 +351,45 @@ void ctm_changes_note_writer(const struct inode *inode, u64 gpid)
 
 	while (READ_ONCE(*filter_of(inode->i_ino)) && find_rival(inode, gpid, &w))
 		add_fact(&w, inode, CTM_CHANGE_FOREIGN);
+}
+
+/* ---- named pipes ---- */
+
+/* Return true if the process has had the pipe open since its mark. Set @lost if that is unknown. */
+static bool add_pipe(const struct ctm_writer *w, const struct inode *inode, bool *lost)
+{
+	struct ctm_process *p = lock_process(w);
+	struct known *k = p ? add_known(p, inode, FILES_MAX / 2) : NULL;
+	bool had = k && k->opened;
+
+	if (k)
+		k->opened = true;
+	unlock_process();
+	*lost = p && !k;
+	return had;
+}
+
+void ctm_changes_note_own_pipe(const struct ctm_process *p, const struct inode *inode)
+{
+	struct ctm_writer w;
+	bool lost;
+
+	ctm_writer_init(&w, p);
+	add_pipe(&w, inode, &lost);
+	if (lost)
+		ctm_journal_add_gap(&w, CTM_GAP_PIPE);
+}
+
+/* A named pipe has a buffer only while somebody has it open, or waits to open it. */
+void ctm_changes_note_pipe(struct ctm_writer *w, const struct inode *inode)
+{
+	struct ctm_writer rival;
+	bool lost = false;
+
+	if (w && !add_pipe(w, inode, &lost) && (lost || READ_ONCE(inode->i_pipe)))
+		ctm_journal_add_gap(w, CTM_GAP_PIPE);
+	while (find_rival(inode, w ? w->gpid : 0, &rival))
+		ctm_journal_add_gap(&rival, CTM_GAP_PIPE);
 }
 
 /* ---- names ---- */

@@ -109,6 +109,19 @@ void ctm_changes_note_read(struct ctm_writer *w, const struct inode *inode);
 void ctm_changes_note_writer(const struct inode *inode, u64 gpid);
 /* Is the process known to have opened the file for reading since its last mark? Does not sleep. */
 bool ctm_changes_has_read(const struct ctm_writer *w, const struct inode *inode);
+/**
+ * ctm_changes_note_pipe() - record that the current task opens a named pipe
+ * @w: its process, or NULL if that has no journal
+ * @inode: the pipe
+ *
+ * No restore can take back what has passed between a process and another program. So each process
+ * that has had the pipe open since its mark gets CTM_GAP_PIPE as soon as another program has too.
+ *
+ * Context: Does not sleep.
+ */
+void ctm_changes_note_pipe(struct ctm_writer *w, const struct inode *inode);
+/* Only @p has this named pipe open, at a mark or after a restore. It does not sleep. */
+void ctm_changes_note_own_pipe(const struct ctm_process *p, const struct inode *inode);
 /* After a mark or a restore, the next change to each file needs an entry again. */
 void ctm_changes_expire(u64 gpid, u32 uid, bool restoring);
 /* At home, put the end of @p into its journal. */

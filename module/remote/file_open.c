@@ -24,6 +24,7 @@
 #include "process/partial.h"
 #include "process/recall.h"
 #include "remote/file_internal.h"
+#include "remote/journal.h"
 #include "remote/proc.h"
 #include "remote/sock.h"
 
@@ -97,6 +98,7 @@ static bool is_named_terminal(const struct ctm_hfile *hf)
 /* A named pipe blocks this thread of the deputy until its other end is opened. */
 s64 ctm_hop_open(struct ctm_hop *op)
 {
+	struct ctm_appender opener = { .thread = current, .fsuid = le32_to_cpu(op->by.uid) };
 	const char *name = (const char *)op->data;
 	struct path path;
 	struct file *f;
@@ -110,9 +112,12 @@ s64 ctm_hop_open(struct ctm_hop *op)
 	err = find_path(op, name, &path);
 	if (err)
 		return err;
+	if (op->rf->p)
+		ctm_appender_begin(&opener, op->rf->p);
 	ctm_hop_set_sleeper(op, current);
 	f = open_checked(&path, op->hf ? "/" : name, op->a, is_named_terminal(op->hf));
 	ctm_hop_set_sleeper(op, NULL);
+	ctm_appender_end(&opener);
 	path_put(&path);
 	if (IS_ERR(f))
 		return PTR_ERR(f);

@@ -405,6 +405,38 @@ test_protect_not_undone() {
 		as n1 env -C "$DIR" sh -c "$1" && lab crash "$node" && boots "$node" && allow_step 3 && ends_incomplete
 }
 
+# The job opens a named pipe before or after a feeder does, and takes a line. The feeder keeps its
+# end open, so no later checkpoint succeeds. $1 holds the job back, and $2 the feeder.
+test_protect_named_pipe() {
+	local feeder status=0
+
+	step_dirs && as n1 mkfifo "$DIR/queue" && GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c '
+		'"$1"'; exec 3<$1; read -r task <&3; echo $task; until [ -e $0.3 ]; do sleep 0.2; done' \
+		"$STEP" "$DIR/queue") && poll 90 saved_since 0 && checkpoints_now || return
+	as n1 sh -c 'exec 3'"$2"'$1; echo first >&3; touch $0.1; until [ -e $0.2 ]; do sleep 0.2; done
+		trap "" PIPE; until echo second >&3; do sleep 0.2; done 2>/dev/null
+		until [ -e $0.3 ]; do sleep 0.2; done' "$STEP" "$DIR/queue" &
+	feeder=$!
+	becomes 60 first logged_lines && move n2 && loses n2 && protect_recovers && regains n2 && allow_step 2 &&
+		becomes 60 second logged_lines && told_event protect 'has shared a named pipe' || status=1
+	allow_step 2 && allow_step 3 && wait $feeder && ends_incomplete && return $status
+}
+
+# A pool of tokens, which members open by name. It passes two restarts.
+test_protect_own_named_pipe() {
+	local step
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c 'mkfifo $1; exec 3<>$1; echo token >&3
+		for step in 1 2 3; do
+			until [ -e $0.$step ]; do sleep 0.2; done
+			read -r token <$1; echo $token >$1; echo $step
+		done; exit 7' "$STEP" "$DIR/pool") && poll 90 saved_since 0 && checkpoints_now && allow_step 1 || return
+	for step in 1 2; do
+		becomes 60 1 logged_lines && move n2 && loses n2 && protect_recovers && regains n2 || return
+	done
+	allow_step 2 && allow_step 3 && ends_with_7 && becomes 10 '1 2 3' logged_lines
+}
+
 test_protect_replaced_input() {
 	local replace='seq $1 $(($1 + 4)) >$0.new; touch -d @1 $0.new; mv $0.new $0'
 
@@ -1175,6 +1207,10 @@ protect_tests() {
 	add slow       "protect: sharing: a new file is consumed, and its home crashes" \
 		test_protect_not_undone 'rm new; sync' 'echo result >tmp; mv tmp new' n1
 	add slow       "protect: sharing: its input is replaced with the same size and time" test_protect_replaced_input
+	add slow       "protect: sharing: it waits at a named pipe, and takes a task" test_protect_named_pipe : '>'
+	add debug,slow "protect: sharing: it takes a task that waits in a named pipe" test_protect_named_pipe \
+		'until [ -e $0.1 ]; do sleep 0.2; done' '<>'
+	add slow       "protect: sharing: nobody else uses its named pipe" test_protect_own_named_pipe
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: sharing: a slice of another program stays" test_protect_slices : 4 'a c other'

@@ -38,7 +38,8 @@ enum saved_undone {
  * @lags: it comes from a copy, so the disk may lack changes that it has
  * @copy: the path of the copy that was read, or NULL
  * @has_elsewhere: it has had entries for the disks of another node
- * @keeps_appends: some could not be taken back, or another program has built on them
+ * @keeps_appends: some could not be taken back, or another program has built on them; or the
+ *	process has shared a named pipe
  * @keeps_changes: the same for other changes
  * @undone: see saved_journal_set_undone()
  * @copied_ns: when that copy was written, or 0

@@ -1655,6 +1655,11 @@ static int check_gaps(struct saved_journal *j)
 			"continuumctl: a member with other rights than its user's has changed files since the checkpoint; that is not undone\n");
 		j->keeps_changes = true;
 	}
+	if (gaps & CTM_GAP_PIPE) {
+		fprintf(stderr,
+			"continuumctl: it has shared a named pipe with another program since the checkpoint; what it has read there is gone, and what it has written is repeated\n");
+		j->keeps_appends = true;
+	}
 	if (!(gaps & ~CTM_GAP_TOLERATED))
 		return 0;
 	fail(-ESTALE, "its files cannot be put back as they were at the checkpoint: %s" ADVICE,
