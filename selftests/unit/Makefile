@@ -19,6 +19,7 @@ tests += inodes
 tests += locals
 tests += fence
 tests += forward
+tests += offset
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
 
 call-core := call.o
@@ -45,6 +46,7 @@ inodes-core := inodes.o
 locals-core := locals.o
 fence-core := fence.o
 forward-core :=
+offset-core :=
 
 .SECONDEXPANSION:
 $(out)/%: %.c $$(addprefix $(out)/core/,$$(%-core)) $(wildcard *.h ../lib/*.h $(core)/*.h)

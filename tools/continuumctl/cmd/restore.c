@@ -38,6 +38,7 @@
 #include "continuumctl/util/image_source.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
+#include "core/offset.h"
 #include "restore.h"
 #include "saved_absence.h"
 #include "saved_appends.h"
@@ -267,22 +268,23 @@ static bool has_written(const struct saved_journal *j, const char *path)
  */
 static bool rewind_shared(struct restoring *r, const struct ctm_rec_file *f, int fd, uint32_t use)
 {
+	struct ctm_offset_use known = {
+		.seen = use, .has_moved = lseek(fd, 0, SEEK_CUR) != (off_t)f->pos,
+		.extends = (f->oflags & O_ACCMODE) == O_WRONLY && f->pos >= f->size,
+	};
 	char path[CTM_PATH_MAX + 1];
 
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
-	if (f->oflags & O_ACCMODE && has_written(&r->changes, path))
-		use |= CTM_USED_BY_PROCESS;
-	/* The journal tells who has written the end of a file, but not who has read. */
-	if (use & CTM_USED_AT_HOME && lseek(fd, 0, SEEK_CUR) != (off_t)f->pos &&
-	    ((f->oflags & O_ACCMODE) != O_WRONLY || f->pos < f->size))
-		use |= CTM_USED_BY_PROCESS | CTM_USED_BY_OTHERS;
-	if (!(use & CTM_USED_BY_PROCESS)) {
+	known.has_written = f->oflags & O_ACCMODE && has_written(&r->changes, path);
+	switch (ctm_offset_judge(&known)) {
+	case CTM_OFFSET_KEEP:
 		saved_files_forget(&r->saved, f->id);
 		return true;
-	}
-	if (use & CTM_USED_BY_OTHERS) {
+	case CTM_OFFSET_CONFLICT:
 		r->changes.keeps_changes = true;
 		return false;
+	case CTM_OFFSET_REWIND:
+		break;
 	}
 	saved_files_share(&r->saved, f->id);
 	return lseek(fd, (off_t)f->pos, SEEK_SET) >= 0;
