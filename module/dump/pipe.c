@@ -125,12 +125,18 @@ bool ctm_pipe_is_cut(const struct ctm_process *p, struct file *f)
 	       !is_fed_by(p, file_inode(f));
 }
 
+/* A remote pipe is no pipe of this kernel, and its poll would sleep. */
+static bool is_open_fifo(const struct file *f)
+{
+	return ctm_is_named_pipe(file_inode(f)) && file_inode(f)->i_pipe &&
+	       !(f->f_mode & FMODE_PATH);
+}
+
 static int note_restored(const void *arg, struct file *f, unsigned int fd)
 {
 	struct ctm_process *p = (struct ctm_process *)arg;
 
-	/* A remote pipe is no pipe of this kernel, and its poll would sleep. */
-	if (!ctm_is_named_pipe(file_inode(f)) || !file_inode(f)->i_pipe || f->f_mode & FMODE_PATH)
+	if (!is_open_fifo(f))
 		return 0;
 	ctm_changes_note_own_pipe(p, file_inode(f));
 	if (ctm_pipe_is_cut(p, f))
@@ -163,7 +169,7 @@ void ctm_pipe_note_marked(const struct ctm_files *t)
 	const struct ctm_open *o;
 
 	for (o = t->o; o < t->o + t->n; o++)
-		if (o->named && (o->kind == CTM_FILE_PIPE_R || o->kind == CTM_FILE_PIPE_W))
+		if (is_open_fifo(o->file))
 			ctm_changes_note_own_pipe(t->p, file_inode(o->file));
 }
 
