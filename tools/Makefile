@@ -46,7 +46,7 @@ commands := batch batch_input batch_owner blocklist blocks check checkpoint drai
 	    saved_progress saved_shares saved_sockets saved_temporary saved_undo settings shell status top top_data top_view \
 	    trace trace_data up whereami
 util := arbiter arguments baseline baseline_peers call canvas cli daemon event home_need \
-	image_source launch libexec module outcome output signals start_request suggest targets
+	image_source launch libexec module outcome output repeats signals start_request suggest targets
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files

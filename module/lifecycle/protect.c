@@ -23,6 +23,7 @@
 #include "process/vanished.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/journal.h"
 
 #define ASK_MS		5000
 #define PLACES		(CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)
@@ -333,6 +334,19 @@ static int take_stream(struct ctm_process *p, struct ctm_protect *arg)
 	return ctm_give_descriptor(f, &arg->fd);
 }
 
+static int describe_output(struct ctm_process *p, struct ctm_protect *arg)
+{
+	if (!READ_ONCE(p->restarting))
+		return -EINVAL;
+	if (arg->ino != p->streams[1].ino || ctm_journal_output(p, arg->handle, &arg->saved))
+		return -ENOENT;
+	spin_lock(&p->lock);
+	arg->lost = p->output;
+	p->former_output = arg->ino;
+	spin_unlock(&p->lock);
+	return 0;
+}
+
 static int call_on_process(struct ctm_process *p, struct ctm_protect *arg)
 {
 	switch (arg->op) {
@@ -348,6 +362,8 @@ static int call_on_process(struct ctm_process *p, struct ctm_protect *arg)
 		return ctm_process_is_home(p) ? set_place(p, arg->entry.protection.flags) : -EINVAL;
 	case CTM_PROTECT_STREAM:
 		return take_stream(p, arg);
+	case CTM_PROTECT_OUTPUT:
+		return describe_output(p, arg);
 	case CTM_PROTECT_GIVE_UP:
 		return give_up(p, &arg->entry.protection);
 	case CTM_PROTECT_STINT:

@@ -589,6 +589,7 @@ static u32 use_since(struct ctm_hfile *hf, u64 before_ns)
 struct file *ctm_rfiles_stream(struct ctm_process *p, struct ctm_protect *arg)
 {
 	const bool is_stream = (u32)arg->fd < CTM_STREAMS;
+	const u64 ino = is_stream && arg->ino == p->former_output ? p->streams[1].ino : arg->ino;
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 	struct file *f = ERR_PTR(-ENOENT);
 	struct ctm_hfile *hf, *other;
@@ -599,11 +600,12 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, struct ctm_protect *arg)
 	list_for_each_entry(hf, &rf->files, link) {
 		if (hf->view_inode || (arg->handle ? hf->handle != arg->handle :
 				       hf->regular == is_stream ||
-				       file_inode(hf->file)->i_ino != arg->ino))
+				       file_inode(hf->file)->i_ino != ino))
 			continue;
 		list_for_each_entry(other, &rf->files, link)
 			ctm_hfile_share_reads(other, hf);
-		arg->count = hf->regular ? use_since(hf, arg->home_ns) : 0;
+		arg->count = hf->regular ? use_since(hf, arg->home_ns) :
+			     hf->since_ns > arg->home_ns ? CTM_USED_AT_HOME : 0;
 		hf->for_restart = hf->regular || !may_have_read(hf, !arg->fd, arg->home_ns);
 		f = hf->for_restart ? get_file(hf->file) : ERR_PTR(-ESPIPE);
 		break;

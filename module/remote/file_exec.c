@@ -24,6 +24,7 @@
 
 #include "base/fs_kind.h"
 #include "compat/compat.h"
+#include "core/output.h"
 #include "remote/file_internal.h"
 #include "remote/journal.h"
 #include "remote/sock.h"
@@ -329,6 +330,26 @@ static s64 limit_write(struct ctm_hop *op, u64 pos, u32 len, rwf_t flags)
 	return min_t(u64, len, le64_to_cpu(op->by.fsize) - pos);
 }
 
+/* Does @op write to the pipe that a protected process has got as its standard output? */
+static bool is_piped_output(const struct ctm_hop *op)
+{
+	const struct ctm_process *p = op->rf->p;
+
+	return op->op == CTM_RW_WRITE && S_ISFIFO(file_inode(op->hf->file)->i_mode) && p &&
+	       ctm_process_is_protected(p) && ctm_std_stream_is(&p->streams[1], op->hf->file);
+}
+
+static void count_output(struct ctm_process *p, const u8 *data, size_t len)
+{
+	size_t at;
+
+	for (at = 0; at < len; at += PAGE_SIZE) {
+		spin_lock(&p->lock);
+		ctm_output_add(&p->output, data + at, min(len - at, PAGE_SIZE));
+		spin_unlock(&p->lock);
+	}
+}
+
 /*
  * Reads or writes once. With @nowait, a file that supports it returns -EAGAIN instead of blocking.
  */
@@ -345,6 +366,9 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	if (op->pos != CTM_RW_POS_CURRENT &&
 	    !(f->f_mode & (op->op == CTM_RW_READ ? FMODE_PREAD : FMODE_PWRITE)))
 		return -ESPIPE;
+	/* A write of the lost copy may still wait for room, but the restart has counted its output. */
+	if (is_piped_output(op) && READ_ONCE(op->rf->p->restarting))
+		return -EIO;
 	if (nowait && f->f_mode & FMODE_NOWAIT)
 		flags |= RWF_NOWAIT;
 	ppos = begin_pos(op, &pos);
@@ -358,6 +382,8 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	if (may_sleep)
 		ctm_hop_set_sleeper(op, NULL);
 	ctm_appender_end(&appender);
+	if (n > 0 && is_piped_output(op))
+		count_output(op->rf->p, data, n);
 	/* The program reads through its host's client, and its close(2) hears of no full quota. */
 	if (n > 0 && op->op == CTM_RW_WRITE && op->hf->regular && f->f_op->flush &&
 	    ctm_fs_shared(file_inode(f)->i_sb))

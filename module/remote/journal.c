@@ -1127,6 +1127,35 @@ int ctm_journal_mark(struct ctm_process *p, u64 *result)
 
 /* ---- requests ---- */
 
+/* The process is frozen on its host until the mark is here, so all of its writes have ended. */
+static void stamp_mark(struct journal *j)
+{
+	struct entry *e = list_last_entry(&j->entries, struct entry, link);
+	const struct ctm_process *p;
+
+	rcu_read_lock();
+	p = ctm_process_peek(j->gpid);
+	if (p && !list_empty(&j->entries) && e->a.mark) {
+		e->a.pos = READ_ONCE(p->output.bytes);
+		e->a.time_ns = READ_ONCE(p->output.hash);
+	}
+	rcu_read_unlock();
+}
+
+int ctm_journal_output(const struct ctm_process *p, u64 mark, struct ctm_output *saved)
+{
+	const struct journal *j;
+	const struct entry *e;
+
+	spin_lock(&lock);
+	j = mark ? find_journal(p->gpid, READ_ONCE(p->uid), false, false) : NULL;
+	e = j ? find_mark(j, mark) : NULL;
+	if (e)
+		*saved = (struct ctm_output){ e->a.pos, e->a.time_ns };
+	spin_unlock(&lock);
+	return e ? 0 : -ENOENT;
+}
+
 static int add_batch(const struct ctm_appends_call *call, size_t len)
 {
 	const struct ctm_append *a = (const void *)(call + 1);
@@ -1147,6 +1176,8 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 		waits = !a->mark && needs_copy(j, a) && j->trusted;
 		urgent |= waits;
 		add_entry(j, a, waits);
+		if (call->op == OP_ADD && a->mark)
+			stamp_mark(j);
 		/* The copy does not say which entries were closed. */
 		if (call->op == CTM_APPENDS_LOAD && !list_empty(&j->entries))
 			list_last_entry(&j->entries, struct entry, link)->closed = true;

@@ -123,6 +123,8 @@ u32 ctm_journal_device(const struct inode *inode);
  * Return: 0, or -errno if its home has not confirmed the mark.
  */
 int ctm_journal_mark(struct ctm_process *p, u64 *result);
+/* At home, get p->output as it was at a mark from a remote host. Return: 0 or -ENOENT */
+int ctm_journal_output(const struct ctm_process *p, u64 mark, struct ctm_output *saved);
 /**
  * ctm_journal_watch() - begin to look at the appends on this node
  *

@@ -469,6 +469,8 @@ static int put_part(const struct part *part, struct state *state)
 
 	state->privileged |= is_privileged(rec);
 	state->has_locks |= rec->type == CTM_REC_LOCK;
+	if (rec->type == CTM_REC_MARK)
+		state->mark = ((const struct ctm_rec_mark *)(rec + 1))->mark;
 	switch (rec->type) {
 	case CTM_REC_JOIN:
 		break;

@@ -23,6 +23,7 @@ struct state {
 	char damage[CTM_REASON_MAX];	/* why a later checkpoint cannot be used, or "" */
 	/* set by state_write() */
 	struct held_stream stream[CTM_STREAMS];
+	uint64_t mark;			/* in the journal */
 	bool privileged;		/* its user may not read all of its memory */
 	bool has_locks;
 };

@@ -15,6 +15,7 @@
 
 #include "assemble.h"
 #include "common/claim.h"
+#include "common/io.h"
 #include "common/journal_copy.h"
 #include "common/reboot.h"
 #include "common/temporary_store.h"
@@ -22,6 +23,7 @@
 #include "continuumctl/cmd/saved_journal.h"
 #include "continuumctl/cmd/saved_progress.h"
 #include "continuumctl/util/output.h"
+#include "continuumctl/util/repeats.h"
 #include "continuumd/log.h"
 #include "job.h"
 #include "lib/cluster.h"
@@ -40,6 +42,7 @@ static struct storage store;
 static struct state state;
 static char path[PATH_MAX];			/* the assembled checkpoint, or "" */
 static int streams[CTM_STREAMS] = { -1, -1, -1 };
+static uint32_t output_use;			/* CTM_USED_AT_HOME, for the standard output */
 static char journal[CLAIM_PATH_MAX];		/* the copy of the journal, or "" */
 static struct revived revived;
 static int lock_fd;
@@ -141,12 +144,43 @@ static int take_streams(void)
 		if (held < 0)
 			return job_fail(held, "its standard %s is gone", names[fd]);
 		streams[fd] = held;
+		if (fd == STDOUT_FILENO)
+			output_use = job.known.count;
 	}
 	for (int fd = 0, error; fd < CTM_STREAMS; fd++)
 		if (state.stream[fd].has_pos &&
 		    (error = rewind_stream(streams[fd], (off_t)state.stream[fd].pos, names[fd])))
 			return error;
 	return 0;
+}
+
+/* Nothing can be taken out of a pipe, so the deputy drops what the job writes there again. */
+static void filter_output(void)
+{
+	struct repeats repeats = { 0 };
+	static bool done;
+	struct stat st;
+	int filtered;
+
+	if (done || fstat(streams[STDOUT_FILENO], &st) || !S_ISFIFO(st.st_mode))
+		return;
+	done = true;
+	job.known.ino = st.st_ino;
+	job.known.handle = state.mark;
+	if (!(output_use & CTM_USED_AT_HOME) && !job_call(CTM_PROTECT_OUTPUT))
+		repeats = (struct repeats){ job.known.saved, job.known.lost, true };
+	if (repeats.is_known && repeats.lost.bytes == repeats.saved.bytes)
+		return;
+	filtered = repeats_filter(job.gpid, job.known.entry.protection.uid, streams[STDOUT_FILENO],
+				  &repeats);
+	if (filtered < 0) {
+		job_tell(CTM_PROTECT_NOTE, "its output to a pipe since the checkpoint may be repeated");
+		return;
+	}
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+		if (is_open_as(streams[fd], &st))
+			dup3(filtered, streams[fd], O_CLOEXEC);
+	close(filtered);
 }
 
 /* The restore makes a file again from the checkpoint's own copy, and names one that it misses. */
@@ -461,7 +495,11 @@ static int try_restart(void)
 	error = job_claim();
 	if (error)
 		return error == -ESTALE ? -EALREADY : -EINPROGRESS;
-	error = revive_files() ?: take_streams() ?: restore_to_the_end();
+	error = revive_files() ?: take_streams();
+	if (!error) {
+		filter_output();
+		error = restore_to_the_end();
+	}
 	return error == -EAGAIN && !job_is_claimed() ? -EINPROGRESS : error;
 }
 

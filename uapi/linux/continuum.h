@@ -1087,7 +1087,8 @@ enum ctm_change {
 
 /**
  * struct ctm_append - an entry of a journal: a mark, or a change that a process has made to a file
- * @mark: the number of a checkpoint, or 0. A mark has only @ino, @epoch and @mode besides.
+ * @mark: the number of a checkpoint, or 0. A mark has only @ino, @epoch and @mode besides. One from a
+ *	remote host has the struct ctm_output of that moment in @pos and @time_ns.
  * @ino: the file's inode number. For a mark: the node whose disks the entries after it concern.
  * @pos: the offset of the bytes
  * @len: their number. For a removal: the time at which the file was created, or 0 if unknown.
@@ -2544,7 +2545,7 @@ struct ctm_duty {
  *	with the inode number ino. With a higher fd, ino is that of a regular file whose offset the
  *	process shares. Home keeps the file until the restart. ENOENT if there is none. ESPIPE if
  *	the process may have read from a pipe or socket since home_ns. For a regular file,
- *	count gets the CTM_USED_BY_* flags for that time.
+ *	count gets the CTM_USED_BY_* flags for that time; for any other, only CTM_USED_AT_HOME.
  * @CTM_PROTECT_GIVE_UP: Home. Ends a process that waits for its restart, for the reason in
  *	entry.protection.problem.
  * @CTM_PROTECT_RESTARTED: Publishes text as the event of a restart.
@@ -2557,6 +2558,10 @@ struct ctm_duty {
  *	last checkpoint cannot take back, and else 0. CTM_PROTECT_GET returns that in count.
  * @CTM_PROTECT_REPEATS: Home. The restart has not taken back all changes of the process. This and
  *	each later restart then give it CTM_ADOPT_FILE_LOSS.
+ * @CTM_PROTECT_OUTPUT: Home, before a restart. ino is the pipe that the process has got as its
+ *	standard output, and handle is the mark of a checkpoint that was made on a remote host. Fills
+ *	saved and lost. The restart may replace that pipe, and CTM_PROTECT_STREAM then finds the new
+ *	one by the old number. ENOENT if ino is another file, or if the journal lacks the mark.
  */
 enum ctm_protect_op {
 	CTM_PROTECT_LIST	= 1,
@@ -2573,11 +2578,22 @@ enum ctm_protect_op {
 	CTM_PROTECT_CLAIMED	= 12,
 	CTM_PROTECT_OUTDATED	= 13,
 	CTM_PROTECT_REPEATS	= 14,
+	CTM_PROTECT_OUTPUT	= 15,
 };
 
 #define CTM_USED_BY_PROCESS	(1u << 0)	/* it may have moved the offset, or written */
 #define CTM_USED_BY_OTHERS	(1u << 1)	/* another process may have moved the offset */
 #define CTM_USED_AT_HOME	(1u << 2)	/* for a while, anybody may have, unseen */
+
+/**
+ * struct ctm_output - what a process has written to its standard output from remote hosts
+ * @bytes: their number
+ * @hash: their 64-bit FNV-1a hash, with an offset basis of 0
+ */
+struct ctm_output {
+	__u64 bytes;
+	__u64 hash;
+};
 
 /**
  * struct ctm_protect - CTM_IOC_PROTECT: one operation for protected processes (continuumd)
@@ -2593,6 +2609,8 @@ enum ctm_protect_op {
  * @ino: an inode number
  * @home_ns: CLOCK_BOOTTIME of the home node
  * @silent_ns: out, at home: CLOCK_REALTIME at which the lost host was first missed, or 0
+ * @saved: out: the output up to a checkpoint
+ * @lost: out: the output up to the loss of the host
  * @entry: the process
  * @text: one line. CTM_PROTECT_GET on a host returns why the home could not restart the process.
  */
@@ -2609,6 +2627,7 @@ struct ctm_protect {
 	__u64 ino;
 	__u64 home_ns;
 	__u64 silent_ns;
+	struct ctm_output saved, lost;
 	struct ctm_entry entry;
 	char text[CTM_REASON_MAX];
 };

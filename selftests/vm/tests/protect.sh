@@ -222,8 +222,53 @@ test_protect_foreground() {
 	[ $? = 125 ] && grep 'not restarted: .*standard input' "$work/reads" || { cat "$work/reads"; return 1; }
 	wait $typed
 	[ $? = 7 ] && [ "$(tr -d '\r' <"$work/typed" | xargs)" = '1 2 3' ] &&
-		grep -q '^continuumctl: the job writes to a pipe' "$work/piped" &&
-		becomes 30 '1 2 3' sh -c 'sed 1d "$0" | xargs' "$work/piped" || { cat "$work/typed"; return 1; }
+		becomes 30 '1 2 3' xargs -a "$work/piped" || { cat "$work/typed"; return 1; }
+}
+
+# protect_piped READER COMMAND: the job writes "first", and runs COMMAND after its checkpoint. It
+# then loses its host, and writes "last" at step 3. Its shell writes its status behind that.
+protect_piped() {
+	step_dirs
+	as n1 sh -c '{ "$@" </dev/null; echo "status $?"; } | eval "$0"' "$1" "$ctl" run --protect 1h --to n2 -- sh -c '
+		echo first; touch $0.0; until [ -e $0.1 ]; do sleep 0.2; done; eval "$1"; touch $0.2
+		until [ -e $0.3 ]; do sleep 0.2; done; echo last >/dev/stdout; exit 7' "$STEP" "$2" \
+		>"$work/piped" 2>"$work/said" &
+	reached_step 0 && GPID=$(protect_newest) && checkpoints_now && allow_step 1
+}
+
+protect_restarts() { loses n2 && protect_recovers && regains n2; }
+
+# piped_was COMMAND: the job of protect_piped has ended, and its pipe has got what COMMAND prints.
+piped_was() {
+	wait $! && { echo first; eval "$1"; printf 'last\nstatus 7\n'; } | cmp - "$work/piped" ||
+		{ tail "$work/piped" "$work/said"; return 1; }
+}
+
+test_protect_piped_output() {
+	protect_piped cat 'seq 30000; touch $0.4; until [ -e $0.5 ]; do sleep 0.2; done; seq 500' &&
+		reached_step 4 && rm "$(here "$STEP.4")" && protect_restarts && reached_step 4 || return
+	move n2 && checkpoints_now && allow_step 5 && reached_step 2 && protect_restarts && allow_step 3 &&
+		piped_was 'seq 30000; seq 500' && ! grep . "$work/said"
+}
+
+# The job waits in a write when it is lost. The reader is still behind when the job ends.
+test_protect_piped_to_slow_reader() {
+	protect_piped "until [ -e $SHARED/step.$count.read ]; do sleep 0.2; done
+		dd bs=70000 count=1 iflag=fullblock status=none; sleep 8; cat" 'seq 30000' &&
+		sleep 5 && protect_restarts && allow_step 3 && allow_step read && piped_was 'seq 30000' &&
+		! grep . "$work/said"
+}
+
+test_protect_piped_differs() {
+	protect_piped cat '[ -e $0.4 ] && echo two || echo one' && reached_step 2 && allow_step 4 &&
+		protect_restarts && allow_step 3 && piped_was 'echo one; echo two' &&
+		grep 'twice: it differs this time' "$work/said"
+}
+
+# Nobody counts what the job writes at home.
+test_protect_piped_at_home() {
+	protect_piped cat 'echo again' && reached_step 2 && move n1 && move n2 && protect_restarts &&
+		allow_step 3 && piped_was 'echo again; echo again' && grep 'twice: its home cannot tell' "$work/said"
 }
 
 test_protect_reopened_input() {
@@ -417,24 +462,30 @@ test_protect_named_pipe() {
 		trap "" PIPE; until echo second >&3; do sleep 0.2; done 2>/dev/null
 		until [ -e $0.3 ]; do sleep 0.2; done' "$STEP" "$DIR/queue" &
 	feeder=$!
-	becomes 60 first logged_lines && move n2 && loses n2 && protect_recovers && regains n2 && allow_step 2 &&
+	becomes 60 first logged_lines && move n2 && protect_restarts && allow_step 2 &&
 		becomes 60 second logged_lines && told_event protect 'has shared a named pipe' || status=1
 	allow_step 2 && allow_step 3 && wait $feeder && ends_incomplete && return $status
 }
 
+# The job has had the pipe open since before its checkpoint, and reads from it on another node.
+test_protect_held_named_pipe() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c 'mkfifo $1; exec 3<>$1; touch $0.1
+		read -r task <&3; echo $task; until [ -e $0.2 ]; do sleep 0.2; done' "$STEP" "$DIR/queue") &&
+		reached_step 1 && checkpoints_now && move n2 && as n1 sh -c 'echo first >$0' "$DIR/queue" &&
+		becomes 60 first logged_lines && protect_restarts && as n1 sh -c 'echo second >$0' "$DIR/queue" &&
+		allow_step 2 && ends_incomplete
+}
+
 # A pool of tokens, which members open by name. It passes two restarts.
 test_protect_own_named_pipe() {
-	local step
-
 	step_dirs && GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c 'mkfifo $1; exec 3<>$1; echo token >&3
-		for step in 1 2 3; do
+		touch $0.0; for step in 1 2; do
 			until [ -e $0.$step ]; do sleep 0.2; done
 			read -r token <$1; echo $token >$1; echo $step
-		done; exit 7' "$STEP" "$DIR/pool") && poll 90 saved_since 0 && checkpoints_now && allow_step 1 || return
-	for step in 1 2; do
-		becomes 60 1 logged_lines && move n2 && loses n2 && protect_recovers && regains n2 || return
-	done
-	allow_step 2 && allow_step 3 && ends_with_7 && becomes 10 '1 2 3' logged_lines
+		done; until [ -e $0.3 ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR/pool") &&
+		reached_step 0 && checkpoints_now && allow_step 1 && becomes 60 1 logged_lines && move n2 &&
+		protect_restarts && allow_step 2 && becomes 60 '1 2' logged_lines && move n2 &&
+		protect_restarts && allow_step 3 && ends_with_7 && becomes 10 '1 2' logged_lines
 }
 
 test_protect_replaced_input() {
@@ -1189,6 +1240,10 @@ protect_tests() {
 	add slow "protect: a listener and appends, and the host crashes" test_protect_socket
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
+	add debug,slow "protect: piped output comes once, after two restarts" test_protect_piped_output
+	add slow       "protect: piped output comes once to a slow reader" test_protect_piped_to_slow_reader
+	add slow       "protect: piped output that differs is kept, and told" test_protect_piped_differs
+	add slow       "protect: piped output is told of after a visit home" test_protect_piped_at_home
 	add slow       "protect: two jobs append to one file, and restart at once" test_protect_shared_results ''
 	add slow       "protect: two jobs append to one file, and restart in turn" test_protect_shared_results 'a b'
 	add slow       "protect: two jobs append to one file, which one had open" test_protect_shared_results 'a b' 'close b1 a2'
@@ -1210,6 +1265,7 @@ protect_tests() {
 	add slow       "protect: sharing: it waits at a named pipe, and takes a task" test_protect_named_pipe : '>'
 	add debug,slow "protect: sharing: it takes a task that waits in a named pipe" test_protect_named_pipe \
 		'until [ -e $0.1 ]; do sleep 0.2; done' '<>'
+	add slow       "protect: sharing: it takes a task from a named pipe that it holds" test_protect_held_named_pipe
 	add slow       "protect: sharing: nobody else uses its named pipe" test_protect_own_named_pipe
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output

@@ -25,6 +25,7 @@
 #include "continuumctl/util/home_need.h"
 #include "continuumctl/util/launch.h"
 #include "continuumctl/util/output.h"
+#include "continuumctl/util/repeats.h"
 #include "continuumctl/util/start_request.h"
 
 #define TELL_WAIT_S	10
@@ -452,6 +453,19 @@ static void end_if_interrupted(uint64_t gpid)
 	close(fd);
 }
 
+/* A restart cuts a file back, but not a pipe. What lingers would outlast the filter of repeats.h. */
+static void watch_output(const struct run_options *opts, uint64_t gpid)
+{
+	struct stat st;
+
+	if (!opts->protect_ms || !is_pipe_or_socket(STDOUT_FILENO))
+		return;
+	deputy_block_signals();
+	if (opts->linger || fstat(STDOUT_FILENO, &st) || !S_ISFIFO(st.st_mode) || !repeats_listen(gpid))
+		fputs("continuumctl: the job writes to a pipe or socket, where a restart repeats its output since the last checkpoint; redirect it to a file to avoid this\n",
+		      stderr);
+}
+
 int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 {
 	struct daemon_reply reply;
@@ -486,16 +500,11 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	launch_begin(&launch);
 	if (opts->detach)
 		return finish_detached(opts, reply.gpid, &launch);
+	watch_output(opts, reply.gpid);
 	run_release(req.fds + 1, req.count - 1);
-	return finish_deputy(opts, reply.gpid, device, tty);
-}
-
-/* A restart cuts a file back, but it cannot take anything out of a pipe. */
-static void tell_piped_output(void)
-{
-	if (is_pipe_or_socket(STDOUT_FILENO))
-		fputs("continuumctl: the job writes to a pipe, so a restart repeats its output since the last checkpoint; redirect it to a file to avoid this\n",
-		      stderr);
+	status = finish_deputy(opts, reply.gpid, device, tty);
+	repeats_finish();
+	return status;
 }
 
 int command_run(int argc, char **argv)
@@ -513,7 +522,5 @@ int command_run(int argc, char **argv)
 	opts.needs_disk = opts.detach && !opts.host_fs && home_need_programs();
 	if (opts.protect_ms)
 		home_need_tell(argv + optind, opts.host_fs, opts.detach);
-	if (opts.protect_ms && !opts.detach)
-		tell_piped_output();
 	return run_process(&opts, tty_find(&tty) && tty_claim(&tty) ? &tty : NULL, argv + optind);
 }

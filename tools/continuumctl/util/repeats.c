@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Drops the output that a restarted job repeats; see repeats.h.
+ *
+ * The restart connects to an abstract socket of the deputy. It sends a struct repeats with the two
+ * pipes, and gets one byte back once a thread reads from the new one.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "common/io.h"
+#include "common/message.h"
+#include "core/output.h"
+#include "repeats.h"
+
+#define ANSWER_MS	5000
+#define BACKLOG		16
+#define CHUNK		65536
+
+/* One restart. @from is the new pipe of the job. */
+struct filter {
+	struct repeats repeats;
+	int from, to;
+};
+
+static pthread_rwlock_t running = PTHREAD_RWLOCK_INITIALIZER;	/* each filter is a reader */
+
+/* Return a socket that is bound or connected by @attach, or -1. */
+static int open_socket(uint64_t gpid, int flags, typeof(bind) *attach)
+{
+	struct sockaddr_un name = { .sun_family = AF_UNIX };
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | flags, 0);
+	int length = sprintf(name.sun_path + 1, "continuum/output/%llx", (unsigned long long)gpid);
+
+	if (!attach(fd, (struct sockaddr *)&name,
+		    (socklen_t)offsetof(struct sockaddr_un, sun_path) + 1 + (socklen_t)length))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+static bool is_user(int connection, uid_t uid)
+{
+	struct ucred peer;
+
+	return !getsockopt(connection, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){ sizeof(peer) }) &&
+	       peer.uid == uid;
+}
+
+/* ---- the deputy ---- */
+
+static void tell_repeated(const char *why)
+{
+	fprintf(stderr,
+		"continuumctl: the job was restarted, and its pipe may get the output since its checkpoint twice: %s; redirect it to a file to avoid this\n",
+		why);
+}
+
+/* Wait until @fd has these @events. Return false if nobody reads the output any more. */
+static bool await(const struct filter *f, int fd, short events)
+{
+	struct pollfd polls[] = { { .fd = fd, .events = events }, { .fd = f->to } };
+
+	while (poll(polls, 2, -1) < 0)
+		;
+	return !polls[1].revents;
+}
+
+/* splice(2) moves whole buffers, so the lines of jobs that share the pipe stay whole too. */
+static void pass_on(const struct filter *f, int from)
+{
+	ssize_t moved = 1;
+
+	while (moved && await(f, from, POLLIN) && await(f, f->to, POLLOUT)) {
+		moved = splice(from, NULL, f->to, NULL, INT_MAX, 0);
+		if (moved < 0 && errno != EAGAIN && errno != EINTR)
+			return;
+	}
+}
+
+static size_t write_some(int fd, const uint8_t *bytes, size_t count)
+{
+	ssize_t put = write(fd, bytes, count);
+
+	return put < 0 ? 0 : (size_t)put;
+}
+
+static void pass_bytes(const struct filter *f, const uint8_t *bytes, size_t count)
+{
+	for (size_t at = 0; at < count && await(f, f->to, POLLOUT); )
+		at += write_some(f->to, bytes + at, count - at);
+}
+
+static int open_spool(void)
+{
+	int fd = open("/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+	return fd < 0 ? memfd_create("output", MFD_CLOEXEC) : fd;
+}
+
+/* Take as many bytes from the job as its lost copy has written. Pass them on if they differ. */
+static void drop_repeats(const struct filter *f)
+{
+	const struct ctm_output *lost = &f->repeats.lost;
+	struct ctm_output now = f->repeats.saved;
+	int spool = open_spool();
+	uint8_t bytes[CHUNK];
+	size_t kept = 0, rest = 0;
+	ssize_t got;
+
+	while (!rest && now.bytes < lost->bytes && await(f, f->from, POLLIN)) {
+		got = read(f->from, bytes, MIN(sizeof(bytes), lost->bytes - now.bytes));
+		if (got <= 0)
+			break;
+		ctm_output_add(&now, bytes, (size_t)got);
+		kept = write_some(spool, bytes, (size_t)got);
+		rest = (size_t)got - kept;
+	}
+	if (now.bytes != f->repeats.saved.bytes && (now.bytes != lost->bytes || now.hash != lost->hash)) {
+		tell_repeated(rest ? "/var/tmp has no room to compare it" : "it differs this time");
+		lseek(spool, 0, SEEK_SET);
+		pass_on(f, spool);
+		pass_bytes(f, bytes + kept, rest);
+	}
+	close(spool);
+}
+
+static bool receive(int connection, struct filter *f)
+{
+	union {
+		struct cmsghdr header;
+		char space[CMSG_SPACE(2 * sizeof(int))];
+	} control = { 0 };
+	struct iovec vector = { .iov_base = &f->repeats, .iov_len = sizeof(f->repeats) };
+	struct msghdr packet = {
+		.msg_iov = &vector, .msg_iovlen = 1, .msg_control = &control,
+		.msg_controllen = sizeof(control),
+	};
+	int fds[2] = { -1, -1 };
+	ssize_t got = recvmsg(connection, &packet, MSG_CMSG_CLOEXEC);
+
+	if (got > 0 && CMSG_FIRSTHDR(&packet))
+		memcpy(fds, CMSG_DATA(&control.header), control.header.cmsg_len - CMSG_LEN(0));
+	f->from = fds[0];
+	f->to = fds[1];
+	return got == sizeof(f->repeats) && f->to >= 0;
+}
+
+/* If the restart has given up waiting for the answer, the job keeps its old pipe. */
+static void *serve_restart(void *argument)
+{
+	int connection = (int)(intptr_t)argument;
+	struct filter f;
+	bool filters;
+
+	pthread_rwlock_rdlock(&running);
+	filters = receive(connection, &f) && f.repeats.is_known &&
+		  !message_send(connection, "", 1, NULL, 0, 0);
+	close(connection);
+	if (filters) {
+		drop_repeats(&f);
+		pass_on(&f, f.from);
+	} else {
+		tell_repeated("its home cannot tell what it has written since then");
+	}
+	close(f.from);
+	close(f.to);
+	pthread_rwlock_unlock(&running);
+	return NULL;
+}
+
+static bool start_thread(void *(*work)(void *), int fd)
+{
+	pthread_t thread;
+
+	if (!pthread_create(&thread, NULL, work, (void *)(intptr_t)fd))
+		return !pthread_detach(thread);
+	close(fd);
+	return false;
+}
+
+static void *accept_restarts(void *argument)
+{
+	for (;;) {
+		int connection = accept4((int)(intptr_t)argument, NULL, NULL, SOCK_CLOEXEC);
+
+		if (connection < 0)
+			sleep(1);
+		else if (!is_user(connection, 0))
+			close(connection);
+		else if (!start_thread(serve_restart, connection))
+			tell_repeated("no thread can be started to compare it");
+	}
+	return NULL;
+}
+
+bool repeats_listen(uint64_t gpid)
+{
+	int fd = open_socket(gpid, 0, bind);
+
+	return !listen(fd, BACKLOG) && start_thread(accept_restarts, fd);
+}
+
+void repeats_finish(void)
+{
+	sigset_t set;
+
+	if (pthread_rwlock_trywrlock(&running)) {
+		sigemptyset(&set);
+		sigaddset(&set, SIGHUP);
+		sigaddset(&set, SIGINT);
+		sigaddset(&set, SIGTERM);
+		sigprocmask(SIG_UNBLOCK, &set, NULL);
+		pthread_rwlock_wrlock(&running);
+	}
+	pthread_rwlock_unlock(&running);
+}
+
+/* ---- the restart ---- */
+
+/* After a shutdown, the deputy can no longer answer, so both agree on whether it has. */
+static bool is_answered(int connection)
+{
+	char answer;
+
+	poll(&(struct pollfd){ .fd = connection, .events = POLLIN }, 1, ANSWER_MS);
+	shutdown(connection, SHUT_RD);
+	return read(connection, &answer, 1) == 1;
+}
+
+int repeats_filter(uint64_t gpid, uid_t uid, int output, const struct repeats *repeats)
+{
+	int connection = open_socket(gpid, SOCK_NONBLOCK, connect), ends[2] = { -1, -1 };
+	struct stat st;
+	bool filters = is_user(connection, uid) && !fstat(output, &st) && !pipe2(ends, O_CLOEXEC) &&
+		       !fchown(ends[1], st.st_uid, st.st_gid) &&	/* for /dev/stdout */
+		       !message_send(connection, repeats, sizeof(*repeats), (int[]){ ends[0], output }, 2, 0) &&
+		       is_answered(connection);
+
+	close(connection);
+	close(ends[0]);
+	if (!filters) {
+		close(ends[1]);
+		return -1;
+	}
+	fcntl(ends[1], F_SETFL, fcntl(output, F_GETFL) & O_NONBLOCK);
+	return ends[1];
+}
