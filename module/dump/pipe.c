@@ -194,8 +194,11 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 		return false;
 	o->named = fifo && !ctm_is_removed(&o->file->f_path);
 	if (fifo && !fifo_can_migrate(t, o)) {
+		if (o->named && t->at_home && !t->fork && ctm_process_is_protected(t->p))
+			strscpy(o->refused, "a named pipe that no checkpoint on another node could record",
+				sizeof(o->refused));
 		o->named = false;
-		return false;
+		return o->refused[0];
 	}
 	/* Once restored, poll() would report a closed writer, unless it is the only open file. */
 	if (o->named && !writers &&

@@ -395,7 +395,8 @@ static int check_named_pipe(struct ctm_mig_dst *l, const struct ctm_rec_file *f)
 		       READ_ONCE(d_inode(path.dentry)->i_pipe);
 		path_put(&path);
 		if (used) {
-			ctm_dest_fail(l, EBUSY, "others use a named pipe of that name there");
+			ctm_dest_fail(l, EBUSY,
+				      "another program has its named pipe open, or waits to open it: end that one first");
 			err = -EBUSY;
 		}
 	}

@@ -195,7 +195,25 @@ test_appends_busy() {
 	allow_step 2 && ends_with_7 && on n1 awk '$0 != NR { print NR ": " $0; exit 1 }' "$DIR/out"
 }
 
+# The job holds a named pipe at its checkpoint. Its members open that by name, and so does a stranger
+# in the last round. Each round ends with a restore of the one checkpoint.
+test_named_pipe_shared() {
+	local round
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'mkfifo $1; exec 3<>$1; touch $0.0
+		until [ -e $0.1 ]; do sleep 0.2; done; echo token >$1; read -r x <$1; touch $0.2
+		sleep 300' "$STEP" "$DIR/pool") && reached_step 0 && keep || return
+	for round in 1 2 3; do
+		allow_step 1 && reached_step 2 || return
+		((round < 3)) || as n1 sh -c 'echo task >$0' "$DIR/pool" || return
+		put_down && rm "$(here "$STEP.1")" && bring_back n1 || return
+		((round == 3)) || ! grep 'named pipe' "$work/restore" || return
+	done
+	restore_said 'has shared a named pipe' && put_down
+}
+
 appends_tests() {
+	add debug "appends: a named pipe that is shared after the checkpoint" test_named_pipe_shared
 	add - "appends: other changes are named if the journal is gone" test_other_changes
 	add - "appends: a log that the job has rotated" test_rotated '>>'
 	add - "appends: a log that a guest has rotated" test_rotated '>>' n2

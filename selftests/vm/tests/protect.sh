@@ -467,25 +467,10 @@ test_protect_named_pipe() {
 	allow_step 2 && allow_step 3 && wait $feeder && ends_incomplete && return $status
 }
 
-# The job has had the pipe open since before its checkpoint, and reads from it on another node.
-test_protect_held_named_pipe() {
-	step_dirs && GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c 'mkfifo $1; exec 3<>$1; touch $0.1
-		read -r task <&3; echo $task; until [ -e $0.2 ]; do sleep 0.2; done' "$STEP" "$DIR/queue") &&
-		reached_step 1 && checkpoints_now && move n2 && as n1 sh -c 'echo first >$0' "$DIR/queue" &&
-		becomes 60 first logged_lines && protect_restarts && as n1 sh -c 'echo second >$0' "$DIR/queue" &&
-		allow_step 2 && ends_incomplete
-}
-
-# A pool of tokens, which members open by name. It passes two restarts.
 test_protect_own_named_pipe() {
-	step_dirs && GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c 'mkfifo $1; exec 3<>$1; echo token >&3
-		touch $0.0; for step in 1 2; do
-			until [ -e $0.$step ]; do sleep 0.2; done
-			read -r token <$1; echo $token >$1; echo $step
-		done; until [ -e $0.3 ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR/pool") &&
-		reached_step 0 && checkpoints_now && allow_step 1 && becomes 60 1 logged_lines && move n2 &&
-		protect_restarts && allow_step 2 && becomes 60 '1 2' logged_lines && move n2 &&
-		protect_restarts && allow_step 3 && ends_with_7 && becomes 10 '1 2' logged_lines
+	step_dirs && protected -- sh -c 'mkfifo $0; exec 3<>$0; echo ready; read -r x <&3' "$DIR/pipe" &&
+		poll 60 has_logged ready && is_saved &&
+		says_and_fails 'named pipe that no checkpoint' as n1 "$ctl" migrate "$GPID" n2 && is_saved && put_down
 }
 
 test_protect_replaced_input() {
@@ -1265,8 +1250,7 @@ protect_tests() {
 	add slow       "protect: sharing: it waits at a named pipe, and takes a task" test_protect_named_pipe : '>'
 	add debug,slow "protect: sharing: it takes a task that waits in a named pipe" test_protect_named_pipe \
 		'until [ -e $0.1 ]; do sleep 0.2; done' '<>'
-	add slow       "protect: sharing: it takes a task from a named pipe that it holds" test_protect_held_named_pipe
-	add slow       "protect: sharing: nobody else uses its named pipe" test_protect_own_named_pipe
+	add -          "protect: a job with its own named pipe stays where it can be saved" test_protect_own_named_pipe
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: sharing: a slice of another program stays" test_protect_slices : 4 'a c other'
