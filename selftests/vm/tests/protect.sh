@@ -144,7 +144,7 @@ os.execvp('sh', ['sh', '-c'] + sys.argv[1:])" "$appending" "$STEP" "$DIR/out" &&
 		has_lines "$DIR/out" 1 && is_saved && on n2 pkill -STOP -x continuum-prote &&
 		allow_step 2 && has_lines "$DIR/out" '1 2' && lab crash n2 && boots n2 &&
 		protect_is "n1 running" && told_event protect "$DIR/out is cut back from 4 to 2 bytes" &&
-		is_saved && protect_listens && allow_step 3 && ends_with_7 && has_lines "$DIR/out" '1 2 3'
+		told_event protect 'forgets what other programs have sent' && is_saved && protect_listens && allow_step 3 && ends_with_7 && has_lines "$DIR/out" '1 2 3'
 }
 
 # Three jobs that check all of their memory. The last one is kept in the block store.

@@ -26,6 +26,7 @@ sockets_run_on() { keep && keep && verified same; }
 # sockets_restored NODE WORD
 sockets_restored() {
 	keep && put_down && bring_back "$1" && restore_said 'connection to 127.0.0.1:.* is reset' &&
+		restore_said 'forgets what other programs have sent to its sockets' &&
 		restore_said 'connection through .*/stream is reset' && ! grep 'waiting' "$work/restore" &&
 		{ [ "$2" = restored ] || restore_said 'is not on this node: the socket gets'; } &&
 		verified "$2"

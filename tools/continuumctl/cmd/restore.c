@@ -106,6 +106,7 @@ struct restoring {
 	bool was_cut[CTM_STREAMS];	/* see is_cut() */
 	bool polls_input;		/* an epoll has a descriptor 0 */
 	bool has_cut_pipe;		/* it reads a named pipe whose outside writer has gone */
+	bool hears_others;		/* see saved_socket_hears_others() */
 	bool shares_offset;		/* of a file, with another process */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
@@ -148,8 +149,10 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 		r->was_cut[file->handle - CTM_STREAM(0)] |= is_cut(file);
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_PIPE_R)
 		r->has_cut_pipe |= file->u[4];
-	if (rec->type == CTM_REC_FILE)
+	if (rec->type == CTM_REC_FILE) {
 		r->shares_offset |= has_shared_offset(file);
+		r->hears_others |= saved_socket_hears_others(file);
+	}
 	if (rec->type == CTM_REC_EPOLL)
 		r->polls_input |= !((const struct ctm_rec_epoll *)(rec + 1))->fd;
 	if (rec->type == CTM_REC_HEAD)
@@ -668,9 +671,18 @@ static void tell_missed_event(const struct restoring *r, struct ctm_rec_head *he
 		fputs("continuumctl: it watches that with inotify, and gets no event\n", stderr);
 }
 
+/* Only for OUTPUT_CUT. batch knows by itself whether its job has run since, and says so with that. */
+static bool has_run(const struct restoring *r)
+{
+	return r->started || !saved_files_was_stopped(&r->saved, &r->source.reader.head);
+}
+
 static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
 	tell_missed_event(r, head);
+	if (r->hears_others && !r->has_rival && r->output == OUTPUT_CUT && has_run(r))
+		fputs("continuumctl: it has run on after its checkpoint, and forgets what other programs have sent to its sockets since then\n",
+		      stderr);
 	if (r->started)
 		head->flags |= CTM_ADOPT_PIN;
 	if (r->was_cut[STDIN_FILENO] && !r->parked && !r->started && !r->streams)
@@ -1102,13 +1114,10 @@ static void note_journal(struct restoring *r)
 	r->saved.log_dir = r->log_dir;
 }
 
-/* batch knows by itself whether its job has run, and says so with OUTPUT_CUT. */
 static int check_mappings(const struct restoring *r)
 {
-	bool has_run = r->started || !saved_files_was_stopped(&r->saved, &r->source.reader.head);
-
 	return r->has_rival || r->output != OUTPUT_CUT ? 0 :
-	       saved_files_check_mappings(&r->saved, has_run);
+	       saved_files_check_mappings(&r->saved, has_run(r));
 }
 
 /* Any other process may have renamed the files itself, or its user may have staged new ones. */

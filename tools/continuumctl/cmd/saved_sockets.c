@@ -209,6 +209,19 @@ static void note_unix(const struct ctm_rec_file *f, int fd)
 			name[0] ? "through " : "to another process", name);
 }
 
+bool saved_socket_hears_others(const struct ctm_rec_file *f)
+{
+	const struct ctm_rec_inet *s = (const void *)f->path;
+
+	if (f->kind == CTM_FILE_INET)
+		return s->state == CTM_INET_RESET ? s->flags & CTM_INET_OUTSIDE :
+		       s->state <= CTM_INET_LISTENS && s->name.port;
+	/* A datagram socket that has its peer's name only sends, as to syslog. */
+	return (f->kind == CTM_FILE_SOCKET || f->kind == CTM_FILE_SOCKPAIR) && !f->handle &&
+	       (f->u[4] & CTM_SOCKET_OUTSIDE ||
+		(f->kind == CTM_FILE_SOCKET && f->path_len && (f->size || f->u[0] == SOCK_DGRAM)));
+}
+
 void saved_socket_edit(struct ctm_rec_file *f, int fd)
 {
 	if (f->kind == CTM_FILE_INET)
