@@ -503,7 +503,8 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 	case CTM_FILE_PATH:
 	case CTM_FILE_MAPPED:
 		return path_ok(f->path, f->path_len) && f->u[1] <= 0xffffffff &&
-		       (f->u[4] == CTM_SAVED_WRITTEN ? (u32)f->u[0] : f->u[0]) <=
+		       (f->u[4] == CTM_SAVED_WRITTEN || f->isize & CTM_FILE_OWNED_BY ?
+			(u32)f->u[0] : f->u[0]) <=
 		       (f->kind == CTM_FILE_PATH ? CTM_SEEK_LINE : 1);
 	case CTM_FILE_REMOVED_DIR:
 		return path_ok(f->path, f->path_len) && f->peer &&

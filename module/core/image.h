@@ -667,7 +667,7 @@ enum ctm_file_kind {
  * size of the file, and u[2] its modification time in ns, or 0. The restorer ignores all that;
  * "continuumctl restore" acts on it. A MAPPED file is WRITTEN if the process can change it, and its
  * contents are not saved. For a WRITTEN PATH, "continuumctl checkpoint" may put a checksum of the
- * file's last bytes into the upper half of u[0].
+ * file's last bytes into the upper half of u[0]. For an input, that covers the bytes before pos.
  */
 #define CTM_SAVED_WRITTEN	1	/* a PATH open for writing; with u[3], FILEDATA follows */
 #define CTM_SAVED_CONTENTS	2	/* a MAPPED file whose contents follow in FILEDATA */

@@ -425,7 +425,8 @@ test_home_parks_replaced() {
 			! grep -v job $0' "$out" && put_down
 }
 
-# test_home_parks_moved_aside NAME [PLACE [NEW_TEXT]]: the job works in dir, and reads a log that has a writer.
+# test_home_parks_moved_aside NAME [PLACE [NEW_TEXT [REMOVER]]]: the job works in dir, and reads a log
+# that has a writer. With a REMOVER that does nothing, the new text has the old inode number.
 test_home_parks_moved_aside() {
 	needs_disks && changes_dirs "${2:-disk}" && as n1 sh -c 'cd $0; mkdir dir; seq 3 >log; setsid sleep 300 >>log 2>&1 &
 			echo $! >writer' "$DIR" &&
@@ -433,7 +434,7 @@ test_home_parks_moved_aside() {
 			until [ -e "$0.1" ]; do sleep 0.2; done; [ "$(cat part - | xargs)" = "1 2 3" ] && exit 7' \
 			"$STEP" "$DIR") && poll 60 has_logged ready && home_stops &&
 		as n1 sh -c 'cd $0; read pid <writer; kill $pid; while [ -e /proc/$pid/fd/1 ]; do sleep 0.1; done
-			cp -a $1 old; rm -r $1; [ -d old ] && mkdir $1 || printf "$2" >$1' "$DIR" "$1" "${3:-x}" &&
+			cp -a $1 old; $3 -r $1; [ -d old ] && mkdir $1 || printf "$2" >$1' "$DIR" "$1" "${3:-x}" "${4:-rm}" &&
 		ctl n1 up && all_alive && stays_saved "$DIR/$1 has been replaced" &&
 		as n1 sh -c 'cd $0; rm -r $1; mv old $1' "$DIR" "$1" && home_finds "n1 running" && allow_step 1 &&
 		home_status 7
@@ -1094,6 +1095,7 @@ home_tests() {
 	add slow "home: the input of a saved job is replaced" test_home_parks_moved_aside log
 	add slow "home: such an input on a shared file system" test_home_parks_moved_aside log shared
 	add slow "home: a longer one there" test_home_parks_moved_aside log shared 'a longer text'
+	add slow "home: a longer one there with the old number" test_home_parks_moved_aside log shared 'a longer text' :
 	add slow "home: a saved job keeps its renamed files there" test_home_parks_numbered shared
 	add slow "home: the directory of a saved job is replaced" test_home_parks_moved_aside dir
 	add slow "home: a saved job keeps its renamed files" test_home_parks_renamed disk reboots n1

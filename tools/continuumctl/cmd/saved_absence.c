@@ -31,6 +31,7 @@ static struct used_path {
 	uint32_t events;	/* of a WATCH */
 	uid_t owner;		/* of a MAPPING */
 	uint64_t pos;		/* in an INPUT */
+	uint32_t sum;		/* of the bytes before that, or 0 */
 	char path[];
 } *used;
 
@@ -82,7 +83,7 @@ int saved_absence_scan(const struct ctm_rec *rec)
 	if (S_ISDIR(f->mode))
 		return add_path(AS(DIRECTORY), f->path, f->path_len);
 	if (is_changing_input(f))
-		return add_path(AS(INPUT, .pos = f->pos), f->path, f->path_len);
+		return add_path(AS(INPUT, .pos = f->pos, .sum = (uint32_t)(f->u[0] >> 32)), f->path, f->path_len);
 	return f->oflags & O_APPEND ? add_path(AS(LOG), f->path, f->path_len) : 0;
 }
 
@@ -114,6 +115,8 @@ static bool is_other_file(const struct saved_files *s, const struct used_path *u
 		       saved_handles_is_successor(fd, u->path, st, s->made_ns);
 	st->stx_mask &= ~STATX_BTIME;
 	return (u->use == INPUT && st->stx_size < u->pos) ||
+	       (u->sum && S_ISREG(st->stx_mode) &&
+		u->sum != saved_files_sum_before(reopen_path(fd, O_RDONLY), u->pos)) ||
 	       saved_handles_is_successor(fd, u->path, st, s->made_ns);
 }
 

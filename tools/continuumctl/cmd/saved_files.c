@@ -1232,15 +1232,18 @@ static bool is_successor(const struct saved_file *f, int fd)
 					  written_ns > f->made_ns ? written_ns : f->made_ns);
 }
 
-/* Return a checksum of the bytes before the saved size, or 0 if they cannot be read. */
-static uint32_t sum_of_end(const struct saved_file *f, struct stat *st)
+uint32_t saved_files_sum_before(int fd, uint64_t end)
 {
-	size_t length = f->rec->size < END_BYTES ? f->rec->size : END_BYTES;
-	int fd = open_file(f, O_RDONLY, st);
-	bool whole = pread(fd, piece, length, (off_t)(f->rec->size - length)) == (ssize_t)length;
+	size_t length = end < END_BYTES ? end : END_BYTES;
+	bool whole = pread(fd, piece, length, (off_t)(end - length)) == (ssize_t)length;
 
 	close(fd);
 	return whole && length ? (uint32_t)image_sum(piece, length) | 1 : 0;
+}
+
+static uint32_t sum_of_end(const struct saved_file *f, struct stat *st)
+{
+	return saved_files_sum_before(open_file(f, O_RDONLY, st), f->rec->size);
 }
 
 /* "command >FILE" keeps the inode, and may leave more than the process had written. */
@@ -1564,15 +1567,39 @@ static int sum_output(struct saved_file *f, enum later_output how)
 	return 0;
 }
 
-/* Add the checksum to @rec, the last record of @reader, if its file is plain output. */
-static int note_output(struct saved_files *s, struct image_reader *reader, struct ctm_rec *rec)
+/* Any other input must keep its size and time. */
+static bool is_input_with_writer(const struct ctm_rec_file *file)
+{
+	return file->kind == CTM_FILE_PATH && !(file->oflags & O_ACCMODE) &&
+	       file->isize & CTM_FILE_OWNED_BY && file->pos;
+}
+
+/* On 9p and SMB, only its contents tell such an input from a later file with its inode number. */
+static int sum_input(struct saved_file *f, enum later_output how)
+{
+	int place = open_path(f, O_PATH, 0);
+	bool needs_sum = place >= 0 && mounts_has_server_numbers(place);
+	struct stat st;
+
+	(void)how;
+	close(place);
+	if (!needs_sum)
+		return -EOPNOTSUPP;
+	f->rec->u[0] |= (uint64_t)saved_files_sum_before(open_file(f, O_RDONLY, &st), f->rec->pos) << 32;
+	return 0;
+}
+
+/* Add a checksum to @rec, the last record of @reader, if its file is plain output or such an input. */
+static int note_sum(struct saved_files *s, struct image_reader *reader, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *file = (void *)(rec + 1);
 	struct saved_file *f = s->file[file->id - 1];
+	const bool is_input = !was_written(file);
 
-	if (!f || !was_written(file) || (file->oflags & O_ACCMODE) != O_WRONLY || !is_output(f) ||
-	    !file->size || s->summed++ >= SUMMED_MAX || as_process(sum_output, f, OUTPUT_KEEP))
+	if (!f || (!is_input && ((file->oflags & O_ACCMODE) != O_WRONLY || !is_output(f) || !file->size)) ||
+	    s->summed >= SUMMED_MAX || as_process(is_input ? sum_input : sum_output, f, OUTPUT_KEEP))
 		return 0;
+	s->summed++;
 	file->u[0] = f->rec->u[0];
 	return image_update(reader, rec);
 }
@@ -1603,11 +1630,11 @@ int saved_files_sync(struct image_place *place)
 
 		if (rec->type == CTM_REC_FILE && saved_files_lacks_memory(file))
 			say_unsaved(file);
-		if (rec->type == CTM_REC_FILE && !was_written(file))
+		if (rec->type == CTM_REC_FILE && !was_written(file) && !is_input_with_writer(file))
 			file->mode = 0;
 		error = saved_files_scan(&s, rec) ?: saved_ipc_scan(rec);
 		if (!error && rec->type == CTM_REC_FILE)
-			error = note_output(&s, &reader, rec);
+			error = note_sum(&s, &reader, rec);
 	}
 	if (error >= 0)
 		error = each_written(&s, sync_file, OUTPUT_KEEP);

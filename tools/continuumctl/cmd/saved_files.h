@@ -205,4 +205,7 @@ int saved_files_set_aside(int from, off_t at, char *path);
 /* Make those of the permitted capabilities effective that are in @wanted. Prints nothing. */
 int saved_files_use_capabilities(uint64_t wanted);
 
+/* Close @fd, and return a checksum of its last 512 bytes before @end, or 0 if they cannot be read. */
+uint32_t saved_files_sum_before(int fd, uint64_t end);
+
 #endif /* CONTINUUMCTL_SAVED_FILES_H */
