@@ -138,7 +138,7 @@ static int note_restored(const void *arg, struct file *f, unsigned int fd)
 
 	if (!is_open_fifo(f))
 		return 0;
-	ctm_changes_note_own_pipe(p, file_inode(f));
+	ctm_changes_note_own_pipe(p, f);
 	if (ctm_pipe_is_cut(p, f))
 		note_fed(p, file_inode(f));
 	else
@@ -170,7 +170,7 @@ void ctm_pipe_note_marked(const struct ctm_files *t)
 
 	for (o = t->o; o < t->o + t->n; o++)
 		if (is_open_fifo(o->file))
-			ctm_changes_note_own_pipe(t->p, file_inode(o->file));
+			ctm_changes_note_own_pipe(t->p, o->file);
 }
 
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
@@ -194,8 +194,10 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 		return false;
 	o->named = fifo && !ctm_is_removed(&o->file->f_path);
 	if (fifo && !fifo_can_migrate(t, o)) {
-		if (o->named && t->at_home && !t->fork && ctm_process_is_protected(t->p))
-			strscpy(o->refused, "a named pipe that no checkpoint on another node could record",
+		if (o->named && t->at_home && !t->fork && ctm_process_is_protected(t->p) &&
+		    ctm_open_stream(t, o) < 0)
+			strscpy(o->refused,
+				"a named pipe that no checkpoint on another node could record",
 				sizeof(o->refused));
 		o->named = false;
 		return o->refused[0];

@@ -875,8 +875,7 @@ static int on_open(struct kprobe *kp, struct pt_regs *regs)
 	struct ctm_writer w;
 
 	if (ctm_is_named_pipe(file_inode(f)))
-		ctm_changes_note_pipe(ctm_writer_find(file, &w) || w.more_rights ? &w : NULL,
-				      file_inode(f));
+		ctm_changes_note_pipe(ctm_writer_find(file, &w) || w.more_rights ? &w : NULL, f);
 	if ((f->f_mode & (FMODE_READ | FMODE_CREATED)) != FMODE_READ || f->f_flags & O_TRUNC ||
 	    (f->f_flags & CTM_CHANGES_OPEN) == CTM_CHANGES_OPEN || !d_is_reg(file) ||
 	    !ctm_writer_find(file, &w) || !ctm_changes_concern(&w, file->d_sb))

@@ -355,40 +355,48 @@ void ctm_changes_note_writer(const struct inode *inode, u64 gpid)
 
 /* ---- named pipes ---- */
 
-/* Return true if the process has had the pipe open since its mark. Set @lost if that is unknown. */
-static bool add_pipe(const struct ctm_writer *w, const struct inode *inode, bool *lost)
+/* A restore has its own rules for the standard streams. */
+static bool is_stream(const struct ctm_process *p, const struct file *f)
+{
+	unsigned int i;
+
+	for (i = 0; i < CTM_STREAMS; i++)
+		if (ctm_std_stream_is(&p->streams[i], f))
+			return true;
+	return false;
+}
+
+/* @is_open: somebody has the pipe open, who is a stranger unless the process has had it too. */
+static void add_pipe(struct ctm_writer *w, const struct file *f, bool is_open)
 {
 	struct ctm_process *p = lock_process(w);
-	struct known *k = p ? add_known(p, inode, FILES_MAX / 2) : NULL;
-	bool had = k && k->opened;
+	bool counts = p && !is_stream(p, f);
+	struct known *k = counts ? add_known(p, file_inode(f), FILES_MAX / 2) : NULL;
+	bool is_shared = counts && (!k || (is_open && !k->opened));
 
 	if (k)
 		k->opened = true;
 	unlock_process();
-	*lost = p && !k;
-	return had;
+	if (is_shared)
+		ctm_journal_add_gap(w, CTM_GAP_PIPE);
 }
 
-void ctm_changes_note_own_pipe(const struct ctm_process *p, const struct inode *inode)
+void ctm_changes_note_own_pipe(const struct ctm_process *p, const struct file *f)
 {
 	struct ctm_writer w;
-	bool lost;
 
 	ctm_writer_init(&w, p);
-	add_pipe(&w, inode, &lost);
-	if (lost)
-		ctm_journal_add_gap(&w, CTM_GAP_PIPE);
+	add_pipe(&w, f, false);
 }
 
 /* A named pipe has a buffer only while somebody has it open, or waits to open it. */
-void ctm_changes_note_pipe(struct ctm_writer *w, const struct inode *inode)
+void ctm_changes_note_pipe(struct ctm_writer *w, const struct file *f)
 {
 	struct ctm_writer rival;
-	bool lost = false;
 
-	if (w && !add_pipe(w, inode, &lost) && (lost || READ_ONCE(inode->i_pipe)))
-		ctm_journal_add_gap(w, CTM_GAP_PIPE);
-	while (find_rival(inode, w ? w->gpid : 0, &rival))
+	if (w)
+		add_pipe(w, f, READ_ONCE(file_inode(f)->i_pipe));
+	while (find_rival(file_inode(f), w ? w->gpid : 0, &rival))
 		ctm_journal_add_gap(&rival, CTM_GAP_PIPE);
 }
 

@@ -112,16 +112,16 @@ bool ctm_changes_has_read(const struct ctm_writer *w, const struct inode *inode)
 /**
  * ctm_changes_note_pipe() - record that the current task opens a named pipe
  * @w: its process, or NULL if that has no journal
- * @inode: the pipe
+ * @f: the pipe
  *
  * No restore can take back what has passed between a process and another program. So each process
  * that has had the pipe open since its mark gets CTM_GAP_PIPE as soon as another program has too.
  *
  * Context: Does not sleep.
  */
-void ctm_changes_note_pipe(struct ctm_writer *w, const struct inode *inode);
+void ctm_changes_note_pipe(struct ctm_writer *w, const struct file *f);
 /* Only @p has this named pipe open, at a mark or after a restore. It does not sleep. */
-void ctm_changes_note_own_pipe(const struct ctm_process *p, const struct inode *inode);
+void ctm_changes_note_own_pipe(const struct ctm_process *p, const struct file *f);
 /* After a mark or a restore, the next change to each file needs an entry again. */
 void ctm_changes_expire(u64 gpid, u32 uid, bool restoring);
 /* At home, put the end of @p into its journal. */
