@@ -338,7 +338,9 @@ static int describe_output(struct ctm_process *p, struct ctm_protect *arg)
 {
 	if (!READ_ONCE(p->restarting))
 		return -EINVAL;
-	if (arg->ino != p->streams[1].ino || ctm_journal_output(p, arg->handle, &arg->saved))
+	/* A restart that has failed may have installed its own pipe. */
+	if ((arg->ino != p->streams[1].ino && arg->ino != p->former_output) ||
+	    ctm_journal_output(p, arg->handle, &arg->saved))
 		return -ENOENT;
 	spin_lock(&p->lock);
 	arg->lost = p->output;

@@ -636,6 +636,8 @@ int deputy_run(struct deputy *deputy)
 	whole_job = s.tty && s.tty->raw && !s.tty->shared && s.interrupted;
 	if (s.tty)
 		tty_restore(s.tty);
+	if (deputy->flush)
+		deputy->flush();
 	report_killed(&s);
 	return reraise_exit_signal(&s, exit_status(&s), whole_job);
 }

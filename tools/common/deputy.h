@@ -31,6 +31,7 @@ struct deputy {
 	bool is_batch;		/* the caller destroys the process itself, and takes group signals */
 	bool dies_alike;	/* any signal that kills the process also kills the deputy */
 	uint64_t withheld;	/* the SIGNAL_BIT() of each signal that is not forwarded */
+	void (*flush)(void);	/* if set, it runs before the deputy exits or kills itself */
 	const char *log;	/* the log of a detached process, or NULL */
 };
 

@@ -259,6 +259,22 @@ test_protect_piped_to_slow_reader() {
 		! grep . "$work/said"
 }
 
+# The reader begins only when run has returned, so all of the job's short lines must fit into the pipe.
+test_protect_piped_to_late_reader() {
+	protect_piped "until [ -e $SHARED/step.$count.read ]; do sleep 0.2; done; cat" \
+		'echo again; touch $0.4; until [ -e $0.5 ]; do sleep 0.2; done; for i in $(seq 40); do echo $i; sleep 0.05; done' &&
+		reached_step 4 && protect_restarts && allow_step 5 && allow_step 3 &&
+		poll 60 on n1 sh -c '! pgrep -x continuumctl' && allow_step read && piped_was 'echo again; seq 40'
+}
+
+# run dies of the same signal as its job, but only after the job's last output.
+test_protect_piped_and_killed() {
+	protect_piped "until [ -e $SHARED/step.$count.read ]; do sleep 0.2; done; cat" \
+		'echo again; touch $0.4; until [ -e $0.5 ]; do sleep 0.2; done; seq 20000; kill $$' &&
+		reached_step 4 && protect_restarts && allow_step 5 && home_status 143 && sleep 2 &&
+		allow_step read && wait $! && { printf 'first\nagain\n'; seq 20000; echo status 143; } | cmp - "$work/piped"
+}
+
 test_protect_piped_differs() {
 	protect_piped cat '[ -e $0.4 ] && echo two || echo one' && reached_step 2 && allow_step 4 &&
 		protect_restarts && allow_step 3 && piped_was 'echo one; echo two' &&
@@ -1227,6 +1243,8 @@ protect_tests() {
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
 	add debug,slow "protect: piped output comes once, after two restarts" test_protect_piped_output
 	add slow       "protect: piped output comes once to a slow reader" test_protect_piped_to_slow_reader
+	add slow       "protect: piped output fits into the pipe of a late reader" test_protect_piped_to_late_reader
+	add slow       "protect: piped output is whole when a signal ends the job" test_protect_piped_and_killed
 	add slow       "protect: piped output that differs is kept, and told" test_protect_piped_differs
 	add slow       "protect: piped output is told of after a visit home" test_protect_piped_at_home
 	add slow       "protect: two jobs append to one file, and restart at once" test_protect_shared_results ''

@@ -387,6 +387,7 @@ static int finish_deputy(const struct run_options *opts, uint64_t gpid, int devi
 {
 	struct deputy deputy = {
 		.device = device, .gpid = gpid, .tty = tty, .dies_alike = opts->dies_alike,
+		.flush = repeats_finish,
 	};
 
 	if (opts->started)
@@ -502,9 +503,7 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 		return finish_detached(opts, reply.gpid, &launch);
 	watch_output(opts, reply.gpid);
 	run_release(req.fds + 1, req.count - 1);
-	status = finish_deputy(opts, reply.gpid, device, tty);
-	repeats_finish();
-	return status;
+	return finish_deputy(opts, reply.gpid, device, tty);
 }
 
 int command_run(int argc, char **argv)

@@ -39,13 +39,15 @@ struct filter {
 static pthread_rwlock_t running = PTHREAD_RWLOCK_INITIALIZER;	/* each filter is a reader */
 
 /* Return a socket that is bound or connected by @attach, or -1. */
-static int open_socket(uint64_t gpid, int flags, typeof(bind) *attach)
+static int open_socket(uint64_t gpid, typeof(bind) *attach)
 {
+	const struct timeval patience = { .tv_sec = ANSWER_MS / 1000 };	/* at a full backlog */
 	struct sockaddr_un name = { .sun_family = AF_UNIX };
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | flags, 0);
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
 	int length = sprintf(name.sun_path + 1, "continuum/output/%llx", (unsigned long long)gpid);
 
-	if (!attach(fd, (struct sockaddr *)&name,
+	if (!setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) &&
+	    !attach(fd, (struct sockaddr *)&name,
 		    (socklen_t)offsetof(struct sockaddr_un, sun_path) + 1 + (socklen_t)length))
 		return fd;
 	close(fd);
@@ -79,29 +81,30 @@ static bool await(const struct filter *f, int fd, short events)
 	return !polls[1].revents;
 }
 
-/* splice(2) moves whole buffers, so the lines of jobs that share the pipe stay whole too. */
+/* Each piece is atomic, so the lines of jobs that share the pipe stay whole. */
+static bool pass_bytes(const struct filter *f, const uint8_t *bytes, size_t count)
+{
+	while (count) {
+		const uint8_t *end = count > PIPE_BUF ? memrchr(bytes, '\n', PIPE_BUF) : NULL;
+		ssize_t put = write(f->to, bytes, end ? (size_t)(end - bytes) + 1 : MIN(count, PIPE_BUF));
+
+		if (put < 0 && (errno != EAGAIN || !await(f, f->to, POLLOUT)))
+			return false;
+		bytes += MAX(put, 0);
+		count -= (size_t)MAX(put, 0);
+	}
+	return true;
+}
+
+/* splice(2) would give each small write one of the pipe's 16 buffers. */
 static void pass_on(const struct filter *f, int from)
 {
-	ssize_t moved = 1;
+	uint8_t bytes[CHUNK];
+	ssize_t got;
 
-	while (moved && await(f, from, POLLIN) && await(f, f->to, POLLOUT)) {
-		moved = splice(from, NULL, f->to, NULL, INT_MAX, 0);
-		if (moved < 0 && errno != EAGAIN && errno != EINTR)
-			return;
-	}
-}
-
-static size_t write_some(int fd, const uint8_t *bytes, size_t count)
-{
-	ssize_t put = write(fd, bytes, count);
-
-	return put < 0 ? 0 : (size_t)put;
-}
-
-static void pass_bytes(const struct filter *f, const uint8_t *bytes, size_t count)
-{
-	for (size_t at = 0; at < count && await(f, f->to, POLLOUT); )
-		at += write_some(f->to, bytes + at, count - at);
+	while (await(f, from, POLLIN) && (got = read(from, bytes, sizeof(bytes))) > 0 &&
+	       pass_bytes(f, bytes, (size_t)got))
+		;
 }
 
 static int open_spool(void)
@@ -118,16 +121,17 @@ static void drop_repeats(const struct filter *f)
 	struct ctm_output now = f->repeats.saved;
 	int spool = open_spool();
 	uint8_t bytes[CHUNK];
-	size_t kept = 0, rest = 0;
-	ssize_t got;
+	ssize_t got, kept = 0;
+	size_t rest = 0;
 
 	while (!rest && now.bytes < lost->bytes && await(f, f->from, POLLIN)) {
 		got = read(f->from, bytes, MIN(sizeof(bytes), lost->bytes - now.bytes));
 		if (got <= 0)
 			break;
 		ctm_output_add(&now, bytes, (size_t)got);
-		kept = write_some(spool, bytes, (size_t)got);
-		rest = (size_t)got - kept;
+		kept = write(spool, bytes, (size_t)got);
+		kept = MAX(kept, 0);
+		rest = (size_t)(got - kept);
 	}
 	if (now.bytes != f->repeats.saved.bytes && (now.bytes != lost->bytes || now.hash != lost->hash)) {
 		tell_repeated(rest ? "/var/tmp has no room to compare it" : "it differs this time");
@@ -209,7 +213,7 @@ static void *accept_restarts(void *argument)
 
 bool repeats_listen(uint64_t gpid)
 {
-	int fd = open_socket(gpid, 0, bind);
+	int fd = open_socket(gpid, bind);
 
 	return !listen(fd, BACKLOG) && start_thread(accept_restarts, fd);
 }
@@ -243,7 +247,7 @@ static bool is_answered(int connection)
 
 int repeats_filter(uint64_t gpid, uid_t uid, int output, const struct repeats *repeats)
 {
-	int connection = open_socket(gpid, SOCK_NONBLOCK, connect), ends[2] = { -1, -1 };
+	int connection = open_socket(gpid, connect), ends[2] = { -1, -1 };
 	struct stat st;
 	bool filters = is_user(connection, uid) && !fstat(output, &st) && !pipe2(ends, O_CLOEXEC) &&
 		       !fchown(ends[1], st.st_uid, st.st_gid) &&	/* for /dev/stdout */
