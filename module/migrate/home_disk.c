@@ -359,6 +359,8 @@ static int mode_of(const char *name)
 /* Would a directory with @mode have the name after @slash, if the original had it? */
 static bool would_list(int mode, char *slash)
 {
+	if (mode & CTM_VIEW_FORMER_SOME)
+		return false;
 	return mode & (CTM_VIEW_FORMER_ALL | CTM_VIEW_FORMER_ABSENT) ||
 	       first_hidden(slash) == slash ||
 	       (str_has_prefix(slash, "/bin") && strchr("/", slash[4]));

@@ -350,6 +350,14 @@ static bool put_listing(struct packing *p, const char *real, unsigned int depth,
 	return path_set_add(&p->listed, p->path) && (!depth || path_set_add(&p->listed_fully, p->path));
 }
 
+/* Hidden files come and go in /tmp all the time, and each change would make a new estate. */
+static bool put_tmp(struct packing *p)
+{
+	if (!path_set_has(p->listed, p->path))
+		put_item(p, &(struct stat){ .st_mode = S_IFDIR | CTM_VIEW_FORMER_SOME | 0755 }, "", 0);
+	return path_set_add(&p->listed, p->path);
+}
+
 /*
  * Put @path and the directories above it, which git and others search. A user has chosen a path that
  * is @searched, so only a link in the root is followed. Others could lead past a closed directory.
@@ -369,14 +377,14 @@ static void put_path(struct packing *p, const char *path, bool searched)
 		    strlen(real) + strlen(name) + 2 > sizeof(real) ||
 		    !set_last_name(p, strlen(p->path), name) ||
 		    !is_on_own_disk(p, strcat(strcat(real, "/"), name), links) ||
-		    (searched && !strcmp(real, "/tmp")) ||	/* see put_homes_in() */
-		    !put_listing(p, real, searched && is_last, searched))
+		    !(searched && !strcmp(real, "/tmp") ? put_tmp(p) :
+		      put_listing(p, real, searched && is_last, searched)))
 			break;
 	}
 	free(copy);
 }
 
-/* Hidden files come and go in /tmp all the time, and each change would make a new estate. */
+/* For /tmp, see put_tmp(). */
 static void put_homes_in(struct packing *p, const char *parent)
 {
 	struct dirent **names = NULL;
@@ -597,7 +605,8 @@ static int make_link(const char *target, int directory, const char *name)
 static int make_file(int directory, const char *name, const struct item *item, int from)
 {
 	const struct timespec times[2] = { { .tv_sec = item->mtime }, { .tv_sec = item->mtime } };
-	const mode_t marks = S_ISDIR(item->mode) ? CTM_VIEW_FORMER_ALL | CTM_VIEW_FORMER_ABSENT : 0;
+	const mode_t marks = S_ISDIR(item->mode) ?
+			     CTM_VIEW_FORMER_ALL | CTM_VIEW_FORMER_ABSENT | CTM_VIEW_FORMER_SOME : 0;
 	char target[PATH_MAX] = "";
 	int fd, error = 0;
 

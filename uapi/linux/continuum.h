@@ -3107,6 +3107,7 @@ static inline __u64 ctm_view_path_hash(const char *path)
 #define CTM_VIEW_FORMER_NAMES	"/.former-names"
 #define CTM_VIEW_FORMER_ALL	04000	/* the directory has all names */
 #define CTM_VIEW_FORMER_ABSENT	02000	/* the original did not exist */
+#define CTM_VIEW_FORMER_SOME	01000	/* it only leads to others, and may lack any name */
 
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"

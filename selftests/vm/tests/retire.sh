@@ -362,7 +362,7 @@ retire_lost_programs() {
 
 # An earlier job has started with the directories that this one adds to its PATH. They were missing then.
 retire_known_path() {
-	local STEP=$SHARED/known.$count tree=/opt/tree.$count
+	local STEP=$SHARED/known.$count tree=${1:-/opt}/tree.$count
 
 	as n1 env PATH="$tree/bin:$tree:/usr/bin" "$ctl" run -d /bin/true &&
 		on n1 sh -c 'mkdir -p "$0/bin" && cd "$0/bin" && touch $(seq 1500) ../README' "$tree" &&
@@ -387,6 +387,7 @@ retire_tests() {
 	add -     "retire: a search of PATH goes past the former home" retired retire_searches_path
 	add -     "retire: a job that misses a program or library says so" retired retire_lost_programs
 	add slow  "retire: a search of a large directory is no loss" retired retire_known_path
+	add slow  "retire: a known search path lies below /tmp" retired retire_known_path /tmp
 	add slow  "retire: holes in a log take no room" retired retire_sparse_logs
 	add slow  "retire: a log with stripes, and one that keeps growing" retired retire_hostile_logs
 	add slow  "retire: the node holds an exit for a home that is down" retired retire_held_exit
