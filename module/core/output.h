@@ -13,8 +13,8 @@
  * @data: the next bytes
  * @len: their number
  *
- * The result does not depend on how the bytes are split into calls. The hash is FNV-1a (Fowler, Noll
- * and Vo). It need not resist an attack, because a process can deceive only its own reader.
+ * The result does not depend on how the bytes are split into calls. The hash is FNV-1a (Fowler,
+ * Noll and Vo). It need not resist an attack, because a process can deceive only its reader.
  */
 static inline void ctm_output_add(struct ctm_output *sum, const u8 *data, size_t len)
 {

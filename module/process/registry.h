@@ -272,8 +272,8 @@ struct ctm_process {
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */
 	u64 ipc_full_at;		/* likewise: jiffies when none could be dropped, or 0 */
 	bool made_queue;		/* at home: it has called mq_open(O_CREAT); no lock */
-	struct ctm_output output;	/* at home, if protected: see CTM_PROTECT_OUTPUT; under @lock */
-	u64 former_output;		/* the inode number of the pipe that a restart has replaced */
+	struct ctm_output output;	/* at home: see CTM_PROTECT_OUTPUT; under @lock */
+	u64 former_output;		/* the inode of the pipe that a restart has replaced */
 	u64 fed_pipes[16];		/* at home: see ctm_pipe_note_open(); no lock */
 	u64 mounts;			/* dump/mounts.c; changed by cmpxchg() */
 	unsigned long ipc_shared[16];	/* sysv.c: shared objects that it has used, or 0 */

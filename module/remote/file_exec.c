@@ -366,7 +366,7 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	if (op->pos != CTM_RW_POS_CURRENT &&
 	    !(f->f_mode & (op->op == CTM_RW_READ ? FMODE_PREAD : FMODE_PWRITE)))
 		return -ESPIPE;
-	/* A write of the lost copy may still wait for room, but the restart has counted its output. */
+	/* A write of the lost copy may wait for room, but the restart has counted its output. */
 	if (is_piped_output(op) && READ_ONCE(op->rf->p->restarting))
 		return -EIO;
 	if (nowait && f->f_mode & FMODE_NOWAIT)

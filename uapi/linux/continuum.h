@@ -1087,8 +1087,8 @@ enum ctm_change {
 
 /**
  * struct ctm_append - an entry of a journal: a mark, or a change that a process has made to a file
- * @mark: the number of a checkpoint, or 0. A mark has only @ino, @epoch and @mode besides. One from a
- *	remote host has the struct ctm_output of that moment in @pos and @time_ns.
+ * @mark: the number of a checkpoint, or 0. A mark has only @ino, @epoch and @mode besides. One
+ *	from a remote host has the struct ctm_output of that moment in @pos and @time_ns.
  * @ino: the file's inode number. For a mark: the node whose disks the entries after it concern.
  * @pos: the offset of the bytes
  * @len: their number. For a removal: the time at which the file was created, or 0 if unknown.
@@ -2559,9 +2559,9 @@ struct ctm_duty {
  * @CTM_PROTECT_REPEATS: Home. The restart has not taken back all changes of the process. This and
  *	each later restart then give it CTM_ADOPT_FILE_LOSS.
  * @CTM_PROTECT_OUTPUT: Home, before a restart. ino is the pipe that the process has got as its
- *	standard output, and handle is the mark of a checkpoint that was made on a remote host. Fills
- *	saved and lost. The restart may replace that pipe, and CTM_PROTECT_STREAM then finds the new
- *	one by the old number. ENOENT if ino is another file, or if the journal lacks the mark.
+ *	standard output, and handle is the mark of a checkpoint that was made on a remote host.
+ *	Fills saved and lost. The restart may replace that pipe, and CTM_PROTECT_STREAM then finds
+ *	the new one by the old number. ENOENT for another ino, or if the journal lacks the mark.
  */
 enum ctm_protect_op {
 	CTM_PROTECT_LIST	= 1,
