@@ -195,7 +195,7 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 	o->named = fifo && !ctm_is_removed(&o->file->f_path);
 	if (fifo && !fifo_can_migrate(t, o)) {
 		if (o->named && t->at_home && !t->fork && ctm_process_is_protected(t->p) &&
-		    ctm_open_stream(t, o) < 0)
+		    !ctm_open_streams(t, o))
 			strscpy(o->refused,
 				"a named pipe that no checkpoint on another node could record",
 				sizeof(o->refused));
