@@ -281,9 +281,12 @@ test_protect_piped_differs() {
 		grep 'twice: it differs this time' "$work/said"
 }
 
-# Nobody counts what the job writes at home.
+# Nobody counts what the job writes at home. A named pipe brings it there, and prevents checkpoints.
 test_protect_piped_at_home() {
-	protect_piped cat 'echo again' && reached_step 2 && move n1 && move n2 && protect_restarts &&
+	local pipe=/local/steps.$count/pipe
+
+	protect_piped "mkfifo $pipe; cat 7<>$pipe" "exec 5<$pipe; echo again" && reached_step 2 &&
+		move n2 && protect_restarts &&
 		allow_step 3 && piped_was 'echo again; echo again' && grep 'twice: its home cannot tell' "$work/said"
 }
 
@@ -569,7 +572,7 @@ test_protect_shares() {
 }
 
 # test_protect_shares_since_home NODE: after its last checkpoint there, the job opens a named pipe.
-# That brings it home, and prevents further checkpoints.
+# That brings it home, and prevents further checkpoints. Its shell has the pipe too, hence the 135.
 test_protect_shares_since_home() {
 	local runner
 
@@ -580,7 +583,8 @@ test_protect_shares_since_home() {
 	runner=$!
 	reached_step at.1 && GPID=$(protect_newest) && checkpoints_now && allow_step 1 && reached_step at.2 &&
 		move n2 && loses n2 && protect_recovers && regains n2 && allow_step 2 && wait $runner &&
-		has_lines "$DIR/out" 'one the-result status 0'
+		has_lines "$DIR/out" 'one the-result status 135' && told_event protect 'has shared a named pipe' &&
+		! home_logged "$GPID: .*no longer shares its offset"
 }
 
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
