@@ -904,9 +904,19 @@ NOKPROBE_SYMBOL(on_map);
 
 static int on_access(struct kprobe *kp, struct pt_regs *regs)
 {
+	ctm_changes_note_transfer((const struct file *)regs->di);
 	return regs->si & MAY_READ ? on_map(kp, regs) : 0;
 }
 NOKPROBE_SYMBOL(on_access);
+
+/* splice(2), tee(2), vmsplice(2) and sendfile(2) ask for no permission to use a pipe. */
+static int on_splice(struct kprobe *kp, struct pt_regs *regs)
+{
+	if ((u8)regs->si)		/* for_splice; fcntl(2) gets here too */
+		ctm_changes_note_transfer((const struct file *)regs->di);
+	return 0;
+}
+NOKPROBE_SYMBOL(on_splice);
 
 #define CALL(name)	CTM_PROBE("__x64_sys_" name, on_descriptor_call)
 
@@ -915,6 +925,7 @@ CTM_DEFINE_REDIRECTS(redirects,
 		     CTM_PROBE("mnt_want_write_file", on_want_write_file),
 		     CTM_PROBE("security_file_open", on_open),
 		     CTM_PROBE("security_file_permission", on_access),
+		     CTM_PROBE("get_pipe_info", on_splice),
 		     CTM_PROBE("security_mmap_file", on_map),
 		     CTM_PROBE("security_file_mprotect", on_mprotect),
 		     CALL("ftruncate"), CALL("fallocate"), CALL("copy_file_range"),

@@ -17,6 +17,7 @@
 #include <linux/nsproxy.h>
 #include <linux/pagemap.h>
 #include <linux/pid_namespace.h>
+#include <linux/pipe_fs_i.h>
 #include <linux/random.h>
 #include <linux/sched/signal.h>
 #include <linux/shmem_fs.h>
@@ -50,7 +51,8 @@ struct known {
 	dev_t fs;			/* the device of its file system, which it cannot */
 	bool read;
 	bool unread;			/* see ctm_changes_note_updater() */
-	bool changed;			/* it has a SIZE entry after one of the last two marks */
+	bool changed;			/* it has a SIZE entry after one of the last two marks, */
+					/* or is a named pipe that has not caused a gap yet */
 	bool dated;			/* it has a TIMES entry */
 	bool sized;			/* it has a SIZE entry; the rest is valid only then */
 	bool done;			/* it needs no more entries */
@@ -59,6 +61,7 @@ struct known {
 	loff_t size;			/* in the SIZE entry */
 	struct xarray saved;		/* the pages that have their DATA entries */
 	bool opened;			/* since the mark: for reading, or a named pipe */
+	bool shared, used;		/* a named pipe; see ctm_changes_note_pipe() */
 };
 
 struct file_key {
@@ -320,11 +323,6 @@ bool ctm_changes_has_read(const struct ctm_writer *w, const struct inode *inode)
 	return ret;
 }
 
-static bool is_affected(const struct known *k, const struct inode *inode)
-{
-	return S_ISFIFO(inode->i_mode) ? k->opened && is_current(k->p) : k->changed;
-}
-
 /* Find a process other than @gpid that has changed the file and has not been told yet. */
 static bool find_rival(const struct inode *inode, u64 gpid, struct ctm_writer *w)
 {
@@ -334,7 +332,7 @@ static bool find_rival(const struct inode *inode, u64 gpid, struct ctm_writer *w
 	rb_for_each(node, KEY(inode, 0), &tree, compare) {
 		struct known *k = known_of(node);
 
-		if (is_affected(k, inode) && !k->foreign && k->p->gpid != gpid &&
+		if (k->changed && !k->foreign && k->p->gpid != gpid &&
 		    k->fs == inode->i_sb->s_dev && !READ_ONCE(k->p->changes.restoring)) {
 			k->foreign = true;
 			ctm_writer_init(w, k->p);
@@ -372,12 +370,15 @@ static void add_pipe(struct ctm_writer *w, const struct file *f, bool is_open)
 	struct ctm_process *p = lock_process(w);
 	bool counts = p && !is_stream(p, f);
 	struct known *k = counts ? add_known(p, file_inode(f), FILES_MAX / 2) : NULL;
-	bool is_shared = counts && (!k || (is_open && !k->opened));
 
-	if (k)
+	if (k && !k->opened) {
 		k->opened = true;
+		k->shared = is_open;
+		k->used = false;
+		set_changed(k, true);
+	}
 	unlock_process();
-	if (is_shared)
+	if (counts && !k)
 		ctm_journal_add_gap(w, CTM_GAP_PIPE);
 }
 
@@ -389,15 +390,71 @@ void ctm_changes_note_own_pipe(const struct ctm_process *p, const struct file *f
 	add_pipe(&w, f, false);
 }
 
+/**
+ * struct pipe_event - what a task does with a named pipe
+ * @inode: the pipe
+ * @opens: the task opens it
+ * @opener: with @opens, its process, or 0
+ * @uses: data may pass, or an open may wait or end the wait of another
+ */
+struct pipe_event {
+	const struct inode *inode;
+	bool opens, uses;
+	u64 opener;
+};
+
+/* Apply @e to the processes that have the pipe, and stop at one that gets its gap by that. */
+static bool find_sharer(const struct pipe_event *e, struct ctm_writer *w)
+{
+	struct rb_node *node;
+
+	spin_lock(&lock);
+	rb_for_each(node, KEY(e->inode, 0), &tree, compare) {
+		struct known *k = known_of(node);
+
+		if (!k->changed || !k->opened || k->fs != e->inode->i_sb->s_dev || !is_current(k->p))
+			continue;
+		k->shared |= e->opens && k->p->gpid != e->opener;
+		k->used |= e->uses;
+		if (k->shared && k->used) {
+			set_changed(k, false);
+			ctm_writer_init(w, k->p);
+			break;
+		}
+	}
+	spin_unlock(&lock);
+	return node;
+}
+
+static void note_pipe_event(const struct pipe_event *e)
+{
+	struct ctm_writer w;
+
+	while (READ_ONCE(*filter_of(e->inode->i_ino)) && find_sharer(e, &w))
+		ctm_journal_add_gap(&w, CTM_GAP_PIPE);
+}
+
 /* A named pipe has a buffer only while somebody has it open, or waits to open it. */
 void ctm_changes_note_pipe(struct ctm_writer *w, const struct file *f)
 {
-	struct ctm_writer rival;
+	struct inode *inode = file_inode(f);
+	struct pipe_event e = { .inode = inode, .opens = true, .opener = w ? w->gpid : 0 };
+	const struct pipe_inode_info *pipe;
 
+	spin_lock(&inode->i_lock);
+	pipe = inode->i_pipe;
+	e.uses = pipe ? !READ_ONCE(pipe->readers) || !READ_ONCE(pipe->writers) :
+			~f->f_mode & (FMODE_READ | FMODE_WRITE);
+	spin_unlock(&inode->i_lock);
 	if (w)
-		add_pipe(w, f, READ_ONCE(file_inode(f)->i_pipe));
-	while (find_rival(file_inode(f), w ? w->gpid : 0, &rival))
-		ctm_journal_add_gap(&rival, CTM_GAP_PIPE);
+		add_pipe(w, f, pipe);
+	note_pipe_event(&e);
+}
+
+void ctm_changes_note_transfer(const struct file *f)
+{
+	if (ctm_is_named_pipe(file_inode(f)))
+		note_pipe_event(&(struct pipe_event){ .inode = file_inode(f), .uses = true });
 }
 
 /* ---- names ---- */

@@ -486,6 +486,22 @@ test_protect_named_pipe() {
 	allow_step 2 && allow_step 3 && wait $feeder && ends_incomplete && return $status
 }
 
+# test_protect_used_pipe OTHER JOB: after the checkpoint, each runs its command on the named pipe $1.
+# Both also have a pipe that nobody uses. That prevents the early checkpoint.
+test_protect_used_pipe() {
+	local await='await() { until [ -e $0.$1 ]; do sleep 0.2; done; }' other status=0
+
+	step_dirs && as n1 mkfifo "$DIR/pipe" "$DIR/pipe.unused" &&
+		GPID=$(as n1 "$ctl" run -d --protect 1h -- sh -c "$await"'; await 1
+			[ -e $0.2 ] || { exec 4<>$1.unused; eval "$2"; echo met; }; await 3' "$STEP" "$DIR/pipe" "$2") &&
+		poll 90 saved_since 0 && checkpoints_now || return
+	as n1 sh -c "$await"'; exec 4<>$1.unused; touch $0.1; eval "$2"; await 3' "$STEP" "$DIR/pipe" "$1" &
+	other=$!
+	becomes 60 met logged_lines && move n2 && allow_step 2 && protect_restarts &&
+		told_event protect 'has shared a named pipe' || status=1
+	allow_step 3 && wait $other && ends_incomplete && return $status
+}
+
 test_protect_own_named_pipe() {
 	step_dirs && protected -- sh -c 'mkfifo $0; exec 3<>$0; echo ready; read -r x <&3' "$DIR/pipe" &&
 		poll 60 has_logged ready && is_saved &&
@@ -572,7 +588,7 @@ test_protect_shares() {
 }
 
 # test_protect_shares_since_home NODE: after its last checkpoint there, the job opens a named pipe.
-# That brings it home, and prevents further checkpoints. Its shell has the pipe too, hence the 135.
+# That brings it home, and prevents further checkpoints. Its shell has the pipe too, but nobody uses it.
 test_protect_shares_since_home() {
 	local runner
 
@@ -583,8 +599,7 @@ test_protect_shares_since_home() {
 	runner=$!
 	reached_step at.1 && GPID=$(protect_newest) && checkpoints_now && allow_step 1 && reached_step at.2 &&
 		move n2 && loses n2 && protect_recovers && regains n2 && allow_step 2 && wait $runner &&
-		has_lines "$DIR/out" 'one the-result status 135' && told_event protect 'has shared a named pipe' &&
-		! home_logged "$GPID: .*no longer shares its offset"
+		has_lines "$DIR/out" 'one the-result status 0'
 }
 
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
@@ -1272,6 +1287,10 @@ protect_tests() {
 	add slow       "protect: sharing: it waits at a named pipe, and takes a task" test_protect_named_pipe : '>'
 	add debug,slow "protect: sharing: it takes a task that waits in a named pipe" test_protect_named_pipe \
 		'until [ -e $0.1 ]; do sleep 0.2; done' '<>'
+	add slow       "protect: sharing: it splices from a named pipe" test_protect_used_pipe \
+		'exec 3<>$1; echo task | python3 -c "import os; os.splice(0, 3, 9)"' \
+		'exec 3<>$1; python3 -c "import os; os.splice(3, os.pipe()[1], 9)"'
+	add slow       "protect: sharing: it only meets another at a named pipe" test_protect_used_pipe ': >$1' ': <$1'
 	add -          "protect: a job with its own named pipe stays where it can be saved" test_protect_own_named_pipe
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
