@@ -780,6 +780,20 @@ int ctm_journal_note_job(void)
 	return ctm_journal_wait(&w);
 }
 
+void ctm_journal_note_socket(void)
+{
+	const struct ctm_process *p;
+	struct ctm_writer w;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	if (ctm_has_journal(p)) {
+		ctm_writer_init(&w, p);
+		ctm_journal_add_gap(&w, CTM_GAP_SOCKET);
+	}
+	rcu_read_unlock();
+}
+
 void ctm_journal_note_input(struct ctm_process *p, const struct inode *inode)
 {
 	struct ctm_writer w;

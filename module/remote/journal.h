@@ -98,6 +98,15 @@ int ctm_journal_wait(struct ctm_writer *w);
 int ctm_journal_note_job(void);
 
 /**
+ * ctm_journal_note_socket() - record that the current task gets a socket that others can send to
+ *
+ * A restore cannot bring that input back, and says so. The image tells it of older sockets.
+ *
+ * Context: Does not sleep.
+ */
+void ctm_journal_note_socket(void);
+
+/**
  * ctm_journal_note_input() - record that a process uses a temporary file
  * @p: a process of this home
  * @inode: the file

@@ -56,6 +56,16 @@ bool ctm_sock_may_be_held(struct ctm_process *p, int family)
 	       ctm_servers_may_hold(p) && !READ_ONCE(ctm_home_server(rf)->foreground);
 }
 
+bool ctm_is_nscd(const void *name, int len)
+{
+	static const char path[] = "/var/run/nscd/socket";
+	const struct sockaddr_un *un = name;
+
+	len -= offsetof(struct sockaddr_un, sun_path);
+	return len >= (int)sizeof(path) - 4 && un->sun_family == AF_UNIX &&
+	       (!strncmp(un->sun_path, path, len) || !strncmp(un->sun_path, path + 4, len));
+}
+
 u32 ctm_unix_name(struct sock *sk, char *to)
 {
 	const struct unix_address *a = ctm_unix_address(sk);

@@ -76,6 +76,8 @@ static inline const struct unix_address *ctm_unix_address(struct sock *sk)
 
 /* Copies the name of a unix socket, without a final NUL. Returns its length, 0 for none. */
 u32 ctm_unix_name(struct sock *sk, char *to);
+/* Is this socket address of @len bytes that of nscd? @len may be negative. */
+bool ctm_is_nscd(const void *name, int len);
 /* Returns the skb at index @nr of the receive queue, or NULL. The queue's lock is held. */
 const struct sk_buff *ctm_nth_skb(struct sock *sk, unsigned int nr);
 u64 ctm_sock_timeout_us(long timeout);		/* 0 for no timeout */

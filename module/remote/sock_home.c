@@ -220,10 +220,8 @@ static void fill_recv_header(struct ctm_hop *op, const struct msghdr *msg, u32 n
 static bool is_nscd(struct socket *sock)
 {
 	struct sockaddr_storage name = {};
-	const char *path = ((struct sockaddr_un *)&name)->sun_path;
 
-	return kernel_getpeername(sock, (struct sockaddr *)&name) > 0 &&
-	       (!strcmp(path, "/var/run/nscd/socket") || !strcmp(path, "/run/nscd/socket"));
+	return ctm_is_nscd(&name, kernel_getpeername(sock, (struct sockaddr *)&name));
 }
 
 /* Peek, because a receive would discard descriptors. Returns the number of bytes, or -errno. */

@@ -21,6 +21,8 @@
  *
  * Two more see the addresses that mean "this machine". A process that has used one keeps its home.
  * For one that has lost its first home they are unreachable, because another machine would answer.
+ *
+ * The probes of connect(2), accept(2) and bind(2) tell the journal of new sockets for input.
  */
 #include <linux/net.h>
 #include <linux/nsproxy.h>
@@ -36,6 +38,7 @@
 #include "compat/compat.h"
 #include "process/recall.h"
 #include "remote/file_internal.h"
+#include "remote/journal.h"
 #include "remote/sock.h"
 #include "remote/sock_probe.h"
 #include "remote/sock_save.h"
@@ -264,11 +267,34 @@ static int check_address(struct pt_regs *regs, const void *name, int len)
 	return refuse && ctm_redirect(regs, refuse_address);
 }
 
+/* The C library tries nscd for each name that it looks up, and a lookup can be repeated. */
 static int connect_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
+	const struct socket *sock = (const struct socket *)regs->di;
+
+	if ((sock->type == SOCK_STREAM || sock->type == SOCK_SEQPACKET) &&
+	    !ctm_is_nscd((const void *)regs->si, regs->dx))
+		ctm_journal_note_socket();
 	return check_address(regs, (const void *)regs->si, regs->dx);
 }
 NOKPROBE_SYMBOL(connect_pre_handler);
+
+static int accept_pre_handler(struct kprobe *kp, struct pt_regs *regs)
+{
+	ctm_journal_note_socket();
+	return 0;
+}
+NOKPROBE_SYMBOL(accept_pre_handler);
+
+static int bind_pre_handler(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct socket *sock = (const struct socket *)regs->di;
+
+	if (sock->type == SOCK_DGRAM && sock->sk->sk_family != AF_NETLINK)
+		ctm_journal_note_socket();
+	return 0;
+}
+NOKPROBE_SYMBOL(bind_pre_handler);
 
 static int send_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
@@ -310,6 +336,8 @@ NOKPROBE_SYMBOL(close_pre_handler);
 CTM_DEFINE_REDIRECTS(sends, CTM_PROBE("security_socket_sendmsg", send_pre_handler));
 CTM_DEFINE_REDIRECTS(redirects,
 		     CTM_PROBE("security_socket_connect", connect_pre_handler),
+		     CTM_PROBE("security_socket_accept", accept_pre_handler),
+		     CTM_PROBE("security_socket_bind", bind_pre_handler),
 		     CTM_PROBE("__sock_create", create_pre_handler),
 		     CTM_PROBE("sock_close", close_pre_handler),
 		     CTM_PROBE("sock_ioctl", ioctl_pre_handler));

@@ -158,7 +158,7 @@ static void note_lacks(struct journal_copy *c, const struct excerpt *e)
 
 	for (size_t at = 0; at < e->length; at += ctm_append_size(a)) {
 		a = (const void *)(e->bytes + at);
-		c->lacking = a->mark ? a->mode & ~CTM_GAP_RIGHTS :
+		c->lacking = a->mark ? a->mode & ~(CTM_GAP_RIGHTS | CTM_GAP_SOCKET) :
 				       c->lacking || a->kind == CTM_CHANGE_LOST;
 	}
 }

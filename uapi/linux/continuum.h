@@ -1026,7 +1026,9 @@ struct ctm_increment {
 #define CTM_GAP_NAME		(1u << 6)	/* through a removed name, and no other is known */
 #define CTM_GAP_INPUT		(1u << 7)	/* it has begun to use others' temporary files */
 #define CTM_GAP_PIPE		(1u << 8)	/* it has shared a named pipe with others */
-#define CTM_GAP_TOLERATED	(CTM_GAP_RIGHTS | CTM_GAP_INPUT | CTM_GAP_PIPE)	/* bar no restore */
+#define CTM_GAP_SOCKET		(1u << 9)	/* it has opened a socket to or for others */
+/* These bar no restore. */
+#define CTM_GAP_TOLERATED	(CTM_GAP_RIGHTS | CTM_GAP_INPUT | CTM_GAP_PIPE | CTM_GAP_SOCKET)
 #define CTM_APPENDS_PIECE	(64u << 10)
 #define CTM_APPENDS_MAX		(16u << 20)	/* bytes of one journal; old entries give way */
 #define CTM_APPENDS_OPEN	1024		/* the weight of the last entries that can grow */

@@ -147,6 +147,26 @@ os.execvp('sh', ['sh', '-c'] + sys.argv[1:])" "$appending" "$STEP" "$DIR/out" &&
 		told_event protect 'forgets what other programs have sent' && is_saved && protect_listens && allow_step 3 && ends_with_7 && has_lines "$DIR/out" '1 2 3'
 }
 
+# test_protect_new_socket NODE WORK [PEER]: the job runs the Python code WORK after its checkpoint,
+# which has no socket. A PEER calls go() and sends a task, and the restart must tell of that loss.
+test_protect_new_socket() {
+	local setup="import pwd, socket, time; at = ('127.0.0.1', $((4800 + count)))" peer
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to "$1" --protect 1h -- sh -c '
+		await() { until [ -e $0.$1 ]; do sleep 0.2; done; }
+		await 1; [ -e $0.2 ] || { python3 -c "$1" && echo worked; }; await 3' "$STEP" "$setup; $2") &&
+		poll 90 saved_since 0 && checkpoints_now || return
+	LIMIT=$((120 * SLOW)) as n1 python3 -c "$setup; go = lambda: open('$STEP.1', 'w'); ${3:-go()}" &
+	peer=$!
+	becomes 90 worked logged_lines && wait $peer && { [ "$(host)" = n2 ] || move n2; } && allow_step 2 &&
+		protect_restarts && allow_step 3 && home_status 0 || return
+	if [ -n "${3:-}" ]; then
+		told_event protect 'forgets what other programs have sent'
+	else
+		! home_logged "$GPID: .*forgets what"
+	fi
+}
+
 # Three jobs that check all of their memory. The last one is kept in the block store.
 test_protect_memory() {
 	local run_options=(--protect 1s) jobs=() job
@@ -1258,6 +1278,13 @@ protect_tests() {
 	add slow "protect: a restored job stays protected" test_protect_restored
 	add slow "protect: the host's clock is behind" test_protect_skew
 	add slow "protect: a listener and appends, and the host crashes" test_protect_socket
+	add debug,slow "protect: a new socket: it connects to a queue" test_protect_new_socket n2 \
+		'assert socket.create_connection(at).recv(9)' \
+		's = socket.create_server(at); go(); s.accept()[0].send(b"task")'
+	add slow "protect: a new socket: it accepts a task" test_protect_new_socket n1 \
+		'assert socket.create_server(at).accept()[0].recv(9)' \
+		$'go(); s = socket.socket()\nwhile s.connect_ex(at): time.sleep(.2)\ns.send(b"task")'
+	add slow "protect: a new socket: a lookup of a user is not told of" test_protect_new_socket n2 'pwd.getpwuid(0)'
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
 	add debug,slow "protect: piped output comes once, after two restarts" test_protect_piped_output

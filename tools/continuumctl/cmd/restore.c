@@ -680,7 +680,8 @@ static bool has_run(const struct restoring *r)
 static void edit_head(const struct restoring *r, struct ctm_rec_head *head)
 {
 	tell_missed_event(r, head);
-	if (r->hears_others && !r->has_rival && r->output == OUTPUT_CUT && has_run(r))
+	if ((r->hears_others || r->changes.gaps & CTM_GAP_SOCKET) && !r->has_rival &&
+	    r->output == OUTPUT_CUT && has_run(r))
 		fputs("continuumctl: it has run on after its checkpoint, and forgets what other programs have sent to its sockets since then\n",
 		      stderr);
 	if (r->started)
@@ -1174,7 +1175,8 @@ static void find_output_of_others(struct restoring *r)
 	char path[PATH_MAX];
 
 	saved_files_spare(&r->saved, NULL,
-			  has_local_journal(r) && (j->ended_ns || r->streams) && !j->lags && !j->gaps);
+			  has_local_journal(r) && (j->ended_ns || r->streams) && !j->lags &&
+			  !(j->gaps & ~CTM_GAP_SOCKET));
 	for (const struct saved_output *o = j->outputs; o; o = o->next)
 		saved_files_note_output(&r->saved, o);
 	for (ssize_t i = 0; i < j->count; i++) {	/* saved_undo() has found only appends */
