@@ -737,23 +737,26 @@ static bool changes_host_file(const struct vfsmount *mnt)
 
 /* ---- opens that are too common for a recall ---- */
 
-/* A thread of .NET waits in such an open for ever. Each sub-make opens its jobserver's pipe. */
-static bool is_common_fifo(const struct pt_regs *regs)
+static bool is_jobserver(const struct pt_regs *regs)
 {
-	const struct file *f = (const struct file *)regs->si;
+	return str_has_prefix(((const struct file *)regs->si)->f_path.dentry->d_name.name, "GMfifo");
+}
 
-	return !thread_group_leader(current) ||
-	       str_has_prefix(f->f_path.dentry->d_name.name, "GMfifo");
+/* A thread of .NET waits in such an open for ever. Each sub-make opens its jobserver's pipe. */
+static bool is_common_fifo(const struct ctm_process *p, const struct pt_regs *regs)
+{
+	/* Only its home can put that pipe into a checkpoint. */
+	return is_jobserver(regs) ? !ctm_process_is_protected(p) : !thread_group_leader(current);
 }
 
 static bool lends_fifo(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	return !ctm_process_is_home(p) && is_home_fifo(c, p, regs) && is_common_fifo(regs);
+	return !ctm_process_is_home(p) && is_home_fifo(c, p, regs) && is_common_fifo(p, regs);
 }
 
 static bool needs_fifo(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
-	return is_home_fifo(c, p, regs) && !is_common_fifo(regs);
+	return is_home_fifo(c, p, regs) && !is_common_fifo(p, regs);
 }
 
 static long open_fifo(struct ctm_process *p, const struct pt_regs *a)

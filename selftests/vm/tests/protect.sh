@@ -528,6 +528,12 @@ test_protect_own_named_pipe() {
 		says_and_fails 'named pipe that no checkpoint' as n1 "$ctl" migrate "$GPID" n2 && is_saved && put_down
 }
 
+# GNU make 4.4 opens such a pipe. An unprotected job stays on its host for that.
+test_protect_jobserver() {
+	step_dirs && protected --to n2 -- sh -c 'mkfifo $0; exec 3<>$0; echo ready; read -r x <&3' "$DIR/GMfifo1" &&
+		poll 60 has_logged ready && protect_is 'n1 running' && is_saved && put_down
+}
+
 test_protect_replaced_input() {
 	local replace='seq $1 $(($1 + 4)) >$0.new; touch -d @1 $0.new; mv $0.new $0'
 
@@ -1319,6 +1325,7 @@ protect_tests() {
 		'exec 3<>$1; python3 -c "import os; os.splice(3, os.pipe()[1], 9)"'
 	add slow       "protect: sharing: it only meets another at a named pipe" test_protect_used_pipe ': >$1' ': <$1'
 	add -          "protect: a job with its own named pipe stays where it can be saved" test_protect_own_named_pipe
+	add -          "protect: a job with a jobserver comes to where it can be saved" test_protect_jobserver
 	add slow       "protect: two jobs map one file" test_protect_shared_mapping
 	add slow       "protect: two jobs in the foreground share their output" test_protect_parallel_output
 	add slow       "protect: sharing: a slice of another program stays" test_protect_slices : 4 'a c other'
