@@ -3,7 +3,7 @@
 #ifndef COMMON_MESSAGE_H
 #define COMMON_MESSAGE_H
 
-#include <stddef.h>
+#include <sys/types.h>
 
 /**
  * message_send() - send one datagram, without SIGPIPE
@@ -18,5 +18,18 @@
  */
 int message_send(int socket, const void *data, size_t size, const int *fds, unsigned int count,
 		 int flags);
+
+/**
+ * message_receive() - receive one datagram, also after a signal
+ * @socket: the socket. It must not have SO_PASSCRED.
+ * @data: receives the message
+ * @size: the room for it
+ * @fds: receives its descriptors, which are closed on exec, and -1 for the rest
+ * @count: the room for those; may be 0. The kernel discards any others.
+ * @flags: as for recv(2)
+ *
+ * Return: The size of the message, or -errno.
+ */
+ssize_t message_receive(int socket, void *data, size_t size, int *fds, unsigned int count, int flags);
 
 #endif /* COMMON_MESSAGE_H */

@@ -17,11 +17,6 @@
 #define HOME_TIMEOUT_FILE	"/sys/module/continuum/parameters/home_timeout"
 #define HOME_TIMEOUT_DEFAULT	3600
 
-union control {
-	struct cmsghdr header;
-	char room[CMSG_SPACE(sizeof(int))];
-};
-
 uint64_t now_ms(void)
 {
 	struct timespec t;
@@ -60,23 +55,10 @@ int send_with_fd(int socket, const void *data, size_t size, int fd)
 
 int receive_with_fd(int socket, void *data, size_t size, int *fd)
 {
-	struct iovec iov = { data, size };
-	union control control = { 0 };
-	struct msghdr message = {
-		.msg_iov = &iov, .msg_iovlen = 1,
-		.msg_control = &control, .msg_controllen = CMSG_LEN(sizeof(*fd)),
-	};
-	ssize_t got;
+	ssize_t got = message_receive(socket, data, size, fd, 1, 0);
 
-	*fd = -1;
-	do
-		got = recvmsg(socket, &message, MSG_CMSG_CLOEXEC);
-	while (got < 0 && errno == EINTR);
 	if (got < 0)
-		return errno == EAGAIN ? 0 : -1;
-	if (message.msg_controllen >= CMSG_LEN(sizeof(*fd)) &&
-	    control.header.cmsg_type == SCM_RIGHTS)
-		memcpy(fd, CMSG_DATA(&control.header), sizeof(*fd));
+		return got == -EAGAIN ? 0 : -1;
 	if ((size_t)got == size)
 		return 1;
 	if (*fd >= 0)

@@ -148,22 +148,8 @@ static void load_list(int memfd, const char *own)
 /* Read the message at @offset, and leave it queued. It is a key, and carries the open file. */
 static bool peek(int queue, int offset, uint64_t *key, int *fd)
 {
-	union {
-		struct cmsghdr header;
-		char space[CMSG_SPACE(sizeof(int))];
-	} control = { 0 };
-	struct iovec vector = { key, sizeof(*key) };
-	struct msghdr packet = {
-		.msg_iov = &vector, .msg_iovlen = 1,
-		.msg_control = fd ? &control : NULL, .msg_controllen = fd ? sizeof(control) : 0,
-	};
-
-	if (setsockopt(queue, SOL_SOCKET, SO_PEEK_OFF, &offset, sizeof(offset)) ||
-	    recvmsg(queue, &packet, MSG_PEEK | MSG_DONTWAIT | MSG_CMSG_CLOEXEC) != sizeof(*key))
-		return false;
-	if (fd && control.header.cmsg_type == SCM_RIGHTS)
-		memcpy(fd, CMSG_DATA(&control.header), sizeof(*fd));
-	return true;
+	return !setsockopt(queue, SOL_SOCKET, SO_PEEK_OFF, &offset, sizeof(offset)) &&
+	       message_receive(queue, key, sizeof(*key), fd, !!fd, MSG_PEEK | MSG_DONTWAIT) == sizeof(*key);
 }
 
 /* Receive no other file, because closing one can wait for another user's FUSE server. */

@@ -44,29 +44,10 @@ int daemon_send(int socket, const struct daemon_request *request, const int *fds
 
 int daemon_receive(int socket, struct daemon_reply *reply, int *fd)
 {
-	union {
-		struct cmsghdr align;
-		char space[CMSG_SPACE(sizeof(int))];
-	} control;
-	struct iovec data = { .iov_base = reply, .iov_len = sizeof(*reply) };
-	struct msghdr packet = {
-		.msg_iov = &data,
-		.msg_iovlen = 1,
-		.msg_control = &control,
-		.msg_controllen = sizeof(control.space),
-	};
-	struct cmsghdr *header;
-	ssize_t got;
+	ssize_t got = message_receive(socket, reply, sizeof(*reply), fd, 1, 0);
 
-	do
-		got = recvmsg(socket, &packet, MSG_CMSG_CLOEXEC);
-	while (got < 0 && errno == EINTR);
 	if (got < 0)
-		return -errno;
-	*fd = -1;
-	header = CMSG_FIRSTHDR(&packet);
-	if (header && header->cmsg_type == SCM_RIGHTS && header->cmsg_len == CMSG_LEN(sizeof(int)))
-		memcpy(fd, CMSG_DATA(header), sizeof(int));
+		return (int)got;
 	if (got != sizeof(*reply))
 		return -ECONNRESET;	/* continuumd died, or its version differs */
 	reply->text[sizeof(reply->text) - 1] = '\0';

@@ -144,20 +144,9 @@ static void drop_repeats(const struct filter *f)
 
 static bool receive(int connection, struct filter *f)
 {
-	union {
-		struct cmsghdr header;
-		char space[CMSG_SPACE(2 * sizeof(int))];
-	} control = { 0 };
-	struct iovec vector = { .iov_base = &f->repeats, .iov_len = sizeof(f->repeats) };
-	struct msghdr packet = {
-		.msg_iov = &vector, .msg_iovlen = 1, .msg_control = &control,
-		.msg_controllen = sizeof(control),
-	};
-	int fds[2] = { -1, -1 };
-	ssize_t got = recvmsg(connection, &packet, MSG_CMSG_CLOEXEC);
+	int fds[2];
+	ssize_t got = message_receive(connection, &f->repeats, sizeof(f->repeats), fds, 2, 0);
 
-	if (got > 0 && CMSG_FIRSTHDR(&packet))
-		memcpy(fds, CMSG_DATA(&control.header), control.header.cmsg_len - CMSG_LEN(0));
 	f->from = fds[0];
 	f->to = fds[1];
 	return got == sizeof(f->repeats) && f->to >= 0;
