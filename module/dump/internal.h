@@ -663,7 +663,7 @@ int ctm_put_filedata(struct ctm_dump *c, u32 id, u64 off, u32 len);
 bool ctm_anon_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o);
 /* Tell the journal of the named pipes that the process has at its new mark. */
-void ctm_pipe_note_marked(const struct ctm_files *t);
+void ctm_pipe_note_marked(struct ctm_files *t);
 /* Is @f a named pipe whose last writer has gone, and was not the job's own? */
 bool ctm_pipe_is_cut(const struct ctm_process *p, struct file *f);
 /**

@@ -164,13 +164,29 @@ void ctm_pipe_note_restored(struct ctm_process *p, struct pid_namespace *ns)
 	rcu_read_unlock();
 }
 
-void ctm_pipe_note_marked(const struct ctm_files *t)
+static bool has_other_ends(struct ctm_files *t, const struct inode *inode, unsigned int readers,
+			   unsigned int writers)
+{
+	return readers != count_member_ends(t, inode, FMODE_READ, FMODE_READ) ||
+	       writers != count_member_ends(t, inode, FMODE_WRITE, FMODE_WRITE);
+}
+
+/* Another program may have opened one just now. This checkpoint fails then, but its mark stays. */
+void ctm_pipe_note_marked(struct ctm_files *t)
 {
 	const struct ctm_open *o;
 
-	for (o = t->o; o < t->o + t->n; o++)
-		if (is_open_fifo(o->file))
-			ctm_changes_note_own_pipe(t->p, o->file);
+	for (o = t->o; o < t->o + t->n; o++) {
+		const struct inode *inode = file_inode(o->file);
+
+		if (!is_open_fifo(o->file))
+			continue;
+		/* An open from here on finds the record, and an earlier one shows in the counts. */
+		ctm_changes_note_own_pipe(t->p, o->file);
+		if (has_other_ends(t, inode, READ_ONCE(inode->i_pipe->readers),
+				   READ_ONCE(inode->i_pipe->writers)))
+			ctm_changes_note_pipe(NULL, o->file);
+	}
 }
 
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
@@ -185,8 +201,7 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 	readers = READ_ONCE(pipe->readers);
 	writers = READ_ONCE(pipe->writers);
 	fifo = ctm_is_named_pipe(inode);
-	if (readers != count_member_ends(t, inode, FMODE_READ, FMODE_READ) ||
-	    writers != count_member_ends(t, inode, FMODE_WRITE, FMODE_WRITE)) {
+	if (has_other_ends(t, inode, readers, writers)) {
 		t->unsure = true;	/* a member may be opening or closing an end */
 		return false;
 	}

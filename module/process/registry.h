@@ -110,6 +110,7 @@ struct ctm_lost_copy {
  * @marked: 1 + the epoch of the last checkpoint on this node. It needs no lock.
  * @spent: bytes of old contents that have been saved since then
  * @unlisted: 1 + the size of the largest file that was read and is not in @files
+ * @socket_noted: tells for which epoch and @marks the journal has CTM_GAP_SOCKET. It needs no lock.
  * @restoring: the last such event was a restore, which writes to the files. It needs no lock.
  * @full: a change is missing from @files and from the journal
  * @closed: the process has ended
@@ -118,6 +119,7 @@ struct ctm_changes {
 	struct list_head files;
 	u32 count, dated, marks, valid_marks, valid_epoch, marked, spent;
 	loff_t unlisted;
+	u64 socket_noted;
 	bool restoring, full, closed;
 };
 

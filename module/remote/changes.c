@@ -52,7 +52,7 @@ struct known {
 	bool read;
 	bool unread;			/* see ctm_changes_note_updater() */
 	bool changed;			/* it has a SIZE entry after one of the last two marks, */
-					/* or is a named pipe that has not caused a gap yet */
+					/* or is a named pipe that has not been used */
 	bool dated;			/* it has a TIMES entry */
 	bool sized;			/* it has a SIZE entry; the rest is valid only then */
 	bool done;			/* it needs no more entries */
@@ -60,8 +60,8 @@ struct known {
 	bool foreign;			/* it has a FOREIGN entry */
 	loff_t size;			/* in the SIZE entry */
 	struct xarray saved;		/* the pages that have their DATA entries */
-	bool opened;			/* since the mark: for reading, or a named pipe */
-	bool shared, used;		/* a named pipe; see ctm_changes_note_pipe() */
+	bool opened;			/* for reading, since the mark */
+	bool pipe, shared, used;	/* since the mark; see ctm_changes_note_pipe() */
 };
 
 struct file_key {
@@ -177,6 +177,7 @@ static void renew(struct ctm_process *p)
 	list_for_each_entry_safe(k, next, &c->files, link) {
 		set_changed(k, k->sized && !READ_ONCE(c->restoring));
 		k->opened = false;
+		k->pipe = false;
 		if (k->read || k->unread || k->lost_part || k->changed)
 			forget_entries(k);
 		else
@@ -371,8 +372,8 @@ static void add_pipe(struct ctm_writer *w, const struct file *f, bool is_open)
 	bool counts = p && !is_stream(p, f);
 	struct known *k = counts ? add_known(p, file_inode(f), FILES_MAX / 2) : NULL;
 
-	if (k && !k->opened) {
-		k->opened = true;
+	if (k && !k->pipe) {
+		k->pipe = true;
 		k->shared = is_open;
 		k->used = false;
 		set_changed(k, true);
@@ -412,12 +413,13 @@ static bool find_sharer(const struct pipe_event *e, struct ctm_writer *w)
 	rb_for_each(node, KEY(e->inode, 0), &tree, compare) {
 		struct known *k = known_of(node);
 
-		if (!k->changed || !k->opened || k->fs != e->inode->i_sb->s_dev || !is_current(k->p))
+		if (!k->pipe || (k->shared && k->used) || k->fs != e->inode->i_sb->s_dev ||
+		    !is_current(k->p))
 			continue;
 		k->shared |= e->opens && k->p->gpid != e->opener;
 		k->used |= e->uses;
+		set_changed(k, !k->used);
 		if (k->shared && k->used) {
-			set_changed(k, false);
 			ctm_writer_init(w, k->p);
 			break;
 		}
@@ -430,7 +432,7 @@ static void note_pipe_event(const struct pipe_event *e)
 {
 	struct ctm_writer w;
 
-	while (READ_ONCE(*filter_of(e->inode->i_ino)) && find_sharer(e, &w))
+	while ((e->opens || READ_ONCE(*filter_of(e->inode->i_ino))) && find_sharer(e, &w))
 		ctm_journal_add_gap(&w, CTM_GAP_PIPE);
 }
 
@@ -443,8 +445,11 @@ void ctm_changes_note_pipe(struct ctm_writer *w, const struct file *f)
 
 	spin_lock(&inode->i_lock);
 	pipe = inode->i_pipe;
-	e.uses = pipe ? !READ_ONCE(pipe->readers) || !READ_ONCE(pipe->writers) :
-			~f->f_mode & (FMODE_READ | FMODE_WRITE);
+	if (pipe)
+		e.uses = !READ_ONCE(pipe->readers) || !READ_ONCE(pipe->writers) ||
+			 READ_ONCE(pipe->head) != READ_ONCE(pipe->tail);
+	else
+		e.uses = ~f->f_mode & (FMODE_READ | FMODE_WRITE);
 	spin_unlock(&inode->i_lock);
 	if (w)
 		add_pipe(w, f, pipe);

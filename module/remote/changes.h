@@ -117,14 +117,14 @@ bool ctm_changes_has_read(const struct ctm_writer *w, const struct inode *inode)
  * No restore can take back what has passed between a process and another program. So a process
  * that has had the pipe open since its mark gets CTM_GAP_PIPE as soon as the pipe is both shared
  * and used. It is shared once another program has had it open too. It is used once anybody has
- * called ctm_changes_note_transfer() for it, or has met another program by opening one end.
+ * called ctm_changes_note_transfer() for it, or has opened it while it had data or lacked an end.
  *
  * Context: Does not sleep.
  */
 void ctm_changes_note_pipe(struct ctm_writer *w, const struct file *f);
 /* The current task is about to read, write or splice @f, which may be any file. Does not sleep. */
 void ctm_changes_note_transfer(const struct file *f);
-/* Only @p has this named pipe open, at a mark or after a restore. It does not sleep. */
+/* @p has this named pipe open at a mark or after a restore. It does not sleep. */
 void ctm_changes_note_own_pipe(const struct ctm_process *p, const struct file *f);
 /* After a mark or a restore, the next change to each file needs an entry again. */
 void ctm_changes_expire(u64 gpid, u32 uid, bool restoring);

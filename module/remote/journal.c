@@ -780,17 +780,33 @@ int ctm_journal_note_job(void)
 	return ctm_journal_wait(&w);
 }
 
+/* A server gets here for each connection, but one gap after each mark is enough. */
 void ctm_journal_note_socket(void)
 {
-	const struct ctm_process *p;
+	struct ctm_process *p;
 	struct ctm_writer w;
+	u64 now;
 
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	if (ctm_has_journal(p)) {
+	now = p ? ((u64)READ_ONCE(p->epoch) << 32 | READ_ONCE(p->changes.marks)) + 1 : 0;
+	if (ctm_has_journal(p) && READ_ONCE(p->changes.socket_noted) != now) {
+		WRITE_ONCE(p->changes.socket_noted, now);
 		ctm_writer_init(&w, p);
 		ctm_journal_add_gap(&w, CTM_GAP_SOCKET);
 	}
+	rcu_read_unlock();
+}
+
+/* The restorer may have made sockets before the gaps were cleared. */
+static void forget_socket(u64 gpid, u32 uid)
+{
+	struct ctm_process *p;
+
+	rcu_read_lock();
+	p = ctm_process_peek(gpid);
+	if (p && READ_ONCE(p->uid) == uid)
+		WRITE_ONCE(p->changes.socket_noted, 0);
 	rcu_read_unlock();
 }
 
@@ -1294,6 +1310,7 @@ static int rewind_journals(const struct ctm_appends_call *call)
 	}
 	if (!call->gpid)
 		return 0;
+	forget_socket(call->gpid, call->uid);
 	j = find_journal(call->gpid, call->uid, false, true);
 	if (!j)
 		return -ENOMEM;

@@ -1323,6 +1323,8 @@ protect_tests() {
 	add slow       "protect: sharing: it splices from a named pipe" test_protect_used_pipe \
 		'exec 3<>$1; echo task | python3 -c "import os; os.splice(0, 3, 9)"' \
 		'exec 3<>$1; python3 -c "import os; os.splice(3, os.pipe()[1], 9)"'
+	add slow       "protect: sharing: it holds a task in a named pipe" test_protect_used_pipe \
+		'exec 3<>$1; echo task >&3; touch $1.full' 'until [ -e $1.full ]; do sleep 0.2; done; exec 3<$1'
 	add slow       "protect: sharing: it only meets another at a named pipe" test_protect_used_pipe ': >$1' ': <$1'
 	add -          "protect: a job with its own named pipe stays where it can be saved" test_protect_own_named_pipe
 	add -          "protect: a job with a jobserver comes to where it can be saved" test_protect_jobserver
