@@ -29,6 +29,7 @@
  * @begun: the first scan has decided whether there is a tracker
  * @due: a scan has found pages that are not sent yet
  * @broken: the tracker believes in pages that user space may lack
+ * @overflows: that is because the call has had too little room
  * @cancelled: the caller was killed
  * @arg: the argument of the current call
  * @out: its file
@@ -43,7 +44,7 @@ struct ctm_series {
 	struct ctm_step step;
 	struct ctm_sink sink;
 	u32 epoch;
-	bool begun, due, broken, cancelled;
+	bool begun, due, broken, overflows, cancelled;
 	struct ctm_increment *arg;
 	struct file *out;
 	loff_t pos;
@@ -59,6 +60,11 @@ static int write_out(struct ctm_series *s, const void *data, size_t len)
 {
 	ssize_t n;
 
+	if (!(s->arg->flags & CTM_INCREMENT_SEND) && s->pos + len > s->arg->room) {
+		s->broken = true;
+		s->overflows = true;
+		return -EFBIG;
+	}
 	for (; len; data += n, len -= n) {
 		n = READ_ONCE(s->cancelled) ? -EINTR : kernel_write(s->out, data, len, &s->pos);
 		if (n <= 0) {
@@ -214,7 +220,7 @@ int ctm_series_call(struct ctm_series *s, struct ctm_increment *arg)
 	else
 		err = send ? send_round(s) : take_step(s);
 	fput(s->out);
-	return min(err, 0);
+	return s->overflows ? -EFBIG : min(err, 0);
 }
 
 struct ctm_series *ctm_series_new(const struct ctm_increment *arg)

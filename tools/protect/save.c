@@ -18,6 +18,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 #include <time.h>
 
@@ -73,6 +74,7 @@ static struct settings {
 	uint32_t lease_ms, pin, home;
 } saved_settings;
 static bool saved_suspended;		/* the job was suspended at its last checkpoint */
+static uint64_t unexpected_bytes;	/* of the last image: removed and mapped files are not in the RSS */
 static uint64_t stalled_ns;		/* how long it has waited without progress */
 
 static void note_progress(void)
@@ -260,28 +262,43 @@ static uint64_t available_memory(void)
 	return kib << 10;
 }
 
-/* Use memory if there is plenty, and otherwise this node's disk. */
-static int open_spool(uint64_t rss)
+static int lacks_spool(void)
 {
-	const struct ctm_increment *last = &series.call;
-	uint64_t bytes = !series.scanned || !last->tracked || last->limit != FROZEN_BYTES ? rss :
-			 last->limit + last->untracked;
-	uint64_t memory = available_memory();
-	struct sysinfo node;
-	int fd;
-
-	/* The module limits the rest of an image to an eighth of the memory. */
-	if (!sysinfo(&node) && bytes < memory / 4 && node.totalram * node.mem_unit / 4 < memory)
-		fd = memfd_create("increment", MFD_CLOEXEC);
-	else
-		fd = open(STATE_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return job_fail(-errno, STATE_DIR ": %s", strerror(errno));
-	if (may_fill(fd, bytes))
-		return fd;
-	close(fd);
 	return job_fail(-ENOSPC, "%s has too little memory, and too little room in " STATE_DIR,
 			job.config.name);
+}
+
+/* Return the bytes of memory that the next step may write. */
+static uint64_t expected_pages(uint64_t rss)
+{
+	const struct ctm_increment *last = &series.call;
+
+	return !series.scanned || !last->tracked || last->limit != FROZEN_BYTES ? rss :
+	       last->limit + last->untracked;
+}
+
+/* Use memory if there is plenty, and otherwise this node's disk. Set the room for the step. */
+static int open_spool(uint64_t bytes, bool *in_memory)
+{
+	uint64_t memory = available_memory();
+	struct sysinfo node;
+	struct statvfs disk;
+	int fd;
+
+	series.call.room = memory / 4;
+	*in_memory = !sysinfo(&node) && node.totalram * node.mem_unit / 4 < memory &&
+		     bytes + unexpected_bytes < series.call.room;
+	fd = *in_memory ? memfd_create("increment", MFD_CLOEXEC) :
+			  open(STATE_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return job_fail(-errno, STATE_DIR ": %s", strerror(errno));
+	if (!*in_memory && !fstatvfs(fd, &disk) && disk.f_blocks)
+		series.call.room = disk.f_bavail / 2 * disk.f_frsize;
+	if (bytes <= series.call.room)
+		return fd;
+	close(fd);
+	unexpected_bytes = 0;		/* the job may have closed those files */
+	return lacks_spool();
 }
 
 /* No cgroup of the user pays for a spool, so each user has one at a time. */
@@ -303,13 +320,24 @@ static int lock_spool(void)
 /* Freeze the job once.  An error of the module leaves the series usable, unless it says so. */
 static int take_step(uint64_t rss, struct piece_end *end)
 {
-	int spool = open_spool(rss), refused, error;
+	uint64_t expected = expected_pages(rss), written;
+	bool in_memory;
+	int spool = open_spool(expected, &in_memory), refused, error;
 
 	if (spool < 0)
 		return spool;
 	end->head.made_ns = (int64_t)clock_ns(CLOCK_REALTIME);
 	series.call.pause_ns = 0;
 	refused = call_module(series.untracked ? CTM_INCREMENT_UNTRACKED : 0, spool);
+	written = refused == -EFBIG ? series.call.room + expected : (uint64_t)lseek(spool, 0, SEEK_END);
+	if (refused == -EFBIG || series.call.whole)
+		unexpected_bytes = written > expected ? written - expected : 0;
+	if (refused == -EFBIG) {
+		close(spool);
+		end_series();
+		return in_memory ? job_fail(-EAGAIN, "its files are too large to be saved in memory") : lacks_spool();
+	}
+	lseek(spool, 0, SEEK_SET);
 	series.scanned |= !refused;
 	if (series.pause_ns < series.call.pause_ns)
 		series.pause_ns = series.call.pause_ns;

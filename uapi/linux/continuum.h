@@ -976,6 +976,7 @@ struct ctm_checkpoint {
  * @epoch: its epoch
  * @fd: receives records and pages, from offset 0; a regular file unless CTM_INCREMENT_SEND is set
  * @limit: the most bytes of changed pages to write while the process is frozen
+ * @room: the most bytes to write in all while it is frozen
  * @rest: out: bytes of changed pages
  * @untracked: out: an estimate of the memory that each image contains in full
  * @pause_ns: out: how long the process was frozen
@@ -991,7 +992,8 @@ struct ctm_checkpoint {
  *
  * A failed call may have written pages, which count, and an incomplete image, which does not.
  * ENOTRECOVERABLE means that the stream cannot be continued, and EBUSY that another operation on
- * the process is in progress. The other errors are those of CTM_IOC_CHECKPOINT.
+ * the process is in progress. EFBIG ends the stream too, and means that @room was too small. The
+ * other errors are those of CTM_IOC_CHECKPOINT.
  *
  * The image lacks the contents of mapped files, unless they are small and being written.
  */
@@ -1002,6 +1004,7 @@ struct ctm_increment {
 	__u32 epoch;
 	__s32 fd;
 	__u64 limit;
+	__u64 room;
 	__u64 rest;
 	__u64 untracked;
 	__u64 pause_ns;

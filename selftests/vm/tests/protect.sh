@@ -184,6 +184,23 @@ test_protect_memory() {
 	regains n2 && poll 30 has_no_copy n2 && poll 30 sees_no_blocks on
 }
 
+# The job's RSS is small, but its removed file has two thirds of the node's memory.
+test_protect_large_removed_file() {
+	local least status=0
+
+	needs_disks && step_dirs && scale_job "import tempfile; f = tempfile.TemporaryFile(dir='$DIR')
+for i in range(os.sysconf('SC_PHYS_PAGES') // 256 * 2 // 3): f.write(b'x' * (1 << 20))
+f.flush(); os.fsync(f.fileno())" pass pass --pin --protect 1h && ctl n1 suspend "$GPID" || return
+	on n1 sh -c 'until [ -e $0 ]; do awk "/^MemTotal/ { all = \$2 } /^MemAvailable/ { print int(100 * \$2 / all) }" /proc/meminfo
+		sleep 0.3; done' "$STEP.1" >"$work/free" &
+	saves_after ctl n1 resume "$GPID" || status=1
+	allow_step 1
+	wait $!
+	least=$(sort -n "$work/free" | head -1)
+	echo "at least $least % of the memory were available"
+	((least > 35)) && stop && return $status
+}
+
 # The job has 16 MiB of text in which no two pages are equal, and 2 MiB that do not compress.
 test_protect_compressed() {
 	local size
@@ -1374,6 +1391,7 @@ protect_tests() {
 	add slow "protect: the same within a long interval" test_protect_blocks_renewed
 	add - "protect: a capability without allow_root is told" configured n1 'allow_root = no' names_capability
 	add slow "protect: a checkpoint with a wrong mode is kept" test_protect_opened
+	add slow "protect: a large removed file is not saved in memory" test_protect_large_removed_file
 	add slow "protect: checkpoints are compressed" test_protect_compressed
 	add slow "protect: an outdated copy changes no file after a reboot of its home" test_protect_outdated_copy
 	add slow "protect: a damaged increment" test_protect_damage
