@@ -21,6 +21,8 @@
 #include "remote/file.h"
 
 #define PASSING_DIGITS	24
+#define HOLES_MAX	(4ull << 30)
+#define COMPRESSION_MAX	64
 
 /* NFS renames an open file to .nfsXXXX when it is unlinked, and removes it at the last close. */
 static bool is_renamed(const struct dentry *d)
@@ -199,6 +201,17 @@ bool ctm_removed_program(const struct ctm_files *t, const struct file *f)
 	       ctm_is_packaged(t, f);
 }
 
+/* 9p and NFS before 4.2 show no holes, so a dump would read them all. A server may compress. */
+static bool is_mostly_holes(const struct file *f)
+{
+	u64 size = i_size_read(file_inode(f));
+	struct kstat st;
+
+	return size > HOLES_MAX && ctm_fs_shared(file_inode(f)->i_sb) &&
+	       !vfs_getattr(file_user_path(f), &st, STATX_BLOCKS, AT_STATX_SYNC_AS_STAT) &&
+	       (size - HOLES_MAX) / COMPRESSION_MAX / 512 > st.blocks;
+}
+
 void ctm_removed_copy(struct ctm_open *o)
 {
 	o->kind = CTM_FILE_MEMFD;
@@ -236,6 +249,9 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 			sizeof(o->refused));
 	} else if (has_other_name(d)) {
 		strscpy(o->refused, "a removed file that still has another name",
+			sizeof(o->refused));
+	} else if (is_mostly_holes(o->file)) {
+		strscpy(o->refused, "a removed file on a server, with gigabytes of holes",
 			sizeof(o->refused));
 	} else {
 		ctm_removed_copy(o);

@@ -71,10 +71,14 @@
 #define SHARE_QUEUE_BYTES (16 << 20)
 #define CANCEL_WAITS	12		/* of 10 s each, for all jobs together */
 #define LEAVE_RATE	256		/* bytes a millisecond, on the slowest network */
+#define SAVE_RATE	16384		/* the same on a slow disk */
+#define SAVE_BASE_MS	60000		/* for a process of no size */
+#define TURN_MAX_MS	(5 * 60000)	/* for one, while other users have not had their turns */
 #define LEAVE_BASE_MS	2000		/* for a process of no size */
 #define GATHER_MIN_MS	60000
 #define GATHER_MAX_MS	(10 * 60000)
 #define WAITS_MAX_MS	(15 * 60000)	/* in all; systemd forces a reboot after 30 minutes */
+#define SAVES_EXTRA_MS	(10 * 60000)	/* beyond that, for checkpoints of any size */
 #define INNER_DRAINS	10		/* inner jobs get this many times drain_seconds, */
 #define INNER_MAX_S	600		/* but no more than this */
 #define SPARE_PART	8		/* of the free space; see park_fairly() */
@@ -89,6 +93,7 @@ static bool lacks_memory;	/* in a worker: one of its restores does */
 static bool needs_room;		/* the last worker has ended with PARK_NO_MEMORY */
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
+static uint64_t turn_end;	/* in a worker: then its checkpoint is killed; or 0 */
 static bool shuts_down;		/* a process that is not parked is lost */
 static bool has_takers;		/* for the worker, which cannot ask */
 static struct list tried;	/* the GPIDs that have had a turn to be parked */
@@ -239,16 +244,20 @@ static int await_ctl(pid_t pid, uid_t uid)
 {
 	struct pollfd end = { .fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN };
 	char report[CTM_REASON_MAX];
+	bool is_late = false;
 	int status;
 
 	while (end.fd >= 0 && !poll(&end, 1, PATIENCE_MS)) {
+		is_late = turn_end && loop_now_ms() >= turn_end;
+		if (is_late)
+			kill(pid, SIGKILL);
 		stalled_fuse_end(uid, is_running, &end, report);
 		if (report[0])
 			log_warning("%s", report);
 	}
 	close(end.fd);
 	if (waitpid(pid, &status, 0) != pid || !WIFEXITED(status))
-		return -EINTR;
+		return is_late ? -ETIME : -EINTR;
 	lacks_memory |= WEXITSTATUS(status) == PARK_NO_MEMORY;
 	if (WEXITSTATUS(status) == PARK_NO_MEMORY || WEXITSTATUS(status) == PARK_STAYS_SAVED)
 		return -EINPROGRESS;
@@ -292,7 +301,7 @@ static bool find_replaced_ctl(char path[PATH_MAX])
 
 /*
  * Run continuumctl with @errors as its standard error.  Return 0, -EINTR if it was killed,
- * -EINPROGRESS if a restore may succeed later, or -EIO.
+ * -ETIME if that was because of turn_end, -EINPROGRESS if a restore may succeed later, or -EIO.
  */
 static int run_ctl(uid_t uid, int errors, const char *const *words)
 {
@@ -554,7 +563,7 @@ static int resume_unsaved(int device, __u64 gpid, char *reason)
 /*
  * Suspend the process and write its image.  @suspended is cleared if the process is found running.
  * Return 0, -EBUSY if another operation on it has not ended in time, -EINTR if the writer was
- * killed, or -EIO.
+ * killed, -ETIME if it has taken too long, or -EIO.
  */
 static int save_image(int device, const struct ctm_info *p, const char *name, bool *suspended,
 		      char reason[CTM_REASON_MAX])
@@ -579,8 +588,10 @@ static int save_image(int device, const struct ctm_info *p, const char *name, bo
 		return -EIO;
 	error = run_ctl(p->uid, STDERR_FILENO, (const char *[]){ "continuumctl", "checkpoint", name,
 			image_path(p->gpid, "", path), "--skip-temporary", NULL });
-	if (error == -EINTR)
+	if (error == -EINTR || error == -ETIME)
 		remove_unfinished(p->gpid);
+	if (error == -ETIME)
+		strcpy(reason, "Its checkpoint takes too long");
 	if (error || continuum_info(device, p->gpid, &now) || !now.pid)
 		return error ?: -EIO;
 	return 0;
@@ -1165,11 +1176,19 @@ static struct turn *next_turn(struct turn *turns, size_t count)
 	return next;
 }
 
-static bool take_turn(int device, struct turn *t, const struct ctm_info *p, uint64_t room)
+/*
+ * A user can make a checkpoint last for ever.  It gets the time for its size, but lasts until
+ * @at_least.  That is 0 for a first turn, which is kept short.
+ */
+static bool take_turn(int device, struct turn *t, const struct ctm_info *p, uint64_t room,
+		      uint64_t at_least)
 {
-	uint64_t began = loop_now_ms();
-	int error = park_one(device, p, room);
+	uint64_t began = loop_now_ms(), ms = SAVE_BASE_MS + p->rss / SAVE_RATE;
+	int error;
 
+	turn_end = at_least ? MAX(began + ms, at_least) : began + MIN(ms, TURN_MAX_MS);
+	error = park_one(device, p, room);
+	turn_end = 0;
 	t->first_at = t->first_at ?: began;
 	t->busy_at = error == -EBUSY ? loop_now_ms() : 0;
 	t->user->ms += loop_now_ms() - began;
@@ -1220,14 +1239,15 @@ static void park_fairly(int device, const struct list *list, bool *chosen)
 	while (users > 1 && (t = next_turn(turns, list->count))) {
 		room = less(all / (users + 1), t->user->bytes);
 		if (p[t - turns].rss < room)
-			chosen[t - turns] = !take_turn(device, t, &p[t - turns], room);
+			chosen[t - turns] = !take_turn(device, t, &p[t - turns], room, 0);
 	}
 	for (size_t i = 0; i < list->count; i++)
 		turns[i].due = chosen[i];
 	do {
 		while ((t = next_turn(turns, list->count)))
 			take_turn(device, t, &p[t - turns],
-				  users > 1 ? less(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX);
+				  users > 1 ? less(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX,
+				  waits_end + SAVES_EXTRA_MS);
 	} while (repeat_busy(turns, list));
 	free(turns);
 }

@@ -294,6 +294,25 @@ test_parking_share() {
 	ctl n1 up && edit_configuration /^park_reserve/d n1 && return $status
 }
 
+# The first checkpoint never ends. Its job gets another turn, after that of the other user.
+test_parking_time() {
+	local run_options=(--pin) first staller
+
+	needs_disks && start ballast 1 && first="$GPID $OUT $STOP" && USER=daemon start ballast 1 || return
+	LIMIT=$((120 * SLOW)) on n1 sh -c 'until pkill -STOP -f "^continuumctl checkpoint"; do :; done' &
+	staller=$!
+	LIMIT=$((300 * SLOW)) stops_as_for_shutdown && wait $staller && ctl n1 up && all_alive &&
+		home_logged 'checkpoint takes too long' && protect_is 'n1 running' && USER=daemon stop || return
+	read -r GPID OUT STOP <<<"$first"
+	protect_is 'n1 running' && stop
+}
+
+# A dump would read a terabyte of zeros.
+test_removed_holes() {
+	scale_job "import tempfile; f = tempfile.TemporaryFile(dir='$SHARED'); f.truncate(1 << 40)" pass pass --pin &&
+		says_and_fails 'gigabytes of holes' as n1 "$ctl" checkpoint "$GPID" "$SHARED/holes.$count" && stop
+}
+
 test_log_inodes() {
 	local logs=/var/log/continuum status=0
 
@@ -327,6 +346,8 @@ quotas_tests() {
 	add slow  "security: the home's record is written on a full disk" on_full_disk records_on_full_disk
 	add slow  "security: a user gets a share of the disk for logs" on_full_disk limits_logs
 	add slow  "security: a user gets a share of the disk for parking" test_parking_share
+	add slow  "security: a user gets a share of the time for parking" test_parking_time
+	add -     "security: a removed file with huge holes is refused" test_removed_holes
 	add -     "security: a user cannot fill the database with owners" test_owners_of_children
 	add -     "security: users' logs leave inodes for root" test_log_inodes
 }
