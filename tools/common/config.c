@@ -604,6 +604,14 @@ static int parse_line(struct config *config, char *line, char *error, size_t roo
 	return -EINVAL;
 }
 
+/* The helper of each job takes about 12 MiB, for which no cgroup of the user pays. */
+static unsigned int default_protect_user_jobs(void)
+{
+	long jobs = sysconf(_SC_PHYS_PAGES) / ((32 << 20) / sysconf(_SC_PAGESIZE));
+
+	return jobs > 64 ? 64 : jobs > 1 ? (unsigned int)jobs : 1;
+}
+
 static int set_defaults(struct config *config, char *error, size_t room)
 {
 	char host[HOST_NAME_MAX + 1] = "";
@@ -628,7 +636,7 @@ static int set_defaults(struct config *config, char *error, size_t room)
 	config->user_memory_max = CTM_UNLIMITED;
 	config->allow_group = CONFIG_EVERYONE;
 	config->protect_user_max = 256ull << 30;
-	config->protect_user_jobs = 64;
+	config->protect_user_jobs = default_protect_user_jobs();
 	config->protect_restarts = 3;
 	strcpy(config->cluster, "continuum");
 	strcpy(config->log_dir, LOG_DIR);

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -42,6 +43,7 @@
 #define PROTECTED_BYTES	(34u << 20)
 #define PROTECTED_REST	(4u << 20)	/* of that, for files that the job has not used */
 #define DISK_SHARE	128	/* it takes at most this part of the free space */
+#define USER_SHARE	8	/* and the stores of one user this part */
 #define HEAD_SIZE	sizeof(struct protected_head)
 #define HEAD_MAGIC	0x31504d544d544301ull	/* "\1CTMTMP1" */
 #define RIVALS_MAX	256
@@ -652,15 +654,17 @@ static int store(const struct work *w)
 	return error;
 }
 
-/* Open the tables of the user's other jobs that have stores. */
-static void open_rivals(const struct ctm_entry *job)
+/* Open the tables of the user's other jobs that have stores. Return the bytes of those stores. */
+static uint64_t open_rivals(const struct ctm_entry *job)
 {
 	DIR *stores = opendir(PROTECTED_DIR);
 	const struct dirent *e;
 	struct ctm_entry other;
+	uint64_t bytes = 0;
+	struct stat st;
 	char *end;
 
-	while (stores && rival_count < RIVALS_MAX && (e = readdir(stores))) {
+	while (stores && (e = readdir(stores))) {
 		__u64 gpid = strtoull(e->d_name, &end, 10);
 
 		if (*end || gpid == job->gpid || home_describe(-1, gpid, &other) || other.end)
@@ -668,11 +672,23 @@ static void open_rivals(const struct ctm_entry *job)
 		home_use_owner(&other);
 		if (other.uid != job->uid)
 			continue;
+		if (!fstatat(dirfd(stores), e->d_name, &st, 0))
+			bytes += (uint64_t)st.st_size;
+		if (rival_count == RIVALS_MAX)
+			continue;
 		rivals[rival_count] = homefs_table(&(struct ctm_homefs){ .gpid = gpid });
 		rival_count += rivals[rival_count] >= 0;
 	}
 	if (stores)
 		closedir(stores);
+	return bytes;
+}
+
+static uint64_t room_of_store(const struct statvfs *disk, uint64_t rival_bytes)
+{
+	uint64_t free_bytes = disk->f_bavail * disk->f_frsize, share = free_bytes / USER_SHARE;
+
+	return MIN(MIN(PROTECTED_BYTES, free_bytes / DISK_SHARE), share - MIN(share, rival_bytes));
 }
 
 /* The files are collected in memory, so that the disk is written only if they have changed. */
@@ -691,18 +707,15 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 	w->fd = memfd_create("temporary", MFD_CLOEXEC);
 	if (w->fd < 0 || statvfs(PROTECTED_DIR, &disk))
 		return work_end(w, -errno, lost);
-	w->limits = (struct temporary_limits){
-		PROTECTED_FILES, disk.f_bavail * disk.f_frsize / DISK_SHARE,
-		KEPT_FILE_MAX - sizeof(struct kept_file), PROTECTED_REST, false, NULL,
-	};
-	if (w->limits.bytes > PROTECTED_BYTES)
-		w->limits.bytes = PROTECTED_BYTES;
 	error = home_describe(-1, gpid, &w->job);
 	home_use_owner(&w->job);
 	head = (struct protected_head){ HEAD_MAGIC, read_boot_id(), w->job.uid, w->job.gid };
 	error = error ?: write_full(w->fd, &head, HEAD_SIZE);
 	if (!error) {
-		open_rivals(&w->job);
+		w->limits = (struct temporary_limits){
+			PROTECTED_FILES, room_of_store(&disk, open_rivals(&w->job)),
+			KEPT_FILE_MAX - sizeof(struct kept_file), PROTECTED_REST, false, NULL,
+		};
 		error = work_as(&(struct copier){ .uid = w->job.uid, .gid = w->job.gid },
 				write_files, w, gpid);
 	}
