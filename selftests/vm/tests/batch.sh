@@ -540,7 +540,9 @@ test_batch_other_files() {
 test_batch_foreign_state() {
 	step_dirs && on n1 install -d -o 4242 -m 777 "$DIR/state" && batch_refused 'another user' true &&
 		on n1 sh -c 'rmdir "$0" && ln -s . "$0" && chown -h 4242 "$0"' "$DIR/state" &&
-		batch_refused 'another user' true
+		batch_refused 'another user' true || return
+	on n1 sh -c 'rm "$0" && mkdir -m 1777 "$0" && cd "$0" && printf "0 " >continuum.finished && chown 4242 *' \
+		"$DIR/state" && batch_refused 'finished belongs to another user' true
 }
 
 test_batch_users_files() {

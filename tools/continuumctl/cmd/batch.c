@@ -138,6 +138,12 @@ static void remove_matches(const struct batch *b, const char *pattern)
 		closedir(directory);
 }
 
+/* Some file servers show all files as root's. */
+static bool is_foreign(const struct stat *st)
+{
+	return st->st_uid && st->st_uid != geteuid();
+}
+
 /* In a shared place such as /tmp, another user may have made the directory first. */
 static int check_state(const struct batch *b)
 {
@@ -150,7 +156,7 @@ static int check_state(const struct batch *b)
 		path[--end] = '\0';
 	if (fstat(b->directory, &st) || lstat(path, &named))
 		return state_error(b, "");
-	if ((st.st_uid && st.st_uid != geteuid()) || (named.st_uid && named.st_uid != geteuid())) {
+	if (is_foreign(&st) || is_foreign(&named)) {
 		fail(-EPERM, "%s belongs to another user: use another --state", b->state);
 		return RUN_FAILED;
 	}
@@ -165,19 +171,42 @@ static const char *const state_files[] = {
 
 static char state_path[PATH_MAX];	/* without links, as in the journal; or "" */
 
-/* A job can write these when it copies its working directory. A restore must leave them alone. */
-static bool is_state_file(const char *path)
+static bool is_state_name(const char *name)
 {
-	size_t length = strlen(state_path);
-	const char *name = path + length + 1;
-
-	if (!length || strncmp(path, state_path, length) || path[length] != '/')
-		return false;
 	for (const char *const *known = state_files; *known; known++)
 		if (!strcmp(name, *known))
 			return true;
 	return !strcmp(name, BATCH_OWNER) || !fnmatch(UNFINISHED, name, 0) ||
 	       !fnmatch(APPENDS ".*", name, 0);
+}
+
+/* A job can write these when it copies its working directory. A restore must leave them alone. */
+static bool is_state_file(const char *path)
+{
+	size_t length = strlen(state_path);
+
+	return length && !strncmp(path, state_path, length) && path[length] == '/' &&
+	       is_state_name(path + length + 1);
+}
+
+/* Others may be able to write a directory of root's. */
+static int check_owners(const struct batch *b)
+{
+	DIR *directory = opendir(b->state);
+	const struct dirent *entry;
+	int status = DONE;
+	struct stat st;
+
+	while (directory && !status && (entry = readdir(directory)))
+		if ((is_state_name(entry->d_name) || !strcmp(entry->d_name, FINISHED)) &&
+		    !fstatat(b->directory, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) && is_foreign(&st)) {
+			fail(-EPERM, "%s/%s belongs to another user: give --state a directory of its own",
+			     b->state, printable_path(strdupa(entry->d_name)));
+			status = RUN_FAILED;
+		}
+	if (directory)
+		closedir(directory);
+	return status;
 }
 
 /* A state has an empty LOCK from first to last. A copy of one may have only the checkpoint's files. */
@@ -207,7 +236,7 @@ static int lock_state(struct batch *b)
 	b->directory = open(b->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (b->directory < 0)
 		return state_error(b, "");
-	if (check_state(b) || check_names(b))
+	if (check_state(b) || check_owners(b) || check_names(b))
 		return RUN_FAILED;
 	if (!realpath(b->state, state_path))
 		state_path[0] = '\0';
@@ -310,11 +339,14 @@ static int write_command(const struct batch *b)
 
 static bool read_word(const struct batch *b, const char *name, char word[PATH_MAX])
 {
-	int fd = openat(b->directory, name, O_RDONLY | O_CLOEXEC);
-	ssize_t length = read_full(fd, memset(word, 0, PATH_MAX), PATH_MAX - 1);
+	int fd = openat(b->directory, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	struct stat st;
+	bool has_word;
 
+	memset(word, 0, PATH_MAX);
+	has_word = !fstat(fd, &st) && !is_foreign(&st) && read_full(fd, word, PATH_MAX - 1) > 0;
 	close(fd);
-	return length > 0;
+	return has_word;
 }
 
 /* The tasks of an array differ only in their environment. */
@@ -391,7 +423,7 @@ static int check_checkpoint(const struct batch *b)
 
 	if (stat(b->checkpoint, &st))
 		return state_error(b, CHECKPOINT);
-	if (st.st_uid && st.st_uid != geteuid()) {
+	if (is_foreign(&st)) {
 		fail(-EPERM, "%s belongs to another user", b->checkpoint);
 		return RUN_FAILED;
 	}
@@ -986,6 +1018,7 @@ static void mark_finished(const struct batch *b, int status)
 /* Remove that mark. Return the status with which this Slurm job has finished, or -1. */
 static int take_finish_mark(const struct batch *b)
 {
+	const char *own_id = getenv("SLURM_JOB_ID");
 	char word[PATH_MAX], *id;
 	int status;
 
@@ -993,7 +1026,7 @@ static int take_finish_mark(const struct batch *b)
 		return -1;
 	unlinkat(b->directory, FINISHED, 0);
 	status = (int)strtol(word, &id, 10);
-	return *id && !strcmp(id + 1, getenv("SLURM_JOB_ID") ?: "") ? status : -1;
+	return *id && own_id && !strcmp(id + 1, own_id) ? status : -1;
 }
 
 /* The job's results must be on disk before its checkpoint is gone, or a crash would take both. */
