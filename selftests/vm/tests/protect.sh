@@ -288,6 +288,22 @@ test_protect_piped_output() {
 		piped_was 'seq 30000; seq 500' && ! grep . "$work/said"
 }
 
+# Another user listens under names that begin like that of run's socket.
+test_protect_piped_beside_impostor() {
+	local impostor
+
+	protect_piped cat 'echo again' && reached_step 2 || return
+	USER=daemon LIMIT=$((200 * SLOW)) as n1 python3 -c 'import os, re, socket, sys, time
+start = re.search("@(continuum/output/.*/)", open("/proc/net/unix").read())[1]
+held = [socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) for end in range(200)]
+for end, s in enumerate(held): s.bind("\0%s%x" % (start, end)); s.listen(0)
+print("listening", flush=True)
+while not os.path.exists(sys.argv[1]): time.sleep(.2)' "$STEP.3" >"$work/impostor" &
+	impostor=$!
+	poll 60 grep -q listening "$work/impostor" && protect_restarts && allow_step 3 && wait $impostor &&
+		becomes 60 'first again last status 7' xargs -a "$work/piped" && ! grep . "$work/said"
+}
+
 # The job waits in a write when it is lost. The reader is still behind when the job ends.
 test_protect_piped_to_slow_reader() {
 	protect_piped "until [ -e $SHARED/step.$count.read ]; do sleep 0.2; done
@@ -1311,6 +1327,7 @@ protect_tests() {
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
 	add debug,slow "protect: piped output comes once, after two restarts" test_protect_piped_output
+	add slow       "protect: piped output comes once beside an impostor" test_protect_piped_beside_impostor
 	add slow       "protect: piped output comes once to a slow reader" test_protect_piped_to_slow_reader
 	add slow       "protect: piped output fits into the pipe of a late reader" test_protect_piped_to_late_reader
 	add slow       "protect: piped output is whole when a signal ends the job" test_protect_piped_and_killed

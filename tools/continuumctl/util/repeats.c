@@ -4,6 +4,9 @@
  *
  * The restart connects to an abstract socket of the deputy. It sends a struct repeats with the two
  * pipes, and gets one byte back once a thread reads from the new one.
+ *
+ * Anybody can bind any abstract name. So the deputy's has a random end, and the restart tries all
+ * names with the right beginning until it meets the job's user.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,8 +20,10 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/io.h"
@@ -27,8 +32,9 @@
 #include "repeats.h"
 
 #define ANSWER_MS	5000
-#define BACKLOG		16
 #define CHUNK		65536
+#define NAME_START	"continuum/output/%llx/"
+#define RETRY_MS	100
 
 /* One restart. @from is the new pipe of the job. */
 struct filter {
@@ -38,16 +44,14 @@ struct filter {
 
 static pthread_rwlock_t running = PTHREAD_RWLOCK_INITIALIZER;	/* each filter is a reader */
 
-/* Return a socket that is bound or connected by @attach, or -1. */
-static int open_socket(uint64_t gpid, typeof(bind) *attach)
+/* Return a socket with these SOCK_* @flags that is bound or connected by @attach, or -1. */
+static int open_socket(uint64_t gpid, unsigned long long end, int flags, typeof(bind) *attach)
 {
-	const struct timeval patience = { .tv_sec = ANSWER_MS / 1000 };	/* at a full backlog */
 	struct sockaddr_un name = { .sun_family = AF_UNIX };
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-	int length = sprintf(name.sun_path + 1, "continuum/output/%llx", (unsigned long long)gpid);
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | flags, 0);
+	int length = sprintf(name.sun_path + 1, NAME_START "%llx", (unsigned long long)gpid, end);
 
-	if (!setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) &&
-	    !attach(fd, (struct sockaddr *)&name,
+	if (!attach(fd, (struct sockaddr *)&name,
 		    (socklen_t)offsetof(struct sockaddr_un, sun_path) + 1 + (socklen_t)length))
 		return fd;
 	close(fd);
@@ -202,9 +206,10 @@ static void *accept_restarts(void *argument)
 
 bool repeats_listen(uint64_t gpid)
 {
-	int fd = open_socket(gpid, bind);
+	unsigned long long end;
+	int fd = getrandom(&end, sizeof(end), 0) == sizeof(end) ? open_socket(gpid, end, 0, bind) : -1;
 
-	return !listen(fd, BACKLOG) && start_thread(accept_restarts, fd);
+	return !listen(fd, SOMAXCONN) && start_thread(accept_restarts, fd);
 }
 
 void repeats_finish(void)
@@ -224,6 +229,39 @@ void repeats_finish(void)
 
 /* ---- the restart ---- */
 
+/* Return a connection to the deputy, -EAGAIN if some listener had no room, or -ENOENT. */
+static int try_names(uint64_t gpid, uid_t uid)
+{
+	FILE *table = fopen("/proc/net/unix", "re");
+	char line[256], start[64];
+	int fd = -ENOENT, length = sprintf(start, " @" NAME_START, (unsigned long long)gpid);
+
+	while (fd < 0 && table && fgets(line, sizeof(line), table)) {
+		const char *name = strstr(line, start);
+		int next = name ? open_socket(gpid, strtoull(name + length, NULL, 16), SOCK_NONBLOCK, connect) : -1;
+
+		if (is_user(next, uid))
+			fd = next;
+		else if (next >= 0)
+			close(next);
+		else if (name)
+			fd = -EAGAIN;
+	}
+	if (table)
+		fclose(table);
+	return fd;
+}
+
+static int connect_to_deputy(uint64_t gpid, uid_t uid)
+{
+	const time_t end = time(NULL) + ANSWER_MS / 1000;
+	int fd;
+
+	while ((fd = try_names(gpid, uid)) == -EAGAIN && time(NULL) < end)
+		poll(NULL, 0, RETRY_MS);
+	return fd;
+}
+
 /* After a shutdown, the deputy can no longer answer, so both agree on whether it has. */
 static bool is_answered(int connection)
 {
@@ -236,9 +274,9 @@ static bool is_answered(int connection)
 
 int repeats_filter(uint64_t gpid, uid_t uid, int output, const struct repeats *repeats)
 {
-	int connection = open_socket(gpid, connect), ends[2] = { -1, -1 };
+	int connection = connect_to_deputy(gpid, uid), ends[2] = { -1, -1 };
 	struct stat st;
-	bool filters = is_user(connection, uid) && !fstat(output, &st) && !pipe2(ends, O_CLOEXEC) &&
+	bool filters = connection >= 0 && !fstat(output, &st) && !pipe2(ends, O_CLOEXEC) &&
 		       !fchown(ends[1], st.st_uid, st.st_gid) &&	/* for /dev/stdout */
 		       !message_send(connection, repeats, sizeof(*repeats), (int[]){ ends[0], output }, 2, 0) &&
 		       is_answered(connection);
