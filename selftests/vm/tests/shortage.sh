@@ -57,6 +57,17 @@ test_no_room_to_set_aside() {
 	on n1 umount /var/tmp && [ $status = 0 ] && bring_back n1 && ends_with_7 && has_lines "$FILE" '1 other 2 3'
 }
 
+test_no_room_for_log() {
+	local status=0
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 --protect 1h -- sh -c "$steps" "$STEP") &&
+		becomes 60 1 logged_lines && checkpoints_now && allow_step 2 && becomes 60 '1 2' logged_lines &&
+		on n1 mount -t tmpfs -o nr_inodes=1 none /var/tmp || return
+	loses n2 && protect_recovers || status=1
+	on n1 umount /var/tmp && regains n2 && [ $status = 0 ] && allow_step 3 && ends_with_7 &&
+		becomes 10 '1 2 3' logged_lines
+}
+
 # The long path makes 7,000 entries too many for the journal.
 test_many_outputs() {
 	step_dirs && two_steps 'd=$(printf "%0250d/" {1..12}); mkdir -p $d; cd $d
@@ -146,6 +157,7 @@ shortage_tests() {
 	add -    "shortage: no room to bring back a removed file" on_small_disk removed_needs_room
 	add -    "shortage: a batch job fails on a full disk" on_small_disk batch_meets_full_disk
 	add -    "shortage: no room to set output aside" test_no_room_to_set_aside
+	add slow "shortage: a restart has no room to set the log aside" test_no_room_for_log
 	add -    "shortage: the log was truncated" test_log_truncated
 	add debug      "shortage: a job appends to 100 files in turn" test_many_outputs
 	add debug,slow "shortage: other jobs need the room for journals" test_journal_quota

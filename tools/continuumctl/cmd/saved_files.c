@@ -1378,7 +1378,8 @@ static int cut_open_file(const struct saved_file *f, int fd, const struct stat *
 	bool quiet = !appends(f) && is_open_as(STDERR_FILENO, st);
 	int error = needs_copy || !is_large ? copy_tail(f, path) : -EFBIG;
 
-	if (error && needs_copy)
+	/* Any user can fill the place for the copy, and the job writes its log again. */
+	if (error && needs_copy && !(f->is_log && f->lost_host && (error == -ENOSPC || error == -EDQUOT)))
 		return refuse(f, error,
 			      "its later output cannot be set aside (see --keep-output)");
 	if (!saved_files_may_cut()) {
