@@ -207,9 +207,12 @@ static bool is_mostly_holes(const struct file *f)
 	u64 size = i_size_read(file_inode(f));
 	struct kstat st;
 
-	return size > HOLES_MAX && ctm_fs_shared(file_inode(f)->i_sb) &&
-	       !vfs_getattr(file_user_path(f), &st, STATX_BLOCKS, AT_STATX_SYNC_AS_STAT) &&
-	       (size - HOLES_MAX) / COMPRESSION_MAX / 512 > st.blocks;
+	if (size <= HOLES_MAX || !ctm_fs_shared(file_inode(f)->i_sb))
+		return false;
+	/* 9p may no longer find a removed file. */
+	if (vfs_getattr(file_user_path(f), &st, STATX_BLOCKS, AT_STATX_SYNC_AS_STAT))
+		st.blocks = file_inode(f)->i_blocks;
+	return (size - HOLES_MAX) / COMPRESSION_MAX / 512 > st.blocks;
 }
 
 void ctm_removed_copy(struct ctm_open *o)

@@ -309,7 +309,7 @@ test_parking_time() {
 
 # A dump would read a terabyte of zeros.
 test_removed_holes() {
-	scale_job "import tempfile; f = tempfile.TemporaryFile(dir='$SHARED'); f.truncate(1 << 40)" pass pass --pin &&
+	scale_job "f = open('$SHARED/sparse.$count', 'w+'); f.truncate(1 << 40); os.unlink(f.name)" pass pass --pin &&
 		says_and_fails 'gigabytes of holes' as n1 "$ctl" checkpoint "$GPID" "$SHARED/holes.$count" && stop
 }
 
