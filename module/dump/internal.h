@@ -468,6 +468,7 @@ struct ctm_files {
 	unsigned long follow_until;	/* see ctm_follow_rename() */
 	u32 last_copy;			/* an id; ctm_open.next leads to the other copies */
 	u64 copied_bytes;
+	u64 hole_bytes;			/* in the removed files that a dump reads from servers */
 	u64 installed_bytes;		/* of open files of packages that the checkpoint has */
 	u64 mapped_bytes[2];		/* of the saved files; [1] has those that it changes */
 	struct ctm_fdent *fd;

@@ -201,18 +201,29 @@ bool ctm_removed_program(const struct ctm_files *t, const struct file *f)
 	       ctm_is_packaged(t, f);
 }
 
-/* 9p and NFS before 4.2 show no holes, so a dump would read them all. A server may compress. */
-static bool is_mostly_holes(const struct file *f)
+/* A server may compress the data. */
+static u64 least_holes(const struct inode *inode, u64 blocks)
 {
-	u64 size = i_size_read(file_inode(f));
+	u64 size = i_size_read(inode);
+
+	return size - min(size / COMPRESSION_MAX / 512, blocks) * COMPRESSION_MAX * 512;
+}
+
+/* 9p and NFS before 4.2 show no holes, so a dump reads them all. Return false for too many. */
+static bool count_holes(struct ctm_files *t, const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+	u64 holes = ctm_fs_shared(inode->i_sb) ? least_holes(inode, inode->i_blocks) : 0;
 	struct kstat st;
 
-	if (size <= HOLES_MAX || !ctm_fs_shared(file_inode(f)->i_sb))
+	/* This writes back what the client has cached. 9p may no longer find the file. */
+	if (holes > HOLES_MAX - t->hole_bytes &&
+	    !vfs_getattr(file_user_path(f), &st, STATX_BASIC_STATS, AT_STATX_SYNC_AS_STAT))
+		holes = least_holes(inode, st.blocks);
+	if (holes > HOLES_MAX - t->hole_bytes)
 		return false;
-	/* 9p may no longer find a removed file. */
-	if (vfs_getattr(file_user_path(f), &st, STATX_BLOCKS, AT_STATX_SYNC_AS_STAT))
-		st.blocks = file_inode(f)->i_blocks;
-	return (size - HOLES_MAX) / COMPRESSION_MAX / 512 > st.blocks;
+	t->hole_bytes += holes;
+	return true;
 }
 
 void ctm_removed_copy(struct ctm_open *o)
@@ -253,7 +264,7 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 	} else if (has_other_name(d)) {
 		strscpy(o->refused, "a removed file that still has another name",
 			sizeof(o->refused));
-	} else if (is_mostly_holes(o->file)) {
+	} else if (!count_holes(t, o->file)) {
 		strscpy(o->refused, "a removed file on a server, with gigabytes of holes",
 			sizeof(o->refused));
 	} else {
