@@ -46,6 +46,7 @@
 #define LOOK_MS		250
 #define ASK_MS		5000		/* between questions to home, whether a checkpoint is due */
 #define REST_FACTOR	20		/* such early ones take at most a 20th of the time */
+#define BLOCKS_FACTOR	3		/* the same if the last one may be lost */
 #define FAILURES_TOLD	3		/* a shell often has a descriptor for just a moment */
 #define PATIENCE_NS	(30 * NS_PER_S)	/* with what usually passes, such as a migration */
 #define STALL_NS	(10 * NS_PER_S)	/* a longer step mostly waits for a store or a disk */
@@ -681,11 +682,11 @@ static bool settings_have_changed(void)
 }
 
 /*
- * A restart must know whether the job is suspended, so a change ends the interval.  So does, after
- * @rest ms, a new setting, a change to a file that a restart could not take back, or a change of
- * the nodes that have the blocks.
+ * A restart must know whether the job is suspended, so a change ends the interval.  So does a new
+ * setting, a change to a file that a restart could not take back, or a change of the nodes that have
+ * the blocks.  These wait for a multiple of the time that the last checkpoint @took.
  */
-static void await_change(uint64_t ms, uint64_t rest)
+static void await_change(uint64_t ms, uint64_t took)
 {
 	uint64_t waited = 0;
 	struct ctm_info info;
@@ -697,8 +698,10 @@ static void await_change(uint64_t ms, uint64_t rest)
 		step = ms < LOOK_MS ? ms : LOOK_MS;
 		rest_ms(step);
 		waited += step;
-		if (waited >= rest && !(waited % ASK_MS) &&
-		    (job_is_outdated() || settings_have_changed() || may_lack_blocks()))
+		if (waited % ASK_MS)
+			continue;
+		if ((waited >= BLOCKS_FACTOR * took && may_lack_blocks()) ||
+		    (waited >= REST_FACTOR * took && (job_is_outdated() || settings_have_changed())))
 			return;
 	}
 }
@@ -781,7 +784,7 @@ int save_regularly(void)
 		if (error)
 			rest_ms(wait);
 		else
-			await_change(wait, REST_FACTOR * took);
+			await_change(wait, took);
 	}
 	end_series();
 	will_stop_watching();

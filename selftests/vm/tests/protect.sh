@@ -1198,7 +1198,7 @@ test_protect_blocks_lost() {
 	poll 30 sees_no_blocks on && return $status
 }
 
-# No regular checkpoint is due after the loss. An early one waits 20 times as long as the last took.
+# No regular checkpoint is due after the loss. An early one waits three times as long as the last took.
 test_protect_blocks_renewed() {
 	local run_options=(--protect 1h --pin) begin status=0
 
