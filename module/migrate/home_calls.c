@@ -739,7 +739,9 @@ static bool changes_host_file(const struct vfsmount *mnt)
 
 static bool is_jobserver(const struct pt_regs *regs)
 {
-	return str_has_prefix(((const struct file *)regs->si)->f_path.dentry->d_name.name, "GMfifo");
+	const struct file *f = (const struct file *)regs->si;
+
+	return str_has_prefix(f->f_path.dentry->d_name.name, "GMfifo");
 }
 
 /* A thread of .NET waits in such an open for ever. Each sub-make opens its jobserver's pipe. */
