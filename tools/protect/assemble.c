@@ -284,6 +284,9 @@ int state_load(struct storage *s, struct state *state)
 
 /* ---- laying out the file ---- */
 
+#define REPEATED_MAX	(256u << 20)	/* of further copies of files that the job has opened again */
+#define LOOK_BYTES	(64u << 20)	/* between two looks at the free space */
+
 struct gap {
 	uint64_t page, at, length;
 };
@@ -296,6 +299,8 @@ static struct {
 	size_t gap_count;
 	struct ctm_rec_range *due;	/* ranges of windows whose pages are still to be laid out */
 	size_t due_count;
+	bool *is_copied;		/* for each of replay.mapped */
+	uint64_t repeated;
 	int error;
 } out;
 
@@ -381,6 +386,16 @@ static bool comes_after_pages(uint16_t type, bool common)
 	       type == CTM_REC_SEAL || type == CTM_REC_DEVICES || type == CTM_REC_END;
 }
 
+/* A job can open one file thousands of times.  A record without a copy has only its path. */
+static bool may_copy(size_t i, uint64_t size)
+{
+	if (out.is_copied[i] && size > REPEATED_MAX - out.repeated)
+		return false;
+	out.repeated += out.is_copied[i] ? size : 0;
+	out.is_copied[i] = true;
+	return true;
+}
+
 static void put_file(const struct ctm_rec *rec, struct state *state)
 {
 	static const struct ctm_rec like = { CTM_REC_FILEDATA, CTM_REC_F_MUST, 0 };
@@ -403,6 +418,8 @@ static void put_file(const struct ctm_rec *rec, struct state *state)
 
 		if (!is_mapped_file(m, file))
 			continue;
+		if (!may_copy(i, m->size))
+			break;
 		numbers = numbers_of(replay.mapped.items[i], sizeof(*m) + m->path_len);
 		file->size = m->size;
 		file->u[2] = (uint64_t)m->mtime_ns;
@@ -500,8 +517,15 @@ static int put_part(const struct part *part, struct state *state)
 	return 0;
 }
 
+static int check_room(void)
+{
+	return may_fill(out.file.fd, out.at) ? 0 :
+	       job_fail(-ENOSPC, "%s has no room to assemble its checkpoint", job.config.name);
+}
+
 static int lay_out(struct state *state)
 {
+	uint64_t checked = 0;
 	bool common = false;
 	int error = 0;
 
@@ -517,11 +541,12 @@ static int lay_out(struct state *state)
 		error = error ?: put_part(replay.image.items[i], state);
 		if (!error && out.at > job.config.protect_user_max)
 			error = job_fail(-EFBIG, "its checkpoint exceeds protect_user_max");
+		if (!error && out.at >= checked + LOOK_BYTES) {
+			checked = out.at;
+			error = check_room();
+		}
 	}
-	if (!error && !may_fill(out.file.fd, out.at))
-		return job_fail(-ENOSPC, "%s has no room to assemble its checkpoint",
-				job.config.name);
-	return error;
+	return error ?: check_room();
 }
 
 /* ---- filling it ---- */
@@ -601,7 +626,10 @@ int state_write(struct storage *s, struct state *state, int fd)
 	out.at = sizeof(struct image_head);
 	out.records = out.pages = out.gap_count = out.due_count = 0;
 	out.error = 0;
+	out.repeated = 0;
+	out.is_copied = must(calloc(replay.mapped.count + 1, sizeof(*out.is_copied)));
 	error = lay_out(state) ?: fill_gaps(s);
+	free(out.is_copied);
 	if (error)
 		return error;
 	image_write_begin(&w, &out.file.place);

@@ -201,6 +201,13 @@ f.flush(); os.fsync(f.fileno())" pass pass --pin --protect 1h && ctl n1 suspend 
 	((least > 35)) && stop && return $status
 }
 
+# The restart must not lay out a copy of the program for each descriptor: that would be gigabytes.
+test_protect_opened_often() {
+	scale_job "import sys; fds = [os.open(sys.executable, os.O_RDONLY) for i in range(900)]" pass \
+		"assert all(os.read(fd, 4) == b'\\177ELF' for fd in fds)" --protect 1h --to n2 && checkpoints_now &&
+		protect_restarts && stop
+}
+
 # The job has 16 MiB of text in which no two pages are equal, and 2 MiB that do not compress.
 test_protect_compressed() {
 	local size
@@ -1409,6 +1416,7 @@ protect_tests() {
 	add - "protect: a capability without allow_root is told" configured n1 'allow_root = no' names_capability
 	add slow "protect: a checkpoint with a wrong mode is kept" test_protect_opened
 	add slow "protect: a large removed file is not saved in memory" test_protect_large_removed_file
+	add slow "protect: one file is open 900 times" test_protect_opened_often
 	add slow "protect: checkpoints are compressed" test_protect_compressed
 	add slow "protect: an outdated copy changes no file after a reboot of its home" test_protect_outdated_copy
 	add slow "protect: a damaged increment" test_protect_damage
