@@ -65,6 +65,7 @@
 #define WORKER_TRIES	10
 #define PASSING_TRIES	8		/* within PATIENCE_MS, for an obstacle that may pass */
 #define RESTORE_TRIES	3
+#define RESTORE_TURN_MS	30000		/* for the restores of one user, while others wait */
 #define RESTORE_PAUSE_S	10
 #define MOUNT_LOOK_MS	2000
 #define PAUSE_MAX_MS	(2 * 60000)	/* between the attempts for a job that stays saved */
@@ -1593,18 +1594,47 @@ static __u64 gpid_of(const struct config *config, const struct dirent *image)
 	return CTM_GPID_NODE(number) ? number : CTM_GPID(node_id(config), number);
 }
 
+/* One for each image.  @ms is the time that the restores of its user have taken. */
+struct restore_turn {
+	__u64 gpid;
+	uint64_t ms;
+	uid_t uid;
+	bool due;
+};
+
+/* A user can stall a restore.  The order holds, except that such a user's others come later. */
+static struct restore_turn *next_restore(struct restore_turn *turns, int count)
+{
+	struct restore_turn *next = NULL;
+
+	for (struct restore_turn *t = turns; t < turns + count; t++)
+		if (t->due && (!next || t->ms / RESTORE_TURN_MS < next->ms / RESTORE_TURN_MS))
+			next = t;
+	if (next)
+		next->due = false;
+	return next;
+}
+
 /* Return true if an image is left, other than those that are @waiting for a repair. */
-static bool restore_each(int device, struct dirent **images, int count, bool last_try,
+static bool restore_each(int device, struct restore_turn *turns, int count, bool last_try,
 			 struct list *waiting)
 {
+	const struct restore_turn *t;
 	bool left = false;
 
-	for (int i = 0; i < count && !is_orphan(); i++) {
-		__u64 gpid = gpid_of(configuration, images[i]);
+	for (int i = 0; i < count; i++)
+		turns[i].due = true;
+	while (!is_orphan() && (t = next_restore(turns, count))) {
+		const uint64_t began = loop_now_ms();
+		const __u64 gpid = t->gpid;
+		bool waits = is_listed(waiting, gpid) ||
+			     (park_has_image(configuration, gpid) &&
+			      restore_one(configuration, device, gpid, last_try) && is_new(waiting, gpid));
+		const uint64_t ms = loop_now_ms() - began;
 
-		if (is_listed(waiting, gpid) ||
-		    (park_has_image(configuration, gpid) &&
-		     restore_one(configuration, device, gpid, last_try) && is_new(waiting, gpid)))
+		for (int i = 0; i < count; i++)
+			turns[i].ms += turns[i].uid == t->uid ? ms : 0;
+		if (waits)
 			continue;
 		if (park_has_image(configuration, gpid))
 			left = true;
@@ -1643,12 +1673,19 @@ static void put_servers_first(int device, struct dirent **images, int count)
 /* During a boot, a disk can stall, and an address can come late.  Return the exit status. */
 static int restore_patiently(int device, struct dirent **images, int count)
 {
+	struct restore_turn *turns = calloc((size_t)count, sizeof(*turns));
 	struct list waiting = { 0 };
 	int tries = RESTORE_TRIES;
 
+	if (!turns)
+		return PARK_NO_MEMORY;
 	offer_share_queue();
 	put_servers_first(device, images, count);
-	while (restore_each(device, images, count, tries == 1, &waiting) && --tries && !is_orphan())
+	for (int i = 0; i < count; i++) {
+		turns[i].gpid = gpid_of(configuration, images[i]);
+		turns[i].uid = owner_of(turns[i].gpid) ? owner_of(turns[i].gpid)->uid : 0;
+	}
+	while (restore_each(device, turns, count, tries == 1, &waiting) && --tries && !is_orphan())
 		sleep(RESTORE_PAUSE_S);
 	return !waiting.count ? 0 : lacks_memory ? PARK_NO_MEMORY : PARK_STAYS_SAVED;
 }

@@ -307,6 +307,25 @@ test_parking_time() {
 	protect_is 'n1 running' && stop
 }
 
+# One user stops each keeper that comes. That delays the job of another user only once.
+test_restoring_time() {
+	local run_options=(--pin) stalled=() stopper i status=0
+
+	needs_disks || return
+	for i in 1 2 3; do start ballast 1 && stalled+=("$GPID") || return; done
+	USER=daemon start ballast 1 && stops_as_for_shutdown || return
+	LIMIT=$((400 * SLOW)) as n1 bash -c 'until [ -e "$0" ]; do kill -STOP -1; done' "$SHARED/enough.$count" 2>/dev/null &
+	stopper=$!
+	ctl n1 up && poll 200 home_logged "process $GPID is restored" &&
+		! home_logged "process ${stalled[2]} (is restored|stays saved)" || status=1
+	touch "$(here "$SHARED/enough.$count")"
+	wait $stopper
+	on n1 pkill -CONT -u "$USER"
+	all_alive && USER=daemon stop || return
+	for GPID in "${stalled[@]}"; do poll 200 state_is running && put_down || return; done
+	return $status
+}
+
 # A dump would read a terabyte of zeros.
 test_removed_holes() {
 	scale_job "f = open('$SHARED/sparse.$count', 'w+'); f.truncate(1 << 40); os.unlink(f.name)" pass pass --pin &&
@@ -347,6 +366,7 @@ quotas_tests() {
 	add slow  "security: a user gets a share of the disk for logs" on_full_disk limits_logs
 	add slow  "security: a user gets a share of the disk for parking" test_parking_share
 	add slow  "security: a user gets a share of the time for parking" test_parking_time
+	add slow  "security: a user gets a share of the time for restores" test_restoring_time
 	add -     "security: a removed file with huge holes is refused" test_removed_holes
 	add -     "security: a user cannot fill the database with owners" test_owners_of_children
 	add -     "security: users' logs leave inodes for root" test_log_inodes
