@@ -19,6 +19,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/file.h"
+#include "remote/nfs.h"
 
 #define PASSING_DIGITS	24
 #define HOLES_MAX	(4ull << 30)
@@ -213,9 +214,12 @@ static u64 least_holes(const struct inode *inode, u64 blocks)
 static bool count_holes(struct ctm_files *t, const struct file *f)
 {
 	const struct inode *inode = file_inode(f);
-	u64 holes = ctm_fs_shared(inode->i_sb) ? least_holes(inode, inode->i_blocks) : 0;
 	struct kstat st;
+	u64 holes;
 
+	if (!ctm_fs_shared(inode->i_sb) || ctm_nfs_finds_holes(inode->i_sb))
+		return true;
+	holes = least_holes(inode, inode->i_blocks);
 	/* This writes back what the client has cached. 9p may no longer find the file. */
 	if (holes > HOLES_MAX - t->hole_bytes &&
 	    !vfs_getattr(file_user_path(f), &st, STATX_BASIC_STATS, AT_STATX_SYNC_AS_STAT))

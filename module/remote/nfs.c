@@ -653,6 +653,11 @@ bool ctm_nfs_locks_locally(const struct super_block *sb, bool is_flock)
 	       NFS_SB(sb)->flags & (is_flock ? NFS_MOUNT_LOCAL_FLOCK : NFS_MOUNT_LOCAL_FCNTL);
 }
 
+bool ctm_nfs_finds_holes(const struct super_block *sb)
+{
+	return sb->s_magic == NFS_SUPER_MAGIC && NFS_SB(sb)->caps & NFS_CAP_SEEK;
+}
+
 void ctm_nfs_exit(void)
 {
 	struct hlist_node *next;

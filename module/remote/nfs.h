@@ -62,6 +62,9 @@ struct super_block;
 /* Is @sb an NFS mount that hides the locks of flock(2), or else of fcntl(2), from its server? */
 bool ctm_nfs_locks_locally(const struct super_block *sb, bool is_flock);
 
+/* Is @sb an NFS mount whose server answers SEEK_HOLE? */
+bool ctm_nfs_finds_holes(const struct super_block *sb);
+
 /* Runs after the network has stopped. */
 void ctm_nfs_exit(void);
 

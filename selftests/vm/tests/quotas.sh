@@ -332,6 +332,13 @@ test_removed_holes() {
 		says_and_fails 'gigabytes of holes' as n1 "$ctl" checkpoint "$GPID" "$SHARED/holes.$count" && stop
 }
 
+# Each file alone is within the limit.
+test_removed_holes_together() {
+	scale_job "files = [open('$SHARED/sparse.$count.%d' % i, 'w+') for i in range(50)]
+for f in files: f.truncate(3 << 30); os.unlink(f.name)" pass pass --pin &&
+		says_and_fails 'gigabytes of holes' as n1 "$ctl" checkpoint "$GPID" "$SHARED/holes.$count" && stop
+}
+
 test_log_inodes() {
 	local logs=/var/log/continuum status=0
 
@@ -368,6 +375,7 @@ quotas_tests() {
 	add slow  "security: a user gets a share of the time for parking" test_parking_time
 	add slow  "security: a user gets a share of the time for restores" test_restoring_time
 	add -     "security: a removed file with huge holes is refused" test_removed_holes
+	add -     "security: so are many removed files with holes" test_removed_holes_together
 	add -     "security: a user cannot fill the database with owners" test_owners_of_children
 	add -     "security: users' logs leave inodes for root" test_log_inodes
 }
