@@ -138,8 +138,16 @@ static unsigned int report_findings(int device, const struct ctm_info *p, const 
 	return count;
 }
 
+/* Many descriptors can give the same finding. */
 static void report_loss(const struct ctm_info *p, const char *what)
 {
+	static char last[PATH_MAX];
+	static uint64_t last_gpid;
+
+	if (p->gpid == last_gpid && !strcmp(what, last))
+		return;
+	last_gpid = p->gpid;
+	snprintf(last, sizeof(last), "%s", what);
 	report_process(p, "lost", "would lose in a reboot: ", what);
 }
 
