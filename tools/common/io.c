@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/fsuid.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -54,16 +55,46 @@ int write_full(int fd, const void *from, size_t length)
 	return 0;
 }
 
-int copy_full(int to, int from, uint64_t length)
+int write_sparse(int fd, const void *from, size_t length)
+{
+	static const char zeros[4096];
+	const char *data = from, *end = data + length, *at = data;
+	int error = 0;
+
+	for (size_t n; !error && at < end; at += n) {
+		n = MIN((size_t)(end - at), sizeof(zeros));
+		if (memcmp(at, zeros, n))
+			continue;
+		error = write_full(fd, data, (size_t)(at - data));
+		if (!error && lseek(fd, (off_t)n, SEEK_CUR) < 0)
+			error = -errno;
+		data = at + n;
+	}
+	if (error || data < end)
+		return error ?: write_full(fd, data, (size_t)(end - data));
+	return length && ftruncate(fd, lseek(fd, 0, SEEK_CUR)) ? -errno : 0;
+}
+
+static int copy_with(int (*put)(int fd, const void *from, size_t length), int to, int from, uint64_t length)
 {
 	static char buffer[128 << 10];
 	int error = 0;
 
 	for (size_t n; length && !error; length -= n) {
 		n = length < sizeof(buffer) ? length : sizeof(buffer);
-		error = read_full(from, buffer, n) == (ssize_t)n ? write_full(to, buffer, n) : -EIO;
+		error = read_full(from, buffer, n) == (ssize_t)n ? put(to, buffer, n) : -EIO;
 	}
 	return error;
+}
+
+int copy_full(int to, int from, uint64_t length)
+{
+	return copy_with(write_full, to, from, length);
+}
+
+int copy_sparse(int to, int from, uint64_t length)
+{
+	return copy_with(write_sparse, to, from, length);
 }
 
 int make_directory(const char *path)
@@ -102,6 +133,11 @@ bool is_open_as(int fd, const struct stat *st)
 	struct stat own;
 
 	return !fstat(fd, &own) && own.st_dev == st->st_dev && own.st_ino == st->st_ino;
+}
+
+bool is_foreign(const struct stat *st)
+{
+	return st->st_uid && st->st_uid != geteuid();
 }
 
 bool is_pipe_or_socket(int fd)

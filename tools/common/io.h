@@ -46,6 +46,10 @@ int write_full(int fd, const void *from, size_t length);
 /* Copy exactly @length bytes between two descriptors. Return 0 or -errno. */
 int copy_full(int to, int from, uint64_t length);
 
+/* As write_full() and copy_full(), at the end of a regular file. Blocks of zeros become holes. */
+int write_sparse(int fd, const void *from, size_t length);
+int copy_sparse(int to, int from, uint64_t length);
+
 /**
  * make_directory() - make a directory that users cannot list, unless it exists
  * @path: the directory
@@ -67,6 +71,9 @@ bool is_fault(int error);
 
 /* Check whether @fd is open for the file that @st describes. */
 bool is_open_as(int fd, const struct stat *st);
+
+/* Does the file belong to another user? Root is none: some file servers show all files as root's. */
+bool is_foreign(const struct stat *st);
 
 bool is_pipe_or_socket(int fd);
 

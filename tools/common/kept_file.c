@@ -247,23 +247,6 @@ struct kept_file *kept_file_save(int fd)
 	return memcpy(copy, &head, sizeof(head));
 }
 
-/* Pages of zeros become holes, or a sparse file on a tmpfs would take more memory than before. */
-static int write_sparse(int fd, const char *data, size_t length)
-{
-	static const char zeros[PAGE];
-	size_t start = 0;
-	int error = 0;
-
-	for (size_t at = 0; !error && at + PAGE <= length; at += PAGE) {
-		if (memcmp(data + at, zeros, PAGE))
-			continue;
-		error = write_full(fd, data + start, at - start) ?:
-			lseek(fd, PAGE, SEEK_CUR) < 0 ? -errno : 0;
-		start = at + PAGE;
-	}
-	return error ?: write_full(fd, data + start, length - start);
-}
-
 /* The contents come from @from, or are in @copy if that is NULL. Sets errno. */
 static bool fill_file(int fd, const struct kept_file *copy, struct kept_source *from)
 {

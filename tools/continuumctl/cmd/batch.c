@@ -138,12 +138,6 @@ static void remove_matches(const struct batch *b, const char *pattern)
 		closedir(directory);
 }
 
-/* Some file servers show all files as root's. */
-static bool is_foreign(const struct stat *st)
-{
-	return st->st_uid && st->st_uid != geteuid();
-}
-
 /* In a shared place such as /tmp, another user may have made the directory first. */
 static int check_state(const struct batch *b)
 {

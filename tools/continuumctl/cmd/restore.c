@@ -1487,7 +1487,7 @@ static int check_batch_owner(const struct restoring *r)
 {
 	struct stat st;
 
-	if (r->started && (fstat(r->source.fd, &st) || (st.st_uid && st.st_uid != geteuid())))
+	if (r->started && (fstat(r->source.fd, &st) || is_foreign(&st)))
 		return failed(-EPERM, "%s belongs to another user", r->path);
 	return DONE;
 }

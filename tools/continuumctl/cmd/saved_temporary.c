@@ -674,7 +674,7 @@ static bool make_parents(const struct item *i)
 	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
 		*slash = '\0';
 		mkdir(path, S_IRWXU);
-		if (lstat(path, &st) || (st.st_uid && st.st_uid != geteuid()))
+		if (lstat(path, &st) || is_foreign(&st))
 			return false;
 	}
 	return true;
