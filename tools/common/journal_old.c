@@ -114,7 +114,7 @@ int journal_old_open(const char *prefix, uint64_t number)
 	int fd = open(path_of(prefix, number, path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct stat st;
 
-	if (!fstat(fd, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid())
+	if (!fstat(fd, &st) && S_ISREG(st.st_mode) && !is_foreign(&st))
 		return fd;
 	close(fd);
 	return -1;

@@ -183,7 +183,7 @@ static void load_copy(struct saved_journal *j, const char *path)
 {
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	struct stat st;
-	ssize_t got = fd < 0 || fstat(fd, &st) ? -errno : st.st_uid != geteuid() ? 0 :
+	ssize_t got = fd < 0 || fstat(fd, &st) ? -errno : is_foreign(&st) ? -EPERM :
 		      read_full(fd, j->bytes, JOURNAL_COPY_MAX);
 	const struct ctm_append *a = NULL;
 	size_t at = 0;
