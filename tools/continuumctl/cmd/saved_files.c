@@ -737,7 +737,7 @@ static bool is_made(const struct saved_files *s, const char *path)
 	return false;
 }
 
-/* The inode number may change with a reboot. The time of birth shows that it was not replaced. */
+/* The inode number may change with a reboot. Handle and birth time show that it was not replaced. */
 static int accept_change(struct saved_file *f, enum later_output how)
 {
 	int fd = open_path(f, O_PATH, 0);
@@ -746,6 +746,7 @@ static int accept_change(struct saved_file *f, enum later_output how)
 	(void)how;
 	f->rewritten = fd >= 0 && !statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, &st) &&
 		       st.stx_mask & STATX_BTIME && statx_ns(st.stx_btime) <= f->made_ns &&
+		       !saved_handles_is_other(fd, f->rec->path) &&
 		       (st.stx_size != f->rec->isize || statx_ns(st.stx_mtime) != f->rec->mtime_ns);
 	/* Another version of a package may have been unpacked before the checkpoint. */
 	if (f->rewritten && has_contents(f))

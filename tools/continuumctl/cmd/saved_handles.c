@@ -366,6 +366,13 @@ bool saved_handles_is_elsewhere(const char *path)
 	return k && k->is_elsewhere;
 }
 
+bool saved_handles_is_other(int fd, const char *path)
+{
+	const struct known_file *k = find_known(saved_handles_former(path));
+
+	return k && !compare_handle(k, fd);
+}
+
 /* A copy that has kept its times is born after its last change. */
 bool saved_handles_is_successor(int fd, const char *path, const struct statx *st, int64_t saved_ns)
 {

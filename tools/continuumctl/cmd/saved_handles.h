@@ -36,6 +36,9 @@ const char *saved_handles_former(const char *path);
 /* Has saved_handles_follow() seen that the file from @path still exists, but not followed it? */
 bool saved_handles_is_elsewhere(const char *path);
 
+/* Does its handle prove that @fd is not the file that the checkpoint has at @path? */
+bool saved_handles_is_other(int fd, const char *path);
+
 /**
  * saved_handles_is_successor() - tell whether a new file has taken the place of the saved one
  * @fd: the file that is at @path now
