@@ -502,6 +502,9 @@ home_renames_tests() {
 	add slow "home: it crashes before it has saved an exit" test_home_crashes_after_exit
 	add slow "home: an older file replaces the output of a saved job" test_home_parks_refuses \
 		'seq 5 >prev; sleep 0.1' 'exec >out; away; echo result' 'mv prev out' 'out has been replaced'
+	add slow "home: an older file replaces the input of a saved job" test_home_parks_refuses \
+		'seq 5 >in; seq 100 200 >new; sleep 0.1' 'exec <in; read a; away; cat >out' 'mv new in' 'in'
+	add slow "home: a saved job that shares an offset cannot wait" test_home_parks_late_sharer
 	add slow "home: an older directory replaces that of a saved job" test_home_parks_refuses \
 		'mkdir cur next' 'cd cur; away' 'rmdir cur; mv next cur' 'cur has been replaced'
 	add slow "home: a file that a saved job maps is replaced" test_home_parks_refuses \
@@ -606,6 +609,19 @@ test_home_parks_shared_input() {
 	GPID=${jobs[0]} home_ends && fails as n1 flock -n "$DIR/lock" true && home_ends &&
 		as n1 flock -w 30 "$DIR/lock" true && [ "$(on n1 tail -n 3 "$DIR/out" | xargs)" = 'b1 a2 b3' ] ||
 		{ on n1 cat "$DIR/out"; return 1; }
+}
+
+# The job that was saved last cannot be restored at first. It must not come back with its own offset.
+test_home_parks_late_sharer() {
+	local jobs
+
+	needs_disks && step_dirs && as n1 env -C "$DIR" sh -c 'seq 5 >in; exec 3<in 4>out
+		for name in a b; do "$0" run -d --pin -- bash -c "exec 6>own.$name; $1" $name; done >jobs' \
+		"$ctl" "$home_copier" && says "$DIR/out" ^a && says "$DIR/out" ^b &&
+		mapfile -t jobs < <(on n1 cat "$DIR/jobs") && stops_as_for_shutdown && takes_away "$DIR/own.b" &&
+		goes_up n1 && all_alive && GPID=${jobs[1]} &&
+		poll 90 home_logged "$GPID (is not restored|stays saved until)" &&
+		home_logged "$GPID is not restored" && GPID=${jobs[0]} && home_ends
 }
 
 # home_owed: start a job on n2 that writes a last line to its log on SIGUSR1, and exits with 0.
@@ -902,14 +918,20 @@ test_home_slow_disk() {
 		[ "$(on n1 stat -c %s "$file")" = 4000004 ]
 }
 
+# holds_up_ctl COMMAND [ACTION]: on n1, the first such command of continuumctl makes "once" in
+# /tmp/hook.$count, runs ACTION, and waits for the file "on" there. Unmount $ctl afterwards.
+holds_up_ctl() {
+	on n1 sh -c 'mkdir "$1" && cp "$0" "$1" && printf "%s\n" "#!/bin/sh" \
+		"[ \$1 = $2 ] && mkdir $1/once && $3 &&" \
+		"until [ -e $1/on ]; do sleep 0.1; done" "exec $1/continuumctl \"\$@\"" >"$1/hook" &&
+		chmod 755 "$1/hook" && mount --bind "$1/hook" "$0"' "$ctl" "/tmp/hook.$count" "$1" "${2:-:}"
+}
+
 # home_is_killed_in checkpoint|restore: n1's daemon is killed when its worker first runs that command.
 home_is_killed_in() {
 	local dir=/tmp/hook.$count status=0
 
-	on n1 sh -c 'mkdir "$1" && cp "$0" "$1" && printf "%s\n" "#!/bin/sh" \
-		"[ \$1 = $2 ] && mkdir $1/once && kill -9 \$(cat /run/continuum/continuumd.pid) &&" \
-		"until [ -e $1/on ]; do sleep 0.1; done" "exec $1/continuumctl \"\$@\"" >"$1/hook" &&
-		chmod 755 "$1/hook" && mount --bind "$1/hook" "$0"' "$ctl" "$dir" "$1" || return
+	holds_up_ctl "$1" 'kill -9 $(cat /run/continuum/continuumd.pid)' || return
 	home_stops
 	[ "$1" = checkpoint ] || { on n1 touch "$dir/on" && on n1 "${ctl%/*}/continuumd" --daemon &&
 		poll 30 on n1 test -e "$dir/once" && poll 30 fails on n1 pgrep continuum-park; } || status=1

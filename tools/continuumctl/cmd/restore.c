@@ -138,6 +138,12 @@ static bool has_shared_offset(const struct ctm_rec_file *f)
 	return f->kind == CTM_FILE_PATH && CTM_OPEN_FILE_IS_SHARED(f->peer) && !(f->oflags & O_APPEND);
 }
 
+/* The job that a stop has saved last had the file to itself by then. */
+static bool had_shared_offset(const struct restoring *r, const struct ctm_rec_file *f)
+{
+	return has_shared_offset(f) || (!(f->oflags & O_APPEND) && saved_shares_has(&r->source, f));
+}
+
 static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_head *head = (const void *)(rec + 1);
@@ -150,7 +156,7 @@ static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 	if (rec->type == CTM_REC_FILE && file->kind == CTM_FILE_PIPE_R)
 		r->has_cut_pipe |= file->u[4];
 	if (rec->type == CTM_REC_FILE) {
-		r->shares_offset |= has_shared_offset(file);
+		r->shares_offset |= had_shared_offset(r, file);
 		r->hears_others |= saved_socket_hears_others(file);
 	}
 	if (rec->type == CTM_REC_EPOLL)

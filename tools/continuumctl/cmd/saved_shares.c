@@ -177,30 +177,44 @@ static void add_to_queue(int queue, int fd, const struct share *share, const str
 			strerror(-error));
 }
 
+/* The descriptors in PARK_SHARES_VARIABLE. */
+static int list_fd, queue_from, queue_to;
+
+static const struct share *find_share(const struct image_source *source, const struct ctm_rec_file *rec,
+				      const char *path)
+{
+	const char *fds = getenv(PARK_SHARES_VARIABLE);
+	static bool is_loaded;
+	struct share wanted;
+
+	if (!has_tag(rec) || !fds || sscanf(fds, "%d %d %d", &list_fd, &queue_from, &queue_to) != 3)
+		return NULL;
+	if (!is_loaded)
+		load_list(list_fd, source->name);
+	is_loaded = true;
+	wanted.key = key_of(&source->reader.head, rec, path);
+	return shares.count ? bsearch(&wanted, shares.items, shares.count, sizeof(wanted), compare_keys) : NULL;
+}
+
+bool saved_shares_has(const struct image_source *source, const struct ctm_rec_file *rec)
+{
+	return find_share(source, rec, path_of(rec));
+}
+
 int saved_shares_join(const struct image_source *source, const struct saved_files *s,
 		      const struct ctm_rec_file *rec)
 {
-	const char *fds = getenv(PARK_SHARES_VARIABLE);
-	struct share wanted, *share = NULL;
-	int memfd, from, to, own, queued;
-	static bool is_loaded;
+	const struct share *share = find_share(source, rec, saved_handles_former(path_of(rec)));
 	struct stat st;
+	int own, queued;
 
-	if (!has_tag(rec) || !fds || sscanf(fds, "%d %d %d", &memfd, &from, &to) != 3)
-		return -1;
-	if (!is_loaded)
-		load_list(memfd, source->name);
-	is_loaded = true;
-	wanted.key = key_of(&source->reader.head, rec, saved_handles_former(path_of(rec)));
-	if (shares.count)
-		share = bsearch(&wanted, shares.items, shares.count, sizeof(wanted), compare_keys);
 	/* Each job must have the right to open the file itself. */
 	own = share ? saved_files_open(s, rec, &st) : -1;
 	if (own < 0)
 		return -1;
-	queued = find_queued(from, share->key);
+	queued = find_queued(queue_from, share->key);
 	if (queued < 0) {
-		add_to_queue(to, own, share, &st);
+		add_to_queue(queue_to, own, share, &st);
 		return own;
 	}
 	close(own);

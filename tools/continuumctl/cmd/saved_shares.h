@@ -12,6 +12,9 @@
 #include "continuumctl/util/image_source.h"
 #include "saved_files.h"
 
+/* First pass: has another job that continuumd is restoring had the open file @rec too? */
+bool saved_shares_has(const struct image_source *source, const struct ctm_rec_file *rec);
+
 /**
  * saved_shares_join() - get the open file that a saved job shares with others of its user
  * @source: the job's image
