@@ -277,12 +277,24 @@ static bool drain_goes_on(void)
 	       !node_drain(true, &done, error, sizeof(error)) && !done;
 }
 
+/* A reboot can begin while the service stops. It would end the jobs that this stop has left running. */
+static bool begins_shutdown(void)
+{
+	if (daemon_state.shutdown || !machine_stops())
+		return false;
+	daemon_state.shutdown = true;
+	park_gather(&daemon_state.config, true);
+	return true;
+}
+
 /* Other nodes that stop send this node's processes home.  Take them for as long as possible. */
 static bool park_more(void)
 {
 	bool more = park_all(&daemon_state.config, daemon_state.shutdown);
 
 	if (park_is_busy() || park_awaits_migration() || drain_goes_on())
+		return true;
+	if (!daemon_state.closed && begins_shutdown())
 		return true;
 	if (!daemon_state.closed && !daemon_state.hurried &&
 	    (park_gather_more() || park_await_inner_jobs()))
@@ -458,24 +470,44 @@ static void stopper_gone(void *waiting)
 	daemon_state.stopper = NULL;
 }
 
-static void request_stop(struct client *client)
+/* A restore needs the node to be up, or it gives its job up. */
+static void stop_for_client(struct timer *timer)
 {
+	struct client *client = daemon_state.stopper;
 	char error[256];
 	int result;
 
+	if (!client || daemon_state.stopping)
+		return;
+	if (park_is_busy()) {
+		timer_set(timer, DRAIN_LOOK_MS);
+		return;
+	}
 	prepare_down();
 	result = node_down(error, sizeof(error));
 	if (result) {
 		temporary_restore(&daemon_state.config);	/* the lists would get out of date */
 		view_configure(&daemon_state.config);
 		disk_renew_reserve();
+		daemon_state.stopper = NULL;
 		client_refuse(client, -result, "%s", error);
 		return;
 	}
 	park_end_restores();
+	stop_standby_and_finish();
+}
+
+static void request_stop(struct client *client)
+{
+	static struct timer timer = { .expired = stop_for_client };
+
+	if (daemon_state.stopper) {
+		client_refuse(client, EBUSY, "another command is taking the node down");
+		return;
+	}
 	daemon_state.stopper = client;
 	client->gone = stopper_gone;
-	stop_standby_and_finish();
+	stop_for_client(&timer);
 }
 
 static void request_reload(struct client *client)

@@ -1040,6 +1040,7 @@ void park_gather(const struct config *config, bool shutdown)
 {
 	configuration = config;
 	shuts_down = shutdown;
+	tried.count = 0;
 	has_takers = node_has_takers();
 	has_takers_now = has_takers;
 	gather_room = room_beside_own(node_id(config));
@@ -1517,7 +1518,7 @@ static void give_up(int device, __u64 gpid, const char *why)
 static bool restore_one(const struct config *config, int device, __u64 gpid, bool last_try)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], kept[PATH_ROOM];
-	bool suspended = !unlink(image_path(gpid, SUSPENDED, path)), again, waits;
+	bool suspended = !unlink(image_path(gpid, SUSPENDED, path)), again, waits, is_down;
 	char why[LOCK_GUARD_WHY_MAX];
 	struct ctm_info info;
 	int error;
@@ -1537,7 +1538,8 @@ static bool restore_one(const struct config *config, int device, __u64 gpid, boo
 	waits = error == -EINPROGRESS && loop_now_ms() < retry.until;
 	/* A restore needs the daemon.  The next one tries again. */
 	again = error != -ESTALE && (waits || is_orphan() || !last_try);
-	if (again && is_parked(device, gpid, &info) && !rename(kept, path)) {
+	is_down = continuum_info(device, gpid, &info) == -ENETDOWN;
+	if ((is_down || (again && is_parked(device, gpid, &info))) && !rename(kept, path)) {
 		if (suspended)
 			close(open(image_path(gpid, SUSPENDED, path), O_WRONLY | O_CREAT, 0600));
 		sync_images();
