@@ -43,6 +43,7 @@
 #define SHUTDOWN_MARK	"/run/continuum/shutdown"	/* only a soft reboot keeps it */
 #define SOFT_MARK	"/run/continuum/soft-reboot"	/* a boot has found the other mark */
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
+#define KEPT		".temporary"	/* suffix of a store whose files had no room */
 #define TIMEOUTS_MAX	3		/* of searches for jobs that are being parked */
 #define RESTORE_TRIES	3
 #define SEARCH_S	20		/* for one list; all lists share LISTING_ALL_S beyond that */
@@ -518,8 +519,19 @@ static uint64_t identify_mounts(void)
 /* The system has shut down and started again, but the kernel has stayed up. */
 static bool soft_reboot;
 
-/* Return true if the store is from an earlier boot. */
-static bool restore_store(bool *complete)
+/* Only root knows when there is room, and whether the files are still wanted. */
+static void keep_store(const char *name, uid_t uid)
+{
+	char path[PATH_MAX], kept[80];
+
+	snprintf(path, sizeof(path), STORE_DIR "/%s", name);
+	snprintf(kept, sizeof(kept), STATE_DIR "/%u" KEPT, uid);
+	if (!rename(path, kept))
+		log_error("they are kept: make room, move %s into " STORE_DIR ", and restart continuumd", kept);
+}
+
+/* Return true if the store is from an earlier boot. With a @name, keep it if that fails. */
+static bool restore_store(const char *name, bool *complete)
 {
 	static struct store_head store;
 	int error;
@@ -530,7 +542,11 @@ static bool restore_store(bool *complete)
 	error = restore_user(&store);
 	if (error)
 		log_error("not all temporary files of user %u can be made again", store.owner.uid);
-	*complete &= !error || error == -ENOENT;	/* that file was not saved */
+	if (!error || error == -ENOENT)		/* that file was not saved */
+		return true;
+	*complete = false;
+	if (name)
+		keep_store(name, store.owner.uid);
 	return true;
 }
 
@@ -555,7 +571,8 @@ static void restore_stores(bool remove)
 		log_warning("root's directories in /tmp cannot be made again");
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
-		any |= (done != mounts || soft_reboot) && restore_store(&complete);
+		if (done != mounts || soft_reboot || strstr(e->d_name, KEPT))
+			any |= restore_store(remove ? e->d_name : NULL, &complete);
 		close(store_fd);
 		if (remove)
 			unlinkat(dirfd(list), e->d_name, 0);
