@@ -755,6 +755,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 	o->ttl = cpu_to_le32(arg->ttl ?: CTM_TTL_DEFAULT);
 	o->ttl_max = o->ttl;
 	o->lease_ms = cpu_to_le32(arg->lease_ms);
+	o->task_limit = cpu_to_le32(s->admin ? 0 : ctm_task_limit(s->rlim[RLIMIT_NPROC].rlim_max));
 	o->rss = cpu_to_le64(ctm_image_buf_pages(s->image) * CTM_PAGE + s->contents);
 	memcpy(o->comm, s->comm, sizeof(o->comm));
 	o->family = cpu_to_le64(s->gpid);

@@ -141,6 +141,31 @@ static struct ctm_process *find_entry(const struct ctm_mig_dst *l)
 	return NULL;
 }
 
+/* The home can know of a use of its disk and of a loss that the host has not seen. */
+static u32 flags_known_here(const struct ctm_process *p)
+{
+	u32 kept = ctm_is_rehomed(p->gpid) ? 0 : CTM_ADOPT_USED_DISK;
+
+	if (ctm_process_is_home(p) && !READ_ONCE(p->restarting))	/* that repairs a loss */
+		kept |= CTM_ADOPT_FILE_LOSS;
+	return p->flags & kept;
+}
+
+/* The home may fail before this host can ask it where the checkpoints are. */
+static void take_protection(struct ctm_process *p, const struct ctm_ho_offer *o)
+{
+	spin_lock(&p->lock);
+	if (o->protection.id && !ctm_process_is_home(p)) {
+		p->protection = o->protection;
+		p->protection.problem[0] = 0;
+	} else if (!ctm_process_is_protected(p)) {
+		p->protection.uid = le32_to_cpu(o->uid);
+	}
+	if (!ctm_process_is_protected(p))
+		p->protection.interval_ms = le32_to_cpu(o->protect_ms);
+	spin_unlock(&p->lock);
+}
+
 /* A process that returns home already has an entry. */
 int ctm_dest_register(struct ctm_mig_dst *l)
 {
@@ -171,14 +196,12 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 			 ctm_node_name());
 		return -EXDEV;
 	}
-	/* The home's file server can know of a use of the disk that the host has not seen. */
-	p->flags = (le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS) |
-		   (ctm_is_rehomed(p->gpid) ? 0 : p->flags & CTM_ADOPT_USED_DISK);
+	p->flags = (le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS) | flags_known_here(p);
 	WRITE_ONCE(p->fetched, le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_FETCH);
-	if (!ctm_process_is_protected(p) && l->offer.protect_ms) {
-		p->protection.uid = le32_to_cpu(l->offer.uid);
-		p->protection.interval_ms = le32_to_cpu(l->offer.protect_ms);
-	}
+	if (l->offer.task_limit)
+		WRITE_ONCE(p->task_limit, le32_to_cpu(l->offer.task_limit));
+	if (l->offer.protect_ms)
+		take_protection(p, &l->offer);
 	if (!READ_ONCE(p->restarting))		/* that has CTM_PROTECT_CLAIMED */
 		ctm_permit_stamp(p);
 	if (!ctm_dest_permitted(l)) {

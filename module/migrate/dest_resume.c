@@ -561,15 +561,22 @@ static int restore_texts(struct ctm_mig_dst *l)
 	return g && thread_group_leader(current) ? ctm_texts_restore(g->texts, g->texts_size) : 0;
 }
 
-/* The keeper has cloned the child of a fork as root, so apply the rule of fork(2) now. */
+/*
+ * The keeper has cloned the tasks as root, so apply the rule of fork(2) now. A process that a stop
+ * fetches is about to be saved, and would be lost otherwise.
+ */
 static bool exceeds_process_limit(const struct ctm_mig_dst *l)
 {
+	bool is_fork = l->order && !l->from_checkpoint;
+	unsigned long limit = is_fork ? rlimit(RLIMIT_NPROC) : le32_to_cpu(l->offer.task_limit);
 	const struct cred *cred = current_cred();
 
-	return l->order && !l->from_checkpoint && !uid_eq(cred->uid, GLOBAL_ROOT_UID) &&
+	if (!is_fork && (!limit || le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_FETCH))
+		return false;
+	return !uid_eq(cred->uid, GLOBAL_ROOT_UID) &&
 	       !cap_raised(cred->cap_effective, CAP_SYS_RESOURCE) &&
 	       !cap_raised(cred->cap_effective, CAP_SYS_ADMIN) &&
-	       get_rlimit_value(cred->ucounts, UCOUNT_RLIMIT_NPROC) > rlimit(RLIMIT_NPROC);
+	       get_rlimit_value(cred->ucounts, UCOUNT_RLIMIT_NPROC) > limit;
 }
 
 /* Validate the thread and complete its files before the thread is counted. */

@@ -79,6 +79,8 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	o->lease_ms = cpu_to_le32(div_u64(life.lease, NSEC_PER_MSEC));
 	o->lease_used_ms = cpu_to_le32(div_u64(life.used, NSEC_PER_MSEC));
 	o->protect_ms = cpu_to_le32(info.protect_ms);
+	o->task_limit = cpu_to_le32(READ_ONCE(p->task_limit) ?:
+				    ctm_task_limit(task_rlimit_max(leader, RLIMIT_NPROC)));
 	o->rss = cpu_to_le64(info.rss);
 	o->cpu_ns = cpu_to_le64(info.cpu_ns);
 	memcpy(o->comm, info.comm, sizeof(o->comm));
@@ -88,6 +90,10 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	ctm_offer_pids(o, &p->pids);
 	fill_names(leader, &o->names);
 	ctm_forward_get(p->gpid, &o->forward);
+	spin_lock(&p->lock);
+	if (p->protection.flags & CTM_PROTECTION_PLACES)
+		o->protection = p->protection;
+	spin_unlock(&p->lock);
 	if (ctm_deputy_is_foreground(p))
 		o->flags |= cpu_to_le32(CTM_ADOPT_FOREGROUND);
 }

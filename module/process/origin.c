@@ -316,8 +316,10 @@ void ctm_ticket_launchers(u64 number, struct ctm_process *p)
 
 	mutex_lock(&tickets_lock);
 	ticket = find_ticket(number);
-	if (ticket)
+	if (ticket) {
 		memcpy(p->launchers, ticket->launchers, sizeof(p->launchers));
+		p->task_limit = ctm_task_limit(ticket->origin.rlimit_max[RLIMIT_NPROC]);
+	}
 	mutex_unlock(&tickets_lock);
 }
 

@@ -2206,6 +2206,7 @@ struct ctm_protection {
 };
 #define CTM_PROTECTION_IN_DIR		(1u << 0)	/* it has a directory in protect_dir */
 #define CTM_PROTECTION_IN_BLOCKS	(1u << 1)
+#define CTM_PROTECTION_PLACES		(CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)
 #define CTM_PROTECTION_FORKED		(1u << 2)	/* it has used CTM_IOC_DIST_FORK */
 #define CTM_PROTECTION_KILLED		(1u << 3)	/* a SIGKILL for it has passed its home */
 #define CTM_PROTECTION_MISSED		(1u << 4)	/* a checkpoint follows a missed file */

@@ -56,6 +56,33 @@ in_cgroup() {
 		setpriv --reuid "$USER" --regid "$(id -g "$USER")" --init-groups --bounding-set -all,+chown "$@"
 }
 
+# many_threads [CODE]: start a job with 30 threads under "ulimit -u 55". It then runs the Python CODE.
+many_threads() {
+	GPID=$(as n1 prlimit --nproc=55 "$ctl" run -d -- python3 -Suc "import resource, threading, time
+for i in range(29): threading.Thread(target=time.sleep, args=[999]).start()
+${1:-}
+print('ready')") && poll 90 has_logged ready
+}
+
+# Each job lowers its own limit to 0, which must neither keep it from moving nor exempt it.
+test_task_limit() {
+	local first lower='resource.setrlimit(resource.RLIMIT_NPROC, (0, 0))'
+
+	many_threads "$lower" && move n2 && first=$GPID && many_threads "$lower" &&
+		says_and_fails 'too many processes' as n1 "$ctl" migrate "$GPID" n2 &&
+		says_and_fails 'too many processes' as n1 "$ctl" migrate "$first" n1 &&
+		put_down && GPID=$first && move n1 && put_down
+}
+
+# sudo chooses its rules by the host name.
+test_privileged_host_name() {
+	local copy=/usr/local/bin/uname.$count said
+
+	on n2 install -m 4755 /bin/uname "$copy" || return
+	said=$(as n1 "$ctl" run --fs host --to n2 -- sh -c 'uname -n; $0 -n; uname -n' "$copy" | xargs)
+	on n2 rm "$copy" && echo "$said" && [ "$said" = 'n1 n2 n1' ]
+}
+
 # start_limited ARGUMENT...: as start, for hostile, from $CGROUP.
 start_limited() {
 	OUT=$SHARED/limited.$count.$((run_nr = ${run_nr:-0} + 1))
@@ -621,6 +648,8 @@ security_tests() {
 	add debug            "security: a job with --linger leaves its children at home" test_lingerer_comes_home
 	add -                "security: the child of a fork obeys SCHED_RESET_ON_FORK" test_child_priority
 	add debug            "security: the children of a fork obey RLIMIT_NPROC" test_coherence child_count
+	add debug            "security: a migration obeys RLIMIT_NPROC" test_task_limit
+	add debug            "security: a set-user-ID program of the host gets the host's name" test_privileged_host_name
 	add -                "security: a restore obeys RLIMIT_SIGPENDING" test_restore_of_many_signals
 	add -                "security: files in a host's tmpfs count after their job" \
 		quietly n2 second_file_is_too_much n2 --fs host
