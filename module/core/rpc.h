@@ -191,15 +191,22 @@ struct ctm_void_call {
 };
 static_assert(sizeof(struct ctm_void_call) == 16, "wire");
 
-/* CTM_RPC_PROTECT, request and reply; the fields are those of struct ctm_protect. */
+/* CTM_RPC_PROTECT; the fields are those of struct ctm_protect and its entry. */
 struct ctm_protect_call {
 	__u64 gpid;
 	__u32 epoch;
 	__u32 op;			/* CTM_PROTECT_GET, _SAVED or _PROBLEM */
+	struct ctm_protection protection;
+	struct ctm_confinement confinement;	/* for a home that has lost its record */
+};
+static_assert(sizeof(struct ctm_protect_call) == 256 + sizeof(struct ctm_confinement), "wire");
+
+struct ctm_protect_reply {
+	__u64 is_outdated;		/* see CTM_PROTECT_OUTDATED */
 	__u64 home_ns;
 	struct ctm_protection protection;
 };
-static_assert(sizeof(struct ctm_protect_call) == 264, "wire");
+static_assert(sizeof(struct ctm_protect_reply) == 256, "wire");
 
 /*
  * CTM_RPC_EXITED: a host sends the exit record to the home node. The reply is -EINPROGRESS until

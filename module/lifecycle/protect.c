@@ -26,7 +26,6 @@
 #include "remote/journal.h"
 
 #define ASK_MS		5000
-#define PLACES		(CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)
 
 void ctm_protect_begin(struct ctm_process *p, u32 interval_ms)
 {
@@ -156,7 +155,7 @@ static int check_sender(struct ctm_process *p, u32 from, u32 epoch)
 	spin_lock(&p->lock);
 	if (p->ended)
 		err = -ESRCH;
-	else if (from == ctm_node_id() && !(p->protection.flags & PLACES))
+	else if (from == ctm_node_id() && !(p->protection.flags & CTM_PROTECTION_PLACES))
 		err = 0;		/* CTM_DUTY_PREPARE may report a problem */
 	else if (epoch > p->epoch)
 		err = -EAGAIN;		/* the report of its arrival is still to come */
@@ -168,12 +167,14 @@ static int check_sender(struct ctm_process *p, u32 from, u32 epoch)
 	return err;
 }
 
-/* A home that has lost its disk learns from the host that the process is protected. */
-static void adopt_protection(struct ctm_process *p, const struct ctm_protection *known)
+/* A home that has lost its disk learns from the host what it needs for a restart. */
+static void adopt_protection(struct ctm_process *p, const struct ctm_protect_call *c)
 {
 	spin_lock(&p->lock);
-	if (!p->protection.id)
-		p->protection = *known;
+	if (!p->protection.id) {
+		p->protection = c->protection;
+		p->confinement = c->confinement;
+	}
 	spin_unlock(&p->lock);
 }
 
@@ -192,7 +193,8 @@ static void note_miss(struct ctm_process *p)
 
 int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	struct ctm_protect_call *c = memcpy(resp, req, sizeof(*c));
+	struct ctm_protect_call call = *(const struct ctm_protect_call *)req, *c = &call;
+	struct ctm_protect_reply *reply = resp;
 	struct ctm_process *p = ctm_process_find(c->gpid);
 	int err = p && ctm_process_is_home(p) ? check_sender(p, from, c->epoch) : -ESRCH;
 
@@ -200,7 +202,7 @@ int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t 
 	*resp_len = 0;
 	if (err)
 		goto out;
-	adopt_protection(p, &c->protection);
+	adopt_protection(p, c);
 	if (c->op == CTM_PROTECT_SAVED)
 		note_miss(p);
 	if (c->op != CTM_PROTECT_GET) {
@@ -211,13 +213,12 @@ int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t 
 	if (c->op != CTM_PROTECT_PROBLEM)
 		err = ctm_record_sync(p);
 	spin_lock(&p->lock);
-	c->protection = p->protection;
+	reply->protection = p->protection;
 	spin_unlock(&p->lock);
-	if (READ_ONCE(p->checkpoint_outdated))
-		c->op = CTM_PROTECT_OUTDATED;
+	reply->is_outdated = READ_ONCE(p->checkpoint_outdated);
 	ctm_rfiles_check_offsets(p);
-	c->home_ns = ktime_get_boottime_ns();
-	*resp_len = sizeof(*c);
+	reply->home_ns = ktime_get_boottime_ns();
+	*resp_len = sizeof(*reply);
 out:
 	ctm_process_put(p);
 	return err;
@@ -234,10 +235,11 @@ static void describe_misfit(struct ctm_process *p, char why[CTM_REASON_MAX])
 
 static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 {
-	struct ctm_protect_call reply, c = {
+	struct ctm_protect_call c = {
 		.gpid = p->gpid, .epoch = arg->entry.epoch, .op = arg->op,
 		.protection = arg->entry.protection,
 	};
+	struct ctm_protect_reply reply;
 	bool home = ctm_process_is_home(p);
 	size_t len = sizeof(reply);
 	int err;
@@ -246,6 +248,7 @@ static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 		return -ESTALE;
 	if (arg->op == CTM_PROTECT_GET)
 		c.protection = p->protection;
+	c.confinement = p->confinement;
 	err = ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_PROTECT, &c, sizeof(c), &reply, &len, ASK_MS);
 	if (!home && (err == -ESTALE || err == -ESRCH || err == -EAGAIN))
 		ctm_process_settle(p, 0);
@@ -260,7 +263,7 @@ static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 	arg->node = p->lost.undone ? ctm_node_id() : p->lost.node;
 	arg->silent_ns = p->lost.silent_ns;
 	spin_unlock(&p->lock);
-	arg->count = reply.op == CTM_PROTECT_OUTDATED;
+	arg->count = reply.is_outdated;
 	arg->home_ns = reply.home_ns;
 	describe_misfit(p, arg->text);
 	ctm_record_describe(p, &arg->entry);
@@ -278,7 +281,7 @@ static bool needs_claim(struct ctm_process *p)
 
 static enum ctm_protect_duty duty_of(struct ctm_process *p)
 {
-	u32 place = READ_ONCE(p->protection.flags) & PLACES;
+	u32 place = READ_ONCE(p->protection.flags) & CTM_PROTECTION_PLACES;
 
 	if (!ctm_process_is_protected(p))
 		return 0;
@@ -321,7 +324,8 @@ static int list_duties(struct ctm_protect *arg)
 static int set_place(struct ctm_process *p, u32 flags)
 {
 	spin_lock(&p->lock);
-	p->protection.flags = (p->protection.flags & ~PLACES) | (flags & PLACES);
+	p->protection.flags &= ~CTM_PROTECTION_PLACES;
+	p->protection.flags |= flags & CTM_PROTECTION_PLACES;
 	spin_unlock(&p->lock);
 	ctm_record_changed(p);
 	return 0;
