@@ -69,7 +69,7 @@ static int assemble(void)
 	const struct ctm_protection *known = &job.known.entry.protection;
 	int error;
 
-	if (!(known->flags & (CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)))
+	if (!(known->flags & CTM_PROTECTION_PLACES))
 		return job_fail(-ENODATA, "it had no checkpoint yet");
 	store_close(&store);
 	/* After a reboot, the file system may not be mounted yet, and the peers not joined. */
@@ -534,6 +534,15 @@ static bool may_wait_another_turn(const char *counter)
 }
 
 /* An earlier helper may outlive its daemon, and has the lock. */
+/* No cgroup of the user pays for a restart, so it must go before any running job does. */
+static void yield_to_oom_killer(void)
+{
+	int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+
+	write_full(fd, "1000", 4);
+	close(fd);
+}
+
 int restart(void)
 {
 	uint64_t start = clock_ns(CLOCK_MONOTONIC), end = 0;
@@ -548,6 +557,7 @@ int restart(void)
 	snprintf(progress, sizeof(progress), "/run/continuum/%s.undo", job.name);
 	snprintf(counter, sizeof(counter), "/run/continuum/%s.turns", job.name);
 	saved_progress_set_path(progress);
+	yield_to_oom_killer();
 	announce_restart();
 	while ((error = try_restart()) == -EINPROGRESS || error == -EAGAIN) {
 		uint64_t now = clock_ns(CLOCK_MONOTONIC);
