@@ -321,6 +321,8 @@ static int describe_entries(struct ctm_home *arg)
 	arg->count = min(arg->count, n);
 	for (i = 0; !err && i < arg->count; i++) {
 		ctm_record_describe(v[i], &e);
+		if (ctm_vanished_is_missed(v[i]))
+			e.flags |= CTM_ADOPT_FILE_LOSS;
 		err = copy_to_user(to + i, &e, sizeof(e)) ? -EFAULT : 0;
 	}
 	ctm_process_collect_put(v, n);

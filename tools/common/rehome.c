@@ -611,6 +611,7 @@ static int carry_out(const struct config *config, struct will *will, int estate,
 		return error;
 	}
 	prepare_entry(&will->entry);
+	will->entry.flags |= flags & REHOME_LOSS ? CTM_ADOPT_FILE_LOSS : 0;
 	if (claims)
 		plan_claim(will, &last);
 	blank_fill(&owed, will);	/* after an I/O error, there is only the one try below */
@@ -642,7 +643,7 @@ static int draw_up(const struct config *config, struct will *will, int estate, b
 int rehome(const struct config *config, uint64_t gpid, unsigned int flags,
 	   struct ctm_forward *forward, char why[CTM_REASON_MAX])
 {
-	struct will will = { .version = WILL_VERSION };
+	struct will will = { .version = WILL_VERSION, .flags = flags & REHOME_FENCED ? 0 : WILL_RETIRED };
 	struct list peers = { 0 };
 	int estate, error = cluster_survey(&self, &peers);
 

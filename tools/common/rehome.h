@@ -61,10 +61,12 @@ struct will {
 #define WILL_ORPHAN	(1u << 4)	/* the job has no host, and its log is in its directory */
 #define WILL_GAP	(1u << 5)	/* that log has CALL_F_GAP */
 #define WILL_AT_HOME	(1u << 6)	/* with WILL_ORPHAN: its last host was its home */
+#define WILL_RETIRED	(1u << 7)	/* the former home is up, and has the log */
 
 #define REHOME_CHECK	(1u << 0)	/* change nothing */
 #define REHOME_FORCE	(1u << 1)	/* disregard CTM_TIES_SOFT */
 #define REHOME_FENCED	(1u << 2)	/* do not ask the old home for anything */
+#define REHOME_LOSS	(1u << 3)	/* the old home knows that the job has CTM_ADOPT_FILE_LOSS */
 
 /**
  * rehome() - give a job another home

@@ -68,6 +68,14 @@ static void may_protect(const struct config *config, const struct will *will, ch
 	close(directory);
 }
 
+static bool reaches(uint32_t node)
+{
+	int stream = call_open(node);
+
+	close(stream);
+	return stream >= 0;
+}
+
 static int may_adopt(const struct config *config, const struct will *will, char *why)
 {
 	char path[ESTATE_PATH_MAX], common[VIEW_TEXT_MAX];
@@ -86,6 +94,8 @@ static int may_adopt(const struct config *config, const struct will *will, char 
 			snprintf(why, CTM_REASON_MAX, "it does not have the same %.160s", tree + 1);
 	if (strcmp(estate.log_dir, config->log_dir))
 		strcpy(why, "it has another log_dir");
+	if (will->flags & WILL_RETIRED && !reaches(will->former))
+		strcpy(why, "it cannot reach the old home, which has the log");
 	if (!will->entry.uid && !will->entry.end && !config->allow_root)
 		strcpy(why, "processes of root may not run there (allow_root)");
 	/* Its deputy here would have the ids of its leader. */
@@ -147,7 +157,7 @@ static int copy_left_log(const struct config *config, const struct will *will, i
 
 	snprintf(name, sizeof(name), LEFT_LOG, will->left_epoch);
 	from = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-	error = from < 0 || fstat(from, &st) ? -errno : copy_full(fd, from, (uint64_t)st.st_size);
+	error = from < 0 || fstat(from, &st) ? -errno : copy_sparse(fd, from, (uint64_t)st.st_size);
 	*gap = will->flags & WILL_GAP;
 	close(from);
 	close(directory);
@@ -166,6 +176,14 @@ static bool may_be_shared(const char *directory)
 static bool is_worth_retry(int error)
 {
 	return error == -ENOSPC || error == -EDQUOT || error == -ECONNRESET || error == -EPIPE;
+}
+
+/* A set-user-ID program may have changed the ids of the leader. */
+static int give_log(int fd, const struct ctm_entry *job)
+{
+	const struct ctm_confinement *first = &job->confinement;
+
+	return first->uid ? fchown(fd, first->uid, first->gid) : fchown(fd, job->uid, job->gid);
 }
 
 /* The host extends the log to the point from which it can write it again. */
@@ -192,7 +210,7 @@ static int take_log(const struct config *config, const struct will *will)
 		error = ftruncate(fd, 0) ? -errno : 0;
 	}
 	/* With a shared log_dir, the log is there already. */
-	if (!error && (fchown(fd, will->entry.uid, will->entry.gid) || fsync(fd) ||
+	if (!error && (give_log(fd, &will->entry) || fsync(fd) ||
 		       renameat2(AT_FDCWD, fresh, AT_FDCWD, path,
 				 gap && !access(path, F_OK) &&
 				 (will->forward.tenure == 1 || may_be_shared(config->log_dir)) ?
@@ -297,7 +315,7 @@ int rehome_serve(const struct config *config, int stream, const struct call_requ
 
 	alarm(CALL_S);
 	if (request->type == CALL_REHOME) {
-		result = rehome(config, request->gpid, request->offset & (REHOME_CHECK | REHOME_FORCE),
+		result = rehome(config, request->gpid, request->offset & (REHOME_CHECK | REHOME_FORCE | REHOME_LOSS),
 				&forward, reply.reason);
 		reply.length = sizeof(forward);
 	} else if (request->type == CALL_GET_ESTATE) {

@@ -164,7 +164,7 @@ static int add_to_log(struct storage *s, int fd)
 	while (!error && got == CALL_LOG_MAX) {
 		got = read_log(stream, copied, bytes);
 		error = got < 0 ? (int)got : copied > LOG_MAX ? -EFBIG :
-			s->kind->may_grow(s, (uint64_t)got) ?: write_full(fd, bytes, (size_t)got);
+			s->kind->may_grow(s, (uint64_t)got) ?: write_sparse(fd, bytes, (size_t)got);
 		copied += error ? 0 : (uint64_t)got;
 	}
 	close(stream);

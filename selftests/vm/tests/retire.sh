@@ -60,6 +60,17 @@ retired() {
 	ctl n1 drain off && on n1 rm -f /etc/retire-mark && return $status
 }
 
+retire_missed() { has_missed_input && ctl n1 drain --retire && allow_step 3 && ends_incomplete n2; }
+
+# The only other node could not fetch the log.
+retire_unreachable() {
+	local status=0
+
+	retire_job && move n2 && on n3 ip rule add to 10.77.0.1 ipproto tcp blackhole || return
+	fails ctl n1 drain --retire && retire_home_is n2 n1 || status=1
+	on n3 ip rule del blackhole && all_alive && retire_ends n2 && return $status
+}
+
 # The job keeps its GPID, its log, its names and its /etc, on its host and on its new home. Neither
 # shows it their own /local. The exit record of an earlier job moves too.
 retire_moves() {
@@ -401,6 +412,8 @@ retire_tests() {
 	add -     "retire: the log of another user stays" retired retire_foreign_log
 	add -     "retire: the new home's limits hold for an inner job's deputy" \
 		retired configured n3 'job_memory_max = 200M' retire_limits_deputy
+	add slow  "retire: the new home knows that a job has missed a file" retired retire_missed
+	add slow  "retire: a node that cannot fetch the log does not become the home" retired retire_unreachable
 	add slow  "retire: the new home crashes and reboots" retired retire_reboots
 	add slow  "retire: the new home restarts a protected job" retired retire_protected
 	add -     "retire: run --protect names the libraries of the home" retire_needs_libraries

@@ -603,9 +603,12 @@ static int ask_host(const struct ctm_info *p, unsigned int flags, struct ctm_for
 {
 	struct call_request request = { .type = CALL_REHOME, .gpid = p->gpid, .offset = flags };
 	struct call_reply reply = { 0 };
-	int stream = call_open(p->host);
-	int error = stream < 0 ? stream : call_ask(stream, &request, &reply);
+	int error, stream = call_open(p->host);
+	struct ctm_entry entry;
 
+	if (!home_describe(-1, p->gpid, &entry) && entry.flags & CTM_ADOPT_FILE_LOSS)
+		request.offset |= REHOME_LOSS;
+	error = stream < 0 ? stream : call_ask(stream, &request, &reply);
 	if (!error && read_full(stream, forward, sizeof(*forward)) != sizeof(*forward))
 		error = -ECONNRESET;
 	if (reply.reason[0])
