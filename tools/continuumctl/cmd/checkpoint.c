@@ -485,24 +485,16 @@ static bool is_file_error(int error, const struct ctm_checkpoint *c)
 	return !c->reason[0] && (error == -ENOSPC || error == -EDQUOT || error == -EFBIG || error == -EIO);
 }
 
-/*
- * The process believes in the files that it has closed, so they must be on disk before the
- * checkpoint is. The uncompressed dump need not be.
- */
-static int sync_closed_files(const struct image_file *plain, const char *path)
+/* The process believes in the files that it has closed, so they must be on disk before the checkpoint is. */
+static void sync_closed_files(bool on_clusters)
 {
-	int error;
+	int error = on_clusters ? reboot_sync_clusters() : 0;
 
-	if (ftruncate(plain->fd, 0))
-		return -errno;
-	/* A shutdown unmounts those, and has no time to wait for each job. */
-	error = path_is_within(path, PARK_DIR) ? 0 : reboot_sync_clusters();
 	error = reboot_sync_disks() ?: error;
 	if (error)		/* it may be any disk, so that is no reason to lose the job */
 		fprintf(stderr,
 			"continuumctl: a disk of this node cannot be written (%s); files that the process has closed there may be incomplete\n",
 			strerror(-error));
-	return 0;
 }
 
 /* The process runs again by now, so compressing adds nothing to its pause. */
@@ -510,12 +502,17 @@ static int compress_to(struct image_file *plain, const char *path)
 {
 	int fd = file_create(path, unfinished);
 	struct image_file packed;
+	int error;
 
 	if (fd < 0)
 		return fd;
 	image_file_init(&packed, fd);
-	return file_finish(fd, path,
-			   image_zstd_pack(plain, &packed.place) ?: sync_closed_files(plain, path));
+	/* The uncompressed dump need not reach the disk. */
+	error = image_zstd_pack(plain, &packed.place) ?: ftruncate(plain->fd, 0) ? -errno : 0;
+	/* A shutdown unmounts cluster file systems, and has no time to wait for each job. */
+	if (!error)
+		sync_closed_files(!path_is_within(path, PARK_DIR));
+	return file_finish(fd, path, error);
 }
 
 static bool unless_terminated;
@@ -654,8 +651,10 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 	blocks.stop = &stopped;
 	if (!error)
 		error = copy_image(device, &blocks.place, c);
-	if (!error)
+	if (!error) {
+		sync_closed_files(true);
 		error = image_blocks_finish(&blocks, index_name);
+	}
 	if (error)
 		status = abandon_blocks(&blocks, gpid, error);
 	else if (blocks.degraded)
@@ -733,7 +732,8 @@ static int save(uint64_t gpid, const char *name, const char *path, struct ctm_ch
 	else if ((error = dump(device, gpid, c)))
 		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
 	else
-		status = copy_temporary(c, name, NULL) ?: save_blocks(device, c, name);
+		status = check_terminated(c, name) ?: copy_temporary(c, name, NULL) ?:
+			 save_blocks(device, c, name);
 	if (!status)
 		saved_journal_confirm(device, gpid);
 	close(temporary.store.fd);
