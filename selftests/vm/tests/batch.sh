@@ -1175,6 +1175,63 @@ test_batch_piped_input() {
 		has_lines "$DIR/out" '2000 3000 8002000' && on n1 test ! -e "$DIR/state"
 }
 
+# As with "kill -USR1 %1". The job cannot be saved at first, and must not take that for the end.
+test_batch_producer_signalled() {
+	local job="mkdir -p \$0.d; exec 3>\$0.d/file; $sums"
+
+	step_dirs && STEP=$DIR/step && as n1 touch "$STEP.2000" "$STEP.3000" &&
+		batch_in_shell '{ seq 2000; exec sleep 999; } | batch >>out' "$job" && has_lines "$DIR/out" 2000 &&
+		as n1 chmod 0 "$STEP.d" && as n1 sh -c 'kill -USR1 $(cat $0/pid) $(pgrep -xf "sleep 999")' "$DIR" &&
+		says "$DIR/said" 'not saved' && sleep 3 && as n1 chmod 700 "$STEP.d" && batch_exits 85 &&
+		batch_in_shell 'seq 4000 | batch >>out' "$job" && batch_exits 7 &&
+		has_lines "$DIR/out" '2000 3000 8002000'
+}
+
+test_batch_older_checkpoint_of_pipe() {
+	local run=(batch_in_shell 'seq 4000 | batch >>out' "$sums")
+
+	step_dirs && "${run[@]}" && has_lines "$DIR/out" 2000 && signal_batch USR1 && batch_exits 85 &&
+		as n1 cp "$DIR/state/continuum.checkpoint" "$DIR" && allow_step 2000 &&
+		"${run[@]}" && has_lines "$DIR/out" '2000 3000' && signal_batch USR1 && batch_exits 85 &&
+		"${run[@]}" && poll 60 eval '[[ $(ctl n1 ps) == *running* ]]' && signal_batch USR1 && batch_exits 85 &&
+		as n1 cp "$DIR/continuum.checkpoint" "$DIR/state" && allow_step 3000 && "${run[@]}" &&
+		batch_exits 125 && on n1 grep 'not one of the last two checkpoints' "$DIR/said"
+}
+
+# As with "systemctl kill". The job catches the signal, and fails before it can be saved.
+test_batch_all_get_usr1() {
+	step_dirs || return
+	local steps="trap 'exit 1' USR1; mkdir $DIR/a; exec 3>$DIR/a/file; $steps"
+
+	begin_batch && has_lines "$DIR/out" 1 && stop_batch_on n1 && allow_step 2 && begin_batch &&
+		has_lines "$DIR/out" '1 2' && as n1 chmod 0 "$DIR/a" && signal_batch USR1 &&
+		says "$DIR/said" 'not saved' && as n1 pkill -USR1 -f '^sh -c trap' && batch_exits 85 &&
+		as n1 chmod 700 "$DIR/a" && allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 2 3'
+}
+
+# The first resume takes back what it can, and is then refused. The second has no record of that.
+test_batch_repeats_after_refusal() {
+	local steps="exec 3</local/steps.$count/in; echo 1; until [ -e \$0.2 ]; do sleep 0.2; done; cd /local/steps.$count
+		mkdir made; echo line >>results; touch \$0.3; until [ -e \$0.4 ]; do sleep 0.2; done"
+	local status=0
+
+	step_dirs && as n1 touch "$DIR/results" "$DIR/in" && begin_batch && has_lines "$DIR/out" 1 &&
+		stop_batch_on n1 && begin_batch && allow_step 2 && reached_step 3 && kills_batch || return
+	as n1 sh -c 'exec >>$0; echo other; until [ -e $1.5 ]; do sleep 0.2; done' "$DIR/results" "$STEP" &
+	has_lines "$DIR/results" 'line other' && as n1 mv "$DIR/in" "$DIR/away" && begin_batch && batch_exits 125 &&
+		on n1 test ! -e "$DIR/made" && on n1 sh -c 'rm -f /dev/shm/continuum-undo.*' &&
+		as n1 mv "$DIR/away" "$DIR/in" && allow_step 4 && begin_batch && batch_exits 135 || status=1
+	allow_step 5
+	return $status
+}
+
+test_blocks_power() {
+	needs_disks && step_dirs &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c "echo whole >$DIR/closed; $steps" "$STEP") &&
+		becomes 60 1 logged_lines && ID=$(as n1 "$ctl" checkpoint --kill --blocks "$GPID") &&
+		lab crash n1 && boots n1 && [ "$(lines_of "$DIR/closed")" = whole ] && drop_blocks
+}
+
 # A loop resumes the job with the same pipe. After SIGKILL, some of the input is gone.
 test_batch_same_pipe() {
 	step_dirs && batch_in_shell 'seq 4000 | for i in 1 2 3; do batch; done >>out' "$sums" &&
@@ -1465,6 +1522,12 @@ batch_tests() {
 	add -     "batch: a job that has repeated a line does not end with 0" test_batch_repeats
 	add -     "batch: the job's errors are taken back before the command's" test_batch_own_errors
 	add -     "batch: the user goes back to an older checkpoint" test_batch_older_checkpoint
+	add -     "batch: an older checkpoint does not get the newest position in a pipe" \
+		test_batch_older_checkpoint_of_pipe
+	add -     "batch: the stop signal ends the producer too" test_batch_producer_signalled
+	add -     "batch: the job gets SIGUSR1 too, and fails" test_batch_all_get_usr1
+	add -     "batch: a refused resume does not forget repeated lines" test_batch_repeats_after_refusal
+	add slow  "checkpoint: closed files survive a crash after one in blocks" test_blocks_power
 	add -     "batch: killed after it has written to a copy of its output" test_batch_copied_output kills_batch
 	add slow  "batch: its node crashes after it has written to such a copy" test_batch_copied_output crashes_batch
 	add - "batch: the output is overwritten between two runs" test_batch_overwritten '>'

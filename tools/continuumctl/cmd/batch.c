@@ -54,6 +54,7 @@
 #define PROBE_BYTES	(1 << 20)	/* a disk with less room counts as full */
 #define RETRY_MS	10000
 #define STOP_RETRY_MS	500		/* after a stop signal, whose checkpoint has failed */
+#define SIGNALLED_MS	60000	/* a job that fails so soon may have got the stop signal too */
 #define TERM_PATIENCE_MS 15000		/* then SIGTERM goes on to the job; Slurm allows 30 s */
 #define TERM_REFUSED_MS	3000		/* the same if the last checkpoint has failed too */
 #define FAILING_MINUTES	15
@@ -103,6 +104,7 @@ struct batch {
 	unsigned long oom_kills;	/* in our cgroup, before the job */
 	unsigned long harms;		/* kills since, and an interrupt, at the last look */
 	int64_t failing_until;		/* in ms; see may_be_failing() */
+	int64_t stopped_at;		/* when the last stop signal came */
 	unsigned int paused_at;		/* @checkpoints when that was set */
 	bool told_output;		/* tell_emptied_output() has run */
 };
@@ -712,6 +714,7 @@ static bool save_job(struct batch *b, bool ends)
 		*option++ = "--skip-temporary";
 	saved = run_program(b, "/proc/self/exe", argv, errors);
 	b->checkpoints += saved;
+	batch_input_note_checkpoint();
 	if (!saved)
 		remove_matches(b, UNFINISHED);
 	else
@@ -743,6 +746,8 @@ static void stop_job(struct batch *b, int sig)
 	int device;
 
 	b->stopping = true;
+	b->stopped_at = monotonic_ms();
+	batch_input_doubt_end();
 	b->terminated |= sig == SIGTERM;
 	if (b->saved || !b->gpid || b->forwarded)
 		goto forward;
@@ -983,7 +988,8 @@ static bool is_finished(const struct batch *b)
 		return has_succeeded(b);
 	status = deputy_status(record.status);
 	/* mpirun, for one, catches these signals and exits with 1. */
-	if (status && (b->interrupted || find_shortage(b)))
+	if (status && (b->interrupted || find_shortage(b) ||
+		       (b->stopping && monotonic_ms() < b->stopped_at + SIGNALLED_MS)))
 		return false;
 	switch (status - 128) {
 	case SIGBUS: case SIGILL:	/* a replaced file, or this node's CPU */

@@ -27,6 +27,8 @@
 #define PATIENCE_MS	5000		/* then the user hears what the command waits for */
 #define LOOK_MAX_MS	250		/* a read wakes the writer only if the pipe was full */
 #define END_DELAY_MS	100		/* a signal that ends the producer may be meant for all */
+#define DOUBT_MS	2000		/* the producer may take this long to die of that signal */
+#define HOLD_MS		30000		/* then a job that has not been saved is ended */
 #define INHERITED_MAX	1024
 
 struct position {
@@ -37,10 +39,11 @@ struct position {
 
 /* The file BATCH_INPUT. It is written before a checkpoint that may then fail, so it has both. */
 struct record {
-	int64_t made_ns;		/* of the checkpoint that has @old; any other has @next */
+	int64_t made_ns;		/* of the checkpoint that has @old */
 	struct position old, next;
 	uint64_t pipe;			/* identifies the caller's pipe, or is 0 */
 	uint64_t pipe_count;		/* of the bytes that have left it, or UNKNOWN */
+	int64_t last_ns;		/* of the newest checkpoint, or 0 while one is being made */
 };
 
 static struct {
@@ -54,6 +57,8 @@ static struct {
 	char copy[LENT_MAX];		/* of the bytes that are in both other pipes, or were */
 	size_t lent;			/* their number */
 	int64_t ends_at;		/* when the job may see the end of the input, or 0 */
+	int64_t hung_at;		/* when the last writer was seen to be gone, or 0 */
+	int64_t doubted_at;		/* see batch_input_doubt_end(), or 0 */
 	int look_ms;
 } input = { .file = -1, .ends = { -1, -1 } };
 
@@ -230,6 +235,12 @@ static int find_position(mode_t type, bool force)
 		     input.checkpoint);
 		return -EIO;
 	}
+	if (!force && input.record.last_ns && made_ns != input.record.last_ns &&
+	    made_ns != input.record.made_ns) {
+		fail(-ESTALE, "%s is not one of the last two checkpoints, so the position in the job's input is unknown",
+		     input.checkpoint);
+		return -ESTALE;
+	}
 	input.now = position_at(made_ns);
 	if (pipe && pipe == input.record.pipe && is_named_pipe() &&
 	    (input.now.count || input.record.pipe_count))
@@ -344,9 +355,34 @@ static int lend(void)
 	return error;
 }
 
-static int pass_input(int delay_ms)
+void batch_input_doubt_end(void)
+{
+	if (!input.hung_at || monotonic_ms() < input.hung_at + END_DELAY_MS)
+		input.doubted_at = monotonic_ms();
+}
+
+static bool has_hung_up(void)
 {
 	bool has_ended = events_of(STDIN_FILENO, 0) & POLLHUP;
+	int64_t now = monotonic_ms();
+
+	input.hung_at = has_ended ? input.hung_at ?: now : 0;
+	if (!has_ended && now > input.doubted_at + DOUBT_MS)
+		input.doubted_at = 0;
+	return has_ended;
+}
+
+static int hold_end(void)
+{
+	if (monotonic_ms() < input.doubted_at + HOLD_MS)
+		return 0;
+	fail(-EPIPE, "the signal may have cut the job's input short, and the job cannot be saved: it is ended");
+	return -EPIPE;
+}
+
+static int pass_input(int delay_ms)
+{
+	bool has_ended = has_hung_up();
 	int error = settle(bytes_in(input.ends[0])) ?: (has_ended ? 0 : open_writer()) ?: lend();
 
 	if (error || !has_ended || bytes_in(STDIN_FILENO) > input.lent) {
@@ -354,8 +390,11 @@ static int pass_input(int delay_ms)
 		return error;
 	}
 	input.ends_at = input.ends_at ?: monotonic_ms() + delay_ms;
-	if (input.ends[1] >= 0 && monotonic_ms() >= input.ends_at)
-		close_writer();
+	if (input.ends[1] < 0 || monotonic_ms() < input.ends_at)
+		return 0;
+	if (input.doubted_at)
+		return hold_end();
+	close_writer();
 	return 0;
 }
 
@@ -374,7 +413,7 @@ int batch_input_poll(struct pollfd *wait)
 	else if (input.ends[1] >= 0 && !events_of(input.ends[1], POLLOUT))
 		*wait = (struct pollfd){ input.ends[1], POLLOUT, 0 };
 	input.look_ms = input.look_ms < LOOK_MAX_MS / 2 ? 2 * input.look_ms + 1 : LOOK_MAX_MS;
-	return wait->fd < 0 ? input.look_ms : INT_MAX;
+	return wait->events == POLLIN && !input.doubted_at ? INT_MAX : input.look_ms;
 }
 
 int batch_input_save(void)
@@ -391,12 +430,21 @@ int batch_input_save(void)
 	}
 	input.record.old = position_at(made_ns);
 	input.record.made_ns = made_ns;
+	input.record.last_ns = 0;
 	input.record.next = input.now;
 	input.record.pipe_count = input.now.count;
 	error = write_record();
 	if (!error && (fdatasync(input.file) || (fsync(input.directory) && errno != EINVAL)))
 		error = fail_with_errno("cannot record the position in the job's input");
 	return error;
+}
+
+void batch_input_note_checkpoint(void)
+{
+	if (input.file < 0)
+		return;
+	input.record.last_ns = checkpoint_time();
+	write_record();
 }
 
 /* ---- the start ---- */

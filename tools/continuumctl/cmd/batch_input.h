@@ -47,4 +47,13 @@ int batch_input_withdraw(void);
 /* Before a checkpoint: withdraw, and record the job's position on disk. */
 int batch_input_save(void);
 
+/* After a checkpoint, or an attempt: note which one is the newest. */
+void batch_input_note_checkpoint(void);
+
+/*
+ * The signal that stops this command may have ended the producer too. If the input ends now, the job
+ * does not see that, and batch_input_pass() fails unless a checkpoint succeeds soon.
+ */
+void batch_input_doubt_end(void);
+
 #endif /* CONTINUUMCTL_BATCH_INPUT_H */

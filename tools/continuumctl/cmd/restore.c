@@ -107,6 +107,7 @@ struct restoring {
 	bool polls_input;		/* an epoll has a descriptor 0 */
 	bool has_cut_pipe;		/* it reads a named pipe whose outside writer has gone */
 	bool hears_others;		/* see saved_socket_hears_others() */
+	bool has_noted_repeats;		/* see note_repeats() */
 	bool shares_offset;		/* of a file, with another process */
 	/* number of FILE records; @first_fd has the lowest fd of each */
 	uint32_t files;
@@ -1142,6 +1143,52 @@ static int check_environment(const struct restoring *r)
 	return is_unattended(r) ? 0 : saved_environment_check(&r->source.reader.head, r->force);
 }
 
+/* Nobody reads the messages of a restart. The flags of the image would not last for the next one. */
+static int forbid_success_of_restart(const struct restoring *r)
+{
+	struct ctm_protect arg = { .size = sizeof(arg), .op = CTM_PROTECT_REPEATS, .gpid = r->call.gpid };
+	int device = continuum_open(), error = ioctl(device, CTM_IOC_PROTECT, &arg) ? -errno : 0;
+
+	close(device);
+	if (error)
+		fail(error, "its home cannot note that changes stay: %s", strerror(-error));
+	else
+		fputs("continuumctl: its files may not be as at its checkpoint, so its exit status cannot be 0\n", stderr);
+	return error;
+}
+
+/* The mark lasts until the job has finished, through any number of runs. */
+static int forbid_success_of_batch(const struct restoring *r)
+{
+	char path[PATH_MAX + sizeof(RESTORE_REPEATS)];
+	int fd, error;
+
+	snprintf(path, sizeof(path), "%s" RESTORE_REPEATS, r->journal);
+	fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	error = fd < 0 || fsync(fd) ? -errno : 0;
+	close(fd);
+	if (error)
+		fail(error, "%s: %s", path, strerror(-error));
+	else
+		fprintf(stderr, "continuumctl: so its exit status cannot be 0; remove %s to accept that output\n",
+			path);
+	return error;
+}
+
+/* Call this after each step that can leave changes. The next attempt may skip that step. */
+static int note_repeats(struct restoring *r)
+{
+	const struct saved_journal *j = &r->changes;
+	/* A wrapper script may move or remove the files of a batch job between two runs. */
+	bool repeats = r->streams ? j->keeps_appends || j->keeps_changes || r->saved.is_inexact :
+				    r->journal && j->keeps_appends;
+
+	if (!repeats || r->has_rival || r->has_noted_repeats)
+		return 0;
+	r->has_noted_repeats = true;
+	return r->streams ? forbid_success_of_restart(r) : forbid_success_of_batch(r);
+}
+
 static int put_files_back(struct restoring *r)
 {
 	enum saved_temporary_mode mode;
@@ -1156,9 +1203,9 @@ static int put_files_back(struct restoring *r)
 	mode = returned ? TEMPORARY_EXACT : temporary_mode(r);
 	undone = check_ipc(r) ?: check_mappings(r) ?: check_listings(r) ?: check_environment(r) ?:
 		 undo_changes(r);
-	r->error = undone < 0 ? undone : 0;
+	r->error = undone < 0 ? undone : note_repeats(r);
 	/* A mapped file may only now have its old name again. */
-	if (undone < 0 || (undone && check_mappings(r)))
+	if (r->error || (undone && check_mappings(r)))
 		return RUN_FAILED;
 	made = saved_temporary_revive(&r->saved, mode, is_at_home(r), r->force);
 	r->error = made < 0 ? made : 0;
@@ -1191,38 +1238,6 @@ static void find_output_of_others(struct restoring *r)
 	}
 }
 
-/* Nobody reads the messages of a restart. The image has been sent, so its flags cannot say this. */
-static int forbid_success_of_restart(const struct restoring *r)
-{
-	struct ctm_protect arg = { .size = sizeof(arg), .op = CTM_PROTECT_REPEATS, .gpid = r->call.gpid };
-	int device = continuum_open(), error = ioctl(device, CTM_IOC_PROTECT, &arg) ? -errno : 0;
-
-	close(device);
-	if (error)
-		fail(error, "its home cannot note that changes stay: %s", strerror(-error));
-	else
-		fputs("continuumctl: its files may not be as at its checkpoint, so its exit status cannot be 0\n", stderr);
-	return error;
-}
-
-/* The mark lasts until the job has finished, through any number of runs. */
-static int forbid_success_of_batch(const struct restoring *r)
-{
-	char path[PATH_MAX + sizeof(RESTORE_REPEATS)];
-	int fd, error;
-
-	snprintf(path, sizeof(path), "%s" RESTORE_REPEATS, r->journal);
-	fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	error = fd < 0 || fsync(fd) ? -errno : 0;
-	close(fd);
-	if (error)
-		fail(error, "%s: %s", path, strerror(-error));
-	else
-		fprintf(stderr, "continuumctl: so its exit status cannot be 0; remove %s to accept that output\n",
-			path);
-	return error;
-}
-
 static int cut_output(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
@@ -1231,13 +1246,7 @@ static int cut_output(struct restoring *r)
 	r->error = saved_files_cut(&r->saved, r->has_rival ? OUTPUT_KEEP : r->output);
 	if (r->error || r->has_rival)
 		return r->error ? RUN_FAILED : DONE;
-	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->output);
-	if (!r->error && r->streams &&
-	    (r->changes.keeps_appends || r->changes.keeps_changes || r->saved.is_inexact))
-		r->error = forbid_success_of_restart(r);
-	/* A wrapper script may move or remove the job's files between two runs. */
-	if (!r->error && !r->streams && r->journal && r->changes.keeps_appends)
-		r->error = forbid_success_of_batch(r);
+	r->error = saved_appends_undo(&r->saved, &r->changes, head, r->output) ?: note_repeats(r);
 	if (r->error)
 		return RUN_FAILED;
 	saved_appends_finish(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
