@@ -89,6 +89,17 @@ int ctm_homefs_open_directory(struct ctm_process *p, u64 ino);
 long ctm_homefs_handle(struct file *f, bool flush);
 
 /**
+ * ctm_homefs_await_writes() - wait until home has what a process has written through mappings
+ * @t: a frozen member, with or without a view
+ *
+ * munmap(2) only queues those writes, and the process may have closed the file since.
+ *
+ * Context: Sleeps. The relay gives up on a home that is silent for some seconds.
+ * Return: false if writes are still pending then.
+ */
+bool ctm_homefs_await_writes(struct task_struct *t);
+
+/**
  * ctm_homefs_assign() - get a handle for a file of the view that the children of a fork share
  * @f: open regular file or directory, for which ctm_homefs_handle() has returned no handle
  * @gpid: the child that has it open

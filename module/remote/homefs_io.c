@@ -520,8 +520,14 @@ bool ctm_listing_pass(struct dir_context *ctx, const char *name, int len, loff_t
 		      unsigned int type)
 {
 	struct ctm_listing *l = container_of(ctx, struct ctm_listing, ctx);
+	bool hides_signal = false;
 
-	l->refused = !l->outer->actor(l->outer, name, len, pos, ino, type);
+	/* A signal, as of a freeze, ends a listing early. Home's position would then be ahead. */
+	while ((l->refused = !l->outer->actor(l->outer, name, len, pos, ino, type)) &&
+	       !fatal_signal_pending(current) && test_and_clear_thread_flag(TIF_SIGPENDING))
+		hides_signal = true;
+	if (hides_signal)
+		set_thread_flag(TIF_SIGPENDING);
 	l->used += l->refused ? 0 : ctm_listing_size(len);
 	return !l->refused;
 }

@@ -27,6 +27,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/image.h"
+#include "process/origin.h"
 #include "process/recall.h"
 #include "process/usage.h"
 #include "remote/file_internal.h"
@@ -345,6 +346,20 @@ long ctm_homefs_handle(struct file *f, bool flush)
 	       f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_HANDLE, 1);
 }
 
+bool ctm_homefs_await_writes(struct task_struct *t)
+{
+	struct path root;
+	bool done;
+
+	if (!ctm_root_of(t, &root))
+		return true;
+	done = !ctm_fs_view(root.dentry->d_sb) ||
+	       __vfs_getxattr(root.dentry, d_inode(root.dentry), CTM_VIEW_XATTR_WRITTEN, NULL,
+			      0) != -EAGAIN;
+	path_put(&root);
+	return done;
+}
+
 long ctm_homefs_assign(struct file *f, u64 gpid)
 {
 	long ret = f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_ASSIGN, gpid);
@@ -407,6 +422,7 @@ static struct task_struct *find_member(struct task_struct *t, u32 nr)
 /* Describe the system call that @t is in. */
 static void describe_call(struct task_struct *t, struct ctm_homefs *arg)
 {
+	arg->fd = 0;
 	/* A task keeps its stack until after it has given up its descriptor table. */
 	task_lock(t);
 	if (t->files && !(t->flags & PF_KTHREAD)) {
@@ -416,6 +432,8 @@ static void describe_call(struct task_struct *t, struct ctm_homefs *arg)
 		if (regs->orig_ax == __NR_fcntl &&
 		    (cmd == F_OFD_GETLK || cmd == F_OFD_SETLK || cmd == F_OFD_SETLKW))
 			arg->state |= CTM_HOMEFS_OFD;
+		if (regs->orig_ax == __NR_getdents64 || regs->orig_ax == __NR_getdents)
+			arg->fd = min_t(u32, regs->dx, INT_MAX);
 		arg->type = jhash(regs, sizeof(*regs), 0);
 	}
 	task_unlock(t);

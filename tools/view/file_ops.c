@@ -17,8 +17,9 @@
 #include "common/fdinfo.h"
 #include "server.h"
 
-/* O_DIRECT concerns the host's cache. The others would make no sense for the path in /proc. */
-#define FLAGS_PASSED (O_ACCMODE | O_APPEND | O_TRUNC | O_SYNC | O_DSYNC | O_NOATIME | O_DIRECTORY)
+/* The others would make no sense for the path in /proc. O_DIRECT lasts only until match_flags(). */
+#define FLAGS_PASSED \
+	(O_ACCMODE | O_APPEND | O_TRUNC | O_SYNC | O_DSYNC | O_NOATIME | O_DIRECTORY | O_DIRECT)
 
 static char buffer[FRAME_DATA_MAX] __attribute__((aligned(4096)));
 

@@ -43,6 +43,7 @@ struct keeper {
 	pid_t pid;
 	enum keeper_state state;
 	uint64_t ping;		/* the number that home must echo before the job has succeeded */
+	uint64_t since;		/* of its last message */
 	bool succeeds;		/* the job has ended with status 0 */
 };
 
@@ -201,6 +202,12 @@ static bool read_service(void)
 	return result > 0;
 }
 
+/* Could a crash or a reboot of home still cost the job a file that it has closed? */
+static bool has_files_at_stake(void)
+{
+	return relay.unsynced || relay.saving;
+}
+
 static void read_keeper(size_t i)
 {
 	struct view_msg message;
@@ -212,8 +219,9 @@ static void read_keeper(size_t i)
 		relay.mounting = false;
 	if (result > 0) {
 		keepers[i].state = message.type == VIEW_SETTLE ? KEEPER_SETTLES : KEEPER_RUNS;
+		keepers[i].since = now_ms();
 		keepers[i].succeeds = message.type == VIEW_SETTLE && !message.error;
-		if (keepers[i].succeeds && relay.unsynced) {
+		if (keepers[i].succeeds && has_files_at_stake()) {
 			keepers[i].ping = ++pinged;
 			link_send(&relay.link, FRAME_PING, pinged, NULL, 0);
 		}
@@ -231,14 +239,14 @@ static void read_keeper(size_t i)
 /* Home may have crashed before the job ended, and lost what the job had written and closed. */
 static bool is_in_doubt(uint64_t ping)
 {
-	return relay.unsynced && ping > echoed;
+	return has_files_at_stake() && ping > echoed;
 }
 
 static bool has_settled(const struct keeper *keeper)
 {
 	if (is_in_doubt(keeper->ping) && !relay.expired && !relay_abandoned())
 		return false;
-	return requests_settled() || (requests_stalled(WAITING_MS) && relay_abandoned());
+	return requests_settled(keeper->since) || (requests_stalled(WAITING_MS) && relay_abandoned());
 }
 
 /* Call this right after requests_read(), so that no write is still on its way to the relay. */
@@ -289,7 +297,7 @@ static void report_state(void)
 	set_property(CTM_SET_WAITING,
 		     !relay.ready && (is_in_doubt(pinged) || requests_stalled(WAITING_MS)), &waiting);
 	set_property(CTM_SET_LOSS, relay.lost ? CTM_LOSS_LIKELY :
-		     (relay.unsynced || relay.saving) && !relay.ready ? CTM_LOSS_UNKNOWN :
+		     has_files_at_stake() && !relay.ready ? CTM_LOSS_UNKNOWN :
 		     relay.file_lost ? CTM_LOSS_FILE : CTM_LOSS_NONE, &loss);
 }
 
@@ -680,7 +688,7 @@ static int do_chores(void)
 	link_flush(&relay.link);
 	keep_connected(now);
 	return soon ? 1 :
-	       watching || !relay.ready || !relay.has_run || sysv_is_sending() ? WATCH_MS : -1;
+	       watching || !relay.ready || !relay.told_runs || sysv_is_sending() ? WATCH_MS : -1;
 }
 
 enum { FUSE, STREAM, FINISHED, SERVICE, KEEPERS };

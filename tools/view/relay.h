@@ -39,6 +39,7 @@
  * @mounting: the first keeper is looking up the mount points
  * @ready: the present server has answered FRAME_BEGIN
  * @has_run: the restore has been committed
+ * @told_runs: the present server has had FRAME_RUNS; a job in limbo does not run
  * @said_bye: the last server has ended in order
  * @expired: home has been away for longer than home_timeout
  * @was_dirty: at that time, an open file had data that was not on its disk
@@ -58,7 +59,7 @@ struct relay {
 	char job[80];
 	uint32_t uid;
 	bool privileged;
-	bool shared, mounting, ready, has_run, said_bye, expired, was_dirty, lost, file_lost;
+	bool shared, mounting, ready, has_run, told_runs, said_bye, expired, was_dirty, lost, file_lost;
 	uint64_t heard, unsynced, saving, boot;
 	void *numbers;
 	size_t numbers_size;
@@ -110,9 +111,9 @@ void requests_replay(void);
 void requests_expire(void);
 /* Tell the server once that the restore has been committed. */
 void requests_note_running(void);
-/* Does home have all changes to mapped files, and all closes? */
-bool requests_settled(void);
-/* Has home all writes of @node that the kernel began before @since? /dev/fuse must be empty. */
+/* Has home all changes to mapped files, and all closes, from before @since? /dev/fuse must be empty. */
+bool requests_settled(uint64_t since);
+/* The same for the writes of @node, or of all nodes for 0. */
 bool requests_written_back(uint64_t node, uint64_t since);
 /* Has home left a request unanswered, and been silent, for this long? */
 bool requests_stalled(uint64_t ms);
@@ -168,6 +169,8 @@ uint32_t task_of_lock_owner(uint32_t tid, uint32_t owner);
 bool task_locks_file(uint32_t tid);
 /* Return a hash of the registers with which the task has entered its system call. */
 uint32_t task_call(uint32_t tid);
+/* Return the size of the buffer of its getdents(2), or 0 in another call. */
+uint32_t task_listing_room(uint32_t tid);
 /* Store what is probably the path in its system call, or an empty string. */
 void task_path(uint32_t tid, char *path, size_t room);
 bool task_is_killed(uint32_t tid);

@@ -62,7 +62,7 @@ struct pin {
 	char name[];
 };
 
-/* A CTM_VIEW_IOC_HANDLE that waits for requests_settled(). */
+/* A CTM_VIEW_IOC_HANDLE that waits for requests_settled(). Without a @file: CTM_VIEW_XATTR_WRITTEN. */
 struct barrier {
 	struct barrier *next;
 	uint64_t unique, file, since;
@@ -127,6 +127,19 @@ static bool gets_xattr(const struct fuse_in_header *in, const char *name)
 	       !strcmp((const char *)(in + 1) + sizeof(struct fuse_getxattr_in), name);
 }
 
+/* Is a write from the cache of @node, or of any node for 0, unanswered? */
+static bool has_writeback(uint64_t node)
+{
+	for (struct map_entry *entry = NULL; unsettled && (entry = map_next(&pending, entry)); ) {
+		const struct fuse_in_header *in =
+			header_of(container_of(entry, struct request, by_unique));
+
+		if (is_writeback(in) && (!node || in->nodeid == node))
+			return true;
+	}
+	return false;
+}
+
 /* A later write would undo this. */
 static bool sets_time(const struct fuse_in_header *in)
 {
@@ -138,13 +151,14 @@ static bool sets_time(const struct fuse_in_header *in)
 /*
  * The kernel keeps background requests beyond BACKGROUND_MAX to itself, and lets others overtake
  * them. These must not: a lock or an execve(2) would meet a file that the job has closed, and a
- * sync or a search for holes would miss writes.
+ * sync, a stat(2) or a search for holes would miss writes.
  */
 static bool follows_background(const struct fuse_in_header *in)
 {
 	return in->opcode == FUSE_OPEN || in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK ||
 	       in->opcode == FUSE_SETLKW || in->opcode == FUSE_LSEEK || sets_time(in) ||
-	       gets_xattr(in, CTM_VIEW_XATTR_SYNC) || gets_xattr(in, CTM_VIEW_XATTR_CLOSED);
+	       gets_xattr(in, CTM_VIEW_XATTR_SYNC) || gets_xattr(in, CTM_VIEW_XATTR_CLOSED) ||
+	       (in->opcode == FUSE_GETATTR && has_writeback(0));
 }
 
 static int compare_requests(const void *a, const void *b)
@@ -300,7 +314,7 @@ static bool answer_looked_up(const struct fuse_in_header *in)
 	const struct fuse_attr_out out = { .attr = looked_up.attr };
 
 	if (in->pid != looked_up.tid || in->nodeid != looked_up.node ||
-	    now_ms() > looked_up.until ||
+	    now_ms() > looked_up.until || has_writeback(0) ||
 	    ((const struct fuse_getattr_in *)(in + 1))->getattr_flags & FUSE_GETATTR_FH ||
 	    task_call(in->pid) != looked_up.call)
 		return false;
@@ -338,21 +352,33 @@ static void answer_handle(uint64_t unique, uint64_t id)
 	answer(unique, 0, &out, sizeof(out));
 }
 
+static void add_barrier(uint64_t unique, uint64_t file)
+{
+	struct barrier *barrier = must_alloc(sizeof(*barrier));
+
+	*barrier = (struct barrier){ barriers, unique, file, now_ms() };
+	barriers = barrier;
+}
+
+static bool take_write_barrier(const struct fuse_in_header *in)
+{
+	if (!gets_xattr(in, CTM_VIEW_XATTR_WRITTEN))
+		return false;
+	add_barrier(in->unique, 0);
+	return true;
+}
+
 static bool take_barrier(const struct fuse_in_header *in)
 {
 	const struct fuse_ioctl_in *arg = (const void *)(in + 1);
-	struct barrier *barrier;
 
 	if (arg->cmd != CTM_VIEW_IOC_HANDLE)
 		return false;
 	hurry_until = now_ms() + HURRY_MS;
-	if (!arg->arg && relay.ready) {
+	if (!arg->arg && relay.ready)
 		answer_handle(in->unique, arg->fh);
-		return true;
-	}
-	barrier = must_alloc(sizeof(*barrier));
-	*barrier = (struct barrier){ barriers, in->unique, arg->fh, now_ms() };
-	barriers = barrier;
+	else
+		add_barrier(in->unique, arg->fh);
 	return true;
 }
 
@@ -393,7 +419,9 @@ static void answer_barriers(void)
 		first_asked = now;
 	last_asked = now;
 	for (struct barrier **at = &barriers, *barrier; (barrier = *at); ) {
-		if (relay.ready && !unsettled) {
+		if (!barrier->file && requests_written_back(0, barrier->since)) {
+			answer(barrier->unique, ENODATA, NULL, 0);
+		} else if (barrier->file && relay.ready && requests_settled(barrier->since)) {
 			answer_handle(barrier->unique, barrier->file);
 		} else if (now - barrier->since > 2 * PATIENCE_MS ||
 			   (now - relay.heard > SILENT_MS &&
@@ -494,7 +522,7 @@ static bool answer_here(struct fuse_in_header *in)
 	case FUSE_GETATTR:
 		return answer_looked_up(in);
 	case FUSE_GETXATTR:
-		return answer_birth(in) || answer_closed(in);
+		return answer_birth(in) || answer_closed(in) || take_write_barrier(in);
 	case FUSE_IOCTL:
 		note_assigned((const void *)(in + 1));
 		return take_barrier(in) || answer_mount(in) || answer_ioctl(in);
@@ -527,6 +555,16 @@ static void name_lock_owner(struct fuse_in_header *in)
 						 in->opcode != FUSE_GETLK && arg->lk.type != F_UNLCK);
 }
 
+/* What does not fit into the program's buffer would leave home's position ahead of the job's. */
+static void fit_listing(struct fuse_in_header *in)
+{
+	struct fuse_read_in *arg = (void *)(in + 1);
+	uint32_t room = in->opcode == FUSE_READDIR ? task_listing_room(in->pid) & ~7u : 0;
+
+	if (room && room < arg->size / 4 * 3)		/* the server lists three quarters */
+		arg->size = (room + 2) / 3 * 4;
+}
+
 static void send_credentials(const struct fuse_in_header *in)
 {
 	struct {
@@ -552,9 +590,10 @@ static void send_credentials(const struct fuse_in_header *in)
 
 void requests_note_running(void)
 {
-	if (relay.has_run || relay.mounting || !(relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS))
+	if (relay.told_runs || relay.mounting || !(relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS))
 		return;
 	relay.has_run = true;
+	relay.told_runs = true;
 	link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 }
 
@@ -655,6 +694,7 @@ static void take_request(struct fuse_in_header *in)
 	if (in->opcode == FUSE_LOOKUP)
 		ahead_ask(in);
 	name_lock_owner(in);
+	fit_listing(in);
 	request = new_request(in);
 	map_add(&pending, &request->by_unique, in->unique);
 	unsettled += is_background(in);
@@ -710,14 +750,7 @@ static uint64_t background_seen(void)
 /* The kernel also keeps a write to itself while an earlier one of the same page is unanswered. */
 bool requests_written_back(uint64_t node, uint64_t since)
 {
-	for (struct map_entry *entry = NULL; unsettled && (entry = map_next(&pending, entry)); ) {
-		const struct fuse_in_header *in =
-			header_of(container_of(entry, struct request, by_unique));
-
-		if (is_writeback(in) && in->nodeid == node)
-			return false;
-	}
-	return since < background_seen();
+	return !has_writeback(node) && since < background_seen();
 }
 
 /* Call this when /dev/fuse is empty. */
@@ -945,7 +978,8 @@ void requests_replay(void)
 	begin->flags = FRAME_F_DEVICES | (relay.unsynced ? FRAME_F_UNSYNCED : 0) |
 		       (relay.has_run ? FRAME_F_HAS_RUN : 0);
 	begin->ino = relay.unsynced;
-	if (relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS)
+	relay.told_runs = relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS;
+	if (relay.told_runs)
 		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 	for (struct request **request = list; *request; request++)
 		if (!(*request)->held && !(*request)->queued)
@@ -965,9 +999,9 @@ void requests_expire(void)
 	free(list);
 }
 
-bool requests_settled(void)
+bool requests_settled(uint64_t since)
 {
-	return !unsettled;
+	return !unsettled && since < background_seen();
 }
 
 /* For how long has home been silent? Unless @patient, other frames excuse it only for a while. */

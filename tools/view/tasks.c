@@ -164,6 +164,11 @@ uint32_t task_call(uint32_t tid)
 	return find_task(tid).type;
 }
 
+uint32_t task_listing_room(uint32_t tid)
+{
+	return (uint32_t)find_task(tid).fd;
+}
+
 void task_path(uint32_t tid, char *path, size_t room)
 {
 	struct ctm_homefs task = { .pid = (int32_t)tid, .start = (uintptr_t)path, .end = room - 1 };

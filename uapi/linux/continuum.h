@@ -2738,7 +2738,8 @@ struct ctm_serve {
  *	CTM_HOMEFS_OFD in state, and CTM_HOMEFS_RUNS unless the process has exited. ESRCH if
  *	there is no such task. If start is not 0, it describes instead the member with that pid in
  *	the capsule of the task; if there is none, the task's F_GETLK reports that pid. type is set
- *	to a hash of the registers of its system call, and gpid to its Continuum process, or 0.
+ *	to a hash of the registers of its system call, and gpid to its Continuum process, or 0. fd
+ *	is set to the size of its buffer if the call is getdents(2), and otherwise to 0.
  * @CTM_HOMEFS_RIGHTS: Host. Returns in handle the effective capabilities of the task whose id is
  *	pid, or 0 if it has another user namespace. Stores up to end of its supplementary groups at
  *	the user address start, as __u32, and sets end to their number. ESRCH as above.
@@ -3095,6 +3096,12 @@ static inline __u64 ctm_view_path_hash(const char *path)
  * With a size of 0, it waits only if the file may have had locks. The value is empty.
  */
 #define CTM_VIEW_XATTR_CLOSED	"user.continuum.closed"
+
+/*
+ * Reading this one, of the root, waits until home has all changes that were made through mappings
+ * and have left the host's cache. EAGAIN means that home is silent. The value is empty.
+ */
+#define CTM_VIEW_XATTR_WRITTEN	"user.continuum.written"
 
 /* Reading this one makes home hold a file until the host forgets its inode. The value is empty. */
 #define CTM_VIEW_XATTR_HOLD	"user.continuum.hold"

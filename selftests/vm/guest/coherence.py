@@ -702,6 +702,39 @@ def test_scattered(job):
     job.is_on(AWAY)
 
 
+def test_scattered_time(job):
+    """Those writes do not change the time after the job has read it."""
+    job(SCATTER)
+    job.move(AWAY)
+    for call in ("os.fstat(fd)", "os.stat('file')"):
+        job(f"scatter(0); seen = {call}.st_mtime_ns; os.fsync(fd)")
+        job("os.fstat(fd).st_mtime_ns == seen", True)
+
+
+def test_unmapped_moving(job):
+    """The job moves just after munmap of a file that it has closed. O_SYNC slows the writes."""
+    job("libc.mmap.restype = ctypes.c_void_p; pages = 1500")
+    for value, node in enumerate((HOME, OTHER), 1):
+        job.move(AWAY)
+        job("fd = os.open('file', os.O_RDWR | os.O_CREAT | os.O_SYNC); os.ftruncate(fd, pages << 13)")
+        job("at = libc.mmap(None, pages << 13, 3, 1, fd, 0); os.close(fd)")
+        job(f"for i in range(pages): ctypes.memset(at + (i << 13), {value}, 1)")
+        job("libc.munmap(ctypes.c_void_p(at), pages << 13)", 0)
+        job.move(node)
+        job(f"open('file', 'rb').read().count({value})", 1500)
+
+
+def test_direct(job):
+    """O_DIRECT on a tmpfs works as at home, which depends on the kernel. The job can come home."""
+    os.mknod("file")
+    call = "error_of(os.open, 'file', os.O_RDWR | os.O_DIRECT) == 'EINVAL'"
+    at_home = job.value(call)
+    job.move(AWAY)
+    job(call, at_home)
+    job("import fcntl; fcntl.fcntl(os.open('file', os.O_RDWR), fcntl.F_SETFL, os.O_DIRECT)")
+    job.move(HOME)
+
+
 def test_published(job):
     """A program at home opens a file as soon as the job has unmapped and renamed it."""
     job(SCATTER)
@@ -785,6 +818,37 @@ def test_small_listing(job):
         "  names.append(rest[:3]); os.unlink(b'file' + rest[:3])")
     job("len(names)", 400)
     job.is_on(AWAY)
+
+
+LIST_AND_REMOVE = """def step(room):
+    size = libc.syscall(217, fd, buffer, room)
+    for rest in buffer.raw[:size].split(b'file')[1:]:
+        names.append(rest[:3]); os.unlink(b'file' + rest[:3])
+    return size > 0
+fd, buffer, names = os.open('.', 0), ctypes.create_string_buffer(4096), []"""
+
+
+def list_across_move(job, first, rest):
+    for i in range(400):
+        os.mknod(f"file{i:03}")
+    job(LIST_AND_REMOVE)
+    job.move(AWAY)
+    job(first)
+    job.move(HOME)
+    job(f"while step({rest}): pass")
+    job("len(names)", 400)
+
+
+def test_small_listing_moving(job):
+    """The same if the job moves between two calls."""
+    list_across_move(job, "_ = step(2048)", 2048)
+
+
+def test_signalled_listing(job):
+    """The same with a larger buffer, if a signal arrives during the call, as in a freeze."""
+    job("import signal; signal.signal(signal.SIGALRM, lambda *_: None)")
+    list_across_move(job, "signal.setitimer(0, .0005, .0005); step(4096); step(4096); signal.setitimer(0, 0)",
+                     4096)
 
 
 def test_second_name(job):

@@ -1062,7 +1062,8 @@ def test_failed_write(job):
         with open("disk/file", "wb", 0) as f:
             job.move(AWAY)
             job("import mmap; fd = os.open('disk/file', os.O_RDWR); page = mmap.mmap(-1, 4096)")
-            job("direct = os.open('disk/file', os.O_RDWR | os.O_DIRECT)")
+            job("import fcntl; direct = os.open('disk/file', os.O_RDWR)")
+            job("fcntl.fcntl(direct, fcntl.F_SETFL, os.O_DIRECT)")
             for size, write in enumerate(("fd, b'j' * 200, 40900", "direct, page, 40960"), 16384):
                 f.write(b"h" * (16384 - f.tell()))
                 f.truncate(size)

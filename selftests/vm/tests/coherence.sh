@@ -9,7 +9,7 @@ test_coherence() {
 
 test_coherence_on_disk() {
 	needs_disks &&
-		as n1 env TMPDIR=/local python3 "$top/selftests/vm/guest/coherence.py" "$1" "$ctl" n2 n2
+		as n1 env TMPDIR=/local python3 "$top/selftests/vm/guest/coherence.py" "$1" "$ctl" n2 "${2:-n2}"
 }
 
 test_coherence_as_root() { USER=root test_coherence "$@"; }
@@ -270,6 +270,11 @@ coherence_tests() {
 	add wide,debug "coherence: the end of a log that the job writes too" test_coherence busy_log
 	add -          "coherence: O_APPEND is set later" test_coherence late_append
 	add -          "coherence: a listing with a small buffer" test_coherence small_listing
+	add -          "coherence: the same, and the job moves" test_coherence small_listing_moving
+	add debug      "coherence: a signal comes during a listing, and the job moves" test_coherence signalled_listing
+	add -          "coherence: stat after many scattered writes" test_coherence scattered_time
+	add debug      "coherence: a move just after munmap of a closed file" test_coherence_on_disk unmapped_moving n3
+	add -          "coherence: O_DIRECT on a file system that may lack it" test_coherence direct
 	add -          "coherence: a file is opened by its second name" test_coherence second_name
 	add -          "coherence: flock waits its turn" test_coherence queued
 	add debug      "coherence: a mapping and uncached descriptors" test_coherence uncached
