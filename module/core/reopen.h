@@ -41,12 +41,21 @@ static inline bool ctm_reopen_is_same(const struct ctm_rw_file *was, const struc
 	       !memcmp(was->uuid, now->uuid, sizeof(none));
 }
 
-/* Returns true if data that home had acknowledged is gone, or may be. */
+/*
+ * Returns true if data that home had acknowledged is gone, or may be. Others may have read on in an
+ * input that they share, so its position is lost.
+ */
 static inline bool ctm_reopen_has_lost(const struct ctm_rw_state *was, u64 found)
 {
-	if (ctm_rw_has(was, CTM_RW_CLEAN) || !ctm_rw_has(was, CTM_RW_WRITABLE))
+	u64 size = le64_to_cpu(was->size);
+
+	if (ctm_rw_has(was, CTM_RW_CLEAN))
 		return false;
-	return found < le64_to_cpu(was->size) || ctm_rw_has(was, CTM_RW_REWRITTEN);
+	if (ctm_rw_has(was, CTM_RW_WRITABLE))
+		return found < size || ctm_rw_has(was, CTM_RW_REWRITTEN);
+	if (le64_to_cpu(was->pos) >= size)
+		return false;
+	return found < size || (ctm_rw_has(was, CTM_RW_SHARED) && ctm_rw_has(was, CTM_RW_INHERITED));
 }
 
 /*

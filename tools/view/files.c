@@ -204,17 +204,20 @@ static bool is_recent(struct timespec t)
 	       RACY_NS + (t.tv_nsec ? 0 : COARSE_NS);
 }
 
-/* Compare the file with the state for which the host's pages are good, and note the present one. */
-static bool take_staleness(struct node *node, const struct stat *st)
+/*
+ * Compare the file with the state for which the host's pages are good, and note the present one.
+ * A writer among the other @users may store once more and be gone before the next look.
+ */
+static bool take_staleness(struct node *node, const struct stat *st, uint16_t users)
 {
-	bool stale = node->stale || node->racy || !is_same_time(node->ctime, st->st_ctim) ||
-		     !is_same_time(node->mtime, st->st_mtim);
+	bool stale = users & FRAME_F_WRITTEN || node->stale || node->racy ||
+		     !is_same_time(node->ctime, st->st_ctim) || !is_same_time(node->mtime, st->st_mtim);
 
 	/* A guard reports writers too. That of a mapping is the only way: its pages are in use. */
 	if (node->hides_writers && (!node->guard || node->unguarded) && !node->mapped &&
 	    st->st_nlink)
 		stale |= writers_have_passed(node);
-	node->stale = false;
+	node->stale = users & FRAME_F_WRITTEN;
 	node->racy = false;
 	node->mtime = st->st_mtim;
 	node->ctime = st->st_ctim;
@@ -265,8 +268,7 @@ void files_hint(struct node *node, enum page_use use)
 		}
 	} else if (use == PAGES_BYPASS) {
 		flags |= FRAME_F_STALE;
-	} else if (!has_conflict(node) &&
-		   (take_staleness(node, &st) || flags & FRAME_F_WRITTEN)) {
+	} else if (!has_conflict(node) && take_staleness(node, &st, flags)) {
 		flags |= FRAME_F_STALE;
 	}
 	server.hint = (struct frame_head){ .flags = flags,
@@ -531,7 +533,7 @@ bool files_poll(void)
 		flags = other_users(node);
 		if (!flags && has_only_own_changes(node, &st))
 			continue;
-		if (take_staleness(node, &st) || flags)
+		if (take_staleness(node, &st, flags) || flags)
 			send_check(node, flags | FRAME_F_STALE);
 	}
 	return any;
@@ -561,9 +563,11 @@ void file_note_size(struct file *file, int fd)
 	struct statx st;
 	uint64_t size = 0;
 
-	if (file->record.child || file->record.flags & O_ACCMODE)
+	if (file->record.child || (file->record.flags & O_ACCMODE) == O_WRONLY)
 		return;
-	if (!statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE | STATX_CTIME, &st) &&
+	/* The job may shorten a file that it changes. A crash takes such a file anyway. */
+	if (!file->record.dirty_boot &&
+	    !statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE | STATX_CTIME, &st) &&
 	    st.stx_ctime.tv_sec + WRITEBACK_S > time(NULL))
 		size = st.stx_size;
 	if (size == file->record.fresh_size)
@@ -585,6 +589,7 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 	bool first = !cached_file(node), was_cached = node->ctime.tv_sec, changed;
 	struct file *file = add_file(server.next_id++, node, &record);
 	struct stat st;
+	uint16_t users;
 
 	kept_withdraw(node);
 	report_file(file);
@@ -603,8 +608,9 @@ static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
 	if (first)
 		node->hides_writers = !info->direct_io && writers_may_hide(node);
 	/* While another file uses the pages, they are validated before each read anyway. */
-	changed = first && take_staleness(node, &st);
-	info->keep_cache = !first || !(changed || other_users(node) || node->hides_writers);
+	users = first ? other_users(node) : 0;
+	changed = first && take_staleness(node, &st, users);
+	info->keep_cache = !first || !(changed || users || node->hides_writers);
 	if ((info->flags & O_ACCMODE) == O_RDWR && st.st_size > CTM_JOURNAL_OLD_BYTES)
 		info->keep_cache = false;
 	/* A second opener must not read while the first is still dropping the pages. */
@@ -678,6 +684,8 @@ void file_set_dirty(struct file *file, bool dirty)
 	if (dirty)
 		sync_note_written(file->node);
 	file->record.dirty_boot = dirty ? server.boot : 0;
+	if (dirty)
+		file_note_size(file, -1);
 	report_file(file);
 }
 

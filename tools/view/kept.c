@@ -194,11 +194,20 @@ static bool is_unchanged(const struct kept_file *copy, const struct stat *st)
 	return !memcmp(&st->st_mtim, &copy->times[1], sizeof(st->st_mtim));
 }
 
+static bool has_dirty_file(const struct node *node)
+{
+	const struct file *file = node->files;
+
+	while (file && !file->record.dirty_boot)
+		file = file->next;
+	return file;
+}
+
 /* The file is still there. The gap in its lock did no harm, unless someone has changed the file. */
 static int open_survivor(struct node *node, int flags)
 {
 	const struct kept_file *copy = node->kept;
-	bool dirty = node->files->record.dirty_boot && flags & O_ACCMODE;
+	bool dirty = has_dirty_file(node);
 	int fd = open_locked(node, flags);
 	struct stat st;
 

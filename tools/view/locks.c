@@ -105,7 +105,7 @@ static long try_lock(struct wanted *w, bool test)
 	long result;
 	int fd;
 
-	if (!file || !file->record.handle)
+	if (!file || file_report_lost(file))
 		return -EIO;
 	result = handle_for(file, w->owner);
 	if (result < 0)

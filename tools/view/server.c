@@ -678,6 +678,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news, int64_t u
 	server.news = news;
 	server.unguarded_ns = unguarded_ns;
 	snprintf(server.job, sizeof(server.job), "%s", continuum_gpid_print(stream->gpid, job));
+	signal(SIGHUP, SIG_IGN);	/* logind sends it together with SIGTERM */
 	is_shared = stream->flags & CTM_HOMEFS_SHARED;
 	mount_table = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
 	mounts_describe(server.mounts, sizeof(server.mounts));

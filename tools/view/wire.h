@@ -159,7 +159,7 @@ struct node_record {
  * @table: identifies that table
  * @child: in a shared view, the GPID of the child whose own table has it too, or 0
  * @childs_handle: its handle in that table
- * @fresh_size: without @child: the size of a new file that the job only reads, or 0. A crash may
+ * @fresh_size: without @child: the size of a new file that the job has only read, or 0. A crash may
  *	take the end of that.
  * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
  * @flags: of open(2)

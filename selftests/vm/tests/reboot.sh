@@ -273,6 +273,46 @@ test_reboot_missed_lookups() {
 	return $status
 }
 
+# A program at home reads on in the job's input. The job must not do the same tasks again unnoticed.
+test_crash_shared_input() {
+	needs_disks && step_dirs && as n1 sh -c 'seq 100 >$0; sync' "$DIR/in" &&
+		GPID=$(as n1 sh -c 'exec 3<$1; "$0" run -d --to n2 -- sh -c "$3" "$2" || exit
+			(until [ -e $2.a ]; do sleep 0.2; done; for i in $(seq 50); do read x <&3; done; : >$2.b
+			sleep 1000) >/dev/null 2>&1 &' "$ctl" "$DIR/in" "$STEP" \
+			'read a <&3; : >$0.a; until [ -e $0.1 ]; do :; done; read b <&3; echo "got $b"') &&
+		appears "$STEP.b" && lab crash n1 && boots n1 && allow_step 1 && ends_incomplete
+}
+
+# The lock file is another program's, and the job has it open only for reading, as flock(1) does.
+test_crash_lock_file() {
+	needs_disks && step_dirs && on n1 touch "/tmp/lock.$count" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- perl -e '$| = 1; open L, $ARGV[1] or die; print "ready\n";
+			sleep 1 until -e "$ARGV[0].1"; flock L, 2 and print "worked\n"' "$STEP" "/tmp/lock.$count") &&
+		poll 60 has_logged ready && poll 60 servers_rest && lab crash n1 && boots n1 && allow_step 1 &&
+		ends_incomplete
+}
+
+# The job ends while its home is down, and the boot does not bring its result back.
+test_ends_without_its_file() {
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'truncate -s 2G /tmp/large.$1; echo ready
+		until [ -e $0.1 ]; do :; done' "$STEP" "$count") && poll 60 has_logged ready && move n2 &&
+		poll 60 servers_rest && lab shutdown n1 && allow_step 1 && sleep 5 && boots n1 && ends_incomplete
+}
+
+# has_missed_input: start a job on n2 that misses a file after a reboot. It exits with 0 at step 3.
+has_missed_input() {
+	local name=/tmp/later.$count
+
+	needs_disks && step_dirs && on n1 sh -c 'echo 1 >$0' "$name" &&
+		GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'until [ -e $0.2 ]; do sleep 1; done; [ -e $1 ] || echo missed
+			until [ -e $0.3 ]; do sleep 1; done' "$STEP" "$name") &&
+		poll 60 on n1 grep -qs "$name" /var/lib/continuum/temporary.names && reboots n1 && allow_step 2 &&
+		poll 60 has_logged missed
+}
+
+# After the second boot, only the home's record knows of the miss.
+test_missed_and_returned() { has_missed_input && reboots n1 && move n1 && allow_step 3 && ends_incomplete; }
+
 # One job has the file open, and comes back late. Another one opens it and writes before that.
 test_reboot_shared_log() {
 	local file=/tmp/shared.$count status=0
@@ -1731,6 +1771,46 @@ test_down_with_saved_job() {
 		awaits_mount && mounts_disk && home_status 0 && has_logged 1
 }
 
+# "down" comes while the home tries again to restore the job.
+test_down_during_restore() {
+	local hook=/tmp/hook.$count down status=0
+
+	works_in_mount_point --pin && reboots n1 && allow_step 2 && awaits_mount && holds_up_ctl restore || return
+	poll 60 on n1 test -e "$hook/once" || status=1
+	on n1 umount -l "$ctl"
+	ctl n1 down --keep &
+	down=$!
+	sleep 5
+	on n1 touch "$hook/on" && wait $down && poll 30 fails on n1 pgrep continuum-park || status=1
+	goes_up n1 && all_alive && [ $status = 0 ] && mounts_disk && home_status 0 && has_logged 1
+}
+
+# A stop of the service leaves a job with a lock running. The reboot begins while it saves another.
+test_reboot_during_stop() {
+	local hook=/tmp/hook.$count JOBS=() status=0
+
+	needs_disks && step_dirs && increments flock a 2 --pin && home_counter --pin &&
+		holds_up_ctl checkpoint 'touch /run/nologin' || return
+	on n1 touch "$hook/on" && home_stops || status=1
+	on n1 sh -c 'rm -f /run/nologin; umount -l $0; test -e "/var/lib/continuum/parked/$1"' "$ctl" "${JOBS[0]#*.}" ||
+		status=1
+	goes_up n1 && all_alive && [ $status = 0 ] && home_finds "n1 running" && home_ends &&
+		GPID=${JOBS[0]} && allow_step 2 && home_status 0
+}
+
+# The boot leaves less room, as an upgrade does that makes /tmp a tmpfs. Root gets the file and the job back.
+test_small_tmpfs() {
+	local state=/var/lib/continuum file=/dev/shm/large.$count kept
+
+	kept=$state/$(id -u "$USER").temporary
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'seq 600000 >"$1"; echo ready
+		until [ -e "$0.2" ]; do sleep 0.2; done; seq 600000 | cmp - "$1" && exit 7' "$STEP" "$file") &&
+		poll 60 has_logged ready && before_daemon 'mount -o remount,size=1M /dev/shm' reboots n1 &&
+		home_status 125 && on n1 mount -o remount,size=50% /dev/shm && home_logged "move $kept into" &&
+		on n1 mv "$kept" $state/temporary && home_restarts && allow_step 2 &&
+		ctl n1 restore -d --keep-output "$state/$GPID.checkpoint" && home_status 7
+}
+
 # As after a rollback of the package, which is then installed again.
 test_saved_by_later_release() {
 	local image
@@ -1991,6 +2071,13 @@ reboot_tests() {
 	add -    "reboot: a bind mount that was made by hand" test_bind_mount
 	add slow "reboot: a saved job waits for its mount" test_bare_mount
 	add slow "reboot: down works while a job stays saved" test_down_with_saved_job
+	add slow "reboot: down waits for an attempt to restore a saved job" test_down_during_restore
+	add slow "reboot: a job that has missed a file comes home after another" test_missed_and_returned
+	add slow "reboot: a crash loses the position in a shared input" test_crash_shared_input
+	add slow "reboot: a crash takes a lock file that the job has open" test_crash_lock_file
+	add slow "reboot: the job ends meanwhile, and its temporary file is lost" test_ends_without_its_file
+	add slow "reboot: it begins while the service stops" test_reboot_during_stop
+	add slow "reboot: temporary files no longer fit" test_small_tmpfs
 	add slow "reboot: a checkpoint of a later release stays saved" test_saved_by_later_release
 	add slow "reboot: an output that was made read-only" test_reboot_read_only_output
 	add slow "reboot: an open file on FAT" test_file_on_fat

@@ -546,14 +546,14 @@ test_view_crash() {
 		touch "$(here "$OUT.go.on")" && view_ends 135
 }
 
-# test_view_crash_input WHEN: a program at home writes the job's input before or after it has left.
+# test_view_crash_input WHEN [REDIRECTION]: a program at home writes the job's input before or after it has left.
 # Only in the first case can that be on the disk at the crash.
 test_view_crash_input() {
 	local dir=/local/view.$count writes=(as n1 sh -c 'seq 300000 >>"$0/in"' "/local/view.$count")
 
 	needs_disks && as n1 sh -c 'mkdir "$0" && : >"$0/in"' "$dir" && on n1 sync &&
 		{ [ "$1" = after ] || "${writes[@]}"; } &&
-		view_waits "$dir" 'exec <in; read -r first; echo reads; until [ -e "$0.on" ]; do sleep 0.1; done; wc -l; true' &&
+		view_waits "$dir" "exec ${2:-<}in"'; read -r first; echo reads; until [ -e "$0.on" ]; do sleep 0.1; done; wc -l; true' &&
 		poll 15 on n1 grep -Eq '^Dirty: +[0-9]{1,3} kB' /proc/meminfo && { [ "$1" = before ] || "${writes[@]}"; } &&
 		view_goes && says "$OUT" ^reads && lab crash n1 && boots n1 && touch "$(here "$OUT.go.on")" || return
 	if [ "$1" = before ] || [ "$(on n1 tail -n 1 "$dir/in")" = 300000 ]; then
@@ -561,6 +561,12 @@ test_view_crash_input() {
 	else
 		view_ends 135
 	fi
+}
+
+test_view_hangup() {
+	appender "/tmp/view.$count" && on n1 pkill -STOP -x continuum-files && sleep 2 &&
+		on n1 sh -c 'p=$(pgrep -x continuum-files); kill -TERM $p; kill -HUP $p; kill -CONT $p; true' &&
+		advances && appended "/tmp/view.$count"
 }
 
 # The stop of the service has told the job that its files are safe.
@@ -758,6 +764,8 @@ view_tests() {
 	add slow             "view: home crashes with unwritten data" test_view_crash
 	add slow             "view: home crashes with an input that it has just got" test_view_crash_input before
 	add slow             "view: a crash takes the end of an open input" test_view_crash_input after
+	add slow             "view: the same if the input is open for writing too" test_view_crash_input after '<>'
+	add -                "view: a session ends, with SIGTERM and SIGHUP" test_view_hangup
 	add slow             "view: home crashes after its service has stopped" test_view_crash_after_stop
 	add slow             "view: a process is killed while it asks for a lock" healed test_view_killed_locker
 	add slow             "view: a locked file is closed after home_timeout" healed test_view_late_close
