@@ -238,6 +238,7 @@ struct ctm_series *ctm_series_new(const struct ctm_increment *arg)
 	INIT_WORK(&s->work, step_work);
 	init_completion(&s->done);
 	s->rounds.sink = &s->sink;
+	s->rounds.increment = true;
 	s->rounds.p = ctm_process_find(arg->gpid);
 	s->rounds.buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
 	if (!s->rounds.p || !s->rounds.buf) {

@@ -687,6 +687,19 @@ static bool parts_may_share(struct ctm_tracker *t, struct ctm_track *track,
 }
 
 /*
+ * A common window cannot be renewed, so a restart would give each member its own copy of such an
+ * area. A series of increments can begin anew instead. Its first scan may have no room either.
+ */
+static bool has_outgrown_common(struct ctm_tracker *t, const struct ctm_area *a,
+				const struct tally *n)
+{
+	const struct ctm_window *w = window_from(ctm_common_space(t, a->flags), a->start);
+
+	return t->c->increment && w && w->rec.start < a->end && w->id < t->old_windows &&
+	       n->shared >= OUTGROWN_MIN >> PAGE_SHIFT;
+}
+
+/*
  * The destination copies a member's own pages into an area of common pages while the process is
  * frozen. An area with few shared pages therefore stays private, and those few are duplicated.
  */
@@ -702,8 +715,10 @@ static int allow_sharing(struct ctm_tracker *t, struct ctm_space *space, const s
 	if (err || !((may_share && is_much_shared(&n)) || stays_common(t, space, as, a, &n)))
 		return err;
 	err = add_window(t, ctm_common_space(t, a->flags), as, a);
-	if (err || !ctm_space_window(ctm_common_space(t, a->flags), a))
+	if (err)
 		return err;
+	if (!ctm_space_window(ctm_common_space(t, a->flags), a))
+		return has_outgrown_common(t, a, &n) ? -EOVERFLOW : 0;
 	ctm_each_chunk_in(chunk, i, space, a->start, a->end) {
 		ctm_chunk_mask(chunk, a->start, a->end, mask);
 		bitmap_or(chunk->may_share, chunk->may_share, mask, CHUNK_PAGES);
@@ -1059,6 +1074,7 @@ int ctm_tracker_scan(struct ctm_tracker *t, bool last, u64 *rest, u64 *untracked
 	*untracked = 0;
 	t->allowance = allowance_of(&tree);
 	t->started_anew = false;
+	t->old_windows = t->nwindows;
 	if (!last)
 		retire_outgrown(t, &tree);
 	err = see_members(t, &tree);
@@ -1074,6 +1090,8 @@ int ctm_tracker_scan(struct ctm_tracker *t, bool last, u64 *rest, u64 *untracked
 	err = err ?: list_todo(t);
 	if (err == -EAGAIN)
 		why = "it is scattered too widely";
+	if (err == -EOVERFLOW)
+		why = "what its members share has outgrown the last checkpoint";
 	*rest = (t->todo + ctm_objects_todo(t->objects, &covered)) << PAGE_SHIFT;
 	*untracked -= min(*untracked, covered);
 	ctm_tgroups_put(&tree);

@@ -132,6 +132,7 @@ struct ctm_track {
  * @dead: members that have exited or called exec
  * @windows: all windows, in the order of their ids
  * @nwindows: their number
+ * @old_windows: their number before the present scan
  * @next_at: the free part of the stage begins here
  * @common: the pages that several members share since a fork, divided like ctm_track.space
  * @objects: shared memory, or NULL; see track_shmem.c
@@ -153,7 +154,7 @@ struct ctm_track {
 struct ctm_tracker {
 	struct ctm_dump *c;
 	struct list_head tracks, dead, windows;
-	u32 nwindows;
+	u32 nwindows, old_windows;
 	u64 next_at;
 	struct ctm_space common[2];
 	struct ctm_objects *objects;

@@ -76,6 +76,7 @@ static struct settings {
 } saved_settings;
 static bool saved_suspended;		/* the job was suspended at its last checkpoint */
 static uint64_t unexpected_bytes;	/* of the last image: removed and mapped files are not in the RSS */
+static bool has_overflowed;		/* a step has not fitted into a spool on the disk */
 static uint64_t stalled_ns;		/* how long it has waited without progress */
 
 static void note_progress(void)
@@ -295,7 +296,8 @@ static int open_spool(uint64_t bytes, bool *in_memory)
 		return job_fail(-errno, STATE_DIR ": %s", strerror(errno));
 	if (!*in_memory && !fstatvfs(fd, &disk) && disk.f_blocks)
 		series.call.room = disk.f_bavail / 2 * disk.f_frsize;
-	if (bytes <= series.call.room)
+	/* The pages of a tracked job usually go past the spool, so that is worth one attempt. */
+	if (bytes <= series.call.room || !(has_overflowed || series.untracked || without_rounds))
 		return fd;
 	close(fd);
 	unexpected_bytes = 0;		/* the job may have closed those files */
@@ -334,6 +336,7 @@ static int take_step(uint64_t rss, struct piece_end *end)
 	if (refused == -EFBIG || series.call.whole)
 		unexpected_bytes = written > expected ? written - expected : 0;
 	if (refused == -EFBIG) {
+		has_overflowed |= !in_memory;
 		close(spool);
 		end_series();
 		return in_memory ? job_fail(-EAGAIN, "its files are too large to be saved in memory") : lacks_spool();
@@ -520,7 +523,7 @@ static int ask_home(struct ctm_info *info)
 	if (known->flags & CTM_PROTECTION_FORKED)
 		return job_fail(-EOPNOTSUPP,
 				"it has forked onto other nodes, which a restart would repeat");
-	if (!(known->flags & (CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)))
+	if (!(known->flags & CTM_PROTECTION_PLACES))
 		return job_fail(-EAGAIN, "%s", known->problem[0] ? known->problem :
 				"its home has not made a place for its checkpoints");
 	if (is_launcher(info))

@@ -201,6 +201,34 @@ f.flush(); os.fsync(f.fileno())" pass pass --pin --protect 1h && ctl n1 suspend 
 	((least > 35)) && stop && return $status
 }
 
+# The second pool shares more than the first has left room for. A restart must not multiply it.
+test_protect_second_pool() {
+	local before
+
+	scale_job 'def pool(size, n):
+    m = mmap.mmap(-1, size, mmap.MAP_PRIVATE | 0x4000); m[:16 << 20] = os.urandom(16 << 20)
+    for i in range(n):
+        if not os.fork(): time.sleep(1e6)
+    return m
+a = pool(16 << 20, 1)
+signal.signal(signal.SIGUSR1, lambda *_: (globals().update(b=pool(3 << 30, 8)), print("forked")))' \
+		pass pass --protect 1s --to n2 && is_saved && as n1 "$ctl" kill -s USR1 "$GPID" &&
+		says "$OUT" ^forked && is_saved && before=$(anonymous_kib) && protect_restarts &&
+		echo "it takes $(($(anonymous_kib) - before)) KiB" && (($(anonymous_kib) - before < 110 << 10)) && put_down
+}
+
+anonymous_kib() { on n1 awk '/^AnonPages/ { print $2 }' /proc/meminfo; }
+
+# The node's disk has no room for the job's memory, which does not have to pass through it.
+test_protect_small_disk() {
+	local run_options=(--protect 1s --pin) status=0
+
+	needs_disks && on n1 sh -c 'fallocate -l $(($(df -B1 --output=avail /local | tail -1) - (200 << 20))) $0' \
+		/local/ballast || return
+	start heap 160 warm && sleep 5 && is_saved && is_saved && stop || status=1
+	on n1 rm /local/ballast && return $status
+}
+
 # The restart must not lay out a copy of the program for each descriptor: that would be gigabytes.
 test_protect_opened_often() {
 	scale_job "import sys; fds = [os.open(sys.executable, os.O_RDONLY) for i in range(900)]" pass \
@@ -777,6 +805,15 @@ test_protect_given_up() {
 		as n1 "$ctl" image "/var/lib/continuum/$GPID.checkpoint"
 }
 
+# The home loses its record, and then restarts the job. The host has told it the caller's limits.
+test_protect_lost_record() {
+	limited_cgroup memory.max=100M && step_dirs &&
+		GPID=$(in_cgroup "$ctl" run -d --protect 1s -- sh -c "$steps" "$STEP") && becomes 60 1 logged_lines &&
+		move n2 && is_saved && home_cycles 'rm /var/lib/continuum/state.db*' && home_finds "n2 running" &&
+		is_saved && protect_restarts && job_has loginuid '^4711$' && move n3 &&
+		job_limit memory.max $((100 << 20)) && allow_step 2 && allow_step 3 && ends_with_7
+}
+
 # Its checkpoints must not go to the node's own disk, below the mount point.
 test_protect_unmounted() {
 	local status
@@ -1094,6 +1131,19 @@ test_protect_large_temporary_file() {
 		becomes 60 1 logged_lines && is_saved && told_event '[a-z]+' 'cannot save /tmp/large' &&
 		lab crash n1 && boots n1 &&
 		told_event '[a-z ]+' 'not restarted.*removed /tmp/large'
+}
+
+# One large store stands for those of many jobs. Only the jobs of its own user lack room.
+test_protect_stores_of_one_user() {
+	local first job='echo data >/tmp/share.$(id -u); sleep 1000'
+
+	needs_disks && protected --protect 1h -- sh -c ':>/tmp/first; sleep 1000' && checkpoints_now && first=$GPID &&
+		on n1 sh -c 'truncate -s 1G "$(ls -d /var/lib/continuum/protected/*[0-9])"' &&
+		protected -- sh -c "$job" && told_event '[a-z]+' 'cannot save /tmp/share' && put_down &&
+		USER=daemon protected -- sh -c "$job" && is_saved && is_saved &&
+		on n1 find /var/lib/continuum/protected -size -100k -type f -exec grep -la "share.$(id -u daemon).*data" {} + |
+		grep . &&
+		ctl n1 kill -s KILL "$GPID" && GPID=$first put_down
 }
 
 # Other programs of the user have too much in /tmp. Only the jobs that have read there depend on it.
@@ -1417,6 +1467,9 @@ protect_tests() {
 	add slow "protect: a checkpoint with a wrong mode is kept" test_protect_opened
 	add slow "protect: a large removed file is not saved in memory" test_protect_large_removed_file
 	add slow "protect: one file is open 900 times" test_protect_opened_often
+	add slow "protect: the limits hold after its home has lost its record" test_protect_lost_record
+	add slow "protect: a second, larger pool of workers goes on sharing" test_protect_second_pool
+	add slow "protect: the job is larger than the room on its node's disk" test_protect_small_disk
 	add slow "protect: checkpoints are compressed" test_protect_compressed
 	add slow "protect: an outdated copy changes no file after a reboot of its home" test_protect_outdated_copy
 	add slow "protect: a damaged increment" test_protect_damage
@@ -1437,6 +1490,7 @@ protect_tests() {
 	add slow "protect: the temporary files of another job" test_protect_others_temporary_files
 	add slow "protect: a bystander brings no old temporary files back" test_protect_bystander
 	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file
+	add slow "protect: the temporary files of a user's jobs share their room" test_protect_stores_of_one_user
 	add slow "protect: temporary files that the job has not used" test_protect_unrelated_temporary_files
 	add - "protect: a mapped temporary file" test_protect_mapped_temporary_file
 	add slow "protect: an early checkpoint after a large change" test_protect_outdated
