@@ -611,8 +611,8 @@ int ctm_saved_sock_data(struct ctm_dump *c, const struct ctm_open *o)
 int ctm_sock_make_room(struct sock *sk)
 {
 	const struct netns_ipv4 *limits = &sock_net(sk)->ipv4;
-	s64 both = (s64)READ_ONCE(limits->sysctl_tcp_rmem[2]) +
-		   READ_ONCE(limits->sysctl_tcp_wmem[2]);
+	s64 both = max_t(s64, READ_ONCE(limits->sysctl_tcp_rmem[2]), 2ll * sysctl_rmem_max) +
+		   max_t(s64, READ_ONCE(limits->sysctl_tcp_wmem[2]), 2ll * sysctl_wmem_max);
 
 	if (sk->sk_family == AF_UNIX)
 		both = READ_ONCE(sk->sk_sndbuf);

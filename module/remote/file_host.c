@@ -906,7 +906,8 @@ static bool capsule_exiting(const struct ctm_rhost *host)
 		ret = other->flags & PF_EXITING;
 		put_task_struct(other);
 	}
-	ret |= READ_ONCE(p->end_why) == CTM_END_DESTROYED;
+	ret |= READ_ONCE(p->end_why) == CTM_END_DESTROYED ||
+	       READ_ONCE(p->end_wanted) == CTM_END_HOST_LOST;
 	ctm_process_put(p);
 	return ret;
 }

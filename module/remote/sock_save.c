@@ -351,7 +351,8 @@ static void describe_connection(struct ctm_sock_state *s, struct socket *sock)
 		s->link = sk->sk_state == TCP_CLOSE ? CTM_LINK_BROKEN : CTM_LINK_FAR;
 	else
 		s->link = eof ? CTM_LINK_CLOSED : CTM_LINK_HANDSHAKE;
-	if (tp->urg_data && tp->urg_data != TCP_URG_READ)
+	/* A byte that has been received stays in the queue until the reader has passed it. */
+	if (tp->urg_data && (tp->urg_data != TCP_URG_READ || !before(tp->urg_seq, tp->copied_seq)))
 		refuse(s, "a connection with out-of-band data in it");
 	release_sock(sk);
 	if (!peer)
@@ -618,7 +619,7 @@ static bool read_unix_client(struct sock *sk, u32 nr, u64 *ino, u8 *data, int *l
 	*ino = inode_number(client);
 	if (!*ino && !uid_eq(client->sk_uid, sk->sk_uid)) {
 		*ino = CTM_SOCK_STRANGER | __kuid_val(client->sk_uid);
-	} else if (!*ino) {
+	} else if (!*ino && !READ_ONCE(end->sk_err)) {	/* after a reset, it is not whole */
 		*len = check_unix_queue(end, false) ? -EMSGSIZE : copy_unix_stream(end, data);
 		*ino = *len < 0 ? CTM_SOCK_GONE : CTM_SOCK_LEFT;
 	}

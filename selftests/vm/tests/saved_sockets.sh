@@ -39,7 +39,8 @@ sockets_twice() {
 		bring_back n1 && move n2 && keep b && put_down && bring_back n1 && verified restored
 }
 
-# test_sockets_peer_reset NODE: the peer of a job that is killed at its checkpoint sees no end of data.
+# test_sockets_peer_reset NODE [CODE [END [OPTION...]]]: the peer of a job that will go on from its
+# checkpoint sees no end of data. The job runs CODE first. The command END kills it.
 test_sockets_peer_reset() {
 	local peer path=/tmp/reset.$count status=0
 
@@ -51,11 +52,58 @@ for peer in peers:
 	try: sys.exit(f"{peer} has given {peer.recv(1)}")
 	except ConnectionResetError: pass' $((4800 + count)) "$path" &
 	peer=$!
-	says "$OUT" ^listens && GPID=$(as n1 "$ctl" run -d --to "$1" -- timeout 900 python3 -Sc 'import signal, socket, sys
+	says "$OUT" ^listens && GPID=$(as n1 "$ctl" run -d --to "$1" "${@:4}" -- timeout 900 python3 -Sc "${2:-}"'
+import signal, socket, sys
 tcp, unix = socket.create_connection(("127.0.0.1", sys.argv[1])), socket.socket(socket.AF_UNIX)
 unix.connect(sys.argv[2]); signal.pause()' $((4800 + count)) "$path") && says "$OUT" ^ready &&
-		as n1 "$ctl" checkpoint --kill "$GPID" "$OUT.image" || { status=1; on n1 pkill -f "$path"; }
+		"${3:-kills_at_checkpoint}" || { status=1; on n1 pkill -f "$path"; }
 	wait $peer && return $status
+}
+
+kills_at_checkpoint() { as n1 "$ctl" checkpoint --kill "$GPID" "$OUT.image"; }
+
+# The host kills the child for lack of memory, and so ends the protected job for a restart.
+loses_child() {
+	is_saved && on n2 sh -c 'echo f >/proc/sysrq-trigger' && protect_is 'n1 running' && put_down
+}
+
+test_sockets_reset_for_restart() {
+	quietly n2 test_sockets_peer_reset n2 'open("/proc/self/oom_score_adj", "w").write("1000")' \
+		loses_child --protect 1s
+}
+
+# Its page tables make the exit of the child slow.
+test_sockets_reset_by_slow_child() {
+	test_sockets_peer_reset n1 'import mmap
+m = mmap.mmap(-1, 32 << 30, mmap.MAP_PRIVATE | 0x4000, mmap.PROT_READ); m.madvise(15); m.madvise(22)'
+}
+
+# A client is killed at its checkpoint before the server has accepted it. Then the server is saved.
+test_sockets_unaccepted_reset() {
+	local server out
+
+	start_asked 'a = s.create_server("\0half", family=s.AF_UNIX); a.setblocking(False)' \
+		'attempt(lambda: (c := a.accept()[0]).recv(9) + c.recv(9))' && server=$GPID out=$OUT &&
+		start_python 'c = s.socket(s.AF_UNIX); c.connect("\0half"); c.send(b"half")' && kills_at_checkpoint &&
+		GPID=$server OUT=$out && keep && put_down && bring_back n1 && answers EAGAIN
+}
+
+tcp_pair='l = s.create_server(("127.0.0.1", 0)); a = s.create_connection(l.getsockname()); b = l.accept()[0]'
+
+test_sockets_urgent_taken() {
+	start_python "$tcp_pair
+a.send(b'abc!', s.MSG_OOB); a.send(b'def'); time.sleep(1); b.recv(1, s.MSG_OOB)" &&
+		no_checkpoint out-of-band && put_down
+}
+
+test_sockets_large_send_buffer() {
+	local old status=0
+
+	old=$(on n1 sysctl -n net.core.wmem_max) && on n1 sysctl -qw net.core.wmem_max=$((20 << 20)) || return
+	start_asked "$tcp_pair
+a.setsockopt(1, s.SO_SNDBUF, 20 << 20); a.sendall(bytes(18 << 20))" 'len(b.recv(18 << 20, s.MSG_WAITALL))' &&
+		keep && put_down && bring_back n1 && answers $((18 << 20)) || status=1
+	on n1 sysctl -qw "net.core.wmem_max=$old" && return $status
 }
 
 test_sockets_abroad() {
@@ -326,5 +374,10 @@ saved_sockets_tests() {
 	add -     "saved sockets: pending errors, on a remote host" sockets_errors n2
 	add -     "saved sockets: a peer sees a reset, not an end" test_sockets_peer_reset n1
 	add -     "saved sockets: the same from a remote host" test_sockets_peer_reset n2
+	add -     "saved sockets: the same if the host ends the job for a restart" test_sockets_reset_for_restart
+	add slow  "saved sockets: the same if a child is slow to exit" test_sockets_reset_by_slow_child
+	add -     "saved sockets: an unaccepted connection that was reset" test_sockets_unaccepted_reset
+	add -     "saved sockets: an urgent byte that was received ahead" test_sockets_urgent_taken
+	add -     "saved sockets: a send buffer beyond tcp_wmem" test_sockets_large_send_buffer
 	add -     "saved sockets: datagrams keep their destination" test_sockets_packet_info
 }
