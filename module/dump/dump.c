@@ -24,6 +24,7 @@
 #include "process/raw_clock.h"
 #include "process/usage.h"
 #include "process/vanished.h"
+#include "remote/changes.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
 #include "remote/nfs.h"
@@ -370,8 +371,11 @@ static int put_head_and_mark(struct ctm_dump *c, struct ctm_dump_state *s)
 	};
 	int err = ctm_journal_mark(c->p, &m.mark);
 	struct ctm_peer_info home;
+	const struct ctm_open *o;
 
 	ctm_pipe_note_marked(&s->files);
+	for (o = s->files.o; s->files.at_home && o < s->files.o + s->files.n; o++)
+		ctm_changes_note_input(c->p, o->file);
 	/* Without a mark, a restore takes nothing back. That is only good for a rescue. */
 	if (err && (c->increment || (!ctm_peer_by_id(m.home, &home) &&
 				     home.state != CTM_PEER_DEAD && home.state != CTM_PEER_LEFT)))

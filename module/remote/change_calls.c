@@ -749,6 +749,7 @@ static struct file *find_unsaved(const struct pt_regs *a, struct ctm_writer *w, 
 
 static long save_and_restart(const struct pt_regs *a)
 {
+	bool copies = a->orig_ax == __NR_copy_file_range || a->orig_ax == __NR_ioctl;
 	struct ctm_writer w;
 	struct file *f;
 	u64 pos, len;
@@ -760,7 +761,7 @@ static long save_and_restart(const struct pt_regs *a)
 	if (names_mapping(a))
 		mmap_read_unlock(current->mm);
 	if (f) {
-		err = ctm_changes_save(&w, f, pos, len, true);
+		err = ctm_changes_save(&w, f, pos, len, copies ? CTM_RANGE_COPIED : CTM_RANGE_BULK);
 		fput(f);
 	}
 	return ctm_redirect_end(err ?: restart_syscall());
@@ -831,7 +832,7 @@ void ctm_changes_note_mappings(bool saves)
 		bool found = d_is_reg(file) && ctm_writer_find(file, &w);
 
 		ctm_changes_note_writer(d_inode(file), found ? w.gpid : 0);
-		if (found && saves && ctm_changes_save(&w, f, pos, len, true))
+		if (found && saves && ctm_changes_save(&w, f, pos, len, CTM_RANGE_BULK))
 			ctm_changes_give_up(&w, CTM_GAP_FULL);
 		fput(f);
 	}

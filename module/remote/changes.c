@@ -286,6 +286,19 @@ void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode)
 		add_fact(w, inode, CTM_CHANGE_LOST);
 }
 
+void ctm_changes_note_input(const struct ctm_process *p, const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+	struct ctm_writer w;
+
+	if (!S_ISREG(inode->i_mode) || (f->f_mode & (FMODE_READ | FMODE_WRITE)) != FMODE_READ ||
+	    i_size_read(inode) <= LARGE_FILE || i_size_read(inode) > BUDGET ||
+	    __kuid_val(inode->i_uid) != READ_ONCE(p->uid))
+		return;
+	ctm_writer_init(&w, p);
+	ctm_changes_note_reader(&w, inode);
+}
+
 /*
  * Fortran and HDF5 open a file for reading too when they only replace its contents. If the file
  * cannot be saved, that would bar the restore. So it counts as read only from the first read on.
@@ -524,9 +537,9 @@ struct dentry *ctm_changes_find_name(struct ctm_writer *w, const struct path *pa
  * @f: it is open there, or NULL
  * @from: the start of the range to save
  * @to: its end
- * @bulk: see ctm_changes_save()
+ * @bulk: it is not a plain write; see enum ctm_range_use
  * @empties: the call leaves nothing of what the process may have read
- * @stays: the call only takes one of the file's names
+ * @stays: old contents may remain, because the call only takes one of the names, or copies less
  * @a: the next entry
  * @read: the process may have read the file
  * @sized: the file had its SIZE entry before
@@ -597,7 +610,7 @@ static struct ctm_append *describe(struct ctm_writer *w, const struct path *path
 	a->flags = ctm_fs_users(path->dentry->d_sb) ? CTM_APPEND_FUSE : 0;
 	a->dev = ctm_journal_device(d_inode(path->dentry));
 	a->pos = st.size;
-	if (kind == CTM_CHANGE_REMOVE && st.result_mask & STATX_BTIME)
+	if ((kind == CTM_CHANGE_REMOVE || kind == CTM_CHANGE_SIZE) && st.result_mask & STATX_BTIME)
 		a->len = max(timespec64_to_ns(&st.btime), 0ll);
 	if (kind == CTM_CHANGE_TIMES)
 		a->len = ktime_get_real_ns() - 2 * TICK_NSEC;	/* file times lag */
@@ -790,7 +803,6 @@ static bool mark_saved(struct known *k, const struct saving *s)
 		set_changed(k, true);
 	}
 	k->done |= s->lost || (!s->from && s->to >= k->size);
-	/* A call such as FICLONERANGE may name more bytes than it replaces. */
 	k->lost_part |= s->lost && (!s->whole || s->stays || (k->unread && !s->empties)) &&
 			!s->read;
 	k->read &= !s->empties;
@@ -970,16 +982,18 @@ static int save_through_own_file(struct saving *s)
 	return err;
 }
 
-int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, bool bulk)
+int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len,
+		     enum ctm_range_use use)
 {
 	struct saving s = {
 		.w = w, .path = file_user_path(f), .f = f, .from = pos, .to = range_end(pos, len),
-		.bulk = bulk, .read = f->f_mode & FMODE_READ,
+		.bulk = use != CTM_RANGE_WRITTEN, .stays = use == CTM_RANGE_COPIED,
+		.read = f->f_mode & FMODE_READ,
 	};
 
 	if (ctm_changes_saved(w, s.path->dentry, pos, len))
 		return 0;
-	return bulk && !s.read ? save_through_own_file(&s) : save(&s);
+	return s.bulk && !s.read ? save_through_own_file(&s) : save(&s);
 }
 
 int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos, bool removes)

@@ -70,20 +70,28 @@ void ctm_changes_note_times(struct ctm_writer *w, const struct path *path);
  * Return: True if so. That is the case after ctm_changes_save() has succeeded.
  */
 bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u64 pos, u64 len);
+/* What a call does with a range of a file. */
+enum ctm_range_use {
+	CTM_RANGE_WRITTEN,
+	CTM_RANGE_BULK,		/* it cuts the range off, or maps it */
+	CTM_RANGE_COPIED,	/* it copies into the range, perhaps only into the start */
+};
+
 /**
  * ctm_changes_save() - put a file's size and the old bytes of a range into the journal
  * @w: the process
  * @f: the open file
  * @pos: the start of the range
  * @len: its length
- * @bulk: the call does not write the range, but cuts it off or maps it
+ * @use: what the call does
  *
  * If the bytes do not fit, the journal says so.
  *
- * Context: May sleep. Without @bulk, the inode may be locked.
+ * Context: May sleep. With CTM_RANGE_WRITTEN, the inode may be locked.
  * Return: 0, or the -errno with which the change must fail.
  */
-int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, bool bulk);
+int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len,
+		     enum ctm_range_use use);
 /* The same for an unlocked file that is about to be cut off at @pos, or to lose a name. */
 int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos, bool removes);
 
@@ -98,6 +106,9 @@ int ctm_changes_note_socket(const char *name);
 
 /* A set-ID program, or one with capabilities, reaches or has opened what its user cannot. */
 bool ctm_cred_has_more_rights(const struct cred *c);
+
+/* @f is open at a mark. If it is an input that the journal takes only as one, note its reader. */
+void ctm_changes_note_input(const struct ctm_process *p, const struct file *f);
 
 /*
  * These do not sleep. A reader has opened the file only for reading, an updater for writing too.

@@ -888,7 +888,8 @@ static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 	if (ret <= 0 || !ctm_writer_find(file_user_path(f)->dentry, &w))
 		return ctm_redirect_end(ret);
 	if (!(iocb->ki_flags & IOCB_APPEND))
-		return ctm_redirect_end(ctm_changes_save(&w, f, iocb->ki_pos, ret, false) ?: ret);
+		return ctm_redirect_end(ctm_changes_save(&w, f, iocb->ki_pos, ret,
+							 CTM_RANGE_WRITTEN) ?: ret);
 	note_append_by_name(&w, iocb, from);
 	return ctm_redirect_end(ctm_journal_wait(&w) ?: ret);
 }

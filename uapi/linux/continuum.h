@@ -1060,6 +1060,7 @@ struct ctm_increment {
  *	go with the file. Its name and its old value follow the path, each with a NUL.
  *	If the length has CTM_NEW_OWNER, the file is about to go to the uid in its lower half.
  * @CTM_CHANGE_SIZE: The file's contents are about to change, for the first time since the mark.
+ *	The length is its time of birth, or 0.
  * @CTM_CHANGE_DATA: Its old bytes in a range follow the path. If none follow, they were zeros.
  * @CTM_CHANGE_LOST: Its old bytes from the position on could not be saved.
  * @CTM_CHANGE_FOREIGN: Another program has written to a file that has a SIZE entry. It has no path.

@@ -235,6 +235,44 @@ killed_after() {
 
 changed_between() { killed_after "$@" && bring_back n1 && changes_end; }
 
+# test_changes_of_other SETUP CHANGE OTHER: after the job's end, the script OTHER changes the file f.
+test_changes_of_other() {
+	local sum
+
+	killed_after "$1" "$2" && sleep 1 && as n1 sh -c "cd $DIR; $3" &&
+		sum=$(on n1 sh -c 'find $0 -name f -exec md5sum {} +' "$DIR") &&
+		refused n1 'f cannot be put back.*another program' "$IMAGE" && on n1 sh -c 'echo "$0" | md5sum -c' "$sum"
+}
+
+# The other program has mapped the file before the job changes it, so its stores go unseen.
+test_changes_beside_mapping() {
+	local status=0
+
+	as n1 python3 -c 'import mmap, os, sys, time
+def wait(path):
+    while not os.path.exists(path): time.sleep(0.2)
+step = sys.argv[1]; wait(step + ".path")
+with open(open(step + ".path").read().strip(), "r+b") as f: m = mmap.mmap(f.fileno(), 0)
+open(step + ".mapped", "w").close(); wait(step + ".3"); m[2:3] = b"2"; wait(step + ".end")' "$SHARED/step.$count" &
+	killed_after 'echo 000 >f; echo $PWD/f >$0.new; mv $0.new $0.path; until [ -e $0.mapped ]; do sleep 0.2; done' \
+		'printf 1 1<>f' && refused n1 'f cannot be put back' "$IMAGE" && has_lines "$DIR/f" 102 || status=1
+	touch "$(here "$SHARED/step.$count.end")"
+	wait $! && return $status
+}
+
+test_changes_link_consumed() {
+	killed_after : 'echo mail >tmp; ln tmp new; rm tmp' && as n1 rm "$DIR/new" && bring_back n1 &&
+		restore_said 'taken it away' && changes_end
+}
+
+# The copy names the whole file, but replaces two bytes. The job then adds 1 to another byte.
+test_changes_short_copy() {
+	killed_after 'head -c 2M /dev/zero >f; printf hh >h' "python3 -Sc 'import os
+os.copy_file_range(os.open(\"h\", 0), os.open(\"f\", os.O_WRONLY), 1 << 30)
+f = os.open(\"f\", os.O_RDWR); os.pwrite(f, bytes([os.pread(f, 1, 9999)[0] + 1]), 9999)'" &&
+		refused n1 'f cannot be put back' "$IMAGE"
+}
+
 # The job rotates a spool file, to which another program appends.
 test_changes_rotated_spool() {
 	local line other='until [ -e "$0.$1" ]; do sleep 0.2; done; echo $1 >>"$(cat "$0.$1")/inbox"; : >"$0.$1.done"'
@@ -965,6 +1003,19 @@ changes_tests() {
 	add debug "changes: a file keeps its ctime when an append is taken back" test_changes_append_times n1
 	add - "changes: a file keeps its ctime when a remote append is taken back" test_changes_append_times n2
 	add - "changes: a rotated file with another program's data stays" test_changes_rotated_spool
+	add - "changes: another program has replaced a changed file" test_changes_of_other \
+		'echo 1 >f' 'echo $(($(cat f) + 1)) >f' 'sed -i s/2/5/ f'
+	add - "changes: the same, and the new file has the old inode number" test_changes_of_other \
+		'seq 100000 >f; seq 5 200000 >new' 'printf X 1<>f' 'rm f; cp -p new f'
+	add - "changes: another program has changed a file in a renamed directory" test_changes_of_other \
+		: 'mkdir t; echo a >t/f; cat t/f; mv t out' 'echo precious >>out/f'
+	add - "changes: another program has the file mapped" test_changes_beside_mapping
+	add - "changes: a result that was published by a link has been consumed" test_changes_link_consumed
+	add - "changes: a short copy does not replace the whole file" test_changes_short_copy
+	add - "changes: a work directory is archived" changed_between \
+		'mkdir run; w() { yes | head -c 2M >run/t; mv run/t run/r; }; w' 'w; mv run case1; mkdir run; w'
+	add - "changes: an input that was open at the checkpoint is removed" changed_between \
+		'yes | head -c 2M >in; exec 3<in' 'cksum <&3; exec 3<&-; rm in'
 	add - "changes: appends to a file that has taken the name of an output" test_changes_appended_successor
 	add slow "changes: another program writes after a power loss" test_changes_written_after_crash
 	add - "changes: the same file in two snapshots of btrfs" test_btrfs_snapshots

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
+#include <glob.h>
 #include <limits.h>
 #include <linux/stddef.h>
 #include <poll.h>
@@ -73,6 +74,7 @@ struct file {
 	const struct ctm_append *shed;	/* the last removal that has left it another name */
 	struct move *move;		/* its last rename, unless a later entry has its path */
 	size_t first_at;		/* the index of the entry with @first */
+	size_t last_at;			/* that of the entry with @last */
 	size_t sized_at;		/* that of @sized */
 	size_t renamed_at;		/* 1 + the index of its first rename, or 0 */
 	uint64_t size;			/* from that entry, or NOT_SIZED */
@@ -344,6 +346,7 @@ static void study_entry(struct undo *u, size_t index)
 	}
 	if (path) {
 		f->last = path;
+		f->last_at = index;
 		f->former = NULL;
 		f->move = NULL;
 	}
@@ -384,6 +387,14 @@ static bool act_as(struct undo *u, uint32_t fsuid)
 		u->acting = !saved_files_act_as(u->saved, fsuid);
 	}
 	return u->acting;
+}
+
+static uint64_t birth_of(const struct place *p)
+{
+	struct statx st;
+
+	return statx(p->directory, p->base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) ||
+	       !(st.stx_mask & STATX_BTIME) ? 0 : (uint64_t)statx_ns(st.stx_btime);
 }
 
 /* A name that is made again may be a copy of a file that still has other names. */
@@ -595,14 +606,66 @@ static bool was_emptied(const struct place *p, const struct file *f)
 	return !p->st.st_size && f->grown && timespec_ns(p->st.st_mtim) != f->grown->time_ns;
 }
 
+/* Return the path that @f should have now. The result may be in @moved. */
+static const char *present_path(struct undo *u, const struct file *f, char moved[PATH_MAX])
+{
+	snprintf(moved, PATH_MAX, "%s", f->last);
+	for (const struct move *m = u->moves; m < u->moves + u->move_count; m++)
+		if (m->at > f->last_at)
+			follow_move(u, m, moved, false);
+	if (strcmp(moved, f->last) && is_at(u, f, moved))
+		return moved;
+	return f->former && !is_at(u, f, f->last) ? f->former : f->last;	/* that has failed */
+}
+
+/*
+ * Has another program put a new file in the place of one that the process has changed? It can have
+ * the same inode number. After a crash, the disk may only lack a rename.
+ */
+static bool is_replaced(const struct undo *u, const struct place *p, const struct file *f)
+{
+	if (!f->sized || f->shed || !p->exists || !S_ISREG(p->st.st_mode) || saved_temporary_covers(f->last))
+		return false;
+	if (f->missing)
+		return !f->created && !f->renamed_at && !u->move_count;
+	return f->dev && f->sized->len && !saved_files_may_be_in_memory(p->directory) &&
+	       (birth_of(p) ?: f->sized->len) != f->sized->len;
+}
+
+/* The module does not see the stores through a mapping that is older than the process's change. */
+static bool has_writing_mapper(const struct place *p)
+{
+	char line[PATH_MAX + 128], mode[5];
+	unsigned long long ino;
+	bool found = false;
+	glob_t lists = { 0 };
+
+	if (saved_files_has_writer(p->directory, p->base))
+		glob("/proc/[0-9]*/maps", GLOB_NOSORT, NULL, &lists);
+	for (size_t i = 0; !found && i < lists.gl_pathc; i++) {
+		FILE *maps = fopen(lists.gl_pathv[i], "re");
+
+		while (maps && !found && fgets(line, sizeof(line), maps))
+			found = sscanf(line, "%*s %4s %*s %*s %llu", mode, &ino) == 2 &&
+				ino == p->st.st_ino && mode[1] == 'w' && mode[3] == 's';
+		if (maps)
+			fclose(maps);
+	}
+	globfree(&lists);
+	return found;
+}
+
 /* Return 0, or -ESTALE if another user's file has taken its place. */
 static int look_at_file(struct undo *u, struct file *f)
 {
-	PLACE(p, f->former && !is_at(u, f, f->last) ? f->former : f->last);	/* that has failed */
+	char moved[PATH_MAX];
+	PLACE(p, present_path(u, f, moved));
 
 	f->missing = !has_file(&p, f);
+	f->foreign |= is_replaced(u, &p, f);
 	if (f->missing)
 		return has_impostor(&p, f) ? -ESTALE : 0;
+	f->foreign |= f->overwritten && has_writing_mapper(&p);
 	f->touched_later = is_later(u, &p, p.st.st_ctim, !f->dev);
 	f->foreign |= f->touched_later && S_ISREG(p.st.st_mode) &&
 		      is_later(u, &p, p.st.st_mtim, !f->dev);
@@ -724,18 +787,31 @@ static int note_result(struct undo *u, struct file *f, int result)
 static bool replaces_lost(struct undo *u, const char *path, size_t index)
 {
 	size_t lost_at = name_of(u, path)->lost_at;
+	char moved[PATH_MAX];
 
-	return lost_at && lost_at <= index;
+	if (!lost_at || lost_at > index)
+		return false;
+	/* The directory that had the lost file may have gone elsewhere, and this one is new. */
+	snprintf(moved, sizeof(moved), "%s", path);
+	for (const struct move *m = u->moves; m < u->moves + u->move_count; m++)
+		if (m->at >= lost_at && m->at < index)
+			follow_move(u, m, moved, false);
+	return !strcmp(moved, path);
+}
+
+/* A crash spares a new file that has a later entry, unless that is in memory or temporary. */
+static bool was_taken_away(const struct undo *u, const struct place *p, const struct ctm_append *a)
+{
+	return p->error == -ENOENT && S_ISREG(a->mode) &&
+	       (!u->journal->lags || (p->directory >= 0 && !saved_files_may_be_in_memory(p->directory))) &&
+	       !saved_temporary_covers(a->path);
 }
 
 static int undo_creation(struct undo *u, const struct ctm_append *a, struct file *f, size_t index)
 {
 	PLACE(p, a->path);
 
-	/* A crash spares a new file that has a later entry, unless that is in memory or temporary. */
-	if (p.error == -ENOENT && f && f->missing && S_ISREG(a->mode) &&
-	    (!u->journal->lags || (p.directory >= 0 && !saved_files_may_be_in_memory(p.directory))) &&
-	    !saved_temporary_covers(a->path))
+	if (f && f->missing && was_taken_away(u, &p, a))
 		u->remarks |= 1 << TAKEN_AWAY;
 	if (!p.exists || (p.st.st_mode ^ a->mode) & S_IFMT || name_of(u, a->path)->taken ||
 	    replaces_lost(u, a->path, index))
@@ -761,6 +837,9 @@ static int undo_link(struct undo *u, const struct ctm_append *a, struct file *f)
 {
 	PLACE(p, a->path);
 
+	/* The removal of its first name has shown that the link was made. */
+	if (f->created && f->shed && !f->removed && a->path == f->link && was_taken_away(u, &p, a))
+		u->remarks |= 1 << TAKEN_AWAY;
 	if (!has_file(&p, f) || (a->nlink && p.st.st_nlink == 1 && !f->remade))
 		return 0;
 	f->gone = !a->nlink;
@@ -810,14 +889,6 @@ static bool may_be_revived(const struct undo *u, const struct place *p, const st
 }
 
 /* Return when the file at @p was made, or 0 if that is unknown. A removal has that in its len. */
-static uint64_t birth_of(const struct place *p)
-{
-	struct statx st;
-
-	return statx(p->directory, p->base, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) ||
-	       !(st.stx_mask & STATX_BTIME) ? 0 : (uint64_t)statx_ns(st.stx_btime);
-}
-
 /*
  * Has another program made the directory at @p since the removal @a, as one does to take a lock?
  * A file system can give it the same inode number. One that a restore has made has the old time.
