@@ -41,9 +41,16 @@ static inline bool ctm_reopen_is_same(const struct ctm_rw_file *was, const struc
 	       !memcmp(was->uuid, now->uuid, sizeof(none));
 }
 
+/* Returns true if others may have read on in an input, so that a crash has lost its position. */
+static inline bool ctm_reopen_has_lost_pos(const struct ctm_rw_state *was)
+{
+	return ctm_rw_has(was, CTM_RW_JOINT) && !ctm_rw_has(was, CTM_RW_CLEAN | CTM_RW_WRITABLE) &&
+	       le64_to_cpu(was->pos) < le64_to_cpu(was->size);
+}
+
 /*
- * Returns true if data that home had acknowledged is gone, or may be. Others may have read on in an
- * input that they share, so its position is lost.
+ * Returns true if data that home had acknowledged is gone, or may be. Many processes inherit an
+ * input that they never read, so its position counts only for a reader.
  */
 static inline bool ctm_reopen_has_lost(const struct ctm_rw_state *was, u64 found)
 {
@@ -53,9 +60,8 @@ static inline bool ctm_reopen_has_lost(const struct ctm_rw_state *was, u64 found
 		return false;
 	if (ctm_rw_has(was, CTM_RW_WRITABLE))
 		return found < size || ctm_rw_has(was, CTM_RW_REWRITTEN);
-	if (le64_to_cpu(was->pos) >= size)
-		return false;
-	return found < size || (ctm_rw_has(was, CTM_RW_SHARED) && ctm_rw_has(was, CTM_RW_INHERITED));
+	return (found < size && le64_to_cpu(was->pos) < size) ||
+	       (ctm_reopen_has_lost_pos(was) && ctm_rw_has(was, CTM_RW_WAS_READ));
 }
 
 /*

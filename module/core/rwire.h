@@ -281,6 +281,8 @@ struct ctm_rw_state {
 #define CTM_RW_STILL		(1u << 9)	/* an ordinary file that has no writer */
 #define CTM_RW_NONBLOCKING	(1u << 10)	/* a stream that has O_NONBLOCK */
 #define CTM_RW_DAMAGED		(1u << 11)	/* a crash may have lost some of its data */
+#define CTM_RW_JOINT		(1u << 12)	/* shared with a program outside the process */
+#define CTM_RW_WAS_READ		(1u << 13)	/* the process has read it from another node */
 
 /**
  * struct ctm_rw_result - RESULT payload

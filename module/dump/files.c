@@ -547,6 +547,7 @@ static int write_back(struct ctm_dump *c, const struct ctm_open *o)
 static int export_file(struct ctm_dump *c, struct ctm_open *o)
 {
 	bool is_remote = o->kind == CTM_FILE_HOME && !o->handle && !c->checkpoint;
+	bool joint = is_remote && ctm_open_has_others(o);
 	int err = is_remote ? ctm_rfile_export(c->p, o->file, &o->handle) : 0;
 	bool is_held;
 
@@ -558,8 +559,9 @@ static int export_file(struct ctm_dump *c, struct ctm_open *o)
 	if (is_held)
 		err = ctm_view_export(c, o);
 	if (!err && (is_remote || (is_held && ctm_process_is_home(c->p))) &&
-	    S_ISREG(file_inode(o->file)->i_mode) && !ctm_may_reopen(&ctm_state(c)->files, o))
-		ctm_rfile_set_inherited(c->p, o->handle);
+	    S_ISREG(file_inode(o->file)->i_mode))
+		ctm_rfile_set_origin(c->p, o->handle, !ctm_may_reopen(&ctm_state(c)->files, o),
+				     joint);
 	return err;
 }
 

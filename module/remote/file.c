@@ -161,13 +161,14 @@ struct mem_cgroup *ctm_home_charge(struct ctm_rfiles *rf)
 	return set_active_memcg(READ_ONCE(rf->memcg) ?: READ_ONCE(rf->job_memcg));
 }
 
-void ctm_rfile_set_inherited(struct ctm_process *p, u64 handle)
+void ctm_rfile_set_origin(struct ctm_process *p, u64 handle, bool inherited, bool joint)
 {
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 	struct ctm_hfile *hf = rf ? ctm_hfile_find(rf, handle) : NULL;
 
 	if (hf) {
-		WRITE_ONCE(hf->inherited, true);
+		WRITE_ONCE(hf->inherited, hf->inherited || inherited);
+		WRITE_ONCE(hf->joint, joint);
 		ctm_hfile_put(hf);
 	}
 }

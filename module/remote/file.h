@@ -51,8 +51,11 @@ struct poll_table_struct;
  */
 int ctm_rfile_export(struct ctm_process *p, struct file *f, u64 *handle);
 
-/* At home: @p could not open the file @handle by its path, as after a checkpoint or a reboot. */
-void ctm_rfile_set_inherited(struct ctm_process *p, u64 handle);
+/*
+ * At home: describe the file @handle. With @inherited, @p could not open it by its path, as after a
+ * checkpoint or a reboot. With @joint, a program outside has the same open file.
+ */
+void ctm_rfile_set_origin(struct ctm_process *p, u64 handle, bool inherited, bool joint);
 bool ctm_rfile_is_inherited(struct ctm_process *p, u64 handle);
 
 /* At home: is @f the log of "run -d", which continuumd names after the process? */

@@ -767,6 +767,8 @@ enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scrat
 		op->ret = -EIO;
 		return CTM_HEXEC_DONE;
 	}
+	if (op->hf && op->op == CTM_RW_READ)
+		WRITE_ONCE(op->hf->was_read, true);
 	rewrites = op->hf && op->hf->regular && ctm_hop_rewrites(op);
 	/* Block these signals, so that they stay pending for take_signal() and spare the deputy. */
 	siginitset(&block, sigmask(SIGPIPE) | sigmask(SIGXFSZ));

@@ -206,6 +206,8 @@ struct ctm_hwait {
  * @regular: it is a regular file
  * @log: it is the log of a detached process
  * @inherited: see CTM_RW_INHERITED; accessed without a lock
+ * @joint: CTM_RW_JOINT held at the export; likewise
+ * @was_read: see CTM_RW_WAS_READ; likewise
  * @rewritten: see CTM_RW_REWRITTEN; accessed without a lock
  * @lost: a crash has lost data, and no call has failed for that yet; accessed without a lock
  * @path: of a regular file when it was exported, or NULL
@@ -250,7 +252,7 @@ struct ctm_hfile {
 	pid_t successor_pid;
 	u32 member;
 	bool pollable;
-	bool regular, log, inherited, rewritten, lost;
+	bool regular, log, inherited, joint, was_read, rewritten, lost;
 	char *path;
 	struct list_head reopened;
 	u64 was_share;

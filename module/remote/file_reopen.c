@@ -133,6 +133,8 @@ void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 				 (ctm_fs_holds_files(file_inode(f)->i_sb) &&
 				  !inode_is_open_for_write(file_inode(f)) ? CTM_RW_STILL : 0) |
 				 (file_count(f) > 1 ? CTM_RW_SHARED : 0) |
+				 (file_count(f) > 1 && READ_ONCE(hf->joint) ? CTM_RW_JOINT : 0) |
+				 (READ_ONCE(hf->was_read) ? CTM_RW_WAS_READ : 0) |
 				 (READ_ONCE(hf->lost) ? CTM_RW_DAMAGED : 0) |
 				 (ctm_file_has_lock(f) ? CTM_RW_HAS_LOCKS : 0));
 }
@@ -320,15 +322,18 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 	hf->found = first ? first->found : found;
 	hf->log = ctm_rw_has(&was->state, CTM_RW_LOG);
 	hf->rewritten = false;
+	hf->joint = ctm_rw_has(&was->state, CTM_RW_JOINT);
 	/* The host repairs a log, or reports the loss itself. */
-	hf->lost = !hf->log && (damaged || ctm_reopen_has_lost(&was->state, hf->found));
+	hf->lost = !hf->log && (damaged || ctm_reopen_has_lost(&was->state, hf->found) ||
+				ctm_reopen_has_lost_pos(&was->state));
 	if (!first)
 		f->f_pos = min_t(u64, ctm_reopen_pos(&was->state, hf->found), LLONG_MAX);
 	err = ctm_home_insert(op, hf);
 	if (err)
 		goto out;
 	list_add(&hf->reopened, &reopened);
-	if (hf->lost)			/* for fsync(2), if the process returns home first */
+	/* This is for fsync(2), if the process returns home first. */
+	if (hf->lost && f->f_mode & FMODE_WRITE)
 		errseq_set(&f->f_mapping->wb_err, -EIO);
 out:
 	mutex_unlock(&reopened_lock);

@@ -198,7 +198,7 @@ static bool repeats(u32 code, const struct ctm_rw_state *was, bool exact, u64 fo
 
 static void reopened_files(void)
 {
-	const u32 w = CTM_RW_WRITABLE, shared = CTM_RW_SHARED | CTM_RW_INHERITED;
+	const u32 w = CTM_RW_WRITABLE, shared = CTM_RW_JOINT | CTM_RW_WAS_READ;
 
 	CHECK(ctm_reopen_has_lost(STATE(50, 50, w), 49) && !ctm_reopen_has_lost(STATE(50, 50, w), 50));
 	CHECK(ctm_reopen_has_lost(STATE(5, 50, w | CTM_RW_REWRITTEN), 50));
@@ -207,6 +207,7 @@ static void reopened_files(void)
 	CHECK(ctm_reopen_has_lost(STATE(5, 50, 0), 49) && !ctm_reopen_has_lost(STATE(5, 50, 0), 50));
 	CHECK(ctm_reopen_has_lost(STATE(5, 50, shared), 50) && !ctm_reopen_has_lost(STATE(50, 50, shared), 50));
 	CHECK(!ctm_reopen_has_lost(STATE(5, 50, shared | CTM_RW_CLEAN), 50));
+	CHECK(!ctm_reopen_has_lost(STATE(5, 50, CTM_RW_JOINT), 50) && ctm_reopen_has_lost_pos(STATE(5, 50, CTM_RW_JOINT)));
 	CHECK(ctm_reopen_pos(STATE(50, 50, w), 60) == 60 && ctm_reopen_pos(STATE(50, 50, w), 40) == 50);
 	CHECK(ctm_reopen_pos(STATE(50, 50, 0), 60) == 50 && ctm_reopen_pos(STATE(5, 50, w), 60) == 5);
 	CHECK(ctm_reopen_pos(STATE(50, 50, w | CTM_RW_CLEAN), 60) == 50);

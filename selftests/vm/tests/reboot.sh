@@ -283,6 +283,14 @@ test_crash_shared_input() {
 		appears "$STEP.b" && lab crash n1 && boots n1 && allow_step 1 && ends_incomplete
 }
 
+# The job has inherited the list of tasks too, but does not read it.
+test_crash_unread_input() {
+	needs_disks && step_dirs && as n1 sh -c 'seq 100 >$0; sync' "$DIR/in" &&
+		GPID=$(as n1 sh -c 'exec 3<$1; read x <&3; "$0" run -d --to n2 -- sh -c "$3" "$2" || exit
+			sleep 1000 >/dev/null 2>&1 &' "$ctl" "$DIR/in" "$STEP" ': >$0.a; until [ -e $0.1 ]; do :; done') &&
+		appears "$STEP.a" && poll 60 servers_rest && lab crash n1 && boots n1 && allow_step 1 && home_status 0
+}
+
 # The lock file is another program's, and the job has it open only for reading, as flock(1) does.
 test_crash_lock_file() {
 	needs_disks && step_dirs && on n1 touch "/tmp/lock.$count" &&
@@ -2074,6 +2082,7 @@ reboot_tests() {
 	add slow "reboot: down waits for an attempt to restore a saved job" test_down_during_restore
 	add slow "reboot: a job that has missed a file comes home after another" test_missed_and_returned
 	add slow "reboot: a crash loses the position in a shared input" test_crash_shared_input
+	add slow "reboot: that does not harm a job that never reads it" test_crash_unread_input
 	add slow "reboot: a crash takes a lock file that the job has open" test_crash_lock_file
 	add slow "reboot: the job ends meanwhile, and its temporary file is lost" test_ends_without_its_file
 	add slow "reboot: it begins while the service stops" test_reboot_during_stop
