@@ -153,7 +153,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	p->confinement = arg->confinement;
 	note_streams(p, arg);
 	ctm_protect_begin(p, arg->protect_ms);
-	ctm_ticket_launchers(arg->ticket, p);
+	ctm_ticket_describe(arg->ticket, p);
 	err = inherit_numbers(p, arg->ticket);
 	if (!err && arg->flags & CTM_ADOPT_TTY)
 		err = ctm_term_create(p);

@@ -22,6 +22,7 @@
 #include "compat/compat.h"
 #include "dump/dump.h"
 #include "migrate/dest_internal.h"
+#include "net/peers.h"
 #include "process/clock.h"
 #include "process/deadline.h"
 #include "process/format.h"
@@ -561,17 +562,24 @@ static int restore_texts(struct ctm_mig_dst *l)
 	return g && thread_group_leader(current) ? ctm_texts_restore(g->texts, g->texts_size) : 0;
 }
 
-/*
- * The keeper has cloned the tasks as root, so apply the rule of fork(2) now. A process that a stop
- * fetches is about to be saved, and would be lost otherwise.
- */
+/* Would the process be lost if it did not come home? Its host or its home may be about to stop. */
+static bool is_rescued(const struct ctm_mig_dst *l)
+{
+	struct ctm_peer_info from;
+
+	return !l->order && ctm_process_is_home(l->p) &&
+	       (le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_FETCH ||
+		(!ctm_peer_by_id(l->source, &from) && !from.accepting));
+}
+
+/* The keeper has cloned the tasks as root, so apply the rule of fork(2) now. */
 static bool exceeds_process_limit(const struct ctm_mig_dst *l)
 {
 	bool is_fork = l->order && !l->from_checkpoint;
 	unsigned long limit = is_fork ? rlimit(RLIMIT_NPROC) : le32_to_cpu(l->offer.task_limit);
 	const struct cred *cred = current_cred();
 
-	if (!is_fork && (!limit || le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_FETCH))
+	if (!is_fork && (!limit || is_rescued(l)))
 		return false;
 	return !uid_eq(cred->uid, GLOBAL_ROOT_UID) &&
 	       !cap_raised(cred->cap_effective, CAP_SYS_RESOURCE) &&

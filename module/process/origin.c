@@ -310,7 +310,7 @@ struct ctm_process *ctm_ticket_process(u64 number)
 	return gpid ? ctm_process_find(gpid) : NULL;
 }
 
-void ctm_ticket_launchers(u64 number, struct ctm_process *p)
+void ctm_ticket_describe(u64 number, struct ctm_process *p)
 {
 	const struct ctm_ticket *ticket;
 

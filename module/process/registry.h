@@ -152,7 +152,7 @@ struct ctm_process {
 	struct ctm_confinement confinement; /* of the task that started it; .uid, .gid: @lock */
 	struct ctm_std_stream streams[CTM_STREAMS];
 	struct ctm_pid_range pids;	/* set before it first runs here */
-	u32 launchers[CTM_LAUNCHERS];	/* at home: see ctm_ticket_launchers(); constant */
+	u32 launchers[CTM_LAUNCHERS];	/* at home: see ctm_ticket_describe(); constant */
 	u32 leader_pid;			/* in its own namespace; 0 if it has not run here */
 	enum ctm_state state;
 	u32 uid;
