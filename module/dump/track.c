@@ -688,15 +688,17 @@ static bool parts_may_share(struct ctm_tracker *t, struct ctm_track *track,
 
 /*
  * A common window cannot be renewed, so a restart would give each member its own copy of such an
- * area. A series of increments can begin anew instead. Its first scan may have no room either.
+ * area. A series of increments can begin anew instead, unless the window was too small at once.
  */
 static bool has_outgrown_common(struct ctm_tracker *t, const struct ctm_area *a,
 				const struct tally *n)
 {
-	const struct ctm_window *w = window_from(ctm_common_space(t, a->flags), a->start);
+	struct ctm_window *w = window_from(ctm_common_space(t, a->flags), a->start);
 
-	return t->c->increment && w && w->rec.start < a->end && w->id < t->old_windows &&
-	       n->shared >= OUTGROWN_MIN >> PAGE_SHIFT;
+	if (!t->c->increment || !w || w->rec.start >= a->end)
+		return false;
+	w->never_fitted |= !w->announced;
+	return !w->never_fitted && n->shared >= OUTGROWN_MIN >> PAGE_SHIFT;
 }
 
 /*
@@ -1074,7 +1076,6 @@ int ctm_tracker_scan(struct ctm_tracker *t, bool last, u64 *rest, u64 *untracked
 	*untracked = 0;
 	t->allowance = allowance_of(&tree);
 	t->started_anew = false;
-	t->old_windows = t->nwindows;
 	if (!last)
 		retire_outgrown(t, &tree);
 	err = see_members(t, &tree);

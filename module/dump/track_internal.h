@@ -24,6 +24,7 @@
  * @id: its number in the stream
  * @announced: @rec has been sent
  * @dead: its member or its shared memory is gone; the destination is told to release it
+ * @never_fitted: an area straddled this common window in the scan that made it
  * @name: follows @rec; empty unless it is for shared memory
  */
 struct ctm_window {
@@ -32,6 +33,7 @@ struct ctm_window {
 	u32 id;
 	bool announced;
 	bool dead;
+	bool never_fitted;
 	char name[];
 };
 
@@ -132,7 +134,6 @@ struct ctm_track {
  * @dead: members that have exited or called exec
  * @windows: all windows, in the order of their ids
  * @nwindows: their number
- * @old_windows: their number before the present scan
  * @next_at: the free part of the stage begins here
  * @common: the pages that several members share since a fork, divided like ctm_track.space
  * @objects: shared memory, or NULL; see track_shmem.c
@@ -154,7 +155,7 @@ struct ctm_track {
 struct ctm_tracker {
 	struct ctm_dump *c;
 	struct list_head tracks, dead, windows;
-	u32 nwindows, old_windows;
+	u32 nwindows;
 	u64 next_at;
 	struct ctm_space common[2];
 	struct ctm_objects *objects;

@@ -533,7 +533,6 @@ static bool may_wait_another_turn(const char *counter)
 	return !counted || (uint64_t)turns * PATIENCE_NS < job.config.home_timeout * NS_PER_S;
 }
 
-/* An earlier helper may outlive its daemon, and has the lock. */
 /* No cgroup of the user pays for a restart, so it must go before any running job does. */
 static void yield_to_oom_killer(void)
 {
@@ -543,6 +542,7 @@ static void yield_to_oom_killer(void)
 	close(fd);
 }
 
+/* An earlier helper may outlive its daemon, and has the lock. */
 int restart(void)
 {
 	uint64_t start = clock_ns(CLOCK_MONOTONIC), end = 0;
