@@ -351,8 +351,12 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	if (!publish_files(c))		/* the destination checks its caches when it gets HEAD */
 		return ctm_fail(c, -EBUSY,
 				"its closed files are still being sent to an NFS server: try again");
-	if (!ctm_homefs_await_writes(c->leader) && (!c->checkpoint || c->increment))
-		return ctm_fail(c, -EAGAIN, "its home does not answer, and lacks changes to files");
+	if (!ctm_homefs_await_writes(c->leader)) {
+		if (!c->checkpoint || c->increment)
+			return ctm_fail(c, -EAGAIN,
+					"its home does not answer, and lacks changes to files");
+		h.flags |= CTM_ADOPT_FILE_LOSS;
+	}
 	ctm_clock_offsets(c->leader, &mono, &boot);
 	s->head_ns = ktime_get_ns();
 	h.mono_ns = s->head_ns + mono;

@@ -310,6 +310,14 @@ static bool is_asked_for(struct ctm_process *p, void *data)
 	       arg->serial ? ctm_home_of(p->gpid) == arg->serial : !ctm_process_is_home(p);
 }
 
+/* A boot and a new home forget what a process has missed. */
+static void describe_with_misses(struct ctm_process *p, struct ctm_entry *e)
+{
+	ctm_record_describe(p, e);
+	if (ctm_vanished_is_missed(p))
+		e->flags |= CTM_ADOPT_FILE_LOSS;
+}
+
 static int describe_entries(struct ctm_home *arg)
 {
 	struct ctm_entry __user *to = u64_to_user_ptr(arg->entries);
@@ -320,9 +328,7 @@ static int describe_entries(struct ctm_home *arg)
 
 	arg->count = min(arg->count, n);
 	for (i = 0; !err && i < arg->count; i++) {
-		ctm_record_describe(v[i], &e);
-		if (ctm_vanished_is_missed(v[i]))
-			e.flags |= CTM_ADOPT_FILE_LOSS;
+		describe_with_misses(v[i], &e);
 		err = copy_to_user(to + i, &e, sizeof(e)) ? -EFAULT : 0;
 	}
 	ctm_process_collect_put(v, n);
@@ -404,10 +410,9 @@ static int read_entries(struct ctm_home *arg)
 
 	for (arg->count = 0; arg->count < room && (p = next_unsaved(&arg->serial)); arg->count++) {
 		p = entry_on_record(p);
-		ctm_record_describe(p, &e);
+		describe_with_misses(p, &e);
 		/* The entry is loaded only after the buffer of the log has gone with the module. */
-		if ((e.state & CTM_ENTRY_HELD && ctm_rfiles_owe_log(p)) ||
-		    ctm_vanished_is_missed(p))
+		if (e.state & CTM_ENTRY_HELD && ctm_rfiles_owe_log(p))
 			e.flags |= CTM_ADOPT_FILE_LOSS;
 		ctm_process_put(p);
 		if (copy_to_user(to + arg->count, &e, sizeof(e)))

@@ -1063,7 +1063,7 @@ def test_failed_write(job):
             job.move(AWAY)
             job("import mmap; fd = os.open('disk/file', os.O_RDWR); page = mmap.mmap(-1, 4096)")
             job("import fcntl; direct = os.open('disk/file', os.O_RDWR)")
-            job("fcntl.fcntl(direct, fcntl.F_SETFL, os.O_DIRECT)")
+            job("fcntl.fcntl(direct, fcntl.F_SETFL, os.O_DIRECT)", 0)
             for size, write in enumerate(("fd, b'j' * 200, 40900", "direct, page, 40960"), 16384):
                 f.write(b"h" * (16384 - f.tell()))
                 f.truncate(size)
