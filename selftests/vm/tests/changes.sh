@@ -1004,7 +1004,7 @@ changes_tests() {
 	add - "changes: a file keeps its ctime when a remote append is taken back" test_changes_append_times n2
 	add - "changes: a rotated file with another program's data stays" test_changes_rotated_spool
 	add - "changes: another program has replaced a changed file" test_changes_of_other \
-		'echo 1 >f' 'echo $(($(cat f) + 1)) >f' 'sed -i s/2/5/ f'
+		'echo 1 >f' 'echo $(($(cat f) + 1)) >f; mkdir t; mv t u' 'sed -i s/2/5/ f'
 	add - "changes: the same, and the new file has the old inode number" test_changes_of_other \
 		'seq 100000 >f; seq 5 200000 >new' 'printf X 1<>f' 'rm f; cp -p new f'
 	add - "changes: another program has changed a file in a renamed directory" test_changes_of_other \

@@ -389,6 +389,7 @@ static bool act_as(struct undo *u, uint32_t fsuid)
 	return u->acting;
 }
 
+/* Return when the file at @p was made, or 0 if that is unknown. Some entries have that in their len. */
 static uint64_t birth_of(const struct place *p)
 {
 	struct statx st;
@@ -606,7 +607,7 @@ static bool was_emptied(const struct place *p, const struct file *f)
 	return !p->st.st_size && f->grown && timespec_ns(p->st.st_mtim) != f->grown->time_ns;
 }
 
-/* Return the path that @f should have now. The result may be in @moved. */
+/* Return the path that @f should have now. @moved receives what later moves make of its last one. */
 static const char *present_path(struct undo *u, const struct file *f, char moved[PATH_MAX])
 {
 	snprintf(moved, PATH_MAX, "%s", f->last);
@@ -622,12 +623,12 @@ static const char *present_path(struct undo *u, const struct file *f, char moved
  * Has another program put a new file in the place of one that the process has changed? It can have
  * the same inode number. After a crash, the disk may only lack a rename.
  */
-static bool is_replaced(const struct undo *u, const struct place *p, const struct file *f)
+static bool is_replaced(const struct place *p, const struct file *f, bool has_moved)
 {
 	if (!f->sized || f->shed || !p->exists || !S_ISREG(p->st.st_mode) || saved_temporary_covers(f->last))
 		return false;
 	if (f->missing)
-		return !f->created && !f->renamed_at && !u->move_count;
+		return !f->created && !f->renamed_at && !has_moved;
 	return f->dev && f->sized->len && !saved_files_may_be_in_memory(p->directory) &&
 	       (birth_of(p) ?: f->sized->len) != f->sized->len;
 }
@@ -647,7 +648,8 @@ static bool has_writing_mapper(const struct place *p)
 
 		while (maps && !found && fgets(line, sizeof(line), maps))
 			found = sscanf(line, "%*s %4s %*s %*s %llu", mode, &ino) == 2 &&
-				ino == p->st.st_ino && mode[1] == 'w' && mode[3] == 's';
+				ino == p->st.st_ino && mode[1] == 'w' && mode[3] == 's' &&
+				!strstr(line, " (deleted)\n");
 		if (maps)
 			fclose(maps);
 	}
@@ -662,7 +664,7 @@ static int look_at_file(struct undo *u, struct file *f)
 	PLACE(p, present_path(u, f, moved));
 
 	f->missing = !has_file(&p, f);
-	f->foreign |= is_replaced(u, &p, f);
+	f->foreign |= is_replaced(&p, f, strcmp(moved, f->last));
 	if (f->missing)
 		return has_impostor(&p, f) ? -ESTALE : 0;
 	f->foreign |= f->overwritten && has_writing_mapper(&p);
@@ -888,7 +890,6 @@ static bool may_be_revived(const struct undo *u, const struct place *p, const st
 	       kept_file_path(p->directory, (char[PATH_MAX]){ 0 });
 }
 
-/* Return when the file at @p was made, or 0 if that is unknown. A removal has that in its len. */
 /*
  * Has another program made the directory at @p since the removal @a, as one does to take a lock?
  * A file system can give it the same inode number. One that a restore has made has the old time.
