@@ -520,24 +520,25 @@ static uint64_t identify_mounts(void)
 static bool soft_reboot;
 
 /* Only root knows when there is room, and whether the files are still wanted. */
-static void keep_store(const char *name, uid_t uid)
+static void keep_store(const char *name, const struct store_head *store)
 {
 	char path[PATH_MAX], kept[80];
 
 	snprintf(path, sizeof(path), STORE_DIR "/%s", name);
-	snprintf(kept, sizeof(kept), STATE_DIR "/%u" KEPT, uid);
+	snprintf(kept, sizeof(kept), STATE_DIR "/%u.%llx" KEPT, store->owner.uid,
+		 (unsigned long long)store->boot);
 	if (!rename(path, kept))
 		log_error("they are kept: make room, move %s into " STORE_DIR ", and restart continuumd", kept);
 }
 
-/* Return true if the store is from an earlier boot. With a @name, keep it if that fails. */
-static bool restore_store(const char *name, bool *complete)
+/* Return true if the store is from an earlier boot. @is_last: keep it if this attempt fails. */
+static bool restore_store(const char *name, bool is_last, bool *complete)
 {
 	static struct store_head store;
 	int error;
 
 	if (read_full(store_fd, &store, sizeof(store)) != sizeof(store) ||
-	    (store.boot == read_boot_id() && !soft_reboot))
+	    (store.boot == read_boot_id() && !soft_reboot && !strstr(name, KEPT)))
 		return false;
 	error = restore_user(&store);
 	if (error)
@@ -545,8 +546,8 @@ static bool restore_store(const char *name, bool *complete)
 	if (!error || error == -ENOENT)		/* that file was not saved */
 		return true;
 	*complete = false;
-	if (name)
-		keep_store(name, store.owner.uid);
+	if (is_last)
+		keep_store(name, &store);
 	return true;
 }
 
@@ -572,7 +573,7 @@ static void restore_stores(bool remove)
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
 		if (done != mounts || soft_reboot || strstr(e->d_name, KEPT))
-			any |= restore_store(remove ? e->d_name : NULL, &complete);
+			any |= restore_store(e->d_name, remove, &complete);
 		close(store_fd);
 		if (remove)
 			unlinkat(dirfd(list), e->d_name, 0);

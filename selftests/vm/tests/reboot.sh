@@ -1810,11 +1810,11 @@ test_reboot_during_stop() {
 test_small_tmpfs() {
 	local state=/var/lib/continuum file=/dev/shm/large.$count kept
 
-	kept=$state/$(id -u "$USER").temporary
 	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'seq 600000 >"$1"; echo ready
 		until [ -e "$0.2" ]; do sleep 0.2; done; seq 600000 | cmp - "$1" && exit 7' "$STEP" "$file") &&
 		poll 60 has_logged ready && before_daemon 'mount -o remount,size=1M /dev/shm' reboots n1 &&
-		home_status 125 && on n1 mount -o remount,size=50% /dev/shm && home_logged "move $kept into" &&
+		home_status 125 && on n1 mount -o remount,size=50% /dev/shm &&
+		kept=$(on n1 sed -n 's/.*make room, move \(.*\) into.*/\1/p' /var/log/continuum/continuumd.log) &&
 		on n1 mv "$kept" $state/temporary && home_restarts && allow_step 2 &&
 		ctl n1 restore -d --keep-output "$state/$GPID.checkpoint" && home_status 7
 }
