@@ -394,11 +394,11 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 		err = collect_idents(m);
 	if (!err)
 		err = dump_tasks(m);
+	if (m->tty)
+		ctm_keeper_keep_tty(m->p, m->tty);
 	ctm_thaw(m->p);
 	if (m->step)
 		m->step->pause_ns = max(m->step->pause_ns, ktime_get_ns() - start);
-	if (m->tty)
-		ctm_keeper_post(m->p, CTM_EV_TTY_KEEP, 0);
 	return err;
 }
 

@@ -56,6 +56,7 @@ struct ctm_keeper *ctm_keeper_new(struct ctm_process *p)
 	spin_lock_init(&k->lock);
 	init_waitqueue_head(&k->wait);
 	init_completion(&k->tty_told);
+	init_completion(&k->tty_kept);
 	return k;
 }
 
@@ -463,6 +464,9 @@ int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev)
 		return notify_deputy(k->p, ev->type, ev->value);
 	case CTM_EV_TTY_STATE:
 		return handle_tty_state(k, ev);
+	case CTM_EV_TTY_KEEP:
+		complete(&k->tty_kept);
+		return 0;
 	case CTM_KEEPER_CALL_OF:
 		return handle_call_of(ev);
 	case CTM_KEEPER_ASK_HOME:
@@ -503,4 +507,19 @@ int ctm_keeper_save_tty(struct ctm_process *p, void **state, size_t *len, unsign
 	k->tty = NULL;
 	spin_unlock(&k->lock);
 	return *state ? 0 : -ETIMEDOUT;
+}
+
+void ctm_keeper_keep_tty(struct ctm_process *p, const struct ctm_tty_state *state)
+{
+	struct ctm_keeper *k;
+
+	lockdep_assert_held(&p->op_lock);
+	spin_lock(&p->lock);
+	k = state->in_len && p->here ? p->keeper : NULL;
+	if (k)
+		reinit_completion(&k->tty_kept);
+	spin_unlock(&p->lock);
+	ctm_keeper_post(p, CTM_EV_TTY_KEEP, !!k);
+	if (k)
+		wait_for_completion_timeout(&k->tty_kept, 3 * HZ);
 }

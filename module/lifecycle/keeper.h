@@ -24,7 +24,7 @@ struct ctm_keeper {
 	bool gone;			/* the process left or ended: POLLHUP */
 	void *tty;			/* the keeper's struct ctm_tty_state; kvmalloc'ed */
 	size_t tty_len;
-	struct completion tty_told;
+	struct completion tty_told, tty_kept;
 };
 
 /**
@@ -84,5 +84,14 @@ int ctm_keeper_winsize(struct ctm_process *p, u64 value);
  * Return: 0, -ETIMEDOUT or -ESRCH.
  */
 int ctm_keeper_save_tty(struct ctm_process *p, void **state, size_t *len, unsigned int timeout_ms);
+
+/**
+ * ctm_keeper_keep_tty() - have the keeper put back what ctm_keeper_save_tty() has taken
+ * @p: the process, still frozen: the keeper changes the terminal's settings meanwhile
+ * @state: the result of that call
+ *
+ * Context: as for that call. Waits for up to three seconds if there is unread input.
+ */
+void ctm_keeper_keep_tty(struct ctm_process *p, const struct ctm_tty_state *state);
 
 #endif /* CTM_KEEPER_H */

@@ -422,10 +422,10 @@ static void undo_freeze(struct ctm_mig_src *j)
 {
 	ctm_rfiles_here(j->p);		/* before any thread can use a remote file */
 	ctm_dump_done(&j->cap);		/* drop the dump's references, so close() works again */
+	if (j->tty)
+		ctm_keeper_keep_tty(j->p, j->tty);
 	if (!j->self && j->p->here && j->p->freezers > j->outer_freezers)
 		ctm_thaw(j->p);
-	if (j->tty)
-		ctm_keeper_post(j->p, CTM_EV_TTY_KEEP, 0);
 	kvfree(j->tty);
 	j->tty = NULL;
 	j->cap.tty = NULL;

@@ -173,11 +173,16 @@ static void terminal_save(struct keeper *k)
 	send_event(k, CTM_EV_TTY_STATE, 0, 0, s, sizeof(*s) + s->in_len);
 }
 
+/* What has no room now is the next input to be written. */
 static void terminal_keep(struct keeper *k)
 {
-	if (!k->paused)
-		return;
-	pty_refill(k->master, k->slave, k->saved);
+	long rest = k->paused ? pty_refill(k->master, k->slave, k->saved, false) : 0;
+
+	if (rest > 0) {
+		memcpy(k->in.buf, k->saved->in + k->saved->in_len - rest, rest);
+		k->in.from = 0;
+		k->in.to = rest;
+	}
 	k->paused = false;
 }
 
@@ -207,6 +212,8 @@ static void handle_event(struct keeper *k, const struct ctm_event *ev)
 		break;
 	case CTM_EV_TTY_KEEP:
 		terminal_keep(k);
+		if (ev->value)
+			send_event(k, CTM_EV_TTY_KEEP, 0, 0, NULL, 0);
 		break;
 	case CTM_EV_LANDED:
 		restore_finished(k);

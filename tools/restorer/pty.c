@@ -97,6 +97,8 @@ static struct termios2 settings_quiet(const struct termios2 *own)
 	quiet.c_iflag &= ~IFLAG_CHANGES;
 	quiet.c_lflag = (own->c_lflag & ~LFLAG_SHOWS) | IEXTEN;
 	memset(quiet.c_cc, 0, sizeof(quiet.c_cc));
+	quiet.c_cc[VMIN] = own->c_cc[VMIN];
+	quiet.c_cc[VTIME] = own->c_cc[VTIME];
 	return quiet;
 }
 
@@ -205,7 +207,7 @@ static long byte_put(int slave, const struct termios2 *quiet, __u8 c, bool end)
 	return ret ?: SYS(ioctl, slave, TCSETS2, quiet);
 }
 
-long pty_refill(int master, int slave, const struct ctm_tty_state *state)
+long pty_refill(int master, int slave, const struct ctm_tty_state *state, bool squeezes)
 {
 	__u32 ends = state->marked ? CTM_TTY_ENDS : 0, i;
 	__u32 len = ends ? ends + state->marked : state->in_len < COOKED_MAX ? state->in_len : COOKED_MAX;
@@ -228,10 +230,10 @@ long pty_refill(int master, int slave, const struct ctm_tty_state *state)
 		ret = SYS(ioctl, slave, TCSETS2, &t);
 	/* The rest had not reached the line discipline.  It gets there when there is room. */
 	while (ret >= 0 && i < state->in_len) {
-		ret = SYS(write, master, state->in + i, state->in_len - i);
+		ret = SYS(write, master, state->in + i, pty_piece(state->in_len - i, squeezes));
 		i += ret > 0 ? ret : 0;
 	}
-	return ret < 0 ? ret : 0;
+	return ret < 0 && ret != -EAGAIN ? ret : (long)(state->in_len - i);
 }
 
 long pty_load(int master, int slave, const struct ctm_tty_state *state)
@@ -242,7 +244,9 @@ long pty_load(int master, int slave, const struct ctm_tty_state *state)
 	if (!ret)
 		ret = pty_size(master, state->rows, state->cols);
 	if (!ret)
-		ret = pty_refill(master, slave, state);
+		ret = pty_refill(master, slave, state, true);
+	if (ret > 0)
+		return -EAGAIN;
 	if (!ret && state->fg_pgrp > 0) {
 		ret = pty_foreground(slave, state->fg_pgrp);
 		/* The group has exited, or the caller has left the session; see tree_foreground(). */

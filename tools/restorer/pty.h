@@ -35,7 +35,20 @@ long pty_termios(int slave, const void *bytes);
 long pty_save(int slave, struct ctm_tty_state *state, size_t max);
 /* Apply a saved state.  The foreground group is set only if it exists. */
 long pty_load(int master, int slave, const struct ctm_tty_state *state);
-/* Put back the input that pty_save() removed, without echo or signals. */
-long pty_refill(int master, int slave, const struct ctm_tty_state *state);
+/*
+ * Put back the input that pty_save() removed, without echo or signals.  Return the number of bytes
+ * at its end that had no room, or -errno.  For @squeezes, see pty_piece().
+ */
+long pty_refill(int master, int slave, const struct ctm_tty_state *state, bool squeezes);
+
+/*
+ * Return how many of @len bytes to write next.  Pieces of 256 fit the most data into the kernel's
+ * buffers.  A last, large one @squeezes in more.  A terminal that is refilled in that way again and
+ * again would come to hold more than a new one can take.
+ */
+static inline __u32 pty_piece(__u32 len, bool squeezes)
+{
+	return len <= (squeezes ? 3584 : 256) ? len : 256;
+}
 
 #endif /* RESTORER_PTY_H */

@@ -13,8 +13,6 @@
 #include <asm/termbits.h>
 #include <asm/termios.h>
 
-#define PIECE	256u		/* this write size fits the most data in the kernel's buffers */
-#define LAST	3584u		/* the kernel's largest buffer; the last one may exceed its limit */
 #define TRIES	500u		/* waits for buffer space, 1 ms each */
 
 /* One pty.  @number is the position of its PTY record, from 1. */
@@ -57,7 +55,7 @@ static void write_all(struct restore *r, int fd, const __u8 *bytes, __u32 len)
 	long n;
 
 	while (len) {
-		n = SYS(write, fd, bytes, len <= LAST ? len : PIECE);
+		n = SYS(write, fd, bytes, pty_piece(len, true));
 		if (n == -EAGAIN && tries--) {
 			sys_nap(1000);
 			continue;
@@ -108,7 +106,7 @@ static void input_fill(struct restore *r, const struct pty_obj *p, const struct 
 
 	memcpy(&cooked, &rec->tty, sizeof(rec->tty) + rec->cooked);
 	cooked.tty.in_len = rec->cooked;
-	restore_must(r, with_cap(r, CAP_SYS_ADMIN, pty_refill(p->master, p->slave, &cooked.tty)),
+	restore_must(r, with_cap(r, CAP_SYS_ADMIN, pty_refill(p->master, p->slave, &cooked.tty, true)),
 		     "terminal: input");
 	output_stop(r, p, rec);
 	write_all(r, p->master, rec->tty.in + rec->cooked, rec->tty.in_len - rec->cooked);

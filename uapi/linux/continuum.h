@@ -2086,7 +2086,8 @@ struct ctm_last_wait {
  * @CTM_EV_TTY_SAVE: module to keeper: the capsule is frozen for a handoff; drain the pty, then
  *                   send CTM_EV_TTY_STATE
  * @CTM_EV_TTY_STATE: keeper to module: data is a struct ctm_tty_state
- * @CTM_EV_TTY_KEEP: module to keeper: the handoff was aborted; put the drained data back
+ * @CTM_EV_TTY_KEEP: module to keeper: the handoff was aborted; put the drained data back.
+ *                   If value is 1, the keeper then sends this event back.
  * @CTM_EV_LANDED: module to keeper: COMMIT has arrived, and the process now runs here
  * @CTM_EV_WORKER: module to deputy: start one more thread that calls CTM_IOC_SERVE
  * @CTM_EV_MOVED: module to deputy: the process has migrated; value is the new host's node id
