@@ -405,12 +405,25 @@ static bool reads_without_input(const struct file *f)
 	return tty && !L_ICANON(tty) && !MIN_CHAR(tty);
 }
 
+/* A plain program would be stopped until it is in the foreground. The deputy would get EIO. */
+static bool is_in_background(const struct file *f)
+{
+	const struct tty_struct *tty = ctm_tty_of(f);
+	const struct pid *foreground = tty ? READ_ONCE(tty->ctrl.pgrp) : NULL;
+
+	return foreground && tty == READ_ONCE(current->signal->tty) &&
+	       foreground != task_pgrp(current);
+}
+
 static enum ctm_hexec do_read(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	bool wait = op->hf->pollable && !(op->hf->file->f_flags & O_NONBLOCK) &&
 		    !reads_without_input(op->hf->file);
 
 	if (wait && !ctm_hop_ready(op))
+		return CTM_HEXEC_WAIT;
+	op->by_clock = wait && is_in_background(op->hf->file);
+	if (op->by_clock)
 		return CTM_HEXEC_WAIT;
 	op->ret = rw_at(op, sc, op->data, op->room, wait);
 	if (wait && op->ret == -EAGAIN) {	/* another reader took the data */

@@ -291,6 +291,16 @@ test_crash_unread_input() {
 		appears "$STEP.a" && poll 60 servers_rest && lab crash n1 && boots n1 && allow_step 1 && home_status 0
 }
 
+# The job would take a hangup for the end of its input.
+test_crash_polled_pipe() {
+	needs_disks && step_dirs && as n1 sh -c 'mkfifo $0; setsid sleep 1000 <>$0 >/dev/null 2>&1 &' "$DIR/pipe" &&
+		GPID=$(as n1 "$ctl" run -d -- python3 -Suc 'import os, select, sys
+fd = os.open(sys.argv[1], os.O_RDONLY); p = select.poll(); p.register(fd, select.POLLIN); print("ready")
+while not any(events & select.POLLHUP for _, events in p.poll()): os.read(fd, 1)' "$DIR/pipe") &&
+		poll 60 has_logged ready && move n2 && poll 60 servers_rest && lab crash n1 && boots n1 &&
+		home_status 1 && poll 30 has_logged '.*Input/output error'
+}
+
 # The lock file is another program's, and the job has it open only for reading, as flock(1) does.
 test_crash_lock_file() {
 	needs_disks && step_dirs && on n1 touch "/tmp/lock.$count" &&
@@ -304,7 +314,7 @@ test_crash_lock_file() {
 test_ends_without_its_file() {
 	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'truncate -s 2G /tmp/large.$1; echo ready
 		until [ -e $0.1 ]; do :; done' "$STEP" "$count") && poll 60 has_logged ready && move n2 &&
-		poll 60 servers_rest && lab shutdown n1 && allow_step 1 && sleep 5 && boots n1 && ends_incomplete
+		poll 60 servers_rest && lab shutdown n1 && allow_step 1 && sleep 5 && boots n1 && home_status 135
 }
 
 # has_missed_input: start a job on n2 that misses a file after a reboot. It exits with 0 at step 3.
@@ -2084,6 +2094,7 @@ reboot_tests() {
 	add slow "reboot: a crash loses the position in a shared input" test_crash_shared_input
 	add slow "reboot: that does not harm a job that never reads it" test_crash_unread_input
 	add slow "reboot: a crash takes a lock file that the job has open" test_crash_lock_file
+	add slow "reboot: a lost named pipe does not poll as its end" test_crash_polled_pipe
 	add slow "reboot: the job ends meanwhile, and its temporary file is lost" test_ends_without_its_file
 	add slow "reboot: it begins while the service stops" test_reboot_during_stop
 	add slow "reboot: temporary files no longer fit" test_small_tmpfs

@@ -180,6 +180,9 @@ test_unread_lines() {
 	as n1 python3 "$top/selftests/vm/guest/unread_lines.py" "$ctl" n2 n1 n2
 }
 
+test_much_input() { as n1 python3 "$top/selftests/vm/guest/much_input.py" "$ctl" n2; }
+test_background_read() { as n1 python3 "$top/selftests/vm/guest/background_read.py" "${ctl%/*}/continuum-sh" n2; }
+
 test_overdue() { start events overdue=20 && move n2 && move n1 && stop; }
 
 test_parent_death() { travels events doomed; }
@@ -200,6 +203,8 @@ state_tests() {
 		test_exact_restored mapping,removed,closed,timer,netlink,$unread
 	add debug            "state: unread input, children" exact_abroad $unread
 	add -                "state: unread lines of the job's terminal" test_unread_lines
+	add debug            "state: more unread input than the job's terminal holds" test_much_input
+	add -                "state: a read of the caller's terminal waits for the foreground" test_background_read
 	add -                "state: a terminal that is hung up" test_hung_up_terminal
 	add debug            "state: channels" test_channels
 	add -                "state: channels in a checkpoint" test_channels_restored
