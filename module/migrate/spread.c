@@ -23,7 +23,8 @@
 
 /* One call. */
 struct placement {
-	struct list_head list;		/* in waiting */
+	u64 gpid;
+	struct list_head list;		/* in waiting, by @gpid */
 	struct task_struct *task;
 	const struct ctm_place *arg;
 	u32 uid;
@@ -178,6 +179,17 @@ static struct placement *first_in_queue(const struct placement *like)
 	return NULL;
 }
 
+/* A signal or a freeze makes a process ask again, which must not cost it its turn. */
+static void join_queue(struct placement *c)
+{
+	struct placement *later;
+
+	list_for_each_entry(later, &waiting, list)
+		if (c->arg->refused[0] || (later->gpid > c->gpid && !later->arg->refused[0]))
+			break;
+	list_add_tail(&c->list, &later->list);
+}
+
 static int await_cpu(struct placement *c, struct ctm_process *p)
 {
 	struct placement *next;
@@ -186,7 +198,8 @@ static int await_cpu(struct placement *c, struct ctm_process *p)
 
 	/* A job that a node has refused keeps its turn, but not its CPU there. */
 	p->placed_on = 0;
-	list_add(&c->list, c->arg->refused[0] ? &waiting : waiting.prev);
+	c->gpid = p->gpid;
+	join_queue(c);
 	for (;;) {
 		first = first_in_queue(c) == c;
 		err = signal_pending(current) ? -ERESTARTSYS : first ? choose_node(c, p) : -EAGAIN;

@@ -213,6 +213,14 @@ queues_behind() {
 	GPID=$(as n1 "$ctl" "${job[@]}") && sleep 2
 }
 
+test_queue_keeps_turn() {
+	local first second third
+
+	queues_behind && second=$GPID && third=$(as n1 "$ctl" run -d --queue --to n2 sleep 900) && sleep 2 &&
+		as n1 "$ctl" suspend "$second" && as n1 "$ctl" resume "$second" && echo "$third is behind it" &&
+		gets_its_turn
+}
+
 gets_its_turn() {
 	! has_logged started && as n1 "$ctl" kill "$first" && poll 60 has_logged started &&
 		as n1 "$ctl" kill -s KILL --all
@@ -438,4 +446,5 @@ spread_tests() {
 	add slow   "spread: the queue outlasts a crash of its node" test_queue_meets_crash
 	add -      "spread: a recipe gives continuum-sh a script" test_script_in_recipe
 	add slow   "spread: a queue does not fall back to a home that accepts nothing" test_queue_spares_home
+	add - "spread: a queued job keeps its turn through a suspension" test_queue_keeps_turn
 }
