@@ -236,7 +236,6 @@ static_assert(sizeof(struct ctm_list_call) == 16, "wire");
 struct ctm_migrate_call {
 	struct ctm_route route;
 	char node[CTM_NAME_MAX];
-#define CTM_MIGRATE_RECALL	(1u << 30)	/* a call of the process works only at home */
 #define CTM_MIGRATE_URGENT	(1u << 31)	/* a pre-copy to another node gives way */
 	__u32 flags;
 	__u32 max_downtime_ms;

@@ -1342,6 +1342,18 @@ static long restart_code(const struct home_call *c, const struct pt_regs *a)
 	return blocks ? -ERESTARTSYS : -ERESTARTNOINTR;
 }
 
+/* The caller needs an object that @p has taken along. No program expects EREMOTE. */
+static int recall_borrower(struct ctm_process *p)
+{
+	int err = ctm_recall(p, NULL);
+	struct ctm_process *caller = err == -EREMOTE ? ctm_process_of_task(current) : NULL;
+
+	if (caller)
+		ctm_process_add_flags(caller, CTM_ADOPT_FILE_LOSS);
+	ctm_process_put(caller);
+	return err;
+}
+
 /* Runs in place of the probed function, and drops the reference of on_call(). */
 static long recall_instead(struct ctm_process *p, const struct home_call *c)
 {
@@ -1352,7 +1364,7 @@ static long recall_instead(struct ctm_process *p, const struct home_call *c)
 	if (c->instead)
 		ret = c->instead(p, task_pt_regs(current));
 	else if (ctm_process_is_home(p))
-		ret = ctm_recall(p, NULL);
+		ret = recall_borrower(p);
 	else
 		ret = ctm_open_or_recall(p, c->why);
 	if (ret == -ERESTARTNOINTR)

@@ -259,7 +259,7 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
-	if (c.flags & ~(CTM_MIGRATE_FLAGS | CTM_MIGRATE_RECALL | CTM_MIGRATE_URGENT) ||
+	if (c.flags & ~(CTM_MIGRATE_FLAGS | CTM_MIGRATE_URGENT) ||
 	    (c.bandwidth && c.bandwidth < CTM_BANDWIDTH_MIN))
 		return -EBADMSG;
 	err = ctm_route_pass(CTM_RPC_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
@@ -344,7 +344,8 @@ int ctm_migrate(struct ctm_migrate *arg)
 	int err;
 
 	arg->node[CTM_NAME_MAX - 1] = 0;
-	if (arg->flags & (CTM_MIGRATE_CLUSTER | CTM_MIGRATE_FETCH) && !capable(CAP_SYS_ADMIN))
+	if (arg->flags & (CTM_MIGRATE_CLUSTER | CTM_MIGRATE_FETCH | CTM_MIGRATE_RECALL) &&
+	    !capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	if (arg->bandwidth && arg->bandwidth < CTM_BANDWIDTH_MIN)
 		return -EINVAL;

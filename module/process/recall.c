@@ -74,10 +74,12 @@ static bool home_can_fit(struct ctm_process *p)
 static u32 flags_for(struct ctm_process *p)
 {
 	u32 urgent = READ_ONCE(p->recall.failures) ? 0 : CTM_MIGRATE_URGENT;
+	/* At home, another program waits for an object that a suspended process has borrowed. */
+	u32 for_others = ctm_process_is_home(p) ? CTM_MIGRATE_SUSPENDED : 0;
 	struct ctm_peer_info home;
 
 	if (!READ_ONCE(p->recall.optional))
-		return CTM_MIGRATE_RECALL | urgent;
+		return CTM_MIGRATE_RECALL | urgent | for_others;
 	return !ctm_peer_by_id(ctm_home_of(p->gpid), &home) && home.accepting ? urgent : 0;
 }
 
@@ -95,7 +97,7 @@ static int request_migration(struct ctm_process *p)
 	err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
 	/* The call would wait for ever. A home that is about to be upgraded still refuses. */
 	if (err == -EXDEV && home_can_fit(p)) {
-		c.flags = (c.flags & CTM_MIGRATE_RECALL) | CTM_MIGRATE_FORCE;
+		c.flags = (c.flags & ~CTM_MIGRATE_URGENT) | CTM_MIGRATE_FORCE;
 		len = sizeof(*out);
 		err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
 	}

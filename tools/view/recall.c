@@ -114,18 +114,21 @@ static void freeze_jobs(void *data)
 }
 
 /* A job that cannot go home stays frozen for as long as the others use the file. */
-static bool move_job(uint64_t gpid, bool resume)
+static bool move_job(uint64_t gpid, bool *resume)
 {
-	uint32_t flags = CTM_MIGRATE_FORCE | (resume ? CTM_MIGRATE_RESUME : 0);
+	/* A thread is waiting, so total time counts. */
+	const uint32_t flags = CTM_MIGRATE_FORCE | CTM_MIGRATE_RECALL | CTM_MIGRATE_STOP_AND_COPY;
 	struct ctm_migrate result;
 	struct ctm_info info;
 
-	flags |= CTM_MIGRATE_STOP_AND_COPY;	/* a thread is waiting, so total time counts */
-	for (bool told = false; continuum_migrate_as(relay.device, gpid, "home", flags, &result);
+	for (bool told = false;
+	     continuum_migrate_as(relay.device, gpid, "home",
+				  flags | (*resume ? CTM_MIGRATE_RESUME : CTM_MIGRATE_SUSPENDED), &result);
 	     told = true) {
 		if (continuum_info(relay.device, gpid, &info) || info.state == CTM_STATE_ENDED ||
 		    info.host == info.home || now_ms() - last_conflict > QUIET_MS)
 			return false;
+		*resume |= info.state != CTM_STATE_SUSPENDED && suspend(gpid);	/* its user has resumed it */
 		if (!told)
 			log_warning(
 				"process %s is suspended while a file that it maps is in use at its home, because it cannot go there: %.*s",
@@ -142,7 +145,7 @@ static void move_jobs(void *data)
 	struct trip *trip = data;
 
 	for (size_t i = 0; trip->gpids[i]; i++)
-		if (!move_job(trip->gpids[i], trip->resume[i]) && trip->resume[i])
+		if (!move_job(trip->gpids[i], &trip->resume[i]) && trip->resume[i])
 			continuum_resume(relay.device, trip->gpids[i], NULL);
 }
 
@@ -180,8 +183,13 @@ static bool remounting;
 
 static void move_running(void *gpids)
 {
+	const uint32_t flags = CTM_MIGRATE_FORCE | CTM_MIGRATE_RECALL | CTM_MIGRATE_SUSPENDED;
+	struct ctm_migrate result;
+
 	for (const uint64_t *gpid = gpids; *gpid; gpid++)
-		continuum_migrate_as(relay.device, *gpid, "home", CTM_MIGRATE_FORCE, NULL);
+		if (continuum_migrate_as(relay.device, *gpid, "home", flags, &result))
+			log_warning("process %s goes on with the old mounts: %.*s", relay.job,
+				    CTM_REASON_MAX, result.reason);
 }
 
 static void running_moved(void *gpids)

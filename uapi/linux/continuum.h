@@ -216,10 +216,12 @@ struct ctm_where {
 #define CTM_MIGRATE_CANCEL	(1u << 10)
 #define CTM_MIGRATE_FETCH	(1u << 11)
 #define CTM_MIGRATE_SUSPENDED	(1u << 12)
+#define CTM_MIGRATE_RECALL	(1u << 30)
 #define CTM_MIGRATE_FLAGS	(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_RESUME | CTM_MIGRATE_FORCE | \
 				 CTM_MIGRATE_STOP_AND_COPY | CTM_MIGRATE_THROTTLE | \
 				 CTM_MIGRATE_STRICT | CTM_MIGRATE_VERIFY | CTM_MIGRATE_PROGRESS | \
-				 CTM_MIGRATE_CANCEL | CTM_MIGRATE_FETCH | CTM_MIGRATE_SUSPENDED)
+				 CTM_MIGRATE_CANCEL | CTM_MIGRATE_FETCH | CTM_MIGRATE_SUSPENDED | \
+				 CTM_MIGRATE_RECALL)
 #define CTM_BANDWIDTH_MIN	(256u << 10)
 
 /**
@@ -247,7 +249,8 @@ struct ctm_progress {
  *         With CTM_MIGRATE_RESUME a suspended process migrates too, and runs if that succeeds.
  *         With CTM_MIGRATE_SUSPENDED it migrates and stays suspended.
  *         With CTM_MIGRATE_FETCH its home takes it even during a drain, and the drain leaves it
- *         there. That needs CAP_SYS_ADMIN (EPERM).
+ *         there. With CTM_MIGRATE_RECALL its home takes it even if it accepts no processes,
+ *         but not during a drain. Both need CAP_SYS_ADMIN (EPERM).
  * @gpid: the process, or 0 for the caller
  * @node: in: name of the destination; "" or "any" for the best peer, "home" for the home node.
  *        out: name of the node where the process now runs.

@@ -716,12 +716,44 @@ def test_unmapped_moving(job):
     job("libc.mmap.restype = ctypes.c_void_p; pages = 1500")
     for value, node in enumerate((HOME, OTHER), 1):
         job.move(AWAY)
-        job("fd = os.open('file', os.O_RDWR | os.O_CREAT | os.O_SYNC); os.ftruncate(fd, pages << 13)")
+        job("fd = os.open('file', os.O_RDWR | os.O_CREAT | os.O_SYNC)")
+        job("os.ftruncate(fd, pages << 13)")
         job("at = libc.mmap(None, pages << 13, 3, 1, fd, 0); os.close(fd)")
         job(f"for i in range(pages): ctypes.memset(at + (i << 13), {value}, 1)")
         job("libc.munmap(ctypes.c_void_p(at), pages << 13)", 0)
         job.move(node)
         job(f"open('file', 'rb').read().count({value})", 1500)
+
+
+def test_suspended_mapper(job):
+    """A program at home maps the file while the job is suspended. Neither loses a store."""
+    with open("file", "wb") as f:
+        f.write(bytes(4096))
+    job("import mmap, time; m = mmap.mmap(os.open('file', os.O_RDWR), 0)")
+    job.move(AWAY)
+    job.ctl("suspend", job.gpid)
+    m = mmap.mmap(os.open("file", os.O_RDWR), 0)
+    job.begin("for _ in range(3000): m[0] = 1; time.sleep(.001)")
+    for _ in range(60):
+        if job.host() != AWAY:
+            break
+        time.sleep(.5)
+    job.is_on(HOME)
+    job.ctl("resume", job.gpid)
+    for i in range(1, 3000):
+        m[i] = 1
+    assert job.result() == "None" and m[:3000] == b"\1" * 3000
+
+
+def test_suspended_borrower(job):
+    """A program at home uses a semaphore that a suspended job has taken along."""
+    job("sem = must(libc.semget(0, 1, 0o600)); add(sem, 3)")
+    sem = job.value("sem")
+    job.move(AWAY)
+    job.ctl("suspend", job.gpid)
+    assert must(libc.semctl(sem, 0, GETVAL)) == 3
+    job.ctl("resume", job.gpid)
+    libc.semctl(sem, 0, IPC_RMID)
 
 
 def test_direct(job):
@@ -847,8 +879,8 @@ def test_small_listing_moving(job):
 def test_signalled_listing(job):
     """The same with a larger buffer, if a signal arrives during the call, as in a freeze."""
     job("import signal; signal.signal(signal.SIGALRM, lambda *_: None)")
-    list_across_move(job, "signal.setitimer(0, .0005, .0005); step(4096); step(4096); signal.setitimer(0, 0)",
-                     4096)
+    calls = "signal.setitimer(0, .0005, .0005); step(4096); step(4096); signal.setitimer(0, 0)"
+    list_across_move(job, calls, 4096)
 
 
 def test_second_name(job):

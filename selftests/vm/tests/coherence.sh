@@ -190,6 +190,16 @@ while not os.path.exists(sys.argv[2]): time.sleep(.1)
 sys.exit(7 if m[:] == b"new" else 1)' "$DIR/mapped" "$STEP.1") && poll 60 has_logged ready
 }
 
+# The home takes no jobs, as on a login node. It must take this one, which could not go on otherwise.
+test_coherence_submit_only() {
+	local status=0
+
+	changed_mapping && ctl n1 set accept off || return
+	as n1 sh -c 'exec 3<>$0; until [ -e $1.1 ]; do sleep 0.5; done' "$DIR/mapped" "$STEP" &
+	home_finds "n1 running" || status=1
+	ctl n1 set accept on && allow_step 1 && wait $! && ends_with_7 && return $status
+}
+
 test_coherence_late_reader() {
 	local reader
 
@@ -275,6 +285,9 @@ coherence_tests() {
 	add -          "coherence: stat after many scattered writes" test_coherence scattered_time
 	add debug      "coherence: a move just after munmap of a closed file" test_coherence_on_disk unmapped_moving n3
 	add -          "coherence: O_DIRECT on a file system that may lack it" test_coherence direct
+	add -          "coherence: a suspended job maps the file" test_coherence suspended_mapper
+	add -          "coherence: a suspended job has the semaphore" test_coherence suspended_borrower
+	add -          "coherence: a home that accepts no jobs takes one for a mapping" test_coherence_submit_only
 	add -          "coherence: a file is opened by its second name" test_coherence second_name
 	add -          "coherence: flock waits its turn" test_coherence queued
 	add debug      "coherence: a mapping and uncached descriptors" test_coherence uncached
