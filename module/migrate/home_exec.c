@@ -23,6 +23,7 @@
 #include "migrate/home_disk.h"
 #include "migrate/home_exec.h"
 #include "process/baseline.h"
+#include "process/raw_clock.h"
 #include "process/recall.h"
 #include "remote/homefs.h"
 
@@ -196,6 +197,8 @@ static int check_program(struct linux_binprm *bprm)
 		if (!must && ret == -EREMOTE)
 			ret = -ENOEXEC;
 	}
+	if (ret == -ENOEXEC && ctm_boot_clock_lags() && gains_privileges(bprm))
+		ctm_boot_clock_catch_up();
 	if (ret == -ENOEXEC)
 		ret = ctm_baseline_exec(p, bprm) ?: ret;
 	ctm_process_put(p);

@@ -92,6 +92,27 @@ void ctm_clocks_set_back(u64 by)
 	ns->offsets.boottime = timespec64_sub(ns->offsets.boottime, step);
 }
 
+bool ctm_boot_clock_lags(void)
+{
+	const struct time_namespace *ns = current->nsproxy->time_ns;
+
+	return READ_ONCE(ns->offsets.boottime.tv_sec) < -1 && entry_of(ns);
+}
+
+/* Other tasks read the offsets meanwhile, so only the seconds change. */
+void ctm_boot_clock_catch_up(void)
+{
+	struct time_namespace *ns = current->nsproxy->time_ns;
+	struct vdso_clock *clocks = ctm_vdso_clocks(page_address(ns->vvar_page));
+	unsigned int base;
+
+	for (base = 0; base < CS_BASES; base++) {
+		WRITE_ONCE(clocks[base].offset[CLOCK_BOOTTIME].sec, 0);
+		WRITE_ONCE(clocks[base].offset[CLOCK_BOOTTIME_ALARM].sec, 0);
+	}
+	WRITE_ONCE(ns->offsets.boottime.tv_sec, 0);
+}
+
 static int get_raw_time(clockid_t clock, struct timespec64 *now)
 {
 	*now = ns_to_timespec64(ktime_get_raw_ns() + excess_of(current->nsproxy->time_ns));

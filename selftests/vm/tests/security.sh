@@ -74,6 +74,18 @@ test_task_limit() {
 		put_down && GPID=$first && move n1 && put_down
 }
 
+# sudo dates its tickets by CLOCK_BOOTTIME, which a restore sets back.
+test_privileged_clock() {
+	local copy=/usr/local/bin/cut.$count before times
+
+	step_dirs && on n1 install -m 4755 /usr/bin/cut "$copy" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e $0.1 ]; do sleep 0.2; done
+			cut -d. -f1 /proc/uptime; $1 -d. -f1 /proc/uptime' "$STEP" "$copy") &&
+		keep && put_down && sleep 15 && allow_step 1 && before=$(on n1 cut -d. -f1 /proc/uptime) &&
+		bring_back n1 && home_status 0 && on n1 rm "$copy" && read -ra times <<<"$(logged_lines)" &&
+		echo "$before, then ${times[*]}" && ((times[0] < before && times[1] >= before))
+}
+
 # sudo chooses its rules by the host name.
 test_privileged_host_name() {
 	local copy=/usr/local/bin/uname.$count said
@@ -650,6 +662,7 @@ security_tests() {
 	add debug            "security: the children of a fork obey RLIMIT_NPROC" test_coherence child_count
 	add debug            "security: a migration obeys RLIMIT_NPROC" test_task_limit
 	add debug            "security: a set-user-ID program of the host gets the host's name" test_privileged_host_name
+	add debug            "security: a set-user-ID program gets no clock that is set back" test_privileged_clock
 	add -                "security: a restore obeys RLIMIT_SIGPENDING" test_restore_of_many_signals
 	add -                "security: files in a host's tmpfs count after their job" \
 		quietly n2 second_file_is_too_much n2 --fs host
