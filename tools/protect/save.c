@@ -301,6 +301,7 @@ static int open_spool(uint64_t bytes, bool *in_memory)
 		return fd;
 	close(fd);
 	unexpected_bytes = 0;		/* the job may have closed those files */
+	without_rounds = 0;		/* and it may write more slowly by now */
 	return lacks_spool();
 }
 

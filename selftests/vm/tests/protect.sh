@@ -225,7 +225,8 @@ test_protect_small_disk() {
 
 	needs_disks && on n1 sh -c 'fallocate -l $(($(df -B1 --output=avail /local | tail -1) - (200 << 20))) $0' \
 		/local/ballast || return
-	start heap 160 warm && sleep 5 && is_saved && is_saved && stop || status=1
+	start heap 160 warm && sleep 5 && is_saved && is_saved && stop ||
+		{ status=1; on n1 timeout 3 "$ctl" events --since 0 | tail; }
 	on n1 rm /local/ballast && return $status
 }
 
@@ -1141,8 +1142,7 @@ test_protect_stores_of_one_user() {
 		on n1 sh -c 'truncate -s 1G "$(ls -d /var/lib/continuum/protected/*[0-9])"' &&
 		protected -- sh -c "$job" && told_event '[a-z]+' 'cannot save /tmp/share' && put_down &&
 		USER=daemon protected -- sh -c "$job" && is_saved && is_saved &&
-		on n1 find /var/lib/continuum/protected -size -100k -type f -exec grep -la "share.$(id -u daemon).*data" {} + |
-		grep . &&
+		! on n1 timeout 3 "$ctl" events --since 0 | grep " $GPID .*cannot save" &&
 		ctl n1 kill -s KILL "$GPID" && GPID=$first put_down
 }
 
