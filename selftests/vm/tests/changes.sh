@@ -244,6 +244,11 @@ test_changes_of_other() {
 		refused n1 'f cannot be put back.*another program' "$IMAGE" && on n1 sh -c 'echo "$0" | md5sum -c' "$sum"
 }
 
+test_changes_in_renamed() {
+	killed_after : 'mkdir t; echo a >t/f; mv t out' && sleep 1 && as n1 sh -c 'echo precious >>$0/out/f' "$DIR" &&
+		bring_back n1 && restore_said 't/f is not put back, because another program' && ends_with_7
+}
+
 # The other program has mapped the file before the job changes it, so its stores go unseen.
 test_changes_beside_mapping() {
 	local status=0
@@ -1007,8 +1012,7 @@ changes_tests() {
 		'echo 1 >f' 'echo $(($(cat f) + 1)) >f; mkdir t; mv t u' 'sed -i s/2/5/ f'
 	add - "changes: the same, and the new file has the old inode number" test_changes_of_other \
 		'seq 100000 >f; seq 5 200000 >new' 'printf X 1<>f' 'rm f; cp -p new f'
-	add - "changes: another program has changed a file in a renamed directory" test_changes_of_other \
-		: 'mkdir t; echo a >t/f; cat t/f; mv t out' 'echo precious >>out/f'
+	add - "changes: another program has changed a file in a renamed directory" test_changes_in_renamed
 	add - "changes: another program has the file mapped" test_changes_beside_mapping
 	add - "changes: a result that was published by a link has been consumed" test_changes_link_consumed
 	add - "changes: a short copy does not replace the whole file" test_changes_short_copy
