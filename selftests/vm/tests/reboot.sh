@@ -291,6 +291,14 @@ test_crash_unread_input() {
 		appears "$STEP.a" && poll 60 servers_rest && lab crash n1 && boots n1 && allow_step 1 && home_status 0
 }
 
+# Only "run" has had this input too, and the job first reads it after the crash.
+test_crash_own_input() {
+	needs_disks && step_dirs && as n1 sh -c 'seq 100 >$0; sync' "$DIR/in" &&
+		GPID=$(as n1 sh -c 'exec "$0" run -d --to n2 -- sh -c "$3" "$2" 3<$1' "$ctl" "$DIR/in" "$STEP" \
+			': >$0.a; until [ -e $0.1 ]; do :; done; [ $(wc -l <&3) = 100 ]') &&
+		appears "$STEP.a" && poll 60 servers_rest && lab crash n1 && boots n1 && allow_step 1 && home_status 0
+}
+
 # The job would take a hangup for the end of its input.
 test_crash_polled_pipe() {
 	needs_disks && step_dirs && as n1 sh -c 'mkfifo $0; setsid sleep 1000 <>$0 >/dev/null 2>&1 &' "$DIR/pipe" &&
@@ -2093,6 +2101,7 @@ reboot_tests() {
 	add slow "reboot: a job that has missed a file comes home after another" test_missed_and_returned
 	add slow "reboot: a crash loses the position in a shared input" test_crash_shared_input
 	add slow "reboot: that does not harm a job that never reads it" test_crash_unread_input
+	add slow "reboot: nor one whose input nobody shares" test_crash_own_input
 	add slow "reboot: a crash takes a lock file that the job has open" test_crash_lock_file
 	add slow "reboot: a lost named pipe does not poll as its end" test_crash_polled_pipe
 	add slow "reboot: the job ends meanwhile, and its temporary file is lost" test_ends_without_its_file

@@ -498,6 +498,10 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	close(req.fds[0]);
 	if (!opts->detach && opts->to)
 		end_if_interrupted(reply.gpid);
+	/* The launcher moves at once, and this command must not count as sharing its files. */
+	for (unsigned int i = 1; opts->detach && i < req.count; i++)
+		if (req.fds[i] > STDERR_FILENO && req.fds[i] != launch.report[1])
+			close(req.fds[i]);
 	launch_begin(&launch);
 	if (opts->detach)
 		return finish_detached(opts, reply.gpid, &launch);
