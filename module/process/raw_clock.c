@@ -10,6 +10,7 @@
  * is changed there. The system call is redirected to use that entry too.
  */
 #include <linux/mm.h>
+#include <linux/sched/signal.h>
 
 #include "base/redirect.h"
 #include "compat/vdso.h"
@@ -104,13 +105,23 @@ void ctm_boot_clock_catch_up(void)
 {
 	struct time_namespace *ns = current->nsproxy->time_ns;
 	struct vdso_clock *clocks = ctm_vdso_clocks(page_address(ns->vvar_page));
+	s64 lag = -xchg(&ns->offsets.boottime.tv_sec, 0);
+	struct task_struct *g, *t;
 	unsigned int base;
 
 	for (base = 0; base < CS_BASES; base++) {
 		WRITE_ONCE(clocks[base].offset[CLOCK_BOOTTIME].sec, 0);
 		WRITE_ONCE(clocks[base].offset[CLOCK_BOOTTIME_ALARM].sec, 0);
 	}
-	WRITE_ONCE(ns->offsets.boottime.tv_sec, 0);
+	/* /proc adds the offset to start times, by which programs recognize their children. */
+	rcu_read_lock();
+	for_each_process_thread(g, t) {
+		task_lock(t);
+		if (t->nsproxy && t->nsproxy->time_ns == ns)
+			t->start_boottime -= lag * NSEC_PER_SEC;
+		task_unlock(t);
+	}
+	rcu_read_unlock();
 }
 
 static int get_raw_time(clockid_t clock, struct timespec64 *now)

@@ -80,7 +80,8 @@ test_privileged_clock() {
 
 	step_dirs && on n1 install -m 4755 /usr/bin/cut "$copy" &&
 		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e $0.1 ]; do sleep 0.2; done
-			cut -d. -f1 /proc/uptime; $1 -d. -f1 /proc/uptime' "$STEP" "$copy") &&
+			born() { cut -d" " -f22 /proc/$$/stat; }; was=$(born)
+			cut -d. -f1 /proc/uptime; $1 -d. -f1 /proc/uptime; [ $(born) = $was ]' "$STEP" "$copy") &&
 		keep && put_down && sleep 15 && allow_step 1 && before=$(on n1 cut -d. -f1 /proc/uptime) &&
 		bring_back n1 && home_status 0 && on n1 rm "$copy" && read -ra times <<<"$(logged_lines)" &&
 		echo "$before, then ${times[*]}" && ((times[0] < before && times[1] >= before))
