@@ -539,7 +539,7 @@ static __poll_t poll_home(struct file *f, struct ctm_rnode *n)
 	ret = ctm_rop_call(n->host, op, false);
 	if (ret == -EINTR)
 		mask = 0;		/* killed */
-	else if (ret < 0 && S_ISFIFO(file_inode(f)->i_mode))
+	else if (ret < 0 && S_ISFIFO(file_inode(f)->i_mode) && f->f_mode & FMODE_READ)
 		mask = EPOLLIN | EPOLLOUT;	/* a hangup would pass for the end of the data */
 	else if (ret < 0)
 		mask = EPOLLERR | EPOLLHUP | EPOLLIN | EPOLLOUT;

@@ -128,7 +128,7 @@ static bool move_job(uint64_t gpid, bool *resume)
 		if (continuum_info(relay.device, gpid, &info) || info.state == CTM_STATE_ENDED ||
 		    info.host == info.home || now_ms() - last_conflict > QUIET_MS)
 			return false;
-		*resume |= info.state != CTM_STATE_SUSPENDED && suspend(gpid);	/* its user has resumed it */
+		*resume |= info.state == CTM_STATE_RUNNING && suspend(gpid);	/* its user has resumed it */
 		if (!told)
 			log_warning(
 				"process %s is suspended while a file that it maps is in use at its home, because it cannot go there: %.*s",
