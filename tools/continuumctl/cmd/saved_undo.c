@@ -512,6 +512,17 @@ static void follow_move(const struct undo *u, const struct move *m, char path[PA
 		replace_start(path, to, from);
 }
 
+/* Write to @moved what the moves from entry @first to before entry @end make of @path. */
+static bool is_moved(const struct undo *u, const char *path, size_t first, size_t end,
+		     char moved[PATH_MAX])
+{
+	snprintf(moved, PATH_MAX, "%s", path);
+	for (const struct move *m = u->moves; m < u->moves + u->move_count; m++)
+		if (m->at >= first && m->at < end)
+			follow_move(u, m, moved, false);
+	return strcmp(moved, path);
+}
+
 static bool is_at(struct undo *u, const struct file *f, const char *path)
 {
 	PLACE(p, act_as(u, f->fsuid) ? path : "");
@@ -610,11 +621,7 @@ static bool was_emptied(const struct place *p, const struct file *f)
 /* Return the path that @f should have now. @moved receives what later moves make of its last one. */
 static const char *present_path(struct undo *u, const struct file *f, char moved[PATH_MAX])
 {
-	snprintf(moved, PATH_MAX, "%s", f->last);
-	for (const struct move *m = u->moves; m < u->moves + u->move_count; m++)
-		if (m->at > f->last_at)
-			follow_move(u, m, moved, false);
-	if (strcmp(moved, f->last) && is_at(u, f, moved))
+	if (is_moved(u, f->last, f->last_at + 1, SIZE_MAX, moved) && is_at(u, f, moved))
 		return moved;
 	return f->former && !is_at(u, f, f->last) ? f->former : f->last;	/* that has failed */
 }
@@ -794,11 +801,7 @@ static bool replaces_lost(struct undo *u, const char *path, size_t index)
 	if (!lost_at || lost_at > index)
 		return false;
 	/* The directory that had the lost file may have gone elsewhere, and this one is new. */
-	snprintf(moved, sizeof(moved), "%s", path);
-	for (const struct move *m = u->moves; m < u->moves + u->move_count; m++)
-		if (m->at >= lost_at && m->at < index)
-			follow_move(u, m, moved, false);
-	return !strcmp(moved, path);
+	return !is_moved(u, path, lost_at, index, moved);
 }
 
 /* A crash spares a new file that has a later entry, unless that is in memory or temporary. */
