@@ -88,17 +88,26 @@ static struct fsnotify_mark *next_mark(struct fsnotify_group *group, int *wd)
 	return mark;
 }
 
-/* The process would change such a file through its host, and home would see no event. */
-static bool watches_shared(struct fsnotify_group *group)
+/* The process would change such a file through its host, or have a copy of it there. */
+static const char *unseen_from_home(const struct inode *inode)
+{
+	if (ctm_fs_shared(inode->i_sb) && !sb_rdonly(inode->i_sb))
+		return "a network file system";
+	if (inode->i_sb->s_magic == DEVPTS_SUPER_MAGIC || inode->i_sb->s_magic == PIPEFS_MAGIC)
+		return "a terminal or a pipe";
+	return S_ISREG(inode->i_mode) && !inode->i_nlink ? "a removed file or a memfd" : NULL;
+}
+
+/* Name a watched file that would cause no event at home once the process has left, or NULL. */
+static const char *find_unseen(struct fsnotify_group *group)
 {
 	struct fsnotify_mark *mark;
-	bool found = false;
+	const char *found = NULL;
 	int wd = 0;
 
 	fsnotify_group_lock(group);
 	while (CTM_LAYOUTS_KNOWN && !found && (mark = next_mark(group, &wd))) {
-		found = !IS_ERR(mark) && ctm_fs_shared(ctm_mark_inode(mark)->i_sb) &&
-			!sb_rdonly(ctm_mark_inode(mark)->i_sb);
+		found = IS_ERR(mark) ? NULL : unseen_from_home(ctm_mark_inode(mark));
 		if (wd++ == INT_MAX)
 			break;
 	}
@@ -109,9 +118,10 @@ static bool watches_shared(struct fsnotify_group *group)
 /* An instance without watches is recreated, because watches cannot be added to a remote file. */
 void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o)
 {
-	if (t->at_home && !t->checkpoint && watches_shared(group_of(o)))
-		strscpy(o->refused, "an inotify that watches a network file system",
-			sizeof(o->refused));
+	const char *unseen = t->at_home && !t->checkpoint ? find_unseen(group_of(o)) : NULL;
+
+	if (unseen)
+		snprintf(o->refused, sizeof(o->refused), "an inotify that watches %s", unseen);
 	else if (t->at_home && !t->checkpoint && !t->fork && has_watches(o) &&
 		 ctm_process_is_protected(t->p))
 		strscpy(o->refused, "an inotify that no checkpoint on another node could record",

@@ -25,6 +25,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include <sys/ipc.h>
 #include <sys/mman.h>
@@ -392,6 +393,23 @@ static void watch_directory(void)
 		cannot("F_NOTIFY");
 }
 
+static void watch_own(int fd)
+{
+	char path[32];
+
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	MUST(inotify_add_watch(inotify_init(), path, IN_MODIFY) >= 0);
+}
+
+static void do_watched_pty(void)
+{
+	int master = posix_openpt(O_RDWR | O_NOCTTY);
+
+	MUST(master >= 0 && !unlockpt(master));
+	watch_own(open(ptsname(master), O_RDWR | O_NOCTTY));
+}
+
+static void do_watched_memfd(void) { watch_own(memfd_create("watched", 0)); }
 static void change_personality(void) { MUST(personality(personality(0xffffffff) ^ SHORT_INODE) >= 0); }
 static void do_dnotify(void) { in_thread(watch_directory); }
 static void do_personality(void) { in_thread(change_personality); }
@@ -409,6 +427,8 @@ static const struct {
 	{ "dir_lock", do_dir_lock, "not a file on a disk" },
 	{ "lease", do_lease, "lease" },
 	{ "dnotify", do_dnotify, "F_NOTIFY" },
+	{ "watched_pty", do_watched_pty, "watches a terminal" },
+	{ "watched_memfd", do_watched_memfd, "watches a removed file" },
 	{ "userfaultfd", do_userfaultfd, "userfaultfd" },
 	{ "perf", do_perf, "perf" },
 	{ "bpf", do_bpf, "bpf" },
