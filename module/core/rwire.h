@@ -323,7 +323,7 @@ struct ctm_rw_time {
  * struct ctm_rw_file - description of an open regular file; its path and a NUL follow
  * @state: its state
  * @handle: its handle
- * @share: the same for all processes that share the open file
+ * @share: the same for all processes that share the open file; only home interprets it
  * @ino: inode number
  * @uuid: of the file system, or zero
  * @btime: birth time, or zero

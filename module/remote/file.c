@@ -685,6 +685,7 @@ void ctm_rfile_exit(void)
 	for (i = 0; i < n; i++)
 		ctm_home_drop(v[i]->rfiles);
 	ctm_process_collect_put(v, n);
+	ctm_reopen_exit();
 	ctm_remote_exit();
 	destroy_workqueue(ctm_rfile_wq);
 }

@@ -213,6 +213,8 @@ struct ctm_hwait {
  * @path: of a regular file when it was exported, or NULL
  * @reopened: entry in the list of files that were opened again (file_reopen.c)
  * @was_share: for such a file, ctm_rw_file.share from before the reboot
+ * @shares_offset: for such a file: others had it too, and it does not append
+ * @is_awaited: it has left the table, and the list holds it for a host that is late
  * @found: for such a file, its size after the reboot
  * @for_restart: the restart of a protected process whose host is lost needs it; rf->lock
  * @since_ns: CLOCK_BOOTTIME when it was exported
@@ -256,6 +258,7 @@ struct ctm_hfile {
 	char *path;
 	struct list_head reopened;
 	u64 was_share;
+	bool shares_offset, is_awaited;
 	loff_t found;
 	bool for_restart;
 	u64 since_ns, read_ns;
@@ -552,6 +555,7 @@ void ctm_home_exit(void);
 
 /* file_reopen.c */
 void ctm_reopen_init(void);
+void ctm_reopen_exit(void);
 void ctm_hfile_classify(struct ctm_hfile *hf);	/* fills in a new file's fields */
 void ctm_hfile_unshare(struct ctm_hfile *hf);	/* @hf leaves the table */
 void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out);

@@ -60,6 +60,7 @@ void ctm_outage_unopened(u64 gpid, const char *path, int err)
 		 err == -ENOENT || err == -ENOTDIR ? "was removed or renamed" :
 		 err == -EACCES || err == -EPERM ? "became inaccessible to the user" :
 		 err == -ENOLCK ? "lost its lock" :
+		 err == -ENOTUNIQ ? "lost the offset that it shared with another job" :
 		 err == -EIO ? "lost its deputy" : other);
 	ctm_outage_report(gpid, path, text);
 }

@@ -13,21 +13,79 @@
 #include <linux/slab.h>
 
 #include "base/fs_kind.h"
+#include "base/node.h"
 #include "compat/compat.h"
 #include "core/reopen.h"
+#include "net/peers.h"
 #include "process/format.h"
 #include "remote/file_internal.h"
 
 #define REOPEN_FLAGS	(O_ACCMODE | O_APPEND | O_DSYNC | O_SYNC | O_NOATIME | O_LARGEFILE)
+#define SHARE_BOOT	GENMASK_ULL(63, 40)	/* these bits of a share come from the boot ID */
+#define LATE_TIME	(60 * HZ)		/* for a host that is back to open its files */
 
-/* Files that were opened again (ctm_hfile.reopened). Processes that shared one share it again. */
+/*
+ * Files that were opened again (ctm_hfile.reopened). Processes that shared one share it again.
+ * While @awaits_hosts, a shared file stays on the list with a reference after its last process has
+ * closed it or come home.
+ */
 static LIST_HEAD(reopened);
 static DEFINE_MUTEX(reopened_lock);
+static bool awaits_hosts;
+static unsigned long awaits_until;
 static siphash_key_t tag_key;
+
+static void check_late_hosts(struct work_struct *work);
+static DECLARE_DELAYED_WORK(late_work, check_late_hosts);
+
+static bool note_remote_process(struct ctm_process *p, void *any)
+{
+	struct ctm_peer_info host;
+
+	if (!ctm_process_is_home(p) || READ_ONCE(p->here) || READ_ONCE(p->ended))
+		return true;
+	*(bool *)any = true;
+	if (ctm_peer_by_id(READ_ONCE(p->host), &host) || host.state != CTM_PEER_ALIVE)
+		WRITE_ONCE(awaits_until, jiffies + LATE_TIME);
+	return true;
+}
+
+static void release_closed_files(bool awaits)
+{
+	struct ctm_hfile *hf, *next;
+
+	mutex_lock(&reopened_lock);
+	WRITE_ONCE(awaits_hosts, awaits && time_before(jiffies, READ_ONCE(awaits_until)));
+	list_for_each_entry_safe(hf, next, &reopened, reopened) {
+		/* A lock must not outlast its last user. */
+		if (!hf->is_awaited ||
+		    (awaits_hosts && (file_count(hf->file) > 1 || !ctm_file_has_lock(hf->file))))
+			continue;
+		list_del(&hf->reopened);
+		ctm_hfile_put(hf);
+	}
+	if (awaits_hosts)
+		queue_delayed_work(ctm_rfile_wq, &late_work, HZ);
+	mutex_unlock(&reopened_lock);
+}
+
+static void check_late_hosts(struct work_struct *work)
+{
+	bool any = false;
+
+	ctm_process_each(note_remote_process, &any);
+	release_closed_files(any && ctm_node_is_up());
+}
 
 void ctm_reopen_init(void)
 {
 	get_random_bytes(&tag_key, sizeof(tag_key));
+}
+
+void ctm_reopen_exit(void)
+{
+	cancel_delayed_work_sync(&late_work);
+	release_closed_files(false);
 }
 
 u64 ctm_open_file_tag(const struct file *f)
@@ -115,6 +173,11 @@ bool ctm_hop_rewrites(const struct ctm_hop *op)
 	}
 }
 
+static bool may_be_shared(const struct ctm_hfile *hf)
+{
+	return file_count(hf->file) > 1 || (hf->shares_offset && READ_ONCE(awaits_hosts));
+}
+
 void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 {
 	struct file *f = hf->file;
@@ -132,7 +195,7 @@ void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
 				 (READ_ONCE(hf->inherited) && !hf->log ? CTM_RW_INHERITED : 0) |
 				 (ctm_fs_holds_files(file_inode(f)->i_sb) &&
 				  !inode_is_open_for_write(file_inode(f)) ? CTM_RW_STILL : 0) |
-				 (file_count(f) > 1 ? CTM_RW_SHARED : 0) |
+				 (may_be_shared(hf) ? CTM_RW_SHARED : 0) |
 				 (file_count(f) > 1 && READ_ONCE(hf->joint) ? CTM_RW_JOINT : 0) |
 				 (READ_ONCE(hf->was_read) ? CTM_RW_WAS_READ : 0) |
 				 (READ_ONCE(hf->lost) ? CTM_RW_DAMAGED : 0) |
@@ -161,7 +224,8 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 {
 	struct ctm_rw_file d = {
 		.handle = cpu_to_le64(hf->handle),
-		.share = cpu_to_le64(ctm_open_file_tag(hf->file)),
+		.share = cpu_to_le64((ctm_open_file_tag(hf->file) & ~SHARE_BOOT) |
+				     (ctm_node_boot() & SHARE_BOOT)),
 		.oflags = cpu_to_le32(hf->file->f_flags & REOPEN_FLAGS),
 	};
 	const char *path;
@@ -289,21 +353,38 @@ static loff_t check_end(struct file *f, const struct ctm_rw_file *was, bool *dam
 	return size;
 }
 
-/* Returns the file that a process which shared @was has opened already, or NULL. */
-static struct ctm_hfile *find_shared(const struct ctm_rw_file *was, const struct file *f)
+static bool is_opened_alike(const struct ctm_hfile *hf, const struct file *f)
+{
+	return file_inode(hf->file) == file_inode(f) && hf->file->f_mode == f->f_mode;
+}
+
+/* Returns the file that a process with the same @share has opened already, or NULL. */
+static struct ctm_hfile *find_shared(u64 share, const struct file *f)
 {
 	struct ctm_hfile *hf;
 
 	lockdep_assert_held(&reopened_lock);
 	list_for_each_entry(hf, &reopened, reopened)
-		if (hf->was_share == le64_to_cpu(was->share) &&
-		    file_inode(hf->file) == file_inode(f) && hf->file->f_mode == f->f_mode)
+		if (!((hf->was_share ^ share) & ~SHARE_BOOT) && is_opened_alike(hf, f))
 			return hf;
 	return NULL;
 }
 
+/* A host has missed a whole boot of this node. Nobody knows whether its file was one of these. */
+static bool has_rival(u64 share, const struct file *f)
+{
+	struct ctm_hfile *hf;
+
+	list_for_each_entry(hf, &reopened, reopened)
+		if (hf->shares_offset && (hf->was_share ^ share) & SHARE_BOOT &&
+		    is_opened_alike(hf, f))
+			return true;
+	return false;
+}
+
 static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struct file *f)
 {
+	const bool shares = ctm_rw_has(&was->state, CTM_RW_SHARED) && !(f->f_flags & O_APPEND);
 	struct ctm_hfile *first, *hf;
 	bool damaged;
 	loff_t found = check_end(f, was, &damaged);
@@ -312,7 +393,12 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 	if (found < 0)
 		return found;
 	mutex_lock(&reopened_lock);
-	first = find_shared(was, f);
+	first = find_shared(le64_to_cpu(was->share), f);
+	if (!first && shares && has_rival(le64_to_cpu(was->share), f)) {
+		ctm_process_add_flags(op->rf->p, CTM_ADOPT_FILE_LOSS);
+		err = -ENOTUNIQ;
+		goto out;
+	}
 	hf = ctm_hfile_new(op->rf, first ? first->file : f);
 	if (!hf)
 		goto out;
@@ -323,6 +409,7 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 	hf->log = ctm_rw_has(&was->state, CTM_RW_LOG);
 	hf->rewritten = false;
 	hf->joint = ctm_rw_has(&was->state, CTM_RW_JOINT);
+	hf->shares_offset = shares;
 	/* The host repairs a log, or reports the loss itself. */
 	hf->lost = !hf->log && (damaged || ctm_reopen_has_lost(&was->state, hf->found) ||
 				ctm_reopen_has_lost_pos(&was->state));
@@ -332,6 +419,11 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 	if (err)
 		goto out;
 	list_add(&hf->reopened, &reopened);
+	if (shares) {
+		WRITE_ONCE(awaits_hosts, true);
+		WRITE_ONCE(awaits_until, jiffies + LATE_TIME);
+		queue_delayed_work(ctm_rfile_wq, &late_work, HZ);
+	}
 	/* This is for fsync(2), if the process returns home first. */
 	if (hf->lost && f->f_mode & FMODE_WRITE)
 		errseq_set(&f->f_mapping->wb_err, -EIO);
@@ -372,5 +464,10 @@ void ctm_hfile_unshare(struct ctm_hfile *hf)
 		return;
 	mutex_lock(&reopened_lock);
 	list_del_init(&hf->reopened);
+	hf->is_awaited = awaits_hosts && hf->shares_offset && !find_shared(hf->was_share, hf->file);
+	if (hf->is_awaited) {
+		kref_get(&hf->ref);
+		list_add(&hf->reopened, &reopened);
+	}
 	mutex_unlock(&reopened_lock);
 }

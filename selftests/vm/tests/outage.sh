@@ -266,6 +266,32 @@ outage_reboot() {
 	log_whole && file_whole "$path" one && file_whole "$path" two
 }
 
+# outage_misses_boot FILE: two jobs share FILE. n1 reboots, and only the first job's host sees it return.
+outage_misses_boot() {
+	lines_to_file '>' "$1" one two && move n3 && lab shutdown n1 && lab net n3 cut && lab boot n1 &&
+		booted_alone && GPID=${JOBS[0]} && lines_advance 20
+}
+
+outage_late_sharer() {
+	local path=/local/late.$count
+
+	needs_disks || return
+	outage_misses_boot "$path" && poll 60 move n1 && lab net n3 heal && all_alive || return
+	GPID=${JOBS[1]}
+	AT=n3 lines_advance 20 && lines_end && GPID=${JOBS[0]} lines_end &&
+		file_whole "$path" one && file_whole "$path" two
+}
+
+outage_later_sharer() {
+	local path=/local/later.$count
+
+	needs_disks || return
+	outage_misses_boot "$path" && lab reboot n1 && booted_alone &&
+		lines_advance 20 && lab net n3 heal && all_alive || return
+	GPID=${JOBS[1]}
+	AT=n3 lines_advance 20 && lines_end 8 && GPID=${JOBS[0]} lines_end && file_whole "$path" one
+}
+
 # ext4 gives the new file the same inode number.
 outage_replaced() {
 	local path=/local/replaced.$count
@@ -493,6 +519,8 @@ outage_tests() {
 	add slow,debug       "outage: timers and timeouts wait with their calls" healed outage_timers
 	add debug            "outage: a timer does not fail a write while the deputy is slow" healed outage_slow_deputy
 	add slow             "outage: files go on after a reboot" healed outage_reboot
+	add slow,debug       "outage: a host that returns late shares a file again" healed outage_late_sharer
+	add slow             "outage: a host that has missed a boot cannot share it" healed outage_later_sharer
 	add debug            "outage: a file was replaced meanwhile" healed outage_replaced
 	add slow             "outage: a crash of home is repaired or reported" healed outage_crash
 	add slow             "outage: home crashes just after a move" healed outage_crash_after_move
