@@ -200,6 +200,14 @@ static void apply_loss(struct ctm_process *p, struct ctm_exit_report *r)
 	}
 }
 
+/* This node may stop before home answers. The children of a fork are saved in batches. */
+static void save_held_exit(struct ctm_process *p)
+{
+	ctm_record_changed(p);
+	if (p->family == p->gpid)
+		ctm_record_hurry(p);
+}
+
 static int send_exit_report(struct ctm_process *p)
 {
 	struct ctm_exit_report r = {
@@ -229,8 +237,10 @@ static int send_exit_report(struct ctm_process *p)
 	memcpy(r.result, p->exit.result, sizeof(r.result));
 	ctm_record_whose(p, &r.whose);
 	err = ctm_rpc_to_boot(id, boot, CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
-	if (err == -EINPROGRESS && !unsaved)
+	if (err == -EINPROGRESS && !unsaved) {
 		WRITE_ONCE(p->unsaved_boot, boot);
+		save_held_exit(p);
+	}
 	return err;
 }
 
@@ -280,10 +290,7 @@ static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
 		return;
 	}
 	note_remote_end(p, r);
-	/* This node may stop before home answers. The children of a fork are saved in batches. */
-	ctm_record_changed(p);
-	if (p->family == p->gpid)
-		ctm_record_hurry(p);
+	save_held_exit(p);
 	ctm_rfiles_ended(p);
 	ctm_process_get(p);
 	deliver_exit(p);

@@ -484,8 +484,9 @@ static bool forget_doubt(struct ctm_process *p, void *arg)
 {
 	const struct peer_boot *peer = arg;
 
-	if (ctm_home_of(p->gpid) == peer->id)
-		cmpxchg(&p->unsaved_boot, peer->boot, 0);
+	if (ctm_home_of(p->gpid) == peer->id && peer->boot &&
+	    cmpxchg(&p->unsaved_boot, peer->boot, 0) == peer->boot)
+		ctm_record_changed(p);
 	return true;
 }
 

@@ -634,7 +634,7 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
 
 /* ---- host ---- */
 
-#define CTM_WRITEBACK_S	45	/* the default age of dirty pages, and the time to notice a crash */
+#define CTM_WRITEBACK_S	45	/* the default age of dirty pages, and the time to write them */
 #define CTM_RHOST_ACKS	1024u
 
 /**
@@ -694,6 +694,7 @@ struct ctm_rlog {
  * @memcg: is charged for @kept; set once, by the first task that opens a file
  * @away: home is needed, and does not serve the files
  * @away_since: when that began, in seconds
+ * @heard_at: time in seconds at which the boot of home that has the table was last known to run
  * @expired: that has lasted longer than home_timeout
  * @unknown: home has said that it has no record of the process; set by the link thread
  * @callers: tasks in a call that needs home
@@ -744,7 +745,7 @@ struct ctm_rhost {
 	unsigned int nkept;
 	struct mem_cgroup *memcg;
 	bool away;
-	u64 away_since;
+	u64 away_since, heard_at;
 	bool expired;
 	bool unknown;
 	atomic_t callers;
@@ -1033,6 +1034,8 @@ void ctm_rhost_show_waiting(struct ctm_rhost *host);
 void ctm_rkept_free(struct ctm_rhost *host);
 
 /* Only the link thread calls the following. */
+void ctm_outage_give_up(struct ctm_rhost *host);	/* this node is down; the link ends */
+void ctm_outage_heard(struct ctm_rhost *host, bool frame);	/* @frame has come, or home is idle */
 void ctm_outage_tick(struct ctm_rhost *host);	/* every few seconds while home does not serve */
 void ctm_outage_end(struct ctm_rhost *host);
 void ctm_outage_new_table(struct ctm_rhost *host, u64 table);

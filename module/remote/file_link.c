@@ -924,6 +924,8 @@ static void receive(struct ctm_rhost *host, struct ctm_conn *conn)
 
 	do {
 		err = receive_one(host, conn);
+		if (!err || err == -ETIME)
+			ctm_outage_heard(host, !err);
 		if (err == -ETIME)
 			ctm_rlog_send(host);	/* if memory was short before */
 	} while (!err || err == -ETIME);
@@ -1028,11 +1030,8 @@ static void pause_link(struct ctm_link *link, u32 node, unsigned int delay_ms)
 {
 	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
 
-	if (!ctm_node_is_up()) {
-		spin_lock(&host->lock);
-		host->dead = true;
-		spin_unlock(&host->lock);
-	}
+	if (!ctm_node_is_up())
+		ctm_outage_give_up(host);
 	if (ctm_rhost_lost(host))
 		return;
 	if (READ_ONCE(host->live))

@@ -18,6 +18,8 @@
 #include "process/format.h"
 #include "remote/file_internal.h"
 
+#define NOTICE_S	60	/* by then, keepalives have ended the link to a dead home */
+
 /**
  * struct ctm_rkept - what the host needs to have a regular file opened again
  * @link: entry in host->kept
@@ -146,6 +148,21 @@ void ctm_outage_end(struct ctm_rhost *host)
 	ctm_rhost_show_waiting(host);
 }
 
+/* A dead home counts as alive for a while. In a large cluster, a live one is seldom heard. */
+void ctm_outage_heard(struct ctm_rhost *host, bool frame)
+{
+	u64 now = ktime_get_seconds(), age = 0;
+	struct ctm_peer_info home;
+
+	if (!frame) {
+		if (ctm_peer_by_id(ctm_home_of(host->gpid), &home) || home.boot != host->boot)
+			return;
+		age = min_t(u64, home.age_ms / MSEC_PER_SEC, NOTICE_S);
+	}
+	if (now > host->heard_at + age)
+		WRITE_ONCE(host->heard_at, now - age);
+}
+
 static bool has_caller(const struct ctm_rop *op, void *arg)
 {
 	return !op->nowait;
@@ -224,9 +241,7 @@ static struct ctm_rkept *find_kept(struct ctm_rhost *host, __le64 handle)
 /* If home has crashed, it has lost the output that was still in its page cache. */
 static bool is_recent(const struct ctm_rhost *host, u64 written)
 {
-	u64 heard = host->away ? host->away_since : ktime_get_seconds();
-
-	return written && heard < written + CTM_WRITEBACK_S;
+	return written && READ_ONCE(host->heard_at) < written + CTM_WRITEBACK_S;
 }
 
 static bool may_be_cached(const struct ctm_rhost *host, const struct ctm_rkept *k)
@@ -376,6 +391,21 @@ static void note_loss(struct ctm_rhost *host, bool expired)
 	else
 		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	ctm_process_put(p);
+}
+
+/* A dead link counts as settled, and nothing repairs or checks the output after it. */
+void ctm_outage_give_up(struct ctm_rhost *host)
+{
+	bool unchecked;
+
+	spin_lock(&host->lock);
+	unchecked = host->live && !ctm_rhost_lost(host) && ctm_rhost_keeps_output(host);
+	spin_unlock(&host->lock);
+	if (unchecked)
+		note_loss(host, false);
+	spin_lock(&host->lock);
+	host->dead = true;
+	spin_unlock(&host->lock);
 }
 
 void ctm_outage_new_table(struct ctm_rhost *host, u64 table)

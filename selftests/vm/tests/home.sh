@@ -67,14 +67,21 @@ test_home_held_exit() {
 		lab reboot n2 && boots n1 && booted n2 && home_status 7
 }
 
-# Home has taken the last line, and crashes before it is on disk. Then the host loses its copy.
+host_crashes() { on n2 sync && lab crash n2 && lab boot n2; }
+
+host_restarts() {
+	on n2 sh -c 'p=$(cat /run/continuum/continuumd.pid) && kill "$p" &&
+		while [ -e "/proc/$p" ]; do sleep 0.1; done; sleep 8' && ctl n2 up
+}
+
+# Home has taken the last line, and crashes before it is on disk. Then the host loses its copy by COMMAND.
 test_home_unwritten_output() {
 	needs_disks || return
 	step_dirs && GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'trap "kill \$!; wait; exit 0" USR1
 		sleep 1000 & until [ -e $0.1 ]; do :; done; echo result; wait' "$STEP") &&
 		poll 60 servers_rest && on n1 sync && allow_step 1 && poll 60 has_logged result &&
 		lab crash n1 && as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 fails on n2 pgrep -u "$USER" -x sh &&
-		poll 60 eval '[ "$(state n2)" = waiting ]' && on n2 sync && lab crash n2 && lab boot n2 &&
+		poll 60 eval '[ "$(state n2)" = waiting ]' && "$@" &&
 		boots n1 && booted n2 && home_status 135
 }
 
@@ -104,6 +111,16 @@ test_home_appended_output() {
 		lab net n2 heal && booted n1 && allow_step 3 || return
 	for i in 0 1 2 3; do GPID=${jobs[i]} has_result_or_fails "$DIR/out.$i" || status=1; done
 	return $status
+}
+
+# No third node confirms that home is dead, so the host waits longer before it says so.
+test_home_unnoticed_crash() {
+	local jobs=()
+
+	needs_disks && step_dirs || return
+	home_appender 'echo result; exec >/dev/null; : >"$0.a"' 0 && poll 60 servers_rest && on n1 sync &&
+		allow_step 1 && reached_step a && sleep 23 && lab crash n1 && lab crash n3 && sleep 40 &&
+		lab boot n3 && boots n1 && booted n3 && allow_step 2 && has_result_or_fails "$DIR/out.0"
 }
 
 # The job has written to an open file, and ends after its home has been away for too long.
@@ -228,6 +245,14 @@ test_home_damaged_after_exit() {
 	exits_remotely 'echo result' &&
 		home_cycles ": >$STEP.1; sleep $((10 * SLOW)); rm /var/lib/continuum/state.db*" &&
 		poll 90 lines_left && home_status 0
+}
+
+# The host has saved the exit. The job's log is too old to be in doubt.
+test_home_both_crash_after_exit() {
+	needs_disks || return
+	exits_remotely 'seq 1000 >$1/out' && on n1 sh -c 'sleep 50; sync; kill -STOP "$(cat /run/continuum/continuumd.pid)"' &&
+		allow_step 1 && poll 60 protect_shows 'n2 ended' && sleep 3 && lab crash n1 && host_crashes &&
+		boots n1 && booted n2 && ends_incomplete
 }
 
 # Home has the exit only in memory when it crashes, and so has the job's result.
@@ -1095,7 +1120,10 @@ home_tests() {
 	add slow             "home: a reboot waits for a slow disk" test_home_slow_disk
 	add -                "home: continuumd is killed while it saves a job" home_parks home_is_killed_in checkpoint
 	add -                "home: continuumd is killed while it restores a job" home_parks home_is_killed_in restore
-	add slow             "home: output that a crash may have lost changes the status 0" test_home_unwritten_output
+	add slow             "home: output that a crash may have lost changes the status 0" test_home_unwritten_output host_crashes
+	add slow             "home: the same when only the host's service stops" test_home_unwritten_output host_restarts
+	add slow             "home: the same when the host notices the crash late" test_home_unnoticed_crash
+	add slow             "home: home and host crash just after an exit" test_home_both_crash_after_exit
 	add slow             "home: appended output that a crash has lost changes the status 0" test_home_appended_output
 	add slow             "home: so does an open file after home_timeout" test_home_expired_dirty
 	add slow             "home: zeros at the end of a log are repaired" test_home_zeros_in_log
