@@ -1083,7 +1083,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 		strscpy(j->why, "a checkpoint or fork of it is still in progress: try again",
 			sizeof(j->why));
 	suspended = READ_ONCE(p->state) == CTM_STATE_SUSPENDED;
-	j->outer_freezers = suspended;
+	j->outer_freezers = suspended + p->detained;
 	if (!err && suspended && !j->resume) {	/* while we waited */
 		strscpy(j->why, "it is suspended", sizeof(j->why));
 		err = -EINVAL;

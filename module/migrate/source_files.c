@@ -112,7 +112,7 @@ static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o, bool first
 				(j->flags & CTM_MIGRATE_FETCH ? CTM_HO_OFFER_FETCH : 0) |
 				(j->flags & CTM_MIGRATE_RECALL ? CTM_HO_OFFER_RECALL : 0) |
 				(j->cluster ? CTM_HO_OFFER_CLUSTER : 0));
-	if (j->flags & CTM_MIGRATE_SUSPENDED && j->outer_freezers)
+	if (j->flags & CTM_MIGRATE_SUSPENDED && j->outer_freezers > j->p->detained)
 		o->flags |= cpu_to_le32(CTM_HO_OFFER_SUSPENDED);
 	if (first)
 		o->rss = cpu_to_le64(j->size);

@@ -100,7 +100,7 @@ struct ctm_mig_src {
 	u32 flags;			/* CTM_MIGRATE_* */
 	u32 max_downtime_ms;		/* or 0 for the node's setting */
 	u64 bandwidth;			/* bytes per second, or 0 for no limit */
-	unsigned int outer_freezers;	/* that of a suspension, which a failure must leave */
+	unsigned int outer_freezers;	/* suspension and detention, which a failure leaves */
 	bool refused;			/* another destination may take it */
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
 	struct ctm_todo todo;		/* its lock covers m, committed, commit_len */

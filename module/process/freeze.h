@@ -24,7 +24,7 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why);
 /* Like ctm_freeze_but(), even if a call will restart on another file, as it does after SIGSTOP. */
 int ctm_freeze_as_stop(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		       char *why);
-/* The same, and also for a process that is held; see permit.h and CTM_TARGET_INSIST. */
+/* The same, and also for a process that is held; see permit.h and CTM_TARGET_DETAIN. */
 int ctm_freeze_to_suspend(struct ctm_process *p, unsigned int timeout_ms, bool insist, char *why);
 /* The same for restored threads, which wait in the module until @release is called with @arg. */
 int ctm_freeze_arrival(struct ctm_process *p, void (*release)(void *arg), void *arg,

@@ -476,6 +476,7 @@ void ctm_process_unhost(struct ctm_process *p)
 	budget = p->budget_file;
 	WRITE_ONCE(p->here, false);
 	WRITE_ONCE(p->as_saved, false);
+	WRITE_ONCE(p->detained, false);
 	WRITE_ONCE(p->saving, CTM_SAVING_NONE);
 	WRITE_ONCE(p->awaits, 0);
 	p->leader = NULL;

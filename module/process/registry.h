@@ -168,6 +168,7 @@ struct ctm_process {
 	struct cgroup *cgrp;		/* the capsule's, not the keeper's; constant while here */
 	struct file *freeze_file;	/* cgroup.freeze; constant while here */
 	unsigned int freezers;		/* freeze.c, under @op_lock */
+	bool detained;			/* the same: one of them is for CTM_TARGET_DETAIN */
 	bool half_frozen;		/* the same: a task may still be in a system call */
 	struct mutex freeze_lock;	/* freeze.c: protects cgroup.freeze and the next two */
 	bool frozen;			/* by the holder of @op_lock */

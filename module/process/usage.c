@@ -185,6 +185,8 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 		out->state = CTM_STATE_WAITING;
 	if (p->here && p->state == CTM_STATE_RUNNING && ctm_recall_is_held_up(p))
 		out->state = CTM_STATE_WAITING;
+	if (READ_ONCE(p->detained) && out->state == CTM_STATE_RUNNING)
+		out->state = CTM_STATE_HELD;
 	if (p->here && READ_ONCE(p->held) && p->state != CTM_STATE_LIMBO &&
 	    p->state != CTM_STATE_SUSPENDED)
 		out->state = CTM_STATE_HELD;

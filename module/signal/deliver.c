@@ -615,12 +615,11 @@ static int may_freeze(struct ctm_process *p, const struct ctm_sig *s, char *why)
 
 static int suspend_process(struct ctm_process *p, const struct ctm_sig *s, char *why)
 {
-	bool insist = s->flags & CTM_TARGET_INSIST && s->caller & CTM_CALLER_ADMIN;
 	int err;
 
 	if (p->state == CTM_STATE_SUSPENDED)
 		return 0;
-	err = may_freeze(p, s, why) ?: ctm_freeze_to_suspend(p, FREEZE_MS, insist, why);
+	err = may_freeze(p, s, why) ?: ctm_freeze_to_suspend(p, FREEZE_MS, false, why);
 	if (err)
 		return err;
 	err = may_freeze(p, s, why);	/* a member may have changed its user meanwhile */
@@ -644,6 +643,25 @@ static int resume_process(struct ctm_process *p)
 	p->state = CTM_STATE_RUNNING;
 	spin_unlock(&p->lock);
 	return 0;
+}
+
+/* This is a freeze of its own, so the user can suspend and resume the process meanwhile. */
+static int detain_process(struct ctm_process *p, const struct ctm_sig *s, char *why)
+{
+	bool on = s->what == CTM_SIG_SUSPEND;
+	int err = 0;
+
+	if (!(s->caller & CTM_CALLER_ADMIN))
+		return -EPERM;
+	if (s->id.node != ctm_node_id())
+		return -EREMOTE;
+	if (on && !p->detained)
+		err = ctm_freeze_to_suspend(p, FREEZE_MS, true, why);
+	else if (!on && p->detained)
+		ctm_thaw(p);
+	if (!err)
+		WRITE_ONCE(p->detained, on);
+	return err;
 }
 
 static int destroy_process(struct ctm_process *p)
@@ -672,8 +690,12 @@ static int run_control(struct ctm_process *p, const struct ctm_sig *s, char *why
 		strscpy(why, "it was resumed or signalled during its checkpoint", CTM_REASON_MAX);
 		return err;
 	}
-	err = s->what == CTM_SIG_SUSPEND ? suspend_process(p, s, why) :
-	      s->what == CTM_SIG_RESUME ? resume_process(p) : destroy_process(p);
+	if (s->what != CTM_SIG_SUSPEND && s->what != CTM_SIG_RESUME)
+		err = destroy_process(p);
+	else if (s->flags & CTM_TARGET_DETAIN)
+		err = detain_process(p, s, why);
+	else
+		err = s->what == CTM_SIG_SUSPEND ? suspend_process(p, s, why) : resume_process(p);
 	if (!err && s->flags & CTM_TARGET_SAVING)
 		WRITE_ONCE(p->as_saved, p->state == CTM_STATE_SUSPENDED);
 	if (if_saved)
@@ -1182,7 +1204,7 @@ static void emit_sent_event(const struct ctm_sig *s, int err)
 	const char *unconfirmed = err ? ", unconfirmed" : "";
 	char text[32];
 
-	if (!s->what || (err && err != -ETIMEDOUT))
+	if (!s->what || s->flags & CTM_TARGET_DETAIN || (err && err != -ETIMEDOUT))
 		return;
 	ratelimit_set_flags(&limit, RATELIMIT_MSG_ON_RELEASE);	/* do not log suppressions */
 	if (!__ratelimit(&limit))

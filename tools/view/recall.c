@@ -89,94 +89,82 @@ bool recall_repeat_reads(const struct frame_head *head)
 
 /* ---- bringing the job home ---- */
 
-/* The jobs of this view. @resume says for each whether the relay has suspended it. */
-struct trip {
-	uint64_t *gpids;
-	bool *resume;
-};
-
-/* One thread in a slow fsync(2) must not let the others go on using the mapping. */
-static bool suspend(uint64_t gpid)
+/* Freeze the job so that its user cannot resume it, or end that. Return 0 or -errno. */
+static int detain(uint64_t gpid, bool on)
 {
-	struct ctm_target arg = { .size = sizeof(arg), .flags = CTM_TARGET_INSIST, .gpid = gpid };
+	struct ctm_target arg = { .size = sizeof(arg), .flags = CTM_TARGET_DETAIN, .gpid = gpid };
 
-	return !ioctl(relay.device, CTM_IOC_SUSPEND, &arg);
+	return ioctl(relay.device, on ? CTM_IOC_SUSPEND : CTM_IOC_RESUME, &arg) ? -errno : 0;
 }
 
-static void freeze_jobs(void *data)
+/* Another operation on the job may take longer than one request waits. */
+static void release(uint64_t gpid)
 {
-	struct trip *trip = data;
-	struct ctm_info info;
+	int error;
 
-	for (size_t i = 0; trip->gpids[i]; i++)
-		trip->resume[i] = !continuum_info(relay.device, trip->gpids[i], &info) &&
-				  info.state != CTM_STATE_SUSPENDED && suspend(trip->gpids[i]);
+	while ((error = detain(gpid, false)) == -ETIMEDOUT || error == -EAGAIN || error == -ENOMEM)
+		sleep(1);
+}
+
+static void freeze_jobs(void *gpids)
+{
+	for (const uint64_t *gpid = gpids; *gpid; gpid++)
+		detain(*gpid, true);
 }
 
 /* A job that cannot go home stays frozen for as long as the others use the file. */
-static bool move_job(uint64_t gpid, bool *resume)
+static void move_job(uint64_t gpid)
 {
 	/* A thread is waiting, so total time counts. */
-	const uint32_t flags = CTM_MIGRATE_FORCE | CTM_MIGRATE_RECALL | CTM_MIGRATE_STOP_AND_COPY;
+	const uint32_t flags = CTM_MIGRATE_FORCE | CTM_MIGRATE_RECALL | CTM_MIGRATE_STOP_AND_COPY |
+			       CTM_MIGRATE_SUSPENDED;
 	struct ctm_migrate result;
 	struct ctm_info info;
 
-	for (bool told = false;
-	     continuum_migrate_as(relay.device, gpid, "home",
-				  flags | (*resume ? CTM_MIGRATE_RESUME : CTM_MIGRATE_SUSPENDED), &result);
+	for (bool told = false; continuum_migrate_as(relay.device, gpid, "home", flags, &result);
 	     told = true) {
 		if (continuum_info(relay.device, gpid, &info) || info.state == CTM_STATE_ENDED ||
-		    info.host == info.home || now_ms() - last_conflict > QUIET_MS)
-			return false;
-		*resume |= info.state == CTM_STATE_RUNNING && suspend(gpid);	/* its user has resumed it */
+		    info.host == info.home || detain(gpid, true) == -EREMOTE ||
+		    now_ms() - last_conflict > QUIET_MS) {
+			release(gpid);
+			return;
+		}
 		if (!told)
 			log_warning(
-				"process %s is suspended while a file that it maps is in use at its home, because it cannot go there: %.*s",
+				"process %s is held while a file that it maps is in use at its home, because it cannot go there: %.*s",
 				relay.job, CTM_REASON_MAX, result.reason);
 		sleep(1);
 	}
 	log_info("process %s has gone home, where another process uses a file that it maps",
 		 relay.job);
-	return true;
 }
 
-static void move_jobs(void *data)
+static void move_jobs(void *gpids)
 {
-	struct trip *trip = data;
-
-	for (size_t i = 0; trip->gpids[i]; i++)
-		if (!move_job(trip->gpids[i], &trip->resume[i]) && trip->resume[i])
-			continuum_resume(relay.device, trip->gpids[i], NULL);
+	for (const uint64_t *gpid = gpids; *gpid; gpid++)
+		move_job(*gpid);
 }
 
-static void jobs_moved(void *data)
+static void jobs_moved(void *gpids)
 {
-	struct trip *trip = data;
-
-	free(trip->gpids);
-	free(trip->resume);
-	free(trip);
+	free(gpids);
 	recall = IDLE;
 }
 
-static void jobs_frozen(void *trip)
+static void jobs_frozen(void *gpids)
 {
 	recall = FROZEN;
-	run_aside(move_jobs, jobs_moved, trip);
+	run_aside(move_jobs, jobs_moved, gpids);
 }
 
 static void start_recall(void)
 {
-	struct trip *trip = must_alloc(sizeof(*trip));
-	size_t count = 0;
+	uint64_t *gpids;
 
-	relay_jobs(&trip->gpids, NULL);
-	while (trip->gpids[count])
-		count++;
-	trip->resume = must_alloc(count + 1);
+	relay_jobs(&gpids, NULL);
 	recall = FREEZING;
 	recall_began = now_ms();
-	run_aside(freeze_jobs, jobs_frozen, trip);
+	run_aside(freeze_jobs, jobs_frozen, gpids);
 }
 
 static bool remounting;

@@ -81,7 +81,8 @@
  * @CTM_STATE_ENDED: only its exit record is left
  * @CTM_STATE_WAITING: it is on a remote host, and one of its calls waits for its home node, which
  *                     is down or cut off
- * @CTM_STATE_HELD: it is protected, and frozen because its host cannot renew with the arbiter
+ * @CTM_STATE_HELD: it is protected, and frozen because its host cannot renew with the arbiter. Or
+ *                  it is frozen until it can go home; see CTM_TARGET_DETAIN.
  */
 enum ctm_state {
 	CTM_STATE_RUNNING	= 1,
@@ -510,8 +511,11 @@ struct ctm_signal {
  * @size: sizeof(struct ctm_target)
  * @flags: for ending a process at its checkpoint. SUSPEND with CTM_TARGET_SAVING comes before the
  *         checkpoint. With CTM_TARGET_IF_SAVED, SUSPEND and DESTROY fail with ESTALE if the process
- *         has been resumed or signalled since. With CTM_TARGET_INSIST, root's SUSPEND succeeds
- *         although a thread is in a slow system call. That thread stops at the end of the call.
+ *         has been resumed or signalled since.
+ *         With CTM_TARGET_DETAIN, which needs CAP_SYS_ADMIN, SUSPEND freezes the process apart from
+ *         any suspension. That lasts until a RESUME with this flag, or until it leaves the node. A
+ *         thread that is in a slow system call stops at the end of the call. Both fail with
+ *         EREMOTE if the process is on another node.
  * @gpid: the process
  * @reason: out: error text
  *
@@ -541,8 +545,8 @@ struct ctm_target {
 
 #define CTM_TARGET_IF_SAVED	(1u << 1)
 #define CTM_TARGET_SAVING	(1u << 2)
-#define CTM_TARGET_INSIST	(1u << 3)
-#define CTM_TARGET_FLAGS	(CTM_TARGET_IF_SAVED | CTM_TARGET_SAVING | CTM_TARGET_INSIST)
+#define CTM_TARGET_DETAIN	(1u << 3)
+#define CTM_TARGET_FLAGS	(CTM_TARGET_IF_SAVED | CTM_TARGET_SAVING | CTM_TARGET_DETAIN)
 
 /**
  * struct ctm_explain - CTM_IOC_EXPLAIN: report what would prevent or slow down a migration
