@@ -6,6 +6,8 @@
  * its changes back, and migrates it home. The server starts this in two ways. It sends FRAME_CHECK
  * while it holds up a process that opens the file. And it marks its replies for a file that others
  * have open already; the page fault of a new mapping then ends only when the job is being frozen.
+ *
+ * A job goes home in the same way if root has replaced a mount there that the host provides itself.
  */
 #include <errno.h>
 #include <stdatomic.h>
@@ -39,8 +41,11 @@ static struct chore *held, *purging, *flushing, *waiting, **waiting_end = &waiti
 static unsigned int chores, waiting_count, servers;
 static uint64_t recall_began;
 static _Atomic uint64_t last_conflict;
+static atomic_bool remounted;	/* home has replaced a mount that the jobs have from this node */
+static bool remount_waits;	/* no recall has begun since the server said so */
 
 static void advance(struct chore *chore);
+static void start_recall(void);
 
 static int ask_cache(const struct frame_head *head, uint32_t flags, uint32_t *state)
 {
@@ -106,6 +111,17 @@ static void release(uint64_t gpid)
 		sleep(1);
 }
 
+/* No wait would bring the old mounts back, and a frozen job cannot get rid of its obstacle. */
+static void give_up(uint64_t gpid, const char *reason)
+{
+	if (remounted) {
+		continuum_set(relay.device, gpid, CTM_SET_LOSS, CTM_LOSS_CALL, NULL);
+		log_warning("process %s goes on with the old mounts, and ends as incomplete: %.*s",
+			    relay.job, CTM_REASON_MAX, reason);
+	}
+	release(gpid);
+}
+
 static void freeze_jobs(void *gpids)
 {
 	for (const uint64_t *gpid = gpids; *gpid; gpid++)
@@ -118,25 +134,33 @@ static void move_job(uint64_t gpid)
 	/* A thread is waiting, so total time counts. */
 	const uint32_t flags = CTM_MIGRATE_FORCE | CTM_MIGRATE_RECALL | CTM_MIGRATE_STOP_AND_COPY |
 			       CTM_MIGRATE_SUSPENDED;
+	const char *why = remounted ? "the mounts have changed" :
+				      "another process uses a file that it maps";
 	struct ctm_migrate result;
 	struct ctm_info info;
+	int error;
 
-	for (bool told = false; continuum_migrate_as(relay.device, gpid, "home", flags, &result);
+	for (bool told = false;
+	     (error = continuum_migrate_as(relay.device, gpid, "home", flags, &result));
 	     told = true) {
 		if (continuum_info(relay.device, gpid, &info) || info.state == CTM_STATE_ENDED ||
-		    info.host == info.home || detain(gpid, true) == -EREMOTE ||
-		    now_ms() - last_conflict > QUIET_MS) {
+		    info.host == info.home || detain(gpid, true) == -EREMOTE) {
 			release(gpid);
 			return;
 		}
+		/* One mount sends all jobs of a home there at once. */
+		if (remounted && (error == -EBUSY || error == -ETIMEDOUT))
+			last_conflict = now_ms();
+		if (now_ms() - last_conflict > QUIET_MS) {
+			give_up(gpid, result.reason);
+			return;
+		}
 		if (!told)
-			log_warning(
-				"process %s is held while a file that it maps is in use at its home, because it cannot go there: %.*s",
-				relay.job, CTM_REASON_MAX, result.reason);
+			log_warning("process %s is held: it cannot go home, where %s: %.*s",
+				    relay.job, why, CTM_REASON_MAX, result.reason);
 		sleep(1);
 	}
-	log_info("process %s has gone home, where another process uses a file that it maps",
-		 relay.job);
+	log_info("process %s has gone home, where %s", relay.job, why);
 }
 
 static void move_jobs(void *gpids)
@@ -149,6 +173,8 @@ static void jobs_moved(void *gpids)
 {
 	free(gpids);
 	recall = IDLE;
+	if (remount_waits)
+		start_recall();
 }
 
 static void jobs_frozen(void *gpids)
@@ -162,40 +188,23 @@ static void start_recall(void)
 	uint64_t *gpids;
 
 	relay_jobs(&gpids, NULL);
+	remount_waits = false;
 	recall = FREEZING;
 	recall_began = now_ms();
 	run_aside(freeze_jobs, jobs_frozen, gpids);
 }
 
-static bool remounting;
-
-static void move_running(void *gpids)
-{
-	const uint32_t flags = CTM_MIGRATE_FORCE | CTM_MIGRATE_RECALL | CTM_MIGRATE_SUSPENDED;
-	struct ctm_migrate result;
-
-	for (const uint64_t *gpid = gpids; *gpid; gpid++)
-		if (continuum_migrate_as(relay.device, *gpid, "home", flags, &result))
-			log_warning("process %s goes on with the old mounts: %.*s", relay.job,
-				    CTM_REASON_MAX, result.reason);
-}
-
-static void running_moved(void *gpids)
-{
-	free(gpids);
-	remounting = false;
-}
-
 void recall_for_mount(const char *path)
 {
-	uint64_t *gpids;
-
-	if (remounting)
-		return;
-	log_warning("process %s is sent home, where the mounts at %s have changed", relay.job, path);
-	remounting = true;
-	relay_jobs(&gpids, NULL);
-	run_aside(move_running, running_moved, gpids);
+	if (!remounted) {	/* the server repeats this, and each repetition gets one try */
+		log_warning("process %s is sent home, where the mounts at %s have changed",
+			    relay.job, path);
+		last_conflict = now_ms();
+	}
+	remounted = true;
+	remount_waits = true;
+	if (recall == IDLE)
+		start_recall();
 }
 
 /* ---- chores ---- */
