@@ -23,7 +23,8 @@
 #define WAITING_MAX	(512u << 10)	/* two for each file that a job can have */
 #define HOLD_ALL_MS	1000	/* the freeze may itself have to wait for a reply */
 #define PURGE_SOON_MS	5
-#define QUIET_MS 2000 /* the server repeats its checks more often while others have the file */
+#define ASK_MS		500
+#define QUIET_MS	2000	/* the server has found no other user for this long */
 
 /* Something to do for the pages of a node. Afterwards @reply is delivered, or a check answered. */
 struct chore {
@@ -41,6 +42,7 @@ static struct chore *held, *purging, *flushing, *waiting, **waiting_end = &waiti
 static unsigned int chores, waiting_count, servers;
 static uint64_t recall_began;
 static _Atomic uint64_t last_conflict;
+static _Atomic uint64_t last_look;	/* the server has looked at its files since then */
 static atomic_bool remounted;	/* home has replaced a mount that the jobs have from this node */
 static bool remount_waits;	/* no recall has begun since the server said so */
 
@@ -151,7 +153,7 @@ static void move_job(uint64_t gpid)
 		/* One mount sends all jobs of a home there at once. */
 		if (remounted && (error == -EBUSY || error == -ETIMEDOUT))
 			last_conflict = now_ms();
-		if (now_ms() - last_conflict > QUIET_MS) {
+		if (last_look > last_conflict + QUIET_MS) {
 			give_up(gpid, result.reason);
 			return;
 		}
@@ -410,6 +412,21 @@ static bool has_opener(const struct chore *list)
 			!(list->head.flags & (FRAME_F_OPENED | FRAME_F_WRITTEN))))
 		list = list->next;
 	return list;
+}
+
+/* A busy server repeats its checks rarely, and a stopped one never. */
+bool recall_watch(void)
+{
+	static uint64_t ping, asked;
+
+	if (recall == FROZEN && relay.ready && relay_has_echo(ping)) {
+		last_look = asked;
+		if (now_ms() >= asked + ASK_MS) {
+			asked = now_ms();
+			ping = relay_ping(FRAME_F_OPENED);
+		}
+	}
+	return recall != IDLE;
 }
 
 bool recall_continue(void)

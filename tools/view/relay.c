@@ -208,6 +208,17 @@ static bool has_files_at_stake(void)
 	return relay.unsynced || relay.saving;
 }
 
+uint64_t relay_ping(uint16_t flags)
+{
+	link_send(&relay.link, FRAME_PING, ++pinged, NULL, 0)->head.flags = flags;
+	return pinged;
+}
+
+bool relay_has_echo(uint64_t ping)
+{
+	return echoed >= ping;
+}
+
 static void read_keeper(size_t i)
 {
 	struct view_msg message;
@@ -221,10 +232,8 @@ static void read_keeper(size_t i)
 		keepers[i].state = message.type == VIEW_SETTLE ? KEEPER_SETTLES : KEEPER_RUNS;
 		keepers[i].since = now_ms();
 		keepers[i].succeeds = message.type == VIEW_SETTLE && !message.error;
-		if (keepers[i].succeeds && has_files_at_stake()) {
-			keepers[i].ping = ++pinged;
-			link_send(&relay.link, FRAME_PING, pinged, NULL, 0);
-		}
+		if (keepers[i].succeeds && has_files_at_stake())
+			keepers[i].ping = relay_ping(0);
 		return;
 	}
 	close(keepers[i].fd);
@@ -675,6 +684,7 @@ static int do_chores(void)
 	if (now >= next_watch || !watching) {
 		next_watch = now + WATCH_MS;
 		watching = requests_watch() || is_in_doubt(pinged);
+		watching |= recall_watch();
 		requests_note_running();
 		report_state();
 		if (!keeper_count && requests_stalled(ABANDON_MS))

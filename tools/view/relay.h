@@ -88,6 +88,10 @@ uint32_t relay_jobs(uint64_t **gpids, uint32_t *all);
 /* Is this task in one of the capsules that have mounted the view? */
 bool relay_serves(uint32_t tid);
 
+/* Send a FRAME_PING, and return its number. */
+uint64_t relay_ping(uint16_t flags);
+bool relay_has_echo(uint64_t ping);
+
 /* Is no task left that could want home's answers? */
 bool relay_abandoned(void);
 
@@ -190,6 +194,8 @@ bool recall_repeat_reads(const struct frame_head *head);
 void recall_check(const struct frame_head *head);
 /* Send the jobs home, where @path no longer is the file system that this node gives them. */
 void recall_for_mount(const char *path);
+/* Ask the server whether frozen jobs may go on. Return true if this has to be called again. */
+bool recall_watch(void);
 /* The server was replaced, and expects no answers to its predecessor's checks. */
 void recall_forget_checks(void);
 /* Must all replies wait? A writer that was not held up may have changed a mapped file already. */

@@ -464,6 +464,8 @@ static void handle_frame(const struct frame_head *head, void *data)
 		sysv_take(head, data);
 		break;
 	case FRAME_PING:
+		if (head->flags & FRAME_F_OPENED && server.runs)
+			files_poll();
 		link_send(&server.link, FRAME_PING, head->node, NULL, 0);
 		break;
 	case FRAME_BYE:

@@ -34,7 +34,7 @@ enum frame_type {
 	FRAME_BYE	= 19,	/* from the server: no unanswered request has been executed */
 	FRAME_KEPT	= 20,	/* struct kept_file of @node; empty if that is out of date */
 	FRAME_OBJECT	= 21,	/* struct object_frame; the last is empty, and is echoed */
-	FRAME_PING	= 22,	/* the server echoes @node */
+	FRAME_PING	= 22,	/* the server echoes @node; with FRAME_F_OPENED after due checks */
 	FRAME_NUMBERS	= 23,	/* struct ctm_devices of the first server; later ones keep to it */
 	/* to the server */
 	FRAME_BEGIN	= 32,	/* follows the records; @node is the first id that it may assign;
