@@ -24,6 +24,7 @@
 #include "process/format.h"
 #include "process/gpid.h"
 #include "process/servers.h"
+#include "process/sysv.h"
 #include "process/vanished.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
@@ -214,9 +215,14 @@ static void fill_process(struct ctm_process *p, const struct ctm_entry *e)
 
 static struct ctm_process *recall(const struct ctm_entry *e)
 {
+	struct ctm_process *p;
+
 	if (!(e->state & CTM_ENTRY_HELD) && !ctm_is_rehomed(e->gpid))
 		ctm_sequence_skip(CTM_GPID_SEQ(e->gpid));
-	return ctm_process_recall(e, fill_process);
+	p = ctm_process_recall(e, fill_process);
+	if (!IS_ERR(p))
+		ctm_ipc_load_loans(p);
+	return p;
 }
 
 void ctm_record_whose(struct ctm_process *p, struct ctm_whose *w)

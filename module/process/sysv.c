@@ -7,7 +7,9 @@
  *
  * The lock of the xarray protects all claims. It nests inside the locks of the objects.
  */
+#include <linux/bitfield.h>
 #include <linux/cred.h>
+#include <linux/hash.h>
 #include <linux/kprobes.h>
 #include <linux/nsproxy.h>
 #include <linux/pid_namespace.h>
@@ -423,6 +425,80 @@ NOKPROBE_SYMBOL(choose_id);
 
 CTM_DEFINE_REDIRECTS(id_probe, CTM_PROBE("ipc_addid", choose_id));
 
+/*
+ * The objects outlive the module, and so must their loans. While it is not loaded, a lent object
+ * has no permissions, and the loan takes the place of its change time. No user can set that time.
+ */
+#define LOAN_MODE	GENMASK_ULL(8, 0)
+#define LOAN_ATTACHED	GENMASK_ULL(21, 9)
+#define LOAN_BORROWER	GENMASK_ULL(63, 22)
+
+static u64 borrower_of(const struct ctm_process *p)
+{
+	return BIT_ULL(32) | hash_64(p->gpid, 32);	/* ctime(3) still accepts the result */
+}
+
+static time64_t *change_time(struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
+{
+	return kind == CTM_IPC_SEGMENTS ? &container_of(o, struct ctm_ipc_segment, perm)->times[2] :
+					  &container_of(o, struct ctm_ipc_set, perm)->when;
+}
+
+static void store_loan(struct kern_ipc_perm *o, enum ctm_ipc_kind kind, struct ctm_process *unused)
+{
+	const struct claim *c = find_claim(key_of(kind, o->id));
+
+	if (!c || !c->p || !c->lent || ctm_process_is_parked(c->p))
+		return;
+	*change_time(o, kind) = FIELD_PREP(LOAN_BORROWER, borrower_of(c->p)) |
+				FIELD_PREP(LOAN_ATTACHED, c->attached) | (o->mode & LOAN_MODE);
+	o->mode &= ~LOAN_MODE;
+}
+
+static void load_loan(struct kern_ipc_perm *o, enum ctm_ipc_kind kind, struct ctm_process *p)
+{
+	u64 loan = *change_time(o, kind);
+	struct claim *c;
+
+	if (FIELD_GET(LOAN_BORROWER, loan) != borrower_of(p))
+		return;
+	c = add_claim(p, key_of(kind, o->id), o->cuid);
+	if (!c)
+		return;
+	c->lent = true;
+	c->attached = FIELD_GET(LOAN_ATTACHED, loan);
+	o->mode |= loan & LOAN_MODE;
+	*change_time(o, kind) = ktime_get_real_seconds();
+}
+
+/* Call @fn for each segment and semaphore set of the node, with it and the claims locked. */
+static void each_lendable(void (*fn)(struct kern_ipc_perm *o, enum ctm_ipc_kind kind,
+				     struct ctm_process *p), struct ctm_process *p)
+{
+	static const enum ctm_ipc_kind kinds[] = { CTM_IPC_SEMAPHORES, CTM_IPC_SEGMENTS };
+	struct kern_ipc_perm *o;
+	int i, k;
+
+	for (k = 0; CTM_LAYOUTS_KNOWN && k < ARRAY_SIZE(kinds); k++) {
+		rcu_read_lock();
+		idr_for_each_entry(&ctm_ipc_node()->ids[kinds[k]].ipcs_idr, o, i) {
+			spin_lock(&o->lock);
+			xa_lock(&claims);
+			if (!o->deleted)
+				fn(o, kinds[k], p);
+			xa_unlock(&claims);
+			spin_unlock(&o->lock);
+		}
+		rcu_read_unlock();
+	}
+}
+
+void ctm_ipc_load_loans(struct ctm_process *p)
+{
+	if (!READ_ONCE(p->ended))
+		each_lendable(load_loan, p);
+}
+
 static bool ipcget_probed, show_probed;
 
 int ctm_ipc_init(void)
@@ -439,6 +515,7 @@ int ctm_ipc_init(void)
 
 void ctm_ipc_exit(void)
 {
+	each_lendable(store_loan, NULL);
 	ctm_redirects_unregister(&id_probe);
 	if (show_probed)
 		unregister_kretprobe(&show_probe);

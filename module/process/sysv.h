@@ -162,6 +162,14 @@ bool ctm_ipc_needs_originals(const struct ctm_process *p);
 bool ctm_ipc_return(struct ctm_process *p, u32 kind, int id, bool test);
 
 /**
+ * ctm_ipc_load_loans() - claim the objects that were lent to a process when the module was unloaded
+ * @p: a process of this home that has just been registered again
+ *
+ * Context: process context.
+ */
+void ctm_ipc_load_loans(struct ctm_process *p);
+
+/**
  * ctm_ipc_abandon() - mark the objects that are still lent to a process as lost
  * @p: a process that is about to be recorded as ended on another node
  *
