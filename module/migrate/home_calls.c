@@ -312,6 +312,43 @@ static bool changes_append(const struct home_call *c, struct ctm_process *p, str
 	return ret;
 }
 
+/* FUSE accepts O_DIRECT for any file. */
+static bool adds_direct(const struct file *f, const struct pt_regs *a)
+{
+	return a->dx & ~f->f_flags & O_DIRECT && S_ISREG(file_inode(f)->i_mode) &&
+	       ctm_fs_view(file_inode(f)->i_sb);
+}
+
+static bool wants_direct(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+	struct file *f = (u32)a->si == F_SETFL ? fget((unsigned int)a->di) : NULL;
+	bool ret = f && adds_direct(f, a) && !changes_append(c, p, regs);
+
+	if (f)
+		fput(f);
+	return ret;
+}
+
+/* The restarted call finds O_DIRECT done, and sets the others itself. */
+static long set_direct(struct ctm_process *p, const struct pt_regs *a)
+{
+	struct file *f = fget((unsigned int)a->di);
+	bool asks = f && adds_direct(f, a);
+	long err = asks ? f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_FLAGS, (u32)a->dx) : 0;
+
+	if (asks && !err) {
+		spin_lock(&f->f_lock);
+		f->f_flags |= O_DIRECT;
+		spin_unlock(&f->f_lock);
+	}
+	if (f)
+		fput(f);
+	if (err == -ENOTTY)	/* home has an older version */
+		return ctm_recall(p, "sets O_DIRECT");
+	return err ?: restart_syscall();
+}
+
 /* The call is restarted if it has to set other flags too. */
 static long use_mode_of(struct file *f, const struct pt_regs *a)
 {
@@ -1294,6 +1331,7 @@ static struct home_call calls[] = {
 	ASK("__x64_sys_ioctl",	counts_view,	count_unread),
 	ASK("__x64_sys_ioctl",	uses_mode,	use_mode),
 	ASK("__x64_sys_fcntl",	uses_mode,	use_mode),
+	ASK("__x64_sys_fcntl",	wants_direct,	set_direct),
 	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
 	ASK("__x64_sys_socket",	may_miss_server, await_servers),
 	ASK("__x64_sys_bind",	may_miss_server, await_servers),

@@ -1059,13 +1059,10 @@ static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_f
 {
 	/* With a handle, it has stayed open at home and has its list. */
 	bool lists = rec->kind == CTM_FILE_PATH && (rec->mode & S_IFMT) == S_IFDIR && !rec->handle;
-	long ret = SYS(fcntl, fd, F_SETFL, rec->oflags & FLAGS_SET & ~FASYNC);
 	__u64 pos;
 
-	/* In a view, F_SETFL has accepted O_DIRECT even if the home's file system lacks it. */
-	if (ret == -EINVAL && rec->handle)
-		ret = SYS(fcntl, fd, F_SETFL, rec->oflags & FLAGS_SET & ~(FASYNC | O_DIRECT));
-	restore_must(r, ret, "file %u %s: flags", rec->id, rec->path);
+	restore_must(r, SYS(fcntl, fd, F_SETFL, rec->oflags & FLAGS_SET & ~FASYNC),
+		     "file %u %s: flags", rec->id, rec->path);
 	if (rec->kind == CTM_FILE_PATH && rec->u[0] && (dir_end(r, fd, rec->path) || text_seek(fd, rec)))
 		return;
 	pos = lists ? dir_position(r, fd, rec) : rec->pos;

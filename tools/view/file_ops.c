@@ -439,6 +439,16 @@ static void assign_to_child(fuse_req_t req, struct file *file, uint64_t gpid)
 }
 
 /* Only the attributes of chattr(1) are passed on; other requests have pointers or descriptors. */
+/* Return what F_SETFL says to those of the job's @flags that it can refuse. */
+static long try_flags(int fd, int flags)
+{
+	int now = fcntl(fd, F_GETFL);
+	long result = checked(fcntl(fd, F_SETFL, now | (flags & (O_DIRECT | O_NOATIME))));
+
+	fcntl(fd, F_SETFL, now);
+	return result;
+}
+
 static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *arg,
 		     struct fuse_file_info *info, unsigned int flags, const void *in,
 		     size_t in_size, size_t out_size)
@@ -455,6 +465,8 @@ static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *
 	fd = fd_or_reply(req, info);
 	if (fd < 0)
 		return;
+	if (command == CTM_VIEW_IOC_FLAGS)
+		result = try_flags(fd, (int)(uintptr_t)arg);
 	if ((command == FS_IOC_GETFLAGS || command == FS_IOC_SETFLAGS ||
 	     command == FS_IOC_FSGETXATTR || command == FS_IOC_FSSETXATTR) &&
 	    in_size <= sizeof(data) && out_size <= sizeof(data)) {

@@ -3035,6 +3035,9 @@ struct ctm_homefs {
 /* The same, before it saves a position. The result is CTM_HOMEFS_FUSE, CTM_HOMEFS_SMB or 0. */
 #define CTM_VIEW_IOC_KIND	_IO(CTM_IOC_MAGIC, 0x7c)
 
+/* The same, before F_SETFL adds O_DIRECT. The argument is that call's, and so is the error. */
+#define CTM_VIEW_IOC_FLAGS	_IO(CTM_IOC_MAGIC, 0x7b)
+
 /* A view's server answers with this error if the job must read a directory at home. */
 #define CTM_VIEW_RECALL		78	/* EREMCHG */
 
