@@ -745,6 +745,51 @@ def test_suspended_mapper(job):
     assert job.result() == "None" and m[:3000] == b"\1" * 3000
 
 
+def detain_mapper(job, code="m[0]"):
+    """Open a file that the job maps, and for which it cannot come home."""
+    with open("file", "wb") as f:
+        f.write(bytes(4096))
+    job("import mmap; m = mmap.mmap(os.open('file', os.O_RDWR), 0)")
+    job.move(AWAY)
+    job("unmovable = open('/proc/self/oom_score_adj', 'w')")
+    fd = os.open("file", os.O_RDWR)
+    job.begin(code)
+    return fd
+
+
+def test_resumed_mapper(job):
+    """The job does not run while the file is open at home, whatever its user does."""
+    fd = detain_mapper(job)
+    for command in ["kill", "-s", "CONT"], ["resume"], ["suspend"], ["resume"]:
+        job.ctl(*command, job.gpid)
+        assert not select.select([job.run.stdout], [], [], 2)[0], f"it has run after {command}"
+    os.write(fd, b"\7")
+    os.close(fd)
+    assert job.result() == "7"
+    job.is_on(AWAY)
+
+
+def test_detained_suspended(job):
+    """A suspension in that time outlasts it."""
+    fd = detain_mapper(job)
+    job.ctl("suspend", job.gpid)
+    os.close(fd)
+    assert not select.select([job.run.stdout], [], [], 10)[0], "it has run"
+    job.ctl("resume", job.gpid)
+    assert job.result() == "0"
+
+
+def test_detained_silent(job):
+    """A file server that says nothing has not said that the file is closed."""
+    fd = detain_mapper(job, "1")
+    subprocess.run(["pkill", "-STOP", "-x", "continuum-files"], check=True)
+    has_run = select.select([job.run.stdout], [], [], 8)[0]
+    subprocess.run(["pkill", "-CONT", "-x", "continuum-files"], check=True)
+    assert not has_run
+    os.close(fd)
+    assert job.result() == "1"
+
+
 def test_suspended_borrower(job):
     """A program at home uses a semaphore that a suspended job has taken along."""
     job("sem = must(libc.semget(0, 1, 0o600)); add(sem, 3)")
@@ -763,8 +808,21 @@ def test_direct(job):
     at_home = job.value(call)
     job.move(AWAY)
     job(call, at_home)
-    job("import fcntl; fcntl.fcntl(os.open('file', os.O_RDWR), fcntl.F_SETFL, os.O_DIRECT)")
     job.move(HOME)
+
+
+def test_late_direct(job):
+    """So does F_SETFL, and the flag is the same after the return."""
+    os.mknod("file")
+    job("import fcntl")
+    call = ("error_of(fcntl.fcntl, fd := os.open('file', os.O_RDWR), fcntl.F_SETFL, os.O_DIRECT), "
+            "fcntl.fcntl(fd, fcntl.F_GETFL)")
+    at_home = job.value(call)
+    job.move(AWAY)
+    job(call, at_home)
+    job.is_on(AWAY)
+    job.move(OTHER, HOME)
+    job("fcntl.fcntl(fd, fcntl.F_GETFL)", at_home[1])
 
 
 def test_published(job):

@@ -99,6 +99,79 @@ libc.pause()' $key && says "$OUT" ^ready && move n2 && ! has_no_objects $key &&
 		lab crash n2 && boots n2 && poll 90 has_no_objects $key
 }
 
+# The job has private System V objects on n2, where it has changed their contents from 1 to 2.
+coherence_borrows() {
+	view_job "/tmp/coherence.$count" python3 -uc 'import ctypes, os, time
+libc = ctypes.CDLL(None)
+libc.shmat.restype = ctypes.c_void_p
+shm, sem = libc.shmget(0, 4096, 0o640), libc.semget(0, 1, 0o640)
+word = ctypes.c_int.from_address(libc.shmat(shm, None, 0))
+word.value = 1; libc.semctl(sem, 0, 16, 1); print("ready", shm, sem)
+while not os.path.exists("go"): time.sleep(.1)
+word.value = 2; libc.semctl(sem, 0, 16, 2); print("changed"); libc.pause()' &&
+		says "$OUT" ^ready && move n2 && as n1 touch "/tmp/coherence.$count/go" &&
+		says "$OUT" ^changed && [ "$(host)" = n2 ] && read -r _ SEGMENT SET <"$(here "$OUT")"
+}
+
+# coherence_reads TEXT: a program at home finds these contents and modes. -1 stands for an error.
+coherence_reads() {
+	as n1 python3 -c 'import ctypes, sys
+libc, shm, sem = ctypes.CDLL(None), int(sys.argv[1]), int(sys.argv[2])
+libc.shmat.restype = ctypes.c_long
+def mode(kind, n):
+    return next(w[2] for w in map(str.split, open("/proc/sysvipc/" + kind)) if w[1] == str(n))
+at = libc.shmat(shm, None, 0)
+got = [at if at < 0 else ctypes.c_int.from_address(at).value, libc.semctl(sem, 0, 12)]
+got = " ".join(map(str, got + [mode("shm", shm), mode("sem", sem)]))
+assert got == sys.argv[3], got' "$SEGMENT" "$SET" "$1"
+}
+
+# test_coherence_reloaded COMMAND: home's module is loaded anew, twice. COMMAND runs after that.
+test_coherence_reloaded() {
+	local status=0
+
+	coherence_borrows && home_cycles : && home_cycles : && home_finds "n2 running" &&
+		"$@" && coherence_reads "2 2 640 640" || status=1
+	put_down
+	as n1 ipcrm --all && return $status
+}
+
+# The contents of a killed job go home only if its file server is back.
+coherence_killed() {
+	poll 60 on n1 pgrep -x continuum-files && as n1 "$ctl" kill -s KILL "$GPID" && home_status 137
+}
+
+test_coherence_restarted() {
+	local status=0
+
+	coherence_borrows && ctl n1 down --keep && goes_up n1 && all_alive &&
+		coherence_reads "2 2 640 640" || status=1
+	put_down
+	as n1 ipcrm --all && return $status
+}
+
+test_coherence_unloaded() {
+	local status=0
+
+	coherence_borrows && ctl n1 down && coherence_reads "-1 -1 0 0" || status=1
+	goes_up n1 && all_alive && put_down
+	as n1 ipcrm --all && return $status
+}
+
+# test_coherence_covered STATUS [FILE]: root covers a part of a shared file system. FILE keeps the
+# job from coming home, so it never finds what root has put there.
+test_coherence_covered() {
+	local dir=$SHARED/covered.$count status=0
+
+	as n1 mkdir "$dir" && GPID=$(as n1 "$ctl" run -d --to n2 sh -c 'exec 3>"$1"; echo ready
+		until [ -e "$0/new" ] || [ -e "$0.end" ]; do sleep 0.2; done' "$dir" "${2:-/dev/null}") &&
+		poll 60 has_logged ready && on n1 mount -t tmpfs none "$dir" || return
+	on n1 touch "$dir/new" && { [ $# = 1 ] || { poll 60 on n2 grep "with the old mounts" \
+		/var/log/continuum/continuumd.log && touch "$(here "$dir.end")"; }; } &&
+		home_status "$1" || status=1
+	on n1 umount "$dir" && return $status
+}
+
 # Home crashes just after a rename. The job does not exit with 0, although it ends on another node.
 test_coherence_crash() {
 	local dir=/local/coherence.$count
@@ -285,7 +358,19 @@ coherence_tests() {
 	add -          "coherence: stat after many scattered writes" test_coherence scattered_time
 	add debug      "coherence: a move just after munmap of a closed file" test_coherence_on_disk unmapped_moving n3
 	add -          "coherence: O_DIRECT on a file system that may lack it" test_coherence direct
+	add -          "coherence: O_DIRECT is set later" test_coherence late_direct
+	add -          "coherence: O_DIRECT is set later on a disk" test_coherence_on_disk late_direct n3
 	add -          "coherence: a suspended job maps the file" test_coherence suspended_mapper
+	add -          "coherence: a job that cannot come home for a mapping is resumed" test_coherence resumed_mapper
+	add -          "coherence: a job that cannot come home for a mapping is suspended" test_coherence detained_suspended
+	add -          "coherence: a job that cannot come home for a mapping has a silent server" test_coherence detained_silent
+	add -          "coherence: a shared mount is covered" test_coherence_covered 0
+	add -          "coherence: a shared mount is covered, and the job cannot come home" \
+		test_coherence_covered 135 /proc/self/oom_score_adj
+	add -          "coherence: lent objects after down and up" test_coherence_reloaded true
+	add -          "coherence: lent objects of a job that is killed after that" test_coherence_reloaded coherence_killed
+	add -          "coherence: lent objects after a restart of continuumd" test_coherence_restarted
+	add -          "coherence: lent objects while the module is unloaded" test_coherence_unloaded
 	add -          "coherence: a suspended job has the semaphore" test_coherence suspended_borrower
 	add -          "coherence: a home that accepts no jobs takes one for a mapping" test_coherence_submit_only
 	add -          "coherence: a file is opened by its second name" test_coherence second_name
