@@ -690,7 +690,7 @@ static int check_epoll(struct ctm_image_state *st, const void *data, u32 len, co
 
 static bool tty_ok(const struct ctm_tty_state *t)
 {
-	return t->fg_pgrp >= 0 && t->fg_pgrp <= (s32)CTM_TID_MAX &&
+	return t->fg_pgrp >= 0 && t->fg_pgrp <= (s32)CTM_TID_MAX && t->flow <= CTM_TTY_BACKLOG &&
 	       (!t->marked ||
 		(t->marked <= CTM_PTY_COOKED && CTM_TTY_ENDS + t->marked <= t->in_len));
 }

@@ -14,11 +14,13 @@
  * @CTM_KEEPER_ASK_HOME: EAGAIN if the members should go on waiting for their home. value is the
  *	time since the leader's exit, in seconds. The call may take a few seconds.
  * @CTM_KEEPER_KILLED: log that the keeper has killed value members
+ * @CTM_KEEPER_GRANT: take the next value bytes of terminal output, even if nobody reads them
  */
 enum ctm_keeper_call {
 	CTM_KEEPER_CALL_OF	= 64,
 	CTM_KEEPER_ASK_HOME	= 65,
 	CTM_KEEPER_KILLED	= 66,
+	CTM_KEEPER_GRANT	= 67,
 };
 
 #define CTM_KEEPER_ARGUMENT	63	/* that top bit */

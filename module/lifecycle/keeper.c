@@ -475,6 +475,10 @@ int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev)
 		pr_notice_ratelimited("continuum: process %s: killed %llu that its command left running\n",
 				      ctm_gpid_string(k->p->gpid), ev->value);
 		return 0;
+	case CTM_KEEPER_GRANT:
+		if (k->p->term)
+			ctm_term_grant(k->p, ev->value);
+		return 0;
 	default:
 		return -EINVAL;
 	}

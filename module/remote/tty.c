@@ -77,6 +77,21 @@ static u32 stream_used(struct ctm_term *t, struct ctm_stream *s)
 	return n;
 }
 
+/* What a remote host has sent beyond home's limit still counts against its window. */
+static u32 stream_room(struct ctm_term *t, struct ctm_stream *s)
+{
+	u64 end;
+
+	spin_lock(&t->lock);
+	end = (t->home ? s->tail : min(s->tail, t->limit)) + CTM_TERM_WINDOW;
+	if (s == &t->out)
+		end = t->adrift ? 0 : max(end, t->granted);
+	end = min(end, s->tail + s->size);
+	end -= min(end, s->head);
+	spin_unlock(&t->lock);
+	return end;
+}
+
 /*
  * Kernel threads take the locks of the streams, and the user can delay a page fault indefinitely.
  * The copies below therefore take no faults; their callers resolve them without the lock.
@@ -128,8 +143,7 @@ static ssize_t write_resident(struct ctm_term *t, struct ctm_stream *s, struct i
 
 	mutex_lock(&s->wr);
 	head = s->head;
-	n = stream_used(t, s);
-	room = s->size && n < CTM_TERM_WINDOW ? CTM_TERM_WINDOW - n : 0;
+	room = stream_room(t, s);
 	while (done < room && iov_iter_count(from)) {
 		u32 at = (head + done) & (s->size - 1);
 
@@ -147,7 +161,7 @@ static ssize_t write_resident(struct ctm_term *t, struct ctm_stream *s, struct i
 	return !done && room && iov_iter_count(from) ? -EFAULT : done;
 }
 
-/* Fills the stream up to CTM_TERM_WINDOW. Returns the bytes written, 0 if full, or -EFAULT. */
+/* Fills the stream up to its window. Returns the bytes written, 0 if full, or -EFAULT. */
 static ssize_t stream_write(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *from)
 {
 	size_t len = min_t(size_t, iov_iter_count(from), CTM_TERM_WINDOW);
@@ -188,8 +202,28 @@ static bool drops_output(struct ctm_process *p)
 {
 	struct ctm_term *t = p->term;
 
-	return READ_ONCE(t->hungup) ||
-	       (READ_ONCE(p->killed) && stream_used(t, &t->out) >= CTM_TERM_WINDOW);
+	return READ_ONCE(t->hungup) || (READ_ONCE(p->killed) && !stream_room(t, &t->out));
+}
+
+void ctm_term_grant(struct ctm_process *p, u32 len)
+{
+	struct ctm_term *t = p->term;
+
+	spin_lock(&t->lock);
+	t->granted = t->out.head + len;
+	spin_unlock(&t->lock);
+	wake_up_all(&t->wait);
+}
+
+/* A new host does not know that until home has connected. */
+static bool home_has_room(struct ctm_term *t)
+{
+	bool ret;
+
+	spin_lock(&t->lock);
+	ret = t->out.head < (t->home ? t->out.tail + CTM_TERM_WINDOW : t->limit);
+	spin_unlock(&t->lock);
+	return ret;
 }
 
 ssize_t ctm_term_keeper_write(struct ctm_process *p, struct file *f, struct iov_iter *from)
@@ -208,7 +242,7 @@ ssize_t ctm_term_keeper_write(struct ctm_process *p, struct file *f, struct iov_
 			return n;
 		if (is_nonblocking(f))
 			return -EAGAIN;
-		if (wait_event_interruptible(t->wait, stream_used(t, &t->out) < CTM_TERM_WINDOW ||
+		if (wait_event_interruptible(t->wait, stream_room(t, &t->out) ||
 					     READ_ONCE(t->hungup)))
 			return -ERESTARTSYS;
 	}
@@ -223,8 +257,10 @@ __poll_t ctm_term_keeper_poll(struct ctm_process *p, struct file *f, struct poll
 	poll_wait(f, &p->wait, pt);	/* for p->killed */
 	if (stream_used(t, &t->in))
 		mask |= EPOLLIN | EPOLLRDNORM;
-	if (stream_used(t, &t->out) < CTM_TERM_WINDOW || drops_output(p))
+	if (stream_room(t, &t->out) || drops_output(p))
 		mask |= EPOLLOUT | EPOLLWRNORM;
+	if (home_has_room(t) || drops_output(p))
+		mask |= EPOLLWRBAND;
 	return mask;
 }
 
@@ -347,6 +383,7 @@ static void set_pos_host(struct ctm_term *t, const struct ctm_term_pos *pos)
 	t->in.head = t->in.tail = pos->in_taken;
 	t->out.head = t->out.tail = pos->out_sent;
 	t->sent = t->limit = pos->out_sent;
+	t->granted = 0;
 	t->hungup = false;
 }
 

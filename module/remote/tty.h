@@ -34,10 +34,19 @@ struct poll_table_struct;
 int ctm_term_create(struct ctm_process *p);
 void ctm_term_free(struct ctm_process *p);
 
-/* File operations of the keeper. It reads input for the pty and writes the pty's output. */
+/*
+ * File operations of the keeper. It reads input for the pty and writes the pty's output. Poll
+ * reports EPOLLWRBAND while less than a window of output waits for the deputy.
+ */
 ssize_t ctm_term_keeper_read(struct ctm_process *p, struct file *f, struct iov_iter *to);
 ssize_t ctm_term_keeper_write(struct ctm_process *p, struct file *f, struct iov_iter *from);
 __poll_t ctm_term_keeper_poll(struct ctm_process *p, struct file *f, struct poll_table_struct *pt);
+/**
+ * ctm_term_grant() - take more output although the deputy does not read it
+ * @p: process with a terminal
+ * @len: bytes that the keeper may write. The size of home's buffer still limits them.
+ */
+void ctm_term_grant(struct ctm_process *p, u32 len);
 
 /* File operations of the deputy. Poll reports EPOLLIN only while output is buffered. */
 ssize_t ctm_term_deputy_read(struct ctm_process *p, struct file *f, struct iov_iter *to);

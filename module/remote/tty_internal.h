@@ -16,7 +16,7 @@
 #include "remote/tty.h"
 
 #define CTM_TERM_WINDOW	(64u << 10)	/* flow control window, in bytes */
-/* Size of home's output buffer. A host that flushes may exceed the window. */
+/* Size of home's output buffer. A flush and ctm_term_grant() may exceed the window. */
 #define CTM_TERM_OUT	(256u << 10)
 
 /**
@@ -59,6 +59,7 @@ struct ctm_stream {
  * @conn: current connection; written under both locks
  * @sent: offset up to which the outgoing stream was sent on @conn
  * @limit: offset up to which the peer allows sending
+ * @granted: offset up to which the output may exceed the windows; see ctm_term_grant()
  * @flushing: number of flushes in progress; @limit is ignored while there are any
  * @told_off: offset in the last ACK sent
  * @told_limit: limit in the last ACK sent
@@ -86,6 +87,7 @@ struct ctm_term {
 	struct ctm_conn *conn;
 	u64 sent;
 	u64 limit;
+	u64 granted;
 	unsigned int flushing;
 	u64 told_off, told_limit;
 };

@@ -66,7 +66,8 @@ static bool ack_due(struct ctm_term *t, u64 *off, u64 *limit)
 static u32 data_due(struct ctm_term *t)
 {
 	struct ctm_stream *tx = ctm_term_tx(t);
-	u64 end = t->flushing ? tx->head : min(tx->head, t->limit);
+	u64 limit = t->home ? t->limit : max(t->limit, t->granted);
+	u64 end = t->flushing ? tx->head : min(tx->head, limit);
 
 	return end > t->sent ? min_t(u64, end - t->sent, CHUNK) : 0;
 }
@@ -559,7 +560,7 @@ static int accept_home(struct ctm_term *t, struct ctm_conn *conn, const struct c
 	int err = 0;
 
 	spin_lock(&t->lock);
-	if (t->adrift) {		/* nothing was written yet: stream_used() reports full */
+	if (t->adrift) {		/* nothing was written yet: stream_room() reports none */
 		t->out.head = t->out.tail = got;
 		t->in.head = t->in.tail = le64_to_cpu(h->in);
 		t->adrift = false;

@@ -320,6 +320,7 @@ static void files(void)
 	SET(struct ctm_tty_state, CTM_REC_TTY, 0, in_len, 4);
 	SET(struct ctm_tty_state, CTM_REC_TTY, 0, in_len, 0xffffffff);
 	SET(struct ctm_tty_state, CTM_REC_TTY, 0, fg_pgrp, -1);
+	SET(struct ctm_tty_state, CTM_REC_TTY, 0, flow, CTM_TTY_BACKLOG + 1);
 }
 
 static void memory(void)

@@ -51,6 +51,7 @@ struct keeper {
 	bool again;		/* reused for another child; continuumd knows only the first */
 	bool gone;		/* the device reported a hangup */
 	bool paused;		/* the terminal state was saved, so input is held back */
+	bool holds;		/* the pty is in CTM_TTY_BACKLOG */
 	bool hangs_up;		/* the deputy's HANG_UP is yet to be carried out */
 	struct grace grace;
 	int change;		/* the wait status of the leader's last stop or continuation */

@@ -87,7 +87,8 @@ static long relay_write(struct relay *r, int fd)
 }
 
 /*
- * Forward all pending terminal output, for at most @ms, or without limit if @ms is -1.
+ * Forward all pending terminal output, for at most @ms, or without limit if @ms is -1.  Home keeps
+ * it if the terminal's reader has stopped.
  * Return 0, or -ETIMEDOUT with the rest still queued.
  */
 static long output_drain(struct keeper *k, int ms)
@@ -98,6 +99,7 @@ static long output_drain(struct keeper *k, int ms)
 	for (;;) {
 		if (!relay_pending(&k->out) && relay_read(&k->out, k->master, RELAY_BYTES) <= 0)
 			return 0;
+		send_event(k, CTM_KEEPER_GRANT, relay_pending(&k->out), 0, NULL, 0);
 		p.revents = 0;
 		SYS(poll, &p, 1, ms < 0 ? -1 : 100);
 		if (p.revents & (POLLHUP | POLLERR))
@@ -107,6 +109,13 @@ static long output_drain(struct keeper *k, int ms)
 		if (ms >= 0 && sys_clock_ns(CLOCK_MONOTONIC) > until)
 			return -ETIMEDOUT;
 	}
+}
+
+static void output_hold(struct keeper *k, bool hold)
+{
+	if (hold != k->holds)
+		pty_hold(k->master, k->slave, hold);
+	k->holds = hold;
 }
 
 /*
@@ -153,16 +162,27 @@ static void terminal_hang_up(struct keeper *k)
 
 /* ---- terminal migration --------------------------------------------------------- */
 
-/* The terminal's users are frozen.  On failure, send nothing; the module then gives up. */
+/*
+ * The terminal's users are frozen.  On failure, send nothing; the module then gives up.
+ *
+ * A job whose output is not read would fill the pty again after each save, until home has no more
+ * room for it.  So the pty then takes nothing until the deputy has caught up.
+ */
 static void terminal_save(struct keeper *k)
 {
+	struct sys_pollfd room = { .fd = KEEPER_DEVICE_FD, .events = POLLWRBAND };
 	struct ctm_tty_state *s = k->saved;
 	__u32 rest = relay_pending(&k->in);
 
 	if (k->master < 0 || output_drain(k, TTY_SAVE_MS))
 		return;
+	output_hold(k, false);
 	if (pty_save(k->slave, s, PTY_IN_MAX))
 		return;
+	SYS(poll, &room, 1, 0);
+	output_hold(k, s->flow == CTM_TTY_FLOWS && !(room.revents & POLLWRBAND));
+	if (k->holds)
+		s->flow = CTM_TTY_BACKLOG;
 	/* Append the input that the pty had no room for. */
 	if (rest > PTY_IN_MAX - s->in_len)
 		rest = PTY_IN_MAX - s->in_len;
@@ -193,6 +213,7 @@ static void restore_finished(struct keeper *k)
 	if (!k->restoring)
 		return;
 	k->restoring = false;
+	k->holds = k->master >= 0 && pty_is_held(k->master);
 	if (!k->again)
 		keeper_tell(k, KEEPER_RESTORED);
 }
@@ -311,6 +332,7 @@ static void leader_ended(struct keeper *k, int status)
 		/* The remaining tasks belong to no Continuum process and do not need the module. */
 		SYS(close, KEEPER_DEVICE_FD);
 		sys_prctl(PR_SET_NAME, (unsigned long)KEEPER_LINGERS, 0, 0, 0);
+		output_hold(k, false);
 		return;
 	}
 	if (left == -ECHILD)		/* only the keeper remains */
@@ -522,11 +544,15 @@ void keeper_supervise(struct keeper *k)
 		p[3].events |= relay_pending(&k->in) ? POLLOUT : 0;
 		p[0].events |= relay && relay_pending(&k->out) ? POLLOUT : 0;
 		p[0].events |= relay && !relay_pending(&k->in) ? POLLIN : 0;
+		p[0].events |= relay && k->holds ? POLLWRBAND : 0;
 		SYS(poll, p, 4, ticks ? TICK_MS : -1);
 		if (p[2].revents)
 			drain_daemon_socket(k);
 		if (p[0].revents & POLLPRI)
 			handle_events(k);
+		/* Input ends the hold too, because the pty would not notice Ctrl-S in it. */
+		if (is_relaying(k) && (p[0].revents & (POLLWRBAND | POLLIN) || p[3].revents & POLLOUT))
+			output_hold(k, false);
 		if (k->hangs_up && is_relaying(k))
 			terminal_hang_up(k);
 		if (relay && p[3].revents & POLLIN)

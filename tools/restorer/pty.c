@@ -16,7 +16,7 @@
 
 #define COOKED_MAX	4095u		/* line discipline capacity; more input queues before it */
 #define IFLAG_CHANGES	(IGNBRK | BRKINT | PARMRK | ISTRIP | INLCR | IGNCR | ICRNL | IUCLC | \
-			 IXON | IXANY | IXOFF)
+			 IXANY | IXOFF)	/* clearing IXON would restart stopped output */
 #define LFLAG_SHOWS	(ISIG | ECHO | ECHOE | ECHOK | ECHONL | ECHOCTL | ECHOPRT | ECHOKE)
 
 _Static_assert(sizeof(struct termios2) == 44, "termios2");
@@ -102,6 +102,49 @@ static struct termios2 settings_quiet(const struct termios2 *own)
 	return quiet;
 }
 
+/* ---- flow control ------------------------------------------------------------ */
+
+/* The restorer and the keeper share the master's open file, so the mark is there. */
+#define BACKLOG_MARK	SIGIO	/* for F_SETSIG */
+
+long pty_hold(int master, int slave, bool hold)
+{
+	SYS(fcntl, master, F_SETSIG, hold ? BACKLOG_MARK : 0);
+	return SYS(ioctl, slave, TCXONC, hold ? TCOOFF : TCOON);
+}
+
+bool pty_is_held(int master)
+{
+	return SYS(fcntl, master, F_GETSIG) == BACKLOG_MARK;
+}
+
+static bool takes_output(int slave)
+{
+	struct sys_pollfd p = { .fd = slave, .events = POLLOUT };
+
+	return SYS(poll, &p, 1, 0) > 0;
+}
+
+/* TCOON does not undo the STOP character. */
+static enum ctm_tty_flow flow_get(int slave)
+{
+	if (takes_output(slave))
+		return CTM_TTY_FLOWS;
+	SYS(ioctl, slave, TCXONC, TCOON);
+	if (!takes_output(slave))
+		return CTM_TTY_STOPPED;
+	SYS(ioctl, slave, TCXONC, TCOOFF);
+	return CTM_TTY_SUSPENDED;
+}
+
+/* The pty is new, so ^S stops it. */
+static long flow_set(int master, int slave, enum ctm_tty_flow flow)
+{
+	return flow == CTM_TTY_STOPPED ? SYS(ioctl, slave, TIOCSTI, "\023") :
+	       flow == CTM_TTY_SUSPENDED ? SYS(ioctl, slave, TCXONC, TCOOFF) :
+	       flow == CTM_TTY_BACKLOG ? pty_hold(master, slave, true) : 0;
+}
+
 /* ---- saving ------------------------------------------------------------------ */
 
 /*
@@ -180,6 +223,7 @@ long pty_save(int slave, struct ctm_tty_state *state, size_t max)
 	state->rows = w.ws_row;
 	state->cols = w.ws_col;
 	state->fg_pgrp = pgrp;
+	state->flow = flow_get(slave);
 
 	pty_foreground(slave, SYS(getpgid, 0));
 	n = input_take(slave, &t, state, max);
@@ -236,11 +280,14 @@ long pty_refill(int master, int slave, const struct ctm_tty_state *state, bool s
 	return ret < 0 && ret != -EAGAIN ? ret : (long)(state->in_len - i);
 }
 
-long pty_load(int master, int slave, const struct ctm_tty_state *state)
+long pty_load(int master, int slave, const struct ctm_tty_state *state, bool continues)
 {
-	long ret;
+	long ret = 0;
 
-	ret = pty_termios(slave, state->termios);
+	if (continues || state->flow != CTM_TTY_STOPPED)
+		ret = flow_set(master, slave, state->flow);
+	if (!ret)
+		ret = pty_termios(slave, state->termios);
 	if (!ret)
 		ret = pty_size(master, state->rows, state->cols);
 	if (!ret)

@@ -22,6 +22,9 @@ long pty_size(int master, unsigned int rows, unsigned int cols);
 long pty_foreground(int slave, int pgrp);
 /* Set the terminal attributes from @bytes, a struct termios2 (44 bytes). */
 long pty_termios(int slave, const void *bytes);
+/* Begin or end CTM_TTY_BACKLOG, in which the terminal takes no output. */
+long pty_hold(int master, int slave, bool hold);
+bool pty_is_held(int master);
 
 /**
  * pty_save() - save the terminal's state and remove its unread input
@@ -29,12 +32,15 @@ long pty_termios(int slave, const void *bytes);
  * @state: receives the state
  * @max: size of @state->in
  *
- * Context: The terminal's readers must be frozen.
+ * Context: The terminal's users must be frozen, and its output must have been read.
  * Return: 0 or -errno.
  */
 long pty_save(int slave, struct ctm_tty_state *state, size_t max);
-/* Apply a saved state.  The foreground group is set only if it exists. */
-long pty_load(int master, int slave, const struct ctm_tty_state *state);
+/*
+ * Apply a saved state to a new pty.  The foreground group is set only if it exists.  Ctrl-S lasts
+ * only if the job @continues from that moment: after a checkpoint, Ctrl-Q may have come and gone.
+ */
+long pty_load(int master, int slave, const struct ctm_tty_state *state, bool continues);
 /*
  * Put back the input that pty_save() removed, without echo or signals.  Return the number of bytes
  * at its end that had no room, or -errno.  For @squeezes, see pty_piece().

@@ -520,9 +520,12 @@ static void stage_enter(struct restore *r, unsigned int stage)
 
 static void tty_take(struct restore *r, const struct ctm_tty_state *tty)
 {
+	bool continues = !(r->land.flags & CTM_LAND_CHECKPOINT);
+
 	if (r->master < 0)
 		restore_fail(r, EBADMSG, "terminal: the process was announced without one");
-	restore_must(r, with_cap(r, CAP_SYS_ADMIN, pty_load(r->master, r->slave, tty)), "terminal");
+	restore_must(r, with_cap(r, CAP_SYS_ADMIN, pty_load(r->master, r->slave, tty, continues)),
+		     "terminal");
 	tree_foreground(r, tty->fg_pgrp);
 }
 

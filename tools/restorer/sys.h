@@ -42,6 +42,7 @@ struct sys_pollfd {
 #define POLLOUT		0x0004
 #define POLLERR		0x0008
 #define POLLHUP		0x0010
+#define POLLWRBAND	0x0200
 
 struct sys_iovec {
 	void *base;

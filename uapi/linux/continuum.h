@@ -2146,8 +2146,23 @@ struct ctm_event {
 };
 
 /**
+ * enum ctm_tty_flow - why a pty takes no output
+ * @CTM_TTY_FLOWS: it does
+ * @CTM_TTY_STOPPED: the user has typed the STOP character
+ * @CTM_TTY_SUSPENDED: a program has called tcflow(TCOOFF)
+ * @CTM_TTY_BACKLOG: the keeper has done so, until the deputy has caught up
+ */
+enum ctm_tty_flow {
+	CTM_TTY_FLOWS		= 0,
+	CTM_TTY_STOPPED		= 1,
+	CTM_TTY_SUSPENDED	= 2,
+	CTM_TTY_BACKLOG		= 3,
+};
+
+/**
  * struct ctm_tty_state - the state of a pty, as the keeper saves and restores it
  * @termios: the kernel's struct termios2 (44 bytes), as returned by TCGETS2
+ * @flow: enum ctm_tty_flow; 0 in a pty that is not the keeper's
  * @rows: window height
  * @cols: window width
  * @fg_pgrp: foreground process group, in the capsule's PID namespace
@@ -2160,7 +2175,8 @@ struct ctm_event {
  * This is the payload of the image record CTM_REC_TTY.
  */
 struct ctm_tty_state {
-	__u8 termios[64];
+	__u8 termios[60];
+	__u32 flow;
 	__u16 rows;
 	__u16 cols;
 	__s32 fg_pgrp;

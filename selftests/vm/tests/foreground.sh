@@ -211,6 +211,11 @@ test_small_file_limit() {
 		as n1 bash -c 'ulimit -f 1; "$0" run true' "$ctl" 2>&1 | grep 'exceed ulimit -f'
 }
 
+# terminal_case as|on CASE [ARGUMENT...]: run a case of guest/terminals.py as $USER or as root.
+terminal_case() {
+	"$1" n1 env SECONDS_MAX=$((45 * SLOW)) python3 -S "$top/selftests/vm/guest/terminals.py" "$ctl" "${@:2}"
+}
+
 foreground_tests() {
 	add -    "foreground: a child's signal handler cleans up" test_child_cleans_up
 	add -    "foreground: make removes its targets after a signal" test_make_cleans_up
@@ -240,4 +245,7 @@ foreground_tests() {
 	add debug "run: a job survives a hangup, and moves" test_move_after_hangup
 	add -    "foreground: a stopped job that is terminated does not run again" follows_stops terminated
 	add -    "foreground: the first process leaves the terminal to its child" test_machine "$USER" session_left
+	add slow "terminal: a job moves while nobody reads its output" terminal_case as unread
+	add -    "terminal: a job ends while nobody reads its output" terminal_case as unread_ends
+	add -    "terminal: Ctrl-S outlasts a checkpoint and a move" terminal_case as ctrl_s
 }
