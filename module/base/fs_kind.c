@@ -81,10 +81,25 @@ const char *ctm_link_target(struct dentry *link, struct delayed_call *done)
 	return vfs_get_link(link, done);
 }
 
+#define USB_ACM_MAJOR		166
+#define USB_SERIAL_MAJOR	188
+#define HVC_MAJOR		229
+
+/* The kernel does not export the file operations of terminals, so go by the device number. */
+bool ctm_is_console(const struct inode *inode)
+{
+	unsigned int major = imajor(inode);
+
+	return S_ISCHR(inode->i_mode) &&
+	       (major == TTY_MAJOR || major == USB_ACM_MAJOR || major == USB_SERIAL_MAJOR ||
+		major == HVC_MAJOR || inode->i_rdev == MKDEV(TTYAUX_MAJOR, 1));
+}
+
 struct tty_struct *ctm_tty_of(const struct file *f)
 {
 	dev_t dev = file_inode(f)->i_rdev;
-	bool tty = (MAJOR(dev) >= UNIX98_PTY_SLAVE_MAJOR &&
+	bool tty = ctm_is_console(file_inode(f)) ||
+		   (MAJOR(dev) >= UNIX98_PTY_SLAVE_MAJOR &&
 		    MAJOR(dev) < UNIX98_PTY_SLAVE_MAJOR + UNIX98_PTY_MAJOR_COUNT) ||
 		   dev == MKDEV(TTYAUX_MAJOR, 0) ||	/* /dev/tty */
 		   dev == MKDEV(TTYAUX_MAJOR, 2);	/* /dev/ptmx */

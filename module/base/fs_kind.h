@@ -32,11 +32,15 @@ bool ctm_overlay_counts(const struct file *f);
  */
 bool ctm_fs_users(const struct super_block *sb);
 
+/* Is @inode /dev/console, a virtual console, a hypervisor's console or a serial line? */
+bool ctm_is_console(const struct inode *inode);
+
 /**
  * ctm_tty_of() - get the terminal behind a file
  * @f: any file
  *
- * Return: the terminal if @f was opened as a pty slave, /dev/ptmx or /dev/tty, otherwise NULL.
+ * Return: the terminal if @f was opened as a pty slave, /dev/ptmx, /dev/tty or a console,
+ * otherwise NULL.
  */
 struct tty_struct *ctm_tty_of(const struct file *f);
 

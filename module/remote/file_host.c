@@ -34,6 +34,7 @@
 #include <linux/xattr.h>
 #include <asm/syscall.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "core/reopen.h"
 #include "process/recall.h"
@@ -471,6 +472,10 @@ static long rfile_ioctl(struct file *f, unsigned int cmd, unsigned long arg)
 	struct ctm_rop *op;
 	long ret;
 
+	/* Shells try job control, which fails at home too: it is not their controlling terminal. */
+	if (!p && ctm_is_console(file_inode(f)) && cmd != TIOCGPGRP && cmd != TIOCSPGRP &&
+	    cmd != TIOCGSID)
+		return ctm_recall_caller("uses a rare ioctl of a console or a serial line");
 	/* Answer locally where possible: stdio asks every file whether it is a terminal. */
 	if (!p || S_ISREG(mode) || (S_ISFIFO(mode) && cmd != FIONREAD))
 		return -ENOTTY;

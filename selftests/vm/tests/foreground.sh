@@ -248,4 +248,6 @@ foreground_tests() {
 	add slow "terminal: a job moves while nobody reads its output" terminal_case as unread
 	add -    "terminal: a job ends while nobody reads its output" terminal_case as unread_ends
 	add -    "terminal: Ctrl-S outlasts a checkpoint and a move" terminal_case as ctrl_s
+	add -    "terminal: continuum-sh on a virtual console" terminal_case on console /dev/tty8 0x5603
+	add -    "terminal: continuum-sh on a serial line" terminal_case on console /dev/ttyS0 0x541e
 }
