@@ -58,6 +58,7 @@
 #include "remote/sock_probe.h"
 #include "remote/sock_save.h"
 #include "remote/tty.h"
+#include "remote/tty_jobs.h"
 #include "sched/load.h"
 #include "sched/tick.h"
 #include "signal/deliver.h"
@@ -143,6 +144,7 @@ static const struct part parts[] = {
 	{ "socksave",	ctm_sock_save_init,	ctm_sock_save_exit },
 	{ "landlock",	ctm_landlock_init,	ctm_landlock_exit },
 	{ "term",	ctm_term_init,		ctm_term_exit },
+	{ "tty jobs",	ctm_tty_jobs_init,	ctm_tty_jobs_exit },
 	{ "fuse locks",	ctm_fuse_locks_init,	ctm_fuse_locks_exit },
 	{ "homefs",	ctm_homefs_init,	ctm_homefs_exit },
 	{ "getlk",	ctm_lock_query_init,	ctm_lock_query_exit },

@@ -22,6 +22,7 @@
 #include "checkpoint/increment.h"
 #include "checkpoint/save.h"
 #include "compat/compat.h"
+#include "core/keeper.h"
 #include "dump/dump.h"
 #include "fork/parent.h"
 #include "lifecycle/keeper.h"
@@ -47,6 +48,7 @@
 #include "remote/lock_take.h"
 #include "remote/nfs.h"
 #include "remote/tty.h"
+#include "remote/tty_jobs.h"
 #include "signal/deliver.h"
 #include "store/index.h"
 
@@ -338,6 +340,8 @@ static int call_tell(struct ctm_file *cf, void *arg)
 		return ctm_deputy_pause(cf->deputy);
 	if (get_role(cf) == ROLE_DEPUTY && ev->type == CTM_EV_TRUSTED)
 		return ctm_deputy_trust(cf->deputy);
+	if (get_role(cf) == ROLE_DEPUTY && ev->type == CTM_DEPUTY_CHECK_GROUP)
+		return ctm_group_is_orphaned(current) ? -EIO : 0;
 	return -EINVAL;
 }
 

@@ -7,6 +7,7 @@
  */
 #include <linux/cgroup.h>
 #include <linux/cred.h>
+#include <linux/delay.h>
 #include <linux/fdtable.h>
 #include <linux/file.h>
 #include <linux/magic.h>
@@ -454,6 +455,23 @@ static int handle_call_of(struct ctm_event *ev)
 	return err;
 }
 
+/* The job is in the foreground of its pty, so only the loss of the master makes a read fail. */
+static int handle_fail_reads(const struct ctm_event *ev)
+{
+	struct file *pty = fget(ev->data);
+	struct tty_struct *tty = pty ? ctm_tty_of(pty) : NULL;
+
+	if (tty && tty == READ_ONCE(current->signal->tty) &&
+	    !test_and_set_bit(TTY_OTHER_CLOSED, &tty->flags)) {
+		wake_up_interruptible_poll(&tty->read_wait, EPOLLIN);
+		usleep_range(1000, 2000);
+		clear_bit(TTY_OTHER_CLOSED, &tty->flags);
+	}
+	if (pty)
+		fput(pty);
+	return 0;
+}
+
 int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev)
 {
 	switch (ev->type) {
@@ -475,6 +493,8 @@ int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev)
 		pr_notice_ratelimited("continuum: process %s: killed %llu that its command left running\n",
 				      ctm_gpid_string(k->p->gpid), ev->value);
 		return 0;
+	case CTM_KEEPER_FAIL_READS:
+		return handle_fail_reads(ev);
 	case CTM_KEEPER_GRANT:
 		if (k->p->term)
 			ctm_term_grant(k->p, ev->value);

@@ -12,6 +12,7 @@
 #include <linux/capability.h>
 #include <linux/cred.h>
 #include <linux/falloc.h>
+#include <linux/major.h>
 #include <linux/moduleparam.h>
 #include <linux/mount.h>
 #include <linux/pipe_fs_i.h>
@@ -28,6 +29,7 @@
 #include "remote/file_internal.h"
 #include "remote/journal.h"
 #include "remote/sock.h"
+#include "remote/tty_jobs.h"
 
 #define DEVICE_CHUNK	4096u	/* limits the sleep in a write to a device that has little room */
 
@@ -405,25 +407,28 @@ static bool reads_without_input(const struct file *f)
 	return tty && !L_ICANON(tty) && !MIN_CHAR(tty);
 }
 
-/* A plain program would be stopped until it is in the foreground. The deputy would get EIO. */
-static bool is_in_background(const struct file *f)
+/* The deputy itself would always get EIO in the background. /dev/console and /dev/tty0 are free. */
+static int check_job_control(const struct file *f)
 {
 	const struct tty_struct *tty = ctm_tty_of(f);
-	const struct pid *foreground = tty ? READ_ONCE(tty->ctrl.pgrp) : NULL;
+	dev_t dev = file_inode(f)->i_rdev;
 
-	return foreground && tty == READ_ONCE(current->signal->tty) &&
-	       foreground != task_pgrp(current);
+	return tty && dev != MKDEV(TTYAUX_MAJOR, 1) && dev != MKDEV(TTY_MAJOR, 0) ?
+	       ctm_tty_check_reader(tty, current) : 0;
 }
 
 static enum ctm_hexec do_read(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	bool wait = op->hf->pollable && !(op->hf->file->f_flags & O_NONBLOCK) &&
 		    !reads_without_input(op->hf->file);
+	int err = wait ? check_job_control(op->hf->file) : 0;
 
-	if (wait && !ctm_hop_ready(op))
-		return CTM_HEXEC_WAIT;
-	op->by_clock = wait && is_in_background(op->hf->file);
-	if (op->by_clock)
+	if (err == -EIO) {
+		op->ret = err;
+		return CTM_HEXEC_DONE;
+	}
+	op->by_clock = err;
+	if (err || (wait && !ctm_hop_ready(op)))
 		return CTM_HEXEC_WAIT;
 	op->ret = rw_at(op, sc, op->data, op->room, wait);
 	if (wait && op->ret == -EAGAIN) {	/* another reader took the data */

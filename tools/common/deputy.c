@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "core/keeper.h"
 #include "lib/continuum.h"
 #include "lib/text.h"
 #include "deputy.h"
@@ -49,6 +50,7 @@ struct session {
 	bool resized;		/* the window size changed since the last migration */
 	bool unwatched;		/* the keeper has yet to get WATCH_READERS or HANG_UP */
 	bool hung_up;		/* the terminal is gone */
+	bool orphaned;		/* in the background, in an orphaned process group */
 	bool ended;		/* the device has hung up, all output was read */
 	bool lost;		/* with its host */
 	bool have_status;
@@ -131,6 +133,8 @@ static void send_window_size(struct session *s)
 
 	if (s->hung_up)
 		event.value |= HANG_UP;
+	else if (s->orphaned)
+		event.value |= WATCH_READERS | FAIL_READS;
 	else if (s->tty->keys_only)
 		event.value |= WATCH_READERS | (s->tty->was_cooked ? WATCH_MODES : 0);
 	s->unwatched = ioctl(s->deputy->device, CTM_IOC_TELL, &event) &&
@@ -356,7 +360,7 @@ static void handle_event(struct session *s, const struct ctm_event *event)
 		handle_note(s, event->value);
 		return;
 	case CTM_EV_MOVED:	/* a size sent during the migration went to the old host */
-		if (s->tty && (s->resized || s->hung_up || s->tty->keys_only))
+		if (s->tty && (s->resized || s->hung_up || s->orphaned || s->tty->keys_only))
 			send_window_size(s);
 		s->resized = false;
 		return;
@@ -469,7 +473,19 @@ static void device_ready(struct session *s, short events)
 /* No signal reports that a running job has moved to the foreground, so poll for it. */
 static bool watches_foreground(const struct session *s)
 {
-	return s->tty && tty_is_wanted(s->tty) && !s->ended;
+	return s->tty && (tty_is_wanted(s->tty) || s->orphaned) && !s->ended;
+}
+
+/* Return true if the keeper has to be told. */
+static bool follow_foreground(struct session *s)
+{
+	struct ctm_event check = { .size = sizeof(check), .type = CTM_DEPUTY_CHECK_GROUP };
+	bool foreground = tty_in_foreground(s->tty), was_orphaned = s->orphaned;
+
+	s->orphaned = !foreground && ioctl(s->deputy->device, CTM_IOC_TELL, &check) && errno == EIO;
+	if (foreground)
+		tty_take(s->tty);
+	return foreground || s->orphaned != was_orphaned;
 }
 
 static void run_once(struct session *s)
@@ -499,12 +515,9 @@ static void run_once(struct session *s)
 		s->hung_up = true;
 		send_window_size(s);
 	}
-	if (watches_foreground(s) && tty_in_foreground(s->tty)) {
-		tty_take(s->tty);
+	if ((watches_foreground(s) && follow_foreground(s)) ||
+	    (s->unwatched && !s->ended && !device))
 		send_window_size(s);
-	} else if (s->unwatched && !s->ended && !device) {
-		send_window_size(s);
-	}
 }
 
 static void write_pending_cr(struct session *s)

@@ -11,6 +11,7 @@
 #define WATCH_READERS	(1ull << 32)	/* send NOTE_DEMAND now, and after each change */
 #define WATCH_MODES	(1ull << 33)	/* the pty began with echo and line editing */
 #define HANG_UP		(1ull << 34)	/* the real terminal is gone */
+#define FAIL_READS	(1ull << 35)	/* the deputy is in the background, and nobody can change that */
 
 /* To the deputy, in CTM_EV_CONTINUED.  The top byte is the type, and the rest its argument. */
 #define NOTE_SHIFT	56

@@ -56,7 +56,7 @@ struct keeper {
 	struct grace grace;
 	int change;		/* the wait status of the leader's last stop or continuation */
 	__s64 retell_at;	/* when to report that again, or 0 */
-	__u64 watch;		/* WATCH_*, from the deputy */
+	__u64 watch;		/* WATCH_* and FAIL_READS, from the deputy */
 	enum demand demand;	/* as last reported */
 	__s64 look_at;		/* when to look for a demand again */
 	__s64 repeat_at;	/* when to report it even without a change, or 0 */

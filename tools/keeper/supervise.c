@@ -132,6 +132,8 @@ static void watch_demand(struct keeper *k)
 		rest = (sys_clock_ns(CLOCK_MONOTONIC) - now) * LOOK_SHARE;
 		rest = rest < TICK_MS * MS ? TICK_MS * MS : rest;
 		k->look_at = now + (rest > LOOK_MAX_MS * MS ? LOOK_MAX_MS * MS : rest);
+		if (demand == DEMAND_SURE && k->watch & FAIL_READS)
+			send_event(k, CTM_KEEPER_FAIL_READS, 0, 0, (void *)(long)k->slave, 0);
 	} else if (members_changed_modes(k)) {
 		demand = DEMAND_SURE;
 	}
@@ -224,7 +226,7 @@ static void handle_event(struct keeper *k, const struct ctm_event *ev)
 	case CTM_EV_WINSIZE:
 		if (k->master >= 0)
 			pty_size(k->master, ev->value >> 16 & 0xffff, ev->value & 0xffff);
-		k->watch = ev->value & (WATCH_READERS | WATCH_MODES);
+		k->watch = ev->value & (WATCH_READERS | WATCH_MODES | FAIL_READS);
 		k->hangs_up = ev->value & HANG_UP;
 		k->repeat_at = 1;
 		break;

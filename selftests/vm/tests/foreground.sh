@@ -250,4 +250,5 @@ foreground_tests() {
 	add -    "terminal: Ctrl-S outlasts a checkpoint and a move" terminal_case as ctrl_s
 	add -    "terminal: continuum-sh on a virtual console" terminal_case on console /dev/tty8 0x5603
 	add -    "terminal: continuum-sh on a serial line" terminal_case on console /dev/ttyS0 0x541e
+	add -    "terminal: a read in an orphaned process group fails" terminal_case as orphaned
 }

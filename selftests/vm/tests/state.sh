@@ -181,7 +181,7 @@ test_unread_lines() {
 }
 
 test_much_input() { as n1 python3 "$top/selftests/vm/guest/much_input.py" "$ctl" n2; }
-test_background_read() { as n1 python3 "$top/selftests/vm/guest/background_read.py" "${ctl%/*}/continuum-sh" n2; }
+test_background_read() { as n1 python3 "$top/selftests/vm/guest/background_read.py" "${ctl%/*}/continuum-sh" "$1"; }
 
 test_overdue() { start events overdue=20 && move n2 && move n1 && stop; }
 
@@ -204,7 +204,8 @@ state_tests() {
 	add debug            "state: unread input, children" exact_abroad $unread
 	add -                "state: unread lines of the job's terminal" test_unread_lines
 	add debug            "state: more unread input than the job's terminal holds" test_much_input
-	add -                "state: a read of the caller's terminal waits for the foreground" test_background_read
+	add -                "state: a read of the caller's terminal waits for the foreground" test_background_read n2
+	add -                "state: such a read waits at home too" test_background_read home
 	add -                "state: a terminal that is hung up" test_hung_up_terminal
 	add debug            "state: channels" test_channels
 	add -                "state: channels in a checkpoint" test_channels_restored
