@@ -39,10 +39,11 @@
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/nfs.h"
+#include "remote/sock_probe.h"
 #include "remote/tty.h"
 
 #define TTY_FLUSH_MS	5000
-#define LAST_MEMBER_MS	60000	/* a large one takes seconds to free its memory */
+#define LAST_MEMBER_MS	5000	/* a large one takes seconds to free its memory */
 #define TTY_FLUSH_TRIES	6
 #define EVENT_CALL_MS	2000
 
@@ -362,9 +363,9 @@ static int handle_exited(struct ctm_keeper *k, struct ctm_event *ev)
 	spin_unlock(&p->lock);
 	if (!mine)
 		return 0;
-	/* A member's connections are reset only while it is known to be one; see sock_probe.c. */
-	if (READ_ONCE(p->end_why) == CTM_END_DESTROYED)
-		ctm_kill_copy(p, LAST_MEMBER_MS);
+	/* A restore may follow at once, and need the members' ports and locks. */
+	if (READ_ONCE(p->end_why) == CTM_END_DESTROYED && ctm_kill_copy(p, LAST_MEMBER_MS))
+		ctm_sockhook_reset_late();
 	flush_terminal(p);
 	flush_nfs(p);
 	ctm_process_ended(p, status, status & 0x7f ? CTM_END_SIGNAL : CTM_END_EXIT, ev->cpu_ns);

@@ -26,12 +26,14 @@
  */
 #include <linux/net.h>
 #include <linux/nsproxy.h>
+#include <linux/pid_namespace.h>
 #include <linux/ptrace.h>
 #include <linux/rcupdate.h>
 #include <linux/sched/task_stack.h>
 #include <linux/socket.h>
 #include <linux/un.h>
 #include <linux/unistd.h>
+#include <linux/xarray.h>
 #include <net/ipv6.h>
 
 #include "base/redirect.h"
@@ -304,14 +306,46 @@ static int send_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(send_pre_handler);
 
+/*
+ * The keepers that wait for a stuck member of a destroyed process, by the address of their PID
+ * namespace. Each entry is a reference to a struct pid, which keeps that address from reuse.
+ */
+static DEFINE_XARRAY(late_keepers);
+static DEFINE_MUTEX(late_lock);		/* for changes */
+
+static void forget_late_keepers(bool all)
+{
+	struct pid *keeper;
+	unsigned long ns;
+
+	xa_for_each(&late_keepers, ns, keeper)
+		if (all || !pid_has_task(keeper, PIDTYPE_PID))
+			put_pid(xa_erase(&late_keepers, ns));
+}
+
+void ctm_sockhook_reset_late(void)
+{
+	mutex_lock(&late_lock);
+	forget_late_keepers(false);
+	put_pid(xa_store(&late_keepers, (unsigned long)task_active_pid_ns(current),
+			 get_pid(task_pid(current)), GFP_KERNEL | __GFP_NOFAIL));
+	mutex_unlock(&late_lock);
+}
+
 /* Such a process can go on from its checkpoint. */
 static bool is_parked_or_destroyed(void)
 {
+	const struct pid *pid = task_pid(current);
 	const struct ctm_process *p;
 	bool ret;
 
+	if (!(current->flags & PF_EXITING))
+		return false;
+	/* The task may be in a namespace below the capsule's. */
+	if (pid->level && xa_load(&late_keepers, (unsigned long)pid->numbers[1].ns))
+		return true;
 	rcu_read_lock();
-	p = current->flags & PF_EXITING ? ctm_process_under(current) : NULL;
+	p = ctm_process_under(current);
 	ret = p && (READ_ONCE(p->parking) || READ_ONCE(p->end_why) == CTM_END_DESTROYED);
 	rcu_read_unlock();
 	return ret;
@@ -359,4 +393,5 @@ void ctm_sockhook_exit(void)
 {
 	ctm_redirects_unregister(&sends);
 	ctm_redirects_unregister(&redirects);
+	forget_late_keepers(true);
 }

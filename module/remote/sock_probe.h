@@ -31,4 +31,11 @@ bool ctm_sockhook_works(void);
  */
 void ctm_sockhook_guard_sends(void);
 
+/**
+ * ctm_sockhook_reset_late() - reset the connections of members that outlast a destroyed process
+ *
+ * Context: its keeper, before the process is unhosted. Sleeps.
+ */
+void ctm_sockhook_reset_late(void);
+
 #endif /* CTM_SOCKHOOK_H */

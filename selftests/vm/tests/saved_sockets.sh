@@ -78,6 +78,22 @@ test_sockets_reset_by_slow_child() {
 m = mmap.mmap(-1, 32 << 30, mmap.MAP_PRIVATE | 0x4000, mmap.PROT_READ); m.madvise(15); m.madvise(22)'
 }
 
+# The exit record does not wait for the child, which closes its sockets afterwards.
+destroys_stuck_job() {
+	local id status=0
+
+	id=$(ctl n1 status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])') &&
+		says "$server" '^holds' && as n1 perl -e 'open(D, "+<", "/dev/continuum") &&
+			ioctl(D, 0x4315, $destroy = pack("L4x256", 272, 0, @ARGV)) or die $!' "${GPID#*.}" "$id" &&
+		LIMIT=$((30 * SLOW)) is_killed || status=1
+	end_fuse n1
+	return $status
+}
+
+reset_by_stuck_child() {
+	test_sockets_peer_reset n1 "import _thread; _thread.start_new_thread(open('$fuse/file').read, ())" destroys_stuck_job
+}
+
 # A client is killed at its checkpoint before the server has accepted it. Then the server is saved.
 test_sockets_unaccepted_reset() {
 	local server out
@@ -376,6 +392,8 @@ saved_sockets_tests() {
 	add -     "saved sockets: the same from a remote host" test_sockets_peer_reset n2
 	add -     "saved sockets: the same if the host ends the job for a restart" test_sockets_reset_for_restart
 	add slow  "saved sockets: the same if a child is slow to exit" test_sockets_reset_by_slow_child
+	add -     "saved sockets: the same if a child is stuck, which does not delay wait" \
+		with_stalled_fuse n1 read reset_by_stuck_child
 	add -     "saved sockets: an unaccepted connection that was reset" test_sockets_unaccepted_reset
 	add -     "saved sockets: an urgent byte that was received ahead" test_sockets_urgent_taken
 	add -     "saved sockets: a send buffer beyond tcp_wmem" test_sockets_large_send_buffer
