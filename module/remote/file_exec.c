@@ -353,6 +353,18 @@ static void count_output(struct ctm_process *p, const u8 *data, size_t len)
 }
 
 /*
+ * A terminal polls as writable with room for one byte, and then holds the writer until it has taken
+ * all. It would give up a cancelled write although that fits, even with a CR for each LF.
+ */
+static bool may_await_room(const struct ctm_hop *op, u32 len)
+{
+	struct tty_struct *tty = ctm_tty_of(op->hf->file);
+
+	return tty && !(op->hf->file->f_flags & O_NONBLOCK) &&
+	       (!READ_ONCE(op->cancelled) || tty_write_room(tty) < 2 * len);
+}
+
+/*
  * Reads or writes once. With @nowait, a file that supports it returns -EAGAIN instead of blocking.
  */
 static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u32 len, bool nowait)
@@ -360,8 +372,7 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	struct file *f = op->hf->file;
 	rwf_t flags = (__force rwf_t)op->a & (RWF_APPEND | RWF_DSYNC | RWF_SYNC);
 	struct ctm_appender appender = { .thread = current, .fsuid = le32_to_cpu(op->by.uid) };
-	/* A terminal would give up a cancelled write although it has room. */
-	bool may_sleep = op->hf->pollable && op->op == CTM_RW_READ;
+	bool may_sleep = op->hf->pollable && (op->op == CTM_RW_READ || may_await_room(op, len));
 	loff_t pos, *ppos;
 	s64 n;
 
