@@ -34,7 +34,6 @@
 #include "migrate/source.h"
 #include "process/cpus.h"
 #include "process/freeze.h"
-#include "process/host_name.h"
 #include "process/partial.h"
 #include "process/permit.h"
 #include "process/pids.h"
@@ -42,6 +41,7 @@
 #include "process/raw_clock.h"
 #include "process/recall.h"
 #include "process/route.h"
+#include "process/set_id.h"
 #include "process/timeouts.h"
 #include "process/sysv.h"
 #include "process/times.h"
@@ -161,7 +161,7 @@ static const struct part parts[] = {
 	{ "calls",	ctm_home_calls_init,	ctm_home_calls_exit },
 	{ "kill",	ctm_kill_init,		ctm_kill_exit },
 	{ "tasks",	ctm_task_dirs_init,	ctm_task_dirs_exit },
-	{ "uname",	ctm_host_name_init,	ctm_host_name_exit },
+	{ "set-ID",	ctm_set_id_init,	ctm_set_id_exit },
 	{ "exec",	ctm_home_exec_init,	ctm_home_exec_exit },
 	{ "rpc",	register_rpcs,		unregister_rpcs },
 	{ "net",	ctm_net_init,		ctm_net_exit },

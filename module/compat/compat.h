@@ -827,4 +827,10 @@ static inline struct dentry *ctm_lookup_locked(const char *name, struct dentry *
 /* "ipc/sem: use flexible array in 'struct sem_undo'" (6.6). Before, a pointer led to it. */
 #define CTM_UNDO_HAS_POINTER	(LINUX_VERSION_CODE < KERNEL_VERSION(6, 6, 0))
 
+/*
+ * Drop a reference to an nsproxy unless it is the last, and return whether it was dropped. The
+ * count is an atomic_t in 6.1, and later a refcount_t, which wraps one.
+ */
+#define ctm_nsproxy_put_shared(ns)	atomic_add_unless((atomic_t *)&(ns)->count, -1, 1)
+
 #endif /* CTM_COMPAT_H */

@@ -2,8 +2,8 @@
 /*
  * Namespace checks. Only the capsule's own namespaces can be recreated on the destination.
  *
- * Every member must be in the same namespaces as the keeper. It must also be in the host's network
- * namespace.
+ * Every member must be in the same namespaces as the keeper, but have the names and clocks that the
+ * leader was given. It must also be in the host's network namespace.
  */
 #include <linux/cgroup.h>
 #include <linux/nsproxy.h>
@@ -13,6 +13,22 @@
 
 #include "dump/internal.h"
 #include "dump/mounts.h"
+
+/* A set-ID program gets those of the keeper @k. The destination gives all members the leader's. */
+static void check_names_and_clocks(struct ctm_explain_ctx *x, const struct nsproxy *ns,
+				   const struct nsproxy *k)
+{
+	bool of_node = ns->time_ns == k->time_ns;
+	struct nsproxy top;
+
+	if (ns->uts_ns != (of_node ? k->uts_ns : READ_ONCE(x->p->uts_ns)))
+		ctm_stop(x, "is in a UTS namespace of its own: cannot move");
+	if ((!of_node && ns->time_ns != READ_ONCE(x->p->time_ns)) ||
+	    ns->time_ns_for_children != ns->time_ns)
+		ctm_stop(x, "is in a time namespace of its own: cannot move");
+	if (ctm_ns_of(x->top, &top) && of_node != (top.time_ns == k->time_ns))
+		ctm_stop(x, "a set-ID program has given only some members this node's name and clocks: cannot move");
+}
 
 static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct task_struct *keeper)
 {
@@ -30,12 +46,9 @@ static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct 
 		ctm_stop(x, "is in a PID namespace of its own: cannot move");
 	if (ns->ipc_ns != k.ipc_ns)
 		ctm_stop(x, "is in an IPC namespace of its own: cannot move");
-	if (ns->uts_ns != k.uts_ns)
-		ctm_stop(x, "is in a UTS namespace of its own: cannot move");
 	if (ns->cgroup_ns != k.cgroup_ns)
 		ctm_stop(x, "is in a cgroup namespace of its own: cannot move");
-	if (ns->time_ns != k.time_ns_for_children || ns->time_ns_for_children != ns->time_ns)
-		ctm_stop(x, "is in a time namespace of its own: cannot move");
+	check_names_and_clocks(x, ns, &k);
 	if (!ctm_same_root(x->leader, keeper))
 		ctm_stop(x, "has another root directory (chroot): cannot move");
 }

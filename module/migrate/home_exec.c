@@ -23,8 +23,6 @@
 #include "migrate/home_disk.h"
 #include "migrate/home_exec.h"
 #include "process/baseline.h"
-#include "process/pids.h"
-#include "process/raw_clock.h"
 #include "process/recall.h"
 #include "remote/homefs.h"
 
@@ -173,26 +171,14 @@ static int check_format(struct linux_binprm *bprm)
 	return !err || is_elf || (text < size && !memchr(bprm->buf, '\n', text));
 }
 
-/* That includes the tasks that a job has left behind with --linger. */
-static void correct_clock(const struct linux_binprm *bprm)
-{
-	struct ctm_process *job = ctm_boot_clock_lags() ? ctm_pids_get_own_job() : NULL;
-
-	if (job && gains_privileges(bprm))
-		ctm_boot_clock_catch_up();
-	ctm_process_put(job);
-}
-
 static int check_program(struct linux_binprm *bprm)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	int ret = -ENOEXEC, foreign;
 	bool must;
 
-	if (!p) {
-		correct_clock(bprm);
+	if (!p)
 		return ret;
-	}
 	ctm_home_disk_exec(p);
 	must = READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS &&
 	       (gains_privileges(bprm) || is_unreadable(bprm) || is_32_bit(bprm));
@@ -210,10 +196,8 @@ static int check_program(struct linux_binprm *bprm)
 		if (!must && ret == -EREMOTE)
 			ret = -ENOEXEC;
 	}
-	if (ret == -ENOEXEC) {
-		correct_clock(bprm);
+	if (ret == -ENOEXEC)
 		ret = ctm_baseline_exec(p, bprm) ?: ret;
-	}
 	ctm_process_put(p);
 	return ret;
 }

@@ -166,7 +166,8 @@ int ctm_source_offer(struct ctm_mig_src *j, struct ctm_conn **c, enum ctm_ho_fra
 	err = *c ? 0 : connect_target(j, c);
 	if (err)
 		return err;
-	ctm_clock_offsets(j->leader, &j->mono_ns, &j->boot_ns);
+	if (type == CTM_HO_FRAME_OFFER)
+		ctm_clock_offsets(j->leader, &j->mono_ns, &j->boot_ns);
 	j->settings = atomic_read(&j->p->settings);
 	fill_offer(j, &o, type == CTM_HO_FRAME_OFFER);
 	if (type == CTM_HO_FRAME_OFFER)

@@ -8,6 +8,7 @@
 #include "base/fault.h"
 #include "base/trace.h"
 #include "migrate/source_internal.h"
+#include "process/clock.h"
 #include "process/permit.h"
 
 #define COPY_MS		60000	/* a tree's restorer pauses reading to copy common pages */
@@ -37,6 +38,15 @@ int ctm_source_check_limit(struct ctm_mig_src *j)
 	return -ETIMEDOUT;
 }
 
+/* A leader that executes a set-ID program can get other clocks than the destination was told. */
+static bool has_other_clocks(struct ctm_mig_src *j)
+{
+	s64 mono, boot;
+
+	ctm_clock_offsets(j->leader, &mono, &boot);
+	return !(j->leader->flags & PF_EXITING) && (mono != j->mono_ns || boot != j->boot_ns);
+}
+
 int ctm_source_check(struct ctm_mig_src *j)
 {
 	int err = ctm_precopy_check(j);
@@ -58,7 +68,7 @@ int ctm_source_check(struct ctm_mig_src *j)
 		return -ESRCH;
 	}
 	/* In the rounds, FILES still tells the destination of a new ttl or lease. */
-	if ((READ_ONCE(j->p->flags) ^ j->job_flags) & ~CTM_FLAGS_USED ||
+	if ((READ_ONCE(j->p->flags) ^ j->job_flags) & ~CTM_FLAGS_USED || has_other_clocks(j) ||
 	    from_kuid(&init_user_ns, audit_get_loginuid(j->leader)) != j->loginuid ||
 	    (j->m.state == CTM_HO_SRC_WAIT_PREPARED &&
 	     atomic_read(&j->p->settings) != j->settings)) {

@@ -161,6 +161,11 @@ static int check_caller(struct ctm_process *outer, char *why)
 	struct nsproxy ns;
 	bool running = daemon && ctm_ns_of(daemon, &ns);
 
+	/* Only after a set-ID program does a member have the keeper's names and clocks. */
+	if (running && outer && current->nsproxy->time_ns != ns.time_ns) {
+		ns.uts_ns = READ_ONCE(outer->uts_ns);
+		ns.time_ns_for_children = READ_ONCE(outer->time_ns);
+	}
 	if (running)
 		restriction = find_restriction(daemon, &ns);
 	if (daemon)

@@ -10,7 +10,6 @@
  * is changed there. The system call is redirected to use that entry too.
  */
 #include <linux/mm.h>
-#include <linux/sched/signal.h>
 
 #include "base/redirect.h"
 #include "compat/vdso.h"
@@ -91,37 +90,6 @@ void ctm_clocks_set_back(u64 by)
 			set_entry_back(&clocks[base].offset[ids[i]], step);
 	ns->offsets.monotonic = timespec64_sub(ns->offsets.monotonic, step);
 	ns->offsets.boottime = timespec64_sub(ns->offsets.boottime, step);
-}
-
-bool ctm_boot_clock_lags(void)
-{
-	const struct time_namespace *ns = current->nsproxy->time_ns;
-
-	return READ_ONCE(ns->offsets.boottime.tv_sec) < -1 && entry_of(ns);
-}
-
-/* Other tasks read the offsets meanwhile, so only the seconds change. */
-void ctm_boot_clock_catch_up(void)
-{
-	struct time_namespace *ns = current->nsproxy->time_ns;
-	struct vdso_clock *clocks = ctm_vdso_clocks(page_address(ns->vvar_page));
-	s64 lag = -xchg(&ns->offsets.boottime.tv_sec, 0);
-	struct task_struct *g, *t;
-	unsigned int base;
-
-	for (base = 0; base < CS_BASES; base++) {
-		WRITE_ONCE(clocks[base].offset[CLOCK_BOOTTIME].sec, 0);
-		WRITE_ONCE(clocks[base].offset[CLOCK_BOOTTIME_ALARM].sec, 0);
-	}
-	/* /proc adds the offset to start times, by which programs recognize their children. */
-	rcu_read_lock();
-	for_each_process_thread(g, t) {
-		task_lock(t);
-		if (t->nsproxy && t->nsproxy->time_ns == ns)
-			t->start_boottime -= lag * NSEC_PER_SEC;
-		task_unlock(t);
-	}
-	rcu_read_unlock();
 }
 
 static int get_raw_time(clockid_t clock, struct timespec64 *now)

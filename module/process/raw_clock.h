@@ -36,18 +36,6 @@ void ctm_raw_clock_set(s64 lead);
  */
 void ctm_clocks_set_back(u64 by);
 
-/* Is the current task's CLOCK_BOOTTIME more than a second behind the node's? */
-bool ctm_boot_clock_lags(void);
-
-/**
- * ctm_boot_clock_catch_up() - advance that clock to the node's, as a suspend would
- *
- * sudo dates its tickets by it. A user must not revive one by restoring a checkpoint.
- *
- * Context: a task for which ctm_boot_clock_lags() was true.
- */
-void ctm_boot_clock_catch_up(void);
-
 int ctm_raw_clock_init(void);
 void ctm_raw_clock_exit(void);
 

@@ -14,6 +14,7 @@
 #include <linux/fs.h>
 #include <linux/hashtable.h>
 #include <linux/mm.h>
+#include <linux/nsproxy.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
@@ -24,6 +25,7 @@
 #include "net/peers.h"
 #include "process/capsule.h"
 #include "process/gpid.h"
+#include "process/origin.h"
 #include "process/permit.h"
 #include "process/pids.h"
 #include "process/registry.h"
@@ -111,6 +113,17 @@ struct ctm_process *ctm_process_in_cgroup(const struct cgroup *cgrp)
 
 	hash_for_each_possible_rcu(by_cgroup, p, hosted, (unsigned long)cgrp)
 		if (READ_ONCE(p->cgrp) == cgrp)
+			return p;
+	return NULL;
+}
+
+struct ctm_process *ctm_process_in_pid_ns(const struct pid_namespace *ns)
+{
+	struct ctm_process *p;
+	int bucket;
+
+	hash_for_each_rcu(by_cgroup, bucket, p, hosted)
+		if (READ_ONCE(p->pid_ns) == ns)
 			return p;
 	return NULL;
 }
@@ -407,6 +420,16 @@ void ctm_process_put_back(struct ctm_process *p, struct ctm_process *old)
 void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_capsule *c,
 		      struct ctm_keeper *keeper)
 {
+	struct task_struct *t;
+	struct nsproxy ns;
+
+	rcu_read_lock();
+	t = pid_task(leader, PIDTYPE_PID);
+	if (t && ctm_ns_of(t, &ns)) {
+		WRITE_ONCE(p->uts_ns, ns.uts_ns);
+		WRITE_ONCE(p->time_ns, ns.time_ns);
+	}
+	rcu_read_unlock();
 	spin_lock(&p->lock);
 	p->leader = get_pid(leader);
 	p->cgrp = c->cgrp;

@@ -165,6 +165,8 @@ struct ctm_process {
 	bool here;
 	struct pid *leader;		/* constant while here */
 	struct pid_namespace *pid_ns;	/* the leader's, only for comparison; no lock */
+	struct uts_namespace *uts_ns;	/* the same, as it was before the leader ran here */
+	struct time_namespace *time_ns;	/* the same */
 	struct cgroup *cgrp;		/* the capsule's, not the keeper's; constant while here */
 	struct file *freeze_file;	/* cgroup.freeze; constant while here */
 	unsigned int freezers;		/* freeze.c, under @op_lock */
@@ -347,6 +349,8 @@ bool ctm_current_is_guest(void);
  * Return: the process, without a reference, or NULL.
  */
 struct ctm_process *ctm_process_under(struct task_struct *t);
+/* The same by the PID namespace. It searches all local processes. */
+struct ctm_process *ctm_process_in_pid_ns(const struct pid_namespace *ns);
 /**
  * ctm_process_in_cgroup() - find the process that runs here in a cgroup
  * @cgrp: a capsule's cgroup

@@ -38,6 +38,7 @@ struct keeper {
 	int code;		/* KEEPER_CODE_FD, or -1 */
 	int view;		/* connection to the relay of its view, or -1 */
 	int host;		/* with a view: the host's own root; else -1 */
+	int node_names;		/* the node's UTS namespace, while it is in another; else -1 */
 	bool daemon;		/* continuumd is still connected */
 	int leader;		/* pid in the capsule's namespace */
 	__u64 gpid;
@@ -72,6 +73,8 @@ const char *keeper_clone_error(int err);
 bool keeper_tell(struct keeper *k, __u32 type);	/* message continuumd; false if it is gone */
 /* If the node's mounts have changed since this standby keeper was made, take a new copy of them. */
 void keeper_renew_mounts(struct keeper *k);
+/* Leave the job's names and clocks to the leader. A set-ID program gets the keeper's namespaces. */
+void keeper_return_to_node(struct keeper *k);
 
 /**
  * keeper_receive() - wait for a message from continuumd

@@ -79,13 +79,28 @@ void keeper_renew_mounts(struct keeper *k)
 	k->watches_mounts = false;
 }
 
+/* The module takes the time namespace as the sign that both are done. */
+void keeper_return_to_node(struct keeper *k)
+{
+	long clocks = SYS(openat, k->proc, "self/ns/time", O_RDONLY | O_CLOEXEC, 0);
+	long ret = k->node_names < 0 ? 0 : SYS(setns, k->node_names, CLONE_NEWUTS);
+
+	if (!ret)
+		ret = clocks < 0 ? clocks : SYS(setns, clocks, CLONE_NEWTIME);
+	if (ret)
+		keeper_fail(k, -ret, "the node's namespaces");
+	SYS(close, clocks);
+	SYS(close, k->node_names);
+	k->node_names = -1;
+}
+
 __attribute__((noreturn, used)) void keeper_main(unsigned long *stack)
 {
 	struct keeper *k = &keeper;
 	char **argv = (char **)(stack + 1);
 	__u64 all = ~0ull;
 
-	k->master = k->slave = k->code = k->view = k->host = -1;
+	k->master = k->slave = k->code = k->view = k->host = k->node_names = -1;
 	k->daemon = true;
 	if (stack[0] != 2 || (memcmp(argv[1], "run", 4) && memcmp(argv[1], "land", 5) &&
 			      memcmp(argv[1], "zygote", 7)))

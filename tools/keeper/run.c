@@ -366,6 +366,7 @@ void keeper_run(struct keeper *k)
 		keeper_fail(k, EBADMSG, "start request: terminal");
 	pids_reserve(k);
 	leader_clone(k, &req);
+	keeper_return_to_node(k);
 	if (k->slave >= 0)
 		pty_foreground(k->slave, SYS(getpgid, k->leader));
 	leader_adopt(k, &req);

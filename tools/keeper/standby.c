@@ -30,7 +30,7 @@ static void clocks_set(struct keeper *k, const struct ctm_land *land)
 	clock_text(text, sizeof(text), "monotonic", land->mono_off_ns);
 	at = strlen(text);
 	clock_text(text + at, sizeof(text) - at, "boottime", land->boot_off_ns);
-	fd = sys_open("/proc/self/timens_offsets", O_WRONLY | O_CLOEXEC);
+	fd = SYS(openat, k->proc, "self/timens_offsets", O_WRONLY | O_CLOEXEC, 0);
 	if (fd < 0)
 		keeper_fail(k, -fd, "clocks");
 	ret = SYS(write, fd, text, strlen(text));
@@ -43,8 +43,10 @@ static void clocks_set(struct keeper *k, const struct ctm_land *land)
 /* At home, a job shares the node's names, and sees them change. */
 static void names_set(struct keeper *k, struct ctm_uts_names *names)
 {
-	long ret = SYS(unshare, CLONE_NEWUTS);
+	long ret;
 
+	k->node_names = SYS(openat, k->proc, "self/ns/uts", O_RDONLY | O_CLOEXEC, 0);
+	ret = k->node_names < 0 ? k->node_names : SYS(unshare, CLONE_NEWUTS);
 	names->host[sizeof(names->host) - 1] = names->domain[sizeof(names->domain) - 1] = 0;
 	if (!ret)
 		ret = SYS(sethostname, names->host, strlen(names->host));
@@ -118,21 +120,21 @@ void keeper_standby(struct keeper *k)
 	if (land.remote)
 		k->flags &= ~CTM_ADOPT_LINGER;
 	k->fork = land.fork;
-	/* The children of one fork have the same limits, clocks and names. */
+	/* The children of one fork have the same limits. */
 	if (!k->again) {
 		keeper_tell(k, KEEPER_RESTORING);
 		keeper_renew_mounts(k);
 		confine_job(k, &land);
-		clocks_set(k, &land);
 		/* Away from home a process has only the System V objects that it has brought. */
 		ret = land.remote ? SYS(unshare, CLONE_NEWIPC) : 0;
 		if (ret)
 			keeper_fail(k, -ret, "IPC namespace");
 		if (!land.remote && land.flags & CTM_ADOPT_REHOMED)
 			view_enter_estate(k, &land);
-		if (land.remote || land.flags & CTM_ADOPT_REHOMED)
-			names_set(k, &land.names);
 	}
+	clocks_set(k, &land);
+	if (land.remote || land.flags & CTM_ADOPT_REHOMED)
+		names_set(k, &land.names);
 	if (k->flags & CTM_ADOPT_HOMEFS && land.remote && k->view < 0)
 		view_enter(k, &land);
 	if (k->view >= 0)
@@ -143,6 +145,7 @@ void keeper_standby(struct keeper *k)
 	if (k->flags & CTM_ADOPT_TTY)
 		keeper_pty(k, land.uid);
 	leader_clone(k, &land);
+	keeper_return_to_node(k);
 	SYS(setpriority, 0, 0, 0);
 }
 
@@ -150,7 +153,7 @@ void keeper_standby_again(struct keeper *k)
 {
 	long fd;
 
-	if (!k->fork || k->gone || k->master >= 0)
+	if (!k->fork || k->gone || k->master >= 0 || SYS(unshare, CLONE_NEWTIME))
 		return;
 	/* Each open file of the device serves one restore. */
 	fd = sys_open(KEEPER_DEVICE_PATH, O_RDWR | O_CLOEXEC);
