@@ -101,6 +101,7 @@ enum ctm_bw_quota {
 	CTM_BW_OF_FAMILY	= 2,
 	CTM_BW_OF_USER		= 3,
 	CTM_BW_OF_BLOCK		= 4,	/* the block has CTM_BW_OWNERS_MAX owners */
+	CTM_BW_OF_REST		= 5,	/* other users leave the user less than its quota */
 };
 
 /**

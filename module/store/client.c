@@ -249,6 +249,11 @@ static void format_quota_error(char *why, const struct block_item *it, const str
 			 "node %s: the quota of user %u is used up: %llu MiB (blocks_owner_mib); to list the blocks: continuumctl blocks --list",
 			 node, le32_to_cpu(op->by.uid), mib);
 		break;
+	case CTM_BW_OF_REST:
+		snprintf(why, CTM_REASON_MAX,
+			 "node %s: the quota of user %u is down to %llu MiB, because other users fill the store; raise blocks_node_mib",
+			 node, le32_to_cpu(op->by.uid), mib);
+		break;
 	case CTM_BW_OF_BLOCK:
 		snprintf(why, CTM_REASON_MAX, "node %s: the block has %llu owners%s already", node,
 			 it->what.limit, it->what.limit < CTM_BW_OWNERS_MAX ? " of this user" : "");

@@ -37,11 +37,11 @@
 static unsigned int blocks_node_mib;
 module_param(blocks_node_mib, uint, 0644);
 MODULE_PARM_DESC(blocks_node_mib,
-		 "Default block quota of this node, in MiB (0: a quarter of its memory)");
+		 "Default block quota of this node, in MiB (0: 3/8 of its memory)");
 static unsigned int blocks_owner_mib;
 module_param(blocks_owner_mib, uint, 0644);
 MODULE_PARM_DESC(blocks_owner_mib,
-		 "Default block quota per family and per user, in MiB (0: half of what is left)");
+		 "Default block quota per family and per user, in MiB (0: a third of the node's)");
 
 /* The usage of one owner on this node. Protected by store_lock. */
 struct ctm_account {
@@ -120,24 +120,25 @@ static u64 node_limit(void)
 {
 	u64 mib = READ_ONCE(quota_override.node) ?: READ_ONCE(blocks_node_mib);
 
-	return mib ? mib << 20 : memory_bytes / 4;
+	return mib ? mib << 20 : memory_bytes / 8 * 3;
 }
 
 static u64 owner_limit(void)
 {
 	u64 mib = READ_ONCE(quota_override.owner) ?: READ_ONCE(blocks_owner_mib);
 
-	return mib ? mib << 20 : node_limit() / 2;
+	return mib ? mib << 20 : node_limit() / 3;
 }
 
 /*
- * By default a user gets half of what the others have left, so that there is always room for one
- * more. @own is the user's part of all bytes charged.
+ * As in ctm_slot_take(), a user gets at most half of what the others have left, so that there is
+ * always room for one more. Beside one other user, that is still the whole default share. @own is
+ * the user's part of all bytes charged.
  */
-static u64 user_limit(u64 own)
+static u64 rest_limit(u64 own)
 {
 	if (READ_ONCE(quota_override.owner) || READ_ONCE(blocks_owner_mib))
-		return owner_limit();
+		return U64_MAX;
 	return (node_limit() - min(used - min(own, used), node_limit())) / 2;
 }
 
@@ -302,8 +303,10 @@ static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
 		err = -ENOMEM;
 	else if (by->kind == CTM_BW_FAMILY && a->used + charged_bytes(b->data.len) > owner_limit())
 		err = quota_exceeded(what, CTM_BW_OF_FAMILY, owner_limit());
-	else if (share && total->used + share > user_limit(total->used + share))
-		err = quota_exceeded(what, CTM_BW_OF_USER, user_limit(total->used + share));
+	else if (share && total->used + share > owner_limit())
+		err = quota_exceeded(what, CTM_BW_OF_USER, owner_limit());
+	else if (share && total->used + share > rest_limit(total->used + share))
+		err = quota_exceeded(what, CTM_BW_OF_REST, rest_limit(total->used + share));
 	if (err) {
 		kfree(o);
 		account_put(total);

@@ -84,9 +84,9 @@
  *   CTM_NODE_A_MAX_DOWNTIME: u32, not 0, default 300. The downtime in milliseconds that
  *                           migrations from this node aim for
  *   CTM_NODE_A_BLOCKS_NODE_MIB: u32. Quota for all blocks on this node. If absent or 0, the module
- *                           parameter of that name applies, where 0 means a quarter of the memory
+ *                           parameter of that name applies, where 0 means 3/8 of the memory
  *   CTM_NODE_A_BLOCKS_OWNER_MIB: u32. Quota for each family and each user. If absent or 0, the
- *                           module parameter applies, where 0 means half of the node's quota.
+ *                           module parameter applies, where 0 means a third of the node's quota.
  *                           Lowering a quota does not remove blocks
  *
  *   The reply is an ACK. Each NODE_UP chooses a new boot id.

@@ -549,6 +549,34 @@ put_random() {
 		"$ctl" "$2" "/tmp/block.$1" "${#NODES[@]}" >"$work/said" 2>&1
 }
 
+# room_of USER: store blocks until that fails, and print their number.
+room_of() {
+	local n=0
+
+	while put_random "$1" 600000; do n=$((n + 1)); done
+	echo $n
+}
+
+# A third user gets less than a share, and the job's problem says why.
+keeps_share_of_blocks() {
+	local alone beside
+
+	alone=$(room_of nobody) && drop_everything && none_left && room_of daemon &&
+		beside=$(room_of nobody) && echo "$alone blocks alone, $beside beside another user" &&
+		((alone > 0 && beside == alone)) && room_of bin && grep 'other users' "$work/said" &&
+		USER=sys protected -- python3 -Sc 'import os, time; a = os.urandom(4 << 20); time.sleep(999)' &&
+		told_problem 'other users' && protect_problem && USER=sys put_down
+}
+
+test_share_of_blocks() {
+	local status=0
+
+	quota 8 0 && protect_sets n1 'protect_dir =' keeps_share_of_blocks || status=1
+	quota 0 0
+	drop_everything
+	[ $status = 0 ] && none_left
+}
+
 test_room_for_third_user() {
 	local user i status=0
 
@@ -695,6 +723,7 @@ isolation_tests() {
 	add -          "security: writes at home obey the program's limit of file size" test_own_size_limit
 	add -          "security: a user cannot push others' events out of the history" test_event_share
 	add -          "security: two users leave room for a third one's blocks" test_room_for_third_user
+	add -          "security: a user cannot take another's share of the blocks" test_share_of_blocks
 	add -          "security: a slow handshake is cut off" test_slow_handshake
 	add -          "security: a checkpoint obeys Yama" test_ptrace_policy
 	add -          "security: an image must map its executable" test_unmapped_exe
