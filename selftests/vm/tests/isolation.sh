@@ -553,7 +553,7 @@ put_random() {
 room_of() {
 	local n=0
 
-	while put_random "$1" 600000; do n=$((n + 1)); done
+	while put_random "$1" 1800000; do n=$((n + 1)); done
 	echo $n
 }
 
@@ -571,7 +571,7 @@ keeps_share_of_blocks() {
 test_share_of_blocks() {
 	local status=0
 
-	quota 8 0 && protect_sets n1 'protect_dir =' keeps_share_of_blocks || status=1
+	quota 24 0 && protect_sets n1 'protect_dir =' keeps_share_of_blocks || status=1
 	quota 0 0
 	drop_everything
 	[ $status = 0 ] && none_left
