@@ -755,7 +755,6 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 	o->ttl = cpu_to_le32(arg->ttl ?: CTM_TTL_DEFAULT);
 	o->ttl_max = o->ttl;
 	o->lease_ms = cpu_to_le32(arg->lease_ms);
-	o->task_limit = cpu_to_le32(s->admin ? 0 : ctm_task_limit(s->rlim[RLIMIT_NPROC].rlim_max));
 	o->rss = cpu_to_le64(ctm_image_buf_pages(s->image) * CTM_PAGE + s->contents);
 	memcpy(o->comm, s->comm, sizeof(o->comm));
 	o->family = cpu_to_le64(s->gpid);
@@ -770,7 +769,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 		.source = ctm_node_id(), .source_boot = ctm_node_boot(), .restore = true,
 		.stream = r->stream, .may_start = may_start, .wanted = restore_is_wanted,
 		.no_usage = !s->admin && !s->sealed, .began_ns = ktime_get_ns(),
-		.read_data = s->data_last ? read_fed_data : NULL,
+		.read_data = s->data_last ? read_fed_data : NULL, .by_admin = s->admin,
 	};
 }
 

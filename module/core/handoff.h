@@ -607,9 +607,6 @@ struct ctm_ho_pids {
  * @pids: the process's range of pids
  * @names: the host name and domain name that the process has on the source
  * @forward: its home, if that is not the issuer of its GPID; little-endian like @confinement
- * @task_limit: the hard RLIMIT_NPROC of the task that started it, or 0 if none applies. The
- *	process may have lowered its own.
- * @pad: zero
  * @protection: with @protect_ms, what the source knows of its checkpoints, or zeros;
  *	little-endian like @confinement
  * @idents: sequence of struct ctm_file_ident
@@ -638,8 +635,6 @@ struct ctm_ho_offer {
 	struct ctm_ho_pids pids;
 	struct ctm_uts_names names;
 	struct ctm_forward forward;
-	__le32 task_limit;
-	__le32 pad;
 	struct ctm_protection protection;
 	__u8 idents[];
 };

@@ -129,6 +129,7 @@ void ctm_mig_dst_close(struct ctm_mig_dst *l);
  * @restore: this is the restore of a checkpoint, which is handled as a batch of one
  * @began_ns: with @restore, ktime_get_ns() after the clock offsets of @begin were computed
  * @resumes: with @restore, root brings back a process of this node, so allow_root does not apply
+ * @by_admin: with @restore, the caller is an administrator, so RLIMIT_NPROC does not apply
  * @no_usage: with @restore, ignore the USAGE records, which may be forged
  * @epoch: with @restore, the process gets the epoch after this one
  * @stream: with @restore, the files that CTM_STREAM() handles stand for; entries may be NULL
@@ -152,6 +153,7 @@ struct ctm_restore_batch {
 	u64 began_ns;
 	bool restore;
 	bool resumes;
+	bool by_admin;
 	bool no_usage;
 	u32 epoch;
 	struct file **stream;

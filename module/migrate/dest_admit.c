@@ -198,8 +198,6 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 	}
 	p->flags = (le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS) | flags_known_here(p);
 	WRITE_ONCE(p->fetched, le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_FETCH);
-	if (l->offer.task_limit)
-		WRITE_ONCE(p->task_limit, le32_to_cpu(l->offer.task_limit));
 	if (l->offer.protect_ms)
 		take_protection(p, &l->offer);
 	if (!READ_ONCE(p->restarting))		/* that has CTM_PROTECT_CLAIMED */

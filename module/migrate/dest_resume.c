@@ -572,15 +572,25 @@ static bool is_rescued(const struct ctm_mig_dst *l)
 		(!ctm_peer_by_id(l->source, &from) && !from.accepting));
 }
 
-/* The keeper has cloned the tasks as root, so apply the rule of fork(2) now. */
+static bool is_recalled(const struct ctm_mig_dst *l)
+{
+	return le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_RECALL && ctm_process_is_home(l->p);
+}
+
+/*
+ * The keeper has cloned the tasks as root, so apply the rule of fork(2) now. A recalled process
+ * needs only a user who is within the limit without it. Its own servers may take the room.
+ */
 static bool exceeds_process_limit(const struct ctm_mig_dst *l)
 {
 	bool is_fork = l->order && !l->from_checkpoint;
-	unsigned long limit = is_fork ? rlimit(RLIMIT_NPROC) : le32_to_cpu(l->offer.task_limit);
+	unsigned long limit = is_fork ? rlimit(RLIMIT_NPROC) : l->offer.confinement.task_limit;
 	const struct cred *cred = current_cred();
 
-	if (!is_fork && (!limit || is_rescued(l)))
+	if (!is_fork && (!limit || is_rescued(l) || (l->order && l->order->by_admin)))
 		return false;
+	if (is_recalled(l))
+		limit += l->threads;
 	return !uid_eq(cred->uid, GLOBAL_ROOT_UID) &&
 	       !cap_raised(cred->cap_effective, CAP_SYS_RESOURCE) &&
 	       !cap_raised(cred->cap_effective, CAP_SYS_ADMIN) &&
@@ -599,7 +609,9 @@ static bool admit_thread(struct ctm_mig_dst *l)
 		return false;
 	}
 	if (exceeds_process_limit(l)) {
-		ctm_dest_fail(l, EAGAIN, "the user would have too many processes (ulimit -u)");
+		/* A recall gives up after EAGAIN, but waits for a home that is full. */
+		ctm_dest_fail(l, is_recalled(l) ? EDQUOT : EAGAIN,
+			      "the user would have too many processes (ulimit -u)");
 		return false;
 	}
 	err = restore_texts(l);

@@ -79,7 +79,6 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	o->lease_ms = cpu_to_le32(div_u64(life.lease, NSEC_PER_MSEC));
 	o->lease_used_ms = cpu_to_le32(div_u64(life.used, NSEC_PER_MSEC));
 	o->protect_ms = cpu_to_le32(info.protect_ms);
-	o->task_limit = cpu_to_le32(READ_ONCE(p->task_limit));
 	o->rss = cpu_to_le64(info.rss);
 	o->cpu_ns = cpu_to_le64(info.cpu_ns);
 	memcpy(o->comm, info.comm, sizeof(o->comm));

@@ -224,6 +224,7 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 		confinement->flags &= ~CTM_CONFINEMENT_BY_ROOT;
 		confinement->flags |= confinement->uid ? 0 : CTM_CONFINEMENT_BY_ROOT;
 		confinement->loginuid = from_kuid(&init_user_ns, audit_get_loginuid(current));
+		confinement->task_limit = clamp_val(rlimit_max(RLIMIT_NPROC), 1, U32_MAX);
 		if (confinement->boot != ctm_node_boot())
 			confinement->flags |= CTM_CONFINEMENT_EARLIER_BOOT;
 	}
@@ -321,10 +322,8 @@ void ctm_ticket_describe(u64 number, struct ctm_process *p)
 
 	mutex_lock(&tickets_lock);
 	ticket = find_ticket(number);
-	if (ticket) {
+	if (ticket)
 		memcpy(p->launchers, ticket->launchers, sizeof(p->launchers));
-		p->task_limit = ctm_task_limit(ticket->origin.rlimit_max[RLIMIT_NPROC]);
-	}
 	mutex_unlock(&tickets_lock);
 }
 

@@ -60,7 +60,7 @@ int ctm_ticket_read(struct ctm_origin *arg);
  */
 struct ctm_process *ctm_ticket_process(u64 number);
 
-/* Note in @p the nearest ancestors and the task limit of the taker of a ticket. Sleeps. */
+/* Note in @p the nearest ancestors of the taker of a ticket. Sleeps. */
 void ctm_ticket_describe(u64 number, struct ctm_process *p);
 
 /**

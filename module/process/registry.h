@@ -123,12 +123,6 @@ struct ctm_changes {
 	bool restoring, full, closed;
 };
 
-/* Convert a hard RLIMIT_NPROC for ctm_process.task_limit. */
-static inline u32 ctm_task_limit(unsigned long limit)
-{
-	return clamp(limit, 1ul, (unsigned long)U32_MAX);
-}
-
 /* One process. @lock protects all fields unless noted otherwise. */
 struct ctm_process {
 	struct rhash_head node;
@@ -146,7 +140,6 @@ struct ctm_process {
 	u64 host_boot;			/* the host's boot id, or 0 for this node */
 	u32 epoch;
 	u32 hops;
-	u32 task_limit;			/* see struct ctm_ho_offer, or 0; needs no lock */
 	struct ctm_life life;		/* lifecycle/ttl.c */
 	u32 flags;			/* CTM_ADOPT_* */
 	struct ctm_confinement confinement; /* of the task that started it; .uid, .gid: @lock */

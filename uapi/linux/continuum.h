@@ -1390,6 +1390,8 @@ struct ctm_limit_level {
  * @uid: the first user other than root to whom the process has belonged, or 0. Unlike the uid of
  *       the process, it does not change when a set-user-ID program changes the leader's.
  * @gid: the group that it had then
+ * @task_limit: the caller's hard RLIMIT_NPROC, or 0 if unknown. The process can lower its own.
+ * @pad: zero
  */
 struct ctm_confinement {
 	struct ctm_limit_level level[CTM_LIMIT_LEVELS];
@@ -1399,6 +1401,8 @@ struct ctm_confinement {
 	__u32 flags;
 	__u32 uid;
 	__u32 gid;
+	__u32 task_limit;
+	__u32 pad;
 };
 #define CTM_CONFINEMENT_MEASURED	(1u << 0)
 #define CTM_CONFINEMENT_EARLIER_BOOT	(1u << 1)
