@@ -74,6 +74,56 @@ test_task_limit() {
 		put_down && GPID=$first && move n1 && put_down
 }
 
+others_accept() { ctl n2 set accept "$1" && ctl n3 set accept "$1"; }
+
+# The job is saved to its home's disk. Then a job of n2 takes the room there.
+test_task_limit_after_reboot() {
+	local other status=0
+
+	needs_disks || return
+	many_threads && others_accept off && reboots n1 || status=1
+	others_accept on && ((!status)) && home_finds "n1 running" &&
+		other=$(as n2 "$ctl" run -d -- sh -c 'for i in $(seq 29); do sleep 999 & done; echo ready; wait') &&
+		GPID=$other poll 60 has_logged ready &&
+		says_and_fails 'too many processes' as n1 "$ctl" migrate "$GPID" n2 &&
+		GPID=$other put_down && move n2 && put_down
+}
+
+test_task_limit_explained() {
+	local first
+
+	many_threads && move n2 && first=$GPID && many_threads &&
+		as n1 "$ctl" explain "$GPID" n2 | grep '^stop: .*too many processes' &&
+		put_down && GPID=$first && put_down
+}
+
+# with_set_id PROGRAM COMMAND...: $copy is a set-user-ID root copy of PROGRAM on all nodes.
+with_set_id() {
+	local copy=/usr/local/bin/${1##*/}.$count status=0 n
+
+	for n in "${NODES[@]}"; do on "$n" install -m 4755 "$1" "$copy" || return; done
+	step_dirs && "${@:2}" || status=$?
+	for n in "${NODES[@]}"; do on "$n" rm -f "$copy"; done
+	return $status
+}
+
+# recalled_at STEP NODE: a job with 30 threads on NODE then runs a program that needs its home.
+recalled_at() {
+	many_threads "import os; print('ready')
+while not os.path.exists('$STEP.$1'): time.sleep(0.2)
+os.system('$copy')" && move "$2"
+}
+
+# One job may come home beyond the limit. The next one waits until there is room.
+recalls_at_task_limit() {
+	local first second third
+
+	recalled_at 1 n2 && first=$GPID && recalled_at 2 n3 && second=$GPID && many_threads && third=$GPID &&
+		GPID=$first && allow_step 1 && poll 60 has_logged euid=0 &&
+		GPID=$second && allow_step 2 && poll 60 eval '[ "$(state n3)" = waiting ]' &&
+		GPID=$third put_down && poll 60 has_logged euid=0 && put_down && GPID=$first put_down
+}
+
 # sudo dates its tickets by CLOCK_BOOTTIME, which a restore sets back.
 test_privileged_clock() {
 	local copy=/usr/local/bin/cut.$count before times
@@ -94,6 +144,82 @@ test_privileged_host_name() {
 	on n2 install -m 4755 /bin/uname "$copy" || return
 	said=$(as n1 "$ctl" run --fs host --to n2 -- sh -c 'uname -n; $0 -n; uname -n' "$copy" | xargs)
 	on n2 rm "$copy" && echo "$said" && [ "$said" = 'n1 n2 n1' ]
+}
+
+# The last program has left the job's cgroup, as a user can arrange in a delegated one.
+gets_all_names() {
+	GPID=$(as n1 "$ctl" run -d --fs host --to n2 -- sh -c 'name=/proc/sys/kernel/hostname
+		$1 cat $name; cat $name; setarch i686 $1 uname -nm; (until [ -e $0.1 ]; do sleep 0.2; done
+		$1 uname -n) & wait' "$STEP" "$copy") && poll 60 has_logged ' ' &&
+		on n2 sh -c 'pgrep -u "$0" -x sh | tail -n 1 >/sys/fs/cgroup/cgroup.procs' "$USER" &&
+		allow_step 1 && home_status 0 && becomes 10 'n2 n1 n2 i686 n2' logged_lines
+}
+
+# A ticket that sudo dates ahead of the node's clock would be valid again when that gets there.
+gets_no_clock_ahead() {
+	local code='import time; print(int(time.clock_gettime(time.CLOCK_BOOTTIME)))' said times after
+
+	needs_disks || return
+	reboots n2 && on n2 install -m 4755 /usr/bin/env "$copy" &&
+		said=$(as n1 "$ctl" run --fs host --to n2 -- \
+			sh -c 'for how in env $0 env; do $how python3 -ISc "$1"; done' "$copy" "$code" | xargs) &&
+		after=$(on n2 cut -d. -f1 /proc/uptime) && read -ra times <<<"$said" &&
+		echo "$said, then $after" && ((times[0] > after && times[1] <= after && times[2] >= times[0]))
+}
+
+# lags_by SECONDS COMMAND...: start a job whose clocks a restore has set back. It logs "ready" first.
+lags_by() {
+	GPID=$(as n1 "$ctl" run -d -- "${@:2}") && poll 60 has_logged ready && keep && put_down &&
+		sleep "$1" && bring_back n1
+}
+
+# The job's own clock must not jump either.
+runs_set_id_in_rounds() {
+	local aborted mover
+
+	lags_by 15 python3 -Suc 'import os, sys, time
+def lead(): return time.clock_gettime(time.CLOCK_BOOTTIME) - time.monotonic()
+memory, was = os.urandom(12 << 20), lead(); print("ready")
+def await_step(n):
+    while not os.path.exists(sys.argv[1] + n): time.sleep(0.2)
+await_step(".1"); os.system(sys.argv[2]); await_step(".2"); sys.exit(abs(lead() - was) > 5)' "$STEP" "$copy" &&
+		aborted=$(counter_of n1 handoff_aborted) || return
+	precopy n2 --bandwidth 1M --max-downtime 2s &
+	mover=$!
+	poll 60 eval '[ "$(state)" = moving ]' && sleep 2 && allow_step 1 && poll 60 has_logged euid=0 &&
+		[ "$(host)" = n1 ] && wait $mover && becomes 1 "$aborted" counter_of n1 handoff_aborted &&
+		allow_step 2 && home_status 0
+}
+
+# A job has one clock on its destination, so it stays while its members have two.
+moves_with_one_clock() {
+	lags_by 3 sh -c 'await() { until [ -e $0.$1 ]; do sleep 0.2; done; }; echo ready; await 1
+		"$2" run true && $1 --reuid 0 "$2" run true || exit
+		$1 --reuid 0 sh -c "echo child; until [ -e $0.2 ]; do sleep 0.2; done"
+		exec $1 --reuid 0 sh -c "echo leader; until [ -e $0.3 ]; do sleep 0.2; done"' "$STEP" "$copy" "$ctl" &&
+		allow_step 1 && poll 60 has_logged child &&
+		says_and_fails "set-ID program.*clock" on n1 "$ctl" migrate "$GPID" n2 &&
+		allow_step 2 && USER=root poll 60 has_logged leader && USER=root move n2 && USER=root move n1 &&
+		allow_step 3 && USER=root home_status 0
+}
+
+# SysRq runs the OOM killer once. Another user's job is far larger than the restart that waits.
+restart_is_killed_first() {
+	local other holder lock
+
+	lock=/run/continuum/restarts.$(id -u "$USER")
+	USER=daemon start heap 64 warm && other=$GPID && step_dirs &&
+		protected --to n2 -- sh -c "$steps" "$STEP" && becomes 60 1 logged_lines && is_saved || return
+	on n1 flock "$lock" sh -c 'touch $0.held; until [ -e $0.free ]; do sleep 0.2; done' "$STEP" &
+	holder=$!
+	poll 60 test -e "$(here "$STEP.held")" && loses n2 || return
+	as n1 "$ctl" recover "$GPID" &
+	poll 60 on n1 grep -q -- '-> FLOCK' /proc/locks && on n1 sh -c 'echo f >/proc/sysrq-trigger' &&
+		poll 60 on n1 sh -c 'dmesg | grep "Killed process"' >"$work/victim"
+	allow_step free && wait $holder && regains n2 && cat "$work/victim" &&
+		tail -n 1 "$work/victim" | grep -q continuum-prote && protect_is "n1 running" &&
+		job_has oom_score_adj '^0$' && allow_step 2 && allow_step 3 && ends_with_7 &&
+		GPID=$other USER=daemon stop
 }
 
 # start_limited ARGUMENT...: as start, for hostile, from $CGROUP.
@@ -662,8 +788,22 @@ security_tests() {
 	add -                "security: the child of a fork obeys SCHED_RESET_ON_FORK" test_child_priority
 	add debug            "security: the children of a fork obey RLIMIT_NPROC" test_coherence child_count
 	add debug            "security: a migration obeys RLIMIT_NPROC" test_task_limit
+	add -                "security: explain foresees RLIMIT_NPROC" test_task_limit_explained
+	add slow             "security: RLIMIT_NPROC holds after a reboot" test_task_limit_after_reboot
+	add slow             "security: a recall does not fail for RLIMIT_NPROC" \
+		with_set_id /usr/bin/id recalls_at_task_limit
+	add slow             "security: the OOM killer ends a restart before a job" \
+		quietly n1 restart_is_killed_first
 	add debug            "security: a set-user-ID program of the host gets the host's name" test_privileged_host_name
 	add debug            "security: a set-user-ID program gets no clock that is set back" test_privileged_clock
+	add debug            "security: a set-user-ID program gets the host's name in every way" \
+		with_set_id /usr/bin/env gets_all_names
+	add slow             "security: a set-user-ID program gets no clock that is ahead" \
+		with_set_id /usr/bin/env gets_no_clock_ahead
+	add slow             "security: a set-user-ID program does not disturb a pre-copy" \
+		with_set_id /usr/bin/id runs_set_id_in_rounds
+	add debug            "security: a set-user-ID program keeps the node's clock" \
+		with_set_id /usr/bin/setpriv moves_with_one_clock
 	add -                "security: a restore obeys RLIMIT_SIGPENDING" test_restore_of_many_signals
 	add -                "security: files in a host's tmpfs count after their job" \
 		quietly n2 second_file_is_too_much n2 --fs host
