@@ -1290,11 +1290,9 @@ static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_
 	return err;
 }
 
-static int rewind_journals(const struct ctm_appends_call *call)
+/* Drop the entries behind the mark in each journal that has it, but not @end and those after it. */
+static void drop_behind(const struct ctm_appends_call *call, const struct entry *end)
 {
-	struct ctm_append mark = {
-		.mark = call->mark, .ino = ctm_node_id(), .flags = CTM_APPEND_SAVED,
-	};
 	struct journal *j;
 	struct entry *e;
 
@@ -1302,13 +1300,23 @@ static int rewind_journals(const struct ctm_appends_call *call)
 		e = is_selected(j, call) ? find_mark(j, call->mark) : NULL;
 		if (!e)
 			continue;
-		while (!list_is_last(&e->link, &j->entries))
+		while (!list_is_last(&e->link, &j->entries) && list_next_entry(e, link) != end)
 			drop_entry(j, list_next_entry(e, link));
 		e->a.mode = 0;
 		e->may_be_good = true;
 		j->gaps = 0;
 		j->serial += REWRITTEN;
 	}
+}
+
+static int rewind_journals(const struct ctm_appends_call *call)
+{
+	struct ctm_append mark = {
+		.mark = call->mark, .ino = ctm_node_id(), .flags = CTM_APPEND_SAVED,
+	};
+	struct journal *j;
+
+	drop_behind(call, NULL);
 	if (!call->gpid)
 		return 0;
 	forget_socket(call->gpid, call->uid);
@@ -1320,6 +1328,24 @@ static int rewind_journals(const struct ctm_appends_call *call)
 	j->kept = call->offset;
 	j->trusted = false;
 	ask_for_copy(j);
+	return 0;
+}
+
+static int replace_mark(const struct ctm_appends_call *call)
+{
+	struct journal *j = find_journal(call->gpid, call->uid, false, false);
+	struct entry *start = j && call->offset ? find_mark(j, call->offset) : NULL, *old;
+
+	if (!start || call->offset == call->mark)
+		return -ENOENT;
+	drop_behind(call, start);
+	old = find_mark(j, call->mark);
+	if (old) {
+		start->a.epoch = old->a.epoch;
+		drop_entry(j, old);
+	}
+	start->a.mark = call->mark;
+	j->serial += REWRITTEN;
 	return 0;
 }
 
@@ -1413,6 +1439,8 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 		err = note_copy(call);
 	else if (call->op == CTM_APPENDS_SHARED)
 		err = find_sharers(call);
+	else if (call->op == CTM_APPENDS_REPLACE)
+		err = replace_mark(call);
 	else
 		err = rewind_journals(call);
 	spin_unlock(&lock);
@@ -1503,7 +1531,7 @@ int ctm_journal_ioctl(struct ctm_appends *arg)
 	int err;
 
 	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
-	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_WAITS)
+	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_REPLACE)
 		return -EINVAL;
 	/* Root's restore asks about a file while it has taken the rights of a member. */
 	if (arg->uid != caller && (caller || arg->op != CTM_APPENDS_SHARED) &&

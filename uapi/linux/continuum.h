@@ -1219,6 +1219,9 @@ static inline int ctm_append_has_xattr(const struct ctm_append *a)
  *	number in the mark still waits for CTM_APPENDS_KEEP. So long, the file is unchanged.
  *
  * The first two skip the journals of processes that have not ended, except for that of the GPID.
+ * @CTM_APPENDS_REPLACE: Like CTM_APPENDS_REWIND, for a process that has been started since such a
+ *	call with another mark, which is in the offset. The given mark takes the place of that one,
+ *	so the entries behind it stay. It fails with ENOENT if the GPID's journal lacks that one.
  */
 enum ctm_appends_op {
 	CTM_APPENDS_READ	= 1,
@@ -1230,6 +1233,7 @@ enum ctm_appends_op {
 	CTM_APPENDS_LOAD	= 7,
 	CTM_APPENDS_CONFIRM	= 8,
 	CTM_APPENDS_WAITS	= 9,
+	CTM_APPENDS_REPLACE	= 10,
 };
 
 /**

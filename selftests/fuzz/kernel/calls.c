@@ -55,7 +55,7 @@ static void call_daemon(int fd, uint64_t gpid)
 static void call_appends(int fd, uint64_t gpid)
 {
 	struct ctm_appends appends = {
-		.op = 1 + below(CTM_APPENDS_WAITS), .gpid = gpid,
+		.op = 1 + below(CTM_APPENDS_REPLACE), .gpid = gpid,
 		.node = one_in(2) ? CTM_GPID_NODE(gpid) : 0,
 		.mark = below(3), .offset = one_in(4) ? below(256) : 0, .uid = getuid(),
 		.buf = ADDRESS(pick_buffer(CTM_APPENDS_PIECE)),

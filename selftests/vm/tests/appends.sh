@@ -108,6 +108,45 @@ test_appends_kept() {
 		bring_back n1 --keep-output && ends_with_7 && has_lines "$FILE" '1 2 2 3'
 }
 
+# with_port SCRIPT: print a script that runs SCRIPT with a listener on a TCP port.
+with_port() {
+	echo "exec perl -MSocket -e '\$^F = 9; socket S, AF_INET, SOCK_STREAM, 0;
+		bind S, pack_sockaddr_in(4712, INADDR_ANY) and listen S, 1 and exec @ARGV' sh -c '$1' \"\$0\" \"\$@\""
+}
+
+# port_is_taken COMMAND...: a restore fails meanwhile, but only when the process is being made.
+port_is_taken() {
+	local holder status=0
+
+	as n1 sh -c "$(with_port 'touch $0.taken; until [ -e $0.free ]; do sleep 0.2; done')" "$STEP" &
+	holder=$!
+	reached_step taken && "$@" || status=1
+	allow_step free && wait $holder && return $status
+}
+
+keeping_batch_fails() { begin_batch --keep-output && batch_exits 125; }
+
+# A restore with --keep-output makes the job's changes final only if it succeeds.
+test_appends_kept_fails() {
+	appending=$(with_port "$appending") appended_on disk && put_down && allow_step 3 &&
+		port_is_taken refused n1 'already in use' --keep-output "$IMAGE" &&
+		bring_back n1 && ends_with_7 && restore_said "$FILE is cut back from 4 to 2 bytes" &&
+		as n1 rm "$FILE.done2" && bring_back n1 --keep-output && ends_with_7 && has_lines "$FILE" '1 2 3 2' &&
+		bring_back n1 && ends_with_7 && restore_said "$FILE is cut back from 8 to 6 bytes"
+}
+
+# The same if only batch's copy of the journal is left.
+test_appends_kept_fails_in_batch() {
+	local steps
+
+	step_dirs && steps=$(with_port "set $DIR/log; $appending") &&
+		begin_batch && has_lines "$DIR/log" 1 && signal_batch USR1 && batch_exits 85 &&
+		begin_batch && allow_step 2 && has_lines "$DIR/log" '1 2' && signal_batch KILL && batch_exits 137 &&
+		left_running && ctl n1 down && goes_up n1 && all_alive && allow_step 3 &&
+		port_is_taken keeping_batch_fails && begin_batch && batch_exits 7 &&
+		on n1 grep 'log is cut back from 4 to 2 bytes' "$DIR/said" && has_lines "$DIR/log" '1 2 3'
+}
+
 test_appends_forgotten() {
 	appended_on shared && put_down && ctl n1 down && goes_up n1 && all_alive && bring_back n1 &&
 		restore_said 'no node knows what the process has appended' && put_down
@@ -236,6 +275,8 @@ appends_tests() {
 	add -     "appends: the output of a running copy stays" test_output_of_copy n1
 	add -     "appends: the output of a copy on another node stays" test_output_of_copy n2
 	add -     "appends: --keep-output" test_appends_kept
+	add debug "appends: a restore with --keep-output fails" test_appends_kept_fails
+	add -     "appends: batch --keep-output fails" test_appends_kept_fails_in_batch
 	add -     "appends: of a busy job" test_appends_busy
 	add -     "appends: the journal is gone" test_appends_forgotten
 	add -     "appends: batch keeps the journal" test_appends_batch

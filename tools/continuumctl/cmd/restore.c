@@ -1250,7 +1250,7 @@ static int cut_output(struct restoring *r)
 	if (r->error)
 		return RUN_FAILED;
 	saved_appends_finish(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal,
-			     r->streams || (r->journal && r->output != OUTPUT_KEEP));
+			     r->streams || r->journal);
 	saved_changes_tell(&r->saved);
 	return DONE;
 }
@@ -1475,6 +1475,8 @@ static int restore(struct restoring *r)
 		return status;
 	deputy_block_signals();
 	status = commit_with_data(r);
+	if (!status && r->output == OUTPUT_KEEP)
+		saved_appends_keep(&r->saved, &r->source.reader.head, r->call.gpid, r->journal);
 	saved_temporary_end(&r->saved, status ? 0 : r->call.gpid);
 	image_source_close(&r->source);		/* a foreground process may run for days */
 	saved_files_free(&r->saved);

@@ -651,6 +651,10 @@ void saved_appends_finish(struct saved_files *s, struct saved_journal *j,
 
 	if (!saved_files_may_cut())	/* the next attempt needs the journal */
 		return;
+	if (how == OUTPUT_KEEP) {
+		saved_journal_start_anew(s, head, gpid);
+		return;
+	}
 	if (how == OUTPUT_CUT)
 		saved_files_tell_rest(s);
 	/* The next crash must not bring the changes back. */
@@ -660,5 +664,14 @@ void saved_appends_finish(struct saved_files *s, struct saved_journal *j,
 		saved_journal_remove_copy(copy);
 	journal_old_trim(j->old_prefix, NULL, 0);
 	saved_journal_rewind(s, head, gpid, copied);
+	saved_progress_end(true);
+}
+
+void saved_appends_keep(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+			const char *copy)
+{
+	saved_journal_drop_former(s, head, gpid);
+	if (copy && !access(copy, F_OK))
+		saved_journal_remove_copy(copy);
 	saved_progress_end(true);
 }

@@ -39,9 +39,16 @@ int saved_appends_undo(const struct saved_files *s, struct saved_journal *j,
  * @how: likewise
  * @copy: as for saved_journal_load(); it is removed
  * @copied: as for saved_journal_rewind()
+ *
+ * With OUTPUT_KEEP, the journal and its copy stay until saved_appends_keep(). If the restore fails,
+ * the next one may have to take the changes back.
  */
 void saved_appends_finish(struct saved_files *s, struct saved_journal *j,
 			  const struct image_head *head, uint64_t gpid, enum later_output how,
 			  const char *copy, bool copied);
+
+/* The process has started with OUTPUT_KEEP, so its earlier changes are final. */
+void saved_appends_keep(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+			const char *copy);
 
 #endif /* CONTINUUMCTL_SAVED_APPENDS_H */

@@ -694,16 +694,31 @@ bool saved_journal_is_shared(const struct saved_journal *j, const struct ctm_app
 					 .mark = a->ino, .offset = a->path_len }) == -EBUSY;
 }
 
-void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
-			  bool copied)
+/* The marks of checkpoints are odd, so none is the complement of another. */
+void saved_journal_start_anew(const struct saved_files *s, const struct image_head *head, uint64_t gpid)
+{
+	if (s->mark.mark)
+		rewind_to(~s->mark.mark, head->uid, 0, gpid, false);
+}
+
+void saved_journal_drop_former(const struct saved_files *s, const struct image_head *head, uint64_t gpid)
 {
 	uint32_t old_home = old_home_of(s, gpid);
 
 	if (!s->mark.mark)
 		return;
+	ask((struct ctm_appends){ .op = CTM_APPENDS_REPLACE, .uid = head->uid, .gpid = gpid,
+				  .mark = s->mark.mark, .offset = ~s->mark.mark });
 	if (old_home)
 		rewind_to(s->mark.mark, head->uid, old_home, 0, false);
-	rewind_to(s->mark.mark, head->uid, 0, gpid, copied);
+}
+
+void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+			  bool copied)
+{
+	saved_journal_drop_former(s, head, gpid);	/* a failed attempt may have left its mark */
+	if (s->mark.mark)
+		rewind_to(s->mark.mark, head->uid, 0, gpid, copied);
 }
 
 /* Mounts of one NFS export can have their own devices. Return the first with that server and fsid. */

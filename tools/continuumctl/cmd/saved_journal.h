@@ -160,6 +160,13 @@ bool saved_journal_is_shared(const struct saved_journal *j, const struct ctm_app
 void saved_journal_rewind(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
 			  bool copied);
 
+/*
+ * The same in two steps, for a restore that takes nothing back. The first precedes the start of the
+ * process, and drops nothing. The second follows if the process has started.
+ */
+void saved_journal_start_anew(const struct saved_files *s, const struct image_head *head, uint64_t gpid);
+void saved_journal_drop_former(const struct saved_files *s, const struct image_head *head, uint64_t gpid);
+
 /* Tell the home of @gpid that its latest checkpoint is complete. */
 void saved_journal_confirm(int device, uint64_t gpid);
 
