@@ -535,6 +535,16 @@ test_checkpoint_kill_signalled() {
 		bring_back n1 && home_status 7
 }
 
+# The job goes on between the rename and the kill, so the command cannot save it again.
+test_checkpoint_kill_fails() {
+	needs_strace && home_has_member && keep && as n1 cp "$IMAGE" "$IMAGE-older" || return
+	as n1 strace -o /dev/null -e trace=/^rename -e inject=/^rename:signal=STOP:when=1 \
+		"$ctl" checkpoint --kill "$GPID" "$IMAGE" &
+	poll 90 on n1 sh -c '! cmp -s "$0" "$0-older"' "$IMAGE" && as n1 "$ctl" resume "$GPID" &&
+		on n1 pkill -CONT -x continuumctl && ! wait $! && on n1 cmp "$IMAGE" "$IMAGE-older" &&
+		as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" && fails on n1 sh -c 'ls "$0".*' "$IMAGE"
+}
+
 # The second checkpoint finds the threads as the restore has left them.
 test_restored_suspended() {
 	start "$@" && keep && put_down && bring_back n1 --suspended && home_shows "n1 suspended" &&
@@ -722,6 +732,7 @@ checkpoint_tests() {
 	add -                "image shows it" test_image_shown
 	add -                "checkpoint: --kill keeps a late signal" test_checkpoint_kill_signalled n1
 	add -                "checkpoint: --kill keeps a late signal on a host" test_checkpoint_kill_signalled n2
+	add -                "checkpoint: --kill fails late, and leaves the older file" test_checkpoint_kill_fails
 	add -                "restored suspended: threads" test_restored_suspended threads
 	add -                "restored suspended: signals" test_restored_suspended signals
 	add -                "restored suspended: timers" test_restored_suspended timers kept

@@ -177,16 +177,18 @@ static int kill_held(uint64_t gpid, const char *name)
 /* ---- atomic file creation ---- */
 
 /*
- * The temporary files next to the target: the dump, the annex, and the compressed copy of both. They
- * are global because a signal handler removes them.
+ * The temporary files next to the target: the dump, the annex, the compressed copy of both, and a link
+ * to the file that it replaces. They are global because a signal handler removes them.
  */
-static char dumped[PATH_MAX], annex[PATH_MAX], unfinished[PATH_MAX];
+static char dumped[PATH_MAX], annex[PATH_MAX], unfinished[PATH_MAX], older[PATH_MAX];
+static bool replaces;
 
 static void remove_unfinished(int sig)
 {
 	unlink(dumped);
 	unlink(annex);
 	unlink(unfinished);
+	unlink(older);
 	release_and_die(sig);
 }
 
@@ -226,6 +228,24 @@ static int sync_parent(const char *path)
 	return error;
 }
 
+/* Only the kill tells if the new file has all signals, so keep the one that it replaces until then. */
+static void link_older(const char *path)
+{
+	int fd = file_create(path, older);
+
+	close(fd);
+	if (fd < 0 || unlink(older) || link(path, older))
+		older[0] = '\0';
+	replaces = !access(path, F_OK);
+}
+
+/* If the file system has no hard links, a checkpoint that lacks a signal is better than none. */
+static void withdraw_file(const char *path)
+{
+	if (replaces ? !rename(older, path) : !unlink(path))
+		sync_parent(path);
+}
+
 /* Return -ERESTART if the process has got a signal, and must be saved again. */
 static int file_finish(int fd, const char *path, int error)
 {
@@ -233,6 +253,8 @@ static int file_finish(int fd, const char *path, int error)
 		error = -errno;
 	if (close(fd) && !error)
 		error = -errno;
+	if (!error && held.watched)
+		link_older(path);
 	if (!error && call_watched(CTM_IOC_SUSPEND, CTM_TARGET_IF_SAVED) == -ESTALE)
 		error = -ERESTART;
 	if (!error && rename(unfinished, path))
@@ -734,7 +756,7 @@ static int save(uint64_t gpid, const char *name, const char *path, struct ctm_ch
 	else
 		status = check_terminated(c, name) ?: copy_temporary(c, name, NULL) ?:
 			 save_blocks(device, c, name);
-	if (!status)
+	if (!status && !held.watched)
 		saved_journal_confirm(device, gpid);
 	close(temporary.store.fd);
 	temporary.store.fd = -1;
@@ -762,10 +784,12 @@ static int try_save_and_kill(uint64_t gpid, const char *name, const char *path)
 	if (status)
 		return status;
 	status = (held.watched ? DONE : check_held(gpid, name)) ?: kill_held(gpid, name);
+	if (status != AGAIN && held.watched)	/* the older checkpoint has needed its journal */
+		saved_journal_confirm(held.device, gpid);
 	if (!status && is_home_of(&c))
 		saved_ipc_remove(c.uid);
 	if (status == AGAIN && path)
-		unlink(path);
+		withdraw_file(path);
 	else if (status == AGAIN)
 		image_blocks_discard(held.device, 0, index_name);
 	else if (!status || !path)
@@ -780,6 +804,7 @@ static int save_and_kill(uint64_t gpid, const char *name, const char *path)
 	for (int i = 0; i < KILL_TRIES; i++) {
 		int status = try_save_and_kill(gpid, name, path);
 
+		unlink(older);
 		if (status != AGAIN)
 			return status;
 		if (check_held(gpid, name))
