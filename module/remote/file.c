@@ -496,10 +496,14 @@ void ctm_rfiles_leave(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
 
-	if (rf && ctm_process_is_home(p))
-		ctm_hlock_leave(rf, true);
-	else
+	if (!rf || !ctm_process_is_home(p)) {
 		ctm_rfiles_flush(p);
+		return;
+	}
+	spin_lock(&rf->lock);
+	rf->unseen_ns = ktime_get_boottime_ns();
+	spin_unlock(&rf->lock);
+	ctm_hlock_leave(rf, true);
 }
 
 void ctm_rfiles_ended(struct ctm_process *p)
@@ -598,6 +602,7 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, struct ctm_protect *arg)
 	if (!rf)
 		return ERR_PTR(-ENOMEM);
 	spin_lock(&rf->lock);
+	arg->count = rf->unseen_ns > arg->home_ns ? CTM_USED_BY_OTHERS : 0;
 	list_for_each_entry(hf, &rf->files, link) {
 		if (hf->view_inode || (arg->handle ? hf->handle != arg->handle :
 				       hf->regular == is_stream ||

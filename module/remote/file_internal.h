@@ -84,6 +84,8 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @by_inode: those of the view, sorted by ctm_hfile.view_inode
  * @by_file: @files, sorted by the addresses of their file_inode() and of their open file
  * @nfiles: length of @files
+ * @unseen_ns: CLOCK_BOOTTIME up to which both the process and others may have moved the offset of
+ *	an input that is not in @files
  * @ops: all operations in order of arrival (ctm_hop.all)
  * @nops: length of @ops
  * @nfull: the sum of ctm_rw_weight() over @ops
@@ -136,6 +138,7 @@ struct ctm_rfiles {
 	struct list_head files;
 	struct rb_root by_handle, by_inode, by_file;
 	unsigned int nfiles;
+	u64 unseen_ns;
 	struct list_head ops;
 	unsigned int nops, nfull;
 	struct list_head queue;

@@ -101,6 +101,13 @@ static void pass_reads_on(const struct ctm_hfile *hf)
 			break;
 }
 
+static void remember_offset_use(const struct ctm_hfile *hf)
+{
+	if (!(hf->file->f_mode & FMODE_WRITE))
+		hf->rf->unseen_ns = max(hf->rf->unseen_ns,
+					min(hf->offset.used_ns, hf->offset.others_ns));
+}
+
 static void hfile_unlink(struct ctm_hfile *hf)
 {
 	struct ctm_rfiles *rf = hf->rf;
@@ -672,6 +679,7 @@ void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
 	if (hf) {
 		hfile_unlink(hf);
 		pass_reads_on(hf);
+		remember_offset_use(hf);
 	}
 	spin_unlock(&rf->lock);
 	if (!hf)

@@ -39,6 +39,8 @@ int job_call(enum ctm_protect_op op)
 
 	if (!error)
 		job.known = arg;
+	else
+		job.known.count = arg.count;	/* see CTM_PROTECT_STREAM */
 	return error;
 }
 

@@ -25,6 +25,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/repeats.h"
 #include "continuumd/log.h"
+#include "core/offset.h"
 #include "job.h"
 #include "lib/cluster.h"
 #include "lib/text.h"
@@ -42,7 +43,7 @@ static struct storage store;
 static struct state state;
 static char path[PATH_MAX];			/* the assembled checkpoint, or "" */
 static int streams[CTM_STREAMS] = { -1, -1, -1 };
-static uint32_t output_use;			/* CTM_USED_AT_HOME, for the standard output */
+static uint32_t stream_use[CTM_STREAMS];	/* CTM_USED_BY_* */
 static char journal[CLAIM_PATH_MAX];		/* the copy of the journal, or "" */
 static struct revived revived;
 static int lock_fd;
@@ -97,9 +98,23 @@ static int assemble(void)
 }
 
 /* Take back what the lost copy has read. The journal has what it has written. */
-static int rewind_stream(int fd, off_t pos, const char *name)
+static int rewind_stream(int stream, const char *name)
 {
-	if ((fcntl(fd, F_GETFL) & O_ACCMODE) == O_WRONLY || lseek(fd, pos, SEEK_SET) >= 0)
+	const off_t pos = (off_t)state.stream[stream].pos;
+	const int fd = streams[stream];
+	enum ctm_offset_verdict verdict = ctm_offset_judge(&(struct ctm_offset_use){
+		.seen = stream_use[stream], .has_moved = lseek(fd, 0, SEEK_CUR) != pos,
+	});
+
+	if ((fcntl(fd, F_GETFL) & O_ACCMODE) == O_WRONLY || verdict == CTM_OFFSET_KEEP)
+		return 0;
+	if (verdict == CTM_OFFSET_CONFLICT) {
+		if (job_call(CTM_PROTECT_REPEATS))
+			return job_fail(-EAGAIN, "its home cannot note that others use its standard %s", name);
+		job_tell(CTM_PROTECT_NOTE,
+			 "others may have used its standard %s too, so its exit status cannot be 0", name);
+	}
+	if (lseek(fd, pos, SEEK_SET) >= 0)
 		return 0;
 	return job_fail(-errno, "its standard %s cannot be rewound: %s", name, strerror(errno));
 }
@@ -110,6 +125,7 @@ static int take_held(int fd, uint64_t handle, uint64_t ino)
 	job.known.fd = fd;
 	job.known.handle = handle;
 	job.known.ino = ino;
+	job.known.count = 0;
 	job.known.home_ns = state.end.home_ns;
 	return job_call(CTM_PROTECT_STREAM) ?: job.known.fd;
 }
@@ -118,7 +134,7 @@ static int take_file(uint64_t handle, uint64_t ino, uint32_t *use)
 {
 	int fd = take_held(CTM_STREAMS, handle, ino);
 
-	*use = fd < 0 ? CTM_USED_BY_PROCESS : job.known.count;
+	*use = job.known.count | (fd < 0 ? CTM_USED_BY_PROCESS : 0);
 	return fd;
 }
 
@@ -144,12 +160,10 @@ static int take_streams(void)
 		if (held < 0)
 			return job_fail(held, "its standard %s is gone", names[fd]);
 		streams[fd] = held;
-		if (fd == STDOUT_FILENO)
-			output_use = job.known.count;
+		stream_use[fd] = job.known.count;
 	}
 	for (int fd = 0, error; fd < CTM_STREAMS; fd++)
-		if (state.stream[fd].has_pos &&
-		    (error = rewind_stream(streams[fd], (off_t)state.stream[fd].pos, names[fd])))
+		if (state.stream[fd].has_pos && (error = rewind_stream(fd, names[fd])))
 			return error;
 	return 0;
 }
@@ -167,7 +181,7 @@ static void filter_output(void)
 	done = true;
 	job.known.ino = st.st_ino;
 	job.known.handle = state.mark;
-	if (!(output_use & CTM_USED_AT_HOME) && !job_call(CTM_PROTECT_OUTPUT))
+	if (!(stream_use[STDOUT_FILENO] & CTM_USED_AT_HOME) && !job_call(CTM_PROTECT_OUTPUT))
 		repeats = (struct repeats){ job.known.saved, job.known.lost, true };
 	if (repeats.is_known && repeats.lost.bytes == repeats.saved.bytes)
 		return;

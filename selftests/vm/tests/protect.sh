@@ -697,6 +697,40 @@ test_protect_shares_since_home() {
 		has_lines "$DIR/out" 'one the-result status 0'
 }
 
+# test_protect_reads_at_home SHELL WORK: the job shares its standard input with its shell, which runs
+# SHELL after the checkpoint. Then a named pipe brings the job home, where it first reads, in WORK.
+test_protect_reads_at_home() {
+	local runner status=0
+
+	needs_disks && step_dirs && as n1 sh -c 'cd "$0" && mkfifo pipe && seq 4 >in' "$DIR" || return
+	LIMIT=$((300 * SLOW)) as n1 env -C "$DIR" sh -c 'exec 3<in 7<>pipe; "$@" <&3 3<&- 7<&- &
+		until [ -e $0.0 ]; do sleep 0.2; done; '"$1"'; touch $0.1; wait $!' "$STEP" \
+		"$ctl" run --to n2 --protect 1h -- sh -c 'await() { touch $0.at.$1; until [ -e $0.$1 ]; do sleep 0.2; done; }
+		await 1; exec 5<pipe; eval "$1"; await 2; echo "it has read $line"' "$STEP" "$2" &
+	runner=$!
+	reached_step at.1 && GPID=$(protect_newest) && checkpoints_now && allow_step 0 && reached_step at.2 &&
+		protect_is 'n1 running' && move n2 && loses n2 && protect_recovers && regains n2 && allow_step 2 || return
+	wait $runner || status=$?
+	[ $status = 135 ] || { echo "status $status"; return 1; }
+}
+
+# test_protect_roots_input WORK RESULT: the job cannot open its input by the path. Root's shell reads
+# a line of it after the checkpoint, and the job then does WORK. RESULT has the status and the rest.
+test_protect_roots_input() {
+	local runner
+
+	step_dirs && on n1 sh -c 'umask 77; seq 4 >$0/in' "$DIR" || return
+	LIMIT=$((300 * SLOW)) on n1 sh -c 'exec 3<$0; setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups \
+		"$2" run --protect 1h --to n2 -- sh -c "$3" "$4" "$5" <&3 3<&- &
+		until [ -e $4.0 ]; do sleep 0.2; done; read -r x <&3; touch $4.1; wait $!; echo $? $(cat <&3)' \
+		"$DIR/in" "$USER" "$ctl" 'await() { touch $0.at.$1; until [ -e $0.$1 ]; do sleep 0.2; done; }
+		await 1; eval "$1"; await 2' "$STEP" "$1" >"$work/read" &
+	runner=$!
+	reached_step at.1 && GPID=$(protect_newest) && checkpoints_now && allow_step 0 && reached_step at.2 &&
+		loses n2 && protect_recovers && regains n2 && allow_step 2 && wait $runner &&
+		grep -x "$2" "$work/read" || { cat "$work/read"; return 1; }
+}
+
 # A member is killed just as the job leaves. The stopped keeper keeps its old copy as a zombie.
 test_protect_member_killed() {
 	protected -- sh -c 'sleep 300 & echo 1; wait; echo 2; exec sleep 300' &&
@@ -1446,6 +1480,15 @@ protect_tests() {
 		0 'read -r line <&4; echo b >&3'
 	add slow       "protect: sharing: its checkpoint was made at home" test_protect_shares_since_home n1
 	add slow       "protect: sharing: it has been at home since its checkpoint" test_protect_shares_since_home n2
+	add slow       "protect: input: it first reads at home" test_protect_reads_at_home : 'read -r line'
+	add slow       "protect: input: it reads at home after its shell, and closes it" \
+		test_protect_reads_at_home 'read -r x <&3' 'read -r line; exec </dev/null'
+	add slow       "protect: input: it reads after its shell, and closes it" test_protect_shares \
+		'exec 3<in; "$@" <&3 3<&- & later read -r x <&3' 135 'read -r line; exec </dev/null'
+	add slow       "protect: input: only it reads, and closes it" test_protect_shares \
+		'exec 3<in; "$@" <&3 3<&- & later :' 0 'read -r line; exec </dev/null' '[ $line = 1 ]'
+	add slow       "protect: input: only root's shell reads" test_protect_roots_input : '0 2 3 4'
+	add slow       "protect: input: it reads after root's shell" test_protect_roots_input 'read -r line' '135 .*'
 	add slow       "protect: a batch job appends to the same file" test_protect_shared_with_batch
 	add slow       "protect: two jobs share their output" test_protect_shared_output
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others

@@ -89,6 +89,7 @@ struct restoring {
 	take_file_fn *take_file;	/* likewise */
 	struct held_file held[CTM_RESTORE_SHARED_MAX];
 	uint32_t held_count;
+	bool has_lost_turns;		/* with others, at an input that its home no longer holds */
 	bool is_outdated;		/* the process has made later checkpoints */
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
@@ -197,6 +198,7 @@ static void hold_shared_file(struct restoring *r, const struct ctm_rec *rec)
 			return;
 	h->id = f->id;
 	h->fd = r->take_file(0, st.st_ino, &h->use);
+	r->has_lost_turns |= h->fd < 0 && h->use & CTM_USED_BY_OTHERS;
 	if (is_open_as(h->fd, &st) && !((fcntl(h->fd, F_GETFL) ^ f->oflags) & (O_ACCMODE | O_APPEND)))
 		r->held_count++;
 	else
@@ -743,8 +745,9 @@ static void share_held_file(struct restoring *r, struct ctm_rec *rec)
 	snprintf(path, sizeof(path), "%.*s", (int)f->path_len, f->path);
 	fprintf(stderr, "continuumctl: it no longer shares its offset in %s with other processes\n",
 		printable_path(path));
-	r->changes.keeps_changes |= r->first_fd[f->id - 1] >= CTM_STREAMS &&
-				    saved_files_needs_offset(&r->saved, f);
+	/* A shell shares its standard streams with each command, and mostly just waits. */
+	if (r->first_fd[f->id - 1] >= CTM_STREAMS || (r->has_lost_turns && !(f->oflags & O_ACCMODE)))
+		r->changes.keeps_changes |= saved_files_needs_offset(&r->saved, f);
 }
 
 static size_t add_copies(struct ctm_copy *all, size_t count, const struct ctm_copy *more, size_t size)
