@@ -378,7 +378,7 @@ static int put_head_and_mark(struct ctm_dump *c, struct ctm_dump_state *s)
 	const struct ctm_open *o;
 
 	ctm_pipe_note_marked(&s->files);
-	for (o = s->files.o; s->files.at_home && o < s->files.o + s->files.n; o++)
+	for (o = s->files.o; o < s->files.o + s->files.n; o++)
 		ctm_changes_note_input(c->p, o->file);
 	/* Without a mark, a restore takes nothing back. That is only good for a rescue. */
 	if (err && (c->increment || (!ctm_peer_by_id(m.home, &home) &&

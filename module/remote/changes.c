@@ -296,7 +296,8 @@ void ctm_changes_note_input(const struct ctm_process *p, const struct file *f)
 	    __kuid_val(inode->i_uid) != READ_ONCE(p->uid))
 		return;
 	ctm_writer_init(&w, p);
-	ctm_changes_note_reader(&w, inode);
+	if (ctm_changes_concern(&w, inode->i_sb))
+		ctm_changes_note_reader(&w, inode);
 }
 
 /*

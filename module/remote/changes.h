@@ -107,7 +107,10 @@ int ctm_changes_note_socket(const char *name);
 /* A set-ID program, or one with capabilities, reaches or has opened what its user cannot. */
 bool ctm_cred_has_more_rights(const struct cred *c);
 
-/* @f is open at a mark. If it is an input that the journal takes only as one, note its reader. */
+/*
+ * @f is open at a mark. If it is an input that the journal takes only as one, note its reader. This
+ * does not sleep.
+ */
 void ctm_changes_note_input(const struct ctm_process *p, const struct file *f);
 
 /*

@@ -16,6 +16,7 @@
 
 #include "compat/compat.h"
 #include "process/usage.h"
+#include "remote/changes.h"
 #include "remote/file_internal.h"
 #include "remote/file_log.h"
 #include "remote/homefs.h"
@@ -577,6 +578,19 @@ void ctm_rfiles_check_offsets(struct ctm_process *p)
 	spin_lock(&rf->lock);
 	list_for_each_entry(hf, &rf->files, link)
 		check_offset(hf);
+	spin_unlock(&rf->lock);
+}
+
+void ctm_rfiles_note_inputs(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
+	const struct ctm_hfile *hf;
+
+	if (!rf)
+		return;
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link)
+		ctm_changes_note_input(p, hf->file);
 	spin_unlock(&rf->lock);
 }
 

@@ -279,6 +279,8 @@ void ctm_rfiles_ended(struct ctm_process *p);
 struct file *ctm_rfiles_stream(struct ctm_process *p, struct ctm_protect *arg);
 /* At home, before a checkpoint: what others have done to the offsets so far precedes it. */
 void ctm_rfiles_check_offsets(struct ctm_process *p);
+/* At home, for a mark from a host: calls ctm_changes_note_input() for each file that stays here. */
+void ctm_rfiles_note_inputs(struct ctm_process *p);
 /* Returns a number that tells the open files of this node apart, and reveals no address. */
 u64 ctm_open_file_tag(const struct file *f);
 /* Gives @f, which is consumed or an ERR_PTR, a close-on-exec descriptor. Returns 0 or -errno. */

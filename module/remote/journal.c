@@ -1234,12 +1234,22 @@ static bool is_outdated(u64 gpid, u32 epoch)
 	return ret;
 }
 
+/* The journal has not seen the files that were opened before its first mark. */
+static void note_earlier_inputs(u64 gpid)
+{
+	struct ctm_process *p = ctm_process_find(gpid);
+
+	if (p)
+		ctm_rfiles_note_inputs(p);
+	ctm_process_put(p);
+}
+
 /* The host's change waits for the copy on disk too. Only the first call for a batch sleeps. */
 static int serve_batch(const struct ctm_appends_call *call, size_t len)
 {
 	struct ctm_writer w = { .gpid = call->gpid, .uid = call->uid };
 	const struct journal *j;
-	bool repeated;
+	bool repeated, is_marked;
 	int err;
 
 	if (is_outdated(call->gpid, epoch_of(call)))
@@ -1250,7 +1260,11 @@ static int serve_batch(const struct ctm_appends_call *call, size_t len)
 	err = add_batch(call, len - sizeof(*call));
 	w.ticket = j ? j->batch_needs : 0;
 	w.restores = j ? j->restores : 0;
+	is_marked = !j || (!list_empty(&j->entries) &&
+			   list_last_entry(&j->entries, struct entry, link)->a.mark);
 	spin_unlock(&lock);
+	if (is_marked)
+		note_earlier_inputs(call->gpid);
 	return err ?: await_ticket(&w, repeated ? 0 : BATCH_KEEP_MS);
 }
 

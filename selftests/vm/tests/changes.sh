@@ -235,6 +235,18 @@ killed_after() {
 
 changed_between() { killed_after "$@" && bring_back n1 && changes_end; }
 
+# test_changes_open_abroad PLACE: the job's first checkpoint is made on n2. It has opened one input
+# at home, and one there.
+test_changes_open_abroad() {
+	changes_dirs "$1" && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1
+		pause() { touch $0.$1; until [ -e $0.$2 ]; do sleep 0.2; done; }
+		yes | head -c 2M | tee a >b; exec 3<a; pause 1 2; exec 4<b; pause 3 4
+		n=$(cat <&3 | wc -l) m=$(cat <&4 | wc -l); exec 3<&- 4<&-; rm a; : >b; pause 5 6
+		[ $n$m = 10485761048576 ] && exit 7' "$STEP" "$DIR") && reached_step 1 && move n2 && allow_step 2 &&
+		reached_step 3 && keep && allow_step 4 && reached_step 5 && [ "$(host)" = n2 ] && put_down &&
+		allow_step 6 && bring_back n1 && changes_end
+}
+
 # test_changes_of_other SETUP CHANGE OTHER: after the job's end, the script OTHER changes the file f.
 test_changes_of_other() {
 	local sum
@@ -1020,6 +1032,8 @@ changes_tests() {
 		'mkdir run; w() { yes | head -c 2M >run/t; mv run/t run/r; }; w' 'w; mv run case1; mkdir run; w'
 	add - "changes: an input that was open at the checkpoint is removed" changed_between \
 		'yes | head -c 2M >in; exec 3<in' 'cksum <&3; exec 3<&-; rm in'
+	add debug "changes: inputs that were open at a guest's first checkpoint" test_changes_open_abroad disk
+	add - "changes: such inputs on a shared file system" test_changes_open_abroad shared
 	add - "changes: appends to a file that has taken the name of an output" test_changes_appended_successor
 	add slow "changes: another program writes after a power loss" test_changes_written_after_crash
 	add - "changes: the same file in two snapshots of btrfs" test_btrfs_snapshots
