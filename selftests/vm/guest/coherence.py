@@ -712,17 +712,27 @@ def test_scattered_time(job):
 
 
 def test_unmapped_moving(job):
-    """The job moves just after munmap of a file that it has closed. O_SYNC slows the writes."""
-    job("libc.mmap.restype = ctypes.c_void_p; pages = 1500")
+    """The job is to move after munmap of a file that it has closed, while its writes are stuck."""
+    path = os.path.abspath("file")
+    # No other request may wait for the server. The last close of an executable file would.
+    job(f"os.chdir('/usr'); libc.mmap.restype = ctypes.c_void_p; path, size = '{path}', 4 << 12")
     for value, node in enumerate((HOME, OTHER), 1):
+        count = f"open(path, 'rb').read().count({value}) == size"
         job.move(AWAY)
-        job("fd = os.open('file', os.O_RDWR | os.O_CREAT | os.O_SYNC)")
-        job("os.ftruncate(fd, pages << 13)")
-        job("at = libc.mmap(None, pages << 13, 3, 1, fd, 0); os.close(fd)")
-        job(f"for i in range(pages): ctypes.memset(at + (i << 13), {value}, 1)")
-        job("libc.munmap(ctypes.c_void_p(at), pages << 13)", 0)
+        job("fd = os.open(path, os.O_RDWR | os.O_CREAT, 0o600); os.ftruncate(fd, size)")
+        job("at = libc.mmap(None, size, 3, 1, fd, 0); os.close(fd); _ = ctypes.string_at(at, size)")
+        subprocess.check_call(["pkill", "-STOP", "-x", "continuum-files"])
+        try:
+            job(f"ctypes.memset(at, {value}, size) and libc.munmap(ctypes.c_void_p(at), size)", 0)
+            said = job.ctl("migrate", job.gpid, node)
+            if "downtime_us" in said:
+                job(count, True)
+            assert "lacks changes to files" in said, said
+        finally:
+            subprocess.call(["pkill", "-CONT", "-x", "continuum-files"])
+        job("os.stat(path).st_size == size", True)
         job.move(node)
-        job(f"open('file', 'rb').read().count({value})", 1500)
+        job(count, True)
 
 
 def test_suspended_mapper(job):
@@ -937,7 +947,8 @@ def test_small_listing_moving(job):
 def test_signalled_listing(job):
     """The same with a larger buffer, if a signal arrives during the call, as in a freeze."""
     job("import signal; signal.signal(signal.SIGALRM, lambda *_: None)")
-    calls = "signal.setitimer(0, .0005, .0005); step(4096); step(4096); signal.setitimer(0, 0)"
+    # A signal lets one entry through. Only after removals does a seek back skip entries.
+    calls = "step(4096); signal.setitimer(0, .0005, .0005); step(4096); _ = signal.setitimer(0, 0)"
     list_across_move(job, calls, 4096)
 
 

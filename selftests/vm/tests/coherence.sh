@@ -9,7 +9,7 @@ test_coherence() {
 
 test_coherence_on_disk() {
 	needs_disks &&
-		as n1 env TMPDIR=/local python3 "$top/selftests/vm/guest/coherence.py" "$1" "$ctl" n2 "${2:-n2}"
+		as n1 env TMPDIR=/local python3 "$top/selftests/vm/guest/coherence.py" "$1" "$ctl" n2 n2
 }
 
 test_coherence_as_root() { USER=root test_coherence "$@"; }
@@ -356,7 +356,7 @@ coherence_tests() {
 	add -          "coherence: the same, and the job moves" test_coherence small_listing_moving
 	add debug      "coherence: a signal comes during a listing, and the job moves" test_coherence signalled_listing
 	add -          "coherence: stat after many scattered writes" test_coherence scattered_time
-	add debug      "coherence: a move just after munmap of a closed file" test_coherence_on_disk unmapped_moving n3
+	add debug      "coherence: a move just after munmap of a closed file" test_coherence unmapped_moving
 	add -          "coherence: O_DIRECT on a file system that may lack it" test_coherence direct
 	add -          "coherence: O_DIRECT is set later" test_coherence late_direct
 	add -          "coherence: O_DIRECT is set later on a disk" test_coherence_on_disk late_direct n3
