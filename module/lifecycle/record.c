@@ -417,7 +417,7 @@ static int read_entries(struct ctm_home *arg)
 	for (arg->count = 0; arg->count < room && (p = next_unsaved(&arg->serial)); arg->count++) {
 		p = entry_on_record(p);
 		describe_with_misses(p, &e);
-		/* The entry is loaded only after the module has gone, and the log's buffer with it. */
+		/* The entry is loaded only after the module has gone with what it knew and held. */
 		if (e.state & CTM_ENTRY_HELD &&
 		    (READ_ONCE(p->unsaved_boot) || ctm_rfiles_owe_log(p)))
 			e.flags |= CTM_ADOPT_FILE_LOSS;

@@ -69,7 +69,7 @@ static bool is_misled(const struct ctm_process *p, const struct nsproxy *node)
 	s64 mono = timespec64_to_ns(&own->time_ns->offsets.monotonic);
 	s64 boot = timespec64_to_ns(&own->time_ns->offsets.boottime);
 
-	/* The task has the node's already, or root has put it into others that it must not leave. */
+	/* The task has the node's already, or root has put it into others that it must keep. */
 	if (own->uts_ns != READ_ONCE(p->uts_ns) || own->time_ns != READ_ONCE(p->time_ns) ||
 	    own->mnt_ns != node->mnt_ns || own->ipc_ns != node->ipc_ns ||
 	    own->net_ns != node->net_ns || own->cgroup_ns != node->cgroup_ns ||

@@ -1038,7 +1038,7 @@ void ctm_rkept_free(struct ctm_rhost *host);
 
 /* Only the link thread calls the following. */
 void ctm_outage_give_up(struct ctm_rhost *host);	/* this node is down; the link ends */
-void ctm_outage_heard(struct ctm_rhost *host, bool frame);	/* @frame has come, or home is idle */
+void ctm_outage_heard(struct ctm_rhost *host, bool frame);	/* on a frame, or when idle */
 void ctm_outage_tick(struct ctm_rhost *host);	/* every few seconds while home does not serve */
 void ctm_outage_end(struct ctm_rhost *host);
 void ctm_outage_new_table(struct ctm_rhost *host, u64 table);

@@ -2585,8 +2585,8 @@ struct ctm_duty {
  *	process shares. Home keeps the file until the restart. ENOENT if there is none. ESPIPE if
  *	the process may have read from a pipe or socket since home_ns. For a regular file,
  *	count gets the CTM_USED_BY_* flags for that time; for any other, only CTM_USED_AT_HOME.
- *	With ENOENT, it gets CTM_USED_BY_OTHERS if both the process and others may have used an input
- *	that home no longer holds.
+ *	With ENOENT, it gets CTM_USED_BY_OTHERS if both the process and others may have used an
+ *	input that home no longer holds.
  * @CTM_PROTECT_GIVE_UP: Home. Ends a process that waits for its restart, for the reason in
  *	entry.protection.problem.
  * @CTM_PROTECT_RESTARTED: Publishes text as the event of a restart.
