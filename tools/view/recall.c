@@ -23,6 +23,7 @@
 #define WAITING_MAX	(512u << 10)	/* two for each file that a job can have */
 #define HOLD_ALL_MS	1000	/* the freeze may itself have to wait for a reply */
 #define PURGE_SOON_MS	5
+#define BUSY_MS		300000	/* after that, the cause is in the job, which cannot change */
 #define ASK_MS		500
 #define QUIET_MS	2000	/* the server has found no other user for this long */
 
@@ -138,6 +139,7 @@ static void move_job(uint64_t gpid)
 			       CTM_MIGRATE_SUSPENDED;
 	const char *why = remounted ? "the mounts have changed" :
 				      "another process uses a file that it maps";
+	const uint64_t busy_until = now_ms() + BUSY_MS;
 	struct ctm_migrate result;
 	struct ctm_info info;
 	int error;
@@ -151,7 +153,7 @@ static void move_job(uint64_t gpid)
 			return;
 		}
 		/* One mount sends all jobs of a home there at once. */
-		if (remounted && (error == -EBUSY || error == -ETIMEDOUT))
+		if (remounted && (error == -EBUSY || error == -ETIMEDOUT) && now_ms() < busy_until)
 			last_conflict = now_ms();
 		if (last_look > last_conflict + QUIET_MS) {
 			give_up(gpid, result.reason);
