@@ -50,6 +50,17 @@ static bool note_remote_process(struct ctm_process *p, void *any)
 	return true;
 }
 
+/*
+ * A lock must not outlast its last user, and a finished output may be executed next. A late writer
+ * goes to its end anyway.
+ */
+static bool may_hold(struct file *f)
+{
+	return file_count(f) > 1 ||
+	       !(ctm_file_has_lock(f) ||
+		 (f->f_mode & FMODE_WRITE && READ_ONCE(f->f_pos) == i_size_read(file_inode(f))));
+}
+
 static void release_closed_files(bool awaits)
 {
 	struct ctm_hfile *hf, *next;
@@ -57,9 +68,7 @@ static void release_closed_files(bool awaits)
 	mutex_lock(&reopened_lock);
 	WRITE_ONCE(awaits_hosts, awaits && time_before(jiffies, READ_ONCE(awaits_until)));
 	list_for_each_entry_safe(hf, next, &reopened, reopened) {
-		/* A lock must not outlast its last user. */
-		if (!hf->is_awaited ||
-		    (awaits_hosts && (file_count(hf->file) > 1 || !ctm_file_has_lock(hf->file))))
+		if (!hf->is_awaited || (awaits_hosts && may_hold(hf->file)))
 			continue;
 		list_del(&hf->reopened);
 		ctm_hfile_put(hf);
@@ -464,7 +473,8 @@ void ctm_hfile_unshare(struct ctm_hfile *hf)
 		return;
 	mutex_lock(&reopened_lock);
 	list_del_init(&hf->reopened);
-	hf->is_awaited = awaits_hosts && hf->shares_offset && !find_shared(hf->was_share, hf->file);
+	hf->is_awaited = awaits_hosts && hf->shares_offset && may_hold(hf->file) &&
+			 !find_shared(hf->was_share, hf->file);
 	if (hf->is_awaited) {
 		kref_get(&hf->ref);
 		list_add(&hf->reopened, &reopened);
