@@ -26,7 +26,9 @@ static void check_names_and_clocks(struct ctm_explain_ctx *x, const struct nspro
 	if ((!of_node && ns->time_ns != READ_ONCE(x->p->time_ns)) ||
 	    ns->time_ns_for_children != ns->time_ns)
 		ctm_stop(x, "is in a time namespace of its own: cannot move");
-	if (ctm_ns_of(x->top, &top) && of_node ^ (top.time_ns == k->time_ns))
+	if (!ctm_ns_of(x->top, &top))
+		return;
+	if (of_node ? top.time_ns != k->time_ns : top.time_ns == k->time_ns)
 		ctm_stop(x,
 			 "a set-ID program has given only some members this node's name and clocks: cannot move");
 }
