@@ -1057,15 +1057,17 @@ def test_torn(job):
 def test_failed_write(job):
     """A write that finds the disk full removes nothing that a program at home has written."""
     os.mkdir("disk")
-    subprocess.check_call("mount -t tmpfs -o size=16k none disk", shell=True)
+    subprocess.check_call("modprobe loop && mkfs.ext4 -q -b 4096 -O ^has_journal small 1M && "
+                          "mount -o loop small disk", shell=True)     # tmpfs may lack O_DIRECT
     try:
         with open("disk/file", "wb", 0) as f:
+            f.write(b"h" * 16384)
+            subprocess.call("dd if=/dev/zero of=disk/filler bs=4k oflag=sync 2>&-", shell=True)
             job.move(AWAY)
             job("import mmap; fd = os.open('disk/file', os.O_RDWR); page = mmap.mmap(-1, 4096)")
             job("import fcntl; direct = os.open('disk/file', os.O_RDWR)")
             job("fcntl.fcntl(direct, fcntl.F_SETFL, os.O_DIRECT)", 0)
             for size, write in enumerate(("fd, b'j' * 200, 40900", "direct, page, 40960"), 16384):
-                f.write(b"h" * (16384 - f.tell()))
                 f.truncate(size)
                 job(f"error_of(os.pwrite, {write})", "ENOSPC")
                 assert os.fstat(f.fileno()).st_size == size
