@@ -434,10 +434,10 @@ static int leave_room_for_base(uint64_t rss)
 	uint64_t base = stored < c->base_bytes ? stored : c->base_bytes;
 
 	base += rss > series.base_rss ? rss - series.base_rss : 0;
-	if (!c->last)
+	if (!c->last) {
 		series.base_rss = rss;
-	if (!c->last || !s->kind->room)
 		return 0;
+	}
 	room = s->kind->room(s);
 	if (room >= base + base / 8 + c->buffered || room + s->piece.bytes < base)
 		return 0;

@@ -25,7 +25,7 @@ struct storage;
  * @open: lists the pieces
  * @create: sets the store's @place for writing @piece, from its start to its end
  * @may_grow: checks the quota for so many more bytes
- * @room: returns how many more bytes fit; NULL if that is unknown
+ * @room: estimates how many more bytes fit
  * @commit: makes the new piece durable
  * @release: closes @place, and discards an uncommitted piece
  * @read: sets @place for reading a piece

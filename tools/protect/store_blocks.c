@@ -13,6 +13,8 @@
 #include "lib/cluster.h"
 #include "store.h"
 
+#define PIECE_OVERHEAD	(3 * 4096u)	/* its index, and the rounding of blocks to pages */
+
 static const uint8_t no_block[CTM_BLOCK_NAME];
 
 static int failure(int error, const char *why)
@@ -45,6 +47,77 @@ static int blocks_create(struct storage *s)
 	s->blocks.stop = &stopping;
 	s->place = &s->blocks.place;
 	return error ? failure(error, s->place->why) : 0;
+}
+
+static bool is_of_job(const struct holdings *all, const struct holding *copy)
+{
+	const struct block_owner *owner = (const struct block_owner *)all->owners.items + copy->first;
+
+	return !copy->error && copy->owners == 1 && owner->sealed && owner->family == job.gpid;
+}
+
+/* Return the bytes on this node that count against the job's user, and are not its checkpoints. */
+static uint64_t held_for_others(struct netlink *nl, uint32_t node)
+{
+	struct holdings here;
+	uint64_t bytes = 0;
+
+	cluster_holdings(nl, node, &here);
+	for (size_t i = 0; i < here.items.count; i++) {
+		const struct holding *copy = (const struct holding *)here.items.items + i;
+		const struct block_owner *owner = (const struct block_owner *)here.owners.items + copy->first;
+		bool counts = false;
+
+		for (size_t k = 0; !copy->error && k < copy->owners; k++)
+			counts |= owner[k].uid == job.known.entry.protection.uid;
+		if (counts && !is_of_job(&here, copy))
+			bytes += copy->len;
+	}
+	holdings_free(&here);
+	return bytes;
+}
+
+static uint64_t count_nodes(void)
+{
+	struct list peers = { 0 };
+	uint64_t count = 1;
+
+	cluster_survey(NULL, &peers);
+	for (size_t i = 0; i < peers.count; i++)
+		count += ((const struct peer *)peers.items)[i].state == CTM_NL_PEER_ALIVE;
+	free(peers.items);
+	return count;
+}
+
+static uint64_t rest_of(uint64_t limit, uint64_t used)
+{
+	return limit > used ? limit - used : 0;
+}
+
+/*
+ * Blocks are spread evenly, and one that a node has no room for goes to the next. So this node
+ * stands for all others, which are not asked.
+ */
+static uint64_t blocks_room(struct storage *s)
+{
+	uint64_t nodes = count_nodes(), own = s->piece.bytes, room = UINT64_MAX;
+	uint64_t copies = nodes < CTM_BLOCK_COPIES ? nodes : CTM_BLOCK_COPIES;
+	struct netlink nl;
+	struct store here;
+
+	for (size_t i = 0; i < s->count; i++)
+		own += s->pieces[i].bytes + PIECE_OVERHEAD;
+	if (netlink_open(&nl))
+		return room;
+	if (!cluster_store(&nl, &here)) {
+		uint64_t share = rest_of(here.owner_limit, held_for_others(&nl, here.id));
+		uint64_t unused = rest_of(here.limit, here.used) * nodes / copies;
+
+		room = rest_of(share * nodes / copies, own);
+		room = room < unused ? room : unused;
+	}
+	netlink_close(&nl);
+	return room;
 }
 
 static int blocks_commit(struct storage *s)
@@ -136,13 +209,6 @@ static int list_needed(struct list *names)
 	return error;
 }
 
-static bool is_of_job(const struct holdings *all, const struct holding *copy)
-{
-	const struct block_owner *owner = (const struct block_owner *)all->owners.items + copy->first;
-
-	return !copy->error && copy->owners == 1 && owner->sealed && owner->family == job.gpid;
-}
-
 /* Home confirms this host after the listing, so that has no block of the job's next host. */
 void store_sweep_blocks(void)
 {
@@ -169,5 +235,5 @@ void store_sweep_blocks(void)
 const struct store_kind store_in_blocks = {
 	.open = blocks_open, .create = blocks_create, .commit = blocks_commit,
 	.release = blocks_release, .read = blocks_read, .drop = blocks_drop,
-	.publish = blocks_publish, .published = blocks_published,
+	.publish = blocks_publish, .published = blocks_published, .room = blocks_room,
 };

@@ -1330,6 +1330,15 @@ test_protect_blocks_leaked() {
 	quota 0 0 && poll 30 sees_no_blocks on && return $status
 }
 
+# The quota has room for two bases, but not for an increment beside them.
+test_protect_blocks_tight() {
+	local run_options=(--protect 1s --pin) status=0
+
+	quota 0 16 && protect_sets n1 'protect_dir =' start heap 9 hot && is_saved && is_saved && is_saved &&
+		is_saved && stop || status=1
+	quota 0 0 && poll 30 sees_no_blocks on && return $status
+}
+
 # The job's second step holds 80 MiB until the third is allowed.
 hungry_job() {
 	STEP=$SHARED/step.$count
@@ -1542,4 +1551,5 @@ protect_tests() {
 	add - "protect: a wrong protect_dir" test_protect_bad_directory
 	add - "protect: chains are folded" test_protect_folds
 	add slow "protect: interrupted checkpoints have filled its quota of blocks" test_protect_blocks_leaked
+	add slow "protect: increments leave room in the block store for the next base" test_protect_blocks_tight
 }
