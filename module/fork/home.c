@@ -273,9 +273,8 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 	parent = ctm_process_find(c->parent);
 	if (!parent)
 		return -ESRCH;
-	err = may_fork(parent, c, from);
+	err = may_fork(parent, c, from) ?: ctm_protect_forks(parent);
 	if (!err) {
-		ctm_protect_forks(parent);
 		ctm_process_refresh(parent);		/* its user is charged for the children */
 		mutex_lock(&reserve_lock);
 		WRITE_ONCE(parent->forked, true);	/* before reading ->ended; see on_end() */

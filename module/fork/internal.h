@@ -26,7 +26,7 @@
  * @first: receives the first of @count consecutive GPIDs and pid ranges
  *
  * Return: 0, -EAGAIN if the family's budget is exhausted, -ENOBUFS if too many ended children have
- * not been waited for, -EUSERS, -ESTALE, -ESRCH, or an error of ctm_rpc().
+ * not been waited for, -EUSERS, -ESTALE, -ESRCH, or an error of ctm_protect_forks() or ctm_rpc().
  */
 int ctm_fork_reserve(struct ctm_process *p, u32 count, struct ctm_fork_reserved *first);
 

@@ -374,12 +374,16 @@ static int reserve_gpids(struct dist_fork *f)
 	else if (err == -EUSERS)
 		snprintf(f->why, sizeof(f->why),
 			 "%s has too many processes, or too many of this user", home);
+	else if (err == -EROFS)
+		snprintf(f->why, sizeof(f->why),
+			 "%s cannot save that the protected job has forked; see the log of continuumd",
+			 home);
 	else
 		snprintf(f->why, sizeof(f->why),
 			 "cannot reserve children at the home node %s: %s", home,
 			 ctm_error_string(err));
 	f->reserved = 0;
-	if (err == -ENOBUFS)
+	if (err == -ENOBUFS || err == -EROFS)
 		return -EAGAIN;
 	return err == -ETIMEDOUT || err == -ECONNRESET ? -EHOSTUNREACH : err;
 }

@@ -92,15 +92,20 @@ void ctm_protect_undone(struct ctm_process *p)
 	begin_restart(p, true);
 }
 
-void ctm_protect_forks(struct ctm_process *p)
+int ctm_protect_forks(struct ctm_process *p)
 {
-	if (!ctm_process_is_protected(p) || READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED)
-		return;
+	int err;
+
+	if (!ctm_process_is_protected(p))
+		return 0;
 	spin_lock(&p->lock);
-	p->protection.flags |= CTM_PROTECTION_FORKED;
+	if (!(p->protection.flags & CTM_PROTECTION_FORKED)) {
+		p->protection.flags |= CTM_PROTECTION_FORKED;
+		ctm_record_changed(p);
+	}
 	spin_unlock(&p->lock);
-	ctm_record_changed(p);
-	ctm_record_sync(p);
+	err = ctm_record_sync(p);
+	return err == -ETIME ? -ETIMEDOUT : err ? -EROFS : 0;
 }
 
 static int give_up(struct ctm_process *p, const struct ctm_protection *new)

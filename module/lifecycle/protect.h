@@ -42,7 +42,9 @@ void ctm_protect_undone(struct ctm_process *p);
  * @p: the process that is about to fork
  *
  * Context: may sleep.
+ * Return: 0 if @p may fork, -ETIMEDOUT if continuumd has not saved the record yet, or -EROFS if
+ * it cannot.
  */
-void ctm_protect_forks(struct ctm_process *p);
+int ctm_protect_forks(struct ctm_process *p);
 
 #endif /* CTM_LIFECYCLE_PROTECT_H */

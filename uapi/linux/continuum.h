@@ -456,7 +456,8 @@ struct ctm_fork_child {
  *
  * - EAGAIN: the family has reached its process limit; see "continuumctl set family_budget". Or
  *   too many of its children have ended and were not waited for, or the user's processes on the
- *   child's node would exceed RLIMIT_NPROC.
+ *   child's node would exceed RLIMIT_NPROC. Or the job is protected, and its home cannot write
+ *   its state database.
  * - ETIME: the caller's time to live is too low to have children.
  * - EOPNOTSUPP: the caller holds a resource that children on other nodes cannot inherit.
  * - ESRCH: the caller is not a Continuum process.

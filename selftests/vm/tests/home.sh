@@ -285,18 +285,36 @@ home_has_id() {
 		poll 60 on n2 sh -c '"$0" peers | grep "^n1 .*alive"' "$ctl"
 }
 
-test_home_full_disk() {
+# with_small_state COMMAND...: run COMMAND while n1 has only 1 MiB for its state.
+with_small_state() {
 	local status=0
 
 	home_cycles 'cd /var/lib && cp -a continuum /tmp/state && mount -t tmpfs -o size=1m none continuum &&
-		cp -a --sparse=always /tmp/state/. continuum && rm -r /tmp/state' && home_job || return
-	on n1 sh -c 'cat /dev/zero >/var/lib/continuum/filler' 2>/dev/null
+		cp -a --sparse=always /tmp/state/. continuum && rm -r /tmp/state' || return
+	"$@" || status=1
+	on n1 rm -f /var/lib/continuum/filler
+	home_cycles 'cd /var/lib && cp -a continuum /tmp/state && umount continuum && rm -rf continuum/* &&
+		cp -a /tmp/state/. continuum && rm -r /tmp/state' && return $status
+}
+
+fill_state() { ! on n1 sh -c 'cat /dev/zero >/var/lib/continuum/filler' 2>/dev/null; }
+
+# If the home crashed without that record, a restart would repeat the fork.
+home_cannot_record_fork() {
+	local run_options=(--protect 1h)
+
+	start dfork late && poll 90 saved_since 0 && fill_state && touch "$(here "$STOP")" &&
+		says "$OUT" 'cannot save that the protected job has forked'
+}
+
+home_cannot_record_move() {
+	local status=0
+
+	home_job && fill_state || return
 	fails as n1 "$ctl" migrate "$GPID" n2 >"$work/said" 2>&1 && grep 'the disk is full' "$work/said" &&
 		home_logged 'cannot write .*state.db: the disk is full' && home_finds "n1 running" || status=1
 	on n1 rm /var/lib/continuum/filler
-	poll 30 home_logged 'is written again' && move n2 && home_ends || status=1
-	home_cycles 'cd /var/lib && cp -a continuum /tmp/state && umount continuum && rm -rf continuum/* &&
-		cp -a /tmp/state/. continuum && rm -r /tmp/state' && return $status
+	poll 30 home_logged 'is written again' && move n2 && home_ends && return $status
 }
 
 # ---- commands on any node ----
@@ -1136,7 +1154,8 @@ home_tests() {
 	add -                "home: a saved job outlives an emptied database" home_parks home_loses_record ': >state.db'
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: the machine is installed anew" test_home_installed_anew
-	add -                "home: a full disk" test_home_full_disk
+	add -                "home: a full disk" with_small_state home_cannot_record_move
+	add -                "home: a full disk prevents a protected job's fork" with_small_state home_cannot_record_fork
 	add slow "home: a copy stays given up after its successor has ended" \
 		with_parameter exit_record_s 1 test_home_superseded
 	add slow "home: the record of a lost job does not expire" with_parameter exit_record_s 1 test_home_keeps_loss
