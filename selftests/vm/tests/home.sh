@@ -299,12 +299,15 @@ with_small_state() {
 
 fill_state() { ! on n1 sh -c 'cat /dev/zero >/var/lib/continuum/filler' 2>/dev/null; }
 
+# The database's log may have room for some more changes. Each job needs a few.
+state_is_full() { as n1 "$ctl" run true; on n1 tail -n 5 /var/log/continuum/continuumd.log | grep -q 'disk is full'; }
+
 # If the home crashed without that record, a restart would repeat the fork.
 home_cannot_record_fork() {
 	local run_options=(--protect 1h)
 
-	start dfork late && poll 90 saved_since 0 && fill_state && touch "$(here "$STOP")" &&
-		says "$OUT" 'cannot save that the protected job has forked'
+	start dfork late && poll 90 saved_since 0 && fill_state && poll 90 state_is_full &&
+		touch "$(here "$STOP")" && says "$OUT" 'cannot save that the protected job has forked'
 }
 
 home_cannot_record_move() {
