@@ -353,6 +353,12 @@ static int take_step(uint64_t rss, struct piece_end *end)
 	return error ?: refused ? module_failure(refused) : 0;
 }
 
+/* Two more copies of @rest must leave room for a next base that has it three times. */
+static bool may_store_in_vain(uint64_t rest)
+{
+	return rest <= FUTILE_BYTES && series.store.kind->room(&series.store) >= 6 * rest;
+}
+
 /*
  * The rounds end when little is left, or when a round has gained less than a quarter.  If most of
  * the memory is left then, the piece would have it three times, so the checkpoint begins anew.
@@ -376,7 +382,7 @@ static int converge(uint64_t rss, struct piece_end *end)
 		if (round == ROUNDS_MAX || series.call.rest > before / 4 * 3)
 			series.call.limit = UINT64_MAX;
 		before = series.call.rest;
-		if (series.call.limit == UINT64_MAX && before > rss / 2 && before > FUTILE_BYTES) {
+		if (series.call.limit == UINT64_MAX && before > rss / 2 && !may_store_in_vain(before)) {
 			without_rounds = FUTILE_SKIPS;
 			end_series();
 			return job_fail(-EAGAIN, "its memory changes faster than it is stored");

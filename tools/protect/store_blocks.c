@@ -14,6 +14,7 @@
 #include "store.h"
 
 #define PIECE_OVERHEAD	(3 * 4096u)	/* its index, and the rounding of blocks to pages */
+#define NODE_WASTE	(CTM_BLOCK_MAX / 2)	/* a rest that is too small for a block, on average */
 
 static const uint8_t no_block[CTM_BLOCK_NAME];
 
@@ -110,7 +111,7 @@ static uint64_t blocks_room(struct storage *s)
 	if (netlink_open(&nl))
 		return room;
 	if (!cluster_store(&nl, &here)) {
-		uint64_t share = rest_of(here.owner_limit, held_for_others(&nl, here.id));
+		uint64_t share = rest_of(here.owner_limit, held_for_others(&nl, here.id) + NODE_WASTE);
 		uint64_t unused = rest_of(here.limit, here.used) * nodes / copies;
 
 		room = rest_of(share * nodes / copies, own);

@@ -1332,10 +1332,14 @@ test_protect_blocks_leaked() {
 
 # The quota has room for two bases, but not for an increment beside them.
 test_protect_blocks_tight() {
-	local run_options=(--protect 1s --pin) status=0
+	local status=0
 
-	quota 0 16 && protect_sets n1 'protect_dir =' start heap 9 hot && is_saved && is_saved && is_saved &&
-		is_saved && stop || status=1
+	protect_sets n1 'protect_dir =' protected --pin -- python3 -c 'import os, time
+memory = bytearray(2048 << 12)
+for at in range(0, len(memory), 4096): memory[at:at + 4096] = os.urandom(4096)
+while True: memory[::4096] = os.urandom(2048); time.sleep(0.2)' && quota 0 18 &&
+		is_saved && is_saved && is_saved && is_saved || status=1
+	ctl n1 kill -s KILL "$GPID"
 	quota 0 0 && poll 30 sees_no_blocks on && return $status
 }
 
