@@ -438,7 +438,6 @@ static void assign_to_child(fuse_req_t req, struct file *file, uint64_t gpid)
 		fuse_reply_ioctl(req, (int)handle, NULL, 0);
 }
 
-/* Only the attributes of chattr(1) are passed on; other requests have pointers or descriptors. */
 /* Return what F_SETFL says to those of the job's @flags that it can refuse. */
 static long try_flags(int fd, int flags)
 {
@@ -449,6 +448,7 @@ static long try_flags(int fd, int flags)
 	return result;
 }
 
+/* Only the attributes of chattr(1) are passed on; other requests have pointers or descriptors. */
 static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *arg,
 		     struct fuse_file_info *info, unsigned int flags, const void *in,
 		     size_t in_size, size_t out_size)
