@@ -83,6 +83,8 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *report
 	char name[CTM_NAME_MAX], text[32];
 
 	/* The home knows of some losses that the host does not. */
+	if (ctm_rfiles_end_lost_input(p))
+		ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	if (ctm_vanished_end(p) || READ_ONCE(p->flags) & CTM_ADOPT_FILE_LOSS)
 		apply_flags(r, CTM_ADOPT_FILE_LOSS);
 	ctm_peer_name(host, name);

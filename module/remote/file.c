@@ -148,6 +148,7 @@ void ctm_rfiles_free(struct ctm_process *p)
 	}
 	ctm_home_drop(rf);
 	ctm_home_drop_mounts(rf);
+	ctm_rfiles_end_lost_input(p);
 	ctm_process_put(rf->root);
 	ctm_hlock_forget(rf);
 	mem_cgroup_put(rf->memcg);
@@ -547,6 +548,7 @@ void ctm_rfiles_close(struct ctm_process *p)
 	spin_unlock(&rf->lock);
 	ctm_home_drop(rf);
 	ctm_home_drop_mounts(rf);
+	ctm_rfiles_end_lost_input(p);
 	ctm_deputy_drain(rf);
 	wake_up_all(&rf->work_wait);
 	wake_up_all(&rf->ev_wait);

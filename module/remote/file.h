@@ -268,6 +268,14 @@ void ctm_rfiles_here(struct ctm_process *p);
  * Context: May sleep.
  */
 void ctm_rfiles_ended(struct ctm_process *p);
+
+/**
+ * ctm_rfiles_end_lost_input() - stop watching an input whose offset a crash of this home has lost
+ * @p: a process that ends
+ *
+ * Return: true if that input has been read since the process came home.
+ */
+bool ctm_rfiles_end_lost_input(struct ctm_process *p);
 /**
  * ctm_rfiles_stream() - find a file that has stayed at home for a process whose host is lost
  * @p: the process, at home

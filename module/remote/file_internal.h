@@ -86,6 +86,8 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @nfiles: length of @files
  * @unseen_ns: CLOCK_BOOTTIME up to which both the process and others may have moved the offset of
  *	an input that is not in @files
+ * @lost_input: an input that has left @files, and whose offset a crash has lost; a reference
+ * @lost_offset: its offset at that time
  * @ops: all operations in order of arrival (ctm_hop.all)
  * @nops: length of @ops
  * @nfull: the sum of ctm_rw_weight() over @ops
@@ -139,6 +141,8 @@ struct ctm_rfiles {
 	struct rb_root by_handle, by_inode, by_file;
 	unsigned int nfiles;
 	u64 unseen_ns;
+	struct file *lost_input;
+	loff_t lost_offset;
 	struct list_head ops;
 	unsigned int nops, nfull;
 	struct list_head queue;

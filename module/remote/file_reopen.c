@@ -467,10 +467,48 @@ s64 ctm_hop_reopen(struct ctm_hop *op)
 	return err ?: op->hf->found;
 }
 
+/* Back at home, the process reads without the module. Only the offset shows that it has. */
+static void watch_lost_input(struct ctm_hfile *hf)
+{
+	struct ctm_rfiles *rf = hf->rf;
+	bool is_second;
+
+	if (!READ_ONCE(hf->lost) || hf->file->f_mode & FMODE_WRITE || file_count(hf->file) == 1 ||
+	    !rf->p)
+		return;
+	spin_lock(&rf->lock);
+	if (!rf->lost_input && !rf->closed) {
+		rf->lost_input = get_file(hf->file);
+		rf->lost_offset = READ_ONCE(hf->file->f_pos);
+	}
+	is_second = !rf->closed && rf->lost_input != hf->file;
+	spin_unlock(&rf->lock);
+	if (is_second)
+		ctm_process_add_flags(rf->p, CTM_ADOPT_FILE_LOSS);
+}
+
+bool ctm_rfiles_end_lost_input(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
+	struct file *f = NULL;
+	bool was_read;
+
+	if (!rf)
+		return false;
+	spin_lock(&rf->lock);
+	swap(f, rf->lost_input);
+	was_read = f && READ_ONCE(f->f_pos) != rf->lost_offset;
+	spin_unlock(&rf->lock);
+	if (f)
+		fput(f);
+	return was_read;
+}
+
 void ctm_hfile_unshare(struct ctm_hfile *hf)
 {
 	if (!hf->was_share)
 		return;
+	watch_lost_input(hf);
 	mutex_lock(&reopened_lock);
 	list_del_init(&hf->reopened);
 	hf->is_awaited = awaits_hosts && hf->shares_offset && may_hold(hf->file) &&
