@@ -495,16 +495,19 @@ static int check_gpid_free(u64 gpid, char *why)
 static bool may_reuse_gpid(u64 gpid)
 {
 	struct ctm_process *p;
-	bool child;
+	bool is_needed;
 
 	if (CTM_GPID_NODE(gpid) != ctm_node_id() || ctm_home_of(gpid) != ctm_node_id() ||
 	    ctm_sequence_where(CTM_GPID_SEQ(gpid)) == CTM_SEQUENCE_FUTURE)
 		return false;
-	p = ctm_process_find(gpid);
-	child = p && p->parent;		/* its parent may still wait for the exit record */
-	ctm_process_put(p);
 	/* Surviving children must not be attached to the new process and be destroyed with it. */
-	return !child && ctm_process_family(gpid) != CTM_FAMILY_LIVES;
+	if (ctm_process_family(gpid) == CTM_FAMILY_LIVES)
+		return false;
+	/* A parent may still wait for the exit record, and set_id.c needs it for lingering tasks. */
+	p = ctm_process_find(gpid);
+	is_needed = p && (p->parent || ctm_pids_lingering(p));
+	ctm_process_put(p);
+	return !is_needed;
 }
 
 /*

@@ -354,7 +354,7 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 	while (p->flags & CTM_ADOPT_LINGER && p->freezers)
 		ctm_thaw(p);
 	if (p->flags & CTM_ADOPT_LINGER && end == CTM_END_EXIT && !(status & 0x7f) &&
-	    p->leader && ctm_pids_are_held(p))
+	    p->leader && ctm_process_is_home(p))
 		ctm_pids_linger(p);
 	ctm_process_unhost(p);
 	mutex_unlock(&p->op_lock);

@@ -243,6 +243,11 @@ bool ctm_process_goes_first(const struct ctm_process *a, const struct ctm_proces
 	return a->taken == b->taken ? time_before(a->ended_at, b->ended_at) : a->taken;
 }
 
+static bool is_only_record(const struct ctm_process *p)
+{
+	return p->ended && !ctm_pids_lingering(p);
+}
+
 /*
  * Remove the most expendable exit record of the user who has the most. Return it with its
  * reference, or return NULL.
@@ -255,10 +260,10 @@ static struct ctm_process *take_oldest_record(void)
 
 	lockdep_assert_held(&registry_lock);
 	list_for_each_entry(p, &registry_list, all)
-		*ctm_tally_of(&records, p->uid) += p->ended;
+		*ctm_tally_of(&records, p->uid) += is_only_record(p);
 	most = ctm_tally_max(&records);
 	list_for_each_entry(p, &registry_list, all)
-		if (p->ended && *ctm_tally_of(&records, p->uid) == most &&
+		if (is_only_record(p) && *ctm_tally_of(&records, p->uid) == most &&
 		    (!old || ctm_process_goes_first(p, old)))
 			old = p;
 	return old && remove_entry(old) ? old : NULL;

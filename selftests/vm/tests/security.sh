@@ -191,6 +191,19 @@ await_step(".1"); os.system(sys.argv[2]); await_step(".2"); sys.exit(abs(lead() 
 		allow_step 2 && home_status 0
 }
 
+# A second restore must not take the record by which the first one's children are known.
+lingerer_gets_node_clock() {
+	local code='import time; print("clock", int(time.clock_gettime(time.CLOCK_BOOTTIME)))' first before
+
+	GPID=$(as n1 "$ctl" run -d --linger -- sh -c 'await() { until [ -e $0.$1 ]; do sleep 0.2; done; }
+		echo ready; await 1; mkdir $0.first || exit 0; (await 2; $1 python3 -ISc "$2" >$0.said) &' \
+		"$STEP" "$copy" "$code") && poll 60 has_logged ready && keep && put_down && sleep 20 &&
+		bring_back n1 && first=$GPID && allow_step 1 && home_status 0 &&
+		bring_back n1 --keep-output && home_status 0 && before=$(on n1 cut -d. -f1 /proc/uptime) &&
+		allow_step 2 && says "$STEP.said" clock && echo "$first, then $GPID; $before" &&
+		(($(cut -d ' ' -f 2 "$(here "$STEP.said")") >= before))
+}
+
 # A job has one clock on its destination, so it stays while its members have two.
 moves_with_one_clock() {
 	lags_by 3 sh -c 'await() { until [ -e $0.$1 ]; do sleep 0.2; done; }; echo ready; await 1
@@ -804,6 +817,8 @@ security_tests() {
 		with_set_id /usr/bin/id runs_set_id_in_rounds
 	add debug            "security: a set-user-ID program keeps the node's clock" \
 		with_set_id /usr/bin/setpriv moves_with_one_clock
+	add debug            "security: a lingering child's set-user-ID program gets that clock" \
+		with_set_id /usr/bin/env lingerer_gets_node_clock
 	add -                "security: a restore obeys RLIMIT_SIGPENDING" test_restore_of_many_signals
 	add -                "security: files in a host's tmpfs count after their job" \
 		quietly n2 second_file_is_too_much n2 --fs host
