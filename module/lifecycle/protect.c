@@ -92,20 +92,28 @@ void ctm_protect_undone(struct ctm_process *p)
 	begin_restart(p, true);
 }
 
+static void set_forked(struct ctm_process *p, bool forked)
+{
+	spin_lock(&p->lock);
+	p->protection.flags &= ~CTM_PROTECTION_FORKED;
+	p->protection.flags |= forked ? CTM_PROTECTION_FORKED : 0;
+	ctm_record_changed(p);
+	spin_unlock(&p->lock);
+}
+
+/* A process runs one fork at a time. */
 int ctm_protect_forks(struct ctm_process *p)
 {
 	int err;
 
-	if (!ctm_process_is_protected(p))
+	if (!ctm_process_is_protected(p) || READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED)
 		return 0;
-	spin_lock(&p->lock);
-	if (!(p->protection.flags & CTM_PROTECTION_FORKED)) {
-		p->protection.flags |= CTM_PROTECTION_FORKED;
-		ctm_record_changed(p);
-	}
-	spin_unlock(&p->lock);
+	set_forked(p, true);
 	err = ctm_record_sync(p);
-	return err == -ETIME ? -ETIMEDOUT : err ? -EROFS : 0;
+	if (!err)
+		return 0;
+	set_forked(p, false);		/* it stays protected */
+	return err == -ETIME ? -ETIMEDOUT : -EROFS;
 }
 
 static int give_up(struct ctm_process *p, const struct ctm_protection *new)
