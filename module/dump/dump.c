@@ -25,6 +25,7 @@
 #include "process/usage.h"
 #include "process/vanished.h"
 #include "remote/changes.h"
+#include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/journal.h"
 #include "remote/nfs.h"
@@ -337,7 +338,7 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	/* Only this node could find out later whether the silent home has kept its changes. */
 	if (c->checkpoint && !c->increment && READ_ONCE(c->p->loss_unknown))
 		h.flags |= CTM_ADOPT_LOSS;
-	if (c->checkpoint && ctm_vanished_is_missed(c->p))
+	if (c->checkpoint && (ctm_vanished_is_missed(c->p) || ctm_rfiles_has_lost_input(c->p)))
 		h.flags |= CTM_ADOPT_FILE_LOSS;
 	/* Privileged programs start at home, so that is the CPU which they may rely on. */
 	if (c->checkpoint && ctm_process_is_home(c->p) && ctm_beyond_baseline(c))

@@ -276,6 +276,8 @@ void ctm_rfiles_ended(struct ctm_process *p);
  * Return: true if that input has been read since the process came home.
  */
 bool ctm_rfiles_end_lost_input(struct ctm_process *p);
+/* Is such an input being watched? A checkpoint cannot carry that on. */
+bool ctm_rfiles_has_lost_input(struct ctm_process *p);
 /**
  * ctm_rfiles_stream() - find a file that has stayed at home for a process whose host is lost
  * @p: the process, at home

@@ -474,7 +474,7 @@ static void watch_lost_input(struct ctm_hfile *hf)
 	bool is_second;
 
 	if (!READ_ONCE(hf->lost) || hf->file->f_mode & FMODE_WRITE || file_count(hf->file) == 1 ||
-	    !rf->p)
+	    !rf->p || !READ_ONCE(rf->p->here))
 		return;
 	spin_lock(&rf->lock);
 	if (!rf->lost_input && !rf->closed) {
@@ -485,6 +485,13 @@ static void watch_lost_input(struct ctm_hfile *hf)
 	spin_unlock(&rf->lock);
 	if (is_second)
 		ctm_process_add_flags(rf->p, CTM_ADOPT_FILE_LOSS);
+}
+
+bool ctm_rfiles_has_lost_input(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
+
+	return rf && READ_ONCE(rf->lost_input);
 }
 
 bool ctm_rfiles_end_lost_input(struct ctm_process *p)

@@ -294,14 +294,14 @@ test_crash_unread_input() {
 		home_status 0
 }
 
-# The same, and the job reads the list when it is back at home.
+# The same, and the job reads the list when it is back at home, after COMMAND.
 test_crash_input_read_at_home() {
 	needs_disks && step_dirs && as n1 sh -c 'seq 100 >$0; sync' "$DIR/in" &&
 		GPID=$(as n1 sh -c 'exec 3<$1; "$0" run -d --to n2 -- sh -c "$3" "$2" || exit
 			(until [ -e $2.a ]; do sleep 0.2; done; read x <&3; : >$2.b; sleep 1000) >/dev/null 2>&1 &' \
 			"$ctl" "$DIR/in" "$STEP" ': >$0.a; until [ -e $0.1 ]; do :; done; read b <&3; echo "got $b"') &&
 		appears "$STEP.b" && poll 60 servers_rest && lab crash n1 && boots n1 && returns_home &&
-		allow_step 1 && ends_incomplete
+		"$@" && allow_step 1 && ends_incomplete
 }
 
 # Only "run" has had this input too, and the job first reads it after the crash.
@@ -2115,7 +2115,8 @@ reboot_tests() {
 	add slow "reboot: a crash loses the position in a shared input" test_crash_shared_input
 	add slow "reboot: that does not harm a job that never reads it" test_crash_unread_input true
 	add slow "reboot: nor one that comes home with that input" test_crash_unread_input returns_home
-	add slow "reboot: unless it reads that input there" test_crash_input_read_at_home
+	add slow "reboot: unless it reads that input there" test_crash_input_read_at_home true
+	add slow "reboot: a checkpoint does not forget that position's loss" test_crash_input_read_at_home is_restored
 	add slow "reboot: nor one whose input nobody shares" test_crash_own_input
 	add slow "reboot: a crash takes a lock file that the job has open" test_crash_lock_file
 	add slow "reboot: a lost named pipe does not poll as its end" test_crash_polled_pipe
