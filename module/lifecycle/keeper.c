@@ -462,11 +462,14 @@ static int handle_fail_reads(const struct ctm_event *ev)
 	struct file *pty = fget(ev->data);
 	struct tty_struct *tty = pty ? ctm_tty_of(pty) : NULL;
 
-	if (tty && tty == READ_ONCE(current->signal->tty) &&
-	    !test_and_set_bit(TTY_OTHER_CLOSED, &tty->flags)) {
-		wake_up_interruptible_poll(&tty->read_wait, EPOLLIN);
-		usleep_range(1000, 2000);
-		clear_bit(TTY_OTHER_CLOSED, &tty->flags);
+	/* An open(2) that saw the flag would fail, and mark the pty as broken. The keeper retries. */
+	if (tty && tty == READ_ONCE(current->signal->tty) && mutex_trylock(&tty->legacy_mutex)) {
+		if (!test_and_set_bit(TTY_OTHER_CLOSED, &tty->flags)) {
+			wake_up_interruptible_poll(&tty->read_wait, EPOLLIN);
+			usleep_range(1000, 2000);
+			clear_bit(TTY_OTHER_CLOSED, &tty->flags);
+		}
+		mutex_unlock(&tty->legacy_mutex);
 	}
 	if (pty)
 		fput(pty);

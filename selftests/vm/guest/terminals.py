@@ -131,11 +131,13 @@ def console(path, request):
 
 
 def orphaned():
-    """The parent of a command in the background exits, and then the command reads."""
+    """The parent of a command in the background exits. The command reads, and opens its output."""
     lead_session()
     master, slave = pty.openpty()
     fcntl.ioctl(slave, termios.TIOCSCTTY, 0)
-    reads = ["perl", "-e", 'symlink(defined(sysread(STDIN, $x, 1)) ? "read" : $! + 0, "%s")' % MARK]
+    reads = ["perl", "-e", """$said = defined(sysread(STDIN, $x, 1)) ? "read" : $! + 0;
+             open(OUT, ">/dev/stderr") or $said = "closed" for 1 .. 50;
+             symlink($said, "%s")""" % MARK]
     failed = []
     for way in ([], *([CTL, "run", "--to", node] for node in ("home", "n2")),
                 *([SH, "--to", node, "-c", 'exec "$@"', "-"] for node in ("home", "n2"))):
