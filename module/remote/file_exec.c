@@ -432,7 +432,7 @@ static enum ctm_hexec do_read(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	bool wait = op->hf->pollable && !(op->hf->file->f_flags & O_NONBLOCK) &&
 		    !reads_without_input(op->hf->file);
-	int err = wait ? check_job_control(op->hf->file) : 0;
+	int err = check_job_control(op->hf->file);
 
 	if (err == -EIO) {
 		op->ret = err;

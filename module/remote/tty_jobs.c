@@ -51,7 +51,10 @@ int ctm_tty_check_reader(const struct tty_struct *tty, struct task_struct *deput
 	return ctm_group_is_orphaned(deputy) ? -EIO : -EAGAIN;
 }
 
-/* The same for the current task, if it is a member of a process at home. */
+/*
+ * The same for the current task, if it is a member of a process at home. One that has left the
+ * keeper's session, such as a server of tmux, is free of job control.
+ */
 static int check_member(const struct tty_struct *tty)
 {
 	struct task_struct *deputy = NULL;
@@ -61,7 +64,7 @@ static int check_member(const struct tty_struct *tty)
 
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	if (p && ctm_process_is_home(p)) {
+	if (p && ctm_process_is_home(p) && is_child_reaper(task_session(current))) {
 		rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
 		if (rf)
 			deputy = pid_task(find_pid_ns(READ_ONCE(ctm_home_server(rf)->deputy_tgid),

@@ -181,7 +181,7 @@ test_unread_lines() {
 }
 
 test_much_input() { as n1 python3 "$top/selftests/vm/guest/much_input.py" "$ctl" n2; }
-test_background_read() { as n1 python3 "$top/selftests/vm/guest/background_read.py" "${ctl%/*}/continuum-sh" "$1"; }
+test_background_read() { as n1 python3 "$top/selftests/vm/guest/background_read.py" "${ctl%/*}/continuum-sh" "$@"; }
 
 test_overdue() { start events overdue=20 && move n2 && move n1 && stop; }
 
@@ -206,6 +206,8 @@ state_tests() {
 	add debug            "state: more unread input than the job's terminal holds" test_much_input
 	add -                "state: a read of the caller's terminal waits for the foreground" test_background_read n2
 	add -                "state: such a read waits at home too" test_background_read home
+	add -                "state: such a read waits even if it does not block" test_background_read n2 polls
+	add -                "state: such a read does not wait in another session" test_background_read home daemon
 	add -                "state: a terminal that is hung up" test_hung_up_terminal
 	add debug            "state: channels" test_channels
 	add -                "state: channels in a checkpoint" test_channels_restored
