@@ -352,6 +352,17 @@ static void count_output(struct ctm_process *p, const u8 *data, size_t len)
 	}
 }
 
+/* The driver of a line that was unplugged must not be called. */
+static bool lacks_room(struct tty_struct *tty, struct file *f, u32 bytes)
+{
+	struct tty_ldisc *ld = tty_ldisc_ref(tty);
+	bool ret = !ld || tty_hung_up_p(f) || tty_write_room(tty) < bytes;
+
+	if (ld)
+		tty_ldisc_deref(ld);
+	return ret;
+}
+
 /*
  * A terminal polls as writable with room for one byte, and then holds the writer until it has taken
  * all. It would give up a cancelled write although that fits, even with a CR for each LF.
@@ -361,7 +372,7 @@ static bool may_await_room(const struct ctm_hop *op, u32 len)
 	struct tty_struct *tty = ctm_tty_of(op->hf->file);
 
 	return tty && !(op->hf->file->f_flags & O_NONBLOCK) &&
-	       (!READ_ONCE(op->cancelled) || tty_write_room(tty) < 2 * len);
+	       (!READ_ONCE(op->cancelled) || lacks_room(tty, op->hf->file, 2 * len));
 }
 
 /*
@@ -576,7 +587,11 @@ static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 			return -ENOTTY;
 		arg = (unsigned long)sc->buf;
 	}
+	/* tcdrain(3) waits for the terminal. It would fail for an earlier signal even without a wait. */
+	if (ctm_tty_of(f) && !READ_ONCE(op->cancelled))
+		ctm_hop_set_sleeper(op, current);
 	ret = security_file_ioctl(f, op->a, arg) ?: f->f_op->unlocked_ioctl(f, op->a, arg);
+	ctm_hop_set_sleeper(op, NULL);
 	if (ret == -ENOIOCTLCMD)
 		return -ENOTTY;
 	if (ret >= 0 && op->room) {

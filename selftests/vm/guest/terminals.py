@@ -157,4 +157,23 @@ def orphaned():
     os._exit(bool(failed))      # closing the master would hang this process up
 
 
+def drains():
+    """Another program is stuck in a write, so tcsetattr(3) waits. The command can move and go on."""
+    master, slave = pty.openpty()
+    writer = subprocess.Popen(["head", "-c", "1000000", "/dev/zero"], stdout=slave)
+    run = subprocess.Popen([SH, "--to", "n2", "-c", f"""exec perl -MPOSIX -e '$t = POSIX::Termios->new;
+                            $t->getattr(0); symlink("x", "{MARK}"); $t->setattr(0, TCSADRAIN) or die'"""],
+                           stdin=slave, stdout=slave)
+    await_mark()
+    time.sleep(3)
+    assert run.poll() is None, "it has not waited"
+    jobs = subprocess.check_output([CTL, "ps"], text=True).splitlines()
+    gpid, = (line.split()[0] for line in jobs if "perl" in line)
+    ctl("migrate", gpid, "home")
+    while writer.poll() is None:
+        if select.select([master], [], [], 1)[0]:
+            os.read(master, 1 << 16)
+    assert run.wait(PATIENCE) == 0
+
+
 globals()[sys.argv[2]](*sys.argv[3:])
