@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Closes a user's pipe for a kernel thread.
+ * Closes a user's pipe or serial line for a kernel thread.
  *
  * The last close takes the pipe's mutex, which splice(2) holds while it waits for input. fput()
- * would leave that wait to the one worker that closes files for all kernel threads.
+ * would leave that wait to the one worker that closes files for all kernel threads. The last close
+ * of a serial line waits for its output, by default for up to 30 seconds.
  */
 #include <linux/file.h>
 #include <linux/fs.h>
@@ -12,6 +13,7 @@
 #include <linux/slab.h>
 #include <linux/workqueue.h>
 
+#include "base/fs_kind.h"
 #include "remote/pipe_close.h"
 
 #define RETRY	(HZ / 10)
@@ -40,7 +42,10 @@ static void close_work(struct work_struct *work)
 {
 	struct closing *c = container_of(to_delayed_work(work), struct closing, work);
 
-	if (!mutex_is_locked(&file_inode(c->file)->i_pipe->mutex)) {
+	if (ctm_is_console(file_inode(c->file))) {
+		note_tried(c);
+		__fput_sync(c->file);
+	} else if (!mutex_is_locked(&file_inode(c->file)->i_pipe->mutex)) {
 		__fput_sync(c->file);
 	} else if (READ_ONCE(unloading)) {
 		fput(c->file);
@@ -60,8 +65,8 @@ void ctm_fput_pipe(struct file *f)
 	const struct inode *inode = file_inode(f);
 	struct closing *c = NULL;
 
-	if (current->flags & PF_KTHREAD && S_ISFIFO(inode->i_mode) && file_count(f) == 1 &&
-	    f->private_data && f->private_data == inode->i_pipe)
+	if (current->flags & PF_KTHREAD && file_count(f) == 1 && f->private_data &&
+	    (ctm_is_console(inode) || (S_ISFIFO(inode->i_mode) && f->private_data == inode->i_pipe)))
 		c = kzalloc(sizeof(*c), GFP_NOWAIT | __GFP_NOWARN);
 	if (!c) {
 		fput(f);

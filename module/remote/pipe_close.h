@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Closes a user's pipe for a kernel thread. */
+/* Closes a user's pipe or serial line for a kernel thread. */
 #ifndef CTM_REMOTE_PIPE_CLOSE_H
 #define CTM_REMOTE_PIPE_CLOSE_H
 
 struct file;
 
 /**
- * ctm_fput_pipe() - fput() that holds up no other file if this one is a locked pipe
+ * ctm_fput_pipe() - fput() that holds up no other file if this is a locked pipe or a serial line
  * @f: any file
  *
  * Context: does not sleep.
