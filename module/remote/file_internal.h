@@ -221,6 +221,7 @@ struct ctm_hwait {
  * @reopened: entry in the list of files that were opened again (file_reopen.c)
  * @was_share: for such a file, ctm_rw_file.share from before the reboot
  * @shares_offset: for such a file: others had it too, and it does not append
+ * @wrote_at_end: for such a file: it is writable, and its offset was at the end
  * @is_awaited: it has left the table, and the list holds it for a host that is late
  * @found: for such a file, its size after the reboot
  * @for_restart: the restart of a protected process whose host is lost needs it; rf->lock
@@ -265,7 +266,7 @@ struct ctm_hfile {
 	char *path;
 	struct list_head reopened;
 	u64 was_share;
-	bool shares_offset, is_awaited;
+	bool shares_offset, wrote_at_end, is_awaited;
 	loff_t found;
 	bool for_restart;
 	u64 since_ns, read_ns;

@@ -21,7 +21,7 @@
 #include "remote/file_internal.h"
 
 #define REOPEN_FLAGS	(O_ACCMODE | O_APPEND | O_DSYNC | O_SYNC | O_NOATIME | O_LARGEFILE)
-#define SHARE_BOOT	GENMASK_ULL(63, 40)	/* these bits of a share come from the boot ID */
+#define SHARE_BOOT	GENMASK_ULL(63, 40)	/* these bits of a share change with tag_key */
 #define LATE_TIME	(60 * HZ)		/* for a host that is back to open its files */
 
 /*
@@ -52,13 +52,15 @@ static bool note_remote_process(struct ctm_process *p, void *any)
 
 /*
  * A lock must not outlast its last user, and a finished output may be executed next. A late writer
- * goes to its end anyway.
+ * that was at the end goes to the new end anyway.
  */
-static bool may_hold(struct file *f)
+static bool may_hold(const struct ctm_hfile *hf)
 {
+	struct file *f = hf->file;
+
 	return file_count(f) > 1 ||
 	       !(ctm_file_has_lock(f) ||
-		 (f->f_mode & FMODE_WRITE && READ_ONCE(f->f_pos) == i_size_read(file_inode(f))));
+		 (hf->wrote_at_end && READ_ONCE(f->f_pos) == i_size_read(file_inode(f))));
 }
 
 static void release_closed_files(bool awaits)
@@ -68,7 +70,7 @@ static void release_closed_files(bool awaits)
 	mutex_lock(&reopened_lock);
 	WRITE_ONCE(awaits_hosts, awaits && time_before(jiffies, READ_ONCE(awaits_until)));
 	list_for_each_entry_safe(hf, next, &reopened, reopened) {
-		if (!hf->is_awaited || (awaits_hosts && may_hold(hf->file)))
+		if (!hf->is_awaited || (awaits_hosts && may_hold(hf)))
 			continue;
 		list_del(&hf->reopened);
 		ctm_hfile_put(hf);
@@ -80,10 +82,12 @@ static void release_closed_files(bool awaits)
 
 static void check_late_hosts(struct work_struct *work)
 {
-	bool any = false;
+	bool any = !ctm_node_is_up();	/* continuumd may be restarting */
 
+	if (any)
+		WRITE_ONCE(awaits_until, jiffies + LATE_TIME);
 	ctm_process_each(note_remote_process, &any);
-	release_closed_files(any && ctm_node_is_up());
+	release_closed_files(any);
 }
 
 void ctm_reopen_init(void)
@@ -234,7 +238,7 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 	struct ctm_rw_file d = {
 		.handle = cpu_to_le64(hf->handle),
 		.share = cpu_to_le64((ctm_open_file_tag(hf->file) & ~SHARE_BOOT) |
-				     (ctm_node_boot() & SHARE_BOOT)),
+				     (ctm_open_file_tag(NULL) & SHARE_BOOT)),
 		.oflags = cpu_to_le32(hf->file->f_flags & REOPEN_FLAGS),
 	};
 	const char *path;
@@ -419,6 +423,7 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 	hf->rewritten = false;
 	hf->joint = ctm_rw_has(&was->state, CTM_RW_JOINT);
 	hf->shares_offset = shares;
+	hf->wrote_at_end = f->f_mode & FMODE_WRITE && was->state.pos == was->state.size;
 	/* The host repairs a log, or reports the loss itself. */
 	hf->lost = !hf->log && (damaged || ctm_reopen_has_lost(&was->state, hf->found) ||
 				ctm_reopen_has_lost_pos(&was->state));
@@ -518,7 +523,7 @@ void ctm_hfile_unshare(struct ctm_hfile *hf)
 	watch_lost_input(hf);
 	mutex_lock(&reopened_lock);
 	list_del_init(&hf->reopened);
-	hf->is_awaited = awaits_hosts && hf->shares_offset && may_hold(hf->file) &&
+	hf->is_awaited = awaits_hosts && hf->shares_offset && may_hold(hf) &&
 			 !find_shared(hf->was_share, hf->file);
 	if (hf->is_awaited) {
 		kref_get(&hf->ref);
