@@ -45,6 +45,7 @@ static uint64_t recall_began;
 static _Atomic uint64_t last_conflict;
 static _Atomic uint64_t last_look;	/* the server has looked at its files since then */
 static atomic_bool remounted;	/* home has replaced a mount that the jobs have from this node */
+static _Atomic uint64_t busy_until;	/* then a busy home is no longer waited for */
 static bool remount_waits;	/* no recall has begun since the server said so */
 
 static void advance(struct chore *chore);
@@ -139,7 +140,6 @@ static void move_job(uint64_t gpid)
 			       CTM_MIGRATE_SUSPENDED;
 	const char *why = remounted ? "the mounts have changed" :
 				      "another process uses a file that it maps";
-	const uint64_t busy_until = now_ms() + BUSY_MS;
 	struct ctm_migrate result;
 	struct ctm_info info;
 	int error;
@@ -204,6 +204,7 @@ void recall_for_mount(const char *path)
 		log_warning("process %s is sent home, where the mounts at %s have changed",
 			    relay.job, path);
 		last_conflict = now_ms();
+		busy_until = last_conflict + BUSY_MS;
 	}
 	remounted = true;
 	remount_waits = true;
