@@ -99,7 +99,9 @@ static int set_loss(struct ctm_process *p, u64 loss, char *why)
 	if (loss < CTM_LOSS_CALL)
 		p->loss_unknown = loss == CTM_LOSS_UNKNOWN;
 	spin_unlock(&p->lock);
-	if (loss > CTM_LOSS_UNKNOWN && restarts)
+	/* A job that has only failed in a call goes on, unless it has a checkpoint to go back to. */
+	if (loss > CTM_LOSS_UNKNOWN && restarts &&
+	    (loss != CTM_LOSS_CALL || READ_ONCE(p->protection.saved_ns)))
 		ctm_expiry_undo(p);
 	if (loss == CTM_LOSS_MAPPING)
 		stop_members(p);
