@@ -42,6 +42,7 @@
 #define CHAIN_PIECES	100
 #define PIPE_BYTES	(1 << 20)
 #define SWEEP_NS	(600 * NS_PER_S)
+#define OVERFLOW_NS	(300 * NS_PER_S)
 #define RETRY_MS	250
 #define LOOK_MS		250
 #define ASK_MS		5000		/* between questions to home, whether a checkpoint is due */
@@ -76,7 +77,7 @@ static struct settings {
 } saved_settings;
 static bool saved_suspended;		/* the job was suspended at its last checkpoint */
 static uint64_t unexpected_bytes;	/* of the last image: removed and mapped files are not in the RSS */
-static bool has_overflowed;		/* a step has not fitted into a spool on the disk */
+static uint64_t overflowed_until;	/* a step has recently not fitted into a spool on the disk */
 static uint64_t stalled_ns;		/* how long it has waited without progress */
 
 static void note_progress(void)
@@ -282,6 +283,7 @@ static uint64_t expected_pages(uint64_t rss)
 /* Use memory if there is plenty, and otherwise this node's disk. Set the room for the step. */
 static int open_spool(uint64_t bytes, bool *in_memory)
 {
+	bool has_overflowed = clock_ns(CLOCK_MONOTONIC) < overflowed_until;
 	uint64_t memory = available_memory();
 	struct sysinfo node;
 	struct statvfs disk;
@@ -337,7 +339,8 @@ static int take_step(uint64_t rss, struct piece_end *end)
 	if (refused == -EFBIG || series.call.whole)
 		unexpected_bytes = written > expected ? written - expected : 0;
 	if (refused == -EFBIG) {
-		has_overflowed |= !in_memory;
+		if (!in_memory)
+			overflowed_until = clock_ns(CLOCK_MONOTONIC) + OVERFLOW_NS;
 		close(spool);
 		end_series();
 		return in_memory ? job_fail(-EAGAIN, "its files are too large to be saved in memory") : lacks_spool();
