@@ -15,6 +15,7 @@
 
 #define PIECE_OVERHEAD	(3 * 4096u)	/* its index, and the rounding of blocks to pages */
 #define NODE_WASTE	(CTM_BLOCK_MAX / 2)	/* a rest that is too small for a block, on average */
+#define NODES_ASKED	8
 
 static const uint8_t no_block[CTM_BLOCK_NAME];
 
@@ -95,30 +96,55 @@ static uint64_t rest_of(uint64_t limit, uint64_t used)
 	return limit > used ? limit - used : 0;
 }
 
+static uint64_t least(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* Return what @node can hold of the job in all. It has @own bytes of the job, and @users besides. */
+static uint64_t node_capacity(const struct store *node, uint64_t own, uint64_t users)
+{
+	uint64_t left = rest_of(node->limit, rest_of(node->used, own + users));
+
+	if (node->owner_limit == node->limit / 3)	/* the default; see module/store/index.c */
+		left /= 2;
+	return rest_of(least(left, node->owner_limit), users + NODE_WASTE);
+}
+
 /*
- * Blocks are spread evenly, and one that a node has no room for goes to the next. So this node
- * stands for all others, which are not asked.
+ * Blocks are spread evenly, and one that a node has no room for goes to the next. In a large
+ * cluster, this node stands for all others.
  */
 static uint64_t blocks_room(struct storage *s)
 {
-	uint64_t nodes = count_nodes(), own = s->piece.bytes, room = UINT64_MAX;
-	uint64_t copies = nodes < CTM_BLOCK_COPIES ? nodes : CTM_BLOCK_COPIES;
+	uint64_t nodes = count_nodes(), own = s->piece.bytes, sum = 0, largest = 0, users;
+	uint64_t copies = least(nodes, CTM_BLOCK_COPIES);
+	struct list all = { 0 };
 	struct netlink nl;
 	struct store here;
+	bool asked;
 
 	for (size_t i = 0; i < s->count; i++)
 		own += s->pieces[i].bytes + PIECE_OVERHEAD;
 	if (netlink_open(&nl))
-		return room;
-	if (!cluster_store(&nl, &here)) {
-		uint64_t share = rest_of(here.owner_limit, held_for_others(&nl, here.id) + NODE_WASTE);
-		uint64_t unused = rest_of(here.limit, here.used) * nodes / copies;
-
-		room = rest_of(share * nodes / copies, own);
-		room = room < unused ? room : unused;
+		return UINT64_MAX;
+	if (cluster_store(&nl, &here)) {
+		netlink_close(&nl);
+		return UINT64_MAX;
 	}
+	users = held_for_others(&nl, here.id);
+	asked = nodes <= NODES_ASKED && !cluster_stores(&nl, &all) && all.count == nodes;
 	netlink_close(&nl);
-	return room;
+	for (size_t i = 0; i < nodes; i++) {
+		uint64_t capacity = node_capacity(asked ? (struct store *)all.items + i : &here,
+						  own * copies / nodes, users);
+
+		sum += capacity;
+		largest = capacity > largest ? capacity : largest;
+	}
+	free(all.items);
+	/* No node holds two copies of a block. */
+	return rest_of(copies > 1 ? least(sum / copies, sum - largest) : sum, own);
 }
 
 static int blocks_commit(struct storage *s)
