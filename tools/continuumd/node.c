@@ -465,6 +465,15 @@ static bool is_alive(const struct list *peers, uint32_t node)
 	return false;
 }
 
+bool node_is_alive(uint32_t node)
+{
+	struct list peers = { 0 };
+	bool alive = !cluster_survey(NULL, &peers) && is_alive(&peers, node);
+
+	free(peers.items);
+	return alive;
+}
+
 bool node_awaits_homes(uint32_t node)
 {
 	char error[256];

@@ -65,6 +65,9 @@ int node_down(char *error, size_t room);
 /* List the cluster's live processes, as struct ctm_info.  Returns 0 or -errno. */
 int node_processes(struct list *list);
 
+/* Does the peer @node answer? */
+bool node_is_alive(uint32_t node);
+
 /* Does a guest of the host @node need a home that is away, or has it not finished its exit? */
 bool node_awaits_homes(uint32_t node);
 

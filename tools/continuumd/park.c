@@ -950,7 +950,9 @@ static void send_home(int device, __u64 gpid, uint32_t flags, uint64_t busy_unti
 static bool is_guest(const struct list *list, const struct ctm_info *p, uint32_t node)
 {
 	(void)list;
-	return p->host == node && p->home != node && p->pid && p->state != CTM_STATE_WAITING;
+	/* A guest also waits if its home has no room for it. Another node may have. */
+	return p->host == node && p->home != node && p->pid &&
+	       (p->state != CTM_STATE_WAITING || node_is_alive(p->home));
 }
 
 static bool is_guest_or_own(const struct list *list, const struct ctm_info *p, uint32_t node)

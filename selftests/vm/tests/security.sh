@@ -58,7 +58,7 @@ in_cgroup() {
 
 # many_threads [CODE]: start a job with 30 threads under "ulimit -u 55". It then runs the Python CODE.
 many_threads() {
-	GPID=$(as n1 prlimit --nproc=55 "$ctl" run -d -- python3 -Suc "import resource, threading, time
+	GPID=$(as n1 prlimit --nproc=55 "$ctl" run -d "${run_options[@]}" -- python3 -Suc "import resource, threading, time
 for i in range(29): threading.Thread(target=time.sleep, args=[999]).start()
 ${1:-}
 print('ready')") && poll 90 has_logged ready
@@ -121,6 +121,17 @@ recalls_at_task_limit() {
 	recalled_at 1 n2 && first=$GPID && recalled_at 2 n3 && second=$GPID && many_threads && third=$GPID &&
 		GPID=$first && allow_step 1 && poll 60 has_logged euid=0 &&
 		GPID=$second && allow_step 2 && poll 60 eval '[ "$(state n3)" = waiting ]' &&
+		GPID=$third put_down && poll 60 has_logged euid=0 && put_down && GPID=$first put_down
+}
+
+# The drain leaves a pinned job out. Its host must send it off even while it waits for room at home.
+waits_in_shutdown() {
+	local run_options=(--pin) first second third
+
+	needs_disks || return
+	recalled_at 1 n2 && first=$GPID && recalled_at 2 n3 && second=$GPID && many_threads && third=$GPID &&
+		GPID=$first && allow_step 1 && poll 60 has_logged euid=0 &&
+		GPID=$second && allow_step 2 && poll 60 is_waiting_on n3 && reboots n3 &&
 		GPID=$third put_down && poll 60 has_logged euid=0 && put_down && GPID=$first put_down
 }
 
@@ -805,6 +816,8 @@ security_tests() {
 	add slow             "security: RLIMIT_NPROC holds after a reboot" test_task_limit_after_reboot
 	add slow             "security: a recall does not fail for RLIMIT_NPROC" \
 		with_set_id /usr/bin/id recalls_at_task_limit
+	add slow             "security: a job that waits for that outlives its host" \
+		with_set_id /usr/bin/id waits_in_shutdown
 	add slow             "security: the OOM killer ends a restart before a job" \
 		quietly n1 restart_is_killed_first
 	add debug            "security: a set-user-ID program of the host gets the host's name" test_privileged_host_name
