@@ -61,6 +61,8 @@ static struct {
 	struct chain chain;
 	struct job_files files;
 	uint64_t base_rss;		/* the job's memory at the chain's base */
+	uint64_t least_base;		/* the stored bytes of that base, with each page once */
+	uint64_t first_round;		/* those of the first round of this checkpoint's base, or 0 */
 	uint64_t members;		/* see sum_members() */
 	uint32_t windows;
 	bool untracked;			/* tracking has failed for this job */
@@ -356,10 +358,9 @@ static int take_step(uint64_t rss, struct piece_end *end)
 	return error ?: refused ? module_failure(refused) : 0;
 }
 
-/* Two more copies of @rest must leave room for a next base that has it three times. */
-static bool may_store_in_vain(uint64_t rest)
+static uint64_t piece_bytes(void)
 {
-	return rest <= FUTILE_BYTES && series.store.kind->room(&series.store) >= 6 * rest;
+	return series.store.piece.bytes + series.chain.buffered;
 }
 
 /*
@@ -385,7 +386,7 @@ static int converge(uint64_t rss, struct piece_end *end)
 		if (round == ROUNDS_MAX || series.call.rest > before / 4 * 3)
 			series.call.limit = UINT64_MAX;
 		before = series.call.rest;
-		if (series.call.limit == UINT64_MAX && before > rss / 2 && !may_store_in_vain(before)) {
+		if (series.call.limit == UINT64_MAX && before > rss / 2 && before > FUTILE_BYTES) {
 			without_rounds = FUTILE_SKIPS;
 			end_series();
 			return job_fail(-EAGAIN, "its memory changes faster than it is stored");
@@ -395,6 +396,8 @@ static int converge(uint64_t rss, struct piece_end *end)
 			end_series();
 			return error;
 		}
+		if (round == 1 && !series.chain.last)
+			series.first_round = piece_bytes();
 	}
 }
 
@@ -433,22 +436,38 @@ static bool should_fold(uint64_t rss)
 	       series.windows > CTM_WINDOWS_MAX / 2;
 }
 
-/* A chain stays until the next base is complete, so no increment may take the room for that. */
+/* Rounds store some pages several times. A base that needs too much room for that does without. */
+static int finish_base(uint64_t rss)
+{
+	struct storage *s = &series.store;
+	uint64_t least = series.first_round ?: piece_bytes(), repeated = piece_bytes() - least, room;
+
+	series.base_rss = rss;
+	series.least_base = least;
+	if (repeated <= least / 8)
+		return 0;
+	room = s->kind->room(s);
+	if (room >= least + least / 8 + series.chain.buffered || room + repeated < least)
+		return 0;
+	without_rounds = FUTILE_SKIPS;
+	end_series();
+	return job_fail(-EAGAIN, "there is no room for the pages that it changes during a checkpoint");
+}
+
+/* A chain stays until the next base is complete, so no piece may take the room for that. */
 static int leave_room_for_base(uint64_t rss)
 {
 	const struct chain *c = &series.chain;
 	struct storage *s = &series.store;
-	uint64_t stored = c->stored + s->piece.bytes + c->buffered, room;
+	uint64_t growth = rss > series.base_rss ? rss - series.base_rss : 0;
+	uint64_t stored = c->stored + piece_bytes(), room;
 	/* Increments may have replaced pages that compressed well with ones that do not. */
-	uint64_t base = stored < c->base_bytes ? stored : c->base_bytes;
+	uint64_t base = (stored < c->base_bytes ? stored : c->base_bytes) + growth;
 
-	base += rss > series.base_rss ? rss - series.base_rss : 0;
-	if (!c->last) {
-		series.base_rss = rss;
-		return 0;
-	}
+	if (!c->last)
+		return finish_base(rss);
 	room = s->kind->room(s);
-	if (room >= base + base / 8 + c->buffered || room + s->piece.bytes < base)
+	if (room >= base + base / 8 + c->buffered || room + s->piece.bytes < series.least_base + growth)
 		return 0;
 	end_series();
 	return job_fail(-EAGAIN, "there is no room for its increments");
@@ -744,8 +763,11 @@ static int try_checkpoint(void)
 		job.config = config;
 	stalled_ns = 0;
 	saved_settings = read_settings();
+	series.first_round = 0;
 	note_progress();
 	error = make_checkpoint();
+	if (error == -ENOSPC && series.first_round && series.device < 0)	/* each page fits once */
+		without_rounds = FUTILE_SKIPS;
 	note_progress();
 	progress_ns = 0;
 	/* A tracker that has grown old gets a successor.  If that fails too, do without. */
