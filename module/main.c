@@ -53,6 +53,7 @@
 #include "remote/journal.h"
 #include "remote/lock_check.h"
 #include "remote/lock_query.h"
+#include "remote/log_open.h"
 #include "remote/nfs.h"
 #include "remote/pipe_close.h"
 #include "remote/sock_probe.h"
@@ -145,6 +146,7 @@ static const struct part parts[] = {
 	{ "landlock",	ctm_landlock_init,	ctm_landlock_exit },
 	{ "term",	ctm_term_init,		ctm_term_exit },
 	{ "tty jobs",	ctm_tty_jobs_init,	ctm_tty_jobs_exit },
+	{ "log",	ctm_log_open_init,	ctm_log_open_exit },
 	{ "fuse locks",	ctm_fuse_locks_init,	ctm_fuse_locks_exit },
 	{ "homefs",	ctm_homefs_init,	ctm_homefs_exit },
 	{ "getlk",	ctm_lock_query_init,	ctm_lock_query_exit },

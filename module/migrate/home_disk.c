@@ -132,7 +132,7 @@ void ctm_home_disk_mkdir(struct ctm_process *p, const struct path *parent, struc
 static bool is_log(const struct ctm_process *p, const struct file *f)
 {
 	return f->f_mode & FMODE_WRITE && (f->f_flags & O_APPEND || !(f->f_mode & FMODE_CREATED)) &&
-	       ctm_is_log_of(p->gpid, f);
+	       ctm_is_log_of(p->gpid, f->f_path.dentry);
 }
 
 void ctm_home_disk_open(struct ctm_process *p, const struct file *f)

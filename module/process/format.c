@@ -36,16 +36,16 @@ void ctm_event_process(u32 type, u64 gpid, u32 node, const char *text)
 }
 
 /* Only root can give a file this name in log_dir. */
-bool ctm_is_log_of(u64 gpid, const struct file *f)
+bool ctm_is_log_of(u64 gpid, const struct dentry *dentry)
 {
 	char name[CTM_GPID_TEXT + 1];
 	const struct inode *dir;
 	bool roots;
 
 	rcu_read_lock();
-	dir = d_inode_rcu(READ_ONCE(f->f_path.dentry->d_parent));
+	dir = d_inode_rcu(READ_ONCE(dentry->d_parent));
 	roots = dir && uid_eq(dir->i_uid, GLOBAL_ROOT_UID) && !(dir->i_mode & 0022);
 	rcu_read_unlock();
-	snprintf(name, sizeof(name), "%pD", f);
+	snprintf(name, sizeof(name), "%pd", dentry);
 	return roots && !strcmp(name, ctm_gpid_string(gpid));
 }

@@ -26,8 +26,8 @@ const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT]);
 
 #define ctm_gpid_string(gpid)	ctm_gpid_text(gpid, (char[CTM_GPID_TEXT]){ })
 
-/* Is @f the log of this process, which is named by its GPID? This does not sleep. */
-bool ctm_is_log_of(u64 gpid, const struct file *f);
+/* Is this the log of this process, which is named by its GPID? This does not sleep. */
+bool ctm_is_log_of(u64 gpid, const struct dentry *dentry);
 
 /**
  * ctm_event_process() - publish an event about a process

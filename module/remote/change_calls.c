@@ -28,6 +28,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "remote/changes.h"
+#include "remote/log_open.h"
 #include "remote/name_claims.h"
 
 #define NR_FCHMODAT2	452		/* since Linux 6.6 */
@@ -521,7 +522,8 @@ static int note_existing(struct ctm_writer *w, const struct request *r, const st
 
 	switch (r->op) {
 	case OPEN:
-		return r->flags & O_TRUNC ? note_truncation(w, path, 0) : 0;
+		return r->flags & O_TRUNC && !ctm_open_keeps_log(path->dentry, r->flags) ?
+		       note_truncation(w, path, 0) : 0;
 	case TRUNCATE:
 		return note_truncation(w, path, r->size);
 	case LINK:

@@ -860,10 +860,12 @@ static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 {
 	struct inode *inode = d_inode(dentry);
 	struct ctm_rnode *n = inode->i_private;
-	struct ctm_rop *op = ctm_rop_new(CTM_RW_SETATTR, n->handle, 0,
-					 sizeof(struct ctm_rw_setattr), 0);
+	struct ctm_rop *op;
 	int err;
 
+	if (ia->ia_valid & ATTR_OPEN && n->handle == READ_ONCE(n->host->log.handle))
+		return 0;		/* see log_open.c */
+	op = ctm_rop_new(CTM_RW_SETATTR, n->handle, 0, sizeof(struct ctm_rw_setattr), 0);
 	if (!op)
 		return -ENOMEM;
 	err = check_setattr(idmap, dentry, ia);	/* may clear S_ISGID in ia->ia_mode */
@@ -1009,6 +1011,8 @@ static int rfile_reopen(struct inode *inode, struct file *f)
 		return -ENXIO;
 	if (n->stream && !ctm_rnode_lost(n))
 		return ctm_open_again();
+	if (f->f_flags & O_TRUNC && n->handle == READ_ONCE(n->host->log.handle))
+		f->f_flags |= O_APPEND;		/* see log_open.c */
 	if ((had == O_RDWR || had == (f->f_flags & O_ACCMODE)) &&
 	    (n->stream || (n->oflags & f->f_flags & O_APPEND && !(f->f_mode & FMODE_READ)))) {
 		f->f_pos = POS_HERE;

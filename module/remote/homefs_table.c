@@ -178,7 +178,8 @@ static int put_file(struct table *t, struct ctm_homefs *arg)
 	arg->state = mount_state(f);
 	/* The host notes this too, but the home decides which temporary files a reboot keeps. */
 	if (t->p && !uid_eq(file_inode(f)->i_uid, GLOBAL_ROOT_UID) && !ctm_is_rehomed(t->p->gpid) &&
-	    !(READ_ONCE(t->p->flags) & CTM_ADOPT_USED_DISK) && !ctm_is_log_of(t->p->gpid, f))
+	    !(READ_ONCE(t->p->flags) & CTM_ADOPT_USED_DISK) &&
+	    !ctm_is_log_of(t->p->gpid, f->f_path.dentry))
 		ctm_process_add_flags(t->p, CTM_ADOPT_USED_DISK);
 	fput(f);
 	return err;

@@ -1051,12 +1051,19 @@ test_home_keeps_loss() {
 		grep lost "$work/said"
 }
 
-# Opening /dev/stderr empties the log. It is then shorter than before, and later longer.
+# The log stands for a terminal, which such a redirection does not empty. OPTIONs are for run.
+test_home_log_redirected() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d "${@:2}" -- sh -c 'seq 3; echo a >/dev/stderr; echo b | tee /dev/stdout
+		until [ -e "$0.1" ]; do sleep 0.2; done; echo c' "$STEP") && becomes 60 '1 2 3 a b b' logged_lines &&
+		[ "$(host)" = "$1" ] && allow_step 1 && home_status 0 && becomes 10 '1 2 3 a b b c' logged_lines
+}
+
+# The job empties its log. It is then shorter than before, and later longer.
 test_home_log_truncated() {
 	local STEP=$SHARED/truncated.$count
 
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'step() { until [ -e "$0.$1" ]; do sleep 0.2; done; }
-		seq 9; step 1; echo a >/dev/stderr; step 2; echo bcd >/dev/stderr' "$STEP") || return
+		anew() { truncate -s 0 /dev/stderr; echo $1; }; seq 9; step 1; anew a; step 2; anew bcd' "$STEP") || return
 	as "$1" "$ctl" logs -f "$GPID" >"$work/$count" &
 	poll 60 grep -qx 9 "$work/$count" && allow_step 1 && poll 30 grep -qx a "$work/$count" &&
 		allow_step 2 && wait $! && [ "$(xargs <"$work/$count")" = "1 2 3 4 5 6 7 8 9 a bcd" ]
@@ -1157,6 +1164,8 @@ home_tests() {
 	add -                "home: a saved job outlives an emptied database" home_parks home_loses_record ': >state.db'
 	add -                "home: an empty disk" test_home_empty_disk
 	add -                "home: the machine is installed anew" test_home_installed_anew
+	add debug            "home: >/dev/stderr does not empty the log" test_home_log_redirected n1
+	add debug            "home: nor does it on a remote host" test_home_log_redirected n2 --to n2
 	add -                "home: a full disk" with_small_state home_cannot_record_move
 	add -                "home: a full disk prevents a protected job's fork" with_small_state home_cannot_record_fork
 	add slow "home: a copy stays given up after its successor has ended" \

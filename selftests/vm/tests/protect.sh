@@ -309,6 +309,13 @@ protect_piped() {
 	reached_step 0 && GPID=$(protect_newest) && checkpoints_now && allow_step 1
 }
 
+test_protect_log_redirected() {
+	step_dirs && protected --pin -- sh -c 'step() { until [ -e "$0.$1" ]; do sleep 0.2; done; }
+		echo 1; step 1; echo 2 >/dev/stderr; step 2; echo 3' "$STEP" && becomes 60 1 logged_lines &&
+		keep && allow_step 1 && becomes 60 '1 2' logged_lines && put_down && bring_back n1 &&
+		allow_step 2 && home_status 0 && becomes 10 '1 2 3' logged_lines
+}
+
 protect_restarts() { loses n2 && protect_recovers && regains n2; }
 
 # piped_was COMMAND: the job of protect_piped has ended, and its pipe has got what COMMAND prints.
@@ -1556,4 +1563,5 @@ protect_tests() {
 	add - "protect: chains are folded" test_protect_folds
 	add slow "protect: interrupted checkpoints have filled its quota of blocks" test_protect_blocks_leaked
 	add slow "protect: increments leave room in the block store for the next base" test_protect_blocks_tight
+	add -    "protect: a restore takes back a write to /dev/stderr" test_protect_log_redirected
 }
