@@ -1058,6 +1058,11 @@ test_home_log_redirected() {
 		[ "$(host)" = "$1" ] && allow_step 1 && home_status 0 && becomes 10 '1 2 3 a b b c' logged_lines
 }
 
+test_home_mixed_output() {
+	step_dirs && as n1 sh -c '"$0" run -d echo result 2>&1 >"$1"' "$ctl" "$STEP" | grep 'both the GPID and' &&
+		[ -z "$(as n1 sh -c '"$0" run -d true 2>&1 >/dev/null' "$ctl")" ]
+}
+
 # The job empties its log. It is then shorter than before, and later longer.
 test_home_log_truncated() {
 	local STEP=$SHARED/truncated.$count
@@ -1166,6 +1171,7 @@ home_tests() {
 	add -                "home: the machine is installed anew" test_home_installed_anew
 	add debug            "home: >/dev/stderr does not empty the log" test_home_log_redirected n1
 	add debug            "home: nor does it on a remote host" test_home_log_redirected n2 --to n2
+	add -                "home: run -d warns of a GPID in the job's output" test_home_mixed_output
 	add -                "home: a full disk" with_small_state home_cannot_record_move
 	add -                "home: a full disk prevents a protected job's fork" with_small_state home_cannot_record_fork
 	add slow "home: a copy stays given up after its successor has ended" \

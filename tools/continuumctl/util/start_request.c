@@ -89,6 +89,16 @@ static void tell_unused_input(void)
 		      stderr);
 }
 
+/* A file that also gets the errors is a log, which the GPID does not spoil. */
+static void tell_mixed_output(void)
+{
+	struct stat st;
+
+	if (!fstat(STDOUT_FILENO, &st) && S_ISREG(st.st_mode) && !is_open_as(STDERR_FILENO, &st))
+		fputs("continuumctl: this standard output gets both the GPID and the job's output; to keep them apart, use sh -c 'COMMAND >FILE'\n",
+		      stderr);
+}
+
 /* A detached process reads /dev/null, and writes to its log unless output goes to a file. */
 static int add_detached(struct start_request *req, struct keeper_start *start)
 {
@@ -98,6 +108,7 @@ static int add_detached(struct start_request *req, struct keeper_start *start)
 	if (null < 0)
 		return -errno;
 	tell_unused_input();
+	tell_mixed_output();
 	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
 		req->log_fds |= goes_to_log(fd) ? 1u << fd : 0;
 	result = add_fd(req, start, STDIN_FILENO, null);
