@@ -587,8 +587,11 @@ static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 			return -ENOTTY;
 		arg = (unsigned long)sc->buf;
 	}
-	/* tcdrain(3) waits for the terminal. It would fail for an earlier signal even without a wait. */
-	if (ctm_tty_of(f) && !READ_ONCE(op->cancelled))
+	/*
+	 * tcdrain(3) waits for a serial line. It would fail for an earlier signal even without a wait.
+	 * On a pty, set_termios() spins instead of returning for a signal.
+	 */
+	if (ctm_is_console(file_inode(f)) && !READ_ONCE(op->cancelled))
 		ctm_hop_set_sleeper(op, current);
 	ret = security_file_ioctl(f, op->a, arg) ?: f->f_op->unlocked_ioctl(f, op->a, arg);
 	ctm_hop_set_sleeper(op, NULL);

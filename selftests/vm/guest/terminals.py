@@ -158,21 +158,21 @@ def orphaned():
 
 
 def drains():
-    """Another program is stuck in a write, so tcsetattr(3) waits. The command can move and go on."""
-    master, slave = pty.openpty()
-    writer = subprocess.Popen(["head", "-c", "1000000", "/dev/zero"], stdout=slave)
-    run = subprocess.Popen([SH, "--to", "n2", "-c", f"""exec perl -MPOSIX -e '$t = POSIX::Termios->new;
-                            $t->getattr(0); symlink("x", "{MARK}"); $t->setattr(0, TCSADRAIN) or die'"""],
-                           stdin=slave, stdout=slave)
-    await_mark()
-    time.sleep(3)
-    assert run.poll() is None, "it has not waited"
-    jobs = subprocess.check_output([CTL, "ps"], text=True).splitlines()
-    gpid, = (line.split()[0] for line in jobs if "perl" in line)
-    ctl("migrate", gpid, "home")
-    while writer.poll() is None:
-        if select.select([master], [], [], 1)[0]:
-            os.read(master, 1 << 16)
+    """The output of a serial line is stopped, so tcdrain(3) waits. The command can move and go on."""
+    line = os.open("/dev/ttyS0", os.O_RDWR | os.O_NOCTTY)
+    code = f'syswrite(STDOUT, "\\n"); symlink("x", "{MARK}"); tcdrain(1) or die'
+    termios.tcflow(line, termios.TCOOFF)
+    try:
+        run = subprocess.Popen([SH, "--to", "n2", "-c", f"exec perl -MPOSIX -e '{code}'"],
+                               stdin=subprocess.DEVNULL, stdout=line)
+        await_mark()
+        time.sleep(3)
+        assert run.poll() is None, "it has not waited"
+        jobs = subprocess.check_output([CTL, "ps"], text=True).splitlines()
+        gpid, = (row.split()[0] for row in jobs if "perl" in row)
+        ctl("migrate", gpid, "n3")
+    finally:
+        termios.tcflow(line, termios.TCOON)
     assert run.wait(PATIENCE) == 0
 
 

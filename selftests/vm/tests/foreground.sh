@@ -247,7 +247,7 @@ foreground_tests() {
 	add -    "foreground: the first process leaves the terminal to its child" test_machine "$USER" session_left
 	add slow "terminal: a job moves while nobody reads its output" terminal_case as unread
 	add -    "terminal: so does a command of continuum-sh" terminal_case as unread_plain
-	add -    "terminal: so does one that waits in tcsetattr" terminal_case as drains
+	add -    "terminal: so does one that waits for a serial line" terminal_case on drains
 	add -    "terminal: a job ends while nobody reads its output" terminal_case as unread_ends
 	add -    "terminal: Ctrl-S outlasts a checkpoint and a move" terminal_case as ctrl_s
 	add -    "terminal: continuum-sh on a virtual console" terminal_case on console /dev/tty8 0x5603
