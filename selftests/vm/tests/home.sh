@@ -1063,6 +1063,11 @@ test_home_mixed_output() {
 		[ -z "$(as n1 sh -c '"$0" run -d true 2>&1 >/dev/null' "$ctl")" ]
 }
 
+test_home_piped_input() {
+	as n1 sh -c 'seq 5 | (sleep 1; exec "$0" run -d wc -l 2>&1)' "$ctl" | grep 'reads /dev/null' &&
+		! as n1 sh -c 'seq 2 | while read -r n; do "$0" run -d true 2>&1; done' "$ctl" | grep 'reads /dev/null'
+}
+
 # The job empties its log. It is then shorter than before, and later longer.
 test_home_log_truncated() {
 	local STEP=$SHARED/truncated.$count
@@ -1172,6 +1177,7 @@ home_tests() {
 	add debug            "home: >/dev/stderr does not empty the log" test_home_log_redirected n1
 	add debug            "home: nor does it on a remote host" test_home_log_redirected n2 --to n2
 	add -                "home: run -d warns of a GPID in the job's output" test_home_mixed_output
+	add -                "home: run -d warns of piped input" test_home_piped_input
 	add -                "home: a full disk" with_small_state home_cannot_record_move
 	add -                "home: a full disk prevents a protected job's fork" with_small_state home_cannot_record_fork
 	add slow "home: a copy stays given up after its successor has ended" \

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/personality.h>
 #include <sys/prctl.h>
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 #include <linux/continuum.h>
+#include <linux/kcmp.h>
 
 #include "common/deputy.h"
 #include "common/io.h"
@@ -78,13 +80,23 @@ static bool goes_to_log(int fd)
 	return is_pipe_or_socket(fd) || isatty(fd);
 }
 
-/* In a loop of the shell that reads a file, some of it has been read. */
-static void tell_unused_input(void)
+/* In a loop of the shell, some of a file has been read, and the shell itself has a pipe. */
+static bool has_own_input(void)
 {
 	struct stat st;
+	int queued;
 
-	if (!fstat(STDIN_FILENO, &st) && S_ISREG(st.st_mode) && st.st_size &&
-	    !lseek(STDIN_FILENO, 0, SEEK_CUR))
+	if (fstat(STDIN_FILENO, &st))
+		return false;
+	if (S_ISFIFO(st.st_mode))
+		return !ioctl(STDIN_FILENO, FIONREAD, &queued) && queued &&
+		       syscall(SYS_kcmp, getpid(), getppid(), KCMP_FILE, STDIN_FILENO, STDIN_FILENO) > 0;
+	return S_ISREG(st.st_mode) && st.st_size && !lseek(STDIN_FILENO, 0, SEEK_CUR);
+}
+
+static void tell_unused_input(void)
+{
+	if (has_own_input())
 		fputs("continuumctl: a detached job reads /dev/null, not this standard input; use sh -c 'COMMAND <FILE'\n",
 		      stderr);
 }
