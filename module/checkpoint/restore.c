@@ -503,7 +503,7 @@ static bool may_reuse_gpid(u64 gpid)
 	/* Surviving children must not be attached to the new process and be destroyed with it. */
 	if (ctm_process_family(gpid) == CTM_FAMILY_LIVES)
 		return false;
-	/* A parent may still wait for the exit record, and set_id.c needs it for lingering tasks. */
+	/* A parent may wait for the exit record, and set_id.c needs it for lingering tasks. */
 	p = ctm_process_find(gpid);
 	is_needed = p && (p->parent || ctm_pids_lingering(p));
 	ctm_process_put(p);

@@ -462,7 +462,7 @@ static int handle_fail_reads(const struct ctm_event *ev)
 	struct file *pty = fget(ev->data);
 	struct tty_struct *tty = pty ? ctm_tty_of(pty) : NULL;
 
-	/* An open(2) that saw the flag would fail, and mark the pty as broken. The keeper retries. */
+	/* An open(2) that saw the flag would fail, and break the pty. The keeper retries. */
 	if (tty && tty == READ_ONCE(current->signal->tty) && mutex_trylock(&tty->legacy_mutex)) {
 		if (!test_and_set_bit(TTY_OTHER_CLOSED, &tty->flags)) {
 			wake_up_interruptible_poll(&tty->read_wait, EPOLLIN);

@@ -99,7 +99,7 @@ static int set_loss(struct ctm_process *p, u64 loss, char *why)
 	if (loss < CTM_LOSS_CALL)
 		p->loss_unknown = loss == CTM_LOSS_UNKNOWN;
 	spin_unlock(&p->lock);
-	/* A job that has only failed in a call goes on, unless it has a checkpoint to go back to. */
+	/* A job that has only failed in a call goes on, unless it has a checkpoint. */
 	if (loss > CTM_LOSS_UNKNOWN && restarts &&
 	    (loss != CTM_LOSS_CALL || READ_ONCE(p->protection.saved_ns)))
 		ctm_expiry_undo(p);

@@ -588,8 +588,8 @@ static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 		arg = (unsigned long)sc->buf;
 	}
 	/*
-	 * tcdrain(3) waits for a serial line. It would fail for an earlier signal even without a wait.
-	 * On a pty, set_termios() spins instead of returning for a signal.
+	 * tcdrain(3) waits for a serial line. An earlier signal would fail it even without a
+	 * wait. On a pty, set_termios() spins instead of returning for a signal.
 	 */
 	if (ctm_is_console(file_inode(f)) && !READ_ONCE(op->cancelled))
 		ctm_hop_set_sleeper(op, current);

@@ -66,7 +66,8 @@ void ctm_fput_pipe(struct file *f)
 	struct closing *c = NULL;
 
 	if (current->flags & PF_KTHREAD && file_count(f) == 1 && f->private_data &&
-	    (ctm_is_console(inode) || (S_ISFIFO(inode->i_mode) && f->private_data == inode->i_pipe)))
+	    (ctm_is_console(inode) ||
+	     (S_ISFIFO(inode->i_mode) && f->private_data == inode->i_pipe)))
 		c = kzalloc(sizeof(*c), GFP_NOWAIT | __GFP_NOWARN);
 	if (!c) {
 		fput(f);

@@ -158,7 +158,7 @@ def orphaned():
 
 
 def drains():
-    """The output of a serial line is stopped, so tcdrain(3) waits. The command can move and go on."""
+    """A serial line is stopped, so tcdrain(3) waits. The command can move and go on."""
     line = os.open("/dev/ttyS0", os.O_RDWR | os.O_NOCTTY)
     code = f'syswrite(STDOUT, "\\n"); symlink("x", "{MARK}"); tcdrain(1) or die'
     termios.tcflow(line, termios.TCOOFF)
