@@ -3,14 +3,22 @@
  * The log of a detached process stands for a terminal or a pipe, which "echo >/dev/stderr" does not
  * empty. Such an open therefore appends. rfile_reopen() does the same on a remote host.
  */
+#include <linux/fdtable.h>
 #include <linux/fs.h>
 
+#include "base/fs_kind.h"
 #include "base/redirect.h"
 #include "process/format.h"
 #include "process/pids.h"
 #include "process/registry.h"
 #include "remote/log_open.h"
 
+static int appends_to(const void *inode, struct file *f, unsigned int fd)
+{
+	return file_inode(f) == inode && f->f_flags & O_APPEND;
+}
+
+/* The name alone could be that of another file. A file server truncates in the open itself. */
 bool ctm_open_keeps_log(const struct dentry *dentry, int flags)
 {
 	const struct ctm_process *p;
@@ -20,7 +28,8 @@ bool ctm_open_keeps_log(const struct dentry *dentry, int flags)
 	p = (flags & O_ACCMODE) == O_WRONLY ? ctm_pids_job_of(current) : NULL;
 	ret = p && ctm_process_is_home(p) && ctm_is_log_of(p->family, dentry);
 	rcu_read_unlock();
-	return ret;
+	return ret && !ctm_fs_shared(dentry->d_sb) &&
+	       iterate_fd(current->files, 0, appends_to, d_inode(dentry));
 }
 
 /* Runs in place of do_truncate(). */

@@ -13,7 +13,8 @@ struct dentry;
  * @flags: the flags of the open
  *
  * Context: does not sleep.
- * Return: true if the task is a member at home, and opens the log of its process for writing only.
+ * Return: true if the task is a member at home that has the log of its process open, and opens it
+ * again for writing only.
  */
 bool ctm_open_keeps_log(const struct dentry *dentry, int flags);
 

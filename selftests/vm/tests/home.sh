@@ -1058,6 +1058,14 @@ test_home_log_redirected() {
 		[ "$(host)" = "$1" ] && allow_step 1 && home_status 0 && becomes 10 '1 2 3 a b b c' logged_lines
 }
 
+# This file only has the name of the log.
+test_home_named_like_log() {
+	step_dirs && GPID=$(on n1 "$ctl" run -d -- sh -c 'until [ -e "$0.1" ]; do sleep 0.2; done
+		for n in 1 2; do echo $n >"/run/$(cat "$0.name")"; done' "$STEP") &&
+		echo "$GPID" >"$(here "$STEP.name")" && allow_step 1 && USER=root home_status 0 &&
+		[ "$(on n1 cat "/run/$GPID")" = 2 ] && on n1 rm "/run/$GPID"
+}
+
 test_home_mixed_output() {
 	step_dirs && as n1 sh -c '"$0" run -d echo result 2>&1 >"$1"' "$ctl" "$STEP" | grep 'both the GPID and' &&
 		[ -z "$(as n1 sh -c '"$0" run -d true 2>&1 >/dev/null' "$ctl")" ]
@@ -1176,6 +1184,7 @@ home_tests() {
 	add -                "home: the machine is installed anew" test_home_installed_anew
 	add debug            "home: >/dev/stderr does not empty the log" test_home_log_redirected n1
 	add debug            "home: nor does it on a remote host" test_home_log_redirected n2 --to n2
+	add -                "home: a file with the name of the log is emptied" test_home_named_like_log
 	add -                "home: run -d warns of a GPID in the job's output" test_home_mixed_output
 	add -                "home: run -d warns of piped input" test_home_piped_input
 	add -                "home: a full disk" with_small_state home_cannot_record_move
