@@ -568,6 +568,14 @@ static s64 do_fallocate(struct ctm_hop *op)
 	return vfs_fallocate(f, op->b, op->pos, op->a);
 }
 
+/* On a terminal without a queue of output, set_termios() spins instead of taking a signal. */
+static bool can_drain(const struct file *f)
+{
+	const struct tty_struct *tty = ctm_tty_of(f);
+
+	return tty && tty->ops->chars_in_buffer;
+}
+
 static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	struct file *f = op->hf->file;
@@ -587,11 +595,8 @@ static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 			return -ENOTTY;
 		arg = (unsigned long)sc->buf;
 	}
-	/*
-	 * tcdrain(3) waits for a serial line. An earlier signal would fail it even without a
-	 * wait. On a pty, set_termios() spins instead of returning for a signal.
-	 */
-	if (ctm_is_console(file_inode(f)) && !READ_ONCE(op->cancelled))
+	/* tcdrain(3) would fail for an earlier signal even without a wait. */
+	if (can_drain(f) && !READ_ONCE(op->cancelled))
 		ctm_hop_set_sleeper(op, current);
 	ret = security_file_ioctl(f, op->a, arg) ?: f->f_op->unlocked_ioctl(f, op->a, arg);
 	ctm_hop_set_sleeper(op, NULL);
