@@ -703,7 +703,7 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 		bool is_pipe = S_ISFIFO(file_inode(op->hf->file)->i_mode);
 
 		/* Only this host would notice a crash that takes the data. */
-		if (op->hf->regular && !op->hf->log && op->hf->file->f_mode & FMODE_WRITE)
+		if (op->hf->regular && op->hf->file->f_mode & FMODE_WRITE)
 			WRITE_ONCE(rf->p->cached_until, ktime_get_seconds() + CTM_WRITEBACK_S);
 		ctm_hfile_close(rf, op->hf->handle);
 		ctm_hfile_put(op->hf);		/* this wakes its peer before the result */

@@ -329,10 +329,13 @@ int ctm_rkept_receive(struct ctm_rhost *host, struct ctm_conn *conn, u32 len)
 	k->len = len;
 	k->home = ctm_conn_peer(conn);
 	k->table = host->table;
+	if (ctm_rw_has(&k->file.state, CTM_RW_LOG))
+		ctm_rlog_found(host, le64_to_cpu(k->file.handle), le64_to_cpu(k->file.state.size));
 	spin_lock(&host->lock);
 	k->told_at = host->next_id;
+	/* Only the first open file of the log has a buffer, from which it is repaired. */
 	if (ctm_rw_has(&k->file.state, CTM_RW_WRITABLE) &&
-	    !ctm_rw_has(&k->file.state, CTM_RW_LOG)) {
+	    le64_to_cpu(k->file.handle) != READ_ONCE(host->log.handle)) {
 		k->written_at = old ? old->written_at : ktime_get_seconds();
 		WRITE_ONCE(host->has_writable, true);
 	}
@@ -340,8 +343,6 @@ int ctm_rkept_receive(struct ctm_rhost *host, struct ctm_conn *conn, u32 len)
 	host->nkept++;
 	spin_unlock(&host->lock);
 	drop_kept(host, old);
-	if (ctm_rw_has(&k->file.state, CTM_RW_LOG))
-		ctm_rlog_found(host, le64_to_cpu(k->file.handle), le64_to_cpu(k->file.state.size));
 	return 0;
 }
 

@@ -198,6 +198,14 @@ test_home_log_opened_twice() {
 		home_status 0 && becomes 10 '1 2 3 4' logged_lines
 }
 
+# No buffer has what goes through the second one, so a crash loses it for good.
+test_home_second_log_crash() {
+	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'exec 3>/dev/stderr; : >"$0.0"
+		step() { until [ -e "$0.$1" ]; do :; done; }; step 1; echo result >&3; exec 3>&-; : >"$0.a"; step 2' "$STEP") &&
+		reached_step 0 && move n2 && poll 60 servers_rest && on n1 sync && allow_step 1 && reached_step a &&
+		lab crash n1 && boots n1 && allow_step 2 && has_result_or_fails "/var/log/continuum/$GPID"
+}
+
 # Another user's program has a lock on the job's output. That is no lock of the job's.
 test_home_lock_of_reader() {
 	needs_disks && step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >>"$1"; echo 1
@@ -1185,6 +1193,7 @@ home_tests() {
 	add debug            "home: >/dev/stderr does not empty the log" test_home_log_redirected n1
 	add debug            "home: nor does it on a remote host" test_home_log_redirected n2 --to n2
 	add -                "home: a file with the name of the log is emptied" test_home_named_like_log
+	add slow             "home: a crash takes output to a second open file of the log" test_home_second_log_crash
 	add -                "home: run -d warns of a GPID in the job's output" test_home_mixed_output
 	add -                "home: run -d warns of piped input" test_home_piped_input
 	add -                "home: a full disk" with_small_state home_cannot_record_move
