@@ -65,7 +65,8 @@ static struct request decode(const struct pt_regs *a)
 
 	switch (a->orig_ax) {
 	case __NR_open:		return REQUEST(OPEN, CWD(a->di), .flags = a->si);
-	case __NR_creat:	return REQUEST(OPEN, CWD(a->di), .flags = O_WRONLY | O_CREAT | O_TRUNC);
+	case __NR_creat:	return REQUEST(OPEN, CWD(a->di),
+					       .flags = O_WRONLY | O_CREAT | O_TRUNC);
 	case __NR_openat:	return REQUEST(OPEN, AT(a->di, a->si), .flags = a->dx);
 	case __NR_truncate:	return REQUEST(TRUNCATE, CWD(a->di), .size = a->si);
 	case __NR_mkdir:	return REQUEST(MAKE, CWD(a->di), .mode = S_IFDIR);
