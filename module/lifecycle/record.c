@@ -193,6 +193,7 @@ static void fill_process(struct ctm_process *p, const struct ctm_entry *e)
 	p->protection.problem[CTM_PROBLEM_MAX - 1] = 0;
 	p->recorded = true;
 	p->loaded = true;
+	p->was_late = e->state & CTM_ENTRY_LATE;
 	memcpy(p->comm, e->comm, sizeof(p->comm) - 1);
 	if (e->end) {
 		p->state = CTM_STATE_ENDED;
@@ -316,11 +317,11 @@ static bool is_asked_for(struct ctm_process *p, void *data)
 	       arg->serial ? ctm_home_of(p->gpid) == arg->serial : !ctm_process_is_home(p);
 }
 
-/* A boot and a new home forget what a process has missed. */
+/* A boot and a new home forget what a process has missed, and which of its inputs is lost. */
 static void describe_with_misses(struct ctm_process *p, struct ctm_entry *e)
 {
 	ctm_record_describe(p, e);
-	if (ctm_vanished_is_missed(p))
+	if (ctm_vanished_is_missed(p) || ctm_rfiles_has_lost_input(p))
 		e->flags |= CTM_ADOPT_FILE_LOSS;
 }
 
@@ -407,6 +408,20 @@ static struct ctm_process *entry_on_record(struct ctm_process *p)
 	return old ?: p;
 }
 
+static bool update_lateness(struct ctm_process *p, void *unused)
+{
+	bool is_late = ctm_rfiles_is_late(p), differs;
+
+	spin_lock(&p->lock);
+	differs = p->state != CTM_STATE_ENDED && is_late != !!(p->entry & CTM_ENTRY_LATE);
+	if (differs)
+		p->entry ^= CTM_ENTRY_LATE;
+	spin_unlock(&p->lock);
+	if (differs)
+		ctm_record_changed(p);
+	return true;
+}
+
 static int read_entries(struct ctm_home *arg)
 {
 	struct ctm_entry __user *to = u64_to_user_ptr(arg->entries);
@@ -414,6 +429,8 @@ static int read_entries(struct ctm_home *arg)
 	struct ctm_process *p;
 	struct ctm_entry e;
 
+	if (ctm_rfiles_take_lateness_change())
+		ctm_process_each(update_lateness, NULL);
 	for (arg->count = 0; arg->count < room && (p = next_unsaved(&arg->serial)); arg->count++) {
 		p = entry_on_record(p);
 		describe_with_misses(p, &e);

@@ -290,6 +290,8 @@ struct ctm_process {
 	u32 told_epoch;			/* the last epoch that the deputy was told of */
 	bool loaded;			/* from disk, so it is older than @made_at */
 	bool unconfirmed;		/* loaded from disk, and no host has reported it since */
+	bool was_late;			/* loaded with CTM_ENTRY_LATE */
+	bool files_described;		/* its host has been told of a file in this boot; no lock */
 	bool recorded;			/* it belongs on disk; record_lock, as for the next two */
 	struct list_head unsaved;	/* holds a reference */
 	u64 change;			/* number of its last change */

@@ -279,6 +279,16 @@ bool ctm_rfiles_end_lost_input(struct ctm_process *p);
 /* Is such an input being watched? A checkpoint cannot carry that on. */
 bool ctm_rfiles_has_lost_input(struct ctm_process *p);
 /**
+ * ctm_rfiles_is_late() - tell whether a host may know outdated offsets of shared files
+ * @p: a process, at home
+ *
+ * Return: true if the host has heard of no file of @p since this node's boot, while other processes
+ * have gone on with files that were shared. See CTM_ENTRY_LATE.
+ */
+bool ctm_rfiles_is_late(const struct ctm_process *p);
+/* May that have changed for any process since the last call? */
+bool ctm_rfiles_take_lateness_change(void);
+/**
  * ctm_rfiles_stream() - find a file that has stayed at home for a process whose host is lost
  * @p: the process, at home
  * @arg: as for CTM_PROTECT_STREAM. This sets its count.

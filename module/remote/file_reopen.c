@@ -34,6 +34,8 @@ static DEFINE_MUTEX(reopened_lock);
 static bool awaits_hosts;
 static unsigned long awaits_until;
 static siphash_key_t tag_key;
+static bool has_shared;		/* a shared file has been opened again in this boot */
+static atomic_t lateness_changed;
 
 static void check_late_hosts(struct work_struct *work);
 static DECLARE_DELAYED_WORK(late_work, check_late_hosts);
@@ -88,6 +90,26 @@ static void check_late_hosts(struct work_struct *work)
 		WRITE_ONCE(awaits_until, jiffies + LATE_TIME);
 	ctm_process_each(note_remote_process, &any);
 	release_closed_files(any);
+}
+
+bool ctm_rfiles_is_late(const struct ctm_process *p)
+{
+	return p->loaded && !READ_ONCE(p->files_described) &&
+	       (p->was_late || READ_ONCE(has_shared));
+}
+
+bool ctm_rfiles_take_lateness_change(void)
+{
+	return atomic_xchg(&lateness_changed, 0);
+}
+
+/* Set @fact, on which ctm_rfiles_is_late() depends. */
+static void change_lateness(bool *fact)
+{
+	if (READ_ONCE(*fact))
+		return;
+	WRITE_ONCE(*fact, true);
+	atomic_set_release(&lateness_changed, 1);
 }
 
 void ctm_reopen_init(void)
@@ -247,6 +269,8 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 	lockdep_assert_held(&hf->rf->send);
 	if (!hf->regular || identify(hf->file, &d, AT_STATX_DONT_SYNC))
 		return;
+	if (hf->rf->p && hf->rf->p->loaded)
+		change_lateness(&hf->rf->p->files_described);
 	ctm_hfile_state(hf, &d.state);
 	if (clean)
 		d.state.flags |= cpu_to_le32(CTM_RW_CLEAN);
@@ -383,11 +407,16 @@ static struct ctm_hfile *find_shared(u64 share, const struct file *f)
 	return NULL;
 }
 
-/* A host has missed a whole boot of this node. Nobody knows whether its file was one of these. */
-static bool has_rival(u64 share, const struct file *f)
+/*
+ * If @p's host has missed a whole boot of this node, others may have moved the offset meanwhile.
+ * The record tells that. Should it be outdated, an open file from another boot still does.
+ */
+static bool has_rival(const struct ctm_process *p, u64 share, const struct file *f)
 {
 	struct ctm_hfile *hf;
 
+	if (p->was_late && (share ^ ctm_open_file_tag(NULL)) & SHARE_BOOT)
+		return true;
 	list_for_each_entry(hf, &reopened, reopened)
 		if (hf->shares_offset && (hf->was_share ^ share) & SHARE_BOOT &&
 		    is_opened_alike(hf, f))
@@ -407,7 +436,7 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 		return found;
 	mutex_lock(&reopened_lock);
 	first = find_shared(le64_to_cpu(was->share), f);
-	if (!first && shares && has_rival(le64_to_cpu(was->share), f)) {
+	if (!first && shares && has_rival(op->rf->p, le64_to_cpu(was->share), f)) {
 		ctm_process_add_flags(op->rf->p, CTM_ADOPT_FILE_LOSS);
 		err = -ENOTUNIQ;
 		goto out;
@@ -434,6 +463,7 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 		goto out;
 	list_add(&hf->reopened, &reopened);
 	if (shares) {
+		change_lateness(&has_shared);
 		WRITE_ONCE(awaits_hosts, true);
 		WRITE_ONCE(awaits_until, jiffies + LATE_TIME);
 		queue_delayed_work(ctm_rfile_wq, &late_work, HZ);

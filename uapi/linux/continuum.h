@@ -2317,6 +2317,7 @@ struct ctm_entry {
 #define CTM_ENTRY_SERVES	(1u << 9)	/* see CTM_HOME_SERVES */
 #define CTM_ENTRY_UNSYNCED	(1u << 10)	/* it has just closed an inherited output file */
 #define CTM_ENTRY_STOPPED	(1u << 11)	/* it was ended after a checkpoint */
+#define CTM_ENTRY_LATE		(1u << 12)	/* others went on with shared files without it */
 
 /*
  * If continuumd cannot save a consent in time, the module creates this file, with the process's

@@ -292,6 +292,17 @@ outage_later_sharer() {
 	AT=n3 lines_advance 20 && lines_end 8 && GPID=${JOBS[0]} lines_end && file_whole "$path" one
 }
 
+# The other job has ended by the second reboot, so only the home's record knows of it.
+outage_sharer_has_ended() {
+	local path=/local/ended.$count
+
+	needs_disks || return
+	outage_misses_boot "$path" && lines_end && lab reboot n1 && booted_alone &&
+		lab net n3 heal && all_alive || return
+	GPID=${JOBS[1]}
+	AT=n3 lines_advance 20 && lines_end 8 && file_whole "$path" one
+}
+
 # ext4 gives the new file the same inode number.
 outage_replaced() {
 	local path=/local/replaced.$count
@@ -521,6 +532,7 @@ outage_tests() {
 	add slow             "outage: files go on after a reboot" healed outage_reboot
 	add slow,debug       "outage: a host that returns late shares a file again" healed outage_late_sharer
 	add slow             "outage: a host that has missed a boot cannot share it" healed outage_later_sharer
+	add slow             "outage: nor if the other job has ended meanwhile" healed outage_sharer_has_ended
 	add debug            "outage: a file was replaced meanwhile" healed outage_replaced
 	add slow             "outage: a crash of home is repaired or reported" healed outage_crash
 	add slow             "outage: home crashes just after a move" healed outage_crash_after_move
