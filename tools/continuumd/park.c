@@ -26,6 +26,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/arith.h"
 #include "common/io.h"
 #include "common/kept_file.h"
 #include "common/reboot.h"
@@ -176,11 +177,6 @@ bool park_has_image(const struct config *config, __u64 gpid)
 
 	configuration = config;
 	return !access(image_path(gpid, "", path), F_OK);
-}
-
-static uint64_t less(uint64_t a, uint64_t b)
-{
-	return a > b ? a - b : 0;
 }
 
 static uint64_t disk_room(void)
@@ -994,7 +990,7 @@ static bool must_fetch(int device, const struct ctm_info *p)
 
 static void send_all_home(int device, const struct list *chosen, uint32_t node)
 {
-	const uint64_t left = less(waits_end, loop_now_ms());
+	const uint64_t left = rest_of(waits_end, loop_now_ms());
 	const struct ctm_info *p = chosen->items;
 	char path[PATH_ROOM];
 
@@ -1097,7 +1093,7 @@ bool park_gather_more(void)
 static unsigned int inner_seconds(void)
 {
 	return (unsigned int)MIN(MIN(configuration->drain_seconds * (uint64_t)INNER_DRAINS, INNER_MAX_S),
-				 less(waits_end, loop_now_ms()) / 1000 + 1);
+				 rest_of(waits_end, loop_now_ms()) / 1000 + 1);
 }
 
 static void pin_outer_job(int device, const struct ctm_info *p)
@@ -1241,7 +1237,7 @@ static void park_fairly(int device, const struct list *list, bool *chosen)
 		users += chosen[i] && first == i;
 	}
 	while (users > 1 && (t = next_turn(turns, list->count))) {
-		room = less(all / (users + 1), t->user->bytes);
+		room = rest_of(all / (users + 1), t->user->bytes);
 		if (p[t - turns].rss < room)
 			chosen[t - turns] = !take_turn(device, t, &p[t - turns], room, 0);
 	}
@@ -1250,7 +1246,7 @@ static void park_fairly(int device, const struct list *list, bool *chosen)
 	do {
 		while ((t = next_turn(turns, list->count)))
 			take_turn(device, t, &p[t - turns],
-				  users > 1 ? less(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX,
+				  users > 1 ? rest_of(disk_free_bytes(), all / SPARE_PART) : UINT64_MAX,
 				  waits_end + SAVES_EXTRA_MS);
 	} while (repeat_busy(turns, list));
 	free(turns);
@@ -1275,7 +1271,7 @@ static bool note_leaving(const struct ctm_info *p)
 		return false;
 	leaving.any = true;
 	if (is_new(&leaving.seen, p->gpid)) {
-		leaving.until = now + less(leaving.until, now) + p->rss / LEAVE_RATE;
+		leaving.until = now + rest_of(leaving.until, now) + p->rss / LEAVE_RATE;
 		log_info("waiting for the migration of process %s",
 			 continuum_gpid_print(p->gpid, name));
 	}

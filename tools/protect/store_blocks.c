@@ -8,7 +8,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "common/arith.h"
 #include "job.h"
 #include "lib/cluster.h"
 #include "store.h"
@@ -91,16 +93,6 @@ static uint64_t count_nodes(void)
 	return count;
 }
 
-static uint64_t rest_of(uint64_t limit, uint64_t used)
-{
-	return limit > used ? limit - used : 0;
-}
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /* Return what @node can hold of the job in all. It has @own bytes of the job, and @users besides. */
 static uint64_t node_capacity(const struct store *node, uint64_t own, uint64_t users)
 {
@@ -108,7 +100,7 @@ static uint64_t node_capacity(const struct store *node, uint64_t own, uint64_t u
 
 	if (node->owner_limit == node->limit / 3)	/* the default; see module/store/index.c */
 		left /= 2;
-	return rest_of(least(left, node->owner_limit), users + NODE_WASTE);
+	return rest_of(MIN(left, node->owner_limit), users + NODE_WASTE);
 }
 
 /*
@@ -118,7 +110,7 @@ static uint64_t node_capacity(const struct store *node, uint64_t own, uint64_t u
 static uint64_t blocks_room(struct storage *s)
 {
 	uint64_t nodes = count_nodes(), own = s->piece.bytes, sum = 0, largest = 0, users;
-	uint64_t copies = least(nodes, CTM_BLOCK_COPIES);
+	uint64_t copies = MIN(nodes, CTM_BLOCK_COPIES);
 	struct list all = { 0 };
 	struct netlink nl;
 	struct store here;
@@ -140,11 +132,11 @@ static uint64_t blocks_room(struct storage *s)
 						  own * copies / nodes, users);
 
 		sum += capacity;
-		largest = capacity > largest ? capacity : largest;
+		largest = MAX(largest, capacity);
 	}
 	free(all.items);
 	/* No node holds two copies of a block. */
-	return rest_of(copies > 1 ? least(sum / copies, sum - largest) : sum, own);
+	return rest_of(copies > 1 ? MIN(sum / copies, sum - largest) : sum, own);
 }
 
 static int blocks_commit(struct storage *s)
