@@ -573,8 +573,12 @@ static long map_guarded(struct ctm_process *p, const struct pt_regs *a)
 		return -EBADF;
 	in_view = ctm_fs_view(file_inode(f)->i_sb);
 	here = !in_view || ctm_homefs_may_map(f);
-	/* FUSE drops stores beyond the size that it has cached, and the file may have grown. */
-	if (here && in_view && a->r9 + a->si > i_size_read(file_inode(f)))
+	/*
+	 * FUSE drops stores beyond the size that it has cached. The file may have grown until it
+	 * was guarded, and mremap(2) can extend the mapping later.
+	 */
+	if (here && in_view &&
+	    (!mapping_mapped(f->f_mapping) || a->r9 + a->si > i_size_read(file_inode(f))))
 		ctm_homefs_refresh(f);
 	ret = here ? vm_mmap(f, a->di, a->si, a->dx, a->r10, a->r9) : 0;
 	fput(f);

@@ -91,6 +91,9 @@ static void call_open(struct slow_call *o)
 
 static void finish_opening(struct slow_call *o)
 {
+	/* The node may have lost its descriptor during the wait, and then its name. */
+	if (o->result >= 0 && o->node->fd < 0)
+		o->node->fd = open(fd_path(o->result), O_PATH | O_CLOEXEC);
 	if (o->result >= 0 && o->info.flags & O_TRUNC) {
 		sync_note_written(o->node);
 		sync_note_change(o->node);

@@ -270,7 +270,7 @@ def test_replaced_directory(job):
     assert os.path.exists("out/result")
 
 
-def test_grown_mapping(job):
+def test_grown_mapping(job, first=200):
     """The job maps a file that has grown at home, and does not ask for its size."""
     with open("f", "wb") as f:
         f.write(b"a" * 100)
@@ -278,10 +278,18 @@ def test_grown_mapping(job):
     job("libc.mmap.restype = ctypes.c_void_p; fd = os.open('f', os.O_RDWR)")
     os.truncate("f", 200)
     time.sleep(3)       # home no longer counts the writer
-    job("at = libc.mmap(None, 200, 3, 1, fd, 0); _ = ctypes.memset(at + 150, 88, 1)")
+    job(f"libc.mremap.restype = ctypes.c_void_p; at = libc.mmap(None, {first}, 3, 1, fd, 0)")
+    if first < 200:
+        job(f"at = libc.mremap(ctypes.c_void_p(at), {first}, 200, 1)")
+    job("_ = ctypes.memset(at + 150, 88, 1)")
     job("libc.msync(ctypes.c_void_p(at), 200, 4)", 0)
     with open("f", "rb") as f:
         assert f.read()[150] == 88
+
+
+def test_grown_remapping(job):
+    """The same if it maps the old part first, and then extends the mapping."""
+    test_grown_mapping(job, 100)
 
 
 def test_generated_text(job):
@@ -1102,6 +1110,24 @@ def test_lease(job):
         job("opener.start(); opener.join(1); os.mknod('other')")
         job("opener.is_alive()", True)
     job("opener.join()")
+    job.is_on(AWAY)
+
+
+def test_renamed_under_lease(job):
+    """The file is renamed while the job's open waits for a lease."""
+    with open("file", "w") as f:
+        f.write("old")
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    job.move(AWAY)
+    job("import threading; fds = []")
+    job("opener = threading.Thread(target=lambda: fds.append(os.open('file', os.O_RDONLY)))")
+    with open("file") as f:
+        fcntl.fcntl(f, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        job("opener.start(); opener.join(3)")
+        job("opener.is_alive()", True)
+        os.rename("file", "other")
+    job("opener.join()")
+    job("os.read(fds[0], 9)", b"old")
     job.is_on(AWAY)
 
 

@@ -317,6 +317,7 @@ coherence_tests() {
 	add slow       "coherence: a rename during a move" test_coherence swapped
 	add -          "coherence: a directory is replaced just after a move" test_coherence replaced_directory
 	add debug      "coherence: a mapping of a file that has grown" test_coherence grown_mapping
+	add -          "coherence: the same after mremap" test_coherence grown_remapping
 	add wide,debug "coherence: a text of /proc that has been read" test_coherence generated_text
 	add -          "coherence: a periodic timer that has died" test_coherence dead_timer
 	add debug      "coherence: one round trip for a path" test_coherence_as_root whole_path
@@ -382,6 +383,7 @@ coherence_tests() {
 	add -          "coherence: times in whole seconds" test_coherence_as_root coarse_times
 	add -          "coherence: a file of size 0 with contents" test_coherence_as_root generated
 	add -          "coherence: a lease at home" test_coherence_on_disk lease
+	add -          "coherence: a rename under a lease" test_coherence_on_disk renamed_under_lease
 	add -          "coherence: a write with RWF_DSYNC" test_coherence_on_disk synced_write
 	add wide,debug "coherence: a loop renames what it lists" test_coherence_on_disk renames_listed
 	add -          "coherence: a link on FUSE is replaced" test_coherence_on_fuse fuse_link
