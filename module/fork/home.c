@@ -265,6 +265,7 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 	const struct ctm_fork_reserve_call *c = req;
 	struct ctm_fork_reserved out = {};
 	struct ctm_process *parent;
+	bool was_protected;
 	int err;
 
 	*resp_len = 0;
@@ -274,7 +275,8 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 	if (!parent)
 		return -ESRCH;
 	err = may_fork(parent, c, from) ?: ctm_protect_forks(parent);
-	if (!err) {
+	was_protected = err > 0;
+	if (err >= 0) {
 		ctm_process_refresh(parent);		/* its user is charged for the children */
 		mutex_lock(&reserve_lock);
 		WRITE_ONCE(parent->forked, true);	/* before reading ->ended; see on_end() */
@@ -284,6 +286,8 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 		      family_has_ended(parent) ? -ESRCH : reserve_children(parent, c, from, &out);
 		mutex_unlock(&reserve_lock);
 	}
+	if (err && was_protected)
+		ctm_protect_unfork(parent);
 	ctm_process_put(parent);
 	if (err)
 		return err;

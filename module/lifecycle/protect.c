@@ -111,9 +111,14 @@ int ctm_protect_forks(struct ctm_process *p)
 	set_forked(p, true);
 	err = ctm_record_sync(p);
 	if (!err)
-		return 0;
-	set_forked(p, false);		/* it stays protected */
+		return 1;
+	ctm_protect_unfork(p);
 	return err == -ETIME ? -ETIMEDOUT : -EROFS;
+}
+
+void ctm_protect_unfork(struct ctm_process *p)
+{
+	set_forked(p, false);
 }
 
 static int give_up(struct ctm_process *p, const struct ctm_protection *new)

@@ -42,9 +42,11 @@ void ctm_protect_undone(struct ctm_process *p);
  * @p: the process that is about to fork
  *
  * Context: may sleep.
- * Return: 0 if @p may fork, -ETIMEDOUT if continuumd has not saved the record yet, or -EROFS if
- * it cannot.
+ * Return: 1 if this has ended the protection of @p, 0 if it had none, -ETIMEDOUT if continuumd has
+ * not saved the record yet, or -EROFS if it cannot.
  */
 int ctm_protect_forks(struct ctm_process *p);
+/* Undo a call that has returned 1, because the fork is refused. */
+void ctm_protect_unfork(struct ctm_process *p);
 
 #endif /* CTM_LIFECYCLE_PROTECT_H */

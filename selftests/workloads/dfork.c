@@ -12,6 +12,7 @@
  *             NODE, where every exit record must arrive exactly once
  *   outage    one child lives until STOP, and the parent waits for it in a single call
  *   late      fork only at STOP, and wait with WNOHANG meanwhile
+ *   excess    fork COUNT children at STOP, which must be refused; then live until it is killed
  *   collect   fork at STOP.fork and wait for one child; wait for the others at STOP
  *   hoard     fork without waiting until the call fails; then wait for all, and fork again
  *   spawn     like time, with fork and exec of this program
@@ -362,6 +363,16 @@ static void late(void)
 		fail("made %d: %s", n, call.reason);
 	MUST(!pthread_join(thread, NULL));
 	VERIFY(!wait_child(0, 0, &w) && w.status == 5 << 8);
+}
+
+static void excess(uint32_t count)
+{
+	work_idle();
+	VERIFY(dist_fork(count) < 0);
+	printf("refused: %s\n", call.reason);
+	fflush(stdout);
+	for (;;)
+		pause();
 }
 
 /* ---- collect ---- */
@@ -745,6 +756,8 @@ int main(int argc, char **argv)
 		outage();
 	else if (!strcmp(mode, "late"))
 		late();
+	else if (!strcmp(mode, "excess"))
+		excess(count);
 	else if (!strcmp(mode, "collect"))
 		collect(count);
 	else if (!strcmp(mode, "hoard"))

@@ -1405,12 +1405,21 @@ test_protect_appended_temporary() {
 		lab crash n1 && boots n1 && allow_step 2 && home_status 0 && becomes 10 '1 2 a b' logged_lines
 }
 
+test_protect_refused_fork() {
+	local run_options=(--protect 1s) status=0
+
+	start dfork excess 32 && is_saved && ctl n1 set family_budget 16 || return
+	touch "$(here "$STOP")" && says "$OUT" '^refused: .*budget' && is_saved && is_saved || status=1
+	ctl n1 set family_budget 4096 && as n1 "$ctl" kill -s KILL "$GPID" && return $status
+}
+
 protect_tests() {
 	add slow "protect: a temporary file is appended to and removed" test_protect_appended_temporary
 	add -     "host: map repeats a worker that has lacked memory" test_map_out_of_memory
 	add debug "host: a member is killed for lack of memory" test_host_out_of_memory
 	add -    "protect: its host kills a member for lack of memory" test_protect_out_of_memory
 	add slow "protect: memory that always changes is stored once" test_protect_hot
+	add -    "protect: a refused fork does not end the checkpoints" test_protect_refused_fork
 	add slow "protect: pages that are made to collide" test_protect_unseen twins
 	add slow "protect: continuumd dies during a restart" test_protect_daemon_dies_in_restart
 	add - "protect: root is told that its job stays" configured n1 'allow_root = no' warns_root
