@@ -874,6 +874,17 @@ static void note_append_by_name(struct ctm_writer *w, const struct kiocb *iocb,
 	dput(path.dentry);
 }
 
+/* Is @w about to be held? It must not wait for the arbiter with the lock of an inode. */
+static bool lacks_permit(const struct ctm_writer *w)
+{
+	struct ctm_process *p = w->restartable && !(current->flags & PF_IO_WORKER) ?
+				ctm_process_find(w->gpid) : NULL;
+	bool lacks = p && !ctm_permit_allows(p);
+
+	ctm_process_put(p);
+	return lacks;
+}
+
 /* If the host crashed between the write and its entry, a restart would repeat the bytes. */
 static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 {
@@ -887,6 +898,10 @@ static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 	ret = check(iocb, from, CTM_PASS);
 	if (ret <= 0 || !ctm_writer_find(file_user_path(f)->dentry, &w))
 		return ctm_redirect_end(ret);
+	if (lacks_permit(&w)) {
+		schedule_timeout_killable(HZ / 50);
+		return ctm_redirect_end(restart_syscall());
+	}
 	if (!(iocb->ki_flags & IOCB_APPEND))
 		return ctm_redirect_end(ctm_changes_save(&w, f, iocb->ki_pos, ret,
 							 CTM_RANGE_WRITTEN) ?: ret);
@@ -1195,8 +1210,11 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 
 	if (j && call->mark && call->mark == j->batch)
 		return 0;
-	if (j)
+	if (j) {
 		note_gaps(j, call->offset);
+		/* A copy without the gap would pass for complete, and later entries do not wait. */
+		urgent = j->kept && j->trusted && (u32)call->offset & ~CTM_GAP_TOLERATED;
+	}
 	for (; len; len -= ctm_append_size(a), a = (const void *)a + ctm_append_size(a)) {
 		if (len < sizeof(*a) || a->path_len > CTM_APPEND_PATH_MAX ||
 		    len < ctm_append_size(a))
