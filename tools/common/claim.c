@@ -157,13 +157,13 @@ int claim_as_home(const struct config *config, const struct ctm_entry *job, bool
 		.epoch = job->epoch, .restarts = job->protection.restarts, .parked = parked,
 	};
 	struct claim last;
-	uint32_t self;
+	struct node self;
 
-	if (names_find_id(config->name, &self))
+	if (cluster_survey(&self, NULL))
 		error = -EAGAIN;
 	while (error == -EEXIST) {
 		error = claim_check(directory, job->gpid, &last);
-		if (!error && continuum_where(job->gpid, &own.forward) != self)
+		if (!error && continuum_where(job->gpid, &own.forward) != self.id)
 			error = -ESTALE;
 		own.number = last.number + 1;
 		error = error ?: claim_make(directory, &own);

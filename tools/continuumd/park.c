@@ -54,6 +54,8 @@
 #define FETCHED		".fetched"	/* the same: park_gather() has taken it from its host */
 #define FILES_MADE	".files-made"	/* the same: its FILES are back */
 #define RETAIN_S	30		/* a user can stall the examination */
+#define RESERVE_S	20		/* the server of protect_dir may be down */
+#define UNRESERVED_MS	60000		/* after that, it is not asked for so long */
 #define PATIENCE_MS	20000
 #define BUSY_MS		120000		/* for a process that cannot be frozen, or a slow home */
 #define GUARDS_MS	10000		/* for all guards to take their locks */
@@ -457,12 +459,44 @@ bool park_sees_progress(void)
 }
 
 /* This node will be fenced, but no survivor may restart the process from an older checkpoint. */
-static bool reserve(int device, __u64 gpid, bool parked)
+static int reserve(int device, __u64 gpid, bool parked)
 {
+	static uint64_t hangs_until;
 	struct ctm_entry entry;
+	int status, error = home_describe(device, gpid, &entry);
+	pid_t pid;
 
-	return !home_describe(device, gpid, &entry) &&
-	       (!claim_is_needed(&entry) || !claim_as_home(configuration, &entry, parked));
+	if (error || !claim_is_needed(&entry))
+		return error;
+	if (loop_now_ms() < hangs_until)
+		return -ETIMEDOUT;
+	pid = fork();
+	if (!pid) {
+		alarm(RESERVE_S);
+		_exit(-claim_as_home(configuration, &entry, parked));
+	}
+	if (pid < 0 || waitpid(pid, &status, 0) != pid)
+		return -errno;
+	if (WIFEXITED(status))
+		return -WEXITSTATUS(status);
+	hangs_until = loop_now_ms() + UNRESERVED_MS;
+	return -ETIMEDOUT;
+}
+
+/* A shutdown keeps an image without a claim, because try_restore() makes one too. */
+static bool may_keep(int device, __u64 gpid, char reason[CTM_REASON_MAX])
+{
+	int error = reserve(device, gpid, true);
+	char name[NAME_ROOM];
+
+	if (error == -ESTALE)
+		strcpy(reason, "It has got another home");
+	else if (error && !shuts_down)
+		snprintf(reason, CTM_REASON_MAX, "protect_dir: %s", strerror(-error));
+	else if (error)
+		log_warning("process %s: protect_dir: %s; another node may restart it from an older checkpoint",
+			    continuum_gpid_print(gpid, name), strerror(-error));
+	return !error || (shuts_down && error != -ESTALE);
 }
 
 static uint64_t saved_bytes(__u64 gpid)
@@ -742,7 +776,7 @@ static int park_one(int device, const struct ctm_info *p, uint64_t room)
 		if (error)
 			continue;
 		saved = true;
-		error = fits(p->gpid, room, reason) && reserve(device, p->gpid, true) ?
+		error = fits(p->gpid, room, reason) && may_keep(device, p->gpid, reason) ?
 			end_saved(device, p->gpid, tries) : -EIO;
 	}
 	unlink(image_path(p->gpid, RUNNING, path));
@@ -1466,6 +1500,15 @@ static int try_restore(int device, __u64 gpid, const char *image, bool suspended
 	if (!is_parked(device, gpid, &info)) {
 		strcpy(why, "it is not on record as saved");
 		return -ESTALE;
+	}
+	error = reserve(device, gpid, true);
+	if (error == -ESTALE || error == -ENOENT) {
+		strcpy(why, "another node has taken it over");
+		return -ESTALE;
+	}
+	if (error) {
+		snprintf(why, LOCK_GUARD_WHY_MAX, "protect_dir: %s", strerror(-error));
+		return -EINPROGRESS;
 	}
 	if (owner_of(gpid))
 		restore_files_once(owner_of(gpid));
