@@ -1513,6 +1513,17 @@ test_check_machine_id() {
 	on n1 sh -c 'echo $0 >/etc/machine-id' "$old" && ctl n1 drain --check && put_down && return $status
 }
 
+test_check_name() {
+	local status=0
+
+	GPID=$(as n1 "$ctl" run -d -- sleep 1000) &&
+		on n1 sh -c 'cp -p "$0" "$0.old" && sed -i "/^name *=/d" "$0" && hostname other' \
+			/etc/continuum/continuum.conf || return
+	says_and_fails 'would be other.*name = n1' ctl n1 drain --check || status=1
+	on n1 sh -c 'mv "$0.old" "$0" && hostname n1' /etc/continuum/continuum.conf &&
+		ctl n1 drain --check && put_down && return $status
+}
+
 # Each of the two jobs would fit beside the one on n2, but not both.
 test_check_adds_memory() {
 	local node jobs=() status=0
@@ -2050,6 +2061,7 @@ reboot_tests() {
 	add slow "reboot: a job that reads a lost input does not succeed" test_reboot_lost_input
 	add slow "reboot: a removed working directory stays removed" test_reboot_removed_directory
 	add -    "reboot: drain --check notices another machine id" test_check_machine_id
+	add - "drain --check: the host name has changed" test_check_name
 	add slow "reboot: a file server is stopped" test_reboot_stopped_server
 	add slow "reboot: locks are kept after a forced drain" test_reboot_after_forced_drain
 	add slow "reboot: drain --check adds up the memory of the jobs" test_check_adds_memory

@@ -581,13 +581,17 @@ static int check_blocks(struct netlink *nl, const struct list *list, uint32_t no
 static int check_node(struct netlink *nl, const struct list *list, uint32_t node, bool retires)
 {
 	static struct config config;
-	char text[512];
+	char text[512], name[CTM_NAME_MAX];
 
 	if (!retires && config_read(CONFIG_FILE, &config, text, sizeof(text)))
 		return fail(-EINVAL, "continuumd would not start again: %s", text);
 	if (!retires && count_users(list, node) && machine_choose_id(config.id) != node)
 		return fail(-EINVAL, "this node would lose its jobs, because it would get another id from %s",
 			    config.id ? CONFIG_FILE : "/etc/machine-id");
+	if (!retires && count_users(list, node) && !names_find_name(node, name) &&
+	    strcmp(name, config.name))
+		return fail(-EINVAL, "this node would be %s, and not find the logs of its jobs: set name = %s in %s",
+			    config.name, name, CONFIG_FILE);
 	if (!retires && count_users(list, node) && drain_check_next_kernel())
 		return FAILED;
 	return drain_check_lingering() ?: check_blocks(nl, list, node);
