@@ -17,8 +17,11 @@ has_lines() { becomes 60 "$2" lines_of "$1"; }
 restore_said() { grep -E "$1" "$work/restore" || { cat "$work/restore"; return 1; }; }
 
 ends_with_7() {
+	local status
+
 	as n1 "$ctl" wait "$GPID"
-	[ $? = 7 ] || { echo "not its exit status"; return 1; }
+	status=$?
+	((status == 7)) || { echo "wait ended with $status, not 7 (124 is the test's time limit)"; return 1; }
 }
 
 # ran_on REDIRECTION [NODE]: the job was saved after "1", on NODE, and killed after "2".
@@ -1413,6 +1416,33 @@ test_batch_scratch() {
 		wrapped_batch "$1" "$setup" && batch_exits 0 && has_lines "$DIR/out" '1 9000'
 }
 
+# The second run has another TMPDIR than the job. Its checkpoint must have the job's files.
+test_batch_scratch_on_disk() {
+	local steps='echo a >$TMPDIR/a; echo 1; until [ -e $0.2 ]; do sleep 0.2; done
+		echo b >$TMPDIR/b; echo 2; until [ -e $0.3 ]; do sleep 0.2; done; cat $TMPDIR/a $TMPDIR/b'
+	local setup='scratch=$(mktemp -d -p /local); export TMPDIR=$scratch'
+
+	needs_disks || return
+	wrapped_is_stopped "$setup" && wrapped_batch n2 "$setup" && has_lines "$DIR/out" '1 2' &&
+		stop_batch_on n2 && allow_step 3 && wrapped_batch n3 "$setup" && batch_exits 0 &&
+		has_lines "$DIR/out" '1 2 a b'
+}
+
+# The command that takes over has the job's busy output as its standard error.
+test_batch_takeover_is_silent() {
+	local steps='i=0; until [ -e $0.2 ]; do echo $((i += 1)) >&2; sleep 0.1; done' status=0
+	local command=(sh -c 'exec "$1" batch --state "$0/state" --every 5s -- sh -c "$2" "$3" >>"$0/out" 2>&1')
+
+	step_dirs && DIR=$STEP.dir && as n1 mkdir "$DIR" || return
+	as n2 "${command[@]}" "$DIR" "$ctl" "$steps" "$STEP" &
+	appears "$DIR/state/continuum.checkpoint" && poll 60 test -e "$(here "$DIR/state/continuum.appends")" &&
+		lab crash n2 || return
+	wait $!
+	allow_step 2 && as n1 "${command[@]}" "$DIR" "$ctl" "$steps" "$STEP" || status=1
+	grep -v '^[0-9]*$' "$(here "$DIR/out")"
+	boots n2 && [ $status = 0 ] && [ -z "$(grep '^[0-9]*$' "$(here "$DIR/out")" | sort | uniq -d)" ]
+}
+
 # test_batch_staged SETUP: the wrapper would look for the result at another path than the job has.
 test_batch_staged() {
 	local steps='echo 1; until [ -e $0.2 ]; do sleep 0.2; done; echo 2'
@@ -1606,6 +1636,8 @@ batch_tests() {
 	add slow  "batch: the job copies an older checkpoint back" test_batch_older_copied_back
 	add -     "batch: a wrapper removes TMPDIR" test_batch_scratch n1
 	add -     "batch: a wrapper's TMPDIR, on another node" test_batch_scratch n2
+	add -     "batch: a wrapper's TMPDIR on a disk, in three runs" test_batch_scratch_on_disk
+	add slow  "batch: a takeover adds nothing to the job's output" test_batch_takeover_is_silent
 	add -     "batch: a wrapper has a new directory for results" test_batch_staged 'export DATA=$scratch'
 	add -     "batch: a wrapper has a new file for input" test_batch_staged 'export DATA=$scratch/in; : >$DATA'
 	add -     "batch: a wrapper wipes a directory on a disk" test_batch_wiped :

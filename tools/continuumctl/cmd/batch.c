@@ -43,8 +43,10 @@
 #define COMMAND		"continuum.command"	/* the arguments, each with its NUL */
 #define DIRECTORY	"continuum.directory"	/* its working directory, likewise */
 #define TASK		"continuum.task"	/* its index in a Slurm array, likewise */
+#define SCRATCH		"continuum.tmpdir"	/* its TMPDIR, likewise */
 #define STREAMS		"continuum.streams"	/* its standard streams' paths, or "", likewise */
 #define STOPPED		"continuum.stopped"	/* the job has not run since the checkpoint */
+#define FRUITLESS	"continuum.fruitless"	/* the last run was stopped, and has saved nothing */
 #define FINISHED	"continuum.finished"	/* the Slurm id and the status of a finished job */
 #define APPENDS		"continuum.appends"	/* a copy of the journal, which a crash loses */
 
@@ -64,11 +66,13 @@
  * Run "scontrol $0" for this job. One task of an array has the id that stands for all of them.
  * scancel also sends SIGTERM, but the job is no longer RUNNING then. Neither is it after the time
  * limit, from which it goes on only if $1 says that it has just been saved.
+ * If the state is unknown, $2 says that SIGTERM has come, perhaps from scancel.
  * squeue would not do, because the user's SQUEUE_* variables can hide the job.
  */
 #define REQUEUE \
 	"id=${SLURM_ARRAY_TASK_ID:+${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID}; " \
-	"id=${id:-$SLURM_JOB_ID}; case $1$(scontrol -o show job \"$id\" 2>/dev/null) in " \
+	"id=${id:-$SLURM_JOB_ID}; state=$(scontrol -o show job \"$id\" 2>/dev/null); " \
+	"[ -n \"$state\" ] || [ -z \"$2\" ] || exit 1; case $1$state in " \
 	"\"$1\" | *' JobState=RUNNING '* | saved*' Reason=TimeLimit '*) " \
 	"exec scontrol \"$0\" \"$id\"; esac"
 
@@ -162,7 +166,7 @@ static int check_state(const struct batch *b)
 /* In the order of their removal. */
 static const char *const state_files[] = {
 	CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", APPENDS RESTORE_REPEATS, COMMAND, DIRECTORY, TASK,
-	STREAMS, BATCH_INPUT, LOCK, NULL,
+	SCRATCH, STREAMS, FRUITLESS, BATCH_INPUT, LOCK, NULL,
 };
 
 static char state_path[PATH_MAX];	/* without links, as in the journal; or "" */
@@ -330,6 +334,7 @@ static int write_command(const struct batch *b)
 	return write_words(b, DIRECTORY, (char *[]){ getcwd(here, sizeof(here)), NULL }) ?:
 	       write_words(b, STREAMS, streams) ?:
 	       write_words(b, TASK, (char *[]){ getenv("SLURM_ARRAY_TASK_ID"), NULL }) ?:
+	       write_words(b, SCRATCH, (char *[]){ getenv("TMPDIR"), NULL }) ?:
 	       write_words(b, COMMAND, b->command);
 }
 
@@ -572,6 +577,15 @@ static int take_stop_mark(struct batch *b)
 	return DONE;
 }
 
+/* A resumed job has the TMPDIR of its first run, so the checkpoints must search that. */
+static void take_first_tmpdir(const struct batch *b)
+{
+	char first[PATH_MAX];
+
+	if (read_word(b, SCRATCH, first))
+		setenv("TMPDIR", first, 1);
+}
+
 /* The job stays on this node: its checkpoints are made here, and a scheduler has placed it. */
 static int start_job(struct batch *b, bool resumes)
 {
@@ -598,6 +612,7 @@ static int start_job(struct batch *b, bool resumes)
 				run_process(&options, NULL, b->command));
 	}
 	close(ends[1]);
+	take_first_tmpdir(b);
 	batch_input_release();
 	if (read_full(ends[0], &b->gpid, sizeof(b->gpid)) != sizeof(b->gpid))
 		b->gpid = 0;
@@ -674,7 +689,7 @@ static bool has_lost_state(struct batch *b)
 /* Scratch file systems purge old files, and a resume needs those that the first run has written. */
 static void refresh_state(const struct batch *b)
 {
-	static const char *const names[] = { COMMAND, DIRECTORY, TASK, STREAMS, LOCK };
+	static const char *const names[] = { COMMAND, DIRECTORY, TASK, SCRATCH, STREAMS, LOCK };
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
 		utimensat(b->directory, names[i], NULL, AT_SYMLINK_NOFOLLOW);
@@ -714,6 +729,8 @@ static bool save_job(struct batch *b, bool ends)
 		*option++ = "--skip-temporary";
 	saved = run_program(b, "/proc/self/exe", argv, errors);
 	b->checkpoints += saved;
+	if (saved)
+		unlinkat(b->directory, FRUITLESS, 0);
 	batch_input_note_checkpoint();
 	if (!saved)
 		remove_matches(b, UNFINISHED);
@@ -917,7 +934,9 @@ static void supervise(struct batch *b)
 
 static void requeue(const struct batch *b, const char *how)
 {
-	const char *const argv[] = { "sh", "-c", REQUEUE, how, b->saved ? "saved" : "", NULL };
+	const char *const argv[] = {
+		"sh", "-c", REQUEUE, how, b->saved ? "saved" : "", b->terminated ? "term" : "", NULL,
+	};
 
 	batch_owner_release();
 	flock(b->lock, LOCK_UN);	/* the next run may start before this one has ended */
@@ -936,6 +955,21 @@ static int hold(const struct batch *b, int status)
 		requeue(b, "requeuehold");
 	}
 	return status;
+}
+
+/* A job that cannot be saved any more would repeat the same work in each run. */
+static void requeue_stopped(const struct batch *b)
+{
+	bool is_fruitless = b->gpid && !b->checkpoints;
+
+	if (is_fruitless && has_file(b, FRUITLESS) && getenv("SLURM_RESTART_COUNT")) {
+		fputs("continuumctl: two runs in a row have made no checkpoint\n", stderr);
+		hold(b, CHECKPOINTED);
+		return;
+	}
+	if (is_fruitless)
+		write_words(b, FRUITLESS, (char *[]){ NULL });
+	requeue(b, "requeue");
 }
 
 /* Only a write shows a quota. */
@@ -1065,7 +1099,7 @@ static int finish(struct batch *b)
 	if (!b->saved && (is_finished(b) || !may_have_checkpoint(b)))
 		return conclude(b, status);
 	if (b->saved || (b->stopping && status != RUN_FAILED)) {
-		requeue(b, "requeue");
+		requeue_stopped(b);
 		return CHECKPOINTED;
 	}
 	fprintf(stderr, "continuumctl: the job %s; its last checkpoint stays in %s\n",

@@ -142,10 +142,14 @@ static bool is_alive(int directory, struct claim *now)
 {
 	const int64_t until = monotonic_ms() + SILENCE_MS;
 	struct claim first;
+	struct stat st;
 
 	if (read_claim(directory, &first) || is_surely_dead(&first))
 		return false;
-	fprintf(stderr, "continuumctl: checking whether the job still runs on %s\n", printable_path(first.host));
+	/* A file may be the job's output, whose end the restore has yet to examine. */
+	if (fstat(STDERR_FILENO, &st) || !S_ISREG(st.st_mode))
+		fprintf(stderr, "continuumctl: checking whether the job still runs on %s\n",
+			printable_path(first.host));
 	while (monotonic_ms() < until) {
 		usleep(LOOK_MS * 1000);
 		if (read_claim(directory, now))
