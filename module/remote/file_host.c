@@ -507,7 +507,8 @@ void ctm_rnode_ready(struct ctm_rhost *host, u64 handle, __poll_t mask)
 		if (n->handle == handle) {
 			n->mask = mask;
 			n->told++;
-			wake_up_poll(&n->wait, mask);
+			/* One frame may stand for many events, so wake exclusive waiters too. */
+			__wake_up(&n->wait, TASK_NORMAL, 0, poll_to_key(mask));
 		}
 	spin_unlock(&host->lock);
 }

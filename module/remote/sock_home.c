@@ -62,10 +62,15 @@ __poll_t ctm_hsock_want(const struct ctm_hop *op)
 	}
 }
 
+/* jiffies_to_msecs() wraps after 49 days, and programs write "for ever" as a larger number. */
+static __le64 encode_timeout(long timeout)
+{
+	return cpu_to_le64(DIV_ROUND_UP_ULL(ctm_sock_timeout_us(timeout), USEC_PER_MSEC));
+}
+
 void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info)
 {
 	unsigned int i;
-	long rcv = READ_ONCE(sk->sk_rcvtimeo), snd = READ_ONCE(sk->sk_sndtimeo);
 
 	memset(info, 0, sizeof(*info));
 	info->family = cpu_to_le16(sk->sk_family);
@@ -75,10 +80,8 @@ void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info)
 	info->error = READ_ONCE(sk->sk_err);
 	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
 		info->opts[i] = cpu_to_le32(ctm_sock_opt(sk, i));
-	if (rcv != MAX_SCHEDULE_TIMEOUT)
-		info->rcvtimeo_ms = cpu_to_le64(max(jiffies_to_msecs(rcv), 1u));
-	if (snd != MAX_SCHEDULE_TIMEOUT)
-		info->sndtimeo_ms = cpu_to_le64(max(jiffies_to_msecs(snd), 1u));
+	info->rcvtimeo_ms = encode_timeout(READ_ONCE(sk->sk_rcvtimeo));
+	info->sndtimeo_ms = encode_timeout(READ_ONCE(sk->sk_sndtimeo));
 }
 
 /* ---- sending and receiving ---- */
@@ -115,13 +118,17 @@ static int check_name(struct ctm_hop *op, const struct socket *sock,
 	return recall(op, "uses a relative name for a unix socket");
 }
 
-/* Could a member receive this message together with the credentials of its sender? */
+/*
+ * Could a receiver get wrong credentials with this message? A member would see the deputy's pid.
+ * Anybody would see the effective ids of a sender that has other real ones.
+ */
 static bool signs_message(const struct ctm_hop *op, struct socket *sock, bool named)
 {
+	bool hides_ids = !op->stronger && le64_to_cpu(op->by.caps) & CTM_RW_SETID;
 	struct sock *peer;
 	bool ret;
 
-	if (!READ_ONCE(op->rf->passes_creds))
+	if (!hides_ids && !READ_ONCE(op->rf->passes_creds))
 		return false;
 	peer = named ? NULL : ctm_unix_peer(sock->sk);
 	if (!peer)

@@ -939,6 +939,8 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 	/* Any message may need the home, and after the first the call cannot be restarted. */
 	if (sock->sk->sk_family == AF_UNIX && (u32)task_pt_regs(current)->orig_ax == __NR_recvmmsg)
 		return ctm_recall_caller("uses recvmmsg on a unix socket");
+	if (sock->sk->sk_family == AF_UNIX && all && control && !(flags & MSG_DONTWAIT))
+		return ctm_recall_caller("waits for a whole message that may have descriptors");
 	if (sock->type == SOCK_STREAM &&
 	    (flags & MSG_TRUNC ||
 	     (!(flags & MSG_DONTWAIT) && READ_ONCE(sock->sk->sk_rcvlowat) > 1)))

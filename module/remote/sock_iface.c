@@ -38,10 +38,14 @@ bool ctm_iface_is_query(unsigned int cmd)
 
 /* ---- host ---- */
 
+/* These ioctls never fail with EINTR. */
 static s64 call_home(struct ctm_rhost *host, struct ctm_rop *op, unsigned int cmd)
 {
+	s64 ret;
+
 	op->w.a = cpu_to_le64(cmd);
-	return ctm_rop_call(host, op, true);
+	ret = ctm_rop_call(host, op, true);
+	return ret == -ERESTARTSYS ? restart_syscall() : ret;
 }
 
 static long ask_list(struct ctm_rhost *host, struct ifconf __user *arg)

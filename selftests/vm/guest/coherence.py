@@ -462,6 +462,58 @@ def share(job, *fds):
     job.move(AWAY)
 
 
+def test_exclusive_hangup(job):
+    """A hangup wakes all waiters, even with EPOLLEXCLUSIVE."""
+    reader, writer = os.pipe()
+    share(job, reader)
+    job("import threading; polls = [select.epoll() for _ in range(3)]")
+    job("for e in polls: e.register(fds[0], select.EPOLLIN | select.EPOLLEXCLUSIVE)")
+    job("waiters = [threading.Thread(target=e.poll, daemon=True) for e in polls]")
+    job("for t in waiters: t.start()")
+    time.sleep(3)
+    os.close(writer)
+    job("[t.join(10) or t.is_alive() for t in waiters]", [False] * 3)
+    job.is_on(AWAY)
+
+
+def test_long_timeout(job):
+    """A timeout of a multiple of 2^32 ms does not expire."""
+    ours, theirs = socket.socketpair()
+    theirs.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 1 << 29, 0))
+    share(job, theirs.fileno())
+    job.begin("error_of(os.read, fds[0], 1)")
+    time.sleep(3)
+    ours.send(b"x")
+    assert job.result() == "None"
+    job.is_on(AWAY)
+
+
+def test_whole_message(job):
+    """MSG_WAITALL goes on to a part that has a descriptor."""
+    ours, theirs = socket.socketpair()
+    share(job, theirs.fileno())
+    job("s = socket.socket(fileno=fds[0])")
+    job.begin("(m := s.recvmsg(8, 64, socket.MSG_WAITALL))[0], len(m[1])")
+    ours.send(b"head")
+    time.sleep(3)
+    socket.send_fds(ours, [b"body"], [os.open("/dev/null", os.O_RDONLY)])
+    result = job.result()
+    assert result == "(b'headbody', 1)", result
+
+
+def test_interface_under_signal(job):
+    """A signal does not interrupt SIOCGIFINDEX while the deputy is slow."""
+    job.move(AWAY)
+    job("import signal, time; s = socket.socket(); _ = signal.signal(14, lambda *a: None)")
+    job.begin("time.sleep(3) or signal.alarm(1) or "
+              "libc.ioctl(s.fileno(), 0x8933, ctypes.create_string_buffer(b'lo', 40))")
+    time.sleep(1)
+    job.run.send_signal(signal.SIGSTOP)
+    time.sleep(6)
+    job.run.send_signal(signal.SIGCONT)
+    assert job.result() == "0"
+
+
 def test_late_reset(job):
     """A reset that has ended a partial transfer is still reported after a move."""
     door = socket.create_server(("127.0.0.1", 0))

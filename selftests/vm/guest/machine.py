@@ -857,6 +857,17 @@ def test_sender(job):
     assert ids == (4000, 4001), ids
 
 
+def test_real_sender(job):
+    """It learns the real uid of a sender that has root's effective one."""
+    service = bound(os.getcwd() + "/service", socket.SOCK_DGRAM)
+    service.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
+    job(f"s = unix(socket.SOCK_DGRAM); s.connect('{service.getsockname()}')")
+    job.move(AWAY)
+    job("if not os.fork(): os.setresuid(4000, 0, 0); os._exit(s.send(b'x'))")
+    uid = struct.unpack("3i", service.recvmsg(1, 64)[1][0][2])[1]
+    assert uid == 4000, uid
+
+
 def test_bind_mount(job):
     """A file without a name keeps its mount, wherever the path of its directory leads."""
     job.end()

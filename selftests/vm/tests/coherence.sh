@@ -330,6 +330,10 @@ coherence_tests() {
 	add debug      "coherence: a shared position" test_coherence position
 	add debug      "coherence: large writes to a shared file" test_coherence whole_writes
 	add debug      "coherence: a reset outlasts a move" test_coherence late_reset
+	add debug      "coherence: a hangup wakes exclusive waiters" test_coherence exclusive_hangup
+	add -          "coherence: a socket's timeout of many days" test_coherence long_timeout
+	add -          "coherence: MSG_WAITALL with a late descriptor" test_coherence whole_message
+	add -          "coherence: a signal during an interface's ioctl" test_coherence interface_under_signal
 	add debug      "coherence: no SIGPIPE after a partial send" test_coherence cut_send
 	add debug      "coherence: a named pipe without a writer" test_coherence no_writer
 	add debug      "coherence: a pipe is opened again" test_coherence opened_again

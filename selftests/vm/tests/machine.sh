@@ -162,6 +162,7 @@ machine_tests() {
 	add wide,debug "security: the journal follows no magic link" test_machine "$USER" magic_link
 	add wide,debug "machine: a child of a fork appends to a file at home" test_machine "$USER" fork_appends
 	add debug "security: a member that has dropped root does not send as root" test_machine root sender
+	add - "security: nor does one with only the effective uid 0" test_machine root real_sender
 	add debug "security: a file that comes home keeps its mount" test_machine root bind_mount
 	add debug "security: a job closes a locked pipe" test_machine "$USER" locked_pipe
 	add debug "security: root opens nothing below the root directory of a job" test_machine root own_proc
