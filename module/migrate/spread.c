@@ -20,6 +20,7 @@
 #include "sched/load.h"
 
 #define POLL_MS		50
+#define REFUSAL_TIME	(10 * HZ)	/* then a node that has refused deserves another try */
 
 /* One call. */
 struct placement {
@@ -192,6 +193,7 @@ static void join_queue(struct placement *c)
 
 static int await_cpu(struct placement *c, struct ctm_process *p)
 {
+	unsigned long refusal_ends = jiffies + REFUSAL_TIME;
 	struct placement *next;
 	bool first;
 	int err;
@@ -203,6 +205,8 @@ static int await_cpu(struct placement *c, struct ctm_process *p)
 	for (;;) {
 		first = first_in_queue(c) == c;
 		err = signal_pending(current) ? -ERESTARTSYS : first ? choose_node(c, p) : -EAGAIN;
+		if (err == -EAGAIN && c->arg->refused[0] && time_after(jiffies, refusal_ends))
+			err = -ETIMEDOUT;
 		if (err != -EAGAIN)
 			break;
 		set_current_state(TASK_INTERRUPTIBLE);

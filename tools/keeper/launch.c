@@ -92,13 +92,20 @@ static bool mentions(const char *text, const char *words)
 /* EXDEV stands for all refusals of a destination. */
 static bool may_pass(long error, const char *reason)
 {
-	if (error == -EXDEV)
-		return mentions(reason, "no room") || mentions(reason, "does not accept");
-	return error == -ENOMEM || error == -ETIMEDOUT || error == -EHOSTUNREACH ||
-	       error == -ECONNREFUSED || error == -ECONNRESET;
+	switch (-error) {
+	case EXDEV:
+		return mentions(reason, "no room") || mentions(reason, "does not accept") ||
+		       mentions(reason, "stopped accepting") || mentions(reason, "no restorer");
+	case EPROTO:
+		return mentions(reason, "is continuumd running");
+	case ENOMEM: case ETIMEDOUT: case EHOSTUNREACH: case ENETUNREACH: case ECONNREFUSED:
+	case ECONNRESET: case ECONNABORTED: case EPIPE: case ESHUTDOWN:
+		return true;
+	}
+	return false;
 }
 
-/* Return false if a queued job has found no node, but @may_repeat and may find one later. */
+/* Return false if a queued job has found no node, and may find one later. */
 static bool try_nodes(int device, const char *node, bool queue, bool may_repeat)
 {
 	struct ctm_place place = { .size = sizeof(place), .flags = queue ? CTM_PLACE_QUEUE : 0 };
@@ -114,7 +121,8 @@ static bool try_nodes(int device, const char *node, bool queue, bool may_repeat)
 			sys_nap(UNKNOWN_US);
 		if (ret == -EREMOTE && any)
 			return true;
-		if (ret == -ECONNREFUSED && repeats)
+		/* The other nodes are busy, and a refusal may have passed. */
+		if (ret == -ETIMEDOUT || (ret == -ECONNREFUSED && repeats))
 			return false;
 		if (ret == -ECONNREFUSED) {
 			node = "home";

@@ -1418,7 +1418,7 @@ test_batch_scratch() {
 
 # The second run has another TMPDIR than the job. Its checkpoint must have the job's files.
 test_batch_scratch_on_disk() {
-	local steps='echo a >$TMPDIR/a; echo 1; until [ -e $0.2 ]; do sleep 0.2; done
+	local steps='exec 2>&1; echo a >$TMPDIR/a; echo 1; until [ -e $0.2 ]; do sleep 0.2; done
 		echo b >$TMPDIR/b; echo 2; until [ -e $0.3 ]; do sleep 0.2; done; cat $TMPDIR/a $TMPDIR/b'
 	local setup='scratch=$(mktemp -d -p /local); export TMPDIR=$scratch'
 

@@ -414,6 +414,28 @@ test_queue_spares_home() {
 	ctl n1 set accept on && ctl n3 set accept on && return $status
 }
 
+# n2 fails the job's first attempt, and the only other taker stays busy.
+test_queue_tries_again() {
+	local busy=() i status=0
+
+	poll 60 is_idle && ctl n1 set accept off || return
+	for ((i = 0; i < ${LAB_CPUS:-1}; i++)); do busy+=("$(as n1 "$ctl" run -d --queue --to n3 sleep 9999)"); done
+	GPID=${busy[-1]} && poll 60 eval '[ "$(host)" = n3 ]' && lab crash n2 &&
+		GPID=$(as n1 "$ctl" run -d --queue true) && sees n1 n2 dead 90 || status=1
+	boots n2 && home_status 0 && [ "$(host)" = n2 ] || status=1
+	for GPID in "${busy[@]}"; do as n1 "$ctl" kill -s KILL "$GPID"; done
+	ctl n1 set accept on && return $status
+}
+
+test_queue_waits_for_daemon() {
+	local jobs=() i
+
+	poll 60 is_idle && kill_daemon n2 || return
+	for i in 1 2 3 4 5; do jobs+=("$(as n1 "$ctl" run -d --queue --to n2 true)"); done
+	sleep 20
+	ctl n2 up && for GPID in "${jobs[@]}"; do home_status 0 || return; done
+}
+
 spread_tests() {
 	add gate   "run --to starts the command there" test_run_to
 	add -      "identity: names and addresses on every node" \
@@ -446,5 +468,7 @@ spread_tests() {
 	add slow   "spread: the queue outlasts a crash of its node" test_queue_meets_crash
 	add -      "spread: a recipe gives continuum-sh a script" test_script_in_recipe
 	add slow   "spread: a queue does not fall back to a home that accepts nothing" test_queue_spares_home
+	add slow   "spread: a queue tries a node again that has failed" test_queue_tries_again
+	add -      "spread: a queue waits for its node's continuumd" test_queue_waits_for_daemon
 	add - "spread: a queued job keeps its turn through a suspension" test_queue_keeps_turn
 }

@@ -496,7 +496,7 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	if (status)
 		return status;
 	close(req.fds[0]);
-	if (!opts->detach && opts->to)
+	if (!opts->detach && launch.gate[1] >= 0)
 		end_if_interrupted(reply.gpid);
 	/* The launcher moves at once, and this command must not count as sharing its files. */
 	for (unsigned int i = 1; opts->detach && i < req.count; i++)
