@@ -16,6 +16,7 @@
  * descriptor means that the process has already exited.
  *
  * DAEMON_LOG returns a descriptor for appending to the log of this node's process @gpid.
+ * If the log exists, the descriptor has O_PATH, and the client opens it.
  * The log must belong to the client.  A missing log is created if the GPID has been issued, and
  * is not on record as that of another user.
  *

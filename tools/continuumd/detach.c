@@ -110,16 +110,16 @@ int process_log_name(struct process_log *log, const struct config *config, __u64
 	return fchown(log->fd, peer->uid, peer->gid) ? -errno : 0;
 }
 
+/* A real open could wait for a guard of the view, and the log's user can stop its file server. */
 static int log_open_again(const char *path, const struct ucred *peer)
 {
-	int fd = open(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	struct stat st;
 	int result = -EPERM;
 
 	if (fd < 0)
 		return -errno;
-	if (!fstat(fd, &st) && S_ISREG(st.st_mode) && (!peer->uid || st.st_uid == peer->uid) &&
-	    !fcntl(fd, F_SETFL, O_APPEND))
+	if (!fstat(fd, &st) && S_ISREG(st.st_mode) && (!peer->uid || st.st_uid == peer->uid))
 		return fd;
 	close(fd);
 	return result;

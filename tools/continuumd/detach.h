@@ -45,7 +45,7 @@ int process_log_name(struct process_log *log, const struct config *config, __u64
  * @owner: the process's owner
  * @gpid: the process
  *
- * Return: A descriptor or -errno.
+ * Return: A descriptor or -errno. That of an existing log has O_PATH.
  */
 int process_log_open(const struct config *config, const struct ucred *peer, uid_t owner, __u64 gpid);
 

@@ -1288,11 +1288,28 @@ static int ask_daemon(uint32_t type, uint64_t gpid, uint32_t owner, const int *f
 	return reply.error ? failed(-(int)reply.error, "%s", reply.text) : DONE;
 }
 
+/* O_NONBLOCK, because its user may have a lease on it. */
+static int open_log(struct restoring *r)
+{
+	char path[32];
+	int fd;
+
+	if (!(fcntl(r->log, F_GETFL) & O_PATH))
+		return DONE;
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", r->log);
+	fd = open(path, O_WRONLY | O_APPEND | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0 || fcntl(fd, F_SETFL, O_APPEND))
+		return failed(-errno, "cannot open the log: %s", strerror(errno));
+	close(r->log);
+	r->log = fd;
+	return DONE;
+}
+
 static int get_log(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
 	int status = r->detach ? ask_daemon(DAEMON_LOG, r->call.gpid, geteuid() ? 0 : head->uid, NULL, 0,
-					      &r->log) : DONE;
+					      &r->log) ?: open_log(r) : DONE;
 	struct stat st;
 
 	/* If root restores another user's process, that user must be able to read the log. */
