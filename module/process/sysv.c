@@ -176,7 +176,7 @@ static bool is_unused(struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
 }
 
 /* A call that the kernel is going to deny must not disturb another user's process. */
-static bool may_use(const struct kern_ipc_perm *o)
+static bool may_use(const struct kern_ipc_perm *o, umode_t rights)
 {
 	const struct cred *c = current_cred();
 
@@ -185,7 +185,14 @@ static bool may_use(const struct kern_ipc_perm *o)
 	if (c->user_ns == &init_user_ns && (cap_raised(c->cap_effective, CAP_IPC_OWNER) ||
 					    cap_raised(c->cap_effective, CAP_SYS_ADMIN)))
 		return true;
-	return READ_ONCE(o->mode) & (in_group_p(o->gid) || in_group_p(o->cgid) ? 0070 : 0007);
+	return READ_ONCE(o->mode) & rights &
+	       (in_group_p(o->gid) || in_group_p(o->cgid) ? 0070 : 0007);
+}
+
+/* Another user who can only read a segment must not keep its job from moving and from checkpoints. */
+static bool is_onlooker(const struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
+{
+	return kind == CTM_IPC_SEGMENTS && !may_use(o, 0222);
 }
 
 static void note_shared(struct ctm_process *p, unsigned long key)
@@ -214,7 +221,7 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 	if (!p && !xa_load(&claims, key))
 		return NULL;
 	o = ctm_ipc_find(ctm_ipc_node(), kind, id);
-	if (!o || !may_use(o))
+	if (!o || !may_use(o, 0777))
 		return NULL;
 	unused = p && is_unused(o, kind);
 	xa_lock(&claims);
@@ -230,13 +237,15 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 	if (c && !c->p) {
 		borrower = ERR_PTR(-EIDRM);
 	} else if (c && c->p != p) {
-		c->shared = true;
-		note_shared(c->p, key);
+		if (!is_onlooker(o, kind)) {
+			c->shared = true;
+			note_shared(c->p, key);
+		}
 		if (READ_ONCE(c->p->here) && !READ_ONCE(c->p->under_way))
 			c->lent = false;
 		borrower = c->lent ? c->p : NULL;
 	}
-	if (p && (!c || c->shared || kind == CTM_IPC_MESSAGES))
+	if (p && (!c || c->p != p || c->shared || kind == CTM_IPC_MESSAGES))
 		note_shared(p, key);
 	xa_unlock(&claims);
 	return borrower;
