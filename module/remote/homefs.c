@@ -17,6 +17,7 @@
 #include <linux/uaccess.h>
 #include <linux/uio.h>
 
+#include "base/fs_kind.h"
 #include "compat/compat.h"
 #include "core/rwire.h"
 #include "net/transport.h"
@@ -212,17 +213,22 @@ static int accept_stream(struct ctm_homefs *arg)
 
 static int find_writers(struct ctm_homefs *arg)
 {
-	struct file *f = fget(arg->fd);
+	struct file *f = fget_raw(arg->fd);
+	const struct super_block *sb;
+	int err;
 
 	if (!f)
 		return -EBADF;
+	/* A user's overlay may lie on that user's FUSE server. */
+	sb = f->f_path.dentry->d_sb;
+	err = ctm_fs_users(sb) && !ctm_fs_local(sb) ? -EPERM : 0;
 	arg->state = inode_is_open_for_write(file_inode(f)) ? CTM_HOMEFS_WRITERS : 0;
 	arg->handle = max(atomic_read(&file_inode(f)->i_writecount), 0);
 	/* On an overlay, a writer may count in either inode or in both. */
 	if (ctm_homefs_inode(f) != file_inode(f))
 		arg->handle += max(atomic_read(&ctm_homefs_inode(f)->i_writecount), 0);
 	fput(f);
-	return 0;
+	return err;
 }
 
 static int call_listener(void *unused, struct ctm_homefs *arg)

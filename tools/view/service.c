@@ -164,14 +164,18 @@ static bool may_guard(uint32_t uid)
 	       count + service.guards.count < (size_t)sysconf(_SC_OPEN_MAX) / 2;
 }
 
-/* Return 0 or a positive errno. The server passes only files of local file systems. */
+/*
+ * Return 0 or a positive errno. The server passes only files of local file systems. The module also
+ * knows those that a user could stall, and with them all opens of guarded files.
+ */
 static int add_guard(struct child *server, uint64_t node, int fd, bool writers_only)
 {
 	struct guard *guard;
 	struct stat st;
-	int error = fstat(fd, &st) ? errno : !may_guard(server->uid) ? EMFILE :
-		    mark_file(fd, FAN_MARK_ADD);
+	int error = -homefs_call(service.listener.fd, CTM_HOMEFS_USERS, &(struct ctm_homefs){ .fd = fd });
 
+	error = error ?: fstat(fd, &st) ? errno : !may_guard(server->uid) ? EMFILE :
+		mark_file(fd, FAN_MARK_ADD);
 	if (error) {
 		close(fd);
 		return error;
@@ -783,6 +787,18 @@ static bool is_patient(void)
 	return now_ms() < service.stop_by;
 }
 
+/* A user can stop a server again after SIGCONT. It would keep the module in use. */
+static void kill_stopped_servers(void)
+{
+	for (struct child *child = service.children; child; child = child->next) {
+		siginfo_t info = { 0 };
+
+		if (child->news.fd >= 0 && !waitid(P_PID, (id_t)child->pid, &info, WSTOPPED | WNOHANG) &&
+		    info.si_pid)
+			kill(child->pid, SIGKILL);
+	}
+}
+
 /* The mark of an earlier boot stays for the hosts that have yet to connect. */
 static void mark_stopped(bool stopped)
 {
@@ -825,6 +841,7 @@ int main(int argc, char **argv)
 		was_serving |= service.stop_by && has_servers();
 	}
 	mark_stopped(was_serving && !has_servers());
+	kill_stopped_servers();
 	while (service.children)
 		forget_child(service.children);
 	close(service.fanotify.fd);	/* or each open of a guarded file would wait for the sync */

@@ -46,6 +46,47 @@ arrives_beside_mount() {
 	! grep holds "$(here "$server")"
 }
 
+# The service would guard a file that is open for reading and writing.
+moves_with_users_overlay() {
+	local top=/tmp/overlay.$count pid status=0
+
+	as n1 mkdir "$top" && as n1 setsid -f unshare -Urm sh -c 'exec >"$2" 2>&1
+		mount -t tmpfs none "$0" && cd "$0" && mkdir upper work all &&
+		mount -t overlay none -o "lowerdir=$1,upperdir=upper,workdir=work" all && echo "ready $$" &&
+		exec sleep 600' "$top" "$fuse" "$server.overlay" && says "$server.overlay" '^ready' || return
+	pid=$(awk '{ print $2 }' "$(here "$server.overlay")")
+	GPID=$(as n1 sh -c 'exec "$0" run -d sleep 600 3<>"$1"' "$ctl" "/proc/$pid/root$top/all/file") &&
+		move n2 && sleep 5 && ! grep holds "$(here "$server")" || status=1
+	on n1 kill "$pid"
+	as n1 "$ctl" kill -s KILL "$GPID" && return $status
+}
+
+# The user's job has its log open for reading and writing, and the user stops the file server.
+test_guarded_log() {
+	local id server status=0
+
+	id=$(ctl n1 status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])') &&
+		GPID=$(as n1 "$ctl" run -d --to n2 sh -c 'until [ -s "$0" ]; do sleep 1; done
+			exec 3<>"$(cat "$0")"; echo ready; exec sleep 600' "$SHARED/log.$count") &&
+		as n1 sh -c 'echo "$1" >"$0"' "$SHARED/log.$count" "/var/log/continuum/$GPID" &&
+		poll 60 has_logged ready && server=$(as n1 pgrep -n -x continuum-files) &&
+		as n1 kill -STOP "$server" || return
+	# A guard would hold the daemon up for ten seconds.
+	as n1 timeout 8 "$top/selftests/vm/guest/ask_log.py" "$id" "${GPID#*.}" | grep -x 0 || status=1
+	as n1 kill -CONT "$server" && as n1 "$ctl" kill -s KILL "$GPID" && return $status
+}
+
+test_onlooker() {
+	local id
+
+	GPID=$(as n1 "$ctl" run -d perl -e '$| = 1; $id = shmget 0, 4096, 0644; shmwrite $id, "x", 0, 1 or die;
+		$SIG{USR1} = sub { shmread $id, $x, 0, 1; shmctl $id, 0, 0; exit($x eq "x" ? 7 : 1) };
+		print "$id\nready\n"; sleep while 1') && poll 60 has_logged ready && move n2 &&
+		id=$(as n1 "$ctl" logs "$GPID" | head -n 1) &&
+		as_other n1 perl -e 'shmctl shift, 2, $status or die $!' "$id" &&
+		poll 60 move n3 && as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7
+}
+
 drains_beside_jammed_job() {
 	local jammed
 
@@ -651,6 +692,10 @@ isolation_tests() {
 		with_stalled_fuse n2 lookup arrives_beside_mount
 	add slow       "security: a locked directory does not hold up the copy of a journal" \
 		with_stalled_fuse n1 read journal_beside_locked_directory
+	add -          "security: the view's service does not touch a user's overlay" \
+		with_stalled_fuse n1 service-getattr moves_with_users_overlay
+	add -          "security: a guarded log does not hold up continuumd" test_guarded_log
+	add -          "security: a user who can read a segment does not pin its job" test_onlooker
 	add -          "security: a long line in the table of mounts recalls no job" test_long_mount_line
 	add slow       "security: a job with a locked memory map does not hold up a drain" test_jammed_job
 	add debug,slow "security: a stuck checkpoint does not delay the end of a killed job" \
