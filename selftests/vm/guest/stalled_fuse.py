@@ -44,7 +44,7 @@ def answer(op, node, name):
         return struct.pack("<4I2HI", 7, 31, 4096, 0, 0, 0, 4096).ljust(64, b"\0")
     if op == LOOKUP:
         node = 3 if name == b"dir\0" else 2
-        return struct.pack("<4Q2I", node, 0, 0 if late else 3600, 3600, 0, 0) + attributes(node)
+        return struct.pack("<4Q2I", node, 0, 0 if late else 3600, cached, 0, 0) + attributes(node)
     if op == FLUSH and held == FLUSH:   # after ENOSYS, the kernel would not ask again
         return b""
     if forges and op in (READ, STATFS):

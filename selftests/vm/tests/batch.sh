@@ -1438,6 +1438,7 @@ test_batch_takeover_is_silent() {
 	appears "$DIR/state/continuum.checkpoint" && poll 60 test -e "$(here "$DIR/state/continuum.appends")" &&
 		lab crash n2 || return
 	wait $!
+	sleep 20	# a write of the job could not be so late
 	allow_step 2 && as n1 "${command[@]}" "$DIR" "$ctl" "$steps" "$STEP" || status=1
 	grep -v '^[0-9]*$' "$(here "$DIR/out")"
 	boots n2 && [ $status = 0 ] && [ -z "$(grep '^[0-9]*$' "$(here "$DIR/out")" | sort | uniq -d)" ]
