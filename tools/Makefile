@@ -50,7 +50,7 @@ util := arbiter arguments baseline baseline_peers call canvas cli daemon event h
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
-view := service util link mounts relay requests records tasks recall ahead sysv_send server slow nodes removed \
+view := service bin util link mounts relay requests records tasks recall ahead sysv_send server slow nodes removed \
 	files ops file_ops locks kept sizes sync sysv_take estate renumber writers formats unguarded hung
 
 # continuum-protect: makes the checkpoints of a protected job, and restarts it

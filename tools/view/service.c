@@ -177,7 +177,8 @@ static int add_guard(struct child *server, uint64_t node, int fd, bool writers_o
 	error = error ?: fstat(fd, &st) ? errno : !may_guard(server->uid) ? EMFILE :
 		mark_file(fd, FAN_MARK_ADD);
 	if (error) {
-		close(fd);
+		bin_hold(fd);
+		bin_drop();
 		return error;
 	}
 	guard = must_alloc(sizeof(*guard));
@@ -200,7 +201,8 @@ static void remove_guard(struct map_entry *entry)
 	map_remove(&service.guards, &guard->by_inode);
 	if (!next_guard(guard->device, guard->by_inode.key, NULL))
 		mark_file(guard->fd, FAN_MARK_REMOVE);
-	close(guard->fd);
+	bin_hold(guard->fd);
+	bin_drop();
 	free(guard);
 }
 
@@ -227,10 +229,13 @@ static void release_openers(void)
 			at = &opener->next;
 			continue;
 		}
+		/* The event refers to the opener's mount too, until its answer. */
+		bin_hold(open_tree(opener->fd, "", AT_EMPTY_PATH | OPEN_TREE_CLOEXEC));
 		/* Close it first, or a server would count it as another user of the file. */
 		close(opener->fd);
 		if (write(service.fanotify.fd, &verdict, sizeof(verdict)) < 0 && errno != ENOENT)
 			log_warning("view: fanotify: %s", strerror(errno));
+		bin_drop();
 		*at = opener->next;
 		free(opener);
 	}
@@ -436,11 +441,32 @@ static int make_news_pair(int fds[2])
 	       setsockopt(fds[1], SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room));
 }
 
-/* Return 0 in the child, which gets its sockets in @ends. In the service return 1, or -1. */
-static int fork_child(bool server, const struct child *like, int ends[2])
+/* The service waits while the child closes the rest, which so drops no last reference; see bin.c. */
+static pid_t fork_with(int first, int second, int third)
+{
+	int done[2];
+	pid_t pid;
+	char byte;
+
+	if (pipe2(done, O_CLOEXEC))
+		return -1;
+	pid = fork();
+	if (!pid)
+		close_all_but((int[]){ first, second, third, done[1] }, 4);
+	close(done[1]);
+	if (pid) {
+		read_full(done[0], &byte, 1);
+		close(done[0]);
+	}
+	return pid;
+}
+
+/* Return 0 in the child, which keeps @fd and gets its sockets in @ends. Otherwise 1, or -1. */
+static int fork_child(bool server, const struct child *like, int fd, int ends[2])
 {
 	int calls[2] = { -1, -1 }, news[2] = { -1, -1 };
-	pid_t pid = make_pair(calls) || (server && make_news_pair(news)) ? -1 : fork();
+	pid_t pid = make_pair(calls) || (server && make_news_pair(news)) ? -1 :
+		    fork_with(fd, calls[1], news[1]);
 	struct child *child;
 
 	ends[0] = calls[1];
@@ -567,8 +593,8 @@ static void accept_stream(struct watch *watch)
 	if (server) {
 		send_with_fd(server->news.fd, &message, sizeof(message), stream.fd);
 	} else if (!fork_child(true, &(struct child){ .session = stream.session, .job = job_of(&stream),
-						      .uid = stream.uid, .host = stream.state }, ends)) {
-		close_all_but((int[]){ stream.fd, ends[0], ends[1] }, 3);
+						      .uid = stream.uid, .host = stream.state },
+			       stream.fd, ends)) {
 		server_main(&stream, ends[0], ends[1], unguarded_ns);
 	}
 	close(stream.fd);
@@ -581,10 +607,9 @@ static void open_view(const struct view_msg *request, int keeper)
 
 	if (relay && !send_with_fd(relay->calls.fd, request, sizeof(*request), keeper))
 		return;
-	if (!fork_child(false, &(struct child){ .session = request->fork, .uid = request->uid }, ends)) {
-		close_all_but((int[]){ keeper, ends[0] }, 2);
+	if (!fork_child(false, &(struct child){ .session = request->fork, .uid = request->uid },
+			keeper, ends))
 		relay_main(request, keeper, ends[0]);
-	}
 }
 
 /* ---- requests ---- */
@@ -787,14 +812,16 @@ static bool is_patient(void)
 	return now_ms() < service.stop_by;
 }
 
-/* A user can stop a server again after SIGCONT. It would keep the module in use. */
+/* A user can stop a server again after SIGCONT, or freeze it. It would keep the module in use. */
 static void kill_stopped_servers(void)
 {
 	for (struct child *child = service.children; child; child = child->next) {
 		siginfo_t info = { 0 };
+		int unread;
 
-		if (child->news.fd >= 0 && !waitid(P_PID, (id_t)child->pid, &info, WSTOPPED | WNOHANG) &&
-		    info.si_pid)
+		if (ioctl(child->news.fd, SIOCOUTQ, &unread))	/* a relay */
+			continue;
+		if (unread || (!waitid(P_PID, (id_t)child->pid, &info, WSTOPPED | WNOHANG) && info.si_pid))
 			kill(child->pid, SIGKILL);
 	}
 }
@@ -824,6 +851,7 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	raise_file_limit();
+	bin_start();
 	removed_prepare();
 	unguarded_init();
 	mark_stopped(false);

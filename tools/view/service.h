@@ -89,6 +89,12 @@ void unguarded_note(uint64_t job, uint32_t host, int64_t since_ns);
 /* Return the time of the latest such note, or 0, and forget that note. */
 int64_t unguarded_take(uint64_t job, uint32_t host);
 
+/* Start the child of bin.c. */
+void bin_start(void);
+/* Close @fd, which may be -1. That child keeps its mount until the next bin_hold() or bin_drop(). */
+void bin_hold(int fd);
+void bin_drop(void);
+
 /* A link to the id of the boot in which the last server has ended, with the time of that. */
 #define SERVICE_STOPPED	STATE_DIR "/view-stopped"
 

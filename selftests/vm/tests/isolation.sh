@@ -76,6 +76,25 @@ test_guarded_log() {
 	as n1 kill -CONT "$server" && as n1 "$ctl" kill -s KILL "$GPID" && return $status
 }
 
+# The guard has the last reference to a tree whose FUSE mount cannot be destroyed. The stuck read
+# ends with the server of $fuse.
+leaves_last_reference() {
+	local file=/tmp/last.$count holder files status=0
+
+	on n1 chmod 666 /dev/fuse && as n1 touch "$file" &&
+		as n1 setsid -f sh -c 'exec unshare -Urm "$@" >"$0" 2>&1' "$server.tree" \
+			"$top/selftests/vm/guest/stuck_tree.py" "$file.mount" "$fuse/file" &&
+		says "$server.tree" '^ready' && says "$server" holds || status=1
+	on n1 chmod 600 /dev/fuse && [ $status = 0 ] || return
+	holder=$(awk '{ print $2 }' "$(here "$server.tree")")
+	GPID=$(as n1 sh -c 'exec "$0" run -d sleep 600 3<>"$1"' "$ctl" "/proc/$holder/fd/9/${file##*/}") &&
+		move n2 && as n1 kill "$holder" && files=$(as n1 pgrep -n -x continuum-files) &&
+		as n1 kill -STOP "$files" && as n1 "$ctl" kill -s KILL "$GPID" && sleep 5 &&
+		as n1 kill -KILL "$files" || return
+	poll 30 on n1 sh -c 'grep -q fuse_wait_aborted /proc/[0-9]*/task/*/stack 2>/dev/null' &&
+		LIMIT=$((60 * SLOW)) as n1 "$ctl" run --to n2 true
+}
+
 test_onlooker() {
 	local id
 
@@ -694,6 +713,8 @@ isolation_tests() {
 		with_stalled_fuse n1 read journal_beside_locked_directory
 	add -          "security: the view's service does not touch a user's overlay" \
 		with_stalled_fuse n1 service-getattr moves_with_users_overlay
+	add -          "security: nor does it destroy a user's mount" \
+		with_stalled_fuse n1 read leaves_last_reference
 	add -          "security: a guarded log does not hold up continuumd" test_guarded_log
 	add -          "security: a user who can read a segment does not pin its job" test_onlooker
 	add -          "security: a long line in the table of mounts recalls no job" test_long_mount_line
