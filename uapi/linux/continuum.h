@@ -321,7 +321,7 @@ struct ctm_migrate {
  * @node. The process then keeps one CPU from that user's later calls until it ends, or until it
  * starts a process itself. Such a call also waits while no node accepts processes, and brings
  * a process that has left its home back there. For "any", it fails with ECONNREFUSED if @refused
- * leaves no node.
+ * leaves no node, and with ETIMEDOUT if the nodes that it leaves stay busy for ten seconds.
  *
  * ESRCH means that the caller is not a Continuum process, EREMOTE that it is not on its home node,
  * and EHOSTUNREACH that there is no such node.
@@ -2748,7 +2748,7 @@ struct ctm_serve {
  * @CTM_HOMEFS_USERS: On a table. Sets in state CTM_HOMEFS_READERS and CTM_HOMEFS_WRITERS if the
  *	inode of handle is open in those ways outside the table. On a listener, it sets
  *	CTM_HOMEFS_WRITERS if the file fd is open for writing, or is being opened so, and handle to
- *	at least the number of these writers.
+ *	at least the number of these writers. There, EPERM says that a user can stall the file.
  * @CTM_HOMEFS_LOCK: On a table. Like F_SETLK on handle, or with CTM_HOMEFS_TEST like F_GETLK, for
  *	the member whose pid in the capsule is pid. A member of a job is reported by its pid in
  *	its capsule, an open file description as -1. With CTM_HOMEFS_WAIT it is like F_SETLKW. With
