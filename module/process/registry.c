@@ -159,7 +159,8 @@ bool ctm_current_is_guest(void)
 
 bool ctm_process_can_restart(const struct ctm_process *p)
 {
-	return ctm_process_is_protected(p) && !ctm_process_is_home(p) && !READ_ONCE(p->last_child) &&
+	return ctm_process_is_protected(p) && !ctm_process_is_home(p) &&
+	       !READ_ONCE(p->last_child) &&
 	       !(READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED);
 }
 

@@ -189,7 +189,7 @@ static bool may_use(const struct kern_ipc_perm *o, umode_t rights)
 	       (in_group_p(o->gid) || in_group_p(o->cgid) ? 0070 : 0007);
 }
 
-/* Another user who can only read a segment must not keep its job from moving and from checkpoints. */
+/* Another user who can only read a segment must not end the moves and checkpoints of its job. */
 static bool is_onlooker(const struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
 {
 	return kind == CTM_IPC_SEGMENTS && !may_use(o, 0222);
