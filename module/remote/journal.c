@@ -898,7 +898,7 @@ static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 	ret = check(iocb, from, CTM_PASS);
 	if (ret <= 0 || !ctm_writer_find(file_user_path(f)->dentry, &w))
 		return ctm_redirect_end(ret);
-	if (lacks_permit(&w)) {
+	if (is_sync_kiocb(iocb) && lacks_permit(&w)) {
 		schedule_timeout_killable(HZ / 50);
 		return ctm_redirect_end(restart_syscall());
 	}
