@@ -35,7 +35,7 @@ static _Noreturn void run_bin(int service)
 	int held = -1, fd;
 	char byte;
 
-	prctl(PR_SET_NAME, "continuum-bin");
+	prctl(PR_SET_NAME, "continuum-drop");
 	close_all_but(&service, 1);
 	pthread_attr_init(&detached);
 	pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);

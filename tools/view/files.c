@@ -139,7 +139,9 @@ static bool has_name(const struct node *node)
 static bool call_service(enum service_type type, const struct node *node, int fd)
 {
 	struct service_msg message = { .type = type, .node = node->by_id.key };
+	struct statfs fs;
 
+	message.on_overlay = fd >= 0 && (fstatfs(fd, &fs) || fs.f_type == OVERLAYFS_SUPER_MAGIC);
 	return !send_with_fd(server.calls, &message, sizeof(message), fd) &&
 	       receive_with_fd(server.calls, &message, sizeof(message), &fd) == 1 && !message.error;
 }

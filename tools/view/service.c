@@ -165,14 +165,16 @@ static bool may_guard(uint32_t uid)
 }
 
 /*
- * Return 0 or a positive errno. The server passes only files of local file systems. The module also
- * knows those that a user could stall, and with them all opens of guarded files.
+ * Return 0 or a positive errno. The server passes only files of local file systems. The module knows
+ * whether an overlay is a user's, who could stall it. It cannot be asked once the stop has begun.
  */
-static int add_guard(struct child *server, uint64_t node, int fd, bool writers_only)
+static int add_guard(struct child *server, const struct service_msg *request, int fd)
 {
+	bool writers_only = request->type != SERVICE_GUARD;
+	struct ctm_homefs users = { .fd = fd };
 	struct guard *guard;
 	struct stat st;
-	int error = -homefs_call(service.listener.fd, CTM_HOMEFS_USERS, &(struct ctm_homefs){ .fd = fd });
+	int error = request->on_overlay ? -homefs_call(service.listener.fd, CTM_HOMEFS_USERS, &users) : 0;
 
 	error = error ?: fstat(fd, &st) ? errno : !may_guard(server->uid) ? EMFILE :
 		mark_file(fd, FAN_MARK_ADD);
@@ -188,7 +190,7 @@ static int add_guard(struct child *server, uint64_t node, int fd, bool writers_o
 	guard->writers_only = writers_only;
 	guard->limit_ms = writers_only && server->uid && server->uid != st.st_uid &&
 			  !(st.st_mode & S_IWOTH) ? 0 : GUARD_MS;
-	map_add(&server->guards, &guard->by_node, node);
+	map_add(&server->guards, &guard->by_node, request->node);
 	map_add(&service.guards, &guard->by_inode, st.st_ino);
 	return 0;
 }
@@ -387,8 +389,7 @@ static void read_call(struct watch *watch)
 		return;
 	}
 	if (message.type != SERVICE_UNGUARD)
-		message.error = fd < 0 ? EMFILE :
-			(uint32_t)add_guard(child, message.node, fd, message.type != SERVICE_GUARD);
+		message.error = fd < 0 ? EMFILE : (uint32_t)add_guard(child, &message, fd);
 	if (entry)			/* only now, so that the file keeps its mark */
 		remove_guard(entry);
 	if (message.type != SERVICE_UNGUARD)
@@ -812,16 +813,14 @@ static bool is_patient(void)
 	return now_ms() < service.stop_by;
 }
 
-/* A user can stop a server again after SIGCONT, or freeze it. It would keep the module in use. */
+/* A user can stop a server again after SIGCONT. It would keep the module in use. */
 static void kill_stopped_servers(void)
 {
 	for (struct child *child = service.children; child; child = child->next) {
 		siginfo_t info = { 0 };
-		int unread;
 
-		if (ioctl(child->news.fd, SIOCOUTQ, &unread))	/* a relay */
-			continue;
-		if (unread || (!waitid(P_PID, (id_t)child->pid, &info, WSTOPPED | WNOHANG) && info.si_pid))
+		if (child->news.fd >= 0 && !waitid(P_PID, (id_t)child->pid, &info, WSTOPPED | WNOHANG) &&
+		    info.si_pid)
 			kill(child->pid, SIGKILL);
 	}
 }

@@ -35,6 +35,7 @@ enum service_type {
  * @node: the server's node id of the file
  * @since: in SERVICE_OPENED to the server: now_ms() when the process began to wait
  * @writers: likewise: the file's writers then, including the job and that process
+ * @on_overlay: in a request for a guard: the file is on an overlay
  * @count: in SERVICE_OPENED to the service: the number of messages that it answers
  */
 struct service_msg {
@@ -43,6 +44,7 @@ struct service_msg {
 	uint64_t floor;
 	uint64_t node;
 	uint64_t since, writers;
+	uint64_t on_overlay;
 	uint64_t count;
 };
 
