@@ -78,6 +78,7 @@ static struct map pending, assigned_files;
 static size_t unsettled, reads, held, early_bytes, direct_bytes;
 static TAILQ_HEAD(, request) queued_reads = TAILQ_HEAD_INITIALIZER(queued_reads);
 static uint64_t settled_since;
+static bool has_made_room;	/* a write has been answered since /dev/fuse was empty */
 static struct frame *init, *creds;
 static struct pin *pins;
 static unsigned int pin_count;
@@ -140,6 +141,12 @@ static bool has_writeback(uint64_t node)
 	return false;
 }
 
+/* Each answer lets the kernel give out another write, which queues behind a request that waits. */
+static bool may_overtake_writeback(void)
+{
+	return has_made_room || has_writeback(0);
+}
+
 /* A later write would undo this. */
 static bool sets_time(const struct fuse_in_header *in)
 {
@@ -158,7 +165,7 @@ static bool follows_background(const struct fuse_in_header *in)
 	return in->opcode == FUSE_OPEN || in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK ||
 	       in->opcode == FUSE_SETLKW || in->opcode == FUSE_LSEEK || sets_time(in) ||
 	       gets_xattr(in, CTM_VIEW_XATTR_SYNC) || gets_xattr(in, CTM_VIEW_XATTR_CLOSED) ||
-	       (in->opcode == FUSE_GETATTR && has_writeback(0));
+	       (in->opcode == FUSE_GETATTR && may_overtake_writeback());
 }
 
 static int compare_requests(const void *a, const void *b)
@@ -211,6 +218,7 @@ static bool is_late_close(const struct request *request)
 
 static void settle(const struct request *request)
 {
+	has_made_room |= is_writeback(header_of(request));
 	if (is_background(header_of(request)) && !is_late_close(request) && !--unsettled)
 		settled_since = now_ms();
 }
@@ -314,7 +322,7 @@ static bool answer_looked_up(const struct fuse_in_header *in)
 	const struct fuse_attr_out out = { .attr = looked_up.attr };
 
 	if (in->pid != looked_up.tid || in->nodeid != looked_up.node ||
-	    now_ms() > looked_up.until || has_writeback(0) ||
+	    now_ms() > looked_up.until || may_overtake_writeback() ||
 	    ((const struct fuse_getattr_in *)(in + 1))->getattr_flags & FUSE_GETATTR_FH ||
 	    task_call(in->pid) != looked_up.call)
 		return false;
@@ -783,6 +791,7 @@ bool requests_read(void)
 			take_request((void *)buffer);
 	if (errno != EAGAIN)
 		return false;
+	has_made_room = false;
 	send_held();
 	send_reads();
 	answer_barriers();
