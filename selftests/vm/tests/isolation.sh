@@ -91,7 +91,7 @@ leaves_last_reference() {
 		move n2 && as n1 kill "$holder" && files=$(as n1 pgrep -n -x continuum-files) &&
 		as n1 kill -STOP "$files" && as n1 "$ctl" kill -s KILL "$GPID" && sleep 5 &&
 		as n1 kill -KILL "$files" || return
-	poll 30 on n1 sh -c 'grep -q fuse_wait_aborted /proc/[0-9]*/task/*/stack 2>/dev/null' &&
+	poll 30 on n1 sh -c 'grep -q "fuse_.*wait_aborted" /proc/[0-9]*/task/*/stack 2>/dev/null' &&
 		LIMIT=$((60 * SLOW)) as n1 "$ctl" run --to n2 true
 }
 
