@@ -566,6 +566,8 @@ move() {
 	[ "$(host)" = "$1" ] || { echo "ps does not show it on $1: $(host)"; return 1; }
 }
 
+id_of_node() { ctl "$1" status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])'; }
+
 # field NAME [NODE]: print a field of process $GPID, as NODE (n1) lists it.
 field() { ctl "${2:-n1}" ps -a -j "$GPID" | sed -n "s/.*\"$1\": *\"\{0,1\}\([^\",}]*\).*/\1/p" | head -n 1; }
 host() { field host "$@"; }

@@ -6,6 +6,7 @@
     jam.py FUSE_FILE epoll|memfd PID    that of a job's file, once the job is being dumped
     jam.py FUSE_FILE file PATH          that of a file, as soon as it can be opened
     jam.py FUSE_FILE pipes UID          that of a pipe, and send continuumd 300 of its ends (root)
+    jam.py FUSE_FILE spread UID         the same, with the next uid for each end
     jam.py STOP job                     be that job
 """
 
@@ -65,7 +66,7 @@ def send_to_daemon(uid, fds):
     return connection
 
 
-def send_locked_pipes(page, uid):
+def send_locked_pipes(page, uid, step):
     """continuumd is stopped meanwhile, so that each packet has the last reference."""
     daemon = int(open("/run/continuum/continuumd.pid").read())
     reader, writer = os.pipe()
@@ -79,7 +80,7 @@ def send_locked_pipes(page, uid):
     while ends:
         os.kill(daemon, signal.SIGSTOP)
         for _ in range(50):
-            send_to_daemon(uid, ends[-1:]).close()
+            send_to_daemon(uid + step * len(ends), ends[-1:]).close()
             os.close(ends.pop())
         os.kill(daemon, signal.SIGCONT)
         send_to_daemon(0, []).recv(1)
@@ -93,8 +94,8 @@ def jam(kind, what):
         libc.epoll_wait(take_during_dump(int(what), DESCRIPTORS[kind]), page, 1, 0)
     elif kind == "memfd":
         libc.write(take_during_dump(int(what), DESCRIPTORS[kind]), page, 1)
-    elif kind == "pipes":
-        send_locked_pipes(page, int(what))
+    elif kind in ("pipes", "spread"):
+        send_locked_pipes(page, int(what), kind == "spread")
     elif kind == "file":
         libc.write(open_when_allowed(what), page, 1)
     elif os.fork():

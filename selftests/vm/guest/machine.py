@@ -28,12 +28,12 @@ def is_as_at_home(job, *expressions):
         job(code, expected)
 
 
-def restored(job, code, expected):
+def restored(job, code, expected, *options):
     said = job.ctl("checkpoint", "--kill", job.gpid, "image")
     assert os.path.exists("image"), said
     job.run.wait()
-    said = subprocess.run([sys.argv[2], "restore", "image"], stdout=subprocess.PIPE, text=True,
-                          input=json.dumps(code) + "\n").stdout
+    said = subprocess.run([sys.argv[2], "restore", *options, "image"], stdout=subprocess.PIPE,
+                          text=True, input=json.dumps(code) + "\n").stdout
     assert said == repr(expected) + "\n", said
 
 
@@ -615,12 +615,26 @@ def test_room_again(job):
 def test_cancelled_timer(job):
     """A step of the clock has cancelled a timerfd. That must not turn into an expiry."""
     job("import time; fd = libc.timerfd_create(time.CLOCK_REALTIME, 0)")
-    job("libc.timerfd_settime(fd, 3, struct.pack('4q', 0, 0, int(time.time()) + 3600, 0), None)", 0)
-    for step in 10**7, -10**7:
-        time.clock_settime_ns(time.CLOCK_REALTIME, time.time_ns() + step)
-    assert "cancelled" in job.ctl("migrate", job.gpid, AWAY)
-    job("error_of(os.read, fd, 8)", "ECANCELED")
-    job.move(AWAY)
+    for period, delay in (0, 3600), (60, 3600), (0, -1):
+        job.move(HOME)
+        job(f"times = struct.pack('4q', {period}, 0, int(time.time()) + {delay}, 0)")
+        job("libc.timerfd_settime(fd, 3, times, None)", 0)
+        for step in 10**7, -10**7:
+            time.clock_settime_ns(time.CLOCK_REALTIME, time.time_ns() + step)
+        assert "cancelled" in job.ctl("migrate", job.gpid, AWAY), (period, delay)
+        job("error_of(os.read, fd, 8)", "ECANCELED")
+        job.move(AWAY)
+
+
+def test_robust_mutex(job):
+    """A job that checkpoint --kill has stopped keeps its robust mutex in a mapped file."""
+    with open("mutex", "wb") as f:
+        f.write(bytes(64))
+    job("import mmap; page = mmap.mmap(os.open('mutex', os.O_RDWR), 64)")
+    job("mutex, kind = (ctypes.c_char * 64).from_buffer(page), ctypes.byref(ctypes.c_long())")
+    job("libc.pthread_mutexattr_setpshared(kind, 1), libc.pthread_mutexattr_setrobust(kind, 1)", (0, 0))
+    job("libc.pthread_mutex_init(mutex, kind), libc.pthread_mutex_lock(mutex)", (0, 0))
+    restored(job, "libc.pthread_mutex_unlock(mutex)", 0, "--keep-output")
 
 
 def test_netlink(job):
@@ -846,26 +860,25 @@ if not fcntl.ioctl(device, 0x4312, bytearray(call.ljust(296, bytes(1)))):     # 
     subprocess.run("until test -s log; do sleep .1; done", shell=True, timeout=60)
 
 
-def test_sender(job):
-    """A service at home learns who has sent a message. The deputy is root's."""
+def ids_of_sender(job, become):
     service = bound(os.getcwd() + "/service", socket.SOCK_DGRAM)
     service.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
     job(f"s = unix(socket.SOCK_DGRAM); s.connect('{service.getsockname()}')")
     job.move(AWAY)
-    job("if not os.fork(): os.setgid(4001); os.setuid(4000); os._exit(s.send(b'x'))")
-    ids = struct.unpack("3i", service.recvmsg(1, 64)[1][0][2])[1:]
+    job(f"if not os.fork(): {become}; os._exit(s.send(b'x'))")
+    return struct.unpack("3i", service.recvmsg(1, 64)[1][0][2])[1:]
+
+
+def test_sender(job):
+    """A service at home learns who has sent a message. The deputy is root's."""
+    ids = ids_of_sender(job, "os.setgid(4001); os.setuid(4000)")
     assert ids == (4000, 4001), ids
 
 
 def test_real_sender(job):
     """It learns the real uid of a sender that has root's effective one."""
-    service = bound(os.getcwd() + "/service", socket.SOCK_DGRAM)
-    service.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
-    job(f"s = unix(socket.SOCK_DGRAM); s.connect('{service.getsockname()}')")
-    job.move(AWAY)
-    job("if not os.fork(): os.setresuid(4000, 0, 0); os._exit(s.send(b'x'))")
-    uid = struct.unpack("3i", service.recvmsg(1, 64)[1][0][2])[1]
-    assert uid == 4000, uid
+    ids = ids_of_sender(job, "os.setresuid(4000, 0, 0)")
+    assert ids == (4000, 0), ids
 
 
 def test_bind_mount(job):

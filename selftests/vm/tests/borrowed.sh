@@ -61,6 +61,16 @@ test_borrowed_squatter() {
 		as n1 ln -s "$dir.own/${dir##*/}.out" "$dir.out" && bring_back n1 && stop
 }
 
+# The image has the contents of a file that is gone, and another user has made its directory.
+test_borrowed_squatted_parent() {
+	local dir=/tmp/private.$count
+
+	start_after "mkdir -m 700 $dir; exec 3<>$dir/data; echo secret >&3" && keep_bare && put_down &&
+		on n1 rm -r "$dir" && on n1 install -d -o 4242 -m 777 "$dir" &&
+		refused n1 'another user owns a directory above it' "$IMAGE" && ! on n1 ls "$dir/data" &&
+		on n1 rmdir "$dir" && as n1 "$ctl" restore -d "$IMAGE" && on n1 grep -x secret "$dir/data" && stop
+}
+
 # The leader becomes another user altogether, as under sudo -u.
 test_borrowed_other_user() {
 	local copy=/usr/local/bin/become.$count status=0
@@ -142,7 +152,7 @@ asks_log() {
 test_borrowed_next_log() {
 	local id
 
-	id=$(ctl n1 status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])') &&
+	id=$(id_of_node n1) &&
 		GPID=$(as n1 "$ctl" run -d -- sleep 1000) && on n1 rm "/var/log/continuum/$GPID" || return
 	asks_log daemon $((${GPID#*.} + 1)) 3 && asks_log daemon "${GPID#*.}" 1 && put_down &&
 		asks_log daemon "${GPID#*.}" 1 && asks_log "$USER" "${GPID#*.}" 0
@@ -311,6 +321,7 @@ borrowed_tests() {
 	add -    "security: a restore for root follows no user's link" test_borrowed_link
 	add -    "security: a set-user-ID member makes no name through a link" as_set_id 4755 borrowed_fifo
 	add -    "security: a restore takes no file of a third user" test_borrowed_squatter
+	add -    "security: a restore makes no file in a third user's directory" test_borrowed_squatted_parent
 	add -    "security: a leader of another user prevents a checkpoint" test_borrowed_other_user
 	add -    "security: the lowest oom_score_adj travels" test_borrowed_oom_floor
 	add -    "security: a user cannot forge lines of the log" test_borrowed_log

@@ -512,7 +512,7 @@ test_checkpoint_large_removed() {
 test_checkpoint_while_examined() {
 	local i id status=0 flag=/run/examines.$count
 
-	id=$(ctl n1 status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])')
+	id=$(id_of_node n1)
 	GPID=$(as n1 "$ctl" run -d -- perl -e 'for (1 .. 100) { pipe my $r, my $w; push @all, $r, $w }
 		$| = 1; print "ready\n"; sleep 1000') && poll 60 has_logged ready || return
 	# CTM_IOC_EXPLAIN with CTM_EXPLAIN_REBOOT, as "drain --check" calls it.

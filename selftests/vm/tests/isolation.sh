@@ -65,7 +65,7 @@ moves_with_users_overlay() {
 test_guarded_log() {
 	local id server status=0
 
-	id=$(ctl n1 status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])') &&
+	id=$(id_of_node n1) &&
 		GPID=$(as n1 "$ctl" run -d --to n2 sh -c 'until [ -s "$0" ]; do sleep 1; done
 			exec 3<>"$(cat "$0")"; echo ready; exec sleep 600' "$SHARED/log.$count") &&
 		as n1 sh -c 'echo "$1" >"$0"' "$SHARED/log.$count" "/var/log/continuum/$GPID" &&
@@ -76,8 +76,8 @@ test_guarded_log() {
 	as n1 kill -CONT "$server" && as n1 "$ctl" kill -s KILL "$GPID" && return $status
 }
 
-# The guard has the last reference to a tree whose FUSE mount cannot be destroyed. The stuck read
-# ends with the server of $fuse.
+# leaves_last_reference HOW: the service gets the last reference to a tree whose FUSE mount cannot be
+# destroyed. The stuck read ends with the server of $fuse.
 leaves_last_reference() {
 	local file=/tmp/last.$count holder files status=0
 
@@ -87,12 +87,37 @@ leaves_last_reference() {
 		says "$server.tree" '^ready' && says "$server" holds || status=1
 	on n1 chmod 600 /dev/fuse && [ $status = 0 ] || return
 	holder=$(awk '{ print $2 }' "$(here "$server.tree")")
-	GPID=$(as n1 sh -c 'exec "$0" run -d sleep 600 3<>"$1"' "$ctl" "/proc/$holder/fd/9/${file##*/}") &&
-		move n2 && as n1 kill "$holder" && files=$(as n1 pgrep -n -x continuum-files) &&
-		as n1 kill -STOP "$files" && as n1 "$ctl" kill -s KILL "$GPID" && sleep 5 &&
-		as n1 kill -KILL "$files" || return
-	poll 30 on n1 sh -c 'grep -q "fuse_.*wait_aborted" /proc/[0-9]*/task/*/stack 2>/dev/null' &&
+	"$1" "/proc/$holder/fd/9/${file##*/}" &&
+		poll 30 on n1 sh -c 'grep -q "fuse_.*wait_aborted" /proc/[0-9]*/task/*/stack 2>/dev/null' &&
 		LIMIT=$((60 * SLOW)) as n1 "$ctl" run --to n2 true
+}
+
+guard_with_stopped_server() {
+	GPID=$(as n1 sh -c 'exec "$0" run -d sleep 600 3<>"$1"' "$ctl" "$1") && move n2 &&
+		files=$(as n1 pgrep -n -x continuum-files) && as n1 kill -STOP "$files"
+}
+
+in_guard() {
+	guard_with_stopped_server "$1" && as n1 kill "$holder" && as n1 "$ctl" kill -s KILL "$GPID" &&
+		sleep 5 && as n1 kill -KILL "$files"
+}
+
+# The opener is killed while it waits for the server.
+in_opener() {
+	guard_with_stopped_server "$file" &&
+		as n1 sh -c 'true <"$0" & sleep 3; kill "$1" && sleep 1 && kill -KILL $!' "$1" "$holder" &&
+		sleep 10 && as n1 kill -CONT "$files" && as n1 "$ctl" kill -s KILL "$GPID"
+}
+
+# The service must not look anything up in its own directory of /proc.
+guards_beside_locked_proc() {
+	local service
+
+	GPID=$(as n1 sh -c 'exec "$0" run -d sleep 600 3<>"$1"' "$ctl" "/tmp/guarded.$count") &&
+		service=$(on n1 pgrep -o -x continuum-view) && on n1 sh -c 'echo 2 >/proc/sys/vm/drop_caches' &&
+		jams n1 directory "/proc/$service" && says "$server" '^holds' &&
+		LIMIT=$((60 * SLOW)) move n2 && sleep 3 && LIMIT=$((60 * SLOW)) as n1 "$ctl" run --to n2 true &&
+		as n1 "$ctl" kill -s KILL "$GPID"
 }
 
 test_onlooker() {
@@ -714,7 +739,11 @@ isolation_tests() {
 	add -          "security: the view's service does not touch a user's overlay" \
 		with_stalled_fuse n1 service-getattr moves_with_users_overlay
 	add -          "security: nor does it destroy a user's mount" \
-		with_stalled_fuse n1 read leaves_last_reference
+		with_stalled_fuse n1 read leaves_last_reference in_guard
+	add -          "security: nor that of a killed opener" \
+		with_stalled_fuse n1 read leaves_last_reference in_opener
+	add -          "security: nor does it wait for its locked directory in /proc" \
+		with_stalled_fuse n1 read guards_beside_locked_proc
 	add -          "security: a guarded log does not hold up continuumd" test_guarded_log
 	add -          "security: a user who can read a segment does not pin its job" test_onlooker
 	add -          "security: a long line in the table of mounts recalls no job" test_long_mount_line

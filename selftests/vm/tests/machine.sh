@@ -177,6 +177,7 @@ machine_tests() {
 	add wide  "machine: a write that fails cuts nothing off" test_machine root failed_write
 	add debug "machine: full socket pairs report room" test_machine "$USER" room_again
 	add -     "machine: a timerfd that the clock has cancelled" test_machine root cancelled_timer
+	add -     "machine: a robust mutex outlasts checkpoint --kill" test_machine "$USER" robust_mutex
 	add -     "machine: a job moves while it empties a directory" test_machine "$USER" emptied_moving
 	add -     "machine: a file is replaced while it is opened" test_machine "$USER" replaced
 	add -     "machine: a mapped file gets a name" test_machine "$USER" published

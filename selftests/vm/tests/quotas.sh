@@ -59,10 +59,18 @@ test_connection_quota() {
 sends_stuck_descriptors() {
 	local stuck='pgrep -c -r D -P "$(cat /run/continuum/continuumd.pid)"'
 
-	USER=root jams n1 pipes "$(id -u "$USER")" && serves_others &&
+	USER=root jams n1 "${1:-pipes}" "${2:-$(id -u "$USER")}" && serves_others &&
 		becomes 30 257 on n1 sh -c "$stuck" || return
 	end_fuse n1
 	poll 60 as n1 "$ctl" run true
+}
+
+sends_them_as_subordinate() {
+	local status=0
+
+	on n1 sh -c 'echo a:3000000:65536 >/etc/subuid' && poll 20 uid_is_refused 3000000 run true &&
+		sends_stuck_descriptors spread 3000000 || status=1
+	on n1 rm /etc/subuid && return $status
 }
 
 # A job makes one fork at a time. Of 65 jobs, one is refused; the others fail with the server.
@@ -359,6 +367,8 @@ quotas_tests() {
 		test_connection_quota
 	add slow  "security: a user gets a share of the helpers of continuumd" \
 		with_stalled_fuse n1 read sends_stuck_descriptors
+	add slow  "security: subordinate uids get one share of those helpers" \
+		with_stalled_fuse n1 read sends_them_as_subordinate
 	add slow  "security: a user gets a share of the forks" \
 		with_stalled_fuse n1 read forks_beside_stalled_ones
 	add -     "security: a dropped block counts while it is read" \

@@ -82,7 +82,7 @@ m = mmap.mmap(-1, 32 << 30, mmap.MAP_PRIVATE | 0x4000, mmap.PROT_READ); m.madvis
 destroys_stuck_job() {
 	local id status=0
 
-	id=$(ctl n1 status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])') &&
+	id=$(id_of_node n1) &&
 		says "$server" '^holds' && as n1 perl -e 'open(D, "+<", "/dev/continuum") &&
 			ioctl(D, 0x4315, $destroy = pack("L4x256", 272, 0, @ARGV)) or die $!' "${GPID#*.}" "$id" &&
 		LIMIT=$((30 * SLOW)) is_killed || status=1
