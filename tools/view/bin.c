@@ -4,9 +4,11 @@
  *
  * Whoever drops the last reference to a tree of mounts destroys them, and a user can make that wait
  * for a FUSE server. The service must not wait, because all opens of guarded files wait for it. A
- * thread would not do: while it is stuck, even SIGKILL would not close the fanotify group.
+ * thread would not do: while it is stuck, even SIGKILL would not close the fanotify group. A child
+ * that falls behind is replaced. It exits when it has read the rest of its messages.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdint.h>
 #include <sys/prctl.h>
@@ -14,12 +16,32 @@
 #include <unistd.h>
 
 #include "common/descriptors.h"
-#include "common/message.h"
+#include "common/io.h"
 #include "service.h"
 
 #define STACK_BYTES	(64 << 10)
 
 static int bin = -1;
+
+/* The service waits while the child closes the rest, which so drops no last reference. */
+pid_t fork_with(int first, int second, int third)
+{
+	int done[2];
+	pid_t pid;
+	char byte;
+
+	if (pipe2(done, O_CLOEXEC))
+		return -1;
+	pid = fork();
+	if (!pid)
+		close_all_but((int[]){ first, second, third, done[1] }, 4);
+	close(done[1]);
+	if (pid) {
+		read_full(done[0], &byte, 1);
+		close(done[0]);
+	}
+	return pid;
+}
 
 static void *close_one(void *fd)
 {
@@ -36,7 +58,6 @@ static _Noreturn void run_bin(int service)
 	char byte;
 
 	prctl(PR_SET_NAME, "continuum-drop");
-	close_all_but(&service, 1);
 	pthread_attr_init(&detached);
 	pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);
 	pthread_attr_setstacksize(&detached, STACK_BYTES);
@@ -54,22 +75,35 @@ void bin_start(void)
 	bin = -1;
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
 		return;
-	if (!fork())
+	if (!fork_with(pair[1], -1, -1))
 		run_bin(pair[1]);
 	close(pair[1]);
 	bin = pair[0];
 }
 
+static void send_to_bin(int fd)
+{
+	if (!send_with_fd(bin, "", 1, fd))
+		return;
+	bin_start();
+	send_with_fd(bin, "", 1, fd);
+}
+
 void bin_hold(int fd)
 {
-	if (fd >= 0 && message_send(bin, "", 1, &fd, 1, 0)) {
-		bin_start();
-		message_send(bin, "", 1, &fd, 1, 0);
-	}
+	if (fd < 0)
+		return;
+	send_to_bin(fd);
 	close(fd);
 }
 
 void bin_drop(void)
 {
-	message_send(bin, "", 1, NULL, 0, 0);
+	send_to_bin(-1);
+}
+
+void bin_close(int fd)
+{
+	bin_hold(fd);
+	bin_drop();
 }

@@ -101,7 +101,7 @@ struct opener {
 };
 
 static struct {
-	int epoll, vmstat;
+	int epoll, vmstat, own_fds;
 	struct watch socket, listener, fanotify, signals, mounts, publisher;
 	bool mounts_changed;		/* since the publisher has started */
 	struct child *children;
@@ -143,11 +143,10 @@ static struct guard *next_guard(dev_t device, ino_t inode, const struct guard *a
 
 static int mark_file(int fd, unsigned int action)
 {
-	char path[32];
+	char name[16];
 
-	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return fanotify_mark(service.fanotify.fd, action, FAN_OPEN_PERM, AT_FDCWD, path) ? errno :
-											   0;
+	snprintf(name, sizeof(name), "%d", fd);
+	return fanotify_mark(service.fanotify.fd, action, FAN_OPEN_PERM, service.own_fds, name) ? errno : 0;
 }
 
 /*
@@ -179,8 +178,7 @@ static int add_guard(struct child *server, const struct service_msg *request, in
 	error = error ?: fstat(fd, &st) ? errno : !may_guard(server->uid) ? EMFILE :
 		mark_file(fd, FAN_MARK_ADD);
 	if (error) {
-		bin_hold(fd);
-		bin_drop();
+		bin_close(fd);
 		return error;
 	}
 	guard = must_alloc(sizeof(*guard));
@@ -203,8 +201,7 @@ static void remove_guard(struct map_entry *entry)
 	map_remove(&service.guards, &guard->by_inode);
 	if (!next_guard(guard->device, guard->by_inode.key, NULL))
 		mark_file(guard->fd, FAN_MARK_REMOVE);
-	bin_hold(guard->fd);
-	bin_drop();
+	bin_close(guard->fd);
 	free(guard);
 }
 
@@ -363,7 +360,9 @@ static void forget_child(struct child *child)
 	while (*at != child)
 		at = &(*at)->next;
 	*at = child->next;
-	watch_end(&child->calls);
+	/* An unread call may have a descriptor. */
+	epoll_ctl(service.epoll, EPOLL_CTL_DEL, child->calls.fd, NULL);
+	bin_close(child->calls.fd);
 	watch_end(&child->news);
 	free(child->guards.buckets);
 	free(child);
@@ -440,26 +439,6 @@ static int make_news_pair(int fds[2])
 	return make_pair(fds) ?:
 	       setsockopt(fds[0], SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room)) ?:
 	       setsockopt(fds[1], SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room));
-}
-
-/* The service waits while the child closes the rest, which so drops no last reference; see bin.c. */
-static pid_t fork_with(int first, int second, int third)
-{
-	int done[2];
-	pid_t pid;
-	char byte;
-
-	if (pipe2(done, O_CLOEXEC))
-		return -1;
-	pid = fork();
-	if (!pid)
-		close_all_but((int[]){ first, second, third, done[1] }, 4);
-	close(done[1]);
-	if (pid) {
-		read_full(done[0], &byte, 1);
-		close(done[0]);
-	}
-	return pid;
 }
 
 /* Return 0 in the child, which keeps @fd and gets its sockets in @ends. Otherwise 1, or -1. */
@@ -774,6 +753,7 @@ static int start(void)
 		return result;
 	close(device);
 	service.vmstat = open("/proc/vmstat", O_RDONLY | O_CLOEXEC);	/* users can lock /proc */
+	service.own_fds = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	service.epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (service.epoll < 0)
 		return -errno;

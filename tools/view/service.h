@@ -96,6 +96,10 @@ void bin_start(void);
 /* Close @fd, which may be -1. That child keeps its mount until the next bin_hold() or bin_drop(). */
 void bin_hold(int fd);
 void bin_drop(void);
+/* bin_hold() and bin_drop() in one. */
+void bin_close(int fd);
+/* Like fork(), but the child keeps only these descriptors. Each may be -1. */
+pid_t fork_with(int first, int second, int third);
 
 /* A link to the id of the boot in which the last server has ended, with the time of that. */
 #define SERVICE_STOPPED	STATE_DIR "/view-stopped"
