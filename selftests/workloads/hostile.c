@@ -269,7 +269,9 @@ static int lingering_socket(void)
 /* A close with an unread reply puts ECONNRESET ahead of the packets in the daemon's queue. */
 static void send_behind_reset(__u64 ticket)
 {
-	const struct daemon_request request = { DAEMON_VERSION, DAEMON_DEPUTY, 0, 0, ticket, 0 };
+	const struct daemon_request request = {
+		.version = DAEMON_VERSION, .type = DAEMON_DEPUTY, .ticket = ticket,
+	};
 	struct pollfd reply = { .fd = connect_daemon(), .events = POLLIN };
 	int fd = lingering_socket();
 

@@ -36,7 +36,7 @@
 
 #define DAEMON_SOCKET		"/run/continuum/continuumd.sock"
 #define DAEMON_SOCKET_ENV	"CONTINUUM_SOCKET"
-#define DAEMON_VERSION		2
+#define DAEMON_VERSION		3
 
 enum daemon_request_type {
 	DAEMON_START	= 1,
@@ -49,6 +49,11 @@ enum daemon_request_type {
 
 #define DAEMON_DETACH	(1u << 0)
 
+/* The client's working directory. continuumd does not look at it, because that could block. */
+struct daemon_place {
+	__u64 device, inode, mount;
+};
+
 struct daemon_request {
 	__u32 version;
 	__u32 type;
@@ -56,6 +61,7 @@ struct daemon_request {
 	__u32 log_fds;
 	__u64 ticket; /* START, DEPUTY: from CTM_IOC_ORIGIN, on a file that is still open */
 	__u64 gpid;
+	struct daemon_place place; /* START, DEPUTY: a hint where to look for the user's files */
 };
 
 /**

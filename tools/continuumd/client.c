@@ -29,6 +29,7 @@
 #include "client.h"
 #include "helper.h"
 #include "log.h"
+#include "subordinate.h"
 
 #define CLIENTS_MAX	1024	/* a start holds its connection until the exec */
 #define CLIENTS_PER_USER 256
@@ -154,20 +155,27 @@ static int throw_in_bin(int fd)
 		setsockopt(bin, SOL_SOCKET, SO_SNDBUFFORCE, &(int){ INT_MAX / 2 }, sizeof(int));
 	}
 	result = message_send(bin, "", 1, &fd, 1, MSG_DONTWAIT);
-	if (result == -EPIPE || result == -ECONNRESET) {
+	if (result == -EPIPE || result == -ECONNRESET || result == -EAGAIN) {
 		close(bin);
 		bin = -1;
 	}
 	return result;
 }
 
-static int have_emptied(int fd, uid_t uid)
+/* A user has thousands of subordinate uids, so all those that are refused share one quota. */
+static uid_t account_of(uid_t uid)
+{
+	return subordinate_is_refused(uid) ? (uid_t)-1 : uid;
+}
+
+/* A @shared connection may hold no descriptor, so nothing would limit their number in the bin. */
+static int have_emptied(int fd, uid_t uid, bool shared)
 {
 	pid_t pid;
 
-	if (helper_count(HELPER_DESCRIPTORS, uid) >= CLIENTS_PER_USER)
-		return throw_in_bin(fd);
-	pid = helper_fork(HELPER_DESCRIPTORS, uid, &fd, 1);
+	if (!shared && helper_count(HELPER_DESCRIPTORS, account_of(uid)) >= CLIENTS_PER_USER)
+		return throw_in_bin(fd) ? throw_in_bin(fd) : 0;	/* the second try has a new child */
+	pid = helper_fork(HELPER_DESCRIPTORS, account_of(uid), &fd, 1);
 	if (pid)
 		return pid < 0 ? -errno : 0;
 	discard_packets(fd);
@@ -189,7 +197,7 @@ static void close_connection(int fd, uid_t uid, bool shared)
 	shutdown(fd, SHUT_RD);
 	while ((next = peek(fd, &head, &whole)) == PLAIN && !shared)
 		recv(fd, NULL, 0, MSG_DONTWAIT);
-	result = next == NO_PACKET ? 0 : have_emptied(fd, uid);
+	result = next == NO_PACKET ? 0 : have_emptied(fd, uid, shared);
 	if (result)
 		log_error("a connection of uid %u stays open: %s", uid, strerror(-result));
 	else
@@ -331,7 +339,7 @@ static bool drop_silent(void)
 
 static bool make_room(uid_t uid)
 {
-	unsigned int own = helper_count(HELPER_DESCRIPTORS, uid);
+	unsigned int own = helper_count(HELPER_DESCRIPTORS, account_of(uid));
 
 	for (unsigned int i = 0; i < server.count; i++)
 		own += server.clients[i]->peer.uid == uid;

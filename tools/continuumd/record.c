@@ -288,7 +288,7 @@ void record_started(const struct client *client, __u64 gpid, bool detached)
 	};
 
 	memcpy(owner.groups, client->groups, client->group_count * sizeof(gid_t));
-	temporary_note_start(gpid, client->peer.uid, client->peer.pid, client->head.type == DAEMON_DEPUTY);
+	temporary_note_start(gpid, client->peer.uid, &client->head.place, client->head.type == DAEMON_DEPUTY);
 	if (detached)
 		temporary_watch_names(record.config);
 	if (remember_owner(&owner) && detached)

@@ -18,7 +18,6 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -80,16 +79,12 @@ static char *list_path(__u64 family, const char *suffix, char path[80])
 	return path;
 }
 
-void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller, bool restored)
+void temporary_note_start(__u64 gpid, uid_t uid, const struct daemon_place *place, bool restored)
 {
 	char path[64], directory[96];
-	struct statx st = { 0 };
 
-	snprintf(directory, sizeof(directory), "/proc/%d/cwd", caller);
-	statx(AT_FDCWD, directory, AT_STATX_DONT_SYNC, STATX_INO | STATX_MNT_ID, &st);
-	snprintf(directory, sizeof(directory), "%llu %llu %lld %llu",
-		 (unsigned long long)makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino,
-		 restored ? 0 : (long long)monotonic_ms() / 1000, st.stx_mnt_id);
+	snprintf(directory, sizeof(directory), "%llu %llu %lld %llu", place->device, place->inode,
+		 restored ? 0 : (long long)monotonic_ms() / 1000, place->mount);
 	if (!symlink(directory, mark_path(gpid, path)) && lchown(path, uid, (gid_t)-1))
 		log_warning("%s: %s", path, strerror(errno));
 }

@@ -6,11 +6,12 @@
 #define CONTINUUMD_TEMPORARY_H
 
 #include "common/config.h"
+#include "common/daemon_proto.h"
 #include "common/temporary.h"
 #include "database.h"
 
-/* Note when a job has started, and in which directory. @caller is the process that started it. */
-void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller, bool restored);
+/* Note when a job has started, and in which directory. */
+void temporary_note_start(__u64 gpid, uid_t uid, const struct daemon_place *place, bool restored);
 void temporary_note_end(const struct ctm_entry *entry);
 
 /* A detached job has started. Keep the names of all temporary files on disk while there are jobs. */

@@ -7,9 +7,9 @@ import socket
 import struct
 import sys
 
-DAEMON_VERSION, DAEMON_LOG = 2, 4
+DAEMON_VERSION, DAEMON_LOG = 3, 4
 daemon = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
 daemon.connect("/run/continuum/continuumd.sock")
 gpid = int(sys.argv[1]) << 32 | int(sys.argv[2])
-daemon.send(struct.pack("<4I2Q", DAEMON_VERSION, DAEMON_LOG, 0, 0, 0, gpid))
+daemon.send(struct.pack("<4I2Q24x", DAEMON_VERSION, DAEMON_LOG, 0, 0, 0, gpid))
 print(struct.unpack_from("<I", daemon.recv(4096))[0])

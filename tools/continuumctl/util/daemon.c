@@ -3,9 +3,12 @@
  * The client side of continuumd's unix socket.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -39,7 +42,15 @@ int daemon_connect(void)
 
 int daemon_send(int socket, const struct daemon_request *request, const int *fds, unsigned int count)
 {
-	return message_send(socket, request, sizeof(*request), fds, count, 0);
+	struct daemon_request whole = *request;
+	struct statx st;
+
+	if ((whole.type == DAEMON_START || whole.type == DAEMON_DEPUTY) &&
+	    !statx(AT_FDCWD, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_INO | STATX_MNT_ID, &st))
+		whole.place = (struct daemon_place){
+			makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino, st.stx_mnt_id,
+		};
+	return message_send(socket, &whole, sizeof(whole), fds, count, 0);
 }
 
 int daemon_receive(int socket, struct daemon_reply *reply, int *fd)
