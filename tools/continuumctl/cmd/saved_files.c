@@ -536,22 +536,34 @@ static void use_memfd(struct saved_files *s, const struct saved_file *mapped)
 		mapped->name, mapped->gone ? "is gone" : "is another file now");
 }
 
-static void make_parents(const struct saved_file *f)
+/* Return false if another user may have taken the name of a directory, to get the contents. */
+static bool make_parents(const struct saved_file *f)
 {
-	for (char *slash = f->rec->path, *end; (end = strchr(slash + 1, '/')); slash = end) {
-		int directory = open_directory(f, slash);
+	bool is_public = false, is_safe = true;
 
-		*end = '\0';
-		mkdirat(directory, slash + 1, S_IRWXU);
-		*end = '/';
+	for (char *slash = f->rec->path, *end; is_safe && slash; slash = end) {
+		int directory = open_directory(f, slash);
+		struct stat st = { 0 };
+
+		fstat(directory, &st);
+		is_safe = !is_public || !st.st_uid || has_saved_owner(f, &st);
+		is_public |= st.st_mode & S_IWOTH;
+		end = strchr(slash + 1, '/');
+		if (is_safe && end) {
+			*end = '\0';
+			mkdirat(directory, slash + 1, S_IRWXU);
+			*end = '/';
+		}
 		close(directory);
 	}
+	return is_safe;
 }
 
 static int make_again(struct saved_file *f, enum later_output how)
 {
 	(void)how;
-	make_parents(f);
+	if (!make_parents(f))
+		return refuse(f, -EEXIST, "it is gone, and another user owns a directory above it");
 	f->fd = open_path(f, O_WRONLY | O_CREAT | O_EXCL, SAVED_UNFINISHED | S_IRUSR | S_IWUSR);
 	f->made = f->fd >= 0;
 	if (!f->made)
