@@ -29,8 +29,7 @@ static struct timens_offset *entry_of(const struct time_namespace *ns)
 	return raw->clock_mode == VDSO_CLOCKMODE_TIMENS ? &raw->offset[CLOCK_MONOTONIC_RAW] : NULL;
 }
 
-/* Return by how much the raw clock's offset exceeds the one that the kernel would apply. */
-static s64 excess_of(const struct time_namespace *ns)
+s64 ctm_raw_clock_excess(const struct time_namespace *ns)
 {
 	const struct timens_offset *e = entry_of(ns);
 
@@ -45,7 +44,7 @@ s64 ctm_raw_clock_lead(struct task_struct *t)
 
 	task_lock(t);
 	if (t->nsproxy)
-		lead += excess_of(t->nsproxy->time_ns);
+		lead += ctm_raw_clock_excess(t->nsproxy->time_ns);
 	task_unlock(t);
 	return lead;
 }
@@ -94,14 +93,14 @@ void ctm_clocks_set_back(u64 by)
 
 static int get_raw_time(clockid_t clock, struct timespec64 *now)
 {
-	*now = ns_to_timespec64(ktime_get_raw_ns() + excess_of(current->nsproxy->time_ns));
+	*now = ns_to_timespec64(ktime_get_raw_ns() + ctm_raw_clock_excess(current->nsproxy->time_ns));
 	timens_add_monotonic(now);
 	return ctm_redirect_end(0);
 }
 
 static int on_raw_time(struct kprobe *kp, struct pt_regs *regs)
 {
-	return current->nsproxy && excess_of(current->nsproxy->time_ns) ?
+	return current->nsproxy && ctm_raw_clock_excess(current->nsproxy->time_ns) ?
 	       ctm_redirect(regs, get_raw_time) : 0;
 }
 

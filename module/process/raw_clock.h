@@ -8,6 +8,10 @@
 #include <linux/types.h>
 
 struct task_struct;
+struct time_namespace;
+
+/* Return by how many ns the raw clock's offset exceeds the one that the kernel would apply. */
+s64 ctm_raw_clock_excess(const struct time_namespace *ns);
 
 /**
  * ctm_raw_clock_lead() - get how far a task's CLOCK_MONOTONIC_RAW is ahead of its CLOCK_MONOTONIC

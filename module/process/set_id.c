@@ -21,6 +21,7 @@
 #include "process/clock.h"
 #include "process/format.h"
 #include "process/pids.h"
+#include "process/raw_clock.h"
 #include "process/registry.h"
 #include "process/set_id.h"
 
@@ -68,14 +69,17 @@ static bool is_misled(const struct ctm_process *p, const struct nsproxy *node)
 	const struct nsproxy *own = current->nsproxy;
 	s64 mono = timespec64_to_ns(&own->time_ns->offsets.monotonic);
 	s64 boot = timespec64_to_ns(&own->time_ns->offsets.boottime);
+	s64 raw = mono + ctm_raw_clock_excess(own->time_ns);
 
-	/* The task has the node's already, or root has put it into others that it must keep. */
-	if (own->uts_ns != READ_ONCE(p->uts_ns) || own->time_ns != READ_ONCE(p->time_ns) ||
-	    own->mnt_ns != node->mnt_ns || own->ipc_ns != node->ipc_ns ||
+	/* The job's are unknown if its leader was killed just as the job arrived. */
+	if (READ_ONCE(p->time_ns) &&
+	    (own->uts_ns != READ_ONCE(p->uts_ns) || own->time_ns != READ_ONCE(p->time_ns)))
+		return false;		/* the node's, or others that root has chosen */
+	if (own->mnt_ns != node->mnt_ns || own->ipc_ns != node->ipc_ns ||
 	    own->net_ns != node->net_ns || own->cgroup_ns != node->cgroup_ns ||
 	    own->pid_ns_for_children != node->pid_ns_for_children)
 		return false;
-	return own->uts_ns != node->uts_ns || abs(mono) > NSEC_PER_SEC || abs(boot) > NSEC_PER_SEC;
+	return own->uts_ns != node->uts_ns || max3(abs(mono), abs(boot), abs(raw)) > NSEC_PER_SEC;
 }
 
 /* Return the keeper's nsproxy with a reference, NULL if the task keeps its own, or an ERR_PTR(). */
