@@ -362,17 +362,29 @@ struct ctm_compat_eventfd {
 /*
  * fdinfo shows no remaining time both for a disarmed timerfd and for one whose interrupt is late,
  * and none for a periodic one that has not been read, so only the timer itself tells when it fires.
- * The private structure has begun with this union since
+ * It does not show a cancellation either. The private structure has begun in this way since
  * 11ffa9d6065f "timerfd: Add alarm timers" (3.11).
  */
-union ctm_compat_timerfd {
-	struct hrtimer tmr;
-	struct alarm alarm;
+struct ctm_compat_timerfd {
+	union {
+		struct hrtimer tmr;
+		struct alarm alarm;
+	};
+	ktime_t interval;
+	ktime_t clock_offset;
 };
+
+/* Has the clock been set since the last read? Only for a timer with TFD_TIMER_CANCEL_ON_SET. */
+static inline bool ctm_timerfd_is_cancelled(const struct file *f)
+{
+	const struct ctm_compat_timerfd *t = f->private_data;
+
+	return READ_ONCE(t->clock_offset) == KTIME_MAX;
+}
 
 static inline const struct hrtimer *ctm_timerfd_timer(const struct file *f, int clock)
 {
-	const union ctm_compat_timerfd *t = f->private_data;
+	const struct ctm_compat_timerfd *t = f->private_data;
 	bool alarm = clock == CLOCK_REALTIME_ALARM || clock == CLOCK_BOOTTIME_ALARM;
 
 	return alarm ? &t->alarm.timer : &t->tmr;

@@ -352,7 +352,8 @@ static int fill_timerfd(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	if (err)
 		return ctm_fail(c, err, "fd %d: its timer cannot be read", o->fd);
 	/* A step of the clock has added a tick. Restored, that would be an early expiry. */
-	if (r->u[4] & TFD_TIMER_CANCEL_ON_SET && r->u[3] && r->u[2] && !r->u[1])
+	if (r->u[4] == (TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) && r->u[3] &&
+	    ctm_timerfd_is_cancelled(o->file))
 		return ctm_fail(c, -EAGAIN, "fd %d: a timerfd is cancelled and unread: try again",
 				o->fd);
 	return 0;
