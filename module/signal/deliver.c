@@ -664,13 +664,15 @@ static int detain_process(struct ctm_process *p, const struct ctm_sig *s, char *
 	return err;
 }
 
-static int destroy_process(struct ctm_process *p)
+static int destroy_process(struct ctm_process *p, bool is_saved)
 {
 	struct task_struct *leader = ctm_process_leader(p);
 	const struct ctm_sig kill = { .what = SIGKILL };
 	int err;
 
 	mark_killed(p);
+	if (is_saved)
+		ctm_disown_locks(p);
 	if (!leader)
 		return end_members(p, SIGKILL);
 	spin_lock(&p->lock);
@@ -691,7 +693,7 @@ static int run_control(struct ctm_process *p, const struct ctm_sig *s, char *why
 		return err;
 	}
 	if (s->what != CTM_SIG_SUSPEND && s->what != CTM_SIG_RESUME)
-		err = destroy_process(p);
+		err = destroy_process(p, if_saved);
 	else if (s->flags & CTM_TARGET_DETAIN)
 		err = detain_process(p, s, why);
 	else
