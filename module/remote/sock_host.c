@@ -418,7 +418,9 @@ static int proxy_family(const struct ctm_rw_sock *info)
 
 static long decode_timeout(__le64 ms)
 {
-	return ms ? max(msecs_to_jiffies(min_t(u64, le64_to_cpu(ms), INT_MAX)), 1ul) :
+	u64 n = le64_to_cpu(ms);
+
+	return n && n < MAX_SCHEDULE_TIMEOUT / HZ ? DIV_ROUND_UP_ULL(n * HZ, MSEC_PER_SEC) :
 	       MAX_SCHEDULE_TIMEOUT;
 }
 
