@@ -362,10 +362,15 @@ struct ctm_explain_ctx {
 	bool frozen;			/* the process does not run, so the findings are exact */
 	bool unsure;			/* a blocker may be caused by a call in progress; recheck */
 	bool will_freeze;		/* the caller checks again, frozen, if @unsure is set */
+	bool reads_clock;		/* a thread is stopped in the vDSO; see CTM_READS_CLOCK */
 	bool fork;			/* explain a fork by the thread @leader */
 	bool checkpoint;		/* explain a checkpoint */
 	bool reboot;			/* CTM_EXPLAIN_REBOOT: the "reboot: " lines must be exact */
 };
+
+/* This is no blocker of ctm_explain_process(), because a forced migration goes on. */
+#define CTM_READS_CLOCK \
+	"a stop or a signal handler has interrupted a call of the vDSO, which could return a wrong time: let it run for a moment, or use --force"
 
 /* Add a finding about x->leader: a "stop: " line, or a line that starts with @kind. */
 __printf(2, 3) void ctm_stop(struct ctm_explain_ctx *x, const char *fmt, ...);

@@ -13,6 +13,7 @@
 #include "core/baseline.h"
 #include "dump/internal.h"
 #include "process/deadline.h"
+#include "process/format.h"
 #include "process/freeze.h"
 #include "process/sigframe.h"
 #include "process/usage.h"
@@ -74,11 +75,25 @@ static int check_baseline(struct ctm_dump *c)
 			m->leader->comm);
 }
 
+/*
+ * The vDSO adds the offset of the time namespace after its last check of the clock. A thread that
+ * is interrupted there would add the destination's offset to the source's time.
+ */
+static int check_clock(struct ctm_dump *c)
+{
+	if (c->to && !c->forced)
+		return ctm_fail(c, -EXDEV, CTM_READS_CLOCK);
+	pr_warn_ratelimited("continuum: process %s: a thread is interrupted in the vDSO, and may read one wrong time\n",
+			    ctm_gpid_string(c->p->gpid));
+	return 0;
+}
+
 int ctm_platform_check(struct ctm_dump *c)
 {
 	const struct ctm_abi self = ctm_abi_self();
 	struct ctm_dump_state *s = ctm_state(c);
 	unsigned long deadline = jiffies + SCAN_SECONDS * HZ;
+	bool reads_clock = false;
 	unsigned int i;
 
 	c->platform = 0;
@@ -87,20 +102,21 @@ int ctm_platform_check(struct ctm_dump *c)
 		return -EXDEV;
 	if (check_baseline(c))
 		return -EXDEV;
-	if (same_build(c, &self) && c->to->xfeatures == self.xfeatures &&
-	    c->to->xstate_size == self.xstate_size)
-		return 0;
 	for (i = 0; i < s->ntasks; i++) {
+		u32 frames;
+
 		if (time_after(jiffies, deadline))
 			return ctm_fail(c, -ETIMEDOUT, "its stacks cannot be read in time");
-		c->platform |= ctm_sigframes(s->tasks[i], c->buf);
+		frames = ctm_sigframes(s->tasks[i], c->buf);
+		reads_clock |= frames & CTM_PLATFORM_IN_VDSO || ctm_reads_clock(s->tasks[i]);
+		c->platform |= frames;
 		if (ctm_runs_vdso(s->tasks[i]))
 			c->platform |= CTM_PLATFORM_IN_VDSO;
 	}
 	if (c->platform & CTM_PLATFORM_IN_VDSO && (c->to ? !same_build(c, &self) : c->may_wait))
 		return ctm_fail(c, -EAGAIN,
 				"a stop or a signal handler has interrupted a call of the vDSO, which another kernel build cannot continue: try again");
-	return 0;
+	return reads_clock ? check_clock(c) : 0;
 }
 
 int ctm_dump_platform(struct ctm_dump *c)

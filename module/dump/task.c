@@ -102,6 +102,7 @@ static void check_threads(struct ctm_explain_ctx *x)
 		n++;
 		bound += ctm_thread_is_bound(x->p, t);
 		needs_build |= x->reboot && x->at_home && task_is_stopped(t) && ctm_runs_vdso(t);
+		x->reads_clock |= task_is_stopped(t) && ctm_reads_clock(t);
 		if (!why)
 			why = find_thread_blocker(t, x->leader);
 		if (why && !comm[0])

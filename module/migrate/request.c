@@ -500,6 +500,8 @@ static int explain_here(struct ctm_process *p, const char *node, const struct ct
 	} else {
 		err = explain_without_waiting(&x);
 	}
+	if (x.reads_clock)
+		ctm_stop(&x, CTM_READS_CLOCK);
 	if (!err && x.reboot)
 		err = explain_unsaved(&x);
 	if (!err && p->flags & CTM_ADOPT_PIN)

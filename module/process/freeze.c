@@ -215,6 +215,14 @@ bool ctm_runs_vdso(struct task_struct *t)
 	return ctm_in_vdso(t) && !(ctm_task_regs(t, &regs) && regs.orig_ax == __NR_exit);
 }
 
+/* The result of a system call has the namespace's offset already. */
+bool ctm_reads_clock(struct task_struct *t)
+{
+	struct pt_regs regs;
+
+	return ctm_in_vdso(t) && ctm_task_regs(t, &regs) && (long)regs.orig_ax < 0;
+}
+
 const char *ctm_unsettled(struct task_struct *t)
 {
 	if (t->vfork_done)

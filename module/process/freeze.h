@@ -77,7 +77,7 @@ void ctm_hold_watchdogs(struct ctm_process *p);
 void ctm_recapture(struct ctm_process *p);
 /**
  * ctm_disown_locks() - clear the robust futex lists before an old copy is killed
- * @p: the process, which lives on elsewhere
+ * @p: the process, which lives on elsewhere or in its checkpoint
  *
  * Otherwise the kernel would mark shared robust mutexes as if their owner had died.
  */
@@ -133,6 +133,8 @@ void ctm_unlock_sighand(struct sighand_struct *h, unsigned long *flags);
 bool ctm_in_vdso(struct task_struct *t);
 /* The same, unless it only exits there. Only this kernel build can continue such a thread. */
 bool ctm_runs_vdso(struct task_struct *t);
+/* The same, if it has been interrupted there and is not in a system call. */
+bool ctm_reads_clock(struct task_struct *t);
 
 /* Does ctm_process.stepping work on this kernel? */
 bool ctm_freeze_can_step(void);

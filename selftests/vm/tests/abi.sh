@@ -78,13 +78,15 @@ test_spinners() {
 stops_in_vdso() {
 	on n1 bash -c 'IFS="- " read -r from to _ < <(grep -F "[vdso]" /proc/$0/maps)
 		while kill -CONT $0 && sleep 0.1 && kill -STOP $0 && sleep 0.1; do
-			ip=$(</proc/$0/syscall) && ((${ip##* } >= 0x$from && ${ip##* } < 0x$to)) && exit
+			ip=$(</proc/$0/syscall) && [ "${ip%% *}" = -1 ] && ((${ip##* } >= 0x$from && ${ip##* } < 0x$to)) && exit
 		done; exit 1' "$(field pid)"
 }
 
 test_stopped_in_vdso() {
 	start counter vdso && stops_in_vdso && says_and_fails 'stopped in the vDSO' ctl n1 drain --check &&
-		move n2 && keep && put_down && bring_back n1 && as n1 "$ctl" kill -s CONT "$GPID" && stop
+		ctl n1 explain "$GPID" | grep '^stop: .*wrong time' &&
+		says_and_fails 'wrong time' ctl n1 migrate "$GPID" n2 && ctl n1 migrate --force "$GPID" n2 &&
+		keep && put_down && bring_back n1 && as n1 "$ctl" kill -s CONT "$GPID" && stop
 }
 
 abi_tests() {
