@@ -10,7 +10,9 @@
  *    request. This is its permit, which process/permit.c enforces.
  * 2. Each node watches the next few beats on a ring. If a beat stays the same for its timeout and a
  *    margin, the watcher replaces it by a fence, provided that it is still the same.
- * 3. A node whose renewal fails gives up all its copies before it joins again and lifts its fence.
+ * 3. A node whose renewal fails gives up its copies before it joins again and lifts its fence. It
+ *    keeps one only if the home, asked under a new permit, has no checkpoint to restart it from.
+ *    A home relies on no fence for such a process.
  * 4. A reader relies on a fence for CTM_FENCE_NOTICE from before its request. A node that joins
  *    again therefore waits longer than that before it takes a permit.
  * 5. A restore of etcd from a backup can lose a fence. After any lapse of the permit, a copy

@@ -265,7 +265,7 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 	const struct ctm_fork_reserve_call *c = req;
 	struct ctm_fork_reserved out = {};
 	struct ctm_process *parent;
-	bool was_protected;
+	bool was_protected = false;
 	int err;
 
 	*resp_len = 0;
@@ -274,9 +274,8 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 	parent = ctm_process_find(c->parent);
 	if (!parent)
 		return -ESRCH;
-	err = may_fork(parent, c, from) ?: ctm_protect_forks(parent);
-	was_protected = err > 0;
-	if (err >= 0) {
+	err = may_fork(parent, c, from) ?: ctm_protect_forks(parent, &was_protected);
+	if (!err) {
 		ctm_process_refresh(parent);		/* its user is charged for the children */
 		mutex_lock(&reserve_lock);
 		WRITE_ONCE(parent->forked, true);	/* before reading ->ended; see on_end() */

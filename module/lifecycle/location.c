@@ -262,9 +262,10 @@ static void void_fenced(struct ctm_process *p)
 	ctm_process_forget(p);
 }
 
+/* A fenced node keeps a process that cannot be restarted. */
 static bool is_fenced_for(const struct ctm_process *p, u32 node)
 {
-	return ctm_process_is_protected(p) &&
+	return ctm_process_is_protected(p) && ctm_protection_restarts(&p->protection) &&
 	       ctm_node_fenced(node, node == p->host ? p->host_boot : 0);
 }
 
@@ -403,16 +404,20 @@ static int settle_void(struct ctm_process *p)
 /* During a handoff, home may already know the next epoch although this copy is not outdated. */
 static int settle_claim(struct ctm_process *p)
 {
-	u32 stint = ctm_permit_stint(), epoch = READ_ONCE(p->epoch);
+	u32 stint = ctm_permit_stint(), epoch = READ_ONCE(p->epoch), term = ctm_permit_term();
 	int err;
 
 	if (!READ_ONCE(p->here))
 		return 0;
-	if (ctm_process_is_protected(p) && READ_ONCE(p->permit_term) != ctm_permit_term()) {
+	if (ctm_process_is_protected(p) && READ_ONCE(p->permit_term) != term) {
 		if (READ_ONCE(p->under_way) || READ_ONCE(p->arriving))
 			return -EAGAIN;
-		void_fenced(p);
-		return 0;
+		err = ctm_protect_ask_to_keep(p);
+		if (err == -ESTALE)
+			void_fenced(p);
+		if (err)
+			return err == -ESTALE ? 0 : err;
+		WRITE_ONCE(p->permit_term, term);
 	}
 	err = READ_ONCE(p->under_way) ? -EAGAIN : ctm_process_tell_home(p);
 	if (!err || err == -EEXIST)

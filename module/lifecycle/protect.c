@@ -102,7 +102,7 @@ static void set_forked(struct ctm_process *p, bool forked)
 }
 
 /* A process runs one fork at a time. */
-int ctm_protect_forks(struct ctm_process *p)
+int ctm_protect_forks(struct ctm_process *p, bool *is_first)
 {
 	int err;
 
@@ -110,8 +110,9 @@ int ctm_protect_forks(struct ctm_process *p)
 		return 0;
 	set_forked(p, true);
 	err = ctm_record_sync(p);
+	*is_first = !err;
 	if (!err)
-		return 1;
+		return 0;
 	ctm_protect_unfork(p);
 	return err == -ETIME ? -ETIMEDOUT : -EROFS;
 }
@@ -286,6 +287,30 @@ static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 	describe_misfit(p, arg->text);
 	ctm_record_describe(p, &arg->entry);
 	return 0;
+}
+
+int ctm_protect_ask_to_keep(struct ctm_process *p)
+{
+	struct ctm_protect_call c = {
+		.gpid = p->gpid, .epoch = READ_ONCE(p->epoch), .op = CTM_PROTECT_GET,
+		.protection = p->protection, .confinement = p->confinement,
+	};
+	struct ctm_protect_reply reply;
+	size_t len = sizeof(reply);
+	int err;
+
+	if (ctm_protection_restarts(&c.protection) && !READ_ONCE(p->last_child))
+		return -ESTALE;
+	/* Without a permit, the home could still act on the fence after its answer. */
+	if (!ctm_permit_valid())
+		return -EAGAIN;
+	err = ctm_process_tell_home(p) ?:
+	      ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_PROTECT, &c, sizeof(c), &reply, &len, ASK_MS);
+	if (err == -ESRCH || err == -EEXIST)
+		return -ESTALE;
+	if (err || len != sizeof(reply))
+		return err ?: -EPROTO;
+	return ctm_protection_restarts(&reply.protection) ? -ESTALE : 0;
 }
 
 /* ---- the ioctl ---- */

@@ -40,13 +40,31 @@ void ctm_protect_undone(struct ctm_process *p);
 /**
  * ctm_protect_forks() - record, at home, that a restart would repeat a distributed fork
  * @p: the process that is about to fork
+ * @is_first: set if this has ended the protection of @p
  *
  * Context: may sleep.
- * Return: 1 if this has ended the protection of @p, 0 if it had none, -ETIMEDOUT if continuumd has
- * not saved the record yet, or -EROFS if it cannot.
+ * Return: 0, -ETIMEDOUT if continuumd has not saved the record yet, or -EROFS if it cannot.
  */
-int ctm_protect_forks(struct ctm_process *p);
-/* Undo a call that has returned 1, because the fork is refused. */
+int ctm_protect_forks(struct ctm_process *p, bool *is_first);
+/* Undo a call that has set @is_first, because the fork is refused. */
 void ctm_protect_unfork(struct ctm_process *p);
+
+/* Is there a checkpoint that could take the place of the running copy? */
+static inline bool ctm_protection_restarts(const struct ctm_protection *protection)
+{
+	return READ_ONCE(protection->saved_ns) &&
+	       !(READ_ONCE(protection->flags) & CTM_PROTECTION_FORKED);
+}
+
+/**
+ * ctm_protect_ask_to_keep() - ask the home whether a guest may outlive a fence of this node
+ * @p: the guest, which is held
+ *
+ * A home does not act on a fence for a process that it could not restart.
+ *
+ * Context: may sleep.
+ * Return: 0 if it may, -ESTALE if its copy must go, or another negative errno if that is not known.
+ */
+int ctm_protect_ask_to_keep(struct ctm_process *p);
 
 #endif /* CTM_LIFECYCLE_PROTECT_H */

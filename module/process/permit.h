@@ -28,7 +28,8 @@ void ctm_permit_confirm(struct ctm_process *p, u32 stint);
  * @node: its id
  * @boot: the boot id in question, or 0 for the last one that is known
  *
- * Return: true if no protected process runs there now, and none of its present copies ever will.
+ * Return: true if no protected process runs there now, and none of its present copies ever
+ * will, unless ctm_protect_ask_to_keep() allows it.
  */
 bool ctm_node_fenced(u32 node, u64 boot);
 

@@ -7,6 +7,7 @@
  * request may time out and be executed later. The host's daemon restarts, the host reboots, and
  * etcd is restored from a backup of its first state. With -DBACKUPS, the backup may be of any age,
  * and in return no request is late and the host does not restart.
+ * With -DUNSAVED, the process has no checkpoint at first, and a fenced host may keep it.
  *
  * Each of these breaks one rule, and the assertion must then fail:
  *   -DFROM_REPLY     the permit is counted from the reply
@@ -19,12 +20,16 @@
  *   -DANY_BEAT       a renewal accepts a beat that was created after the last one
  *   -DNO_CONFIRM     a copy thaws after a lapse without asking its home
  *   -DHASTY_TRUST    the home relies on a fence right after a restore
+ *   -DKEEP_SAVED     a host keeps its copy although the home has a checkpoint
  */
 #ifndef REVISIONS
 #define REVISIONS 6
 #endif
 #ifdef HASTY_TRUST
 #define BACKUPS
+#endif
+#ifdef KEEP_SAVED
+#define UNSAVED
 #endif
 #define TIMEOUT	2
 #define NOTICE	1
@@ -37,7 +42,7 @@ byte b_revision = 1, b_beat = 1, b_born = 1, b_fence, young;	/* its backup */
 bit restored, undetected;			/* the host's next renewal succeeds */
 
 byte permit = TIMEOUT, permit_revision = 1;	/* the host's module; timers count down */
-bit copy, doubt;
+bit copy, doubt, kept;
 bit joined = 1;					/* the host's daemon */
 byte own = 1, own_fence, quarantine;
 byte asking, since_asked;			/* its request: JOIN or RENEW */
@@ -46,6 +51,11 @@ byte late, l_own, l_fence;			/* a request that has timed out */
 
 byte watched, watch_left, fencing, notice, distrust;	/* the home */
 bit at_home = 1;
+#ifdef UNSAVED
+bit saved;
+#else
+bit saved = 1;
+#endif
 
 #define down(timer)	timer = (timer -> timer - 1 : 0)
 
@@ -121,6 +131,9 @@ end:	do
 	}
 	:: d_step {
 		answer == 2 ->
+#ifdef UNSAVED
+		kept = kept || copy;
+#endif
 #ifndef KEEP_COPIES
 		copy = 0;
 #endif
@@ -129,7 +142,7 @@ end:	do
 	}
 #ifndef BACKUPS
 	:: d_step { start_daemon() }
-	:: d_step { copy = 0; permit = 0; permit_revision = 0; start_daemon() }
+	:: d_step { copy = 0; kept = 0; permit = 0; permit_revision = 0; start_daemon() }
 #endif
 
 	/* the home as a watcher; a request to fence may be executed at any later time */
@@ -153,9 +166,15 @@ end:	do
 	:: d_step { fence && !distrust -> notice = NOTICE }
 
 	/* the process */
-	:: d_step { at_home && permit && !copy -> at_home = 0; copy = 1; doubt = 0 }
+	:: d_step { at_home && permit && !copy && !kept -> at_home = 0; copy = 1; doubt = 0 }
 	:: d_step { doubt && !at_home -> doubt = 0 }
-	:: d_step { !at_home && (notice || !copy) -> at_home = 1 }
+	:: d_step { !at_home && (notice && saved || !copy && !kept) -> at_home = 1 }
+	:: d_step { !saved -> saved = 1 }
+#ifdef KEEP_SAVED
+	:: d_step { kept && permit -> copy = 1; kept = 0 }
+#else
+	:: d_step { kept && permit -> copy = !saved && !at_home; kept = 0 }
+#endif
 	:: d_step { assert(!(at_home && copy && permit && !doubt)) }
 
 	/*
