@@ -98,8 +98,13 @@ void files_seal(struct restore *r)
 
 static void mode_set(struct restore *r, const struct file_obj *f)
 {
-	long ret = SYS(fchmod, f->fd, f->mode);
+	struct stat st;
+	long ret;
 
+	/* Another member may have set it, and have added a watch that would report this. */
+	if (r->watches && !SYS(fstat, f->fd, &st) && (st.st_mode & 07777) == (unsigned int)f->mode)
+		return;
+	ret = SYS(fchmod, f->fd, f->mode);
 	if (!f->memfd || ret != -EPERM)		/* for EPERM, see memfd_make() */
 		restore_must(r, ret, "file %u: mode", (unsigned int)(f - r->files) + 1);
 }
@@ -138,11 +143,14 @@ void files_finish(struct restore *r)
 			creds_use(r, f->set);
 			mode_set(r, f);
 		}
-		if (f->fd >= 0)
-			close_in_runs(r, &run, f->fd);
 		if (f->other_free)
 			close_in_runs(r, &run, f->other);
 	}
+	close_in_runs(r, &run, -1);
+	files_add_watches(r);
+	for (unsigned int i = 0; i < r->nfiles; i++)
+		if (r->files[i].fd >= 0)
+			close_in_runs(r, &run, r->files[i].fd);
 	close_in_runs(r, &run, -1);
 	creds_use(r, r->own);
 	if (r->master >= 0)

@@ -892,7 +892,7 @@ void files_events(struct restore *r, const struct ctm_rec_events *rec)
 	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_EVENTS, &call), "inotify: unread events");
 }
 
-void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
+static void watch_add(struct restore *r, const struct ctm_rec_watch *rec)
 {
 	const struct file_obj *f = inotify_of(r, rec->id);
 	long wd;
@@ -903,6 +903,34 @@ void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
 	if (restore_must(r, wd, "inotify: watch of %s", rec->path) != rec->wd)
 		restore_fail(r, EBADMSG, "inotify: watch number %d twice", rec->wd);
 	watch_number(r, f, f->peer);
+}
+
+struct late_watch {
+	struct late_watch *next;
+	const struct ctm_rec_watch *rec;
+	unsigned int set;
+};
+
+/* A watch would report what the restorer still does to files, so it waits while there is room. */
+void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
+{
+	struct late_watch *w;
+
+	if (r->high - r->low < CTM_HOLE_BYTES / 2) {
+		watch_add(r, rec);
+		return;
+	}
+	w = restore_alloc(r, sizeof(*w));
+	*w = (struct late_watch){ r->watches, restore_keep(r, rec, r->rec->len), r->selected };
+	r->watches = w;
+}
+
+void files_add_watches(struct restore *r)
+{
+	for (const struct late_watch *w = r->me ? NULL : r->watches; w; w = w->next) {
+		creds_use(r, w->set);
+		watch_add(r, w->rec);
+	}
 }
 
 static long obj_make(struct restore *r, const struct ctm_rec_file *rec)

@@ -125,6 +125,7 @@ struct restore {
 	int temp_fd;		/* next number to try for a temporary descriptor */
 	__u32 next_fd;		/* lowest number that the next FD record may have */
 	struct timerfd_arm *timerfds;
+	struct late_watch *watches;
 	struct file_owner *owners;
 	struct pair_end *ends;
 	struct sock_later *socks;
@@ -320,6 +321,7 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec);
 /* Open @path with the host's own file tree as the root.  Return the descriptor or -errno. */
 long files_open_host(struct restore *r, const char *path, unsigned int flags);
 void files_watch(struct restore *r, const struct ctm_rec_watch *rec);
+void files_add_watches(struct restore *r);	/* those that files_watch() has put off */
 void files_events(struct restore *r, const struct ctm_rec_events *rec);
 int files_map(struct restore *r, __u32 id);	/* descriptor of a mappable FILE */
 int files_map_read_only(struct restore *r, __u32 id);	/* a memfd; the caller closes it */
