@@ -365,11 +365,24 @@ static void fill_settings(struct ctm_dump *c, struct tty_struct *master, struct 
 	spin_unlock_irq(&slave->ctrl.lock);
 }
 
+/* The session's leader would be in the foreground afterwards, and get the signals of the keys. */
+static bool has_lost_foreground(struct tty_struct *slave)
+{
+	bool ret;
+
+	spin_lock_irq(&slave->ctrl.lock);
+	ret = slave->ctrl.pgrp && !pid_has_task(slave->ctrl.pgrp, PIDTYPE_PGID);
+	spin_unlock_irq(&slave->ctrl.lock);
+	return ret;
+}
+
 /* Describe any state that the restorer could not recreate with system calls, or return NULL. */
 static const char *check_pty_state(const struct tty_struct *master)
 {
 	if (master->ctrl.packet && master->link->ctrl.pktstatus)
 		return "in packet mode with an unread status change";
+	if (has_lost_foreground(master->link))
+		return "whose foreground process group has ended (try again)";
 	if (master->flow.stopped || master->termios.c_cc[VMIN] != 1)
 		return "whose master has non-default settings";
 	return master->index >= CTM_PTYS_MAX ? "whose pty number is too high" : NULL;

@@ -192,11 +192,47 @@ static void check_program(struct ctm_explain_ctx *x)
 		mmput_async(mm);
 }
 
+static bool minds_hangup(struct task_struct *t)
+{
+	const struct sighand_struct *h = rcu_dereference(t->sighand);
+
+	return h && READ_ONCE(h->action[SIGHUP - 1].sa.sa_handler) != SIG_IGN;
+}
+
+/*
+ * After a hangup, the terminal's last foreground group gets SIGHUP when the session's leader exits.
+ * The job's own terminal is hung up again after a migration.
+ */
+static void check_hangup(struct ctm_explain_ctx *x)
+{
+	struct sighand_struct *h;
+	struct task_struct *t;
+	unsigned long flags;
+	bool is_due = false;
+	struct pid *group;
+
+	h = x->leader == x->top ? NULL : ctm_lock_sighand(x->leader, &flags);
+	if (!h)
+		return;
+	group = get_pid(x->leader->signal->tty_old_pgrp);
+	spin_unlock_irqrestore(&h->siglock, flags);
+	rcu_read_lock();
+	do_each_pid_task(group, PIDTYPE_PGID, t) {
+		is_due |= !same_thread_group(t, x->leader) && !t->exit_state && minds_hangup(t);
+	} while_each_pid_task(group, PIDTYPE_PGID, t);
+	rcu_read_unlock();
+	put_pid(group);
+	if (is_due)
+		ctm_stop(x, "its terminal has hung up, and its exit will send SIGHUP to others: try again");
+}
+
 void ctm_explain_task(struct ctm_explain_ctx *x)
 {
 	check_cwd(x);
-	if (!x->fork)
+	if (!x->fork) {
 		check_sharing(x);
+		check_hangup(x);
+	}
 	check_threads(x);
 	if (x->reboot && x->at_home)
 		check_program(x);

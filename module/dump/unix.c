@@ -285,7 +285,7 @@ static pid_t member_pid(struct ctm_dump *c, struct pid *pid)
 }
 
 /* Return the member that has sent all queued messages, 0 if there are none, or -1. */
-static pid_t find_sender(struct ctm_dump *c, struct sock *sk)
+static pid_t find_sender(struct ctm_dump *c, struct sock *sk, bool *has_credentials)
 {
 	const struct cred *cred = get_task_cred(c->leader);
 	const struct sk_buff *skb;
@@ -295,6 +295,7 @@ static pid_t find_sender(struct ctm_dump *c, struct sock *sk)
 	skb_queue_walk(&sk->sk_receive_queue, skb) {
 		const struct ctm_unix_parms *p = ctm_unix_parms(skb);
 
+		*has_credentials |= CTM_LAYOUTS_KNOWN && p->pid;
 		pid = CTM_LAYOUTS_KNOWN ? member_pid(c, p->pid) : 0;
 		ret = pid && (!ret || ret == pid) && uid_eq(p->uid, cred->uid) &&
 		      gid_eq(p->gid, cred->gid) ? pid : -1;
@@ -307,10 +308,12 @@ static pid_t find_sender(struct ctm_dump *c, struct sock *sk)
 static int fill_pair(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
 		     struct ctm_rec_file *r)
 {
-	pid_t sender = find_sender(c, sk);
+	bool has_credentials = false;
+	pid_t sender = find_sender(c, sk, &has_credentials);
 	struct sock *peer = ctm_unix_peer(sk);
 
-	if (!ctm_sock_passes(sk))	/* the program may yet ask for credentials, but few do */
+	/* What is sent before accept(2) has credentials that nobody has asked for. */
+	if (!ctm_sock_passes(sk) && (!has_credentials || ctm_unix_address(sk)))
 		sender = max(sender, 0);
 	if (sender < 0 || !peer) {
 		if (peer)

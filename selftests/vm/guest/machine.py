@@ -637,6 +637,60 @@ def test_robust_mutex(job):
     restored(job, "libc.pthread_mutex_unlock(mutex)", 0, "--keep-output")
 
 
+def test_quiet_restore(job):
+    """A watch does not report what the restore does to a named pipe and to files without names."""
+    os.mkdir("watched")
+    os.mkfifo("watched/fifo")
+    job("fds = [os.open('watched/fifo', os.O_RDWR)]")
+    job("for mode in 0o600, 0o644: fds.append(os.open('watched', os.O_TMPFILE | os.O_WRONLY, mode))")
+    job("watcher = libc.inotify_init1(os.O_NONBLOCK)")
+    job("libc.inotify_add_watch(watcher, b'watched', 0xfff)", 1)
+    restored(job, "error_of(os.read, watcher, 999), os.mkdir('watched/new'), os.read(watcher, 999)[16:19]",
+             ("EAGAIN", None, b"new"))
+
+
+def test_late_hangup(job):
+    """The foreground group of a closed terminal gets SIGHUP when the session's leader exits."""
+    job("import signal, time; go, ready = os.pipe(), os.pipe()")
+    job("""pid, master = os.forkpty()
+if not pid:
+    if not os.fork(): signal.pause()
+    signal.signal(signal.SIGHUP, lambda *_: os.write(ready[1], b'h'))
+    os.write(ready[1], b'r'); os.read(go[0], 1); os._exit(0)""")
+    job("os.read(ready[0], 1), os.close(master), os.read(ready[0], 1)", (b"r", None, b"h"))
+    assert "has hung up" in job.ctl("migrate", job.gpid, AWAY)
+    job("os.close(ready[1]), os.write(go[1], b'x'), os.waitpid(pid, 0)[1], os.read(ready[0], 1)",
+        (None, 1, 0, b""))
+    job.move(AWAY)
+
+
+def test_ended_foreground(job):
+    """Keys signal nobody while the foreground group of a terminal is empty."""
+    job("import signal; go, ready = os.pipe(), os.pipe()")
+    job("""pid, master = os.forkpty()
+if not pid:
+    child = os.fork()
+    if not child: signal.pause()
+    os.setpgid(child, child); os.tcsetpgrp(0, child); os.kill(child, 9); os.wait()
+    os.write(ready[1], b'r'); os.read(go[0], 1); os._exit(0)""")
+    job("os.read(ready[0], 1)", b"r")
+    assert "group has ended" in job.ctl("migrate", job.gpid, AWAY)
+    job("os.write(master, b'\\3'), os.write(go[1], b'x'), os.waitpid(pid, 0)[1]", (1, 1, 0))
+    job.move(AWAY)
+
+
+def test_unread_credentials(job):
+    """The receiver asks for credentials only after their sender has gone."""
+    job("a, b = socket.socketpair(); pid = os.fork()\nif not pid:\n"
+        "    ids = struct.pack('3i', os.getpid(), os.getuid(), os.getgid())\n"
+        "    os._exit(b.sendmsg([b'x'], [(socket.SOL_SOCKET, socket.SCM_CREDENTIALS, ids)]))")
+    job("os.wait()[0] == pid", True)
+    assert "unread credentials" in job.ctl("migrate", job.gpid, AWAY)
+    job("a.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)")
+    job("struct.unpack('3i', a.recvmsg(1, 64)[1][0][2])[0] == pid", True)
+    job.move(AWAY)
+
+
 def test_netlink(job):
     """A netlink socket gets the caller's pid as its port."""
     job.move(AWAY)

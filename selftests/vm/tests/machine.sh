@@ -178,6 +178,10 @@ machine_tests() {
 	add debug "machine: full socket pairs report room" test_machine "$USER" room_again
 	add -     "machine: a timerfd that the clock has cancelled" test_machine root cancelled_timer
 	add -     "machine: a robust mutex outlasts checkpoint --kill" test_machine "$USER" robust_mutex
+	add -     "machine: a restore raises no inotify events" test_machine "$USER" quiet_restore
+	add debug "machine: a hangup that is still to come" test_machine "$USER" late_hangup
+	add debug "machine: a terminal whose foreground group has ended" test_machine "$USER" ended_foreground
+	add -     "machine: credentials that nobody has asked for yet" test_machine "$USER" unread_credentials
 	add -     "machine: a job moves while it empties a directory" test_machine "$USER" emptied_moving
 	add -     "machine: a file is replaced while it is opened" test_machine "$USER" replaced
 	add -     "machine: a mapped file gets a name" test_machine "$USER" published
