@@ -26,6 +26,7 @@
 #define LOOK_BEATS	30u		/* heartbeats between fetches of a random peer's table */
 #define LEAVE_MS	2000u
 #define WATCHERS_MAX	8u
+#define FORGOTTEN_MAX	64u
 
 /* Global, because a node belongs to one cluster. */
 static struct {
@@ -33,6 +34,8 @@ static struct {
 	DECLARE_HASHTABLE(hash, 10);
 	struct list_head all;
 	unsigned int n;
+	u32 forgotten[FORGOTTEN_MAX];	/* a ring of the ids that an operator has removed */
+	unsigned int forgotten_next;
 	bool up;
 	bool alone;		/* this node has left: reject all handshakes */
 } table = {
@@ -885,6 +888,7 @@ int ctm_peer_forget(u32 id)
 		if (!err) {
 			remove_locked(p);
 			ctm_gossip_forget(id);
+			table.forgotten[table.forgotten_next++ % FORGOTTEN_MAX] = id;
 		}
 	}
 	spin_unlock_irqrestore(&table.lock, flags);
@@ -892,6 +896,19 @@ int ctm_peer_forget(u32 id)
 	if (!err)
 		ctm_peer_put(p);
 	return err;
+}
+
+bool ctm_peer_is_forgotten(u32 id)
+{
+	unsigned long flags;
+	bool ret = false;
+	unsigned int i;
+
+	spin_lock_irqsave(&table.lock, flags);
+	for (i = 0; i < FORGOTTEN_MAX; i++)
+		ret |= table.forgotten[i] == id;
+	spin_unlock_irqrestore(&table.lock, flags);
+	return ret;
 }
 
 /* ---- up and down ---- */
@@ -902,6 +919,7 @@ static void set_table_up(bool up)
 
 	spin_lock_irqsave(&table.lock, flags);
 	table.up = up;
+	memset(table.forgotten, 0, sizeof(table.forgotten));
 	table.alone = false;
 	spin_unlock_irqrestore(&table.lock, flags);
 }

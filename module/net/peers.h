@@ -33,6 +33,8 @@ void ctm_peers_leave(void);
  * Return: 0, -ENOENT, or -EBUSY if the peer is alive or only suspected.
  */
 int ctm_peer_forget(u32 id);
+/* Is @id among the last 64 peers that were removed so since this node came up? It may be back. */
+bool ctm_peer_is_forgotten(u32 id);
 
 /* A snapshot of a peer. It holds no references. */
 struct ctm_peer_info {

@@ -495,11 +495,14 @@ int ctm_ask_change(u32 node, const struct ctm_bw_change *c, struct ctm_bw_change
  */
 int ctm_tell_merge(u32 node, struct ctm_block_here *b);
 
+/* Instead of CTM_FAMILY_UNKNOWN: the node has never heard of the family's home either. */
+#define CTM_FAMILY_OF_STRANGER	3
+
 /**
  * ctm_ask_families() - ask a node whether some families are alive
  * @node: the node
  * @f: the request
- * @state: receives one enum ctm_family for each family
+ * @state: receives one enum ctm_family, or CTM_FAMILY_OF_STRANGER, for each family
  *
  * Return: 0 or -errno.
  */

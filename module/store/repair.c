@@ -408,14 +408,17 @@ static bool all_peers_alive(void)
 	return n >= 0 && ret;
 }
 
-/* A family is gone if every node is reachable and none reports it as alive. */
+/*
+ * A family is gone if every node is reachable and none reports it as alive. One of them must know
+ * the fate of its home: all others may have rebooted while that was away.
+ */
 static bool family_is_gone(u64 family)
 {
 	struct { struct ctm_bw_family f; __le64 gpid; } q = {
 		.f.count = cpu_to_le32(1), .gpid = cpu_to_le64(family),
 	};
 	struct ctm_member *m;
-	bool ret;
+	bool ret, is_sure = false;
 	u8 state;
 	int n, k;
 
@@ -423,10 +426,12 @@ static bool family_is_gone(u64 family)
 	if (n < 0)
 		return false;
 	ret = all_peers_alive();
-	for (k = 0; k < n && ret; k++)
+	for (k = 0; k < n && ret; k++) {
 		ret = !ctm_ask_families(m[k].id, &q.f, &state) && state != CTM_FAMILY_LIVES;
+		is_sure |= ret && state != CTM_FAMILY_OF_STRANGER;
+	}
 	kvfree(m);
-	return ret;
+	return ret && is_sure;
 }
 
 /* A home that is dead or has left may come back, until an operator makes this node forget it. */

@@ -452,15 +452,17 @@ static int serve_merge(u32 from, const void *req, size_t len, void *resp, size_t
  * A family may wait on the disk of a home that is away. The asking node does not know that home if
  * it has joined since.
  */
-static enum ctm_family family_state(u64 family)
+static u8 family_state(u64 family)
 {
 	enum ctm_family state = ctm_process_family(family);
+	u32 id = ctm_home_of(family);
 	struct ctm_peer_info home;
 
-	if (state == CTM_FAMILY_UNKNOWN && !ctm_peer_by_id(ctm_home_of(family), &home) &&
-	    home.state != CTM_PEER_ALIVE)
-		return CTM_FAMILY_LIVES;
-	return state;
+	if (state != CTM_FAMILY_UNKNOWN)
+		return state;
+	if (ctm_peer_by_id(id, &home))
+		return ctm_peer_is_forgotten(id) ? CTM_FAMILY_UNKNOWN : CTM_FAMILY_OF_STRANGER;
+	return home.state == CTM_PEER_ALIVE ? CTM_FAMILY_UNKNOWN : CTM_FAMILY_LIVES;
 }
 
 static int serve_family(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
