@@ -227,7 +227,8 @@ static bool is_damage(int error, uint64_t last_whole, bool has_older)
 		since = clock_ns(CLOCK_MONOTONIC);
 		furthest = last_whole;
 	}
-	return has_older && clock_ns(CLOCK_MONOTONIC) - since > UNREADABLE_NS;
+	return has_older && clock_ns(CLOCK_MONOTONIC) - since > UNREADABLE_NS &&
+	       !(in_blocks && store_awaits_nodes());
 }
 
 /* Replay the whole pieces from the base @first up to before @last. */

@@ -81,6 +81,9 @@ int store_publish(struct storage *s);
 /* Drop the pieces that the checkpoint which home knows of does not need. */
 void store_trim(struct storage *s);
 
+/* In a restart: may a missing block be on a node that is away, and is that still worth a wait? */
+bool store_awaits_nodes(void);
+
 /* Drop the blocks of the job that belong to no checkpoint.  No store may be open. */
 void store_sweep_blocks(void);
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
 
 #include "common/arith.h"
 #include "job.h"
@@ -193,6 +194,25 @@ static void blocks_published(struct storage *s)
 {
 	if (memcmp(s->old_list, no_block, CTM_BLOCK_NAME))
 		continuum_drop(job.device, CTM_BLOCKS_ALL, s->old_list, NULL);
+}
+
+/* Each block is on two nodes, so the loss of the host alone explains no missing one. */
+bool store_awaits_nodes(void)
+{
+	uint64_t until = job.known.entry.protection.restarted_ns + job.config.home_timeout * NS_PER_S;
+	struct list peers = { 0 };
+	struct netlink nl;
+	bool is_away = false;
+
+	if (clock_ns(CLOCK_REALTIME) > until || netlink_open(&nl))
+		return false;
+	cluster_peers(&nl, &peers);
+	netlink_close(&nl);
+	for (const struct peer *p = peers.items; p < (struct peer *)peers.items + peers.count; p++)
+		is_away |= p->id != job.known.node &&
+			   (p->state == CTM_NL_PEER_SUSPECT || p->state == CTM_NL_PEER_DEAD);
+	free(peers.items);
+	return is_away;
 }
 
 /* ---- what interrupted checkpoints have left ---- */

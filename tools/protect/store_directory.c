@@ -92,6 +92,15 @@ static const char *piece_file(const struct stored *piece, const char *suffix, ch
 	return name;
 }
 
+/* A dismissed helper of the same epoch may still be writing a piece with this number. */
+static const char *unfinished_file(const struct stored *piece, char name[NAME_ROOM])
+{
+	char suffix[24];
+
+	snprintf(suffix, sizeof(suffix), ".%d" UNFINISHED, getpid());
+	return piece_file(piece, suffix, name);
+}
+
 static int each_entry(int dir, void (*each)(int dir, const char *name, void *data), void *data)
 {
 	DIR *list = fdopendir(openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
@@ -120,7 +129,7 @@ static void list_piece(int dir, const char *name, void *data)
 	piece.serial = (uint64_t)epoch << 32 | number;
 	if (!strcmp(name, piece_file(&piece, "", expected)))
 		((struct stored *)grow(&s->pieces, s->count++, 1, sizeof(piece)))[0] = piece;
-	else if (epoch <= job.epoch && !strcmp(name, piece_file(&piece, UNFINISHED, expected)))
+	else if (epoch <= job.epoch && strstr(name, UNFINISHED))
 		unlinkat(dir, name, 0);
 }
 
@@ -141,7 +150,7 @@ static int directory_open(struct storage *s)
 static int directory_create(struct storage *s)
 {
 	char name[NAME_ROOM];
-	int fd = openat(s->dir, piece_file(&s->piece, UNFINISHED, name),
+	int fd = openat(s->dir, unfinished_file(&s->piece, name),
 			O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
 	if (fd < 0)
@@ -209,7 +218,7 @@ static int directory_commit(struct storage *s)
 {
 	char from[NAME_ROOM], to[NAME_ROOM];
 
-	piece_file(&s->piece, UNFINISHED, from);
+	unfinished_file(&s->piece, from);
 	piece_file(&s->piece, "", to);
 	if (fsync(s->file.fd) || renameat(s->dir, from, s->dir, to) ||
 	    (fsync(s->dir) && errno != EINVAL))
@@ -223,7 +232,7 @@ static void directory_release(struct storage *s)
 
 	close(s->file.fd);
 	if (s->writing)
-		unlinkat(s->dir, piece_file(&s->piece, UNFINISHED, name), 0);
+		unlinkat(s->dir, unfinished_file(&s->piece, name), 0);
 }
 
 static int directory_read(struct storage *s, const struct stored *piece)
