@@ -405,6 +405,7 @@ static void terminate(struct timer *timer)
 	}
 	/* A restore needs this daemon to serve requests. */
 	if (park_is_busy()) {
+		park_limit_restores();
 		notify(DRAIN_EXTEND);
 		timer->expired = terminate;
 		timer_set(timer, DRAIN_LOOK_MS);

@@ -158,11 +158,10 @@ static void act_as(uid_t uid)
 		_exit(1);
 }
 
-/* Return a descriptor or -errno.  Another user may have put a symbolic link into the path. */
+/* Return a descriptor or -errno.  The path had no links, and a user's may lead to another's lock. */
 static int open_saved(const struct saved_lock *s, int flags)
 {
-	return (int)trusted_open(s->path, head.owner.uid, (unsigned int)flags | O_NOFOLLOW,
-				 flags & O_CREAT ? 0600 : 0);
+	return (int)trusted_open(s->path, 0, (unsigned int)flags | O_NOFOLLOW, flags & O_CREAT ? 0600 : 0);
 }
 
 /* A rival would make the file, and could lock and unlock it unnoticed. */
@@ -340,7 +339,10 @@ static bool has_locks(pid_t pid, int fd)
 	return first == '/' && fdinfo_lock_kinds(proc, pid, fd);
 }
 
-/* Call @each for the descriptors of the job that have locks.  Return their number, or -1. */
+/*
+ * Call @each for the descriptors of the job that have locks.  Return their number, or -1.  Without
+ * @each, stop at the first: a job can have thousands of locks under each of a million descriptors.
+ */
 static int each_locked(void (*each)(pid_t pid, int fd))
 {
 	static struct ctm_tree_process members[CTM_TREE_MAX];
@@ -357,7 +359,7 @@ static int each_locked(void (*each)(pid_t pid, int fd))
 
 		snprintf(path, sizeof(path), "%d/fdinfo", pid);
 		fds = fdopendir(openat(proc, path, O_DIRECTORY | O_CLOEXEC));
-		while (fds && (e = readdir(fds))) {
+		while (fds && (each || !found) && (e = readdir(fds))) {
 			if (e->d_name[0] == '.' || !has_locks(pid, atoi(e->d_name)))
 				continue;
 			found++;

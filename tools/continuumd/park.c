@@ -70,6 +70,7 @@
 #define RESTORE_TRIES	3
 #define RESTORE_TURN_MS	30000		/* for the restores of one user, while others wait */
 #define RESTORE_PAUSE_S	10
+#define RESTORE_GRACE_MS 120000		/* in which restores may still begin once the stop has */
 #define MOUNT_LOOK_MS	2000
 #define PAUSE_MAX_MS	(2 * 60000)	/* between the attempts for a job that stays saved */
 #define SHARE_QUEUE_BYTES (16 << 20)
@@ -97,6 +98,7 @@ static bool lacks_memory;	/* in a worker: one of its restores does */
 static bool needs_room;		/* the last worker has ended with PARK_NO_MEMORY */
 static bool awaits_orphan;	/* the worker of an earlier daemon still runs */
 static uint64_t waits_end;	/* from then on, the stop waits for no migration or checkpoint */
+static uint64_t *restores_end;	/* shared with the worker, which then begins no more; or 0 */
 static uint64_t turn_end;	/* in a worker: then its checkpoint is killed; or 0 */
 static bool shuts_down;		/* a process that is not parked is lost */
 static bool has_takers;		/* for the worker, which cannot ask */
@@ -140,6 +142,12 @@ static void plan_retry(void)
 	retry.pause_ms += retry.pause_ms < PAUSE_MAX_MS ? RESTORE_PAUSE_S * 1000 : 0;
 	retry.timer.expired = consider_retry;
 	timer_set(&retry.timer, RESTORE_PAUSE_S * 1000);
+}
+
+void park_limit_restores(void)
+{
+	if (restores_end && !*restores_end)
+		*restores_end = loop_now_ms() + RESTORE_GRACE_MS;
 }
 
 void park_end_restores(void)
@@ -282,8 +290,11 @@ static bool find_own_ctl(char path[PATH_MAX])
 
 void park_init(void)
 {
+	void *shared = mmap(NULL, sizeof(*restores_end), PROT_READ | PROT_WRITE,
+			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	char path[PATH_MAX];
 
+	restores_end = shared == MAP_FAILED ? NULL : shared;
 	if (find_own_ctl(path))
 		first_ctl = open(path, O_PATH | O_CLOEXEC);
 }
@@ -1007,6 +1018,7 @@ static uint64_t leaving_deadline(const struct list *list, uid_t uid)
 
 static bool has_takers_now;	/* has_takers, in a later round */
 static uint64_t gather_room;	/* the same: what the disk can take */
+static struct list modest_users;	/* the uids of those whose processes all fit into their share */
 static bool parked_since_gathering;
 static bool fetches_sharers;	/* see parked_offsets.h */
 
@@ -1037,9 +1049,9 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
 		if (own && !fetch && (has_takers || reboot_losses(device, &p[i], NULL)))
 			continue;
 		/* One that comes and cannot be saved ends here, while its host might stay up. */
-		if (own && p[i].rss > gather_room)
+		if (own && p[i].rss > gather_room && !is_listed(&modest_users, p[i].uid))
 			continue;
-		gather_room -= own ? p[i].rss : 0;
+		gather_room = rest_of(gather_room, own ? p[i].rss : 0);
 		if (fork())
 			continue;
 		if (fetch)
@@ -1048,6 +1060,38 @@ static void send_all_home(int device, const struct list *chosen, uint32_t node)
 			  leaving_deadline(chosen, p[i].uid));
 		_exit(0);
 	}
+}
+
+/* Return true the first time for each @gpid, so that the stop comes to an end. */
+static bool is_new(struct list *seen, __u64 gpid)
+{
+	__u64 *item = is_listed(seen, gpid) ? NULL : list_grow(seen, sizeof(*item));
+
+	if (item)
+		*item = gpid;
+	return item;
+}
+
+/* These get their share in park_fairly(), whatever the processes of others claim to need. */
+static void find_modest_users(const struct list *all, uint32_t node)
+{
+	const struct ctm_info *p = all->items;
+	struct list users = { 0 };
+	uint64_t share, bytes;
+
+	for (size_t i = 0; i < all->count; i++)
+		if (p[i].home == node && p[i].state != CTM_STATE_ENDED)
+			is_new(&users, p[i].uid);
+	share = disk_room() / (users.count + 1);
+	modest_users.count = 0;
+	for (const __u64 *uid = users.items; uid < (__u64 *)users.items + users.count; uid++) {
+		bytes = 0;
+		for (size_t i = 0; i < all->count; i++)
+			bytes += p[i].home == node && p[i].uid == *uid ? p[i].rss : 0;
+		if (bytes < share)
+			is_new(&modest_users, *uid);
+	}
+	free(users.items);
 }
 
 /* The processes that are here already need the disk first. */
@@ -1059,7 +1103,8 @@ static uint64_t room_beside_own(uint32_t node)
 	node_processes(&all);
 	for (const struct ctm_info *p = all.items; p < (struct ctm_info *)all.items + all.count; p++)
 		if (may_stay(&all, p, node))
-			room -= p->rss < room ? p->rss : room;
+			room = rest_of(room, p->rss);
+	find_modest_users(&all, node);
 	free(all.items);
 	return room;
 }
@@ -1078,16 +1123,6 @@ void park_gather(const struct config *config, bool shutdown)
 	gather_room = room_beside_own(node_id(config));
 	waits_end = loop_now_ms() + WAITS_MAX_MS;
 	work_on(node_id(config), has_takers && !shutdown ? is_guest : is_guest_or_own, send_all_home);
-}
-
-/* Return true the first time for each @gpid, so that the stop comes to an end. */
-static bool is_new(struct list *seen, __u64 gpid)
-{
-	__u64 *item = is_listed(seen, gpid) ? NULL : list_grow(seen, sizeof(*item));
-
-	if (item)
-		*item = gpid;
-	return item;
 }
 
 /* One that could not be saved and has left again would get no further turn. */
@@ -1658,6 +1693,12 @@ static struct restore_turn *next_restore(struct restore_turn *turns, int count)
 	return next;
 }
 
+/* A user's slow restores must not take the time in which a stop saves the running jobs. */
+static bool may_restore(void)
+{
+	return !is_orphan() && !(restores_end && *restores_end && loop_now_ms() >= *restores_end);
+}
+
 /* Return true if an image is left, other than those that are @waiting for a repair. */
 static bool restore_each(int device, struct restore_turn *turns, int count, bool last_try,
 			 struct list *waiting)
@@ -1667,7 +1708,7 @@ static bool restore_each(int device, struct restore_turn *turns, int count, bool
 
 	for (int i = 0; i < count; i++)
 		turns[i].due = true;
-	while (!is_orphan() && (t = next_restore(turns, count))) {
+	while (may_restore() && (t = next_restore(turns, count))) {
 		const uint64_t began = loop_now_ms();
 		const __u64 gpid = t->gpid;
 		bool waits = is_listed(waiting, gpid) ||
@@ -1728,7 +1769,7 @@ static int restore_patiently(int device, struct dirent **images, int count)
 		turns[i].gpid = gpid_of(configuration, images[i]);
 		turns[i].uid = owner_of(turns[i].gpid) ? owner_of(turns[i].gpid)->uid : 0;
 	}
-	while (restore_each(device, turns, count, tries == 1, &waiting) && --tries && !is_orphan())
+	while (restore_each(device, turns, count, tries == 1, &waiting) && --tries && may_restore())
 		sleep(RESTORE_PAUSE_S);
 	return !waiting.count ? 0 : lacks_memory ? PARK_NO_MEMORY : PARK_STAYS_SAVED;
 }

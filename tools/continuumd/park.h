@@ -44,6 +44,9 @@ const char *park_obstacle(__u64 gpid, uint64_t bytes);
 /* Start to restore the parked processes.  The daemon must be serving requests. */
 void park_restore_all(const struct config *config);
 
+/* The daemon is to stop.  Jobs whose restore does not begin within two minutes stay saved. */
+void park_limit_restores(void);
+
 /* The daemon stops.  Jobs that still wait for a mount stay saved for its next start. */
 void park_end_restores(void);
 

@@ -334,6 +334,23 @@ test_restoring_time() {
 	return $status
 }
 
+# The three tries of these restores would take nine minutes. Their jobs stay saved instead.
+test_stop_during_restores() {
+	local run_options=(--pin) stalled=() stopper i status=0
+
+	needs_disks || return
+	for i in 1 2 3; do start ballast 1 && stalled+=("$GPID $OUT $STOP") || return; done
+	stops_as_for_shutdown || return
+	LIMIT=$((400 * SLOW)) as n1 bash -c 'until [ -e "$0" ]; do kill -STOP -1; done' "$SHARED/enough.$count" 2>/dev/null &
+	stopper=$!
+	ctl n1 up && LIMIT=$((300 * SLOW)) stops_as_for_shutdown || status=1
+	touch "$(here "$SHARED/enough.$count")"
+	wait $stopper
+	on n1 pkill -CONT -u "$USER"
+	[ $status = 0 ] && goes_up n1 && all_alive || return
+	for i in "${stalled[@]}"; do read -r GPID OUT STOP <<<"$i" && poll 200 state_is running && stop || return; done
+}
+
 # A dump would read a terabyte of zeros.
 test_removed_holes() {
 	scale_job "f = open('$SHARED/sparse.$count', 'w+'); f.truncate(1 << 40); os.unlink(f.name)" pass pass --pin &&
@@ -384,6 +401,7 @@ quotas_tests() {
 	add slow  "security: a user gets a share of the disk for parking" test_parking_share
 	add slow  "security: a user gets a share of the time for parking" test_parking_time
 	add slow  "security: a user gets a share of the time for restores" test_restoring_time
+	add slow  "security: a user's slow restores do not hold up a stop" test_stop_during_restores
 	add -     "security: a removed file with huge holes is refused" test_removed_holes
 	add -     "security: so are many removed files with holes" test_removed_holes_together
 	add -     "security: a user cannot fill the database with owners" test_owners_of_children

@@ -815,14 +815,31 @@ test_many_saved_locks() {
 	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 1 && home_status 0
 }
 
-# The boot has removed the directory of a lock file, and another user puts a link in its place.
+# Each descriptor lists all locks. The guard's time runs out, and the stop goes on to the next job.
+test_locks_of_many_descriptors() {
+	local run_options=(--pin) greedy status
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d --pin -- python3 -Suc 'import fcntl, os, resource, struct, sys, time
+resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+for i in range(1000): fcntl.fcntl(fd, fcntl.F_OFD_SETLK, struct.pack("hhqqq", fcntl.F_WRLCK, 0, 2 * i, 1, 0))
+for i in range(4000): os.dup(fd)
+if os.fork() * os.fork() * os.fork(): print("locked")
+while not os.path.exists(sys.argv[2]): time.sleep(1)' "$DIR/many" "$STEP.1") && poll 90 has_logged locked &&
+		greedy=$GPID && USER=daemon start ballast 1 && LIMIT=$((120 * SLOW)) stops_as_for_shutdown
+	status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && allow_step 1 && protect_is 'n1 running' &&
+		USER=daemon stop && on n1 rm -f "/var/lib/continuum/$greedy.checkpoint"
+}
+
+# The boot has removed the directory of a lock file, and the user $1 puts a link in its place.
 test_saved_lock_behind_link() {
 	local JOBS=() lost=/tmp/lost.$count status
 
 	step_dirs && as n1 mkdir "$lost" "$DIR/private" && DIR=$lost increments posix a 2 --pin &&
 		stops_as_for_shutdown && on n1 pkill continuum-lock && poll 30 no_guards &&
-		on n1 sh -c 'rm -r "$0" /var/lib/continuum/parked/*.files; ln -s "$1" "$0" && chown -h daemon "$0"' \
-			"$lost" "$DIR/private" && on n1 "${ctl%/*}/continuumd" --hold-locks &&
+		on n1 sh -c 'rm -r "$0" /var/lib/continuum/parked/*.files; ln -s "$1" "$0" && chown -h "$2" "$0"' \
+			"$lost" "$DIR/private" "$1" && on n1 "${ctl%/*}/continuumd" --hold-locks &&
 		on n1 test ! -e "$DIR/private/a.lock"
 	status=$?
 	on n1 rm "$lost" && as n1 mkdir "$lost" && goes_up n1 && all_alive && [ $status = 0 ] &&
@@ -1624,7 +1641,19 @@ families_are_checked() {
 	as n2 "$ctl" run -- "$ctl" put --family --copies 8 /etc/passwd && WATCH=n2 becomes 30 "$1" all_blocks blocks
 }
 
-# The job waits on the disk of its home, so no node has it. n3 does not even know that home.
+forgets_home() { ctl n3 leave n1; }
+has_all_copies() { WATCH=$1 becomes 60 0 all_blocks under; }
+others_reboot() {
+	local n
+
+	for n in n2 n3; do
+		lab reboot $n && sees n2 n3 alive && sees n3 n2 alive && sleep 10 &&
+			has_all_copies n2 || return
+	done
+}
+
+# test_reboot_blocks COMMAND: the job waits on the disk of its home, so no node has it. After COMMAND,
+# some do not even know that home.
 test_reboot_blocks() {
 	local status=0
 
@@ -1636,8 +1665,8 @@ test_reboot_blocks() {
 		says "$OUT" ^ready || return
 	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && touch /run/nologin && kill "$p" &&
 		while [ -e "/proc/$p" ]; do sleep 0.1; done' && sees n2 n1 left && sees n3 n1 left &&
-		ctl n3 leave n1 && families_are_checked 2 || status=1
-	reboots n1 && home_finds "n1 running" && stop && none_left && return $status
+		"$1" && families_are_checked 2 || status=1
+	reboots n1 && booted n2 && booted n3 && home_finds "n1 running" && stop && none_left && return $status
 }
 
 is_waiting_on() { [ "$(state "$1")" = waiting ]; }
@@ -2043,7 +2072,9 @@ reboot_tests() {
 	add slow "reboot: a node without seeds finds the cluster again" test_rejoin
 	add slow "reboot: temporary files outlast a boot without continuumd" test_boot_without_daemon
 	add slow "reboot: the guard of 600 locks has two threads" test_many_saved_locks
-	add slow "reboot: a guard follows no link of another user" test_saved_lock_behind_link
+	add slow "reboot: a guard follows no link of another user" test_saved_lock_behind_link daemon
+	add slow "reboot: nor one of its own user" test_saved_lock_behind_link "$USER"
+	add slow "reboot: a job has many locks under many descriptors" test_locks_of_many_descriptors
 	add slow "reboot: a guard follows a renamed file" test_saved_lock_renamed flock
 	add slow "reboot: the same with a lock of fcntl" test_saved_lock_renamed posix
 	add slow "reboot: a job whose lock was taken in the boot is not restored" test_saved_lock_taken_in_boot
@@ -2099,7 +2130,8 @@ reboot_tests() {
 	add slow "reboot: temporary files from before a restore survive" test_reboot_after_restore
 	add -    "reboot: drain names what a job has left behind" test_lingering
 	add -    "reboot: drain finds that the next kernel lacks the module" test_kernel_without_module
-	add slow "reboot: the blocks of a parked job survive" test_reboot_blocks
+	add slow "reboot: the blocks of a parked job survive" test_reboot_blocks forgets_home
+	add slow "reboot: they also survive the reboots of all other nodes" test_reboot_blocks others_reboot
 	add slow "reboot: a parent waits through an outage" test_reboot_parent_waits
 	add slow "reboot: a fork waits through an outage" test_reboot_fork_waits
 	add slow "reboot: a job comes home after its named pipe was cut" test_reboot_cut_before_move
