@@ -110,6 +110,7 @@ struct ctm_dump {
 	unsigned int unasked;		/* needed files that were opened after the OFFER */
 	const struct ctm_abi *to;	/* of the destination, or NULL if that is not known */
 	u32 forced;			/* CTM_NEEDS_FORCED or 0 */
+	bool fetched;			/* a home that stops needs the process; CTM_MIGRATE_FETCH */
 	bool may_wait;			/* -EAGAIN is better than an image for this kernel only */
 	u32 platform;			/* CTM_PLATFORM_*; set by the dump */
 	/* The address range announced for the restorer; see ctm_dump_hole(). */

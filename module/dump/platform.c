@@ -81,7 +81,7 @@ static int check_baseline(struct ctm_dump *c)
  */
 static int check_clock(struct ctm_dump *c)
 {
-	if (c->to && !c->forced)
+	if (c->to && !c->forced && !c->fetched)
 		return ctm_fail(c, -EXDEV, CTM_READS_CLOCK);
 	pr_warn_ratelimited("continuum: process %s: a thread is interrupted in the vDSO, and may read one wrong time\n",
 			    ctm_gpid_string(c->p->gpid));

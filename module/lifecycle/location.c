@@ -262,10 +262,11 @@ static void void_fenced(struct ctm_process *p)
 	ctm_process_forget(p);
 }
 
-/* A fenced node keeps a process that cannot be restarted. */
+/* A fenced host keeps a process that cannot be restarted. A handoff in limbo does not. */
 static bool is_fenced_for(const struct ctm_process *p, u32 node)
 {
-	return ctm_process_is_protected(p) && ctm_protection_restarts(&p->protection) &&
+	return ctm_process_is_protected(p) &&
+	       (node != p->host || ctm_protection_restarts(&p->protection)) &&
 	       ctm_node_fenced(node, node == p->host ? p->host_boot : 0);
 }
 

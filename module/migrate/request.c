@@ -119,6 +119,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->bandwidth = out->bandwidth;
 	j->cap.self = self;
 	j->cap.forced = out->flags & CTM_MIGRATE_FORCE ? CTM_NEEDS_FORCED : 0;
+	j->cap.fetched = out->flags & CTM_MIGRATE_FETCH;
 	j->cap.by = self ? NULL : &j->by;
 	j->cap.caller = who == INSIDE ? get_task_struct(current) : NULL;
 	j->cap.may_retry = j->more;

@@ -462,14 +462,13 @@ enum freeze_kind { UNNOTICED, AS_STOP, SUSPENSION, INSISTENT_SUSPENSION };
 
 /*
  * A signal frame ties a process to its kind of CPU, which one with a baseline is meant to leave. A
- * frame above the vDSO also ties it to the kernel build. A checkpoint waits for that to pass,
- * unless it follows a suspension.
+ * frame above the vDSO also ties it to the kernel build, and to the clocks of this node.
  */
-static bool is_tied_by_handler(struct ctm_process *p, enum freeze_kind kind, ktime_t deadline)
+static bool is_tied_by_handler(struct ctm_process *p, ktime_t deadline)
 {
 	u32 ties = READ_ONCE(p->flags) & CTM_ADOPT_CPU ? CTM_PLATFORM_IN_HANDLER :
-		   kind >= SUSPENSION ? CTM_PLATFORM_IN_VDSO : 0;
-	void *buf = ties ? kvmalloc(CTM_SIGFRAME_SCAN, GFP_KERNEL) : NULL;
+							 CTM_PLATFORM_IN_VDSO;
+	void *buf = kvmalloc(CTM_SIGFRAME_SCAN, GFP_KERNEL);
 	struct task_struct **tasks;
 	int i, n = buf ? ctm_tasks(p, &tasks) : 0;
 	bool found = false;
@@ -526,7 +525,7 @@ static int freeze(struct ctm_process *p, struct task_struct *caller, unsigned in
 		/* An unsettled task prevents only a migration, and the dump checks again. */
 		if (tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline) ||
 		    READ_ONCE(p->held) ||
-		    (all_settled(p) && !is_tied_by_handler(p, kind, deadline)))
+		    (all_settled(p) && !is_tied_by_handler(p, deadline)))
 			break;
 		thaw_capsule(p);
 		let_settle(tries);

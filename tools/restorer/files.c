@@ -921,7 +921,9 @@ void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
 		return;
 	}
 	w = restore_alloc(r, sizeof(*w));
-	*w = (struct late_watch){ r->watches, restore_keep(r, rec, r->rec->len), r->selected };
+	w->next = r->watches;
+	w->rec = restore_keep(r, rec, r->rec->len + 1);		/* with the path's NUL */
+	w->set = r->selected;
 	r->watches = w;
 }
 

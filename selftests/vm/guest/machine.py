@@ -645,6 +645,9 @@ def test_quiet_restore(job):
     job("for mode in 0o600, 0o644: fds.append(os.open('watched', os.O_TMPFILE | os.O_WRONLY, mode))")
     job("watcher = libc.inotify_init1(os.O_NONBLOCK)")
     job("libc.inotify_add_watch(watcher, b'watched', 0xfff)", 1)
+    for length in range(1, 33):
+        os.mkdir("x" * length)
+        job(f"libc.inotify_add_watch(watcher, b'x' * {length}, 0x100)", length + 1)
     restored(job, "error_of(os.read, watcher, 999), os.mkdir('watched/new'), os.read(watcher, 999)[16:19]",
              ("EAGAIN", None, b"new"))
 

@@ -89,6 +89,12 @@ test_stopped_in_vdso() {
 		keep && put_down && bring_back n1 && as n1 "$ctl" kill -s CONT "$GPID" && stop
 }
 
+# Half of the time, a handler runs above the vDSO. The freeze waits for it to return.
+test_ticking() {
+	start clocks ticking && move n2 && move n3 && move n1 && move n2 && move n3 && move n1 &&
+		touch "$(here "$STOP.go")" && stop
+}
+
 abi_tests() {
 	add debug "abi: many threads in the vDSO" test_spinners
 	add gate,debug "abi: a checkpoint of another kernel build" test_other_build
@@ -97,4 +103,5 @@ abi_tests() {
 	add - "abi: the images of released versions" test_released_images
 	add - "abi: run --cpu limits the C library" test_baseline_option
 	add - "abi: a thread is stopped in the vDSO" test_stopped_in_vdso
+	add - "abi: a job moves between its signal handlers" test_ticking
 }
