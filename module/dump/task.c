@@ -223,7 +223,8 @@ static void check_hangup(struct ctm_explain_ctx *x)
 	rcu_read_unlock();
 	put_pid(group);
 	if (is_due)
-		ctm_stop(x, "its terminal has hung up, and its exit will send SIGHUP to others: try again");
+		ctm_stop(x,
+			 "its terminal has hung up, and its exit will send SIGHUP to others: try again");
 }
 
 void ctm_explain_task(struct ctm_explain_ctx *x)

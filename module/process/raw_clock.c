@@ -93,7 +93,8 @@ void ctm_clocks_set_back(u64 by)
 
 static int get_raw_time(clockid_t clock, struct timespec64 *now)
 {
-	*now = ns_to_timespec64(ktime_get_raw_ns() + ctm_raw_clock_excess(current->nsproxy->time_ns));
+	*now = ns_to_timespec64(ktime_get_raw_ns() +
+				ctm_raw_clock_excess(current->nsproxy->time_ns));
 	timens_add_monotonic(now);
 	return ctm_redirect_end(0);
 }

@@ -632,7 +632,8 @@ def test_robust_mutex(job):
         f.write(bytes(64))
     job("import mmap; page = mmap.mmap(os.open('mutex', os.O_RDWR), 64)")
     job("mutex, kind = (ctypes.c_char * 64).from_buffer(page), ctypes.byref(ctypes.c_long())")
-    job("libc.pthread_mutexattr_setpshared(kind, 1), libc.pthread_mutexattr_setrobust(kind, 1)", (0, 0))
+    job("libc.pthread_mutexattr_setpshared(kind, 1)", 0)
+    job("libc.pthread_mutexattr_setrobust(kind, 1)", 0)
     job("libc.pthread_mutex_init(mutex, kind), libc.pthread_mutex_lock(mutex)", (0, 0))
     restored(job, "libc.pthread_mutex_unlock(mutex)", 0, "--keep-output")
 
@@ -642,14 +643,14 @@ def test_quiet_restore(job):
     os.mkdir("watched")
     os.mkfifo("watched/fifo")
     job("fds = [os.open('watched/fifo', os.O_RDWR)]")
-    job("for mode in 0o600, 0o644: fds.append(os.open('watched', os.O_TMPFILE | os.O_WRONLY, mode))")
+    job("fds += [os.open('watched', os.O_TMPFILE | os.O_WRONLY, mode) for mode in (0o600, 0o644)]")
     job("watcher = libc.inotify_init1(os.O_NONBLOCK)")
     job("libc.inotify_add_watch(watcher, b'watched', 0xfff)", 1)
     for length in range(1, 33):
         os.mkdir("x" * length)
         job(f"libc.inotify_add_watch(watcher, b'x' * {length}, 0x100)", length + 1)
-    restored(job, "error_of(os.read, watcher, 999), os.mkdir('watched/new'), os.read(watcher, 999)[16:19]",
-             ("EAGAIN", None, b"new"))
+    restored(job, "error_of(os.read, watcher, 999), os.mkdir('watched/new'), "
+             "os.read(watcher, 999)[16:19]", ("EAGAIN", None, b"new"))
 
 
 def test_late_hangup(job):

@@ -334,12 +334,12 @@ test_restoring_time() {
 	return $status
 }
 
-# The three tries of these restores would take nine minutes. Their jobs stay saved instead.
+# These restores would take a minute each. Their jobs stay saved instead.
 test_stop_during_restores() {
 	local run_options=(--pin) stalled=() stopper i status=0
 
 	needs_disks || return
-	for i in 1 2 3; do start ballast 1 && stalled+=("$GPID $OUT $STOP") || return; done
+	for i in {1..7}; do start ballast 1 && stalled+=("$GPID $OUT $STOP") || return; done
 	stops_as_for_shutdown || return
 	LIMIT=$((400 * SLOW)) as n1 bash -c 'until [ -e "$0" ]; do kill -STOP -1; done' "$SHARED/enough.$count" 2>/dev/null &
 	stopper=$!
