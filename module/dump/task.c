@@ -215,7 +215,7 @@ static void check_hangup(struct ctm_explain_ctx *x)
 	if (!h)
 		return;
 	group = get_pid(x->leader->signal->tty_old_pgrp);
-	spin_unlock_irqrestore(&h->siglock, flags);
+	ctm_unlock_sighand(h, &flags);
 	rcu_read_lock();
 	do_each_pid_task(group, PIDTYPE_PGID, t) {
 		is_due |= !same_thread_group(t, x->leader) && !t->exit_state && minds_hangup(t);
